@@ -1,6 +1,6 @@
 /* Decides what a delivery changes. docs/reference/protocols.md states the same rules for other languages. */
 import { type Change, type Cursor, isAfter } from "../change.ts"
-import type { Delivery, Member, Origin, Reset } from "./delivery.ts"
+import type { Delivery, Member, RequestOrigin, Reset } from "./delivery.ts"
 import { ReceiveError } from "./error.ts"
 import type { Records } from "./store.ts"
 import { TOLERANCE_SECONDS } from "./verify.ts"
@@ -55,7 +55,7 @@ const isFromLostDatabase = async (records: Records, { match, life }: Member, tim
 const trackAlert = async (
   records: Records,
   { match: { id, alert }, life }: Member,
-  { generation }: Origin,
+  { generation }: RequestOrigin,
 ): Promise<Array<Change>> => {
   if (alert === undefined) return []
   const known = await records.get("alert", alert.id)
@@ -65,7 +65,7 @@ const trackAlert = async (
   return known?.resolution === undefined ? [] : retract(records, known.resolution, generation)
 }
 
-const trackProgress = async (records: Records, { match, life }: Member, { generation, timestamp }: Origin) => {
+const trackProgress = async (records: Records, { match, life }: Member, { generation, timestamp }: RequestOrigin) => {
   if (generation === null || life <= generation) return
   const known = await records.get("progress", match.network)
   if (known !== undefined && known.generation > generation) return
@@ -76,7 +76,7 @@ const trackProgress = async (records: Records, { match, life }: Member, { genera
   })
 }
 
-const apply = async (records: Records, member: Member, origin: Origin): Promise<Array<Change>> => {
+const apply = async (records: Records, member: Member, origin: RequestOrigin): Promise<Array<Change>> => {
   const { match, life } = member
   const { id, network, cursor, alert } = match
   if (life <= (await lifeOf(records, id)) || (await isFromLostDatabase(records, member, origin.timestamp))) return []

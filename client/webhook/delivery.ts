@@ -10,20 +10,20 @@ export interface Member {
 }
 
 /** When a request was sent, and by which database. */
-export interface Origin {
+export interface RequestOrigin {
   readonly timestamp: number
   /** The generation of the database. Null if it was never restored, or the request had no context. */
   readonly generation: number | null
 }
 
-export interface Reset extends Origin {
+export interface Reset extends RequestOrigin {
   readonly id: string
   readonly after: Cursor
 }
 
 /** What the body and the headers of a request say together. */
 export type Delivery =
-  | { readonly type: "matches"; readonly members: ReadonlyArray<Member>; readonly origin: Origin }
+  | { readonly type: "matches"; readonly members: ReadonlyArray<Member>; readonly origin: RequestOrigin }
   | { readonly type: "retracted"; readonly matchId: string; readonly life: number }
   | { readonly type: "reset"; readonly network: string; readonly reset: Reset }
 

@@ -5,7 +5,7 @@ import { deliveryKey } from "./keys.ts"
 import { payloadProblems } from "./payload-problems.ts"
 import { NO_RESULT, type RecordedOutcome } from "./provider/outcome.ts"
 import {
-  type Found,
+  type LocatedDelivery,
   type InternalQueries,
   type ListError,
   makeQueries,
@@ -136,7 +136,7 @@ export const makeCommands = (
 
   /** Changes a delivery and publishes the change. Returns the new view, or null if its state was not in `from`. */
   const decide = Effect.fnUntraced(function* (
-    { store, row }: Found,
+    { store, row }: LocatedDelivery,
     operation: string,
     change: typeof startAgain,
     from: ReadonlyArray<DeliveryState>,

@@ -59,8 +59,8 @@ export interface Queries {
   readonly stuck: Effect.Effect<ReadonlyArray<StuckAction>, StoreFailed>
 }
 
-/** A delivery and its store. */
-export interface Found {
+/** A delivery and the store that holds it. */
+export interface LocatedDelivery {
   readonly store: Store
   readonly row: DeliveryRow
 }
@@ -74,7 +74,7 @@ export interface Part {
 
 /** The read operations for operators, with the further lookups that the commands need. */
 export interface InternalQueries extends Queries {
-  readonly find: (id: string) => Effect.Effect<Found, DeliveryNotFound | StoreFailed>
+  readonly find: (id: string) => Effect.Effect<LocatedDelivery, DeliveryNotFound | StoreFailed>
   readonly parts: (
     request: Omit<DeliveriesFilter, "state"> & {
       readonly states?: ReadonlyArray<DeliveryState>

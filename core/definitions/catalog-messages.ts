@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { messageOf, type MessageOptions, type Messages } from "../flow/message/messages.ts"
-import type { Origin } from "../flow/message/render.ts"
+import type { MatchOrigin } from "../flow/message/render.ts"
 import type { Cursor } from "../model/cursor.ts"
 import { levelsOf, severityOf } from "../model/resource.ts"
 import type { Match } from "../model/sink-event.ts"
@@ -12,7 +12,7 @@ import { pluginOfNetwork } from "./network-plugin.ts"
 import { namedNetwork } from "./watches/names.ts"
 import { vocabulariesOn } from "./watches/vocabularies.ts"
 
-type MatchDefinitions = Pick<Origin, "monitor" | "isFormer" | "correction">
+type MatchDefinitions = Pick<MatchOrigin, "monitor" | "isFormer" | "correction">
 
 /** Messages for the monitors and networks of a catalog. */
 export const catalogMessages = (

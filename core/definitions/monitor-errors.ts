@@ -1,6 +1,6 @@
 /* What is wrong with a monitor, as records. Its faults and its `error` derive from them. */
 import { Result } from "effect"
-import { type Found, shownTexts } from "../flow/pipeline/findings.ts"
+import { type StandingFinding, shownTexts } from "../flow/pipeline/findings.ts"
 import { codeOf, mayBeStreak, type SkippedStatus, skippedText } from "../flow/pipeline/skipped.ts"
 import { CAUSES, type FaultCode } from "../model/causes.ts"
 import { problemText } from "../model/problem.ts"
@@ -35,14 +35,17 @@ const FINDING_CODES = {
 
 const withCode =
   (code: FaultCode) =>
-  ({ subject, text, since, isOfService }: Found): MonitorProblem => ({
+  ({ subject, text, since, isOfService }: StandingFinding): MonitorProblem => ({
     code: isOfService ? "service_unread" : code,
     subject,
     text,
     since,
   })
 
-export const ofFindings = (level: Finding["level"], all: ReadonlyArray<Found>): ReadonlyArray<MonitorProblem> => {
+export const ofFindings = (
+  level: Finding["level"],
+  all: ReadonlyArray<StandingFinding>,
+): ReadonlyArray<MonitorProblem> => {
   const [code, waitCode] = FINDING_CODES[level]
   const [waits, found] = [all.filter(({ isWait }) => isWait), all.filter(({ isWait }) => !isWait)]
   const text = joined(shownTexts(found.slice(SEPARATE_FINDINGS)))

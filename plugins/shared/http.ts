@@ -11,8 +11,8 @@ import {
   Transient,
 } from "../../core/plugin/index.ts"
 
-/** Where requests go, with references resolved. */
-export interface Target {
+/** The URL and the headers of HTTP requests, with references resolved. */
+export interface HttpTarget {
   readonly url: URL
   /** The headers of each request, with their names in lower case. */
   readonly headers: Readonly<Record<string, string>>
@@ -47,7 +47,7 @@ export const resolveTarget = Effect.fnUntraced(function* (
   const fields = headers.map(({ field }) => field)
   const problems = fieldProblems([url, ...fields])
   if (problems.length > 0) return { problems, target: null }
-  const target: Target = {
+  const target: HttpTarget = {
     url: new URL(valueOf(url)),
     headers: Object.fromEntries(headers.map(({ name, field }) => [name, valueOf(field)])),
     secrets: fields.filter((field) => "isSecret" in field && field.isSecret).map(valueOf),

@@ -27,7 +27,8 @@ const SEARCH = operation(`query ($text: String, $network: ID, $after: String) {
 const EARLIER_SEARCH = textOf(SEARCH).replace(" isWaiting", "") as unknown as typeof SEARCH
 
 type Page = ResultOf<typeof SEARCH>
-type Found = Page["searchMonitors"]["edges"][number]["node"]
+/** A monitor as the search returns it. */
+type FoundMonitor = Page["searchMonitors"]["edges"][number]["node"]
 
 const age = (time: string, now: number) => formatDuration(Math.max(1_000, now - Date.parse(time)), 1)
 
@@ -40,7 +41,7 @@ const troubleOf = ({ state, errorCode, isLate }: Page["networks"][number]): stri
 }
 
 /** All that holds for a monitor, in the console's words. */
-const stateOf = (monitor: Found, { networks, unacknowledged }: Page, now: number): string => {
+const stateOf = (monitor: FoundMonitor, { networks, unacknowledged }: Page, now: number): string => {
   const { id, enabled, firing, error, isWaiting, warning, silences } = monitor
   const unseen = unacknowledged.groups.find((group) => group.monitor === id)
   const trouble = troubleOf(networks.find((one) => one.id === monitor.network.id)!)
@@ -59,7 +60,7 @@ const stateOf = (monitor: Found, { networks, unacknowledged }: Page, now: number
   return states.filter(Boolean).join(", ") || "enabled"
 }
 
-type Listed = Omit<Found, "network"> & { readonly network: string; readonly state: string }
+type Listed = Omit<FoundMonitor, "network"> & { readonly network: string; readonly state: string }
 
 const screenOf = (listed: ReadonlyArray<Listed>, now: number): string => {
   const rows = listed.map(({ id, network, state, severity, title, activity: { lastMatchAt } }): ReadonlyArray<Cell> => [

@@ -5,7 +5,7 @@ import { inSpan, isTraced, type SpanOptions } from "../../plugin/tracing.ts"
 import type { SinkRuntime } from "../sinks/sink-handle.ts"
 import { isUnauthorized } from "../sinks/sink-secret.ts"
 import type { DeadCause } from "../../storage/dead-letter.ts"
-import type { Outcome, Receipt } from "../../storage/storage.ts"
+import type { DeliveryOutcome, Receipt } from "../../storage/storage.ts"
 import { letterReason } from "../../storage/letter-reason.ts"
 
 /** The attempts of a delivery. The sender updates it as it goes, so that it also holds after an interruption. */
@@ -48,7 +48,7 @@ export type DeliveryResult = Delivered | Dead | { readonly _tag: "GivenUp" }
 export const GIVEN_UP = { _tag: "GivenUp" } as const
 
 /** The outcome of a row. `end` is null if it is delivered without an attempt. */
-export const outcomeOf = (seq: number, attempts: number, end: Death | Delivered | null): Outcome => {
+export const outcomeOf = (seq: number, attempts: number, end: Death | Delivered | null): DeliveryOutcome => {
   if (end !== null && "cause" in end) return { seq, state: "dead", attempts, reason: end.reason, cause: end.cause }
   const receipt = end?.receipts?.get(seq)
   const outcome = { seq, state: "delivered", attempts, reason: null } as const

@@ -3,7 +3,7 @@ import type { NetworkFault } from "../ownership/owned-network.ts"
 import type { DeliveryError } from "../../plugin/contract/error.ts"
 import type { SinkRuntime } from "../sinks/sink-handle.ts"
 import type { DeadLetterRow, DeadRetraction } from "../../storage/dead-letter.ts"
-import type { Outcome } from "../../storage/storage.ts"
+import type { DeliveryOutcome } from "../../storage/storage.ts"
 import { type Dead, deadOf, mayBlameAnother, outcomeOf } from "./attempts.ts"
 import { envelopeOf, type Row } from "./envelope.ts"
 import { AttemptBatch, type SenderContext } from "./attempt-batch.ts"
@@ -32,7 +32,7 @@ export const makeResend = (sender: {
   readonly calls: SinkCalls
   /** The lock that is held from the read of the dead letters until their outcomes are stored. */
   readonly resending: Semaphore.Semaphore
-  readonly settleLetter: (kind: Row["kind"], outcome: Outcome) => Effect.Effect<boolean, NetworkFault>
+  readonly settleLetter: (kind: Row["kind"], outcome: DeliveryOutcome) => Effect.Effect<boolean, NetworkFault>
   readonly pauseIfGone: (dead: Dead, runtime: SinkRuntime) => Effect.Effect<void>
 }): Resend => {
   const { sink, senderContext, calls, resending, settleLetter, pauseIfGone } = sender

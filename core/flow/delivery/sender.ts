@@ -4,7 +4,7 @@ import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import type { DeliveryError } from "../../plugin/contract/error.ts"
 import type { SinkRuntime } from "../sinks/sink-handle.ts"
 import { isUnauthorized } from "../sinks/sink-secret.ts"
-import type { Outcome } from "../../storage/storage.ts"
+import type { DeliveryOutcome } from "../../storage/storage.ts"
 import {
   type Dead,
   deadOf,
@@ -62,7 +62,7 @@ export interface Sender extends Pick<SinkCalls, "refresh" | "reset"> {
   /** An empty batch, for a collector. */
   readonly newBatch: () => AttemptBatch
   /** Stores the outcome of a dead letter that was sent again. Returns false if it is no longer a dead letter. */
-  readonly settleLetter: (kind: Row["kind"], outcome: Outcome) => Effect.Effect<boolean, NetworkFault>
+  readonly settleLetter: (kind: Row["kind"], outcome: DeliveryOutcome) => Effect.Effect<boolean, NetworkFault>
   /**
    * Pauses the sink if its receiver is permanently gone, unless the sink has changed since. A pause interrupts the sink's
    * deliveries, so `send` cannot do this before its caller has the result.

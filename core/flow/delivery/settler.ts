@@ -1,6 +1,6 @@
 import { type Cause, Clock, Effect, Latch, Queue } from "effect"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
-import type { Outcome, Tried } from "../../storage/storage.ts"
+import type { DeliveryOutcome, Tried } from "../../storage/storage.ts"
 import type { Slot } from "./checkpoint-tracker.ts"
 import { type DeliveryServices, Senders } from "./senders.ts"
 import type { WorkItem } from "./work-item.ts"
@@ -8,7 +8,7 @@ import type { WorkItem } from "./work-item.ts"
 /** How one row's delivery ended. */
 export interface Settlement {
   readonly item: WorkItem
-  readonly outcome: Outcome
+  readonly outcome: DeliveryOutcome
 }
 
 /** Stores the outcomes of a network's workers in group commits, and only then completes their slots. */

@@ -3,7 +3,7 @@ import type { Provenance } from "../../model/former-revision.ts"
 import { type Message, messageVariable, type Severity } from "../../model/message.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
 import type { Alert, Match } from "../../model/sink-event.ts"
-import { fitsMonitor, type Origin, renderMessage } from "./render.ts"
+import { fitsMonitor, type MatchOrigin, renderMessage } from "./render.ts"
 import { SentenceTemplate } from "./sentence.ts"
 import { templateOf } from "./words.ts"
 
@@ -50,7 +50,7 @@ export const messageProblemOf = (monitor: MonitorDefinition): string | null => {
  * The default message of some matches, as a variable for a monitor's template. Its text lacks the mark of a resolution
  * or reminder, which the result gets anyway.
  */
-const defaultOf = (matches: ReadonlyArray<Match>, origin: Origin) => {
+const defaultOf = (matches: ReadonlyArray<Match>, origin: MatchOrigin) => {
   const message = renderMessage(matches, origin)
   const marks = message.status !== "match" ? renderMessage(matches, origin, { sentence: "." }).text.length - 1 : 0
   return messageVariable({ ...message, text: message.text.slice(marks) })
@@ -75,7 +75,7 @@ const assumesRecovery = (template: string, { reason }: Alert): boolean =>
  */
 const sentenceOf = Effect.fnUntraced(function* (
   matches: ReadonlyArray<Match>,
-  origin: Origin,
+  origin: MatchOrigin,
   monitor: MonitorDefinition | undefined,
 ) {
   const { id, network, event, alert, sum, count } = matches.at(-1)!
@@ -105,7 +105,7 @@ const sentenceOf = Effect.fnUntraced(function* (
 /** Renders a message, with the monitor's own sentence if it has one that works. */
 export const messageOf = (
   matches: ReadonlyArray<Match>,
-  origin: Origin,
+  origin: MatchOrigin,
   options: MessageOptions = {},
 ): Effect.Effect<Message> =>
   sentenceOf(matches, origin, origin.monitor).pipe(

@@ -8,9 +8,9 @@ import { type Alert, isEscalation, type Match } from "../../model/sink-event.ts"
 import type { WordedAmount, WordedEvent } from "../../plugin/contract/wording.ts"
 import { consoleLinks } from "./console-links.ts"
 import { wordMatches } from "./gates.ts"
-import { type Origin, type Words, wordsOf } from "./words.ts"
+import { type MatchOrigin, type Words, wordsOf } from "./words.ts"
 
-export type { Origin }
+export type { MatchOrigin }
 
 export interface RenderOptions {
   readonly retracted?: boolean | undefined
@@ -113,7 +113,7 @@ const urlsIn = (text: string): ReadonlyArray<URL> =>
  * Returns the URLs in a sentence whose host the operator wrote in the template or a label. Others are left out, because
  * `{{ a }}/{{ b }}` can print a URL from an event too.
  */
-const ownUrlsIn = (sentence: string, monitor: Origin["monitor"]): ReadonlyArray<URL> => {
+const ownUrlsIn = (sentence: string, monitor: MatchOrigin["monitor"]): ReadonlyArray<URL> => {
   const urls = urlsIn(sentence)
   if (urls.length === 0) return urls
   const written = [monitor?.message ?? "", ...Object.values(monitor?.labels ?? {})].flatMap(urlsIn)
@@ -136,7 +136,7 @@ const linksOf = ({ links = [] }: WordedEvent, own: ReadonlyArray<URL>): Readonly
  * The monitor's title, followed by the addresses whose controller it watches. The controller is not named after them,
  * because it may be a thief. A step of a plan, such as a proposal, need not affect their control.
  */
-const titleOf = ({ monitor, controlled = [] }: Origin, { label }: Words, { isProgress }: WordedEvent): string =>
+const titleOf = ({ monitor, controlled = [] }: MatchOrigin, { label }: Words, { isProgress }: WordedEvent): string =>
   controlled.length === 0 || monitor?.title === undefined
     ? (monitor?.title ?? "")
     : `${monitor.title} (${isProgress ? "which" : "affects who"} controls ${firstFew(controlled, 3, label)})`
@@ -145,11 +145,15 @@ const titleOf = ({ monitor, controlled = [] }: Origin, { label }: Words, { isPro
  * Whether `origin.monitor` can describe an alert. It cannot if it comes from the edit that ended the alert, because its
  * selector, gate and template are then not the alert's.
  */
-export const fitsMonitor = (alert: Alert | undefined, { isFormer }: Origin): boolean =>
+export const fitsMonitor = (alert: Alert | undefined, { isFormer }: MatchOrigin): boolean =>
   alert?.reason !== "monitor_edited" || isFormer === true
 
 /** Renders one match, or the members of a gate's digest (at least one). It is pure and never throws. */
-export const renderMessage = (matches: ReadonlyArray<Match>, origin: Origin, options: RenderOptions = {}): Message => {
+export const renderMessage = (
+  matches: ReadonlyArray<Match>,
+  origin: MatchOrigin,
+  options: RenderOptions = {},
+): Message => {
   const match = matches.at(-1)!
   const { alert, monitor: id, network } = match
   const { retracted = false, test = false } = options

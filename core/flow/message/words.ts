@@ -17,7 +17,7 @@ import {
 } from "../../plugin/contract/wording.ts"
 
 /** What is known about the origin of a match. Pass the same objects again: what is derived from them is cached. */
-export interface Origin {
+export interface MatchOrigin {
   readonly monitor?: MonitorDefinition | undefined
   /** Whether `monitor` is a former revision, which is known to have made the match. */
   readonly isFormer?: boolean
@@ -63,7 +63,7 @@ const checkedUnit = checked(WordedUnit)
 const checkedText = checked(Schema.String)
 
 /** A monitor's `message`, with its source's corrections. */
-export const templateOf = (written: string, { source }: Origin): string =>
+export const templateOf = (written: string, { source }: MatchOrigin): string =>
   checkedText(() => source?.wording?.template?.(written)) ?? written
 
 /** Derives a value once for each version of a plugin and part of a definition. */
@@ -109,7 +109,7 @@ export const wordingContextOf = ({
   network,
   source,
   vocabularyOf,
-}: Origin): WordingContext<unknown, unknown> => {
+}: MatchOrigin): WordingContext<unknown, unknown> => {
   const names = namesOf(source, network?.names)
   return {
     selector: selectorOf(source, monitor?.selector),
@@ -120,7 +120,7 @@ export const wordingContextOf = ({
   }
 }
 
-export const wordsOf = (origin: Origin): Words => {
+export const wordsOf = (origin: MatchOrigin): Words => {
   const wording = origin.source?.wording
   const known = wordingContextOf({ ...origin, monitor: wording && origin.monitor })
   const used = new Set<string>()

@@ -1,6 +1,6 @@
 import { Context, Effect, Metric, Record } from "effect"
 import { exposeGauge } from "../../base/gauge.ts"
-import type { DeliveryRow, Minted, NewMatch, Outcome } from "../../storage/storage.ts"
+import type { DeliveryRow, Minted, NewMatch, DeliveryOutcome } from "../../storage/storage.ts"
 
 /** Histogram boundaries in seconds. They cover both following the head and catching up. */
 const AGES = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 30, 60, 300, 1800, 3600, 86_400]
@@ -109,7 +109,7 @@ export class NetworkMetrics {
 
   /** Counts settled deliveries by sink, kind and outcome. */
   settled(
-    deliveries: ReadonlyArray<{ readonly item: { readonly row: DeliveryRow }; readonly outcome: Outcome }>,
+    deliveries: ReadonlyArray<{ readonly item: { readonly row: DeliveryRow }; readonly outcome: DeliveryOutcome }>,
     now: number,
   ): void {
     for (const [sink, ofSink] of Map.groupBy(deliveries, ({ item }) => item.row.sink)) {

@@ -15,7 +15,8 @@ const STORED_SUBJECTS = 20
 /** The subject under which a monitor's first repetition is stored among its errors of decoding. */
 const REPETITION = "repetition"
 
-export interface Found extends Pick<Finding, "isWait" | "isOfService"> {
+/** A problem that was found with a monitor and has not cleared yet. */
+export interface StandingFinding extends Pick<Finding, "isWait" | "isOfService"> {
   readonly subject: string
   readonly text: string
   /** When the problem was first found, in ms since 1970, if that is known. */
@@ -23,7 +24,7 @@ export interface Found extends Pick<Finding, "isWait" | "isOfService"> {
 }
 
 /** The texts of the first few findings, and a line that counts the rest. */
-export const shownTexts = (found: ReadonlyArray<Found>): ReadonlyArray<string> => {
+export const shownTexts = (found: ReadonlyArray<StandingFinding>): ReadonlyArray<string> => {
   const texts = found.slice(0, SHOWN_PROBLEMS).map(({ text }) => text)
   return found.length > texts.length
     ? [...texts, `and ${found.length - texts.length} more, which the log lists`]
@@ -32,7 +33,7 @@ export const shownTexts = (found: ReadonlyArray<Found>): ReadonlyArray<string> =
 
 /** The problems that a source has found with one revision of a monitor. They last across runs of the source. */
 export class Findings {
-  readonly #problems = new Map<string, Known & Pick<Found, "since">>()
+  readonly #problems = new Map<string, Known & Pick<StandingFinding, "since">>()
   readonly #decoded = new Set<string>()
   #undecodable: ReadonlyArray<SkippedRange> = []
   #firstRepetition: SkippedRange | null = null
@@ -116,7 +117,7 @@ export class Findings {
   }
 
   /** The problems of a level, oldest first. */
-  at(level: Finding["level"]): ReadonlyArray<Found> {
+  at(level: Finding["level"]): ReadonlyArray<StandingFinding> {
     return [...this.#problems].flatMap(([subject, one]) =>
       one.level === level
         ? [{ subject, text: this.#textOf(one), since: one.since, isWait: one.isWait, isOfService: one.isOfService }]

@@ -8,7 +8,7 @@ import type { JsonObject } from "../../model/fields.ts"
 import { gateFieldsOf, type Match } from "../../model/sink-event.ts"
 import { type ActiveMonitor, interestOf } from "../../flow/pipeline/interest-versions.ts"
 import { type SourceError, SourceUnavailable } from "../../plugin/contract/error.ts"
-import type { Absent, Found, Subject } from "../../plugin/contract/locate.ts"
+import type { Absent, CanonicalSubject, Subject } from "../../plugin/contract/locate.ts"
 import type { Interest, Source, SourceBatch, SourceHead } from "../../plugin/contract/source.ts"
 import type { StorageError } from "../../storage/error.ts"
 import { covers } from "../../storage/operations/pruned-ranges.ts"
@@ -29,7 +29,7 @@ const MAX_RETRACTED = 1000
 
 const eventOf = ({ payload }: StoredMatch): JsonObject => (JSON.parse(payload) as Match).event
 
-type Place = Omit<Found, "hash"> & { readonly hash: string | null }
+type Place = Omit<CanonicalSubject, "hash"> & { readonly hash: string | null }
 
 const locate = Effect.fnUntraced(function* (
   source: Source<unknown>,

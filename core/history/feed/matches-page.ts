@@ -12,7 +12,7 @@ import {
   itemFilter,
   newestOf,
   OLDEST,
-  type Origin,
+  type TokenScope,
   type Positions,
   positionsBefore,
   staleness,
@@ -20,18 +20,19 @@ import {
 import { awaitSlice } from "./time-slices.ts"
 import { matchView } from "./view.ts"
 
-type Request = MatchesRequest & Origin
+type Request = MatchesRequest & TokenScope
 
-interface Found {
+/** The network and the key of a match that a search found, by which its row is read. */
+interface MatchLocation {
   readonly network: string
   readonly key: MatchKey
 }
 
 /** Reads the rows of a page. It ends early if they are large, and leaves out what was pruned meanwhile. */
-const readRows = Effect.fnUntraced(function* (found: ReadonlyArray<Found>, limit: number) {
+const readRows = Effect.fnUntraced(function* (found: ReadonlyArray<MatchLocation>, limit: number) {
   const storage = yield* Storage
   const size = new PageSize<MatchRow>(MAX_PAGE, ({ payload }) => payload.length)
-  const page: Array<Found & { readonly row: MatchRow }> = []
+  const page: Array<MatchLocation & { readonly row: MatchRow }> = []
   let payload = 0
   for (let next = 0; next < Math.min(found.length, limit);) {
     yield* awaitSlice
@@ -51,7 +52,10 @@ const readRows = Effect.fnUntraced(function* (found: ReadonlyArray<Found>, limit
   return { page, hasMore: found.length > limit }
 })
 
-const itemOf = (cursor: string, { key, row }: Found & { readonly row: MatchRow }): MatchPage["items"][number] => ({
+const itemOf = (
+  cursor: string,
+  { key, row }: MatchLocation & { readonly row: MatchRow },
+): MatchPage["items"][number] => ({
   cursor,
   match: matchView(row),
   life: row.life,
@@ -87,7 +91,7 @@ export const searchesOf = (
 /** The oldest matches, network by network. The first page records the newest positions, and later pages stop there. */
 const firstPage = Effect.fnUntraced(function* (request: Request, monitors: MonitorTable, extent: Extent) {
   const limit = clampPage(request.first)
-  const found: Array<Found> = []
+  const found: Array<MatchLocation> = []
   for (const search of searchesOf(request, monitors, extent, limit + 1)) {
     while (found.length <= limit) {
       if (search.head === undefined) yield* search.seek
@@ -130,7 +134,7 @@ const isNewer = (a: MatchKey, b: MatchKey): boolean => {
 /** The newest matches. Each network keeps the order of its feed, and networks are merged by event time. */
 const lastPage = Effect.fnUntraced(function* (request: Request, monitors: MonitorTable, extent: Extent) {
   const limit = clampPage(request.last)
-  const found: Array<Found> = []
+  const found: Array<MatchLocation> = []
   const searches = searchesOf(request, monitors, extent, Math.ceil(limit / extent.upTo.size) + 1)
   for (const search of searches) yield* search.seek
   while (true) {

@@ -19,8 +19,8 @@ export interface Token {
   readonly database?: number
 }
 
-/** What a token is valid for. */
-export interface Origin {
+/** The network and the database for which a position token is valid. */
+export interface TokenScope {
   /** The network that the request names. Without one, the token is for all networks. */
   readonly network?: string | undefined
   /** The database's id. A token from before 0.4.0 lacks it, and is valid for any database. */
@@ -47,7 +47,7 @@ const onlyNetwork = (positions: Positions): string | undefined => {
 }
 
 export const encodePosition = (
-  { network, database }: Origin,
+  { network, database }: TokenScope,
   positions: Positions,
   bound?: Positions,
   item?: string,
@@ -61,7 +61,7 @@ export const encodePosition = (
 }
 
 /** Reads a token for a request, or says why it cannot be used. */
-export const decodePosition = (text: string, { network, database }: Origin): Token | InvalidPosition => {
+export const decodePosition = (text: string, { network, database }: TokenScope): Token | InvalidPosition => {
   if (text === OLDEST) return { positions: new Map(), bound: null }
   const parts = parseParts(text)
   if (parts !== null && parts[0] !== VERSION)
@@ -153,7 +153,7 @@ const isCritical = (item: StoredFeedItem): boolean =>
   item.kind === "match" ? isCriticalIn(item.payload) : item.isCritical === true
 
 /** A request's filter, in storage's terms. */
-export interface ItemFilter extends Origin {
+export interface ItemFilter extends TokenScope {
   readonly monitor?: string
   readonly kinds: ReadonlyArray<"match" | "retracted">
   readonly strict?: boolean
@@ -165,7 +165,7 @@ export interface ItemFilter extends Origin {
  * created it.
  */
 export const itemFilter = (
-  { network, database, monitor, severity }: MatchFilter & Origin,
+  { network, database, monitor, severity }: MatchFilter & TokenScope,
   kinds: ItemFilter["kinds"],
   monitors: MonitorTable,
 ): ItemFilter => ({

@@ -1,4 +1,4 @@
-import { type Origin, wordsOf } from "../../flow/message/words.ts"
+import { type MatchOrigin, wordsOf } from "../../flow/message/words.ts"
 import type { Plotted } from "../../flow/pipeline/values/plotted.ts"
 import type { Point, ValueHistory } from "../../model/value-history.ts"
 
@@ -40,7 +40,7 @@ export interface ValuesFilter {
 export const describeValues = (
   { members }: ValueHistory,
   { paths, showKey }: Plotted,
-  origin: Origin & { readonly monitor: object },
+  origin: MatchOrigin & { readonly monitor: object },
   { key: wanted, since = -Infinity, until = Infinity }: ValuesFilter = {},
 ): ReadonlyArray<MemberValues> => {
   const words = wordsOf(origin)

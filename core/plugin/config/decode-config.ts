@@ -36,10 +36,11 @@ const decode = <A>(
   schema: Schema.Codec<A, any>,
   input: unknown,
   sensitive: ReadonlyArray<string>,
-  select: (problems: ReadonlyArray<Found>) => ReadonlyArray<Found>,
+  select: (problems: ReadonlyArray<DecodingProblem>) => ReadonlyArray<DecodingProblem>,
 ): Result.Result<A, ReadonlyArray<Problem>> => {
   const place: Place = { input, sensitive, path: [], ast: schema.ast, hidden: false }
-  const shown = (problems: ReadonlyArray<Found>) => distinct(problems.map((one) => withoutValueInKey(one, place)))
+  const shown = (problems: ReadonlyArray<DecodingProblem>) =>
+    distinct(problems.map((one) => withoutValueInKey(one, place)))
   if (takesNoKeys(schema.ast)) {
     const problems = explainEmpty(place)
     if (problems.length > 0) return Result.fail(shown(problems))
@@ -62,7 +63,7 @@ const takesNoKeys = (ast: SchemaAST.AST): boolean =>
   ast._tag === "Objects" && ast.propertySignatures.length === 0 && ast.indexSignatures.length === 0
 
 /** The message for an unknown key, with a suggestion or the list of known keys. */
-const unknownKey = (key: string, ast: SchemaAST.AST): Pick<Found, "message" | "isForeignKey"> => {
+const unknownKey = (key: string, ast: SchemaAST.AST): Pick<DecodingProblem, "message" | "isForeignKey"> => {
   if (ast._tag !== "Objects") return { message: "is not accepted here" }
   const known = ast.propertySignatures.map(({ name }) => String(name))
   if (known.length === 0)
@@ -101,7 +102,7 @@ const editDistance = (a: string, b: string): number => {
   return previous[b.length]!
 }
 
-const explainEmpty = (place: Place): ReadonlyArray<Found> => {
+const explainEmpty = (place: Place): ReadonlyArray<DecodingProblem> => {
   const { input, ast } = place
   return Predicate.isObject(input)
     ? Object.keys(input).map((key) => ({ path: [key], ...unknownKey(key, ast), isUnknownKey: true }))
@@ -119,7 +120,8 @@ interface Place {
   readonly hidden: boolean
 }
 
-interface Found extends Pick<Problem, "message" | "omitted"> {
+/** A problem that decoding found, before it is masked and becomes a `Problem`. */
+interface DecodingProblem extends Pick<Problem, "message" | "omitted"> {
   readonly path: ReadonlyArray<string>
   /** The message is the schema's own. */
   readonly own?: boolean
@@ -128,7 +130,7 @@ interface Found extends Pick<Problem, "message" | "omitted"> {
   readonly isForeignKey?: boolean
 }
 
-const explain = (issue: SchemaIssue.Issue, place: Place): ReadonlyArray<Found> => {
+const explain = (issue: SchemaIssue.Issue, place: Place): ReadonlyArray<DecodingProblem> => {
   const { path } = place
   switch (issue._tag) {
     case "Pointer":
@@ -168,7 +170,7 @@ const countOf = (issues: ReadonlyArray<SchemaIssue.Issue>): number =>
     return count + (issue._tag === "Composite" ? countOf(issue.issues) : 1)
   }, 0)
 
-const explainFilter = (issue: SchemaIssue.Filter, place: Place): ReadonlyArray<Found> => {
+const explainFilter = (issue: SchemaIssue.Filter, place: Place): ReadonlyArray<DecodingProblem> => {
   const { path } = place
   const words = worded(place, issue.filter.annotations)
   if (words !== undefined) return [words]
@@ -178,7 +180,7 @@ const explainFilter = (issue: SchemaIssue.Filter, place: Place): ReadonlyArray<F
 }
 
 /** Reports the problems of the union member that fits best, or else what the union accepts. */
-const explainUnion = (issue: SchemaIssue.AnyOf, place: Place): ReadonlyArray<Found> => {
+const explainUnion = (issue: SchemaIssue.AnyOf, place: Place): ReadonlyArray<DecodingProblem> => {
   const { path } = place
   const words = worded(place, issue.ast.annotations)
   if (words !== undefined) return [words]
@@ -197,7 +199,7 @@ const explainUnion = (issue: SchemaIssue.AnyOf, place: Place): ReadonlyArray<Fou
 }
 
 /** The problem with the schema's own message, if it has one. */
-const worded = ({ path }: Place, annotations: object | undefined): Found | undefined => {
+const worded = ({ path }: Place, annotations: object | undefined): DecodingProblem | undefined => {
   const message = annotated(annotations, "message")
   return message === undefined ? undefined : { path, message, own: true }
 }
@@ -269,7 +271,7 @@ const NAME = /^(?:\d{1,6}|(?=[\w-]{1,24}(?![\w-]))[A-Za-z][a-z_]*(?:-[A-Za-z]+|[
  * Masks the key in a problem if it may be a secret. Between braces, YAML reads any stray text as a key without a value,
  * also a secret or its part after a comma.
  */
-const withoutValueInKey = (problem: Found, root: Place): Found => {
+const withoutValueInKey = (problem: DecodingProblem, root: Place): DecodingProblem => {
   const { path, isUnknownKey = false } = problem
   const [key = "", masked] = [path.at(-1), path.map(maskKey)]
   const isStray = (isUnknownKey || isSensitive(path, root.sensitive)) && valueAt({ ...root, path }) === null
@@ -282,7 +284,7 @@ const withoutValueInKey = (problem: Found, root: Place): Found => {
 }
 
 /** Removes duplicates: several checks of one value can give the same message. */
-const distinct = (problems: ReadonlyArray<Found>): ReadonlyArray<Problem> =>
+const distinct = (problems: ReadonlyArray<DecodingProblem>): ReadonlyArray<Problem> =>
   firstProblems([
     ...new Map(
       problems.map(({ path, message, omitted }) => [

@@ -10,8 +10,8 @@ interface Known {
   readonly includes: (event: JsonObject) => boolean
 }
 
-/** A subject that is on the canonical chain. */
-export interface Found extends Known {
+/** A transaction or block that is on the canonical chain. */
+export interface CanonicalSubject extends Known {
   readonly _tag: "Found"
   readonly primary: number
   readonly hash: string
@@ -35,4 +35,4 @@ export interface Malformed {
   readonly expected: string
 }
 
-export type Located = Found | Absent | Malformed
+export type Located = CanonicalSubject | Absent | Malformed

@@ -18,7 +18,8 @@ export interface Server {
   readonly reachable: boolean
 }
 
-export type Target = { readonly server: string } | { readonly ownerOf: string }
+/** The server that a request goes to: the one with an address, or the one that owns a network. */
+export type ClusterRecipient = { readonly server: string } | { readonly ownerOf: string }
 
 export interface ClusterOperations {
   /** This server's address; null outside a cluster. */
@@ -38,7 +39,7 @@ export interface ClusterOperations {
    *
    * @internal
    */
-  readonly request: (target: Target, topic: string, body: unknown) => Effect.Effect<unknown, Unreachable>
+  readonly request: (target: ClusterRecipient, topic: string, body: unknown) => Effect.Effect<unknown, Unreachable>
   /** @internal Answers the requests of a topic until the scope closes. */
   readonly handle: (
     topic: string,
@@ -46,7 +47,7 @@ export interface ClusterOperations {
   ) => Effect.Effect<void, never, Scope.Scope>
 }
 
-export const describeTarget = (target: Target): string =>
+export const describeTarget = (target: ClusterRecipient): string =>
   "server" in target ? `server ${target.server}` : `the owner of network "${target.ownerOf}"`
 
 const NO_CLUSTER = "this server is not in a cluster; set BLOCKWATCHER_CLUSTER_ADDRESS on every server"

@@ -1,7 +1,7 @@
 import { Effect, Schedule } from "effect"
 import { Conflict, NotFound } from "../../definitions/error.ts"
 import { describeHolder } from "../../storage/holder.ts"
-import { type ClusterOperations, describeTarget, type Server, type Target } from "./cluster.ts"
+import { type ClusterOperations, describeTarget, type Server, type ClusterRecipient } from "./cluster.ts"
 import { Unreachable } from "./error.ts"
 import { serverOf } from "./leases.ts"
 import { IDLE_LOAD } from "./load.ts"
@@ -43,7 +43,7 @@ export const makeOperations = (parts: Parts["Service"]): ClusterOperations => {
       return Effect.fail(new NotFound({ resource: `server "${address}"`, known: all.map((server) => server.address) }))
     })
 
-  const addressOf = Effect.fnUntraced(function* (target: Target) {
+  const addressOf = Effect.fnUntraced(function* (target: ClusterRecipient) {
     const unreachable = (reason: string) => new Unreachable({ target: describeTarget(target), sent: false, reason })
     if ("server" in target) {
       const isMember = target.server === self.address || remotes.all.has(target.server)

@@ -1,6 +1,6 @@
 import { Clock, Effect } from "effect"
 import { OwnedNetwork } from "../../flow/ownership/owned-network.ts"
-import { type Outcome, Storage } from "../../storage/storage.ts"
+import { type DeliveryOutcome, Storage } from "../../storage/storage.ts"
 import { letterReason } from "../../storage/letter-reason.ts"
 
 /** Rows per transaction, which keeps it to a few ms. */
@@ -24,7 +24,13 @@ export const settleDeletedSinks = Effect.gen(function* () {
       const rows = yield* storage.owed(network, sink, { afterSeq, limit: PAGE })
       if (rows.length === 0) break
       const dead = rows.map((row) => {
-        const outcome: Outcome = { seq: row.seq, state: "dead", attempts: row.attempts, reason, cause: "permanent" }
+        const outcome: DeliveryOutcome = {
+          seq: row.seq,
+          state: "dead",
+          attempts: row.attempts,
+          reason,
+          cause: "permanent",
+        }
         return { item: { row }, outcome }
       })
       yield* storage.settle(owner, { outcomes: dead.map(({ outcome }) => outcome), offered: [] })

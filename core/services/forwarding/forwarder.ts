@@ -2,7 +2,7 @@ import { Cause, Context, Effect, Result, Schema } from "effect"
 import { currentRequester } from "../../definitions/audit/changes.ts"
 import { carryOut, makeOperation } from "../../definitions/audit/operation.ts"
 import { Actor, AuditRequest } from "../../definitions/audit/request.ts"
-import { Cluster, describeTarget, type Target } from "../../runtime/cluster/cluster.ts"
+import { Cluster, describeTarget, type ClusterRecipient } from "../../runtime/cluster/cluster.ts"
 import { Unreachable } from "../../runtime/cluster/error.ts"
 import { Conflict } from "../../definitions/error.ts"
 import { StorageError } from "../../storage/error.ts"
@@ -68,7 +68,7 @@ export const makeForwarder = Effect.gen(function* () {
       }),
     )
 
-    return Effect.fnUntraced(function* (target: Target, input: I): Effect.fn.Return<A, E | ForwardingError> {
+    return Effect.fnUntraced(function* (target: ClusterRecipient, input: I): Effect.fn.Return<A, E | ForwardingError> {
       if ("server" in target && target.server === address) return yield* handler(input)
       const remote = describeTarget(target)
       const { actor, operation: open } = yield* currentRequester

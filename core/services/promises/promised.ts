@@ -6,12 +6,13 @@ import { declarationsOf, type Offered, type Services } from "../operation-table.
 
 type Iterated<A> = [A] extends [Stream.Stream<infer Item, unknown>] ? AsyncIterableIterator<Item> : A
 
-type Outcome<A> = [A] extends [Effect.Effect<infer Value, unknown>] ? Promise<Iterated<Value>> : Iterated<A>
+/** What an operation returns in the promise API: an effect becomes a promise, and a stream an async iterator. */
+type PromisedResult<A> = [A] extends [Effect.Effect<infer Value, unknown>] ? Promise<Iterated<Value>> : Iterated<A>
 
 type PromisedMember<M> = [M] extends [Effect.Effect<unknown, unknown> | Stream.Stream<unknown, unknown>]
-  ? () => Outcome<M>
+  ? () => PromisedResult<M>
   : [M] extends [(...values: infer P) => infer A]
-    ? (...values: { [I in keyof P]: Argument<P[I]> }) => Outcome<A>
+    ? (...values: { [I in keyof P]: Argument<P[I]> }) => PromisedResult<A>
     : M
 
 /** A service for programs without Effect. A member that is an Effect or a Stream becomes a function without arguments. */

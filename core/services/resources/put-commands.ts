@@ -26,7 +26,8 @@ export interface PutOptions {
   readonly validateOnly?: boolean
 }
 
-type Outcome<View> = Effect.Effect<View, Refused | Conflict | StorageError>
+/** The effect that a put returns. It succeeds with the view of the resource. */
+type PutEffect<View> = Effect.Effect<View, Refused | Conflict | StorageError>
 
 /**
  * The overloads of a put. The first lets an editor complete keys. The one for `unknown` must be last, because inference
@@ -34,8 +35,8 @@ type Outcome<View> = Effect.Effect<View, Refused | Conflict | StorageError>
  */
 type Put<Input, View> = {
   /** Creates or replaces the resource. The input is checked when the call runs. */
-  (input: Input, options?: PutOptions): Outcome<View>
-  (input: unknown, options?: PutOptions): Outcome<View>
+  (input: Input, options?: PutOptions): PutEffect<View>
+  (input: unknown, options?: PutOptions): PutEffect<View>
 }
 
 /** Creates or replaces one resource. */

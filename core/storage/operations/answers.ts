@@ -6,14 +6,15 @@ import { type Database, type Read, run, type Write } from "../queries.ts"
 import { anyOf, GREATEST, insertedRows, sql } from "../sql.ts"
 import type { MonitorProgress } from "../stored.ts"
 
-type Found = Read<ReadonlyArray<StoredAnswer>>
+/** A read that returns stored answers. */
+type AnswersRead = Read<ReadonlyArray<StoredAnswer>>
 
 export type SkippedOfMonitor = Required<Pick<MonitorProgress, "id" | "matchRevision" | "skipped">>
 
 /** What sources read and cannot read again (`Answers` of the plugin contract), and what they could not read. */
 export interface AnswerOperations {
-  readonly answers: (network: string, keys: ReadonlyArray<string>, from: number, to: number) => Found
-  readonly answersBefore: (network: string, key: string, primary: number) => Found
+  readonly answers: (network: string, keys: ReadonlyArray<string>, from: number, to: number) => AnswersRead
+  readonly answersBefore: (network: string, key: string, primary: number) => AnswersRead
   readonly putAnswers: (owner: Owner, answers: ReadonlyArray<StoredAnswer>) => Write<void>
   /** Replaces the `skipped` of those monitors that still have this revision. */
   readonly putSkipped: (owner: Owner, monitors: ReadonlyArray<SkippedOfMonitor>) => Write<void>

@@ -91,9 +91,14 @@ export function* storedLives(network: string, matches: ReadonlyArray<MatchKey>):
 }
 
 /** Whether a sink has a match. "has" includes a delivery that is on its way. */
-type Verdict = "has" | "lacks" | "deadLetter" | Doubt
+type RecipientStatus = "has" | "lacks" | "deadLetter" | Doubt
 
-const verdictOf = (sink: string, { primary }: Cursor, stored: Life | undefined, pruned: PrunedHistory): Verdict => {
+const verdictOf = (
+  sink: string,
+  { primary }: Cursor,
+  stored: Life | undefined,
+  pruned: PrunedHistory,
+): RecipientStatus => {
   const own = stored?.recipients.filter((one) => one.sink === sink) ?? []
   // A sink keeps a retracted life until it gets the retraction.
   const kind = stored?.isCanonical ? "match" : "retracted"

@@ -17,7 +17,7 @@ import { type EventTerms, OUTBOX_SINK } from "../events.ts"
 import type { Owner } from "../network-row.ts"
 import { all, type Database, ONCE, type Queries, type Read, run, type Write } from "../queries.ts"
 import { among, anyOf, equalities, indexedBy, MATCH_OF, type Sql, sql, unindexed } from "../sql.ts"
-import { DELIVERY_FIELDS, type DeliveryRow, type Outcome, SENT_PAYLOAD, toDeliveryRow } from "./deliveries.ts"
+import { DELIVERY_FIELDS, type DeliveryRow, type DeliveryOutcome, SENT_PAYLOAD, toDeliveryRow } from "./deliveries.ts"
 import { letterNetworks, SUMMARY } from "./letter-groups.ts"
 import { MAY_MISS_LATER_LIFE } from "./match-search.ts"
 import { TO_ACTIONS } from "./outbox.ts"
@@ -58,7 +58,7 @@ export interface DeadLetterOperations {
    * time, and gets the new attempts, reason and cause. Returns false and changes nothing if the row is no longer a dead
    * letter. With `terms`, a canonical match for the outbox sink becomes an event in the same transaction.
    */
-  readonly replayed: (owner: Owner, outcome: Outcome, terms?: EventTerms) => Write<boolean>
+  readonly replayed: (owner: Owner, outcome: DeliveryOutcome, terms?: EventTerms) => Write<boolean>
   /** Discards dead letters and returns their number. Their matches can still be retracted. */
   readonly discard: (owner: Owner, seqs: ReadonlyArray<number>) => Write<number>
   /**

@@ -49,7 +49,7 @@ export interface Digest {
 }
 
 /** How a delivery ended. `attempts` is the total. */
-export interface Outcome {
+export interface DeliveryOutcome {
   readonly seq: number
   readonly state: "delivered" | "dead"
   readonly attempts: number
@@ -70,7 +70,7 @@ export interface Original {
 }
 
 export interface SettleInput {
-  readonly outcomes: ReadonlyArray<Outcome>
+  readonly outcomes: ReadonlyArray<DeliveryOutcome>
   readonly offered: ReadonlyArray<number>
   readonly digests?: ReadonlyArray<Digest>
   /** Attempt counts for the next run to continue from. */
@@ -210,7 +210,11 @@ export const restOfSettle = (network: string, { outcomes, unsent = [] }: SettleI
     ? null
     : storeRest(network, outcomes, unsent)
 
-function* storeRest(network: string, outcomes: ReadonlyArray<Outcome>, unsent: ReadonlyArray<number>): Queries<void> {
+function* storeRest(
+  network: string,
+  outcomes: ReadonlyArray<DeliveryOutcome>,
+  unsent: ReadonlyArray<number>,
+): Queries<void> {
   yield* putReceipts(network, outcomes)
   yield* run(deliverySql.takeBackOffers, network, unsent)
 }

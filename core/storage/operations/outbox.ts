@@ -9,7 +9,7 @@ import { ENCODING, type EventTerms, type MatchState, matchType, OUTBOX_SINK } fr
 import type { Owner } from "../network-row.ts"
 import { all, type Database, type Read, run, type Write, type Writes } from "../queries.ts"
 import { anyOf, indexedBy, JOIN, sql, unindexed } from "../sql.ts"
-import { type Outcome, UNDELIVERED } from "./deliveries.ts"
+import { type DeliveryOutcome, UNDELIVERED } from "./deliveries.ts"
 import { addEvents } from "./unconfirmed.ts"
 
 /** A sink whose deliveries commit with the match, as events. No worker sends them. */
@@ -34,7 +34,7 @@ export interface Outbox {
    * Stores the outcome of a dead letter's replay, and writes its event for the actions in the same transaction. Returns
    * false if the row is no longer a dead letter.
    */
-  readonly replayed: (owner: Owner, outcome: Outcome) => Write<boolean>
+  readonly replayed: (owner: Owner, outcome: DeliveryOutcome) => Write<boolean>
 }
 
 export interface OutboxOperations {

@@ -1,7 +1,8 @@
 import type { ChannelModel, ConfirmChannel, Message } from "amqplib"
 import type { BrokerMessage } from "../../shared/broker/message.ts"
 
-export interface Target {
+/** The exchange and the routing key with which a message is published. */
+export interface AmqpRoute {
   /** The exchange's name. It is empty for the default exchange, which routes to the queue that the key names. */
   readonly exchange: string
   readonly routingKey: string
@@ -20,7 +21,7 @@ export interface Channel {
 /** Opens a channel with publisher confirms. The broker closes it at the first error. */
 export const openChannel = async (
   model: ChannelModel,
-  { exchange, routingKey }: Target,
+  { exchange, routingKey }: AmqpRoute,
   onClose: () => void,
 ): Promise<Channel> => {
   const channel: ConfirmChannel = await model.createConfirmChannel()

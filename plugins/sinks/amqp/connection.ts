@@ -4,7 +4,7 @@ import { type Connection, countStored } from "../../shared/broker/connection.ts"
 import type { BrokerMessage } from "../../shared/broker/message.ts"
 import type { Endpoint } from "../../shared/broker/settings.ts"
 import { connectSocket } from "../../shared/broker/socket.ts"
-import { type Channel, openChannel, type Target } from "./channel.ts"
+import { type Channel, openChannel, type AmqpRoute } from "./channel.ts"
 import { logIn } from "./client.ts"
 import { type Failure, failuresOf, loginFailure, sizeLimitOf } from "./errors.ts"
 
@@ -14,7 +14,7 @@ import { type Failure, failuresOf, loginFailure, sizeLimitOf } from "./errors.ts
  */
 export const connect = Effect.fnUntraced(function* (
   endpoint: Endpoint,
-  target: Target,
+  target: AmqpRoute,
 ): Effect.fn.Return<Connection, Transient, Egress | Scope.Scope> {
   const socket = yield* connectSocket(endpoint)
   const model = yield* Effect.mapError(logIn(socket, endpoint), (error) => loginFailure(endpoint, error))

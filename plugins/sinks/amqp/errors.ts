@@ -2,7 +2,7 @@ import { type DeliveryError, TooLarge, Transient } from "../../../core/plugin/in
 import { type Endpoint, formatAddress } from "../../shared/broker/settings.ts"
 import { socketFailure } from "../../shared/broker/socket.ts"
 import { blocked } from "../../shared/destination/client.ts"
-import type { Refusal, Target } from "./channel.ts"
+import type { Refusal, AmqpRoute } from "./channel.ts"
 import { virtualHostOf } from "./client.ts"
 
 const [ACCESS_REFUSED, NOT_FOUND] = [403, 404]
@@ -47,7 +47,7 @@ export interface Failures {
 }
 
 /** What can go wrong on an open connection. */
-export const failuresOf = (endpoint: Endpoint, { exchange, routingKey }: Target): Failures => {
+export const failuresOf = (endpoint: Endpoint, { exchange, routingKey }: AmqpRoute): Failures => {
   const at = formatAddress(endpoint)
   const where = `in the virtual host "${virtualHostOf(endpoint)}"`
   const noQueue = () =>

@@ -5,12 +5,12 @@ import { type Nodes, noteHead, type RpcFailure, type RpcNode } from "../../share
 import type { Tip } from "./branches.ts"
 import type { Chain } from "./chains.ts"
 import { CHAIN_INFO, ChainInfo, NO_WORK, workOf } from "./node.ts"
-import { type Verdict, Vote } from "./vote.ts"
+import { type TipVoteResult, Vote } from "./vote.ts"
 
 export type Reading<A> = Effect.Effect<A, RpcFailure | SourceRefused>
 
 /** The tip with the most work among those that are not outvoted. */
-export interface BestTip extends Tip, Omit<Verdict, "standing"> {
+export interface BestTip extends Tip, Omit<TipVoteResult, "standing"> {
   /** Whether other nodes answered, and none of them with this tip. */
   readonly isContested: boolean
 }

@@ -33,7 +33,8 @@ interface Dispute {
   readonly refusers: ReadonlyArray<Tip>
 }
 
-export interface Verdict {
+/** The result of the nodes' vote on which branch to follow. */
+export interface TipVoteResult {
   /** The tips that may be followed, in the given order; at least one. */
   readonly standing: ReadonlyArray<Tip>
   readonly disagreement: string | null
@@ -82,7 +83,7 @@ export class Vote {
    * Counts the votes on these tips, and marks the nodes that lose as forked. It asks nothing while all tips are the
    * same.
    */
-  count(tips: ReadonlyArray<Tip>): Effect.Effect<Verdict, RpcFailure> {
+  count(tips: ReadonlyArray<Tip>): Effect.Effect<TipVoteResult, RpcFailure> {
     return Effect.catchTag(this.#lock.withPermit(this.#count(tips)), "Unshown", ({ tip, failure }) =>
       tips.length === 1 ? Effect.fail(failure) : this.count(tips.filter((other) => other !== tip)),
     )

@@ -6,7 +6,7 @@ import {
   parseHttpUrl,
   PluginRefused,
 } from "../../../core/plugin/index.ts"
-import { resolveTarget, type Target } from "../../shared/http.ts"
+import { resolveTarget, type HttpTarget } from "../../shared/http.ts"
 import { type Body, BodyConfig, resolveBody } from "./body.ts"
 import { DottedPath, Path } from "./path.ts"
 
@@ -72,7 +72,7 @@ export const Config = Schema.Struct({
 export type Config = typeof Config.Type
 
 /** A config with its secrets resolved. */
-export interface Settings extends Target, Pick<Config, "items" | "next" | "next_link" | "max_bytes"> {
+export interface Settings extends HttpTarget, Pick<Config, "items" | "next" | "next_link" | "max_bytes"> {
   readonly body: Body | undefined
   readonly everyMs: number
   readonly idPaths: ReadonlyArray<Path> | undefined

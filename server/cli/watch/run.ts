@@ -23,7 +23,7 @@ import { storedWatches } from "./server.ts"
 import { survey } from "./survey.ts"
 import { planTakeOver, type TakeOver, wordsInTests } from "./take-over.ts"
 import { wantedAddresses } from "./wanted.ts"
-import { DEFAULT_ID, putBack, type Target, write } from "./write.ts"
+import { DEFAULT_ID, putBack, type AddressPlacement, write } from "./write.ts"
 
 interface Options {
   readonly addresses: ReadonlyArray<string>
@@ -74,7 +74,7 @@ export const runWatch = Effect.fnUntraced(
       !inFiles.has(keyOf(entry)) && ![undefined, usual?.id ?? DEFAULT_ID].includes(onServer.get(keyOf(entry)))
     const targets = entries
       .filter((entry) => !isElsewhere(entry))
-      .map((entry): Target => {
+      .map((entry): AddressPlacement => {
         const found = inFiles.get(keyOf(entry))
         return { watch: usual, ...found, entry: { ...entry, ...found?.entry, ...(abi && { abi: abi.content }) } }
       })
@@ -110,7 +110,7 @@ export const runWatch = Effect.fnUntraced(
     const message = `Let the watch take over ${counted(ids.size, "file")} of add that nobody edited, and delete them?`
     const isTaken =
       ids.size > 0 && (options.yes || (canAsk(false) && (yield* ask(Prompt.Confirm({ message, initial: true })))))
-    const final = surveyed.map(({ result, ...target }): Target => {
+    const final = surveyed.map(({ result, ...target }): AddressPlacement => {
       const presets = isTaken && Result.isSuccess(result) ? result.success.presets : {}
       return Record.size(presets) === 0 ? target : { ...target, entry: { ...target.entry, presets } }
     })

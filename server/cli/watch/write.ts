@@ -17,7 +17,7 @@ import { putAddresses, type StoredWatch } from "./server.ts"
 export const DEFAULT_ID = "protocol"
 
 /** An address, and the watch that has it or will get it. */
-export interface Target {
+export interface AddressPlacement {
   readonly entry: WatchedAddress
   /** The seed of the watch; undefined for a new file. */
   readonly watch: WatchSeed | undefined
@@ -32,7 +32,7 @@ export interface Target {
  */
 export const write = Effect.fnUntraced(function* (
   seeds: ReadSeeds,
-  targets: ReadonlyArray<Target>,
+  targets: ReadonlyArray<AddressPlacement>,
   taken: ReadonlySet<string>,
   abi?: GivenAbi["reference"],
 ) {
@@ -76,7 +76,7 @@ export const write = Effect.fnUntraced(function* (
 
 /** Puts back the addresses that a file has, and that were removed in the console or through the API. */
 export const putBack = Effect.fnUntraced(function* (
-  targets: ReadonlyArray<Target>,
+  targets: ReadonlyArray<AddressPlacement>,
   stored: ReadonlyArray<StoredWatch>,
   { keyOf }: Networks,
 ) {

@@ -19,9 +19,10 @@ interface MatchEdge {
   readonly node: MatchNode
 }
 
-type Found = Pick<FoundMatch, "match"> & Partial<FoundMatch>
+/** A match from which a `MatchNode` is made. Its life, and whether it was retracted, may be missing. */
+type MatchNodeSource = Pick<FoundMatch, "match"> & Partial<FoundMatch>
 
-const nodeOf = ({ match, life, retracted = false }: Found): MatchNode => ({ ...match, life, retracted })
+const nodeOf = ({ match, life, retracted = false }: MatchNodeSource): MatchNode => ({ ...match, life, retracted })
 
 /** The edges of a page of matches. The first match that is asked for its deliveries reads those of the whole page. */
 const edgesOf = (context: GraphqlContext, { items }: MatchPage | AlertPage): ReadonlyArray<MatchEdge> => {

@@ -9,8 +9,8 @@ import { fittedId, type GeneratedMonitor } from "../presets.ts"
 
 /* Compares generated monitors with those that exist. */
 
-/** What a monitor was generated from. */
-export interface Origin {
+/** The preset, the address and the values from which a monitor was generated. */
+export interface PresetOrigin {
   readonly preset: string
   readonly address: string
   /** The preset's values without the defaults, which may improve. */
@@ -22,14 +22,14 @@ export interface Origin {
 export interface ExistingMonitor {
   readonly definition: Readonly<Record<string, unknown>>
   /** What the monitor was generated from, if anything records that. */
-  readonly origin?: Origin & { readonly isEdited: boolean }
+  readonly origin?: PresetOrigin & { readonly isEdited: boolean }
 }
 
 /** The monitors that exist, by id. */
 export type Existing = ReadonlyMap<string, ExistingMonitor>
 
 export interface PlacedMonitor extends GeneratedMonitor {
-  readonly origin: Origin
+  readonly origin: PresetOrigin
   /**
    * How the monitor compares with an existing one of its id. An `improved` one may replace that. One that `differs`
    * must not, unless the user says so.
@@ -121,7 +121,11 @@ export const meaningOf = (values: PresetValues): string =>
     ),
   )
 
-export const place = (monitor: GeneratedMonitor, from: Omit<Origin, "revision">, existing: Existing): PlacedMonitor => {
+export const place = (
+  monitor: GeneratedMonitor,
+  from: Omit<PresetOrigin, "revision">,
+  existing: Existing,
+): PlacedMonitor => {
   const { definition } = monitor
   const origin = { ...from, revision: revisionOf(definition) }
   const as = (state: PlacedMonitor["state"], change: string | null = null) => ({ ...monitor, origin, state, change })

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { restOfSettle } from "../../operations/deliveries.ts"
-import type { Outcome, SettleInput } from "../../storage.ts"
+import type { DeliveryOutcome, SettleInput } from "../../storage.ts"
 import type { QueryFailed } from "../error.ts"
 import type { Group } from "../group.ts"
 import { runQueries } from "./runner.ts"
@@ -25,7 +25,7 @@ const storeStates = Effect.fnUntraced(function* (
       tried.map(({ attempts }) => attempts),
     ])
   }
-  const outcomes = new Map<number, Outcome>()
+  const outcomes = new Map<number, DeliveryOutcome>()
   for (const outcome of input.outcomes) if (!outcomes.has(outcome.seq)) outcomes.set(outcome.seq, outcome)
   const settled = [...outcomes.values()]
   const digests = new Map<number, string | null>(input.offered.map((seq) => [seq, null]))

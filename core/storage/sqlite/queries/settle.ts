@@ -1,11 +1,11 @@
 import type { NetworkRow } from "../../network-row.ts"
-import type { Outcome, SettleInput } from "../../storage.ts"
+import type { DeliveryOutcome, SettleInput } from "../../storage.ts"
 import type { Group } from "../group.ts"
 import type { Native } from "../native.ts"
 import { sql } from "./sql.ts"
 
 /** Whether one statement can store both outcomes. */
-const continues = (last: Outcome, next: Outcome | undefined): boolean =>
+const continues = (last: DeliveryOutcome, next: DeliveryOutcome | undefined): boolean =>
   next?.seq === last.seq + 1 &&
   next.state === last.state &&
   next.attempts === last.attempts &&

@@ -23,9 +23,10 @@ export const EDITED =
 
 const MISSING = "the database no longer has what waited for its reads; run a recheck of these blocks"
 
-export type Found = Pick<SourceBatch, "events" | "skipped">
+/** What reading a deferral gives: its events, and the blocks that had to be skipped. */
+export type DeferralResult = Pick<SourceBatch, "events" | "skipped">
 
-const lost = (deferral: Deferral, reason: string): Found => {
+const lost = (deferral: Deferral, reason: string): DeferralResult => {
   const [from, to] = [deferral.cursor.primary, lastBlockOf(deferral)]
   return { events: [], skipped: [{ interest: deferral.interest, from, to, count: to - from + 1, reason }] }
 }
@@ -33,7 +34,7 @@ const lost = (deferral: Deferral, reason: string): Found => {
 export const isSample = (deferral: Deferral): boolean =>
   deferral.cursor.secondary === sampleCursor(blockOf(deferral)).secondary
 
-const ready = (found: Found): Reading<Found> => Effect.succeed(found)
+const ready = (found: DeferralResult): Reading<DeferralResult> => Effect.succeed(found)
 
 /** The hash of an event's transaction. Unlike the index of a log, it is the same at every node. */
 const transactionOf = (event: SourceEvent) =>
@@ -116,7 +117,7 @@ export class DeferralReader {
     const hasAll = before
       .entries()
       .every(([transaction, { length }]) => (after.get(transaction)?.length ?? 0) >= length)
-    return { ...(!hasAll && lost(deferral, EDITED)), events } satisfies Found
+    return { ...(!hasAll && lost(deferral, EDITED)), events } satisfies DeferralResult
   })
 
   /** A routing that selects the events of one interest, and fetches no details. */

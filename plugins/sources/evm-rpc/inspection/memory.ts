@@ -107,7 +107,8 @@ export const coverageStart = (memory: Memory | undefined, since: number | undefi
   return Math.min(memory?.coveredFrom ?? searchedTo ?? since ?? Infinity, head.number)
 }
 
-interface Found {
+/** What one inspection found out about an address, from which its `Memory` is made. */
+interface InspectionFacts {
   readonly coveredFrom: number
   readonly own: Contract
   readonly control: Control
@@ -122,12 +123,17 @@ interface Found {
 }
 
 /** Whether an inspection may lack something that an earlier one found. A request that has always failed does not count. */
-export const isPartial = (before: Memory | undefined, { own, control, haveServicesFailed }: Found): boolean =>
+export const isPartial = (before: Memory | undefined, { own, control, haveServicesFailed }: InspectionFacts): boolean =>
   control.isCut ||
   (haveServicesFailed && before?.hadServices === true) ||
   [own, ...control.controllers].some(({ address, facts }) => facts.hidesRoles && before?.withRoles.includes(address))
 
-export const remember = (before: Memory | undefined, found: Found, { number, hash }: Header, now: number): Memory => {
+export const remember = (
+  before: Memory | undefined,
+  found: InspectionFacts,
+  { number, hash }: Header,
+  now: number,
+): Memory => {
   const { own, holdings } = found
   const { controllers } = found.control
   const settings = found.settings ?? before?.settings

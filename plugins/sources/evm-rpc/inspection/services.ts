@@ -193,8 +193,10 @@ const sessionWith = ({ name, abiOf, pauseMs }: Service) => {
   return { name, ask, failure: () => failure }
 }
 
-/** What is known of some contracts as one, in which later ones take precedence. */
-interface Found extends Pick<Verified, "name" | "errors"> {
+/**
+ * The ABI, name and errors that were looked up for several contracts, merged so that later contracts take precedence.
+ */
+interface MergedAbi extends Pick<Verified, "name" | "errors"> {
   /** The merged ABI; null if none was found. */
   readonly abi: Abi | null
   /** Whether `abi` describes the code that runs. The ABI of a proxy without that of its implementation does not. */
@@ -203,7 +205,7 @@ interface Found extends Pick<Verified, "name" | "errors"> {
 }
 
 export interface LookUp {
-  readonly abiOf: (addresses: ReadonlyArray<string>) => Effect.Effect<Found, never, Egress>
+  readonly abiOf: (addresses: ReadonlyArray<string>) => Effect.Effect<MergedAbi, never, Egress>
   readonly implementationOf: (proxy: string) => Effect.Effect<string | undefined, never, Egress>
   readonly hasFailed: () => boolean
 }

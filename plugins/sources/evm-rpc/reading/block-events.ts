@@ -11,12 +11,12 @@ import { isBlock } from "./gaps.ts"
 export const FIRST_TRANSACTION = 1
 
 /** How and where in its transaction something happened. */
-export interface Origin {
+export interface CallSite {
   readonly via: string
   readonly path: ReadonlyArray<number>
 }
 
-export const OWN_CALL: Origin = { via: "transaction", path: [] }
+export const OWN_CALL: CallSite = { via: "transaction", path: [] }
 
 export const blockOf = ({ number, hash, timestamp }: Header) => ({ number, hash, timestamp })
 

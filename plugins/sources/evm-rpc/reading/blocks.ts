@@ -36,13 +36,14 @@ export interface Block {
 /** Full blocks per request. Each can take several hundred kilobytes. */
 const AT_ONCE = 8
 
-type Found = Pick<WantedTransaction, "transaction" | "routes">
+/** A wanted transaction with its routes, before its receipt is fetched. */
+type RoutedTransaction = Pick<WantedTransaction, "transaction" | "routes">
 
 const UNDECIDED: TransactionRoutes = { interests: [], calls: [] }
 
 /** A block with its wanted transactions, before their receipts are fetched. */
 interface BlockWithoutReceipts extends Omit<Block, "transactions"> {
-  readonly found: ReadonlyArray<Found>
+  readonly found: ReadonlyArray<RoutedTransaction>
 }
 
 const readBlock = Effect.fnUntraced(function* (
@@ -56,7 +57,7 @@ const readBlock = Effect.fnUntraced(function* (
   if (!isBlock(header)) return { header, found: [], candidates: [] }
   const raw = yield* Effect.fromResult(answer)
   const transactions = yield* node.client.read(() => readTransactions(raw, node.chainId))
-  const found: Array<Found> = []
+  const found: Array<RoutedTransaction> = []
   const candidates: Array<Transaction> = []
   const unreadable: Array<string> = []
   for (const transaction of transactions) {

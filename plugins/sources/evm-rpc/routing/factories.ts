@@ -20,7 +20,7 @@ export interface Child extends LogPosition {
 }
 
 /** A child with the factory that created it. */
-export interface Origin extends Child {
+export interface ChildOrigin extends Child {
   readonly by: Children
   index: number
   transaction: number | null
@@ -38,7 +38,7 @@ export const nameOf = ({ address, announcement }: Child): string =>
   announcement.length === 0 ? address : [address, ...announcement].join(" ")
 
 /** The origins of each child, by its address. */
-export type Origins = ReadonlyMap<string, ReadonlyArray<Origin>>
+export type Origins = ReadonlyMap<string, ReadonlyArray<ChildOrigin>>
 
 /** The known children of one factory. */
 export class Children {
@@ -75,7 +75,7 @@ const AT_ONCE = 1000
  */
 export class Factories {
   readonly #known = new Map<string, Children>()
-  readonly #origins = new Map<string, ReadonlyArray<Origin>>()
+  readonly #origins = new Map<string, ReadonlyArray<ChildOrigin>>()
   #used: ReadonlyMap<string, WatchedFactory> = new Map()
   #lists: ReadonlyMap<string, ReadonlyArray<string>> = new Map()
   #records: Array<SourceRecord> = []
@@ -138,7 +138,7 @@ export class Factories {
     return this.#lists.get(key) ?? []
   }
 
-  originsOf(address: string): ReadonlyArray<Origin> {
+  originsOf(address: string): ReadonlyArray<ChildOrigin> {
     return this.#origins.get(address) ?? []
   }
 
@@ -235,7 +235,7 @@ export class Factories {
     return children
   }
 
-  #originOf(children: Children, child: Child): Origin | undefined {
+  #originOf(children: Children, child: Child): ChildOrigin | undefined {
     return this.#origins.get(child.address)?.find((one) => one.by === children && nameOf(one) === nameOf(child))
   }
 

@@ -2,7 +2,7 @@ import type { WatchedEvent } from "../selectors/log-event.ts"
 import type { DecodeArguments } from "../wire/decode.ts"
 import type { Fits } from "../wire/fit.ts"
 import { isBefore, type Log, transactionOf } from "../wire/logs.ts"
-import type { Children, Origin, Origins } from "./factories.ts"
+import type { Children, ChildOrigin, Origins } from "./factories.ts"
 import { addTo } from "./multimap.ts"
 
 /** How to decode the logs of one event. Interests with the same argument names share it. */
@@ -39,7 +39,7 @@ const NO_ORIGINS: Origins = new Map()
  * Whether a log was emitted since a child's creation. A contract counts from the transaction that creates it, because
  * its constructor logs before its factory does.
  */
-const isSince = (log: Log, origin: Origin): boolean =>
+const isSince = (log: Log, origin: ChildOrigin): boolean =>
   !isBefore(log, origin) || (log.block === origin.block && transactionOf(log)?.index === origin.transaction)
 
 /** Merges lists of routes into one route per shape. */
@@ -108,7 +108,7 @@ export class Bucket {
     return this.#byTopic.length === 0 ? free : this.#withTopics(free, log)
   }
 
-  #withChildren(here: Routes, origins: ReadonlyArray<Origin>, log: Log): Routes {
+  #withChildren(here: Routes, origins: ReadonlyArray<ChildOrigin>, log: Log): Routes {
     const lists = [here]
     for (const origin of origins) {
       const routes = this.#ofFactory.get(origin.by)

@@ -47,8 +47,8 @@ export const finding = (known: Pick<Finding, "kind" | "found_by" | "address"> & 
  */
 export type NotRun = "reverts" | "unknown" | "unsupported" | "timeout" | "failed" | "too_many"
 
-/** What a call would do. */
-export type Verdict = {
+/** The judgement of a waiting call: what it would do if it ran, and whether that is harmful. */
+export type CallVerdict = {
   /** Whether running the call would page. */
   readonly harmful: boolean
   /** The most important findings, with the harmful ones first. */
@@ -79,7 +79,7 @@ const FINDING = {
   unit: TEXT,
 } satisfies Record<keyof Finding, FieldType>
 
-/** The type of a `Verdict` in an event. */
+/** The type of a `CallVerdict` in an event. */
 export const VERDICT: FieldType = {
   kind: "record",
   fields: {
@@ -88,5 +88,5 @@ export const VERDICT: FieldType = {
     not_run: TEXT,
     not_compared: { kind: "number" },
     not_read: { kind: "number" },
-  } satisfies Record<keyof Verdict, FieldType>,
+  } satisfies Record<keyof CallVerdict, FieldType>,
 }

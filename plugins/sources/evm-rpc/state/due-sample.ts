@@ -6,7 +6,7 @@ import {
   type SourceEvent,
   type StoredAnswer,
 } from "../../../../core/plugin/index.ts"
-import type { Member, Outcome, ReadCheck } from "../reading/state/read-check.ts"
+import type { Member, ReadOutcome, ReadCheck } from "../reading/state/read-check.ts"
 import { timeOf } from "../routing/log-events.ts"
 import type { StateRoute } from "../routing/state-route.ts"
 import { MAX_MEMBERS, type Row } from "../selectors/each.ts"
@@ -150,7 +150,7 @@ export class DueSample {
   }
 
   /** Returns the outcome of each plugin's function among `requests`. */
-  runsIn({ unread }: StateAnswers): ReadonlyArray<Outcome> {
+  runsIn({ unread }: StateAnswers): ReadonlyArray<ReadOutcome> {
     const { route: interest } = this
     const { call, reads } = interest.watched
     if (this.#openCall !== null) return [{ interest, read: call!.read, why: unread.get(this.#openCall.key) }]

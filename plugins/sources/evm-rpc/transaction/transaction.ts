@@ -130,12 +130,13 @@ const PARTLY_REVERTED =
   "It reverted in one of its phases. The calls of earlier phases stay in effect, and what they moved is not shown."
 const UNREADABLE = "It has a type whose calls this release cannot read, so its own calls and payments are not shown."
 
-type Outcome = Omit<TransactionFacts, "_tag" | "hash">
+/** The status of a transaction, and what is known about its execution. */
+type TransactionOutcome = Omit<TransactionFacts, "_tag" | "hash">
 
 const outcomeOf = Effect.fnUntraced(function* (
   reading: Reading,
   mined: Mined,
-): Effect.fn.Return<Outcome, never, Egress> {
+): Effect.fn.Return<TransactionOutcome, never, Egress> {
   const { header, receipt } = mined
   const { nodes } = reading.chain
   const fee = feeOf(mined)
@@ -185,7 +186,7 @@ export const describeTransaction = Effect.fnUntraced(function* (
   const [outcome, calls] = yield* Effect.all(
     [
       "reason" in found
-        ? Effect.succeed<Outcome>({ status: found.status, notes: [found.reason] })
+        ? Effect.succeed<TransactionOutcome>({ status: found.status, notes: [found.reason] })
         : outcomeOf(reading, found),
       Effect.forEach(
         isUnreadable ? [] : transactions,

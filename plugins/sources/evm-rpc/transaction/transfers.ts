@@ -3,7 +3,7 @@ import type { Mined } from "../explain/locate.ts"
 import { hasDoubts, toTracedTransaction } from "../traces/block-trace.ts"
 import { ARC_CHAINS, ARC_TOKEN, BOOTLOADER, CELO_TOKENS } from "../traces/dialects.ts"
 import { systemPayments } from "../wire/coin-logs.ts"
-import type { Found, TokenTransfer } from "../wire/logged-transfers.ts"
+import type { TransfersWithGaps, TokenTransfer } from "../wire/logged-transfers.ts"
 import type { LoggedPayment } from "../wire/receipt.ts"
 import { ZERO_ADDRESS } from "../wire/values.ts"
 import type { Token } from "../wording/event.ts"
@@ -13,7 +13,7 @@ export const coinTransfers = (
   { transactions, receipt, logs }: Mined,
   trace: Trace | string,
   chainId: number,
-): Found<LoggedPayment> => {
+): TransfersWithGaps<LoggedPayment> => {
   if (receipt.payments !== undefined)
     return { transfers: receipt.payments.filter(({ from, to }) => from !== BOOTLOADER && to !== BOOTLOADER), gaps: [] }
   // With EIP-7708, the logs hold all payments, so the transaction's value and its trace would repeat them.
@@ -43,7 +43,7 @@ const WEI_PER_ARC_UNIT = 10n ** 12n
 /** Drops what is counted elsewhere, and the deposits and withdrawals of contracts that do not wrap the coin. */
 export const withoutRepeats = (
   transfers: ReadonlyArray<TokenTransfer>,
-  coin: Found<LoggedPayment>,
+  coin: TransfersWithGaps<LoggedPayment>,
   tokenOf: (address: string) => Token,
   chainId: number,
 ): ReadonlyArray<TokenTransfer> => {

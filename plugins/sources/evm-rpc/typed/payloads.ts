@@ -75,7 +75,8 @@ type Details<Options> = { block: Block } & Including<Options, "token", { token: 
   (Options extends { readonly reads: infer Written } ? { reads: Reads<Written> } : unknown) &
   (Options extends { readonly logs: infer Written } ? { logs: Logs<Written> } : unknown)
 
-type Origin<Options> = Options extends { readonly depth: "any" }
+/** The fields that say how and where in its transaction a call happened. Only `depth: "any"` adds them. */
+type CallSiteFields<Options> = Options extends { readonly depth: "any" }
   ? {
       via: "transaction" | "call" | "staticcall" | "delegatecall" | "callcode" | "create" | "selfdestruct"
       path: ReadonlyArray<number>
@@ -101,7 +102,7 @@ export type EvmCall<Options> = Flat<
     value: bigint | null
     status: Status | null
     transaction: Transaction<Options>
-  } & Origin<Options> &
+  } & CallSiteFields<Options> &
     Details<Options>
 >
 
@@ -113,7 +114,7 @@ export type EvmTransaction<Options = {}> = Flat<
     status: Status
     creates: Address
   }> &
-    Origin<Options> &
+    CallSiteFields<Options> &
     Details<Options>
 >
 

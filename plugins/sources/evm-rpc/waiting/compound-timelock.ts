@@ -4,7 +4,7 @@ import { hashOfText } from "../wire/calls/arguments.ts"
 import type { Log } from "../wire/logs.ts"
 import {
   announcedIn,
-  type Found,
+  type LoggedWaitingCall,
   type Getter,
   hasExpired,
   type LoggedQueue,
@@ -34,7 +34,7 @@ const ofEvent = (logs: ReadonlyArray<Log>, signature: string) =>
  * Returns the batches that waited before, and the new ones. The timelock knows only single calls, so a batch is what one
  * transaction has queued for the same time. Its id is the hash of its first call.
  */
-const batchesOf = ({ address, previous, logs }: LoggedRequest): ReadonlyArray<Found> => {
+const batchesOf = ({ address, previous, logs }: LoggedRequest): ReadonlyArray<LoggedWaitingCall> => {
   const batches = new Map(previous?.calls.map((call) => [call.id, { call, block: Infinity }]))
   const known = new Set(previous?.calls.flatMap(hashesOf))
   const newest = new Map(ofEvent(logs, QUEUED).map((log) => [topicAt(log, 1)!, log]))
@@ -73,7 +73,7 @@ export const compoundTimelock: LoggedQueue = {
     const executed = new Set(ofEvent(logs, EXECUTED).map((log) => topicAt(log, 1)))
     const period = answerTo(grace)
 
-    const stateOf = ({ call, block: queuedIn }: Found): WaitingCall => {
+    const stateOf = ({ call, block: queuedIn }: LoggedWaitingCall): WaitingCall => {
       const hashes = hashesOf(call)
       const waits = (_: unknown, i: number) => answerTo(isQueued(hashes[i]!)) !== 0n
       if (!hashes.some(waits)) {

@@ -5,7 +5,7 @@ import type { Log } from "../wire/logs.ts"
 import {
   addressIn,
   announcedIn,
-  type Found,
+  type LoggedWaitingCall,
   type Getter,
   joinCalls,
   type LoggedQueue,
@@ -34,7 +34,7 @@ const ENDINGS = new Map<bigint, Ending>([
 /** How many bytes of a description are kept. A message shows only its start. */
 const TITLE_BYTES = 300
 
-const proposalIn = (address: string, log: Log): ReadonlyArray<Found> => {
+const proposalIn = (address: string, log: Log): ReadonlyArray<LoggedWaitingCall> => {
   const call = readLog(log, (args): WaitingCall => {
     const values = args.list(3, (items, i) => items.integer(i))
     const [signatures, data] = [4, 5].map((at) => args.list(at, (items, i) => items.bytes(i)))
@@ -78,7 +78,7 @@ const ABANDONED_SECONDS = 60 * 86_400
  */
 const abandonedAmong = (
   { chain, block }: QueueRequest,
-  passed: ReadonlyArray<Found>,
+  passed: ReadonlyArray<LoggedWaitingCall>,
 ): Effect.Effect<ReadonlySet<string>> =>
   Effect.gen(function* () {
     const numbers = passed.map((one) => one.block)

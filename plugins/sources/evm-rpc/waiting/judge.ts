@@ -10,7 +10,7 @@ import { fetchLatestHeader } from "../reading/block-reads.ts"
 import type { Chain } from "../reading/chain.ts"
 import { readState } from "../reading/state/reader.ts"
 import type { StateRequest } from "../selectors/reads/request.ts"
-import type { Finding, Verdict } from "../selectors/verdict.ts"
+import type { Finding, CallVerdict } from "../selectors/verdict.ts"
 import { scheduledBy, unpackPresumed } from "../wire/calls/batches.ts"
 import { wrappedCoinOf } from "../wording/major-tokens.ts"
 import { changesIn, lossesIn, spendersIn, spendingOf } from "./judging/decoded.ts"
@@ -134,7 +134,7 @@ export const judge = Effect.fnUntraced(function* (
   block: QueueBlock,
   call: WaitingCall,
   guarded: Guarded,
-): Effect.fn.Return<Verdict> {
+): Effect.fn.Return<CallVerdict> {
   const [{ unpacked, spending, requests, answers, unreadCodes }, { before, ...run }] = yield* Effect.all(
     [decode(chain, block, call, guarded), runWithScheduled(chain, block, call, guarded)],
     { concurrency: 2 },
@@ -154,7 +154,7 @@ export const judge = Effect.fnUntraced(function* (
 })
 
 /** Whether a verdict shows harm that does not rest on a balance or a code that could not be read. */
-const showsHarm = ({ findings, not_read: unread }: Verdict): boolean =>
+const showsHarm = ({ findings, not_read: unread }: CallVerdict): boolean =>
   findings.some(({ harmful, kind, percent }) => {
     const mayBeAssumed = kind === "delegate" || (kind === "loss" && percent === null)
     return harmful && (unread === 0 || !mayBeAssumed)
@@ -164,5 +164,5 @@ const showsHarm = ({ findings, not_read: unread }: Verdict): boolean =>
  * Whether a new verdict on the same call replaces the old one. A read that fails now does not make a harmless call harmful,
  * and a run that fails now does not undo the harm that an earlier one has shown.
  */
-export const replaces = (verdict: Verdict, old: Verdict): boolean =>
+export const replaces = (verdict: CallVerdict, old: CallVerdict): boolean =>
   showsHarm(verdict) || (verdict.not_read === 0 && (verdict.not_run === null || !showsHarm(old)))

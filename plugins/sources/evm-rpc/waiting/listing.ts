@@ -2,7 +2,7 @@
 import { Effect } from "effect"
 import type { Chain } from "../reading/chain.ts"
 import type { WatchedQueue } from "../selectors/queue.ts"
-import type { Verdict } from "../selectors/verdict.ts"
+import type { CallVerdict } from "../selectors/verdict.ts"
 import { hashOfText } from "../wire/calls/arguments.ts"
 import type { MadeCall } from "../wording/event.ts"
 import { recentLogs } from "./logs.ts"
@@ -12,7 +12,7 @@ import type { QueueBlock, QueueRequest, WaitingCall } from "./waiting-call.ts"
 
 /** A verdict, and what it was based on. */
 export interface Judgement {
-  readonly verdict: Verdict
+  readonly verdict: CallVerdict
   /** The time of the block at which the call was judged, in seconds since 1970. */
   readonly time: number | null
   /** The checksum of what the watch guarded then. */

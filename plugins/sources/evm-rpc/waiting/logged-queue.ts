@@ -34,8 +34,8 @@ export interface LoggedQueue {
   readonly usualWait: (request: QueueRequest, secondsPerBlock: number) => Reading<number | null>
 }
 
-/** A call that was found in logs, with the block of the first of them. */
-export interface Found {
+/** A waiting call that logs announced, with the block of the first of those logs. */
+export interface LoggedWaitingCall {
   readonly call: WaitingCall
   readonly block: number
 }
@@ -61,7 +61,7 @@ export const readLog = <A>({ data }: Log, read: (args: Arguments) => A): A | und
 export const topicAt = ({ topics }: Log, i: number): string | undefined => topics[i]?.toLowerCase()
 
 /** Joins the calls that waited before with those that were found, which replace them unless they are of the past. */
-export const joinCalls = ({ previous, since, wasMissed }: LoggedRequest, found: ReadonlyArray<Found>) => {
+export const joinCalls = ({ previous, since, wasMissed }: LoggedRequest, found: ReadonlyArray<LoggedWaitingCall>) => {
   const known = new Map(previous?.calls.map((call) => [call.id, call]))
   const calls = new Map(known)
   const [past, late] = [new Set<string>(), new Set<string>()]

@@ -3,7 +3,7 @@ import { plainCall } from "../wire/calls/announced.ts"
 import type { Log } from "../wire/logs.ts"
 import {
   announcedIn,
-  type Found,
+  type LoggedWaitingCall,
   type Getter,
   joinCalls,
   type LoggedQueue,
@@ -26,7 +26,7 @@ const [UNSET, DONE] = [0n, 1n]
  * Builds a timelock's operations from the logs that schedule their calls. A batch logs each call with its index, and an
  * operation that is scheduled again starts with index 0 again.
  */
-const operationsIn = (address: string, logs: ReadonlyArray<Log>): ReadonlyArray<Found> =>
+const operationsIn = (address: string, logs: ReadonlyArray<Log>): ReadonlyArray<LoggedWaitingCall> =>
   Array.from(
     Map.groupBy(logs, (log) => topicAt(log, 1)),
     ([id, all]) => {

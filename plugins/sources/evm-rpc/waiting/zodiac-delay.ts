@@ -4,7 +4,7 @@ import { type Log, transactionOf } from "../wire/logs.ts"
 import {
   addressIn,
   announcedIn,
-  type Found,
+  type LoggedWaitingCall,
   type Getter,
   hasExpired,
   joinCalls,
@@ -24,7 +24,7 @@ import type { WaitingCall } from "./waiting-call.ts"
 
 const NEXT = "txNonce()"
 
-const transactionIn = (address: string, log: Log): ReadonlyArray<Found> => {
+const transactionIn = (address: string, log: Log): ReadonlyArray<LoggedWaitingCall> => {
   if (log.topics.length !== 3) return []
   const made = readLog(log, (args) => ({
     via: args.integer(3, 8) === 0n ? ("call" as const) : ("delegatecall" as const),

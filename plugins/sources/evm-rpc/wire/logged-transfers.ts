@@ -17,7 +17,8 @@ export interface TokenTransfer extends Logged {
   readonly token: string
 }
 
-export interface Found<Transfer> {
+/** The transfers that were read from logs. `gaps` has sentences that say what was left out. */
+export interface TransfersWithGaps<Transfer> {
   readonly transfers: ReadonlyArray<Transfer>
   readonly gaps: ReadonlyArray<string>
 }
@@ -78,7 +79,7 @@ const transfersIn = (log: Log): ReadonlyArray<TokenTransfer> | undefined => {
  */
 const MAX_PER_TOKEN = 20_000
 
-export const tokenTransfers = (logs: ReadonlyArray<Log>): Found<TokenTransfer> => {
+export const tokenTransfers = (logs: ReadonlyArray<Log>): TransfersWithGaps<TokenTransfer> => {
   const read = logs.map(transfersIn)
   const odd = read.filter((one) => one === undefined).length
   const byToken = [

@@ -2,7 +2,7 @@
 import { counted, formatAmount, harmless } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { addressValue, type Value } from "../../../shared/worded-values.ts"
-import type { Finding, NotRun, Verdict } from "../selectors/verdict.ts"
+import type { Finding, NotRun, CallVerdict } from "../selectors/verdict.ts"
 import { coinValue, type Context } from "./context.ts"
 
 const MAX_SHOWN = 3
@@ -63,7 +63,7 @@ const findingText = (one: Finding, nameOf: Name, context: Context): string => {
   }
 }
 
-const runText = ({ harmful, not_run: notRun, not_compared: notCompared }: Verdict): string => {
+const runText = ({ harmful, not_run: notRun, not_compared: notCompared }: CallVerdict): string => {
   if (notRun === "unknown") return `It was not run in a simulation, because ${REASONS.unknown}`
   if (notRun !== null)
     return `It was not run in a simulation, because ${REASONS[notRun]}, so only the decoded call was judged`
@@ -76,7 +76,7 @@ const runText = ({ harmful, not_run: notRun, not_compared: notCompared }: Verdic
  * and is null without findings. `run` is a sentence without its full stop.
  */
 export const wordVerdict = (
-  verdict: Verdict,
+  verdict: CallVerdict,
   context: Context,
 ): { readonly effects: string | null; readonly run: string; readonly addresses: ReadonlyArray<Value> } => {
   const addresses = new Map<string, Value>()

@@ -2,7 +2,7 @@
 import { formatCount, formatTime, harmless, type JsonObject, type WordedEvent } from "../../../../core/plugin/index.ts"
 import { addressValue, plainValue } from "../../../shared/worded-values.ts"
 import type { QueueName } from "../selectors/queue.ts"
-import type { Verdict } from "../selectors/verdict.ts"
+import type { CallVerdict } from "../selectors/verdict.ts"
 import { effectOf } from "../wire/calls/effects.ts"
 import { secondsText, wordCalls } from "./calls.ts"
 import type { Context } from "./context.ts"
@@ -27,7 +27,7 @@ export type WaitingEvent = {
     readonly details: JsonObject
   }
   readonly calls: ReadonlyArray<MadeCall> | null
-  readonly verdict: Verdict | null
+  readonly verdict: CallVerdict | null
   readonly block: Block
 }
 

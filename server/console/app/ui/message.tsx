@@ -56,13 +56,14 @@ const unbroken = (text: string) =>
 export const MessageText = ({ text, isRetracted }: { readonly text: string; readonly isRetracted?: boolean }) =>
   isRetracted ? <s>{unbroken(text)}</s> : unbroken(text)
 
-interface Origin {
+/** The network and the event of the match that a message is about. */
+interface MessageMatch {
   readonly network: string
   readonly event: unknown
 }
 
 /** The transaction and the block of a match, which the sources of chains put into their events. */
-const placeOf = (match: Origin | undefined) => {
+const placeOf = (match: MessageMatch | undefined) => {
   const { transaction, block } = (match?.event ?? {}) as Partial<Record<string, Record<string, unknown> | null>>
   const [hash, number] = [transaction?.["hash"], block?.["number"]]
   const page = match && typeof hash === "string" ? paths.transaction(match.network, hash) : undefined
@@ -70,7 +71,7 @@ const placeOf = (match: Origin | undefined) => {
   return { hash, page, isSample, block: Number.isSafeInteger(number) ? String(number) : undefined }
 }
 
-const TransactionButton = ({ match }: { readonly match: Origin }) => {
+const TransactionButton = ({ match }: { readonly match: MessageMatch }) => {
   const { page } = placeOf(match)
   return (
     page !== undefined && (
@@ -87,7 +88,12 @@ const TransactionButton = ({ match }: { readonly match: Origin }) => {
  */
 const UTC_TIME = /^(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d) UTC$/
 
-const Field = ({ name, value, url, match }: Message["fields"][number] & { readonly match: Origin | undefined }) => {
+const Field = ({
+  name,
+  value,
+  url,
+  match,
+}: Message["fields"][number] & { readonly match: MessageMatch | undefined }) => {
   const { hash, page, block, isSample } = placeOf(match)
   const time = UTC_TIME.test(value) ? new Date(value.replace(UTC_TIME, "$1T$2Z")).toJSON() : null
   if (time !== null && url === null) return <ExactTime value={time} />
@@ -110,7 +116,7 @@ export const MessageCard = ({
 }: {
   readonly message: Message
   /** With it, the card leads to the page of its transaction. */
-  readonly match?: Origin
+  readonly match?: MessageMatch
   readonly isRetracted?: boolean
 }) => (
   <article className="message panel padded stack">

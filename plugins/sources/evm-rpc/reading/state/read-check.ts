@@ -24,7 +24,15 @@ import {
 import { lackingHashes } from "../../wire/code.ts"
 import { codeAt, fetchLatestHeader } from "../block-reads.ts"
 import type { Peers } from "./peers.ts"
-import { EventRead, type ReadFault, faultOf, FINE, listingVerdict, type Verdict, verdictOf } from "./read-problems.ts"
+import {
+  EventRead,
+  type ReadFault,
+  faultOf,
+  FINE,
+  listingVerdict,
+  type ReadDiagnosis,
+  verdictOf,
+} from "./read-problems.ts"
 import { readState } from "./reader.ts"
 
 /** The most addresses of a selector at which a read is tried. */
@@ -55,7 +63,7 @@ export interface EventAnswer {
 }
 
 /** How one attempt at a read ended. Without `why`, it has a value. */
-export interface Outcome {
+export interface ReadOutcome {
   readonly interest: Pick<Interest<unknown>, "id" | "selector">
   readonly read: Read
   readonly why: Unread | undefined
@@ -173,12 +181,12 @@ export class ReadCheck {
   }
 
   /** Shows the failure of a plugin's function from its first attempt on, and until it gives a value again. */
-  readonly noteRuns = Effect.fnUntraced(function* (this: ReadCheck, outcomes: ReadonlyArray<Outcome>) {
+  readonly noteRuns = Effect.fnUntraced(function* (this: ReadCheck, outcomes: ReadonlyArray<ReadOutcome>) {
     const ran = outcomes.filter(({ read, why }) => isComputed(read) && (why === undefined || why.isOfFunction))
     for (const own of Map.groupBy(ran, ({ interest, read }) => `${interest.id} ${read.name}`).values()) {
       const { interest, read, why } = own.find((one) => one.why !== undefined) ?? own[0]!
       const status = this.#statusOf(interest.id, interest.selector)
-      const verdict: Verdict = { level: read.isOptional ? "warning" : "error", problem: why?.reason ?? null }
+      const verdict: ReadDiagnosis = { level: read.isOptional ? "warning" : "error", problem: why?.reason ?? null }
       if (status !== undefined) yield* this.#send(status, `function of ${read.name}`, verdict)
     }
   })
@@ -324,7 +332,7 @@ export class ReadCheck {
   readonly #tell = Effect.fnUntraced(function* (
     this: ReadCheck,
     status: Status,
-    verdicts: ReadonlyArray<readonly [subject: string, verdict: Verdict]>,
+    verdicts: ReadonlyArray<readonly [subject: string, verdict: ReadDiagnosis]>,
     isTried: boolean,
   ) {
     if (status.failures > 0) yield* this.#send(status, "reads", FINE)
@@ -341,7 +349,7 @@ export class ReadCheck {
     })
   }
 
-  #send({ interest }: Status, subject: string, verdict: Verdict): Effect.Effect<void> {
+  #send({ interest }: Status, subject: string, verdict: ReadDiagnosis): Effect.Effect<void> {
     return this.#report?.({ interest, subject, ...verdict }) ?? Effect.void
   }
 }

@@ -6,9 +6,10 @@ import type { Read } from "../../selectors/reads/read.ts"
 /** Why a read has no value. With `doubtful` it has one, but the answer looks like that of another type. */
 export type ReadFault = "reverted" | "empty" | "misfit" | "doubtful"
 
-export type Verdict = Pick<Finding, "level" | "problem" | "ifDerived">
+/** The error or warning that a monitor shows for a read. `problem` is null if the read works. */
+export type ReadDiagnosis = Pick<Finding, "level" | "problem" | "ifDerived">
 
-export const FINE: Verdict = { level: "error", problem: null }
+export const FINE: ReadDiagnosis = { level: "error", problem: null }
 
 const WORDS: Readonly<Record<ReadFault, readonly [what: string, check: string]>> = {
   reverted: ["it reverted", "the address, and the function's name, types and arguments"],
@@ -45,7 +46,7 @@ export const verdictOf = (
   read: Read,
   faults: ReadonlyMap<string, ReadFault>,
   members: number | null = null,
-): Verdict => {
+): ReadDiagnosis => {
   const all = [...faults]
   const nulls = all.filter(([, fault]) => fault !== "doubtful")
   const shown = nulls.length > 0 ? nulls : all
@@ -66,7 +67,7 @@ export const verdictOf = (
 }
 
 /** Judges the answer of the call that lists the members of `each`. */
-export const listingVerdict = ({ read, request }: MemberCall, answer: string | null): Verdict => {
+export const listingVerdict = ({ read, request }: MemberCall, answer: string | null): ReadDiagnosis => {
   const fault = faultOf(read, answer)
   if (fault === null) return FINE
   const [what, check] = WORDS[fault]
@@ -126,18 +127,18 @@ export class EventRead {
     if (fault !== "empty" && this.#streaks.get(address)?.fault === "empty") this.#streaks.delete(address)
   }
 
-  get verdict(): Verdict {
+  get verdict(): ReadDiagnosis {
     return this.addresses === null ? this.#ofAnyAddress : this.#ofNamedAddresses
   }
 
-  get #ofAnyAddress(): Verdict {
+  get #ofAnyAddress(): ReadDiagnosis {
     const verdict = verdictOf(this.read, this.#since)
     const [last, isLasting] = [this.#lastValueAt, this.#nulls >= LOST_AFTER]
     if (last === null) return isLasting ? verdict : { ...verdict, level: "warning" }
     return (isLasting && this.#since.has(last)) || this.#since.size >= ODD_CONTRACTS ? verdict : FINE
   }
 
-  get #ofNamedAddresses(): Verdict {
+  get #ofNamedAddresses(): ReadDiagnosis {
     const known = new Map(this.#tried)
     for (const [address, { fault, nulls, hadValue }] of this.#streaks) {
       const isPassing = fault === "reverted" && !this.read.hasFixedData && hadValue && nulls < LOST_AFTER

@@ -17,7 +17,7 @@ import {
 import { isDelegate, movesValue } from "../../traces/frames.ts"
 import type { Header } from "../../wire/header.ts"
 import type { Transaction } from "../../wire/transactions.ts"
-import { blockOf, callFields, FIRST_TRANSACTION, type Origin, OWN_CALL, transactionFields } from "../block-events.ts"
+import { blockOf, callFields, FIRST_TRANSACTION, type CallSite, OWN_CALL, transactionFields } from "../block-events.ts"
 import type { Block } from "../blocks.ts"
 import type { Chain } from "../chain.ts"
 import { isBlock } from "../gaps.ts"
@@ -50,7 +50,7 @@ const transferEvents = (
     wanted: TransferRouting | null | undefined,
     secondary: number,
     transaction: Pick<Transaction, "hash" | "index"> | null,
-    { via, from, to, value, path }: Transfer & Origin,
+    { via, from, to, value, path }: Transfer & CallSite,
   ) => {
     const interests = wanted?.interests({ from, to, value }, header.number) ?? []
     if (interests.length === 0) return

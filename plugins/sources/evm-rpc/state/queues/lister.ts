@@ -35,8 +35,8 @@ const OUTDATED_SECONDS = 120
 /** While a network catches up, a queue is listed only this often. So one that never catches up is not blind. */
 const CATCHING_UP_MS = 60_000
 
-/** How far a running network is to read. */
-export interface Target {
+/** The block up to which a running network has to read, and the time of the head. */
+export interface CatchUpTarget {
   /** The newest block that has enough confirmations. */
   readonly number: number
   /** The time of the head, in seconds since 1970. */
@@ -47,7 +47,7 @@ export interface Target {
 export class QueueLister {
   readonly #chain: Chain
   readonly #report: SourceRun<unknown>["report"]
-  #target: Target | null = null
+  #target: CatchUpTarget | null = null
   /** For each queue whose samples are outdated, when the next one is listed. */
   readonly #restsUntil = new WeakMap<History, number>()
   /** For each queue whose last listing found the state gone, since when that has been so. */
@@ -60,7 +60,7 @@ export class QueueLister {
   }
 
   /** Notes how far the network is to read. The judging of outdated samples would only hold it up. */
-  noteTarget(target: Target): void {
+  noteTarget(target: CatchUpTarget): void {
     this.#target = target
   }
 

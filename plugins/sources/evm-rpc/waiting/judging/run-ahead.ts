@@ -12,7 +12,7 @@ import { wrappedCoinOf } from "../../wording/major-tokens.ts"
 import type { Guard, Guarded, GuardedRead } from "./guarded.ts"
 import { byPayer, integerOf, judgeFall, makeSpared, type Payment, valueOf, withReceiver } from "./losses.ts"
 import { type ChooseReads, type Run, simulate } from "./simulation.ts"
-import { type Finding, finding, type Verdict } from "../../selectors/verdict.ts"
+import { type Finding, finding, type CallVerdict } from "../../selectors/verdict.ts"
 import type { QueueBlock, WaitingCall } from "../waiting-call.ts"
 
 /** The most readings that are compared for one call. They need about a fifth of geth's 50 million gas. */
@@ -168,7 +168,7 @@ export const runAhead = Effect.fnUntraced(function* (
   call: WaitingCall,
   guarded: Guarded,
   withinMs: number,
-): Effect.fn.Return<Omit<Verdict, "harmful" | "not_read"> & Pick<Run, "before">> {
+): Effect.fn.Return<Omit<CallVerdict, "harmful" | "not_read"> & Pick<Run, "before">> {
   const guards = [...guarded.values, ...guarded.funds]
   const run = yield* simulate(chain, block.number, call, chooseReads(call, guards), withinMs)
   if (typeof run === "string") return { findings: [], not_run: run, not_compared: 0, before: new Map() }

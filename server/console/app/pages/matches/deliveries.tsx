@@ -14,7 +14,7 @@ import { toast } from "../../ui/toast.tsx"
 import { visible } from "../../ui/values.tsx"
 import { sinkOf } from "../sinks/unconfirmed.tsx"
 import { POLL_MS } from "./live-matches.ts"
-import { type Match, type Outcome, outcomesOf, SURROUNDINGS } from "./outcomes.tsx"
+import { type Match, type SinkOutcome, outcomesOf, SURROUNDINGS } from "./outcomes.tsx"
 
 const REPLAY = graphql(`
   mutation ReplayMatch($id: ID!) {
@@ -45,7 +45,7 @@ export const Deliveries = ({ match }: { readonly match: Match }) => {
         },
       },
     )
-  const replayButton = ({ sink, deadLetter }: Outcome) =>
+  const replayButton = ({ sink, deadLetter }: SinkOutcome) =>
     deadLetter !== undefined && (
       <Button
         aria-label={`Replay to ${sink}`}

@@ -56,9 +56,14 @@ const MATCH = graphql(
   [WholeMessage, MatchAcknowledgement, MatchDeliveries],
 )
 
-type Found = NonNullable<ResultOf<typeof MATCH>["match"]>
+/** A match with everything that its page shows. */
+type DetailedMatch = NonNullable<ResultOf<typeof MATCH>["match"]>
 
-const Origin = ({ match: { id, monitor, network, time, cursor, alert, sum, count } }: { readonly match: Found }) => (
+const Origin = ({
+  match: { id, monitor, network, time, cursor, alert, sum, count },
+}: {
+  readonly match: DetailedMatch
+}) => (
   <div className="panel padded">
     <Facts
       items={[
@@ -93,7 +98,7 @@ const Origin = ({ match: { id, monitor, network, time, cursor, alert, sum, count
   </div>
 )
 
-const Details = ({ match }: { readonly match: Found }) => (
+const Details = ({ match }: { readonly match: DetailedMatch }) => (
   <>
     {match.retracted && (
       <Notice tone="warning" title="This match is retracted">

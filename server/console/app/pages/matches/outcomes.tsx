@@ -76,7 +76,8 @@ export type Match = ResultOf<typeof MatchDeliveries>
 type Delivery = Match["deliveries"][number]
 type Surroundings = ResultOf<typeof SURROUNDINGS>
 
-export interface Outcome {
+/** What became of a match at one sink, and why, as a row of the table of deliveries. */
+export interface SinkOutcome {
   readonly sink: string
   readonly tone: Tone
   readonly state: string
@@ -87,7 +88,7 @@ export interface Outcome {
 
 const quoted = (text: string | null) => text !== null && <span className="match-reason code">{visible(text)}</span>
 
-const waitingFor = (id: string, { sinks, network }: Surroundings): Pick<Outcome, "tone" | "why"> => {
+const waitingFor = (id: string, { sinks, network }: Surroundings): Pick<SinkOutcome, "tone" | "why"> => {
   const sink = sinks.find((one) => one.id === id)
   if (sink?.state === "PAUSED")
     return { tone: "warning", why: <>It is sent when the sink is resumed.{quoted(sink.error)}</> }
@@ -108,7 +109,7 @@ const waitingFor = (id: string, { sinks, network }: Surroundings): Pick<Outcome,
   return { tone: "neutral", why: "It is in the sink's queue." }
 }
 
-const retracted = ({ sink, retraction, reason }: Delivery, around: Surroundings): Omit<Outcome, "sink"> => {
+const retracted = ({ sink, retraction, reason }: Delivery, around: Surroundings): Omit<SinkOutcome, "sink"> => {
   if (retraction === null) {
     const why = reason === null ? "The sink got no retraction." : "The match was retracted before it was sent."
     return { tone: "neutral", state: "Retracted", why }
@@ -131,7 +132,7 @@ const retracted = ({ sink, retraction, reason }: Delivery, around: Surroundings)
   return { tone: "neutral", state: "Retracted", why }
 }
 
-const outcomeOf = (delivery: Delivery, match: Match, around: Surroundings): Omit<Outcome, "sink"> => {
+const outcomeOf = (delivery: Delivery, match: Match, around: Surroundings): Omit<SinkOutcome, "sink"> => {
   const { sink, state, attempts, reason, settledAt, deadLetter, unconfirmed } = delivery
   if (unconfirmed !== null) {
     const why = (
@@ -189,7 +190,7 @@ const outcomeOf = (delivery: Delivery, match: Match, around: Surroundings): Omit
 }
 
 /** Its deliveries with the failed ones first, the monitor's other sinks, and the destinations that the monitor does not reach. */
-export const outcomesOf = (match: Match, around: Surroundings): ReadonlyArray<Outcome> => {
+export const outcomesOf = (match: Match, around: Surroundings): ReadonlyArray<SinkOutcome> => {
   const stored = new Set(match.deliveries.map(({ sink }) => sink))
   const reached = new Set(around.monitor?.effectiveSinks.map(({ id }) => id))
   const destinations = new Set(around.plugins.filter(({ destination }) => destination).map(({ name }) => name))
@@ -200,13 +201,13 @@ export const outcomesOf = (match: Match, around: Surroundings): ReadonlyArray<Ou
       .toSorted((a, b) => Number(b.tone === "bad") - Number(a.tone === "bad")),
     ...others
       .filter(({ id }) => reached.has(id))
-      .map(({ id }): Outcome => {
+      .map(({ id }): SinkOutcome => {
         const why = "The monitor got this sink after the match, or the record of its delivery has been pruned."
         return { sink: id, tone: "neutral", state: "No record", why }
       }),
     ...others
       .filter(({ id, module }) => around.monitor !== null && !reached.has(id) && destinations.has(module))
-      .map(({ id }): Outcome => {
+      .map(({ id }): SinkOutcome => {
         const why = (
           <>
             The <Link href={paths.monitor(match.monitor)}>monitor</Link> does not name this destination, and no{" "}

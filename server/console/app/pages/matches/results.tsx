@@ -64,12 +64,13 @@ const FOUND = graphql(
   [ListedMatch],
 )
 
-type Found = ResultOf<typeof FOUND>["matches"]["edges"][number]["node"]
+/** A match as the search returns it, with its deliveries. */
+type MatchSearchResult = ResultOf<typeof FOUND>["matches"]["edges"][number]["node"]
 
 /** How often a search is repeated. That is rare, because each may read the whole feed. */
 const POLL_MS = 30_000
 
-const outcomeOf = ({ sink, state, retraction }: Found["deliveries"][number]): readonly [Tone, string] => {
+const outcomeOf = ({ sink, state, retraction }: MatchSearchResult["deliveries"][number]): readonly [Tone, string] => {
   switch (state) {
     case "DELIVERED":
       return ["good", `Delivered to ${sink}`]
@@ -86,7 +87,7 @@ const outcomeOf = ({ sink, state, retraction }: Found["deliveries"][number]): re
   }
 }
 
-const Outcomes = ({ match: { deliveries, acknowledgement } }: { readonly match: Found }) => (
+const Outcomes = ({ match: { deliveries, acknowledgement } }: { readonly match: MatchSearchResult }) => (
   <div className="match-outcomes muted">
     {deliveries.map(outcomeOf).map(([tone, text]) => (
       <Status key={text} tone={tone}>
@@ -98,7 +99,7 @@ const Outcomes = ({ match: { deliveries, acknowledgement } }: { readonly match: 
   </div>
 )
 
-const summaryOf = (found: ReadonlyArray<Found>, page: number, hasOlder: boolean): string => {
+const summaryOf = (found: ReadonlyArray<MatchSearchResult>, page: number, hasOlder: boolean): string => {
   const count = counted(found.length, "match", "matches")
   const retracted = found.filter((match) => match.retracted).length
   const part = page > 0 ? `${count} on page ${page + 1}` : hasOlder ? `Newest ${count}` : count

@@ -6,7 +6,7 @@ import { Select, TextField } from "../../ui/fields.tsx"
 import { type Choices, orNoChoice, type Place, PUT_WATCH, type Watch, WATCHES, watchInput } from "../contracts/watch.ts"
 
 /** The watch that gets an address, and the address's name there. */
-export interface Target {
+export interface WatchChoice {
   readonly watch: string
   readonly name: string
 }
@@ -20,11 +20,11 @@ const OWN_WATCH = "console"
 export const useTarget = (watches: ReadonlyArray<Watch>) => {
   const [{ watch }] = useParameters()
   const usual = watches.find(({ id }) => id === watch) ?? watches.find(({ seed }) => seed === null)
-  return useState<Target>({ watch: usual?.id ?? OWN_WATCH, name: "" })
+  return useState<WatchChoice>({ watch: usual?.id ?? OWN_WATCH, name: "" })
 }
 
 /** Adds to the watch as it is now, so that no edit since the inspection is lost. */
-export const addToWatch = async ({ watch: id, name }: Target, place: Place, choices: Choices): Promise<void> => {
+export const addToWatch = async ({ watch: id, name }: WatchChoice, place: Place, choices: Choices): Promise<void> => {
   const watch = (await request(WATCHES, {})).watches.find((one) => one.id === id)
   const input = watch ? watchInput(watch) : { id, addresses: [], ifRevision: NEW }
   const entry = { ...place, name: name.trim() || null, presets: orNoChoice(choices) }
@@ -33,8 +33,8 @@ export const addToWatch = async ({ watch: id, name }: Target, place: Place, choi
 
 interface Props {
   readonly watches: ReadonlyArray<Watch>
-  readonly value: Target
-  readonly onChange: (target: Target) => void
+  readonly value: WatchChoice
+  readonly onChange: (target: WatchChoice) => void
 }
 
 export const WatchFields = ({ watches, value, onChange }: Props) => (

@@ -68,7 +68,8 @@ interface Subject {
 }
 
 type Match = ResultOf<typeof MATCHES>["matches"]["edges"][number]["node"]
-type Verdict = ResultOf<typeof VERDICTS>["explainTransaction"]["monitors"][number]
+/** What one monitor does with the events of a transaction, and why. */
+type MonitorExplanations = ResultOf<typeof VERDICTS>["explainTransaction"]["monitors"][number]
 
 /** How often the transaction's matches are searched for again. Each search reads the whole feed. */
 const POLL_MS = 15_000
@@ -94,7 +95,7 @@ const MatchItem = ({ match: { id, monitor, retracted, message, deliveries } }: {
 /** The verdicts of monitors, from the least to the most telling. */
 const ORDER = ["NOT_SELECTED", "PREDICATE_FALSE", "HELD_BY_GATE", "MATCHED", "PREDICATE_FAILED"]
 
-const weightOf = (one: Verdict["explanations"][number] | undefined): number =>
+const weightOf = (one: MonitorExplanations["explanations"][number] | undefined): number =>
   one === undefined ? Infinity : 2 * ORDER.indexOf(one.verdict) + Number(one.matchId === null)
 
 const Verdicts = ({ network, hash, matches }: Subject & { readonly matches: ReadonlyArray<Match> }) => {
@@ -104,7 +105,7 @@ const Verdicts = ({ network, hash, matches }: Subject & { readonly matches: Read
   const holding = matches.filter(({ retracted }) => !retracted).length
   // A new match or a retraction outdates the verdicts. At first, this joins the request that is under way.
   useEffect(() => void refetch({ cancelRefetch: false }), [refetch, holding])
-  const rowOf = ({ monitor, title, problem, explanations }: Verdict) => {
+  const rowOf = ({ monitor, title, problem, explanations }: MonitorExplanations) => {
     const [main] = explanations.toSorted((a, b) => weightOf(b) - weightOf(a))
     const match = matches.find((one) => one.monitor === monitor && !one.retracted)
     const text =
