@@ -183,6 +183,8 @@ export class Fold {
   observe(series: OpenSeries, observation: Observation): void {
     const { key, cursor } = observation
     if (series.keyLists?.hasKey(key) === false) return
+    // A key that left and is back has missed observations. It starts afresh when its series applies that change.
+    if (series.keyLists?.wasRemovedAfter(key, series.listVersion) === true) return
     const name = nameOfKey({ series: series.id, key })
     const stored = this.#stored.get(name)
     // Compared with the stored row, because several new observations may share a cursor.

@@ -5,7 +5,7 @@ import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { Gate } from "../../../support/gate.ts"
 import { waitUntil } from "../../../support/wait.ts"
-import { addresses, makeWorld, pay, payments, timeOf } from "./world.ts"
+import { addresses, DEPOSITS, makeWorld, monitor, pay, payments, timeOf, TRANSFERS } from "./world.ts"
 
 const [OPEN, CLOSE] = [1, 2]
 const send = (to: number, value: number) => () => [transfer(900, 901, to, value)]
@@ -80,6 +80,43 @@ describe("the alerts of a monitor with a list", () => {
       yield* caughtUp
       const keys = (yield* storage.payloads("net", 0, 200)).map((text) => (JSON.parse(text) as Match).alert!.key)
       assert.deepStrictEqual(keys, addresses(2))
+    }),
+  )
+
+  it.live("end with a key that leaves its list and returns in the middle of a batch", () =>
+    Effect.gen(function* () {
+      // Account 1 is overdue in block 6, and is paid in blocks 11 and 31. Account 2 is overdue between those.
+      const chain = new SimulatedChain().mine(10, pay(2)).mine(1, pay(1, 2)).mine(19).mine(1, pay(1)).mine(170)
+      const { start, storage } = yield* makeWorld({
+        chain,
+        lists: { deposits: addresses(1, 2) },
+        monitors: [
+          {
+            ...monitor("silent", TRANSFERS),
+            gate: { type: "absence", window: "1m", by: "args.to", keys: DEPOSITS },
+          },
+        ],
+      })
+      const [firstFired, secondFired] = [new Gate("closed"), new Gate("closed")]
+      const stops = [firstFired, secondFired]
+      const { mint } = storage
+      const held: typeof mint = (owner, input) =>
+        Effect.tap(mint(owner, input), () => (input.matches.length > 0 && stops.shift()?.pass) || Effect.void)
+      Object.assign(storage, { mint: held })
+      const { changeList, caughtUp } = yield* start()
+      yield* firstFired.reached
+      yield* changeList("deposits", { remove: addresses(1) })
+      yield* firstFired.open
+      yield* secondFired.reached
+      yield* changeList("deposits", { add: addresses(1) })
+      yield* secondFired.open
+      yield* caughtUp
+      const alerts = (yield* storage.payloads("net", 0, 31)).map((text) => (JSON.parse(text) as Match).alert!)
+      const ofFirst = alerts.filter(({ key }) => key === addresses(1)[0])
+      assert.sameMembers(
+        ofFirst.map(({ status, reason }) => reason ?? status),
+        ["firing", "key_removed"],
+      )
     }),
   )
 
