@@ -1,5 +1,5 @@
 import { Effect, Option, Result } from "effect"
-import { failed } from "../client/command-failed.ts"
+import { CommandFailed, failed } from "../client/command-failed.ts"
 import { send } from "../client/command.ts"
 import { operation, type ResultOf } from "../client/operation.ts"
 import { type Hint, hintsOf, ROUTING } from "./hints.ts"
@@ -40,6 +40,8 @@ export interface Status {
   readonly sinks: ReadonlyArray<Sink>
   /** What waits for confirmations. Null if the server did not tell, as one before 0.6.0 does not. */
   readonly unconfirmed: ResultOf<typeof UNCONFIRMED>["unconfirmed"] | null
+  /** Why the query for `unconfirmed` failed, or null. It is no failure if the server's release lacks that query. */
+  readonly unconfirmedError: string | null
   readonly silences: Resources["silences"]
   /** The first open alerts, of `alertCount` in all. */
   readonly alerts: ReadonlyArray<Alert>
@@ -90,6 +92,15 @@ const readWatch = (url: Option.Option<string>) =>
     onFailure: () => UNTOLD,
   })
 
+const readUnconfirmed = (url: Option.Option<string>) =>
+  Effect.match(inTime(send(url, UNCONFIRMED, {})), {
+    onSuccess: ({ unconfirmed }) => ({ unconfirmed, unconfirmedError: null }),
+    onFailure: (error) => {
+      const lacksQuery = error instanceof CommandFailed && error.code === "GRAPHQL_VALIDATION_FAILED"
+      return { unconfirmed: null, unconfirmedError: lacksQuery ? null : error.message }
+    },
+  })
+
 /** Reads all that `status` shows. The faults are asked for on their own, because the rest needs the database. */
 export const readStatus = Effect.fnUntraced(function* (url: Option.Option<string>) {
   const { faults } = yield* inTime(send(url, FAULTS, {}))
@@ -97,14 +108,12 @@ export const readStatus = Effect.fnUntraced(function* (url: Option.Option<string
   if (Result.isSuccess(rest)) {
     // A server that cannot send faults refuses this query, and needs no hint.
     const hints = yield* Effect.match(inTime(send(url, ROUTING, {})), { onSuccess: hintsOf, onFailure: () => [] })
-    const { unconfirmed } = yield* Effect.orElseSucceed(inTime(send(url, UNCONFIRMED, {})), () => ({
-      unconfirmed: null,
-    }))
-    return { faults, ...rest.success, unconfirmed, ...(yield* readWatch(url)), hints, unread: null } satisfies Status
+    const waiting = yield* readUnconfirmed(url)
+    return { faults, ...rest.success, ...waiting, ...(yield* readWatch(url)), hints, unread: null } satisfies Status
   }
   if (faults.length === 0) return yield* Effect.fail(rest.failure)
   const nothing = { networks: [], sinks: [], unconfirmed: null, silences: [], alerts: [], alertCount: 0, hints: [] }
-  return { faults, ...nothing, ...UNTOLD, unread: rest.failure.message } satisfies Status
+  return { faults, ...nothing, ...UNTOLD, unconfirmedError: null, unread: rest.failure.message } satisfies Status
 })
 
 /** How many open alerts nobody has silenced, as far as that is known. */

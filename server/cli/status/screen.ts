@@ -32,9 +32,11 @@ const startsAfter = ({ from }: Status["silences"][number], now: number): boolean
  * exit code at 0. False if there are none.
  */
 const verdictOf = (status: Status, now: number): string | false => {
-  const { faults, unacknowledged, enabledMonitors } = status
+  const { faults, unacknowledged, unconfirmedError, enabledMonitors } = status
   const silences = status.silences.filter((silence) => !startsAfter(silence, now))
   const doubts = [
+    unconfirmedError !== null &&
+      `The matches that wait for confirmations could not be read: ${oneLine(unconfirmedError)}`,
     unacknowledged === null && "Unacknowledged matches could not be read.",
     unacknowledged !== null &&
       unacknowledged.groups.length > 0 &&
