@@ -31,6 +31,7 @@ import type { LateMintInput, Minted, MintInput, CommitOperations } from "./commi
 import { type ActivityTerms, countActivity } from "./monitor-activity.ts"
 import { keepRecords } from "./networks.ts"
 import { newestLives } from "./newest-lives.ts"
+import { dropOvertakenReminders } from "./overtaken-reminders.ts"
 import { storeRelease, unsilence } from "./silenced.ts"
 import { addEvents } from "./unconfirmed.ts"
 
@@ -167,6 +168,7 @@ function* commitLate(network: NetworkRow, input: LateMintInput, now: number): Wr
   const judged = yield* replaceJudged(network.id, input.judged)
   const alerts = input.alerts === undefined ? [] : yield* storeStates(network.id, input.alerts)
   const { others, unsilenced } = yield* unsilence(network, alerts)
+  yield* dropOvertakenReminders(network.id, others, now)
   if (input.release !== undefined) yield* storeRelease(network.id, input.release)
   const proven = matches.filter(isProven)
   const completed = yield* completeBackfilled(network.id, proven)

@@ -109,6 +109,7 @@ export class TimedChain {
               const batch = this.batch(after, Math.min(this.head, nextOf(after) + this.range - 1), yield* run.interests)
               after = batch.upTo
               yield* run.emit(batch)
+              if ((run.waits?.() ?? []).length > 0) yield* run.confirm!({ latest: after.primary })
             }
           }),
       }),

@@ -1,0 +1,66 @@
+import { assert, it } from "@effect/vitest"
+import { Clock, Effect } from "effect"
+import { startOnCall, twoLevels } from "../../rules/gates/on-call.ts"
+
+const CONFIRMATIONS = 4
+
+/** A chat and a pager that wait for confirmations. A block takes a second. */
+const start = Effect.fnUntraced(function* (gate: object) {
+  const world = yield* startOnCall()
+  const { resources, time, chat, pager, storage, mine } = world
+  for (const [id, module, { config }] of [
+    ["chat", "slack", chat],
+    ["pager", "pagerduty", pager],
+  ] as const)
+    yield* time.run(resources().putSink({ id, module, config, confirmations: CONFIRMATIONS }))
+  yield* resources().putMonitor(twoLevels("low", gate))
+  const isSent = Effect.gen(function* () {
+    return (yield* storage.oldestUnconfirmed("net")).length + (yield* storage.owedSinks("net")).length === 0
+  }).pipe(Effect.orDie)
+  return {
+    ...world,
+    /** Confirms all blocks so far, and waits until their matches are delivered. */
+    confirmAll: Effect.gen(function* () {
+      for (let block = 0; block < CONFIRMATIONS; block++) yield* mine()
+      yield* time.until("all is confirmed and delivered", isSent)
+    }),
+  }
+})
+
+it.effect("a chat with confirmations gets an alert before the update that a silence held back with it", () =>
+  Effect.gen(function* () {
+    const { resources, mine, time, chat, storage, confirmAll } = yield* start({ repeatWhen: "value < 3" })
+    const until = new Date((yield* Clock.currentTimeMillis) + 3_600_000).toISOString()
+    yield* resources().putSilence({ id: "quiet", match: {}, until })
+    yield* mine(["a", 4])
+    yield* mine(["a", 2])
+    yield* resources().deleteSilence("quiet")
+    const bothWait = Effect.map(storage.countUnconfirmed("net"), (all) =>
+      all.some(({ sink, count }) => sink === "chat" && count === 2),
+    )
+    yield* time.until("the alert and its update wait", Effect.orDie(bothWait))
+    assert.isEmpty(chat.messages)
+    yield* confirmAll
+    const values = chat.messages.flatMap(({ text }) => Array.from(text.matchAll(/value (\d+)/g), ([, value]) => value))
+    assert.deepStrictEqual([...new Set(values)], ["4", "2"])
+  }),
+)
+
+it.effect(
+  "a reminder that waits for confirmations does not reopen the incident of an alert that an edit has ended",
+  () =>
+    Effect.gen(function* () {
+      const { resources, mine, time, pager, confirmAll } = yield* start({ repeat: "1m" })
+      yield* mine(["a", 4])
+      // The last of these blocks has the reminder.
+      for (let second = 0; second < 60; second++) yield* mine()
+      yield* time.until("the incident is open", () => pager.open.size === 1)
+      yield* resources().putMonitor(twoLevels("low", { repeat: "1m" }, "value < 9"))
+      yield* time.until("the incident is closed", () => pager.open.size === 0)
+      yield* confirmAll
+      assert.deepStrictEqual(
+        pager.events.map(({ event_action }) => event_action),
+        ["trigger", "resolve"],
+      )
+    }),
+)
