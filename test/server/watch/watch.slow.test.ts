@@ -104,7 +104,8 @@ describe("watch", () => {
       const gift = yield* give("GIFT")
       const printed = yield* run(`watch ${safe} --yes`)
       assert.match(printed, new RegExp(`only warns.*\\n.*the token GIFT \\(${gift}\\)\\n.*tokens: \\[ADDRESS\\]`, "i"))
-      assert.notInclude(printed, "OLD")
+      assert.match(printed, /holds .*1,000 OLD/)
+      assert.notInclude(printed.slice(printed.indexOf("only warns")), "OLD")
       assert.isEmpty(monitorFiles())
     }),
   )
