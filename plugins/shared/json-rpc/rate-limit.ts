@@ -33,6 +33,15 @@ const IsUrgent = Context.Reference<boolean>("blockwatcher/json-rpc/IsUrgent", { 
 export const urgently = <A, E>(calls: Effect.Effect<A, E>): Effect.Effect<A, E> =>
   Effect.provideService(calls, IsUrgent, true)
 
+const IsBackground = Context.Reference<boolean>("blockwatcher/json-rpc/IsBackground", { defaultValue: () => false })
+
+/**
+ * Lets calls wait for the rate limit in a queue of their own, so that a call for a new block waits for at most one of
+ * them. Unlike calls that are sent `sparingly`, they use all of the rate that is left.
+ */
+export const inBackground = <A, E>(calls: Effect.Effect<A, E>): Effect.Effect<A, E> =>
+  Effect.provideService(calls, IsBackground, true)
+
 /** Paces the requests of work beside the network's own. */
 export interface Meter {
   readonly ready: Effect.Effect<void>
@@ -73,6 +82,7 @@ export class RateLimit {
   readonly #mutex = Semaphore.makeUnsafe(1)
   /** Only the call that holds the mutex waits here, and urgent ones. */
   readonly #front = Semaphore.makeUnsafe(1)
+  readonly #backgroundMutex = Semaphore.makeUnsafe(1)
   readonly #sent = new RecentCalls()
   readonly #answered = new RecentCalls()
   #learned = Number.POSITIVE_INFINITY
@@ -125,7 +135,9 @@ export class RateLimit {
     const taken = this.#take(wanted, false)
     if (this.#lender !== null) return this.#mutex.withPermit(Effect.flatMap(taken, this.#lender))
     const atFront = this.#front.withPermit(taken)
-    const own = IsUrgent.use((isUrgent) => (isUrgent ? atFront : this.#mutex.withPermit(atFront)))
+    const inTurn = this.#mutex.withPermit(atFront)
+    const usual = IsBackground.use((isBackground) => (isBackground ? this.#backgroundMutex.withPermit(inTurn) : inTurn))
+    const own = IsUrgent.use((isUrgent) => (isUrgent ? atFront : usual))
     return SpareMeter.use((meter) => (meter === null ? own : this.#takeMetered(wanted, meter)))
   }
 

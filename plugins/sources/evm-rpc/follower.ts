@@ -66,6 +66,7 @@ import type { RpcNode } from "./rpc/nodes.ts"
 import type { Selector } from "./selectors/selector.ts"
 import { EarlySamples } from "./state/early-samples.ts"
 import { Fork } from "./state/fork.ts"
+import { PastPlanner } from "./state/past-samples.ts"
 import { Sampler } from "./state/sampler.ts"
 import type { Header } from "./wire/header.ts"
 
@@ -152,7 +153,7 @@ export class Follower {
     const recent = new RecentHeaders(chain)
     this.#depths = new DepthReports(chain, run, this.#known)
     this.#poller = new HeadPoller(chain, recent, config, announcements, this.#confirmations, this.#depths)
-    this.#sampler = new Sampler(chain, null, run.report)
+    this.#sampler = new Sampler(chain, null, run.report, new PastPlanner(chain, background))
     this.#firstSeen = new FirstSeen(chain, recent, config.poll_interval_ms, [
       earlyTraces(chain),
       new EarlySamples(chain, this.#sampler, background),
@@ -297,7 +298,7 @@ export class Follower {
   /** Puts the new monitors of watches into effect that have a past to judge, so that this does not wait for the next block. */
   readonly #emitForPast = Effect.fnUntraced(function* (this: Follower) {
     const [routing, from] = [yield* this.#routing, this.#next]
-    if (routing.version === this.#versionWithoutPast) return
+    if (routing.version === this.#versionWithoutPast && !this.#sampler.awaitsPast) return
     if (routing.interests.values().some(({ since = from }) => since < from - 1)) {
       const deferred = this.deferrals.forBatch({ from, to: from }, routing, true)
       const skipped = yield* this.#sampler.deferPast(routing, from, deferred)
@@ -511,7 +512,8 @@ export class Follower {
     const unread = this.#headFirst.giveUp()
     const chosen = unread && (yield* chooseGapEnd(this.#chain, this.#config, yield* this.#routing, unread, poll.latest))
     const to = Math.min(poll.target, chosen ?? Infinity)
-    const end = (yield* this.#poller.headers(poll, to, to))[0]!
+    // The poller would link it to the head, at a call for each block in between.
+    const end = (yield* this.#chain.headers(to, to))[0]!
     // No link ties the end of a gap to the emitted blocks, so one node must have both.
     const ours = last && (yield* new Fork(this.#chain, [end]).earlier(last.primary))
     if (ours != null && ours.hash !== last!.hash) return yield* this.#checkUnlinked(poll.by)

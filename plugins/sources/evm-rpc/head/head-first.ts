@@ -26,8 +26,9 @@ import type { Header } from "../wire/header.ts"
 const PATIENCE_MS = 30_000
 
 /**
- * When an attempt to catch up is hopeless: if less than a fifth of the gap is read after 12 s. Giving up then leaves
- * time to compare the state.
+ * When an attempt to catch up after a pause is hopeless: if less than a fifth of the gap is read after 12 s. Giving up then
+ * leaves time to compare the state. Without a pause, the blocks are those of one poll. On a fast chain they are many too,
+ * but they are read in one batch, which shows no progress until it ends.
  */
 const HOPELESS = { afterMs: 12_000, part: 1 / 5 }
 
@@ -47,6 +48,8 @@ interface Attempt extends Range {
    * pauses cannot keep the network from the head.
    */
   readonly isRepeated: boolean
+  /** Whether its blocks have piled up during a pause, or during an attempt that was given up. */
+  readonly followsPause: boolean
   /** How many reads in a row have failed because no node serves their blocks. */
   refusals: number
 }
@@ -55,8 +58,8 @@ interface Attempt extends Range {
 const lacksOldBlocks = (failure: RpcFailure, next: number, head: number): boolean =>
   head - next >= NEAR_BLOCKS && (failure.kind === "missing" || failure.kind === "refused")
 
-const isOverdue = ({ from, to, since, refusals }: Attempt, next: number, now: number): boolean => {
-  const isHopeless = to - from >= NEAR_BLOCKS && next - from < HOPELESS.part * (to - from)
+const isOverdue = ({ from, to, since, followsPause, refusals }: Attempt, next: number, now: number): boolean => {
+  const isHopeless = followsPause && to - from >= NEAR_BLOCKS && next - from < HOPELESS.part * (to - from)
   return next <= to && (refusals >= REFUSALS || now - since >= (isHopeless ? HOPELESS.afterMs : PATIENCE_MS))
 }
 
@@ -80,9 +83,11 @@ export class HeadFirst {
   polled(target: number, now: number): boolean {
     const [from, last] = [this.#next(), this.#attempt]
     const isOpen = last !== null && from <= last.to
+    const hasPaused = now - this.#readAt > PAUSE_MS
+    const followsPause = hasPaused || this.#hasSkipped
     if (!this.#isOn || from > target) this.#attempt = null
-    else if (!isOpen || (!last.isRepeated && now - this.#readAt > PAUSE_MS))
-      this.#attempt = { from, to: target, since: now, isRepeated: isOpen, refusals: 0 }
+    else if (!isOpen || (!last.isRepeated && hasPaused))
+      this.#attempt = { from, to: target, since: now, isRepeated: isOpen, followsPause, refusals: 0 }
     return this.#attempt !== null && isOverdue(this.#attempt, from, now)
   }
 

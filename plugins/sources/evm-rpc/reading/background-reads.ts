@@ -1,4 +1,5 @@
 import { Clock, Effect, FiberSet, Latch } from "effect"
+import { inBackground } from "../../../shared/json-rpc/index.ts"
 import type { Chain } from "./chain.ts"
 
 /** How long a network waits for one request for a monitor's reads. */
@@ -61,7 +62,7 @@ export class BackgroundReads {
 
   /** Runs work until it or the source's run ends. */
   fork(work: Effect.Effect<void>): Effect.Effect<void> {
-    return Effect.asVoid(FiberSet.run(this.#fibers, work, { startImmediately: true }))
+    return Effect.asVoid(FiberSet.run(this.#fibers, inBackground(work), { startImmediately: true }))
   }
 
   /** Runs a read when the monitor gets a permit. */

@@ -2,11 +2,13 @@
  * A new monitor of a watch judges the blocks since its address was added. This plans the samples that it would have taken
  * there. They are deferred, so they are read in the background, come before its live samples, and outlast a restart.
  */
-import { Effect } from "effect"
-import type { Answers, Skipped } from "../../../../core/plugin/index.ts"
+import { Deferred, Effect } from "effect"
+import type { Answers, Skipped, SourceRefused } from "../../../../core/plugin/index.ts"
+import type { BackgroundReads } from "../reading/background-reads.ts"
 import type { Chain } from "../reading/chain.ts"
 import { isBlock } from "../reading/gaps.ts"
 import type { StateRoute } from "../routing/state-route.ts"
+import type { RpcFailure } from "../rpc/errors.ts"
 import type { Interval } from "../selectors/state.ts"
 import type { Header } from "../wire/header.ts"
 import { withoutEarlierWatch } from "./earlier-watch.ts"
@@ -16,6 +18,9 @@ import { countSampled, sampledBlocks } from "./sampled-blocks.ts"
 
 /** The most past samples of a monitor, whose live samples wait for them. A longer past is sampled more thinly. */
 const MAX_SAMPLES = 120
+
+/** How long a network waits for a new plan before it goes on without that plan's monitors. */
+const HOLD_MS = 3000
 
 const THINNED = "they were too many to sample in full, so a change that was soon undone may be missed"
 const UNSERVED = "no node serves these blocks"
@@ -75,22 +80,93 @@ export const lastSampledUpTo = Effect.fnUntraced(function* (
   return last?.primary ?? since
 })
 
-/** Plans the samples before the block `from` for routes that begin earlier. Routes that begin together share a plan. */
-export const planPastSamples = Effect.fnUntraced(function* (
-  chain: Chain,
-  fork: Fork,
-  beginnings: ReadonlyArray<Beginning>,
-  from: number,
-) {
-  const planned: Array<PastSamples> = []
-  const groups = Map.groupBy(beginnings, ({ since, route }) => `${since} ${JSON.stringify(route.watched.every)}`)
-  for (const alike of groups.values()) {
-    const [since, to] = [alike[0]!.since, from - 1]
-    const { blocks, problem: reason } = yield* planPast(chain, fork, since, to, alike[0]!.route.watched.every)
-    for (const interest of alike.map(({ route }) => route.id)) {
-      const skipped = reason === null ? [] : [{ interest, from: since, to, count: from - since, reason }]
-      planned.push({ interest, blocks, skipped })
-    }
+/** A plan of past samples that is made in the background. */
+interface Search {
+  /** The newest block of the fork that is searched. */
+  readonly end: Header
+  /** The last block of the plan. */
+  readonly last: number
+  readonly result: Deferred.Deferred<Past, RpcFailure | SourceRefused>
+}
+
+/** Routes with the same key begin together, and share a plan. */
+const keyOf = ({ since, route }: Beginning): string => `${since} ${JSON.stringify(route.watched.every)}`
+
+/**
+ * Plans the past samples of a run's new monitors. It takes several calls to find each sample's block, which can add up to
+ * minutes under a rate limit. So a slow plan is finished in the background, and only its own monitors wait for it.
+ */
+export class PastPlanner {
+  readonly #chain: Chain
+  readonly #background: BackgroundReads
+  readonly #searches = new Map<string, Search>()
+  /** The interests whose plans were not ready at the last call of `plan`. */
+  waiting: ReadonlySet<string> = new Set()
+
+  constructor(chain: Chain, background: BackgroundReads) {
+    this.#chain = chain
+    this.#background = background
   }
-  return planned
-})
+
+  /** Returns the samples before the block `from` for routes that begin earlier, as far as their plans are ready. */
+  readonly plan = Effect.fnUntraced(function* (
+    this: PastPlanner,
+    fork: Fork,
+    beginnings: ReadonlyArray<Beginning>,
+    from: number,
+  ) {
+    const to = from - 1
+    const groups = Map.groupBy(beginnings, keyOf)
+    for (const key of this.#searches.keys()) if (!groups.has(key)) this.#searches.delete(key)
+    const fresh = [...groups].filter(([key]) => !this.#searches.has(key))
+    const started = yield* Effect.forEach(fresh, ([key, [first]]) => this.#start(key, first!, fork, to))
+    if (started.length > 0) yield* Effect.timeoutOption(Effect.forEach(started, Effect.ignore), HOLD_MS)
+
+    const planned: Array<PastSamples> = []
+    const waiting = new Set<string>()
+    for (const [key, alike] of groups) {
+      const { since, route } = alike[0]!
+      const past = yield* this.#completed(key, fork, to, route.watched.every)
+      for (const interest of alike.map((one) => one.route.id)) {
+        if (past === null) waiting.add(interest)
+        else {
+          const reason = past.problem
+          const skipped = reason === null ? [] : [{ interest, from: since, to, count: from - since, reason }]
+          planned.push({ interest, blocks: past.blocks, skipped })
+        }
+      }
+    }
+    this.waiting = waiting
+    return planned
+  })
+
+  /** Starts a search, and returns the wait for its result. */
+  #start(key: string, { since, route }: Beginning, fork: Fork, last: number) {
+    const result = Deferred.makeUnsafe<Past, RpcFailure | SourceRefused>()
+    this.#searches.set(key, { end: fork.end, last, result })
+    const search = Deferred.into(planPast(this.#chain, fork, since, last, route.watched.every), result)
+    return Effect.as(this.#background.fork(Effect.asVoid(search)), Deferred.await(result))
+  }
+
+  /**
+   * Returns the result of a search, with the samples of the blocks that the network has passed since it began. Returns null
+   * while the search runs, or if it has to begin again because its blocks were replaced.
+   */
+  readonly #completed = Effect.fnUntraced(function* (
+    this: PastPlanner,
+    key: string,
+    fork: Fork,
+    to: number,
+    every: Interval,
+  ) {
+    const { end, last, result } = this.#searches.get(key)!
+    if (!Deferred.isDoneUnsafe(result)) return null
+    const forget = Effect.sync(() => this.#searches.delete(key))
+    const past = yield* Effect.tapError(Deferred.await(result), () => forget)
+    if ((yield* fork.earlier(end.number))?.hash !== end.hash) return yield* Effect.as(forget, null)
+    if (last === to || past.blocks.length === 0) return past
+    const rest = yield* planPast(this.#chain, fork, last, to, every)
+    const blocks = [...past.blocks, ...rest.blocks.filter(({ number }) => number > last)]
+    return { blocks, problem: past.problem ?? rest.problem } satisfies Past
+  })
+}

@@ -1,4 +1,4 @@
-import { Effect } from "effect"
+import { Effect, Semaphore } from "effect"
 import { BoundedMap } from "../../../../core/base/bounded-map.ts"
 import type { Cursor, Skipped, SourceBatch, SourceRun } from "../../../../core/plugin/index.ts"
 import { compareCursors, isAfter, nextOf } from "../../../../core/plugin/index.ts"
@@ -25,7 +25,7 @@ import { type DueSample, sampleCursor } from "./due-sample.ts"
 import { disownSamples } from "./earlier-watch.ts"
 import { Fork } from "./fork.ts"
 import { History, type Linked } from "./history.ts"
-import { type Beginning, lastSampledUpTo, type PastSamples, planPastSamples } from "./past-samples.ts"
+import { type Beginning, lastSampledUpTo, type PastPlanner, type PastSamples } from "./past-samples.ts"
 import { QueueLister } from "./queues/lister.ts"
 import { SampleReader, type Wanted } from "./sample-reader.ts"
 import { encodeSample, type Sample } from "./sample.ts"
@@ -33,6 +33,9 @@ import { countSampled, sampledBlocks, testedBlocks } from "./sampled-blocks.ts"
 
 /** How many headers are cached from when they are first seen. That is enough for half an hour of 200 ms blocks. */
 const CACHED_HEADERS = 10_000
+
+/** For how many blocks with deferred samples the headers of earlier samples are kept. */
+const CACHED_FORKS = 8
 
 /** About how many answers one batch may hold. */
 const BATCH_ANSWERS = 20_000
@@ -97,13 +100,20 @@ export class Sampler {
   readonly #chain: Chain
   readonly #scan: Scan | null
   readonly #report: SourceRun<unknown>["report"]
+  readonly #planner: PastPlanner | undefined
   readonly #headers = new BoundedMap<number, Header>(CACHED_HEADERS)
+  /**
+   * The forks of recent late samples, by the hash of their block. Monitors check their stored samples against them in
+   * turn, so that each header is fetched once and not for each monitor.
+   */
+  readonly #lateForks = new BoundedMap<string, { readonly fork: Fork; readonly turn: Semaphore.Semaphore }>(CACHED_FORKS)
   readonly #progress = new Map<string, InterestProgress>()
   /** The routes that `track` saw last, or null before its first call. */
   #states: ReadonlyArray<StateRoute> | null = null
 
-  /** `report` shows a problem on a monitor. Only a live run has it. */
-  constructor(chain: Chain, scan: Scan | null = null, report?: SourceRun<unknown>["report"]) {
+  /** `report` shows a problem on a monitor. Only a live run has it, and a `planner`. */
+  constructor(chain: Chain, scan: Scan | null = null, report?: SourceRun<unknown>["report"], planner?: PastPlanner) {
+    this.#planner = planner
     this.#chain = chain
     this.#scan = scan
     this.#report = report
@@ -128,10 +138,19 @@ export class Sampler {
     return waiting.length === 0 ? pending : new Map([...waiting, ...pending])
   }
 
-  /** Lets an interest take effect before its first sample. */
+  /** Lets an interest take effect before its first sample, unless its past samples are being planned. */
   stopPending(id: string): void {
     const progress = this.#progress.get(id)
-    if (progress !== undefined) progress.isPending = false
+    if (progress !== undefined && !this.#isBeingPlanned(id)) progress.isPending = false
+  }
+
+  /** Whether a new monitor waits for the plan of its past samples. */
+  get awaitsPast(): boolean {
+    return (this.#planner?.waiting.size ?? 0) > 0
+  }
+
+  #isBeingPlanned(id: string): boolean {
+    return this.#planner?.waiting.has(id) === true
   }
 
   /**
@@ -180,9 +199,9 @@ export class Sampler {
     this.track(routing)
     const states = routing.states.filter((route) => !this.#beginsLater(route, from))
     const beginnings = yield* this.#withPast(states, from)
-    if (beginnings.length === 0) return []
+    if (beginnings.length === 0 && !this.awaitsPast) return []
     const fork = new Fork(this.#chain, yield* this.#chain.headers(from - 1, from - 1))
-    return this.#beginWith(yield* planPastSamples(this.#chain, fork, beginnings, from), deferred)
+    return this.#beginWith(yield* this.#planner!.plan(fork, beginnings, from), deferred)
   })
 
   /** The newest block that a node has reported. */
@@ -251,8 +270,12 @@ export class Sampler {
       const progress: InterestProgress = this.#progress.get(route.id) ?? { isPending: false, addedAt: -1 }
       // A sample that is read again after an edit must not be compared with itself.
       if (progress.history?.hasReached(block.number)) progress.history = undefined
-      const history = yield* this.#historyOf(progress, fork, route, block.number)
-      yield* history.prepare(fork, due)
+      const shared = this.#lateForks.get(block.hash) ?? { fork, turn: Semaphore.makeUnsafe(1) }
+      this.#lateForks.renew(block.hash, shared)
+      const history = yield* this.#historyOf(progress, shared.fork, route, block.number).pipe(
+        Effect.tap((loaded) => loaded.prepare(shared.fork, due)),
+        shared.turn.withPermits(1),
+      )
       yield* this.queues.list(routing, fork, [{ history, due }])
       yield* findTrusted(this.#chain, fork, [{ history, due }])
       const givenUp = yield* awaitReceivers(this.#chain, { history, due }, progress.givenUp)
@@ -345,8 +368,9 @@ export class Sampler {
   ) {
     const from = nextOf(after)
     const { answers } = this.#chain
-    const states = routing.states.filter((route) => deferred === undefined || !this.#beginsLater(route, from))
-    const pasts = deferred ? yield* planPastSamples(this.#chain, fork, yield* this.#withPast(states, from), from) : []
+    const begun = routing.states.filter((route) => deferred === undefined || !this.#beginsLater(route, from))
+    const pasts = deferred ? yield* this.#planner!.plan(fork, yield* this.#withPast(begun, from), from) : []
+    const states = begun.filter(({ id }) => !this.#isBeingPlanned(id))
     for (const { interest } of pasts) deferred!.defer(interest)
     // Deferred samples come before the interest's new ones.
     const beginning = new Map<StateRoute, History>()

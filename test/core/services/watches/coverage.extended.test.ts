@@ -1,10 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { type Address, zeroAddress } from "viem"
+import { type Address, toHex, zeroAddress } from "viem"
 import control from "../../../support/contracts/Control.json" with { type: "json" }
+import { waitForCheckpoint } from "../../../support/network.ts"
 import { resourcesOf } from "../../../support/runtime.ts"
 import { callData } from "../../../support/standard-contracts.ts"
-import { waitFor } from "../../../support/wait.ts"
+import { waitFor, waitUntil } from "../../../support/wait.ts"
 import { HOUR, startRefreshWorld, THIEF, usd, wait } from "./refresh-world.ts"
 import { fileOf } from "./stored.ts"
 import { idPart, isInspection, networkOf, startWorld } from "./world.ts"
@@ -185,6 +186,38 @@ describe("coverage begins when a watch is stored", () => {
       yield* world.told(/^critical: USD is leaving/)
       yield* world.sampled
       assert.notInclude(JSON.stringify(yield* world.monitors), "skipped")
+    }),
+  )
+
+  it.live("and the network goes on while the node is slow to give the blocks of that past", () =>
+    Effect.gen(function* () {
+      const world = yield* startLateWorld
+      const { chain, contracts, safe, node } = world
+      const owned = yield* wait(() => contracts.deploy("Silent"))
+      yield* wait(() => contracts.send(owned, "set(address,bool)", safe, false))
+      const since = toHex(yield* wait(() => chain.client.getBlockNumber({ cacheTime: 0 })))
+      yield* world.add(safe, owned)
+      yield* world.steal(900)
+      yield* Effect.all([world.pass(70), world.pass(70)])
+      const release = Promise.withResolvers<"answer">()
+      let isHolding = false
+      node.mood.of = (request) => {
+        if (!request.startsWith("[") || !request.includes(`"eth_getBlockByNumber","params":["${since}"`)) return "answer"
+        isHolding = true
+        return release.promise
+      }
+      yield* waitUntil("the past is searched", () => isHolding)
+      yield* wait(() => contracts.send(owned, "set(address,bool)", THIEF, false))
+      yield* world.pass(70)
+      const head = yield* wait(() => chain.client.getBlockNumber({ cacheTime: 0 }))
+      yield* waitForCheckpoint(world.runtime(), "n", Number(head))
+      assert.isEmpty(world.alarms(/USD is leaving/))
+
+      release.resolve("answer")
+      yield* world.told(/^critical: USD is leaving/)
+      yield* world.told(/^critical: Owner/)
+      yield* world.sampled
+      assert.deepStrictEqual([world.alarms(/USD is leaving/).length, world.alarms(/^critical: Owner/).length], [1, 1])
     }),
   )
 

@@ -9,11 +9,11 @@ import { resourcesOf, type Runtime, startRuntime } from "../../../support/runtim
 import { StandardContracts } from "../../../support/standard-contracts.ts"
 import { waitFor } from "../../../support/wait.ts"
 
-/** A node that records what it is asked, and can fail or hang for some requests. */
+/** A node that records what it is asked, and can fail, hang or answer late for some requests. */
 export const startFickleNode = Effect.fnUntraced(function* (target: string) {
   const asked: Array<string> = []
   const mood: {
-    of: (request: string) => "answer" | "fail" | "hang"
+    of: (request: string) => "answer" | "fail" | "hang" | Promise<"answer">
     /** Changes a request before the node gets it. */
     rewrite?: (request: string) => string
   } = { of: () => "answer" }
@@ -21,7 +21,7 @@ export const startFickleNode = Effect.fnUntraced(function* (target: string) {
     try {
       const body = await text(request)
       asked.push(body)
-      const fate = mood.of(body)
+      const fate = await mood.of(body)
       if (fate === "fail") response.writeHead(503).end()
       if (fate !== "answer") return
       const headers = { "content-type": "application/json" }

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { RateLimit } from "../../../../plugins/shared/json-rpc/index.ts"
+import { inBackground, RateLimit } from "../../../../plugins/shared/json-rpc/index.ts"
 
 /** Runs a network for 20 s, with or without a greedy borrower. Returns the time of each call of both. */
 const run = Effect.fnUntraced(function* (
@@ -53,3 +53,16 @@ describe("the requests that a network spares", () => {
     }),
   )
 })
+
+it.effect("a network's call waits for one call in the background at most, and those use the rest of the rate", () =>
+  Effect.gen(function* () {
+    const limit = new RateLimit(1)
+    const sent: Array<string> = []
+    const send = (name: string) => Effect.map(limit.take(1), () => sent.push(name))
+    for (let i = 0; i < 10; i++) yield* Effect.forkScoped(inBackground(send("background")))
+    yield* TestClock.adjust("100 millis")
+    yield* Effect.forkScoped(send("own"))
+    yield* TestClock.adjust("11 seconds")
+    assert.deepStrictEqual([sent.indexOf("own"), sent.length], [2, 11])
+  }),
+)

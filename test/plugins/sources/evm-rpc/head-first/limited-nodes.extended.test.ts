@@ -30,6 +30,28 @@ describe("an event soon after the process has woken up arrives", () => {
     )
 })
 
+it.effect("the blocks of one poll of a fast chain are no gap, although the node takes 15 s for them", () =>
+  Effect.gen(function* () {
+    const config = { ...FOR_ALERTS, poll_interval_ms: 17_000 }
+    const world = yield* startWorld({ blockSeconds: 0.25, config, monitors: [transfers] })
+    world.chain.mine(1, watched(1))
+    let isHeld = false
+    const repair = world.node.misbehave({
+      name: "busy",
+      says: "has no time for logs",
+      respond: (calls) => {
+        if (calls.every(({ method }) => method !== "eth_getLogs")) return undefined
+        isHeld = true
+        return { http: { status: 429, body: "", headers: { "retry-after": "15" } } }
+      },
+    })
+    yield* world.until("the logs are asked for", () => isHeld)
+    repair()
+    yield* world.until("the event", () => world.receiver.of("transfers").length === 1, 30)
+    assert.isNull((yield* world.shown).warning)
+  }).pipe(ownMetrics),
+)
+
 describe("behind a gateway whose logs lag, every event arrives", () => {
   const cases = [
     { lag: 2, blockSeconds: 2, isBusy: true },
