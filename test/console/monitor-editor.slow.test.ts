@@ -249,6 +249,17 @@ describe("the monitor editor", () => {
       assert.deepEqual(await read(), created)
     })
 
+  it("shows the queue of a monitor of waiting calls, and saves it without reads", async () => {
+    const selector = { kind: "state", each: { queue: "timelock", address: token } }
+    await app.api(PUT, { input: { id: "queued", network: "local", sinks: [], selector } })
+    const page = await app.open("/monitors/queued/edit")
+    assert.strictEqual(await page.getByLabel("Repeat for each: form").locator(":checked").innerText(), "Call in a queue")
+    await fill(page, "Title", "Queued")
+    await press(page, "button", "Save")
+    await page.waitForURL(/#\/monitors\/queued$/)
+    assert.deepEqual((await app.api(`{ monitor(id: "queued") { input } }`)).monitor.input.selector, selector)
+  })
+
   it("overwrites neither a taken id nor someone else's edit, and loses no key", async () => {
     const input = {
       id: "vault",

@@ -44,7 +44,7 @@ const KindFields = ({ schema, value, onChange, problems, ...props }: Props & { r
   const read = reads?.additionalProperties || {}
   // Another plugin may mean something else by `reads`.
   const hasReads = ["function", "plugin", "storage", "decimals", "unit"].every((key) => read.properties?.[key])
-  const isState = hasReads && schema.required?.includes("reads") === true
+  const isState = hasReads && schema.properties?.["each"] !== undefined
   const properties = isState ? stateProperties(schema) : (schema.properties ?? {})
   // New monitors get their signatures ticked in an ABI, and store only those.
   const [hasAbi] = useState("abi" in value)

@@ -6,6 +6,7 @@ const FORMS = {
   "Contract of a factory": ["factory"],
   "Result of a function": ["address", "function", "args"],
   "Result of a plugin": ["plugin", "args"],
+  "Call in a queue": ["queue", "address", "trusted"],
 }
 
 /** The schema of `each` has one object for all ways to name the members. A form asks first which way it is. */
