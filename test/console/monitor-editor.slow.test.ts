@@ -253,7 +253,10 @@ describe("the monitor editor", () => {
     const selector = { kind: "state", each: { queue: "timelock", address: token } }
     await app.api(PUT, { input: { id: "queued", network: "local", sinks: [], selector } })
     const page = await app.open("/monitors/queued/edit")
-    assert.strictEqual(await page.getByLabel("Repeat for each: form").locator(":checked").innerText(), "Call in a queue")
+    assert.strictEqual(
+      await page.getByLabel("Repeat for each: form").locator(":checked").innerText(),
+      "Call in a queue",
+    )
     await fill(page, "Title", "Queued")
     await press(page, "button", "Save")
     await page.waitForURL(/#\/monitors\/queued$/)

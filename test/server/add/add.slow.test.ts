@@ -62,11 +62,11 @@ describe("add", () => {
     Effect.gen(function* () {
       const { add, files, setNetwork } = yield* startWorld(777)
       const twin = getAddress(`0xc0c0${"7".repeat(32)}c0c0`)
-      assert.include(yield* add(`${COLD} --preset deposits`), "init --for deposits")
+      assert.include(yield* add(`${COLD} --preset deposits`), "Before you credit deposits")
       yield* setNetwork(12)
       const text = yield* add(`${twin} --yes`)
       assert.match(text, /each alarm comes about .* late/)
-      assert.notInclude(text, "--for deposits")
+      assert.notInclude(text, "Before you credit deposits")
       for (const address of [COLD, twin])
         assert.lengthOf(
           files("deposits").filter((file) => parse(file.text).selector.to === address),

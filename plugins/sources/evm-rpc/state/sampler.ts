@@ -106,7 +106,9 @@ export class Sampler {
    * The forks of recent late samples, by the hash of their block. Monitors check their stored samples against them in
    * turn, so that each header is fetched once and not for each monitor.
    */
-  readonly #lateForks = new BoundedMap<string, { readonly fork: Fork; readonly turn: Semaphore.Semaphore }>(CACHED_FORKS)
+  readonly #lateForks = new BoundedMap<string, { readonly fork: Fork; readonly turn: Semaphore.Semaphore }>(
+    CACHED_FORKS,
+  )
   readonly #progress = new Map<string, InterestProgress>()
   /** The routes that `track` saw last, or null before its first call. */
   #states: ReadonlyArray<StateRoute> | null = null

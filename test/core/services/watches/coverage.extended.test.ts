@@ -202,7 +202,8 @@ describe("coverage begins when a watch is stored", () => {
       const release = Promise.withResolvers<"answer">()
       let isHolding = false
       node.mood.of = (request) => {
-        if (!request.startsWith("[") || !request.includes(`"eth_getBlockByNumber","params":["${since}"`)) return "answer"
+        if (!request.startsWith("[") || !request.includes(`"eth_getBlockByNumber","params":["${since}"`))
+          return "answer"
         isHolding = true
         return release.promise
       }

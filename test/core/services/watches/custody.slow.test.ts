@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Address, parseEther } from "viem"
+import type { RpcCall } from "../../../../server/devnet/simulated/fault.ts"
 import incidents from "../../../support/contracts/Incidents.json" with { type: "json" }
 import { callData } from "../../../support/standard-contracts.ts"
 import { waitFor } from "../../../support/wait.ts"
@@ -172,9 +173,12 @@ it.live("a receiver keeps nothing unless its monitor runs, and a change of the w
     yield* wait(() => removed!.move(a, b, 900))
     yield* expectAlarms(alarms)
 
-    const has = (request: string, ...parts: ReadonlyArray<string>) =>
-      parts.every((part) => request.toLowerCase().includes(part.toLowerCase()))
-    node.mood.of = (request) => (has(request, "eth_getLogs", unread!.token) ? "fail" : "answer")
+    // A filter with the receiver too asks for one known log, with which the reads of other tokens test the node.
+    const asksWhatWasSent = ({ method, params }: RpcCall) =>
+      method === "eth_getLogs" &&
+      params[0].address?.[0] === unread!.token.toLowerCase() &&
+      params[0].topics.length === 2
+    node.mood.of = (request) => ([JSON.parse(request)].flat().some(asksWhatWasSent) ? "fail" : "answer")
     yield* wait(() => unread!.move(a, b, 900))
     yield* world.told(/^critical: UNREAD is leaving A/)
     node.mood.of = () => "answer"

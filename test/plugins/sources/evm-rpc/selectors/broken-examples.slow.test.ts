@@ -44,6 +44,8 @@ const abi = parseAbi([
   "function set(int256, uint112, uint112)",
 ])
 
+const SET_RESERVES = { to: of(5), data: encodeFunctionData({ abi, functionName: "set", args: [1n, 1n, 1n] }) }
+
 const TRAFFIC = (
   [
     [TOKEN, "transfer", [WALLET, 5n]],
@@ -53,7 +55,6 @@ const TRAFFIC = (
     [of(1), "setAssets", [100n]],
     [of(1), "withdraw", [60n]],
     [OWNED, "transferOwnership", [WALLET]],
-    [of(5), "set", [1n, 1n, 1n]],
   ] as const
 ).map(([to, functionName, args]) => ({ to, data: encodeFunctionData({ abi, functionName, args }) }))
 
@@ -140,6 +141,8 @@ it.live(
         const { data } = yield* Effect.promise(() => full.client.call({ account: WALLET, data: bytecode as Hex }))
         yield* Effect.promise(() => full.client.setCode({ address, bytecode: data! }))
       }
+      // An example divides by the pair's reserves, so it needs them from the first block on.
+      yield* Effect.promise(() => full.send([SET_RESERVES]))
       yield* Effect.promise(() => new StandardContracts(full).safeAt(SAFE))
       yield* Effect.promise(() => full.client.setStorageAt({ address: OWNED, index: 0, value: pad(ACCOUNT) }))
       yield* Effect.promise(() => new StandardContracts(full).send(of(3), "initialize(string)", "USD"))
