@@ -120,7 +120,7 @@ export class PastPlanner {
     for (const key of this.#searches.keys()) if (!groups.has(key)) this.#searches.delete(key)
     const fresh = [...groups].filter(([key]) => !this.#searches.has(key))
     const started = yield* Effect.forEach(fresh, ([key, [first]]) => this.#start(key, first!, fork, to))
-    if (started.length > 0) yield* Effect.timeoutOption(Effect.forEach(started, Effect.ignore), HOLD_MS)
+    if (started.length > 0) yield* Effect.timeoutOption(Effect.all(started), HOLD_MS)
 
     const planned: Array<PastSamples> = []
     const waiting = new Set<string>()
@@ -140,12 +140,12 @@ export class PastPlanner {
     return planned
   })
 
-  /** Starts a search, and returns the wait for its result. */
+  /** Starts a search, and returns the wait for its end. */
   #start(key: string, { since, route }: Beginning, fork: Fork, last: number) {
     const result = Deferred.makeUnsafe<Past, RpcFailure | SourceRefused>()
     this.#searches.set(key, { end: fork.end, last, result })
     const search = Deferred.into(planPast(this.#chain, fork, since, last, route.watched.every), result)
-    return Effect.as(this.#background.fork(Effect.asVoid(search)), Deferred.await(result))
+    return Effect.as(this.#background.fork(Effect.asVoid(search)), Effect.ignore(Deferred.await(result)))
   }
 
   /**
