@@ -19,6 +19,9 @@ import { countSampled, sampledBlocks } from "./sampled-blocks.ts"
 /** The most past samples of a monitor, whose live samples wait for them. A longer past is sampled more thinly. */
 const MAX_SAMPLES = 120
 
+/** The most samples for the blocks that a network has passed during a search. It waits while those are found. */
+const MAX_ADDED_SAMPLES = 16
+
 /** How long a network waits for a new plan before it goes on without that plan's monitors. */
 const HOLD_MS = 3000
 
@@ -34,11 +37,11 @@ interface Past {
 
 /** Plans the block `since`, the regular samples after it, and the block `last`, so that a change shows at once. */
 const planPast = Effect.fnUntraced(
-  function* (chain: Chain, fork: Fork, since: number, last: number, every: Interval) {
+  function* (chain: Chain, fork: Fork, since: number, last: number, every: Interval, most: number) {
     const [first, end] = yield* fork.headers([since, last])
     if (since === last) return { blocks: [first!].filter(isBlock), problem: null } satisfies Past
     const past = new Fork(chain, [first!, end!])
-    const thinning = Math.max(1, Math.ceil((yield* countSampled(past, since + 1, every)) / MAX_SAMPLES))
+    const thinning = Math.max(1, Math.ceil((yield* countSampled(past, since + 1, every)) / most))
     const { headers } = yield* sampledBlocks(past, since + 1, { ...every, length: every.length * thinning })
     const blocks = [first!, ...headers.filter(({ number }) => number < last), end!].filter(isBlock)
     return { blocks, problem: thinning > 1 ? THINNED : null } satisfies Past
@@ -63,6 +66,8 @@ export interface PastSamples {
 export interface Beginning {
   readonly route: StateRoute
   readonly since: number
+  /** Whether its monitor was replaced. Its stored samples would be pruned if the network went on without it. */
+  readonly isReplaced: boolean
 }
 
 /**
@@ -82,7 +87,7 @@ export const lastSampledUpTo = Effect.fnUntraced(function* (
 
 /** A plan of past samples that is made in the background. */
 interface Search {
-  /** The newest block of the fork that is searched. */
+  /** The newest block of the fork that is searched. If a later fork lacks it, the plan may hold replaced blocks. */
   readonly end: Header
   /** The last block of the plan. */
   readonly last: number
@@ -126,7 +131,8 @@ export class PastPlanner {
     const waiting = new Set<string>()
     for (const [key, alike] of groups) {
       const { since, route } = alike[0]!
-      const past = yield* this.#completed(key, fork, to, route.watched.every)
+      const isReady = Deferred.isDoneUnsafe(this.#searches.get(key)!.result)
+      const past = isReady || alike.some((one) => one.isReplaced) ? yield* this.#completed(key, route, fork, to) : null
       for (const interest of alike.map((one) => one.route.id)) {
         if (past === null) waiting.add(interest)
         else {
@@ -144,28 +150,27 @@ export class PastPlanner {
   #start(key: string, { since, route }: Beginning, fork: Fork, last: number) {
     const result = Deferred.makeUnsafe<Past, RpcFailure | SourceRefused>()
     this.#searches.set(key, { end: fork.end, last, result })
-    const search = Deferred.into(planPast(this.#chain, fork, since, last, route.watched.every), result)
+    const search = Deferred.into(planPast(this.#chain, fork, since, last, route.watched.every, MAX_SAMPLES), result)
     return Effect.as(this.#background.fork(Effect.asVoid(search)), Effect.ignore(Deferred.await(result)))
   }
 
   /**
-   * Returns the result of a search, with the samples of the blocks that the network has passed since it began. Returns null
-   * while the search runs, or if it has to begin again because its blocks were replaced.
+   * Waits for the result of a search, and adds the samples of the blocks that the network has passed since it began.
+   * Returns null if the search has to begin again because its blocks were replaced.
    */
   readonly #completed = Effect.fnUntraced(function* (
     this: PastPlanner,
     key: string,
+    route: StateRoute,
     fork: Fork,
     to: number,
-    every: Interval,
   ) {
     const { end, last, result } = this.#searches.get(key)!
-    if (!Deferred.isDoneUnsafe(result)) return null
     const forget = Effect.sync(() => this.#searches.delete(key))
     const past = yield* Effect.tapError(Deferred.await(result), () => forget)
     if ((yield* fork.earlier(end.number))?.hash !== end.hash) return yield* Effect.as(forget, null)
     if (last === to || past.blocks.length === 0) return past
-    const rest = yield* planPast(this.#chain, fork, last, to, every)
+    const rest = yield* planPast(this.#chain, fork, last, to, route.watched.every, MAX_ADDED_SAMPLES)
     const blocks = [...past.blocks, ...rest.blocks.filter(({ number }) => number > last)]
     return { blocks, problem: past.problem ?? rest.problem } satisfies Past
   })

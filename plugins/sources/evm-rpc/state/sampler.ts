@@ -188,7 +188,11 @@ export class Sampler {
   ): Reading<SourceBatch> {
     this.track(read.routing)
     if (read.routing.states.length === 0) return Effect.succeed(read.batch)
-    return this.#sample(read, after, this.forkOf(nextOf(after), headers), deferred)
+    const pending = [...this.#progress.values()].filter(({ isPending }) => isPending)
+    // An interrupted batch is not emitted, so it has put no interest into effect, and has deferred no past samples.
+    return Effect.onInterrupt(this.#sample(read, after, this.forkOf(nextOf(after), headers), deferred), () =>
+      Effect.sync(() => pending.forEach((progress) => (progress.isPending = true))),
+    )
   }
 
   /** Defers the past samples of new monitors while no block is to be read. Returns what those leave unjudged. */
@@ -230,7 +234,7 @@ export class Sampler {
     for (const route of routes) {
       const progress = this.#progress.get(route.id)!
       const since = isReplaced(route) ? yield* lastSampledUpTo(answers, route, route.since!, from) : route.since!
-      if (since < from) beginnings.push({ route, since })
+      if (since < from) beginnings.push({ route, since, isReplaced: isReplaced(route) })
       if (progress.isSeparated || isReplaced(route)) continue
       yield* disownSamples(answers, route.id, Math.min(since, from - 1))
       progress.history = undefined
