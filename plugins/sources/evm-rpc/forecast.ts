@@ -7,6 +7,7 @@ import { fetchLatestHeader } from "./reading/block-reads.ts"
 import { readBlockTime } from "./reading/block-times.ts"
 import type { Chain } from "./reading/chain.ts"
 import { logsNearHead, rangeLimitOf } from "./reading/logs/head-ranges.ts"
+import { NEWEST_BLOCKS } from "./reading/logs/near-head.ts"
 import { refusesAny } from "./reading/logs/refused.ts"
 import { learnedOf, type Traits } from "./reading/state/learned.ts"
 import { readOnNode } from "./reading/state/node-reader.ts"
@@ -90,14 +91,19 @@ export const forecast = Effect.fnUntraced(function* (
   const { filters } = routing.logs
   const node = yield* tryNode(chain, routing, Math.min(Math.ceil(perRead), NEAR_BLOCKS))
 
-  // A poll brings the last header of each read. The request for logs asks for it again, and a trusted range for its first.
   const trusts = isTrusted(config, routing, perRead)
   // Polls at the chain's own pace bring the logs too, and so prove them.
   const proofs = !keepsInterval ? 0 : config.trust_logs === true ? Math.min(reads, blocks - reads) : reads
-  const headers = trusts ? 2 * reads : blocks - reads + proofs
-  const ranges = Math.max(reads, blocks / rangeLimitOf(node, filters).usual)
+  // A trusted read takes its newest blocks in one call without a filter, or else with their headers.
+  const newest = trusts && filters.length > 0 ? Math.min(blocks, reads * NEWEST_BLOCKS) : 0
+  const isFilterNeeded = node.logs.needsFilter || refusesAny(node, filters)
+  // A poll brings the last header of each read. A request for older logs asks for it again, and a trusted one for its first.
+  const olderReads = newest < blocks ? reads : 0
+  const headers = trusts ? reads + olderReads + (isFilterNeeded ? newest : 0) : blocks - reads + proofs
+  const ranges = Math.max(olderReads, (blocks - newest) / rangeLimitOf(node, filters).usual)
+  const logCalls = ranges * filters.length + (newest > 0 ? reads : 0)
   const perBlock = [routing.need === "transactions", routing.traces !== null].filter(Boolean).length
-  let selectorCalls = (refusesAny(node, filters) ? blocks : ranges * filters.length) + blocks * perBlock
+  let selectorCalls = (refusesAny(node, filters) ? blocks : logCalls) + blocks * perBlock
   const bySamples = Map.groupBy(routing.states, ({ watched: { every } }) =>
     every.unit === "blocks" ? blocks / every.length : Math.min(blocks, DAY / (every.length * 1000)),
   )

@@ -122,7 +122,9 @@ export class HeadPoller {
     if (fetched[0]?.number === from && fetched.at(-1)!.number === to) return Effect.succeed(fetched)
     // Known headers count only below a block that is known to lead to the head.
     const above = (block: number) => this.#recent.below(latest, block + 1, block + 1)?.[0]
-    const last = above(to) ?? (latest.number - from < RECENT_BLOCKS ? above(target) : undefined)
+    // The headers up to the target are fetched ahead only if the next reads will need them.
+    const readsAhead = this.#config.trust_logs !== true && latest.number - from < RECENT_BLOCKS
+    const last = above(to) ?? (readsAhead ? above(target) : undefined)
     return last === undefined
       ? this.#chain.headers(from, to)
       : Effect.map(this.#recent.upTo(from, last), (headers) => headers.slice(0, to - from + 1))

@@ -1,11 +1,13 @@
 /*
  * Divides the confirmed blocks so that a longer time between polls never costs more calls. What a usual wait brings is no
  * backlog, and is read in one batch. If that takes several ranges, the blocks that fill no range wait for the next poll.
+ *
+ * The one exception is with `trust_logs`: up to `NEWEST_BLOCKS` need a single call for logs, and any more need a second.
  */
 import { type Config, NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "../config.ts"
 import type { Head } from "../reading/head-read.ts"
 import { rangeLimitOf } from "../reading/logs/head-ranges.ts"
-import { filtersAtHead } from "../reading/logs/near-head.ts"
+import { filtersAtHead, NEWEST_BLOCKS } from "../reading/logs/near-head.ts"
 import { isTrusted } from "../reading/trusted-range.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
@@ -50,9 +52,13 @@ const rangeSize = (config: Config, by: RpcNode, routing: Routing): number =>
 /** The last confirmed block that fills a range from `next` on, if each wait brings enough blocks for one. */
 export const lastInRanges = (config: Config, { by, target, perWait }: Poll, next: number, routing: Routing): number => {
   const size = rangeSize(config, by, routing)
+  const trusts = isTrusted(config, routing, Infinity)
   // Beside a header for each block, the rest of a large range costs little.
-  const largest = isTrusted(config, routing, Infinity) ? RECENT_BLOCKS : NEAR_BATCH - 1
-  return size <= Math.min(perWait, largest) && next <= target ? target - ((target - next + 1) % size) : target
+  const largest = trusts ? RECENT_BLOCKS : NEAR_BATCH - 1
+  // The newest blocks of a trusted read have a call of their own, so only those before them must fill ranges.
+  const apart = trusts ? NEWEST_BLOCKS : 0
+  const inRanges = target - next + 1 - apart
+  return size <= Math.min(perWait - apart, largest) && inRanges > 0 ? target - (inRanges % size) : target
 }
 
 export const strideOf = (config: Config, poll: Poll, routing: Routing, progress: Progress): Stride => {
@@ -72,7 +78,7 @@ export const strideOf = (config: Config, poll: Poll, routing: Routing, progress:
   const most = trusts
     ? Math.max(largest, Math.min(2 * usual, config.max_block_range))
     : Math.max(NEAR_BATCH, isLight ? Math.min(largest, 2 * usual) : 0)
-  const to = Math.min(last, next + (size < most ? most - (most % size) : most) - 1)
+  const to = Math.min(last, next + (size < most ? most - (most % size) : most) + (trusts ? NEWEST_BLOCKS : 0) - 1)
   const deepEnd = Math.min(target, latest.number - nearBlocks(config) - usual)
   // A fast chain advances during each round of catching up, which would then never end.
   const slack = hasCaughtUp && deepEnd < target ? NEAR_BATCH : 0

@@ -25,6 +25,10 @@ describe("a longer poll_interval_ms", () => {
       `never costs more: ${about}, in ranges of ${limit}`,
       Effect.gen(function* () {
         const random = new Random(1, about)
+        // With `trust_logs`, more than ten blocks take a second call for logs. Twice as many blocks make up for that.
+        const tenBlocksMs = config !== undefined && "trust_logs" in config ? 10 * rest.blockMs : 0
+        const isAcrossSecondCall = (shorter: number, longer: number) =>
+          shorter <= tenBlocksMs && tenBlocksMs < longer && longer < 2 * shorter
         const costs: Array<readonly [number, number]> = []
         for (let ms = 1000; ms < 90_000; ms = Math.round(ms * (1.1 + 1.2 * random.next()))) {
           const { pass, measure, stop } = yield* following({
@@ -36,7 +40,8 @@ describe("a longer poll_interval_ms", () => {
           yield* pass(Math.max(4 * ms, 20 * rest.blockMs))
           const { units } = yield* measure(Math.max(60_000, 50 * rest.blockMs, 6 * ms))
           yield* stop
-          const least = Math.min(...costs.map(([, before]) => before))
+          const comparable = costs.filter(([before]) => !isAcrossSecondCall(before, ms))
+          const least = Math.min(...comparable.map(([, before]) => before))
           costs.push([ms, Math.round(10 * units) / 10])
           assert.isAtMost(units, NOISE * least, `units for each block, by interval: ${costs.join("; ")}`)
         }
