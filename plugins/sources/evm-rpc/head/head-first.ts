@@ -26,11 +26,17 @@ import type { Header } from "../wire/header.ts"
 const PATIENCE_MS = 30_000
 
 /**
- * When an attempt to catch up after a pause is hopeless: if less than a fifth of the gap is read after 12 s. Giving up then
- * leaves time to compare the state. Without a pause, the blocks are those of one poll. On a fast chain they are many too,
- * but they are read in one batch, which shows no progress until it ends.
+ * When an attempt to catch up after a pause is hopeless: if it has at least `blocks` to read, and has read less than `part`
+ * of them after `afterMs`. Giving up then leaves time to compare the state. For example, a night on Arbitrum leaves 115,000
+ * blocks, and a network that has not read 2,300 of them after 6 s gives up.
+ *
+ * Without a pause, the blocks are those of one poll. On a fast chain they are many too, but they are read in one batch,
+ * which shows no progress until it ends.
  */
-const HOPELESS = { afterMs: 12_000, part: 1 / 5 }
+const HOPELESS = [
+  { blocks: NEAR_BLOCKS, afterMs: 12_000, part: 1 / 5 },
+  { blocks: 10_000, afterMs: 6000, part: 1 / 50 },
+]
 
 /** An attempt is given up at once when the nodes have refused its old blocks this often in a row. */
 const REFUSALS = 2
@@ -59,8 +65,12 @@ const lacksOldBlocks = (failure: RpcFailure, next: number, head: number): boolea
   head - next >= NEAR_BLOCKS && (failure.kind === "missing" || failure.kind === "refused")
 
 const isOverdue = ({ from, to, since, followsPause, refusals }: Attempt, next: number, now: number): boolean => {
-  const isHopeless = followsPause && to - from >= NEAR_BLOCKS && next - from < HOPELESS.part * (to - from)
-  return next <= to && (refusals >= REFUSALS || now - since >= (isHopeless ? HOPELESS.afterMs : PATIENCE_MS))
+  const isHopeless =
+    followsPause &&
+    HOPELESS.some(
+      ({ blocks, afterMs, part }) => to - from >= blocks && now - since >= afterMs && next - from < part * (to - from),
+    )
+  return next <= to && (refusals >= REFUSALS || isHopeless || now - since >= PATIENCE_MS)
 }
 
 export class HeadFirst {
