@@ -74,17 +74,19 @@ const WITH_PROGRAMS = { ...SHORTCUTS, globalSetup: [REQUIRE_PROGRAMS, ...SHORTCU
 const NO_PROGRAMS = { BLOCKWATCHER_TEST_NO_PROGRAMS: "1" }
 
 /** Tests leave no state in their process, so they share workers and load the sources once. */
-const sharing = (name: string, test: TestUserConfig) => ({
+const short = (...exclude: ReadonlyArray<string>) => ({
   extends: true as const,
-  test: { name, isolate: false, ...test },
+  test: { name: "short", isolate: false, include: [ALL], exclude: [INSTALLS, MUTANTS, ...exclude] },
 })
 
-const short = (...exclude: ReadonlyArray<string>) =>
-  sharing("short", { include: [ALL], exclude: [INSTALLS, MUTANTS, ...exclude] })
-
-/** One seed of a simulation can take five minutes on a busy machine. */
-const long = (...include: Array<string>) =>
-  sharing("long", { include, env: { BLOCKWATCHER_TEST_LONG: "1" }, testTimeout: 900_000 })
+/**
+ * The files that take minutes. Each gets a process of its own, so that a heap that runs out points to one file. One seed of
+ * a simulation can take five minutes on a busy machine.
+ */
+const long = (...include: Array<string>) => ({
+  extends: true as const,
+  test: { name: "long", include, env: { BLOCKWATCHER_TEST_LONG: "1" }, testTimeout: 900_000 },
+})
 
 const apart = (...include: Array<string>) => ({ extends: true as const, test: { name: "apart", include } })
 
