@@ -82,6 +82,7 @@ export class RateLimit {
   readonly #mutex = Semaphore.makeUnsafe(1)
   /** Only the call that holds the mutex waits here, and urgent ones. */
   readonly #front = Semaphore.makeUnsafe(1)
+  /** Calls that are sent `inBackground` wait here first, so that only one of them at a time waits for the mutex. */
   readonly #backgroundMutex = Semaphore.makeUnsafe(1)
   readonly #sent = new RecentCalls()
   readonly #answered = new RecentCalls()

@@ -512,7 +512,7 @@ export class Follower {
     const unread = this.#headFirst.giveUp()
     const chosen = unread && (yield* chooseGapEnd(this.#chain, this.#config, yield* this.#routing, unread, poll.latest))
     const to = Math.min(poll.target, chosen ?? Infinity)
-    // The poller would link it to the head, at a call for each block in between.
+    // The poller's `headers` would fetch every header from the gap's end up to the head.
     const end = (yield* this.#chain.headers(to, to))[0]!
     // No link ties the end of a gap to the emitted blocks, so one node must have both.
     const ours = last && (yield* new Fork(this.#chain, [end]).earlier(last.primary))

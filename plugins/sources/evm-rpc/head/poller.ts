@@ -122,7 +122,7 @@ export class HeadPoller {
     if (fetched[0]?.number === from && fetched.at(-1)!.number === to) return Effect.succeed(fetched)
     // Known headers count only below a block that is known to lead to the head.
     const above = (block: number) => this.#recent.below(latest, block + 1, block + 1)?.[0]
-    // The headers up to the target are fetched ahead only if the next reads will need them.
+    // The headers up to the target are fetched ahead, unless `trust_logs` lets the next reads do without them.
     const readsAhead = this.#config.trust_logs !== true && latest.number - from < RECENT_BLOCKS
     const last = above(to) ?? (readsAhead ? above(target) : undefined)
     return last === undefined

@@ -2,7 +2,7 @@
  * Divides the confirmed blocks so that a longer time between polls never costs more calls. What a usual wait brings is no
  * backlog, and is read in one batch. If that takes several ranges, the blocks that fill no range wait for the next poll.
  *
- * The one exception is with `trust_logs`: up to `NEWEST_BLOCKS` need a single call for logs, and any more need a second.
+ * The one exception is with `trust_logs`: a poll with more than `NEWEST_BLOCKS` blocks needs a second call for logs.
  */
 import { type Config, NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "../config.ts"
 import type { Head } from "../reading/head-read.ts"
@@ -56,9 +56,9 @@ export const lastInRanges = (config: Config, { by, target, perWait }: Poll, next
   // Beside a header for each block, the rest of a large range costs little.
   const largest = trusts ? RECENT_BLOCKS : NEAR_BATCH - 1
   // The newest blocks of a trusted read have a call of their own, so only those before them must fill ranges.
-  const apart = trusts ? NEWEST_BLOCKS : 0
-  const inRanges = target - next + 1 - apart
-  return size <= Math.min(perWait - apart, largest) && inRanges > 0 ? target - (inRanges % size) : target
+  const newest = trusts ? NEWEST_BLOCKS : 0
+  const inRanges = target - next + 1 - newest
+  return size <= Math.min(perWait - newest, largest) && inRanges > 0 ? target - (inRanges % size) : target
 }
 
 export const strideOf = (config: Config, poll: Poll, routing: Routing, progress: Progress): Stride => {

@@ -19,7 +19,7 @@ import { countSampled, sampledBlocks } from "./sampled-blocks.ts"
 /** The most past samples of a monitor, whose live samples wait for them. A longer past is sampled more thinly. */
 const MAX_SAMPLES = 120
 
-/** The most samples for the blocks that a network has passed during a search. It waits while those are found. */
+/** The most samples for the blocks that a network passed during a search. They are few, because it waits for them. */
 const MAX_ADDED_SAMPLES = 16
 
 /** How long a network waits for a new plan before it goes on without that plan's monitors. */
@@ -94,7 +94,7 @@ interface Search {
   readonly result: Deferred.Deferred<Past, RpcFailure | SourceRefused>
 }
 
-/** Routes with the same key begin together, and share a plan. */
+/** Returns the key of a plan. Routes that begin at the same block and have the same interval share one. */
 const keyOf = ({ since, route }: Beginning): string => `${since} ${JSON.stringify(route.watched.every)}`
 
 /**
