@@ -93,6 +93,8 @@ export class Receiver {
   readonly accepted: Array<Told> = []
   /** A retraction may be a dead letter, so the receiver may hold an orphaned match until it is resent. */
   missedRetraction = false
+  /** A backfill with `again` runs. It repeats the retraction of every life, because a backup may hold any of them. */
+  expectsRepeats = false
   readonly #bodies = new Map<string, string>()
   readonly #lives = new Map<string, { readonly life: number; readonly ended: boolean }>()
   /** The newest first-time delivery since the last retraction. */
@@ -119,7 +121,8 @@ export class Receiver {
     this.#checkBytes(told)
     this.accepted.push(told)
     if (content.kind === "retracted") {
-      this.#checkLife(told, content.match, true)
+      const isRequestedRepeat = this.expectsRepeats && !isFirst && this.#lives.get(content.match)?.ended === true
+      if (!isRequestedRepeat) this.#checkLife(told, content.match, true)
       this.#checkTakenBack(told, content.match)
       this.held.delete(content.match)
       return

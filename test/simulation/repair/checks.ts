@@ -41,7 +41,10 @@ const restoreGuide = Effect.fnUntraced(function* (world: World, driver: Driver) 
   // Pruned retractions cannot be repeated.
   if (prunesMatches) return
   yield* guide.restore
+  const receiver = world.receivers.get(GUIDE)!
+  receiver.expectsRepeats = true
   const { retractions } = yield* repair(world, driver, { sinks: [GUIDE], again: true })
+  receiver.expectsRepeats = false
   world.log(`the restored ledger got ${retractions} retractions again`)
   checkHeld(world, yield* readGuide(world), NO_EXCUSE)
 })
