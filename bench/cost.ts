@@ -7,10 +7,12 @@
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { mock } from "node:test"
+import { isDeepStrictEqual } from "node:util"
 import { Context, Effect } from "effect"
 import { createPublicClient, http, parseAbiItem } from "viem"
 import { arbitrum, mainnet } from "viem/chains"
 import { Resources } from "../core/index.ts"
+import { RECHECK_MS } from "../core/services/watches/refresh/pace.ts"
 import { TRANSFER } from "../server/devnet/simulated/transfer.ts"
 import { call } from "../test/incidents/chain.ts"
 import { ACCOUNT, Anvil } from "../test/support/anvil.ts"
@@ -66,13 +68,19 @@ const watchWithViem = (name: ChainName, url: string, { token }: World) =>
     (unwatch) => Effect.sync(() => [unwatch(), mock.reset()]),
   )
 
-/** Waits until the first inspections and backtests of a watch have ended. */
-const settle = ({ safes, vaults }: World) => Effect.sleep((3 + safes.length + vaults.length) * MINUTE)
+/** Waits until the first inspections of a watch, their repeats and its backtests have ended. That takes hours on a slow plan. */
+const settle = Effect.fnUntraced(function* (resources: Resources["Service"]) {
+  let before: unknown
+  do {
+    before = yield* resources.watches
+    yield* Effect.sleep(RECHECK_MS + MINUTE)
+  } while (!isDeepStrictEqual(before, yield* resources.watches))
+})
 
 const measure = Effect.fnUntraced(function* (name: ChainName, world: World, plan: PlanName, isViem: boolean) {
   const { url, meter } = yield* startNode(time, plan, name, world)
   if (isViem) yield* watchWithViem(name, url, world)
-  else yield* Effect.andThen(serve(time, url), settle(world))
+  else yield* settle(Context.get((yield* serve(time, url)).engine, Resources))
   yield* Effect.sleep(WARM_UP_MS)
   meter.reset()
   meter.spent = 0
@@ -121,7 +129,7 @@ const reportRefresh = Effect.fnUntraced(function* ([name, what]: Case, world: Wo
   const network = (yield* resources.networks)[0]!.id
   const addresses = [...world.safes.map(({ address }) => address), ...world.vaults]
   yield* resources.putWatch({ id: "ours", addresses: addresses.map((address) => ({ network, address })) })
-  yield* Effect.andThen(settle(world), Effect.sleep(WARM_UP_MS))
+  yield* Effect.andThen(settle(resources), Effect.sleep(WARM_UP_MS))
   const costWith = Effect.fnUntraced(function* (cause: Effect.Effect<unknown>) {
     meter.reset()
     meter.spent = 0
