@@ -78,7 +78,8 @@ const settle = Effect.fnUntraced(function* (resources: Resources["Service"]) {
 })
 
 const measure = Effect.fnUntraced(function* (name: ChainName, world: World, plan: PlanName, isViem: boolean) {
-  const { url, meter } = yield* startNode(time, plan, name, world)
+  // The start of a large watch can use up a day's quota, and would then never end.
+  const { url, meter } = yield* startNode(time, { ...PLANS[plan], quota: undefined }, name, world)
   if (isViem) yield* watchWithViem(name, url, world)
   else yield* settle(Context.get((yield* serve(time, url)).engine, Resources))
   yield* Effect.sleep(WARM_UP_MS)
