@@ -1,8 +1,8 @@
 import { Cause, Clock, Effect, FiberMap } from "effect"
 import { backoff } from "../../base/backoff.ts"
 
-/** How long a running attempt holds up the next. Until then only one runs at a time, which spares a limited node. */
-const OVERTAKE_MS = 15_000
+/** After this time an attempt is slow, and the next may start beside it. Until then only one runs, which spares a limited node. */
+const SLOW_AFTER_MS = 15_000
 const MAX_RUNNING = 4
 
 const RETRY = { firstMs: 2_000, longestMs: 300_000 }
@@ -16,12 +16,14 @@ export interface Failure {
   readonly count: number
   readonly retryAt: number
   readonly reason: string
+  /** How the attempt last failed: quickly, slowly with no other attempt running, or slowly beside another. */
+  readonly kind: "quick" | "slow" | "crowded"
 }
 
-/** Paces the work that needs one network's nodes. Each address fails or hangs alone, and is retried with backoff. */
+/** Paces the work that needs one network's nodes. An address that fails or hangs stops no other, and is retried with backoff. */
 export const makeAttempts = Effect.fnUntraced(function* (onEnd: () => void) {
   const fibers = yield* FiberMap.make<string>()
-  const started = new Map<string, number>()
+  const started = new Map<string, { readonly at: number; hasSharedNode: boolean }>()
   const failures = new Map<string, Failure>()
   let streak = { count: 0, pausedUntil: 0 }
 
@@ -32,7 +34,9 @@ export const makeAttempts = Effect.fnUntraced(function* (onEnd: () => void) {
     // The message of a defect may hold a secret.
     const reason = error._tag === "Some" ? error.value.message : "the server's log has an unexpected error"
     if (error._tag === "None") yield* Effect.logError(`could not ${key}`, cause)
-    failures.set(key, { count, reason, retryAt: now + backoff(RETRY.firstMs, RETRY.longestMs, count) })
+    const { at, hasSharedNode } = started.get(key)!
+    const kind = now - at < SLOW_AFTER_MS ? "quick" : hasSharedNode ? "crowded" : "slow"
+    failures.set(key, { count, reason, kind, retryAt: now + backoff(RETRY.firstMs, RETRY.longestMs, count) })
     const inRow = streak.count + 1
     streak = { count: inRow, pausedUntil: now + backoff(PAUSE.firstMs, PAUSE.longestMs, inRow) }
   })
@@ -42,9 +46,32 @@ export const makeAttempts = Effect.fnUntraced(function* (onEnd: () => void) {
     streak = { count: 0, pausedUntil: 0 }
   }
 
+  const retryAtOf = (key: string): number => failures.get(key)?.retryAt ?? 0
+  const isIdle = (rank: ReadonlyMap<string, unknown>): boolean => !started.keys().some((key) => rank.has(key))
+
   /**
-   * Starts one attempt if there is room, and gives up the running ones that are in no rank. It takes the first rank
-   * that has an attempt ready, and in it the attempt that has failed least often.
+   * Chooses the attempt to start, from the first rank that has one due: an attempt that has not failed, or else the retry
+   * that has been due longest.
+   *
+   * A retry after a crowded failure starts when its rank and the lower ones are idle, and those lower ranks wait for it.
+   * Otherwise, on a limited node, four inspections of 40 s would take 160 s together, and all exceed their timeout of 90 s
+   * again and again. A retry after a slow failure may hang for good, so it waits for its rank, and no lower rank waits for it.
+   */
+  const chooseNext = (ranks: ReadonlyArray<ReadonlyMap<string, unknown>>, now: number): string | undefined => {
+    for (const [i, rank] of ranks.entries()) {
+      const dueOrRunning = [...rank.keys()].filter((key) => retryAtOf(key) <= now)
+      const hasCrowded = dueOrRunning.some((key) => failures.get(key)?.kind === "crowded")
+      const mayRetry = { quick: true, crowded: ranks.slice(i).every(isIdle), slow: isIdle(rank) && !hasCrowded }
+      const [next] = dueOrRunning
+        .filter((key) => !started.has(key) && (!failures.has(key) || mayRetry[failures.get(key)!.kind]))
+        .toSorted((a, b) => retryAtOf(a) - retryAtOf(b))
+      if (next !== undefined || hasCrowded) return next
+    }
+    return undefined
+  }
+
+  /**
+   * Starts one attempt if there is room, and gives up the running ones that are in no rank.
    *
    * @param ranks the wanted attempts, the most urgent first, each by a key that completes "could not …"
    */
@@ -53,15 +80,12 @@ export const makeAttempts = Effect.fnUntraced(function* (onEnd: () => void) {
     for (const key of failures.keys()) if (!wanted.has(key)) failures.delete(key)
     for (const key of started.keys()) if (!wanted.has(key)) yield* FiberMap.remove(fibers, key)
     const now = yield* Clock.currentTimeMillis
-    const isBusy = started.size >= MAX_RUNNING || started.values().some((at) => now - at < OVERTAKE_MS)
+    const isBusy = started.size >= MAX_RUNNING || started.values().some(({ at }) => now - at < SLOW_AFTER_MS)
     if (isBusy || now < streak.pausedUntil) return
-    const [key] = ranks.flatMap((rank) =>
-      [...rank.keys()]
-        .filter((one) => !started.has(one) && (failures.get(one)?.retryAt ?? 0) <= now)
-        .toSorted((a, b) => (failures.get(a)?.count ?? 0) - (failures.get(b)?.count ?? 0)),
-    )
+    const key = chooseNext(ranks, now)
     if (key === undefined) return
-    started.set(key, now)
+    for (const other of started.values()) other.hasSharedNode = true
+    started.set(key, { at: now, hasSharedNode: started.size > 0 })
     const attempt = Effect.matchCauseEffect(wanted.get(key)!, {
       onSuccess: () => Effect.sync(() => succeeded(key)),
       onFailure: (cause) => failed(key, cause),
