@@ -68,13 +68,16 @@ const watchWithViem = (name: ChainName, url: string, { token }: World) =>
     (unwatch) => Effect.sync(() => [unwatch(), mock.reset()]),
   )
 
-/** Waits until the first inspections of a watch, their repeats and its backtests have ended. That takes hours on a slow plan. */
+/** Waits until the first inspections of a watch, their repeats and its backtests have ended. That takes over an hour on a slow plan. */
 const settle = Effect.fnUntraced(function* (resources: Resources["Service"]) {
-  let before: unknown
-  do {
-    before = yield* resources.watches
+  const deadline = time.now() + DAY / 4
+  while (time.now() < deadline) {
+    const before = yield* resources.watches
     yield* Effect.sleep(RECHECK_MS + MINUTE)
-  } while (!isDeepStrictEqual(before, yield* resources.watches))
+    const areInspected = before.every(({ addresses }) => addresses.every(({ inspectedAt }) => inspectedAt !== null))
+    if (areInspected && isDeepStrictEqual(before, yield* resources.watches)) return
+  }
+  throw new Error("the watch has not settled in six hours")
 })
 
 const measure = Effect.fnUntraced(function* (name: ChainName, world: World, plan: PlanName, isViem: boolean) {
