@@ -68,14 +68,18 @@ const watchWithViem = (name: ChainName, url: string, { token }: World) =>
     (unwatch) => Effect.sync(() => [unwatch(), mock.reset()]),
   )
 
-/** Waits until the first inspections of a watch, their repeats and its backtests have ended. That takes over an hour on a slow plan. */
+/**
+ * Waits until the first inspections of a watch, their repeats and its backtests have ended, which takes over an hour on a
+ * slow plan. Returns the time of the last inspection.
+ */
 const settle = Effect.fnUntraced(function* (resources: Resources["Service"]) {
   const deadline = time.now() + DAY / 4
   while (time.now() < deadline) {
     const before = yield* resources.watches
     yield* Effect.sleep(RECHECK_MS + MINUTE)
-    const areInspected = before.every(({ addresses }) => addresses.every(({ inspectedAt }) => inspectedAt !== null))
-    if (areInspected && isDeepStrictEqual(before, yield* resources.watches)) return
+    const times = before.flatMap(({ addresses }) => addresses.map(({ inspectedAt }) => inspectedAt))
+    if (times.every((at) => at !== null) && isDeepStrictEqual(before, yield* resources.watches))
+      return Math.max(...times)
   }
   throw new Error("the watch has not settled in six hours")
 })
@@ -83,13 +87,16 @@ const settle = Effect.fnUntraced(function* (resources: Resources["Service"]) {
 const measure = Effect.fnUntraced(function* (name: ChainName, world: World, plan: PlanName, isViem: boolean) {
   // The start of a large watch can use up a day's quota, and would then never end.
   const { url, meter } = yield* startNode(time, { ...PLANS[plan], quota: undefined }, name, world)
-  if (isViem) yield* watchWithViem(name, url, world)
-  else yield* settle(Context.get((yield* serve(time, url)).engine, Resources))
+  const startedAt = time.now()
+  const readyAt = isViem
+    ? yield* Effect.as(watchWithViem(name, url, world), startedAt)
+    : yield* settle(Context.get((yield* serve(time, url)).engine, Resources))
   yield* Effect.sleep(WARM_UP_MS)
+  const early = { units: meter.spent, ms: time.now() - startedAt }
   meter.reset()
   meter.spent = 0
   yield* Effect.sleep(MEASURED_MS)
-  return meter
+  return { meter, startMs: readyAt - startedAt, startUnits: early.units - (meter.spent * early.ms) / MEASURED_MS }
 }, Effect.scoped)
 
 const perDay = (count: number) => (count * DAY) / MEASURED_MS
@@ -113,13 +120,16 @@ const report = Effect.fnUntraced(function* ([name, what, watched]: Case, world: 
   const options = watched !== "viem" && watched.hasAbis ? ["--abi", abi] : []
   const calls = [["watch", ...world.safes.map(({ address }) => address), ...world.vaults, ...options]]
   if (watched !== "viem") yield* setUp((yield* startNode(time, "alchemy", name, world)).url, calls)
-  const meters = yield* Effect.forEach(plans, (plan) => measure(name, world, plan, watched === "viem"))
-  const costs = meters.map((meter, i) => {
+  const results = yield* Effect.forEach(plans, (plan) => measure(name, world, plan, watched === "viem"))
+  const costs = results.map(({ meter }, i) => {
     const daily = perDay(meter.spent)
     return `${rounded(daily / 1e6)} M: ${howLong(PLANS[plans[i]!].quota, daily)}`
   })
-  const methods = [...meters[0]!.counts].map(([method, count]) => `${method} ${rounded(perDay(count))}`)
-  row([`${name}, ${what}`, ...costs, rounded(perDay(meters[0]!.calls())), methods.join(", ")])
+  const first = results[0]!
+  const start =
+    watched === "viem" ? "" : `${rounded(first.startUnits / 1e6)} M, ${Math.round(first.startMs / MINUTE)} min`
+  const methods = [...first.meter.counts].map(([method, count]) => `${method} ${rounded(perDay(count))}`)
+  row([`${name}, ${what}`, ...costs, rounded(perDay(first.meter.calls())), methods.join(", "), start])
 }, Effect.scoped)
 
 /** Each figure is the cost of ten minutes with its cause, less those of ten calm ones. */
@@ -179,6 +189,7 @@ if (tables.includes("cost")) {
     ...plans,
     `calls a day at ${plans[0]}`,
     "by method",
+    `the start at ${plans[0]}: extra units, and the time to its last inspection`,
   ])
   for (const one of cases) await inWorld(one, (world) => time.run(report(one, world)))
 }
