@@ -27,6 +27,7 @@ const SCALED = "test/**/*.scaled.test.ts"
 
 const INSTALLS = "test/installs/*.test.ts"
 const MUTANTS = "test/simulation/mutants.test.ts"
+const RELEASED_DATABASES = "test/released/database.scaled.test.ts"
 
 /** The slow and scaled tests that every change must pass: the simulation, kills, incidents and releases. */
 const GUARANTEES = [
@@ -88,6 +89,16 @@ const long = (...include: Array<string>) => ({
   test: { name: "long", include, env: { BLOCKWATCHER_TEST_LONG: "1" }, testTimeout: 900_000 },
 })
 
+/**
+ * Runs the long files, and then the test of the released databases alone. That test expects each delivery exactly once,
+ * so none of its requests may time out. Beside the many servers of the kill tests, its worker can stall for seconds,
+ * because Linux may give each detached process as much CPU time as all workers together.
+ */
+const longThenReleased = (...include: Array<string>) => [
+  { extends: true as const, test: { ...long(...include).test, exclude: [RELEASED_DATABASES] } },
+  { extends: true as const, test: { ...long(RELEASED_DATABASES).test, name: "alone", sequence: { groupOrder: 1 } } },
+]
+
 const apart = (...include: Array<string>) => ({ extends: true as const, test: { name: "apart", include } })
 
 const sources = sourcesIn("test")
@@ -111,8 +122,8 @@ const SUITES: Readonly<Record<string, TestUserConfig>> = {
   integration: { ...WITH_PROGRAMS, ...selecting("integration", [INTEGRATION, ...files.programTests], [SLOW]) },
   "postgres-15": ON_POSTGRES,
   "postgres-18": ON_POSTGRES,
-  slow: { ...WITH_PROGRAMS, projects: [apart(MUTANTS), long(SLOW, SCALED)] },
-  guarantees: { ...WITH_PROGRAMS, projects: [long(...GUARANTEES)] },
+  slow: { ...WITH_PROGRAMS, projects: [apart(MUTANTS), ...longThenReleased(SLOW, SCALED)] },
+  guarantees: { ...WITH_PROGRAMS, projects: longThenReleased(...GUARANTEES) },
   // They start dozens of programs at once, which would time out next to other tests.
   installs: { include: [INSTALLS], maxWorkers: "50%" },
   tarball: { include: ["test/installs/{installs,client}.test.ts"], env: { BLOCKWATCHER_TEST_TARBALL_ONLY: "1" } },
