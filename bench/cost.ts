@@ -20,7 +20,7 @@ import { type Plan, type PlanName, PLANS } from "../test/support/plans.ts"
 import { serve, setUp, startNode } from "../test/support/plans/newcomer.ts"
 import type { Scene } from "../test/support/plans/paced-chain.ts"
 import { VirtualTime } from "../test/support/plans/virtual-time.ts"
-import { type ChainName, deployWorld, PACES, USD, type World } from "../test/support/plans/world.ts"
+import { type ChainName, deployContracts, PACES, USD, type Deployment } from "../test/support/plans/deployment.ts"
 import { temporaryFolder } from "../test/support/process.ts"
 
 const MINUTE = 60_000
@@ -53,7 +53,7 @@ const VAULT_ABI = [
 const time = new VirtualTime()
 
 /** viem has its own timers. */
-const watchWithViem = (name: ChainName, url: string, { token }: World) =>
+const watchWithViem = (name: ChainName, url: string, { token }: Deployment) =>
   Effect.acquireRelease(
     Effect.sync(() => {
       const real = setTimeout
@@ -84,12 +84,12 @@ const settle = Effect.fnUntraced(function* (resources: Resources["Service"]) {
   throw new Error("the watch has not settled in six hours")
 })
 
-const measure = Effect.fnUntraced(function* (name: ChainName, world: World, plan: PlanName, isViem: boolean) {
+const measure = Effect.fnUntraced(function* (name: ChainName, deployment: Deployment, plan: PlanName, isViem: boolean) {
   // The start of a large watch can use up a day's quota, and would then never end.
-  const { url, meter } = yield* startNode(time, { ...PLANS[plan], quota: undefined }, name, world)
+  const { url, meter } = yield* startNode(time, { ...PLANS[plan], quota: undefined }, name, deployment)
   const startedAt = time.now()
   const readyAt = isViem
-    ? yield* Effect.as(watchWithViem(name, url, world), startedAt)
+    ? yield* Effect.as(watchWithViem(name, url, deployment), startedAt)
     : yield* settle(Context.get((yield* serve(time, url)).engine, Resources))
   yield* Effect.sleep(WARM_UP_MS)
   const early = { units: meter.spent, ms: time.now() - startedAt }
@@ -114,13 +114,13 @@ const [plans, chains, kinds] = [chosen(PRICED), chosen(Object.keys(PACES)), chos
 const tables = chosen(["cost", "refresh"])
 const row = (cells: ReadonlyArray<string>) => console.log(`| ${cells.join(" | ")} |`)
 
-const report = Effect.fnUntraced(function* ([name, what, watched]: Case, world: World) {
+const report = Effect.fnUntraced(function* ([name, what, watched]: Case, deployment: Deployment) {
   const abi = join(yield* temporaryFolder, "Vault.json")
   writeFileSync(abi, JSON.stringify(VAULT_ABI))
   const options = watched !== "viem" && watched.hasAbis ? ["--abi", abi] : []
-  const calls = [["watch", ...world.safes.map(({ address }) => address), ...world.vaults, ...options]]
-  if (watched !== "viem") yield* setUp((yield* startNode(time, "alchemy", name, world)).url, calls)
-  const results = yield* Effect.forEach(plans, (plan) => measure(name, world, plan, watched === "viem"))
+  const calls = [["watch", ...deployment.safes.map(({ address }) => address), ...deployment.vaults, ...options]]
+  if (watched !== "viem") yield* setUp((yield* startNode(time, "alchemy", name, deployment)).url, calls)
+  const results = yield* Effect.forEach(plans, (plan) => measure(name, deployment, plan, watched === "viem"))
   const costs = results.map(({ meter }, i) => {
     const daily = perDay(meter.spent)
     return `${rounded(daily / 1e6)} M: ${howLong(PLANS[plans[i]!].quota, daily)}`
@@ -133,15 +133,15 @@ const report = Effect.fnUntraced(function* ([name, what, watched]: Case, world: 
 }, Effect.scoped)
 
 /** Each figure is the cost of ten minutes with its cause, less those of ten calm ones. */
-const reportRefresh = Effect.fnUntraced(function* ([name, what]: Case, world: World, fall: Scene) {
+const reportRefresh = Effect.fnUntraced(function* ([name, what]: Case, deployment: Deployment, fall: Scene) {
   let skipped = 0
   const ofChain = { now: () => time.now() - skipped, delayRequest: (ms: number) => time.delayRequest(ms) }
-  const { chain, url, meter } = yield* startNode(ofChain, plans[0]!, name, world)
+  const { chain, url, meter } = yield* startNode(ofChain, plans[0]!, name, deployment)
   yield* setUp(url, [])
   const { engine } = yield* serve(time, url)
   const resources = Context.get(engine, Resources)
   const network = (yield* resources.networks)[0]!.id
-  const addresses = [...world.safes.map(({ address }) => address), ...world.vaults]
+  const addresses = [...deployment.safes.map(({ address }) => address), ...deployment.vaults]
   yield* resources.putWatch({ id: "ours", addresses: addresses.map((address) => ({ network, address })) })
   yield* Effect.andThen(settle(resources), Effect.sleep(WARM_UP_MS))
   const costWith = Effect.fnUntraced(function* (cause: Effect.Effect<unknown>) {
@@ -165,10 +165,10 @@ const reportRefresh = Effect.fnUntraced(function* ([name, what]: Case, world: Wo
   ])
 }, Effect.scoped)
 
-const inWorld = async ([name, , watched]: Case, use: (world: World) => Promise<unknown>) => {
+const inDeployment = async ([name, , watched]: Case, use: (deployment: Deployment) => Promise<unknown>) => {
   const node = await Anvil.start()
   try {
-    await use(await deployWorld(node, name, watched === "viem" ? { safes: 0, vaults: 0 } : watched))
+    await use(await deployContracts(node, name, watched === "viem" ? { safes: 0, vaults: 0 } : watched))
   } finally {
     await node.stop()
   }
@@ -191,7 +191,7 @@ if (tables.includes("cost")) {
     "by method",
     `the start at ${plans[0]}: extra units, and the time to its last inspection`,
   ])
-  for (const one of cases) await inWorld(one, (world) => time.run(report(one, world)))
+  for (const one of cases) await inDeployment(one, (deployment) => time.run(report(one, deployment)))
 }
 
 if (tables.includes("refresh")) {
@@ -202,10 +202,10 @@ if (tables.includes("refresh")) {
     "a fall that is no alarm",
   ])
   for (const one of cases.filter(([name, , watched]) => name === "Ethereum" && watched !== "viem" && !watched.hasAbis))
-    await inWorld(one, async (world) => {
-      const fall = await world.stage(
-        call(world.vaults[0]!, "withdraw(uint256,address,address)", 100_000n * USD, ACCOUNT, ACCOUNT),
+    await inDeployment(one, async (deployment) => {
+      const fall = await deployment.stage(
+        call(deployment.vaults[0]!, "withdraw(uint256,address,address)", 100_000n * USD, ACCOUNT, ACCOUNT),
       )
-      await time.run(reportRefresh(one, world, fall))
+      await time.run(reportRefresh(one, deployment, fall))
     })
 }

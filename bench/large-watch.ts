@@ -11,7 +11,7 @@ import { graphqlData } from "../test/support/graphql.ts"
 import { type Plan, PLANS, startProvider } from "../test/support/plans.ts"
 import { setUp } from "../test/support/plans/newcomer.ts"
 import { PacedChain } from "../test/support/plans/paced-chain.ts"
-import { deployWorld, PACES } from "../test/support/plans/world.ts"
+import { deployContracts, PACES } from "../test/support/plans/deployment.ts"
 import { startServe } from "../test/support/process.ts"
 import { cpuOf, memoryOf } from "./readers/measure.ts"
 import { row } from "./report.ts"
@@ -62,13 +62,13 @@ const startChain = Effect.gen(function* () {
     (started) => Effect.promise(() => started.stop()),
   )
   const safes = Math.round(size / 3)
-  const world = yield* Effect.promise(() => deployWorld(anvil, "Ethereum", { safes, vaults: size - safes }))
-  const chain = new PacedChain({ ...PACES.Ethereum, firstHead: pastBlocks }, world, Date.now)
+  const deployment = yield* Effect.promise(() => deployContracts(anvil, "Ethereum", { safes, vaults: size - safes }))
+  const chain = new PacedChain({ ...PACES.Ethereum, firstHead: pastBlocks }, deployment, Date.now)
   const { url } = yield* Effect.acquireRelease(
     Effect.promise(() => startProvider(UNLIMITED, chain.serve)),
     ({ stop }) => Effect.promise(stop),
   )
-  return { url, watched: [...world.safes.map(({ address }) => address), ...world.vaults] }
+  return { url, watched: [...deployment.safes.map(({ address }) => address), ...deployment.vaults] }
 })
 
 const measure = Effect.gen(function* () {

@@ -5,7 +5,7 @@
 import { Effect } from "effect"
 import { graphqlData } from "../../test/support/graphql.ts"
 import { waitUntil } from "../../test/support/wait.ts"
-import { type BenchServer, makeWorld } from "./world.ts"
+import { type BenchServer, makeBenchCluster } from "./bench-cluster.ts"
 
 const isChosen = (part: string) => process.argv.length === 2 || process.argv.includes(part)
 const seconds = (ms: number) => `${(ms / 1_000).toFixed(2)} s`
@@ -19,7 +19,7 @@ const movedAt = ({ output }: BenchServer, network: string) => {
 }
 
 const main = Effect.gen(function* () {
-  const { streams, counts, chain, start, mine } = yield* makeWorld(30)
+  const { streams, counts, chain, start, mine } = yield* makeBenchCluster(30)
 
   const catchUp = Effect.suspend(() => {
     mine()

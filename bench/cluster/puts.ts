@@ -7,7 +7,7 @@ import { Effect } from "effect"
 import { addressOf, TRANSFER } from "../../server/devnet/simulated/transfer.ts"
 import { graphqlData } from "../../test/support/graphql.ts"
 import { waitUntil } from "../../test/support/wait.ts"
-import { makeWorld } from "./world.ts"
+import { makeBenchCluster } from "./bench-cluster.ts"
 
 const MONITORS = Number(process.argv[2] ?? 5_000)
 
@@ -40,7 +40,7 @@ const cpuMs = (pids: ReadonlyArray<number>): number =>
     .reduce((sum, ticks) => sum + ticks * MS_PER_TICK, 0)
 
 const main = Effect.gen(function* () {
-  const { streams, counts, chain, database, start, mine } = yield* makeWorld(1)
+  const { streams, counts, chain, database, start, mine } = yield* makeBenchCluster(1)
   const servers = [yield* start("same"), yield* start("same"), yield* start("same")]
   const [backend] = yield* Effect.promise(() =>
     database.execute("postgres", "SELECT pid FROM pg_stat_activity WHERE backend_type = 'checkpointer'"),

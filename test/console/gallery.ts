@@ -10,15 +10,15 @@ import type { Page } from "playwright-core"
 import { paths } from "../../server/console/app/shell/paths.ts"
 import { HOLDERS } from "../../server/devnet/simulated/token-logs.ts"
 import { assertAccessible, settled } from "./support/looks.ts"
+import { emptyScene, faultyScene, incidentScene, realisticScene } from "./support/scenes.ts"
 import { startConsole, type TestConsole } from "./support/start.ts"
-import { theftWorld } from "./support/theft.ts"
+import { theftScene } from "./support/theft.ts"
 import { vaultResources, vaultStored } from "./support/vault.ts"
-import { emptyWorld, faultyWorld, incidentWorld, realisticWorld } from "./support/worlds.ts"
 
 const [FOLDER, PATTERN = ""] = process.argv.slice(2)
 if (FOLDER === undefined) throw new Error("Name the folder for the pictures.")
 
-const WORLDS = { realistic: realisticWorld, incident: incidentWorld, faulty: faultyWorld, empty: emptyWorld }
+const SCENES = { realistic: realisticScene, incident: incidentScene, faulty: faultyScene, empty: emptyScene }
 const [DESKTOP, PHONE] = [1440, 390]
 const PER_SHEET = 6
 
@@ -42,8 +42,8 @@ const STATES: ReadonlyArray<View> = [
   ["monitor-yaml", paths.duplicateMonitor("keeper"), "Edit as YAML"],
 ]
 
-const viewsOf = async (world: string, app: TestConsole): Promise<ReadonlyArray<View>> => {
-  const list = world === "incident" ? "alerts" : "matches"
+const viewsOf = async (scene: string, app: TestConsole): Promise<ReadonlyArray<View>> => {
+  const list = scene === "incident" ? "alerts" : "matches"
   const { matches } = await app.api(`{ matches: ${list}(first: 1) { edges { node { id monitor } } } }`)
   const match = matches.edges[0]?.node
   const ids: Record<string, string | undefined> = {
@@ -97,18 +97,18 @@ const tile = async (app: TestConsole, sheet: string, names: ReadonlyArray<string
   await page.close()
 }
 
-const visit = async (world: string, app: TestConsole, only?: ReadonlyArray<View>) => {
-  const views = (only ?? [...(await viewsOf(world, app)), ...STATES])
-    .map(([name, path, button]) => ({ name: `${world}-${name}`, path, button }))
+const visit = async (scene: string, app: TestConsole, only?: ReadonlyArray<View>) => {
+  const views = (only ?? [...(await viewsOf(scene, app)), ...STATES])
+    .map(([name, path, button]) => ({ name: `${scene}-${name}`, path, button }))
     .filter(({ name }) => isChosen(name))
   const page = await app.open(paths.overview())
   const show = async (path: string, button: string | undefined) => {
     await page.goto(`${app.consoleUrl}#${path}`)
     await settled(page)
     if (button === undefined) return
-    // The empty world has no monitor to edit.
+    // The empty scene has no monitor to edit.
     const opener = page.getByRole("button", { name: button }).first()
-    if (world !== "empty" || (await opener.isVisible())) await opener.click()
+    if (scene !== "empty" || (await opener.isVisible())) await opener.click()
   }
   for (let first = 0; first < views.length; first += PER_SHEET) {
     const some = views.slice(first, first + PER_SHEET)
@@ -123,22 +123,22 @@ const visit = async (world: string, app: TestConsole, only?: ReadonlyArray<View>
       process.stdout.write(`${name}: ${problems.join("\n") || "ok"}\n`)
     }
     const names = some.map(({ name }) => name)
-    const sheet = `sheet-${world}-${first / PER_SHEET + 1}`
-    await tile(app, sheet, names, DESKTOP, world === "faulty" ? "dark" : "light")
-    await tile(app, sheet, names, PHONE, world === "faulty" ? "light" : "dark")
+    const sheet = `sheet-${scene}-${first / PER_SHEET + 1}`
+    await tile(app, sheet, names, DESKTOP, scene === "faulty" ? "dark" : "light")
+    await tile(app, sheet, names, PHONE, scene === "faulty" ? "light" : "dark")
   }
 }
 
 await mkdir(FOLDER, { recursive: true })
-for (const [world, start] of Object.entries(WORLDS)) {
-  if (![...Object.keys(paths), ...STATES.map(([name]) => name)].some((name) => isChosen(`${world}-${name}`))) continue
-  const run = Effect.flatMap(start, (app) => Effect.promise(() => visit(world, app)))
+for (const [scene, start] of Object.entries(SCENES)) {
+  if (![...Object.keys(paths), ...STATES.map(([name]) => name)].some((name) => isChosen(`${scene}-${name}`))) continue
+  const run = Effect.flatMap(start, (app) => Effect.promise(() => visit(scene, app)))
   await Effect.runPromise(run.pipe(Effect.scoped, Effect.provide(Logger.layer([]))))
 }
 
 // Transactions need a real chain.
 if (isChosen("theft-transaction")) {
-  const run = Effect.flatMap(theftWorld, (app) => {
+  const run = Effect.flatMap(theftScene, (app) => {
     const views = Object.entries(app.hashes).map(([name, hash]): View => [
       `transaction-${name}`,
       paths.transaction("devnet", hash),

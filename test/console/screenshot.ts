@@ -2,7 +2,7 @@
 import { join } from "node:path"
 import { Effect, Logger } from "effect"
 import { settled } from "./support/looks.ts"
-import { realisticWorld } from "./support/worlds.ts"
+import { realisticScene } from "./support/scenes.ts"
 
 const FILE = process.argv[2] ?? join(import.meta.dirname, "../../docs/console.png")
 
@@ -10,7 +10,7 @@ const FILE = process.argv[2] ?? join(import.meta.dirname, "../../docs/console.pn
 const WATCH = "32 seconds"
 
 const main = Effect.gen(function* () {
-  const app = yield* realisticWorld
+  const app = yield* realisticScene
   const route = `{ id: "faults", match: { severity: [CRITICAL] }, sinks: ["on-call"], faults: true }`
   yield* Effect.promise(() => app.api(`mutation { putRoute(input: ${route}) { id } }`))
   const page = yield* Effect.promise(() => app.open("/"))

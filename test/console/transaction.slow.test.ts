@@ -4,11 +4,11 @@ import { Effect } from "effect"
 import { paths } from "../../server/console/app/shell/paths.ts"
 import { THIEF } from "../../server/devnet/theft.ts"
 import { assertAccessible, assertFitsPhone } from "./support/looks.ts"
-import { theftWorld } from "./support/theft.ts"
+import { theftScene } from "./support/theft.ts"
 
-type World = Effect.Success<typeof theftWorld>
+type Scene = Effect.Success<typeof theftScene>
 
-const handleTheft = async ({ open, context, consoleUrl, link, hashes }: World) => {
+const handleTheft = async ({ open, context, consoleUrl, link, hashes }: Scene) => {
   await context.grantPermissions(["clipboard-read", "clipboard-write"])
   const page = await open(link, "operate")
   await page.setViewportSize({ width: 390, height: 844 })
@@ -60,7 +60,7 @@ const handleTheft = async ({ open, context, consoleUrl, link, hashes }: World) =
   await page.close()
 }
 
-const seeOthers = async ({ open, node, hashes }: World) => {
+const seeOthers = async ({ open, node, hashes }: Scene) => {
   const shows = async (hash: string, scope: "read" | "operate", ...texts: ReadonlyArray<string>) => {
     const page = await open(paths.transaction("devnet", hash), scope)
     for (const one of texts) await page.getByText(one).first().waitFor()
@@ -78,9 +78,9 @@ const seeOthers = async ({ open, node, hashes }: World) => {
 
 it.live("leads on a phone from Slack's link to what left, where it went and what else that address did", () =>
   Effect.gen(function* () {
-    const world = yield* theftWorld
-    yield* Effect.promise(() => handleTheft(world))
-    yield* Effect.promise(() => seeOthers(world))
-    assert.deepEqual(world.takeTroubles(), [])
+    const scene = yield* theftScene
+    yield* Effect.promise(() => handleTheft(scene))
+    yield* Effect.promise(() => seeOthers(scene))
+    assert.deepEqual(scene.takeTroubles(), [])
   }),
 )

@@ -171,10 +171,10 @@ describe("PostgreSQL", () => {
   it("is used by the test files that import its starter, also through other files", () => {
     const sources = new Map([
       ["test/a/direct.test.ts", 'import { postgres } from "../support/postgres.ts"'],
-      ["test/a/indirect.test.ts", 'await import("./world.ts")'],
+      ["test/a/indirect.test.ts", 'await import("./helper.ts")'],
       ["test/a/other.test.ts", 'import "./postgres.ts"'],
       ["test/a/types.test.ts", 'import type { Postgres } from "../support/postgres.ts"'],
-      ["test/a/world.ts", 'export * from "../support/postgres.ts"'],
+      ["test/a/helper.ts", 'export * from "../support/postgres.ts"'],
     ])
     assert.deepStrictEqual(postgresTests(sources), ["test/a/direct.test.ts", "test/a/indirect.test.ts"])
   })

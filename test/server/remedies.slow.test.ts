@@ -80,7 +80,7 @@ const pager = SinkPlugin.make({
 })
 
 /** The monitor `all` sends each transfer to a ledger, which is a sink or an action. The first block is read. */
-const makeWorld = Effect.fnUntraced(function* (through: "ledger" | "actions", maxAttempts = 1) {
+const makeLedgerServer = Effect.fnUntraced(function* (through: "ledger" | "actions", maxAttempts = 1) {
   const feed = new ScriptedFeed()
   const broken = new Set<Breakage>()
   /** It ignores no repeat, so that a double payment shows. */
@@ -138,7 +138,7 @@ const makeWorld = Effect.fnUntraced(function* (through: "ledger" | "actions", ma
   const pay = Effect.sync(() => feed.append([transfer(++last)]))
   const payAndRead: Effect.Effect<unknown> = Effect.andThen(
     pay,
-    Effect.suspend(() => waitForEnd(world.runtime, feed.blocks.length)),
+    Effect.suspend(() => waitForEnd(ledgerServer.runtime, feed.blocks.length)),
   )
   const isLevel = waitFor(
     "the ledger equals the chain",
@@ -151,53 +151,53 @@ const makeWorld = Effect.fnUntraced(function* (through: "ledger" | "actions", ma
         .toSorted()}`,
   )
   const restart: Effect.Effect<void, unknown> = Effect.gen(function* () {
-    yield* world.stop
-    Object.assign(world, yield* start())
+    yield* ledgerServer.stop
+    Object.assign(ledgerServer, yield* start())
   })
-  const world = { ...server, feed, broken, pay, payAndRead, isLevel, restart }
+  const ledgerServer = { ...server, feed, broken, pay, payAndRead, isLevel, restart }
   yield* Effect.andThen(payAndRead, isLevel)
-  return world
+  return ledgerServer
 })
 
-type World = Effect.Success<ReturnType<typeof makeWorld>>
+type LedgerServer = Effect.Success<ReturnType<typeof makeLedgerServer>>
 
-const faultsWith = ({ runtime }: World, wanted: FaultCode) =>
+const faultsWith = ({ runtime }: LedgerServer, wanted: FaultCode) =>
   Effect.map(faultsIn(runtime), (all) => all.filter(({ code, cause }) => (code ?? cause) === wanted))
 
 /** Causes a fault, removes its cause, and then does only what its remedy prints. */
 const remedyAfter =
   (
-    cause: (world: World) => Effect.Effect<unknown, unknown>,
+    cause: (ledgerServer: LedgerServer) => Effect.Effect<unknown, unknown>,
     through: "ledger" | "actions" = "ledger",
     attempts?: number,
   ) =>
   (code: FaultCode) =>
     Effect.gen(function* () {
-      const world = yield* makeWorld(through, attempts)
-      yield* cause(world)
-      const url = yield* serveRuntime(world.runtime)
-      const [fault] = yield* waitFor(code, faultsWith(world, code), ({ length }) => length > 0)
-      world.broken.clear()
-      world.feed.refusal = null
+      const ledgerServer = yield* makeLedgerServer(through, attempts)
+      yield* cause(ledgerServer)
+      const url = yield* serveRuntime(ledgerServer.runtime)
+      const [fault] = yield* waitFor(code, faultsWith(ledgerServer, code), ({ length }) => length > 0)
+      ledgerServer.broken.clear()
+      ledgerServer.feed.refusal = null
       assert.isNotEmpty(commandsIn(fault!.remedy))
       for (const command of commandsIn(fault!.remedy)) {
         const { code: exitCode, output } = yield* runPrinted(url, command)
         assert.strictEqual(exitCode, 0, `${command}: ${output}`)
       }
-      yield* world.payAndRead
-      yield* world.isLevel
-      yield* waitFor("no fault is left", faultsIn(world.runtime), ({ length }) => length === 0)
+      yield* ledgerServer.payAndRead
+      yield* ledgerServer.isLevel
+      yield* waitFor("no fault is left", faultsIn(ledgerServer.runtime), ({ length }) => length === 0)
     })
 
 const payWhile = (...breakages: ReadonlyArray<Breakage>) =>
-  Effect.fnUntraced(function* ({ broken, payAndRead }: World) {
+  Effect.fnUntraced(function* ({ broken, payAndRead }: LedgerServer) {
     for (const one of breakages) broken.add(one)
     yield* payAndRead
     yield* payAndRead
   })
 
 const failedOwnRecheck = (breakage: Breakage) =>
-  Effect.fnUntraced(function* ({ broken, payAndRead, resources }: World) {
+  Effect.fnUntraced(function* ({ broken, payAndRead, resources }: LedgerServer) {
     broken.add(breakage).add("past")
     yield* payAndRead
     broken.delete(breakage)
@@ -209,9 +209,10 @@ const failedOwnRecheck = (breakage: Breakage) =>
     )
   })
 
-const deadLetters = (world: World) => Effect.andThen(payWhile("receiver")(world), waitForLetters(world.runtime, 2))
+const deadLetters = (ledgerServer: LedgerServer) =>
+  Effect.andThen(payWhile("receiver")(ledgerServer), waitForLetters(ledgerServer.runtime, 2))
 
-const openIncident = Effect.fnUntraced(function* ({ resources, payAndRead }: World) {
+const openIncident = Effect.fnUntraced(function* ({ resources, payAndRead }: LedgerServer) {
   yield* resources.putSink(PAGER)
   yield* resources.putMonitor(
     allTransfers(["pager"], { id: "alarm", predicate: "args.value > 0", gate: { type: "edge" } }),
@@ -230,29 +231,29 @@ const CASES: Record<WithCommand, ReturnType<typeof remedyAfter>> = {
   start_unread: remedyAfter(failedOwnRecheck("watchStart")),
   children_missed: remedyAfter(failedOwnRecheck("children")),
   past_unread: remedyAfter(
-    Effect.fnUntraced(function* (world) {
-      const { resources, restart } = world
+    Effect.fnUntraced(function* (ledgerServer) {
+      const { resources, restart } = ledgerServer
       // It has watched for longer, so the recheck does read these blocks.
       yield* resources.putMonitor(allTransfers([], { id: "other" }))
-      yield* world.payAndRead
-      yield* failedOwnRecheck("unserved")(world)
+      yield* ledgerServer.payAndRead
+      yield* failedOwnRecheck("unserved")(ledgerServer)
       const { warning } = yield* resources.putMonitor(allTransfers(["ledger"], { enabled: false }))
       assert.include(warning, "`blockwatcher backfill all --from 3 --sink ledger`")
       yield* resources.putMonitor(allTransfers(["ledger"]))
       yield* resources.putMonitor(allTransfers(["ledger"], { predicate: "args.value > 0" }))
-      yield* world.payAndRead
-      world.broken.clear()
+      yield* ledgerServer.payAndRead
+      ledgerServer.broken.clear()
       yield* resources.recheckNetwork("test", { from: 2 })
       yield* restart
     }),
   ),
-  recheck_incomplete: remedyAfter((world) =>
-    Effect.andThen(payWhile("skips", "past")(world), world.resources.recheckNetwork("test", { from: 1 })),
+  recheck_incomplete: remedyAfter((ledgerServer) =>
+    Effect.andThen(payWhile("skips", "past")(ledgerServer), ledgerServer.resources.recheckNetwork("test", { from: 1 })),
   ),
-  backfill_failed: remedyAfter((world) =>
+  backfill_failed: remedyAfter((ledgerServer) =>
     Effect.andThen(
-      payWhile("skips", "past")(world),
-      world.resources.backfillMonitor("all", { from: 1, to: 3, sinks: ["ledger"] }),
+      payWhile("skips", "past")(ledgerServer),
+      ledgerServer.resources.backfillMonitor("all", { from: 1, to: 3, sinks: ["ledger"] }),
     ),
   ),
   network_paused: remedyAfter(({ resources, pay }) => Effect.andThen(resources.pauseNetwork("test"), pay)),
@@ -273,33 +274,33 @@ const CASES: Record<WithCommand, ReturnType<typeof remedyAfter>> = {
   ),
   dead_letters: remedyAfter(deadLetters),
   dead_letters_unjudged: remedyAfter(
-    Effect.fnUntraced(function* (world) {
-      const { resources, runtime } = world
+    Effect.fnUntraced(function* (ledgerServer) {
+      const { resources, runtime } = ledgerServer
       yield* resources.putMonitor(allTransfers(["ledger"], { predicate: "1 / (args.value - args.value) == 1" }))
-      yield* Effect.andThen(payWhile()(world), waitForLetters(runtime, 2))
+      yield* Effect.andThen(payWhile()(ledgerServer), waitForLetters(runtime, 2))
       yield* resources.putMonitor(allTransfers(["ledger"]))
     }),
   ),
   dead_letters_ended: remedyAfter(
-    Effect.fnUntraced(function* (world) {
-      yield* deadLetters(world)
-      world.broken.clear()
-      world.feed.fork(1, "x", [], [], [])
+    Effect.fnUntraced(function* (ledgerServer) {
+      yield* deadLetters(ledgerServer)
+      ledgerServer.broken.clear()
+      ledgerServer.feed.fork(1, "x", [], [], [])
     }),
   ),
   retractions_given_up: remedyAfter(
-    Effect.fnUntraced(function* (world) {
-      yield* Effect.andThen(payWhile("retractions")(world), world.isLevel)
-      world.feed.fork(2, "x", [], [])
+    Effect.fnUntraced(function* (ledgerServer) {
+      yield* Effect.andThen(payWhile("retractions")(ledgerServer), ledgerServer.isLevel)
+      ledgerServer.feed.fork(2, "x", [], [])
     }),
   ),
-  incidents_left_open: remedyAfter((world) =>
-    Effect.andThen(openIncident(world), world.resources.putSink({ ...PAGER, config: { key: "b" } })),
+  incidents_left_open: remedyAfter((ledgerServer) =>
+    Effect.andThen(openIncident(ledgerServer), ledgerServer.resources.putSink({ ...PAGER, config: { key: "b" } })),
   ),
   incidents_of_deleted_sink: remedyAfter(
-    Effect.fnUntraced(function* (world) {
-      const { resources } = world
-      yield* openIncident(world)
+    Effect.fnUntraced(function* (ledgerServer) {
+      const { resources } = ledgerServer
+      yield* openIncident(ledgerServer)
       yield* resources.pauseSink("pager")
       yield* resources.deleteMonitor("alarm")
       yield* resources.deleteSink("pager", { discard: true })

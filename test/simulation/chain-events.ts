@@ -4,30 +4,30 @@ import { nextTransactions } from "./rules/traffic.ts"
 import type { ChainEvent } from "./schedule.ts"
 import { DEEPEST } from "./setup.ts"
 import { nextLogs, nextLogsOfFactory } from "./traffic.ts"
-import type { World } from "./world.ts"
+import type { Simulation } from "./simulation.ts"
 
-const logsIn = ({ providers }: World, random: Random) =>
+const logsIn = ({ providers }: Simulation, random: Random) =>
   providers === null ? () => nextLogs(random) : (block: number) => nextLogsOfFactory(random, block)
 
-const transactionsIn = ({ rules }: World, random: Random) => (rules === null ? [] : () => nextTransactions(random))
+const transactionsIn = ({ rules }: Simulation, random: Random) => (rules === null ? [] : () => nextTransactions(random))
 
 /** Mines blocks and advances the nodes' faults. */
-export const mine = (world: World, random: Random, blocks: number): void => {
-  world.providers?.step()
-  world.chain.mine(blocks, logsIn(world, random), transactionsIn(world, random))
+export const mine = (simulation: Simulation, random: Random, blocks: number): void => {
+  simulation.providers?.step()
+  simulation.chain.mine(blocks, logsIn(simulation, random), transactionsIn(simulation, random))
 }
 
 /** A fork that the chain may return to. It begins within the journal. */
-export const isNear = ({ chain }: World, fork: ChainView): boolean => {
+export const isNear = ({ chain }: Simulation, fork: ChainView): boolean => {
   const shared = fork.fromGenesis.findLastIndex((block) => chain.isCanonical(block))
   return chain.head.number - shared <= DEEPEST
 }
 
 /** Applies an event to the chain. Returns the fork to return to later, if any. */
-export const happen = (world: World, random: Random, event: ChainEvent): ChainView | null => {
-  const { chain } = world
+export const happen = (simulation: Simulation, random: Random, event: ChainEvent): ChainView | null => {
+  const { chain } = simulation
   if (event._tag === "Mine") {
-    mine(world, random, event.blocks)
+    mine(simulation, random, event.blocks)
     return null
   }
   const depth = Math.min(event.depth, chain.head.number - 1)
@@ -35,19 +35,19 @@ export const happen = (world: World, random: Random, event: ChainEvent): ChainVi
   const before = chain.fork()
   chain.reorg(depth, {
     length: depth + event.longer,
-    logs: event.same ? "same" : logsIn(world, random),
-    transactions: transactionsIn(world, random),
+    logs: event.same ? "same" : logsIn(simulation, random),
+    transactions: transactionsIn(simulation, random),
   })
-  world.log(`${event._tag} of ${depth} blocks: head ${chain.head.number} ${chain.head.hash.slice(0, 10)}`)
+  simulation.log(`${event._tag} of ${depth} blocks: head ${chain.head.number} ${chain.head.hash.slice(0, 10)}`)
   return event._tag === "Flip" ? before : null
 }
 
 /** Returns to a fork and extends it past the current head. */
-export const flipBack = (world: World, random: Random, fork: ChainView): void => {
-  const { chain } = world
+export const flipBack = (simulation: Simulation, random: Random, fork: ChainView): void => {
+  const { chain } = simulation
   const head = chain.head.number
-  if (!isNear(world, fork)) return
+  if (!isNear(simulation, fork)) return
   chain.switchTo(fork)
-  mine(world, random, Math.max(0, head - chain.head.number) + random.between(0, 2))
-  world.log(`back on the other fork: head ${chain.head.number} ${chain.head.hash.slice(0, 10)}`)
+  mine(simulation, random, Math.max(0, head - chain.head.number) + random.between(0, 2))
+  simulation.log(`back on the other fork: head ${chain.head.number} ${chain.head.hash.slice(0, 10)}`)
 }

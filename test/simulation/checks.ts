@@ -9,7 +9,7 @@ import type { Learned } from "./late-finds.ts"
 import { checkRules } from "./rules/checks.ts"
 import { isRuleMonitor } from "./rules/matches.ts"
 import { CHANGING, NETWORK } from "./setup.ts"
-import type { World } from "./world.ts"
+import type { Simulation } from "./simulation.ts"
 
 /*
  * Compares receivers with the oracle twice: first allowing for the remaining dead letters, and again after all are sent.
@@ -36,47 +36,47 @@ import type { World } from "./world.ts"
  */
 
 const timeOf =
-  ({ chain }: World) =>
+  ({ chain }: Simulation) =>
   (block: number) =>
     chain.at(block)!.timestamp * 1000
 
 type Emissions = ReadonlyArray<ReadonlyArray<Hit>>
 
 const computed = new WeakMap<
-  World,
+  Simulation,
   { readonly head: string; readonly learned: Learned | null; readonly emissions: ReadonlyMap<string, Emissions> }
 >()
 
 /** The expected matches of each unchanging monitor on the current chain. */
-const emissionsNow = (world: World): ReadonlyMap<string, Emissions> => {
-  const head = world.chain.head.hash
-  const { learned } = world
-  const known = computed.get(world)
+const emissionsNow = (simulation: Simulation): ReadonlyMap<string, Emissions> => {
+  const head = simulation.chain.head.hash
+  const { learned } = simulation
+  const known = computed.get(simulation)
   if (known?.head === head && known.learned === learned) return known.emissions
-  const logs = world.chain.canonicalLogs(1)
+  const logs = simulation.chain.canonicalLogs(1)
   const emissions = new Map(
-    world.monitors.map((monitor) => {
+    simulation.monitors.map((monitor) => {
       const inTime = () =>
         emissionsOf(
           monitor,
-          hitsOf(monitor, logs, timeOf(world)).filter((hit) => !isMissing(world, hit)),
+          hitsOf(monitor, logs, timeOf(simulation)).filter((hit) => !isMissing(simulation, hit)),
         )
       return [monitor.id, learned?.emissions.get(monitor.id) ?? inTime()]
     }),
   )
-  computed.set(world, { head, learned, emissions })
+  computed.set(simulation, { head, learned, emissions })
   return emissions
 }
 
 /** Whether a hit was never found, and need not be. */
-const isMissing = (world: World, { key, block, index }: Hit): boolean => {
-  if (world.learned === null || world.learned.keys.has(key)) return false
-  return world.mayBeMissing({ block, index, hash: key.split(" ")[1]! })
+const isMissing = (simulation: Simulation, { key, block, index }: Hit): boolean => {
+  if (simulation.learned === null || simulation.learned.keys.has(key)) return false
+  return simulation.mayBeMissing({ block, index, hash: key.split(" ")[1]! })
 }
 
 /** The emissions that a sink must receive from the unchanging monitors. */
-export const dueTo = (world: World, sink: string): Emissions =>
-  world.monitors.filter(({ sinks }) => sinks.includes(sink)).flatMap(({ id }) => emissionsNow(world).get(id)!)
+export const dueTo = (simulation: Simulation, sink: string): Emissions =>
+  simulation.monitors.filter(({ sinks }) => sinks.includes(sink)).flatMap(({ id }) => emissionsNow(simulation).get(id)!)
 
 /** Anything that holds matches by id. */
 interface Holder {
@@ -95,13 +95,13 @@ const heldByKey = ({ held }: Holder, violation: (text: string) => void) => {
 
 /** The differences between a sink's actual and expected matches. */
 export const checkHeld = (
-  world: World,
+  simulation: Simulation,
   receiver: Holder,
   excused: { readonly missing: (hit: Hit) => boolean; readonly phantom: (match: string) => boolean },
 ): void => {
-  const violation = (text: string) => world.violation(`${receiver.setup.id}: ${text}`)
+  const violation = (text: string) => simulation.violation(`${receiver.setup.id}: ${text}`)
   const held = heldByKey(receiver, violation)
-  for (const hit of dueTo(world, receiver.setup.id).flat()) {
+  for (const hit of dueTo(simulation, receiver.setup.id).flat()) {
     const found = held.get(hit.key)
     held.delete(hit.key)
     if (found === undefined && !excused.missing(hit)) violation(`lost: ${hit.key} of block ${hit.block}:${hit.index}`)
@@ -111,26 +111,26 @@ export const checkHeld = (
 }
 
 /** Checks that an emission arrived as one message, for sinks that never split digests. */
-export const checkTogether = (world: World, receiver: Receiver): void => {
+export const checkTogether = (simulation: Simulation, receiver: Receiver): void => {
   const { id, splits } = receiver.setup
   if (splits) return
   const told = new Map<string, { readonly match: string; readonly together: ReadonlyArray<string> }>()
   for (const [match, { key, together }] of receiver.held) told.set(key, { match, together })
-  for (const emission of dueTo(world, id)) {
-    if (!world.gated.has(emission[0]!.monitor)) continue
+  for (const emission of dueTo(simulation, id)) {
+    if (!simulation.gated.has(emission[0]!.monitor)) continue
     const keys = emission.map(({ key }) => key)
     for (const key of keys) {
       const found = told.get(key)
-      if (found === undefined || world.isLetter(id, found.match)) continue
+      if (found === undefined || simulation.isLetter(id, found.match)) continue
       if (found.together.join() !== keys.join()) {
-        world.violation(`${id}: ${key} came with ${found.together.join(", ")}, not with ${keys.join(", ")}`)
+        simulation.violation(`${id}: ${key} came with ${found.together.join(", ")}, not with ${keys.join(", ")}`)
       }
     }
   }
 }
 
 /** Checks that the feed holds all expected matches. Returns their ids. */
-export const checkFeed = (world: World, life: Life) =>
+export const checkFeed = (simulation: Simulation, life: Life) =>
   Effect.gen(function* () {
     const shown = new Set<string>()
     const ids = new Set<string>()
@@ -143,22 +143,22 @@ export const checkFeed = (world: World, life: Life) =>
         if (isRuleMonitor(match.monitor)) ofRules.push(match)
         if (match.monitor === CHANGING.id || isRuleMonitor(match.monitor) || isBackfilled(match.monitor)) continue
         const key = `${match.monitor} ${match.event.block.hash} ${indexInBlock(match.event.log.index)}`
-        if (shown.has(key)) world.violation(`the feed shows ${key} twice`)
+        if (shown.has(key)) simulation.violation(`the feed shows ${key} twice`)
         shown.add(key)
       }
       if (!page.hasNextPage) break
       after = page.endCursor
     }
-    for (const { key, block } of [...emissionsNow(world).values()].flat(2))
-      if (!shown.delete(key) && !world.repairs?.prunesMatches)
-        world.violation(`the feed does not show ${key} of ${block}`)
-    for (const key of shown) world.violation(`the feed shows ${key}, which is not canonical`)
-    if (world.rules !== null) yield* checkRules(world, life, ofRules)
+    for (const { key, block } of [...emissionsNow(simulation).values()].flat(2))
+      if (!shown.delete(key) && !simulation.repairs?.prunesMatches)
+        simulation.violation(`the feed does not show ${key} of ${block}`)
+    for (const key of shown) simulation.violation(`the feed shows ${key}, which is not canonical`)
+    if (simulation.rules !== null) yield* checkRules(simulation, life, ofRules)
     return ids
   }).pipe(
     Effect.catch((error) =>
       Effect.sync(() => {
-        world.violation(`the feed cannot be read: ${error.message}`)
+        simulation.violation(`the feed cannot be read: ${error.message}`)
         return new Set<string>()
       }),
     ),
@@ -166,7 +166,7 @@ export const checkFeed = (world: World, life: Life) =>
 
 /** Checks the changing monitor: no phantom matches, and none lost after it took effect. */
 export const checkChanging = (
-  world: World,
+  simulation: Simulation,
   receiver: Receiver,
   versions: ReadonlyArray<number>,
   present: {
@@ -174,19 +174,19 @@ export const checkChanging = (
     readonly effectiveFrom: { readonly primary: number; readonly secondary: number } | null
   },
 ): void => {
-  const violation = (text: string) => world.violation(`${receiver.setup.id}: ${text}`)
+  const violation = (text: string) => simulation.violation(`${receiver.setup.id}: ${text}`)
   const held = heldByKey(receiver, violation)
-  const logs = world.chain.canonicalLogs(1)
+  const logs = simulation.chain.canonicalLogs(1)
   const least = Math.min(...versions)
-  const possible = new Set(hitsOf({ ...CHANGING, above: least }, logs, timeOf(world)).map(({ key }) => key))
+  const possible = new Set(hitsOf({ ...CHANGING, above: least }, logs, timeOf(simulation)).map(({ key }) => key))
   for (const [key, { id }] of held) if (!possible.has(key)) violation(`not canonical: ${id}, ${key}`)
   const { effectiveFrom, above } = present
   if (effectiveFrom === null) return
-  for (const hit of hitsOf({ ...CHANGING, above }, logs, timeOf(world))) {
+  for (const hit of hitsOf({ ...CHANGING, above }, logs, timeOf(simulation))) {
     const { key, block, index } = hit
     const isBehind =
       block > effectiveFrom.primary || (block === effectiveFrom.primary && 2 ** 20 + index > effectiveFrom.secondary)
-    if (isBehind && !held.has(key) && !isMissing(world, hit)) {
+    if (isBehind && !held.has(key) && !isMissing(simulation, hit)) {
       violation(`lost: ${key} of block ${block}:${index}, behind ${JSON.stringify(effectiveFrom)}`)
     }
   }

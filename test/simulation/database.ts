@@ -10,7 +10,7 @@ import { sqliteDatabase } from "../../core/storage/backup/sqlite.ts"
 import type { Postgres } from "../support/postgres.ts"
 import { fastestFolder } from "../support/temporary-files.ts"
 
-/** A world's database. */
+/** A simulation's database. */
 export interface Database {
   /** Opens a new connection. */
   readonly open: () => ReturnType<typeof layerSqlite>

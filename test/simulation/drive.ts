@@ -11,7 +11,7 @@ import type { ChainEvent, Event, LetterOperation, Round } from "./schedule.ts"
 import { CHANGING, monitorDefinition, NETWORK, sinkDefinition, SINKS } from "./setup.ts"
 import { startLife } from "./start-life.ts"
 import { becomesQuiet, hasLooked, isQuiet, unrest, comesTrue, waitWhile } from "./waits.ts"
-import type { World } from "./world.ts"
+import type { Simulation } from "./simulation.ts"
 
 /** The secondary after all events of a block. */
 const END_OF_BLOCK = 2 ** 31 - 1
@@ -21,92 +21,92 @@ const PATIENCE_MS = { trigger: 150, notice: 60, look: 300, change: 2_000 }
 
 type Change = (parts: Parts) => Effect.Effect<unknown, { readonly message: string }>
 
-/** Plays the rounds of a schedule over a world. */
+/** Plays the rounds of a schedule over a simulation. */
 export class Driver {
-  readonly #world: World
+  readonly #simulation: Simulation
   readonly #random: Random
   readonly #noticeMs: number
   life!: Life
   /** The predicates that the changing monitor had. */
   readonly versions: Array<number> = [CHANGING.above!]
 
-  constructor(world: World, random: Random) {
-    this.#world = world
+  constructor(simulation: Simulation, random: Random) {
+    this.#simulation = simulation
     this.#random = random
     // Blocks take longer with rules, and a runtime that lags sees no reorganisation.
-    this.#noticeMs = PATIENCE_MS.notice * (world.rules === null ? 1 : 10)
+    this.#noticeMs = PATIENCE_MS.notice * (simulation.rules === null ? 1 : 10)
   }
 
   readonly start = Effect.gen({ self: this }, function* () {
-    this.life = yield* startLife(this.#world)
+    this.life = yield* startLife(this.#simulation)
     // It may have died while it started.
     while (this.life.isOver) {
       yield* this.life.bury
-      this.life = yield* startLife(this.#world)
+      this.life = yield* startLife(this.#simulation)
     }
   })
 
   readonly round = Effect.fnUntraced(function* (this: Driver, { bursts, moods, trigger, event, settles }: Round) {
-    const world = this.#world
-    world.log(`round: ${JSON.stringify({ event, trigger, bursts, settles })}`)
-    world.moods = moods
+    const simulation = this.#simulation
+    simulation.log(`round: ${JSON.stringify({ event, trigger, bursts, settles })}`)
+    simulation.moods = moods
     yield* this.#editRules()
-    const fired = world.points.arm(trigger, (life) => this.#atOnce(event, life))
+    const fired = simulation.points.arm(trigger, (life) => this.#atOnce(event, life))
     const hasFired = () => Deferred.isDoneUnsafe(fired)
     const takesBack = ["invalidate", "retract", "rewind"].includes(trigger.point.split(":")[0]!)
     for (const [i, blocks] of bursts.entries()) {
       // Keep the latest deliveries within reach of the next reorganisation.
       if (hasFired() && event._tag === "Crash" && event.sinksAreAway) break
-      mine(world, this.#random, blocks)
+      mine(simulation, this.#random, blocks)
       if (takesBack && i === 1 && !hasFired())
-        happen(world, this.#random, { _tag: "Reorg", depth: 3, longer: 1, same: false })
-      yield* waitWhile(() => !hasFired() && world.minted < world.confirmed.number, this.#noticeMs)
+        happen(simulation, this.#random, { _tag: "Reorg", depth: 3, longer: 1, same: false })
+      yield* waitWhile(() => !hasFired() && simulation.minted < simulation.confirmed.number, this.#noticeMs)
     }
     yield* comesTrue(
-      Effect.suspend(() => (hasFired() ? Effect.succeed(true) : isQuiet(world, this.life))),
+      Effect.suspend(() => (hasFired() ? Effect.succeed(true) : isQuiet(simulation, this.life))),
       PATIENCE_MS.trigger,
     )
     if (!hasFired()) {
-      world.points.disarm()
-      world.log("the point was not passed")
+      simulation.points.disarm()
+      simulation.log("the point was not passed")
       // The trigger may fire during a start.
       if (event._tag === "Crash" && this.#isStart(trigger.point)) yield* this.#crashAtStart(trigger)
       this.#atOnce(event, this.life)
     }
     yield* this.#carryOut(event)
     if (!settles) return
-    world.moods = calm
-    world.other?.catchUp()
-    const isDone = yield* becomesQuiet(world, this.life)
-    if (world.providers === null) return
-    if (isDone) yield* findLate(world, this.life)
+    simulation.moods = calm
+    simulation.other?.catchUp()
+    const isDone = yield* becomesQuiet(simulation, this.life)
+    if (simulation.providers === null) return
+    if (isDone) yield* findLate(simulation, this.life)
     // One node is always healthy, but sinks may need longer.
-    else if (world.minted < world.confirmed.number)
-      world.violation(
-        `is not current although a node is well: ${yield* unrest(world, this.life)}, while ${world.providers.wrong}`,
+    else if (simulation.minted < simulation.confirmed.number)
+      simulation.violation(
+        `is not current although a node is well: ${yield* unrest(simulation, this.life)}, while ${simulation.providers.wrong}`,
       )
   })
 
   /** Changes routes and silences, or lists and gated monitors, while new blocks are being read. */
   readonly #editRules = Effect.fnUntraced(function* (this: Driver) {
-    const [world, random] = [this.#world, this.#random]
-    if (world.routing !== null) yield* editRouting(world, this)
-    if (world.rules === null) return
-    mine(world, random, random.between(1, 4))
+    const [simulation, random] = [this.#simulation, this.#random]
+    if (simulation.routing !== null) yield* editRouting(simulation, this)
+    if (simulation.rules === null) return
+    mine(simulation, random, random.between(1, 4))
     for (let left = random.between(1, 3); left > 0; left--) {
       yield* waitWhile(() => true, random.between(0, 6))
-      yield* edit(world, this, random, random.pick(EDIT_KINDS))
+      yield* edit(simulation, this, random, random.pick(EDIT_KINDS))
     }
   })
 
   /** The sinks recover once the runtime has seen the new chain. Earlier matches may be orphaned by then. */
   readonly #startWithoutSinks = Effect.fnUntraced(function* (this: Driver) {
-    const world = this.#world
-    const { moods } = world
-    world.moods = away
+    const simulation = this.#simulation
+    const { moods } = simulation
+    simulation.moods = away
     yield* this.start
     yield* comesTrue(hasLooked(this.life), PATIENCE_MS.look)
-    world.moods = moods
+    simulation.moods = moods
   })
 
   #isStart(point: string): boolean {
@@ -114,13 +114,13 @@ export class Driver {
   }
 
   readonly #crashAtStart = Effect.fnUntraced(function* (this: Driver, trigger: Round["trigger"]) {
-    const world = this.#world
+    const simulation = this.#simulation
     this.life.die()
     yield* this.life.bury
-    world.points.arm({ ...trigger, passing: 1 }, (life) => life.die())
+    simulation.points.arm({ ...trigger, passing: 1 }, (life) => life.die())
     yield* this.start
-    yield* waitWhile(() => !this.life.isOver && world.minted < world.confirmed.number, PATIENCE_MS.trigger)
-    world.points.disarm()
+    yield* waitWhile(() => !this.life.isOver && simulation.minted < simulation.confirmed.number, PATIENCE_MS.trigger)
+    simulation.points.disarm()
   })
 
   /** What happens in the step that fires the trigger. */
@@ -129,12 +129,12 @@ export class Driver {
     if (event._tag === "TakeOver") life.freeze()
     if (event._tag === "Chain") {
       const [first] = event.events
-      if (first?._tag === "Reorg") happen(this.#world, this.#random, first)
+      if (first?._tag === "Reorg") happen(this.#simulation, this.#random, first)
     }
   }
 
   readonly #carryOut = Effect.fnUntraced(function* (this: Driver, event: Event) {
-    const world = this.#world
+    const simulation = this.#simulation
     switch (event._tag) {
       case "Chain": {
         const [first] = event.events
@@ -190,36 +190,36 @@ export class Driver {
         return
       }
       case "StaleNode": {
-        const node = world.providers?.staleNode ?? world.nodes[0]!
-        node.chain = world.chain.fork()
+        const node = simulation.providers?.staleNode ?? simulation.nodes[0]!
+        node.chain = simulation.chain.fork()
         yield* this.#chain(event.events)
         yield* waitWhile(() => true, this.#random.between(0, 20))
-        node.chain = world.chain
+        node.chain = simulation.chain
       }
     }
   })
 
   rewind(depth: number): Effect.Effect<void> {
-    const world = this.#world
+    const simulation = this.#simulation
     return this.change("rewind", ({ resources }) =>
       Effect.gen(function* () {
         const checkpoint = (yield* resources.networks)[0]?.checkpoint?.cursor.primary ?? 0
         if (checkpoint < 2) return
         const primary = Math.max(1, checkpoint - depth)
-        world.takenBack.rewindBegins(primary)
+        simulation.takenBack.rewindBegins(primary)
         yield* resources.rewindNetwork(NETWORK, { primary, secondary: END_OF_BLOCK })
       }),
     )
   }
 
   readonly #chain = Effect.fnUntraced(function* (this: Driver, events: ReadonlyArray<ChainEvent>) {
-    const world = this.#world
+    const simulation = this.#simulation
     for (const event of events) {
-      const fork = happen(world, this.#random, event)
+      const fork = happen(simulation, this.#random, event)
       if (fork === null) continue
-      const hash = world.confirmed.hash
+      const hash = simulation.confirmed.hash
       if (event._tag === "Flip" && event.isSeen) yield* comesTrue(this.#hasSeen(hash), this.#noticeMs)
-      flipBack(world, this.#random, fork)
+      flipBack(simulation, this.#random, fork)
     }
   })
 
@@ -234,13 +234,13 @@ export class Driver {
   }
 
   readonly #takeOver = Effect.fnUntraced(function* (this: Driver, meanwhile: ReadonlyArray<ChainEvent>) {
-    const world = this.#world
+    const simulation = this.#simulation
     const old = this.life
     yield* this.start
     const { life } = this
-    yield* waitWhile(() => world.owner !== life && !life.isOver, PATIENCE_MS.change)
+    yield* waitWhile(() => simulation.owner !== life && !life.isOver, PATIENCE_MS.change)
     yield* this.#chain(meanwhile)
-    yield* comesTrue(isQuiet(world, life), this.#random.between(0, 100))
+    yield* comesTrue(isQuiet(simulation, life), this.#random.between(0, 100))
     old.thaw()
     yield* comesTrue(this.#standsBy(old), this.#random.between(0, 100))
     if (this.#random.chance(0.5)) yield* old.stop
@@ -259,34 +259,36 @@ export class Driver {
   }
 
   readonly #pauseSink = Effect.fnUntraced(function* (this: Driver, event: Event & { readonly _tag: "PauseSink" }) {
-    const world = this.#world
+    const simulation = this.#simulation
     const { sink, isGone, meanwhile } = event
-    const receiver = world.receivers.get(sink)!
+    const receiver = simulation.receivers.get(sink)!
     // Deliveries to a paused sink become dead letters, unless its buffer is durable.
     if (receiver.setup.holdsCheckpoint) receiver.missedRetraction = true
-    if (isGone) world.gone.add(sink)
+    if (isGone) simulation.gone.add(sink)
     else yield* this.change("pause the sink", ({ resources }) => resources.pauseSink(sink))
-    mine(world, this.#random, this.#random.between(1, 6))
-    yield* waitWhile(() => world.minted < world.confirmed.number, this.#noticeMs)
+    mine(simulation, this.#random, this.#random.between(1, 6))
+    yield* waitWhile(() => simulation.minted < simulation.confirmed.number, this.#noticeMs)
     yield* this.#chain(meanwhile)
-    world.gone.delete(sink)
+    simulation.gone.delete(sink)
     // This takes effect at once in memory, and is stored a little later.
     yield* this.change("resume the sink", ({ resources }) => resources.resumeSink(sink))
   })
 
   /** Handles dead letters as an operator would. The final checks verify the result. */
   readonly #operate = Effect.fnUntraced(function* (this: Driver, operation: LetterOperation) {
-    const world = this.#world
+    const simulation = this.#simulation
     const { life } = this
     if (life.parts === null || life.isOver) return
     const { letters } = life.parts
-    const listed = yield* listLetters(world, life)
+    const listed = yield* listLetters(simulation, life)
     const letter = listed.length === 0 ? null : this.#random.pick(listed)
     const sink = letter?.sink ?? SINKS[0]!.id
-    world.log(`${operation}: ${listed.length} letters, ${letter?.sink} ${letter?.kind} ${letter?.matchId.slice(0, 8)}`)
+    simulation.log(
+      `${operation}: ${listed.length} letters, ${letter?.sink} ${letter?.kind} ${letter?.matchId.slice(0, 8)}`,
+    )
     if (letter === null) return
     if (operation === "discard" && letter.kind === "match") {
-      world.discarded.add(`${letter.sink} ${keyOfLetter(letter)}`)
+      simulation.discarded.add(`${letter.sink} ${keyOfLetter(letter)}`)
     }
     const work: Effect.Effect<unknown, unknown> = {
       replay: letters.replay(letter.id),
@@ -298,7 +300,7 @@ export class Driver {
     yield* Effect.forkDetach(
       Effect.raceFirst(
         Effect.exit(work).pipe(
-          Effect.flatMap((exit) => Effect.sync(() => world.log(`${operation}: ${JSON.stringify(exit)}`))),
+          Effect.flatMap((exit) => Effect.sync(() => simulation.log(`${operation}: ${JSON.stringify(exit)}`))),
         ),
         life.died,
       ),
@@ -320,8 +322,8 @@ export class Driver {
       )
     }
     if (event.change !== "edit") {
-      mine(this.#world, this.#random, this.#random.between(1, 5))
-      yield* waitWhile(() => this.#world.minted < this.#world.confirmed.number, this.#noticeMs)
+      mine(this.#simulation, this.#random, this.#random.between(1, 5))
+      yield* waitWhile(() => this.#simulation.minted < this.#simulation.confirmed.number, this.#noticeMs)
     }
     yield* this.change("put the monitor", ({ resources }) => resources.putMonitor(monitorDefinition(setup)))
   })
@@ -329,8 +331,8 @@ export class Driver {
   /** Retries a change through the runtime's API until it is accepted. */
   readonly change = Effect.fnUntraced(function* (this: Driver, what: string, make: Change) {
     const refusal = yield* this.#tryTo(make)
-    if (refusal === null) this.#world.log(`done: ${what}`)
-    else this.#world.violation(`could not ${what}: ${refusal}`)
+    if (refusal === null) this.#simulation.log(`done: ${what}`)
+    else this.#simulation.violation(`could not ${what}: ${refusal}`)
   })
 
   /** Returns the last refusal, or null if the change succeeded or the runtime ended. */

@@ -6,7 +6,7 @@ import { groupOf, type Hit, hitsOf, keyOf } from "./oracle.ts"
 import { isRuleMonitor } from "./rules/matches.ts"
 import { CHANGING, type GateSetup, type MonitorSetup, NETWORK } from "./setup.ts"
 import { waitAsItFalls } from "./waits.ts"
-import type { World } from "./world.ts"
+import type { Simulation } from "./simulation.ts"
 import { standingPage } from "../core/storage/standing.ts"
 
 /**
@@ -56,11 +56,11 @@ const readItems = Effect.fnUntraced(function* ({ storage }: Life) {
 
 const isGated = (monitor: MonitorSetup): monitor is MonitorSetup & { readonly gate: GateSetup } => monitor.gate !== null
 
-const canonicalHits = ({ chain }: World, monitor: MonitorSetup): ReadonlyArray<Hit> =>
+const canonicalHits = ({ chain }: Simulation, monitor: MonitorSetup): ReadonlyArray<Hit> =>
   hitsOf(monitor, chain.canonicalLogs(1), (block) => chain.at(block)!.timestamp * 1000)
 
 /** The block before which no hit of a group was found late. */
-const lateFrom = ({ chain, providers }: World, monitor: MonitorSetup & { readonly gate: GateSetup }) => {
+const lateFrom = ({ chain, providers }: Simulation, monitor: MonitorSetup & { readonly gate: GateSetup }) => {
   const leftOut = providers?.leftOut ?? []
   // Any creation that comes late may bring hits of any group.
   if (monitor.tokens === "children") {
@@ -79,11 +79,11 @@ const lateFrom = ({ chain, providers }: World, monitor: MonitorSetup & { readonl
 const placeOf = ({ key, block, index }: Hit) => ({ block, index, hash: key.split(" ")[1]! })
 
 const emissionsOfGate = (
-  world: World,
+  simulation: Simulation,
   monitor: MonitorSetup & { readonly gate: GateSetup },
   items: ReadonlyArray<Item>,
 ): ReadonlyArray<ReadonlyArray<Hit>> => {
-  const hits = canonicalHits(world, monitor)
+  const hits = canonicalHits(simulation, monitor)
   const byKey = new Map(hits.map((hit) => [hit.key, hit]))
   const told = Map.groupBy(
     items.filter((item) => item.monitor === monitor.id),
@@ -94,43 +94,43 @@ const emissionsOfGate = (
     const known = members.flatMap(({ key }) => byKey.get(key) ?? [])
     if (known.length === members.length)
       emissions.push(known.toSorted((a, b) => a.block - b.block || a.index - b.index))
-    else world.violation(`not canonical: the feed shows ${members.map(({ key }) => key).join(", ")}`)
+    else simulation.violation(`not canonical: the feed shows ${members.map(({ key }) => key).join(", ")}`)
   }
   const wrong = checkLateGate(monitor, hits, emissions, {
-    lateFrom: lateFrom(world, monitor),
-    mayBeLate: (hit) => world.mayBeLate(placeOf(hit)),
-    mayBeMissing: (hit) => world.mayBeMissing(placeOf(hit)),
-    wereTakenBack: (from, to) => world.wereTakenBack(from, to),
+    lateFrom: lateFrom(simulation, monitor),
+    mayBeLate: (hit) => simulation.mayBeLate(placeOf(hit)),
+    mayBeMissing: (hit) => simulation.mayBeMissing(placeOf(hit)),
+    wereTakenBack: (from, to) => simulation.wereTakenBack(from, to),
   })
-  for (const text of wrong) world.violation(text)
+  for (const text of wrong) simulation.violation(text)
   return emissions
 }
 
 /** Reads a runtime's matches, and runs the checks that need them. */
-export const learn = Effect.fnUntraced(function* (world: World, life: Life) {
-  if (!world.hasLateFinds) return
+export const learn = Effect.fnUntraced(function* (simulation: Simulation, life: Life) {
+  if (!simulation.hasLateFinds) return
   const items = yield* readItems(life)
   for (const { monitor, key, hash, index, late } of items) {
-    const isPlain = monitor !== CHANGING.id && !world.gated.has(monitor)
-    if (late && isPlain && !world.mayBeLate({ block: 0, hash, index }))
-      world.violation(`${key} is told late, although no node left it out`)
+    const isPlain = monitor !== CHANGING.id && !simulation.gated.has(monitor)
+    if (late && isPlain && !simulation.mayBeLate({ block: 0, hash, index }))
+      simulation.violation(`${key} is told late, although no node left it out`)
   }
-  world.learned = {
+  simulation.learned = {
     keys: new Set(items.map(({ key }) => key)),
     emissions: new Map(
-      world.monitors.filter(isGated).map((monitor) => [monitor.id, emissionsOfGate(world, monitor, items)]),
+      simulation.monitors.filter(isGated).map((monitor) => [monitor.id, emissionsOfGate(simulation, monitor, items)]),
     ),
   }
 }, Effect.orDie)
 
 /** Waits until the omitted logs are found. Any that remain are violations. */
-export const findLate = Effect.fnUntraced(function* (world: World, life: Life) {
-  if (!world.hasLateFinds) return
-  const due = world.monitors
+export const findLate = Effect.fnUntraced(function* (simulation: Simulation, life: Life) {
+  if (!simulation.hasLateFinds) return
+  const due = simulation.monitors
     .filter((monitor) => !isGated(monitor))
-    .flatMap((monitor) => canonicalHits(world, monitor))
-    .filter((hit) => hit.block <= world.confirmed.number - AUDIT_LAG)
-    .filter((hit) => world.mayBeLate(placeOf(hit)) && !world.mayBeMissing(placeOf(hit)))
+    .flatMap((monitor) => canonicalHits(simulation, monitor))
+    .filter((hit) => hit.block <= simulation.confirmed.number - AUDIT_LAG)
+    .filter((hit) => simulation.mayBeLate(placeOf(hit)) && !simulation.mayBeMissing(placeOf(hit)))
   let left = due
   const areFound = Effect.map(readItems(life), (items) => {
     const keys = new Set(items.map(({ key }) => key))
@@ -140,8 +140,8 @@ export const findLate = Effect.fnUntraced(function* (world: World, life: Life) {
   yield* waitAsItFalls(
     Effect.orElseSucceed(areFound, () => false),
     () => left.length,
-    world.mutant === null ? FIND_MS : BROKEN_FIND_MS,
+    simulation.mutant === null ? FIND_MS : BROKEN_FIND_MS,
   )
-  world.log(`${due.length} matches may have been found late`)
-  for (const { key, block } of left) world.violation(`lost: ${key} of block ${block}, which a node left out`)
+  simulation.log(`${due.length} matches may have been found late`)
+  for (const { key, block } of left) simulation.violation(`lost: ${key} of block ${block}, which a node left out`)
 })

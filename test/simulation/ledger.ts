@@ -3,18 +3,18 @@ import { Effect, Schema } from "effect"
 import { Action, Actions, EventStore, Match } from "../../core/index.ts"
 import { keyOf } from "./oracle.ts"
 import type { MonitorSetup } from "./setup.ts"
-import type { World } from "./world.ts"
+import type { Simulation } from "./simulation.ts"
 
-/** The sink of durable actions, which some worlds have. */
+/** The sink of durable actions, which some simulations have. */
 export const ACTIONS = "actions"
 
 /** Monitors whose matches are kept in the table: few, since each costs a transaction. */
 const KEPT: ReadonlySet<string> = new Set(["large", "burst", "children-large"])
 
-/** One of six seeds has an action: worlds of one node and of several. */
+/** One of six seeds has an action: simulations of one node and of several. */
 export const hasLedger = (seed: number): boolean => seed % 12 === 1 || seed % 12 === 4
 
-/** The monitors of a world with an action. Some of them also deliver to it. */
+/** The monitors of a simulation with an action. Some of them also deliver to it. */
 export const withLedger = (monitors: ReadonlyArray<MonitorSetup>): ReadonlyArray<MonitorSetup> =>
   monitors.map((monitor) => (KEPT.has(monitor.id) ? { ...monitor, sinks: [...monitor.sinks, ACTIONS] } : monitor))
 
@@ -40,17 +40,17 @@ const eventSchema = Schema.Struct({
   args: Schema.Struct({ value: Schema.String }),
 })
 
-const keptMatches = ({ monitors }: World) =>
+const keptMatches = ({ monitors }: Simulation) =>
   monitors.filter(({ sinks }) => sinks.includes(ACTIONS)).map(({ id }) => Match.of(id, eventSchema))
 
 /** In simulated time. */
 const TIMEOUT_MS = 20_000
 
 /** The action of the guide to deposits. It fails if a match is applied or reverted twice. */
-export const creditLedger = (world: World) =>
+export const creditLedger = (simulation: Simulation) =>
   Action.whileStanding({
     name: "credit",
-    on: keptMatches(world),
+    on: keptMatches(simulation),
     timeoutMs: TIMEOUT_MS,
     apply: ({ em, event: { matchId, monitor, payload } }) => {
       const place = keyOf(monitor, payload.block.hash, payload.log.index)
@@ -60,10 +60,10 @@ export const creditLedger = (world: World) =>
   })
 
 /** Updates the table to the match's current state. */
-export const keepLedger = (world: World) =>
+export const keepLedger = (simulation: Simulation) =>
   Action.make({
     name: "keep",
-    on: keptMatches(world),
+    on: keptMatches(simulation),
     timeoutMs: TIMEOUT_MS,
     run: ({ event, em, matches }) =>
       Effect.gen(function* () {

@@ -3,10 +3,10 @@ import type { DeadLetter } from "../../core/index.ts"
 import type { Life } from "./life.ts"
 import { keyOf } from "./oracle.ts"
 import { NETWORK } from "./setup.ts"
-import type { World } from "./world.ts"
+import type { Simulation } from "./simulation.ts"
 
 /** Lists the dead letters and records them as known. */
-export const listLetters = Effect.fnUntraced(function* (world: World, { parts }: Life) {
+export const listLetters = Effect.fnUntraced(function* (simulation: Simulation, { parts }: Life) {
   const letters: Array<DeadLetter> = []
   for (let after: string | null = null; ;) {
     const page: { readonly items: ReadonlyArray<{ readonly node: DeadLetter }>; readonly endCursor: string | null } & {
@@ -16,7 +16,7 @@ export const listLetters = Effect.fnUntraced(function* (world: World, { parts }:
     if (!page.hasNextPage) break
     after = page.endCursor
   }
-  for (const { sink, matchId } of letters) world.addLetter(sink, matchId)
+  for (const { sink, matchId } of letters) simulation.addLetter(sink, matchId)
   return letters
 })
 

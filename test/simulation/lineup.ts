@@ -16,7 +16,7 @@ import { Random } from "../../server/devnet/simulated/random.ts"
  * - The operator does not touch sinks or dead letters.
  */
 
-/** The nodes of a world in which they fail and return wrong data. */
+/** The nodes of a simulation in which they fail and return wrong data. */
 export interface Lineup {
   readonly nodes: 2 | 3
   /** Whether the audit is on. Without it, nodes omit only logs that blooms reveal. */

@@ -13,7 +13,7 @@ import { RULE_MUTANTS } from "./rules/mutants.ts"
 import type { Options } from "./run-seed.ts"
 import type { Event } from "./schedule.ts"
 import type { networkDefinition } from "./setup.ts"
-import type { World } from "./world.ts"
+import type { Simulation } from "./simulation.ts"
 
 type Service = Storage["Service"]
 type Deliver = (event: SinkEvent, delivery: Delivery) => Effect.Effect<void, DeliveryError>
@@ -27,41 +27,41 @@ export interface Mutant {
   readonly shows: RegExp
   /** Plays only rounds of these kinds, because others rarely catch it. */
   readonly about?: ReadonlySet<Event["_tag"]>
-  /** Needs a world with several nodes. */
+  /** Needs a simulation with several nodes. */
   readonly needsProviders?: boolean
-  /** Needs a world with rules. */
+  /** Needs a simulation with rules. */
   readonly needsRules?: boolean
-  /** Needs a world with routes and silences. */
+  /** Needs a simulation with routes and silences. */
   readonly needsRouting?: boolean
-  /** Needs a world with backfills. */
+  /** Needs a simulation with backfills. */
   readonly needsBackfills?: boolean
-  /** Needs a world with repairs. */
+  /** Needs a simulation with repairs. */
   readonly needsRepairs?: boolean
-  /** Needs the monitors of `--more-rules` in a world with rules. */
+  /** Needs the monitors of `--more-rules` in a simulation with rules. */
   readonly needsMoreRules?: boolean
-  /** Needs the function of `--functions` in a world with rules. */
+  /** Needs the function of `--functions` in a simulation with rules. */
   readonly needsFunctions?: boolean
-  /** Needs a world whose sinks wait for confirmations. */
+  /** Needs a simulation whose sinks wait for confirmations. */
   readonly needsConfirmations?: boolean
   readonly script?: Options["script"]
   /** The search starts at this seed, which usually catches it quickly. */
   readonly firstSeed?: number
   /** Changes the node settings of the network's config. */
   readonly nodes?: (config: NodesConfig) => NodesConfig
-  readonly storage?: (storage: Service, life: Life, world: World) => Partial<Service>
+  readonly storage?: (storage: Service, life: Life, simulation: Simulation) => Partial<Service>
   /** Breaks a rule within a transaction: the text of an SQLite trigger after its name. */
   readonly trigger?: string
   /** Changes what the source tells the runtime. */
   readonly run?: (run: SourceRun<unknown>) => SourceRun<unknown>
-  readonly sink?: (deliver: Deliver, sink: string, world: World) => Deliver
+  readonly sink?: (deliver: Deliver, sink: string, simulation: Simulation) => Deliver
 }
 
-/** A value for each world, made when it is first asked for. */
-const perWorld = <A>(make: () => A): ((world: World) => A) => {
-  const values = new WeakMap<World, A>()
-  return (world) => {
-    const value = values.get(world) ?? make()
-    values.set(world, value)
+/** A value for each simulation, made when it is first asked for. */
+const perSimulation = <A>(make: () => A): ((simulation: Simulation) => A) => {
+  const values = new WeakMap<Simulation, A>()
+  return (simulation) => {
+    const value = values.get(simulation) ?? make()
+    values.set(simulation, value)
     return value
   }
 }
@@ -139,14 +139,14 @@ const oneLife: Mutant = {
   },
 }
 
-const newestEpoch = perWorld(() => ({ epoch: 0 }))
+const newestEpoch = perSimulation(() => ({ epoch: 0 }))
 
 const staleWrites: Mutant = {
   name: "a write of an owner that was replaced is let in",
   about: new Set(["TakeOver"]),
   shows: /is held$|not canonical|came behind|lost:|is sent, behind the checkpoint/,
-  storage: ({ claim, mint, settle, checkpoint, retract, rewind, invalidate }, _, world) => {
-    const newest = newestEpoch(world)
+  storage: ({ claim, mint, settle, checkpoint, retract, rewind, invalidate }, _, simulation) => {
+    const newest = newestEpoch(simulation)
     const present = <O extends { readonly epoch: number }>(owner: O): O => ({ ...owner, epoch: newest.epoch })
     return {
       claim: (network, lease) =>
@@ -164,25 +164,25 @@ const staleWrites: Mutant = {
 const consumedEarly: Mutant = {
   name: "hits are consumed outside the transaction of their emission",
   shows: /lost: (burst|crowd|once)/,
-  storage: ({ mint, settle }, _, world) => ({
+  storage: ({ mint, settle }, _, simulation) => ({
     // As if the emission's rows were in memory alone.
     mint: (owner, input) =>
       Effect.tap(mint(owner, input), ({ rows }) => {
         const outcomes = rows
-          .filter(({ monitor }) => world.gated.has(monitor))
+          .filter(({ monitor }) => simulation.gated.has(monitor))
           .map(({ seq }) => ({ seq, state: "delivered", attempts: 1, reason: null }) as const)
         return outcomes.length === 0 ? Effect.void : settle(owner, { outcomes, offered: [] })
       }),
   }),
 }
 
-const lastHit = perWorld((): { match: NewMatch | null } => ({ match: null }))
+const lastHit = perSimulation((): { match: NewMatch | null } => ({ match: null }))
 
 const countedTwice: Mutant = {
   name: "a hit that is recorded again counts again",
   shows: /(came with|not canonical:.*,) (burst|crowd) /,
-  storage: ({ mint }, _, world) => {
-    const last = lastHit(world)
+  storage: ({ mint }, _, simulation) => {
+    const last = lastHit(simulation)
     let isFirst = true
     return {
       mint: (owner, input) => {
@@ -201,8 +201,8 @@ const countedTwice: Mutant = {
 const leftStanding: Mutant = {
   name: "members of an emission below the fork are not taken back",
   shows: /not canonical:.*, (burst|crowd) /,
-  storage: ({ invalidate, owed, settle, mint }, _, world) => {
-    const blockOf = ({ sink, matchId }: DeliveryRow) => world.receivers.get(sink)?.known.get(matchId)?.block
+  storage: ({ invalidate, owed, settle, mint }, _, simulation) => {
+    const blockOf = ({ sink, matchId }: DeliveryRow) => simulation.receivers.get(sink)?.known.get(matchId)?.block
     let from = 0
     let owner: Owner | null = null
     return {
@@ -258,7 +258,7 @@ const lateDropped: Mutant = {
   storage: ({ mintLate }) => ({ mintLate: (owner, input) => mintLate(owner, { ...input, matches: [] }) }),
 }
 
-const everRecorded = perWorld(() => new Map<string, SourceRecord>())
+const everRecorded = perSimulation(() => new Map<string, SourceRecord>())
 
 const childrenStay: Mutant = {
   name: "contracts of a factory are not taken back",
@@ -266,8 +266,8 @@ const childrenStay: Mutant = {
   script: orphanedCreation,
   shows: /not canonical:.*, children/,
   needsProviders: true,
-  storage: ({ mint, records }, _, world) => {
-    const recorded = everRecorded(world)
+  storage: ({ mint, records }, _, simulation) => {
+    const recorded = everRecorded(simulation)
     return {
       mint: (owner, input) => {
         for (const { key, value } of input.forget ?? []) recorded.delete(`${key} ${value}`)

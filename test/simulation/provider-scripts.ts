@@ -7,7 +7,7 @@ import { created } from "../support/factory.ts"
 import type { Driver } from "./drive.ts"
 import { calm } from "./moods.ts"
 import { FIRST_CHILD } from "./setup.ts"
-import type { World } from "./world.ts"
+import type { Simulation } from "./simulation.ts"
 
 /** Mines a few blocks, and waits until the runtime has finished with them. */
 const catchUp = (driver: Driver) =>
@@ -20,7 +20,7 @@ const catchUp = (driver: Driver) =>
   })
 
 /** Every node leaves out some logs of the past, which only the audit can find. */
-export const omittedPast = Effect.fnUntraced(function* ({ providers, seed }: World, driver: Driver) {
+export const omittedPast = Effect.fnUntraced(function* ({ providers, seed }: Simulation, driver: Driver) {
   providers!.heal()
   const repairs = providers!.nodes.map((node) => providers!.misbehave(node, omitsLogs(seed)))
   yield* driver.start
@@ -28,7 +28,7 @@ export const omittedPast = Effect.fnUntraced(function* ({ providers, seed }: Wor
   for (const repair of repairs) repair()
 })
 
-export const firstNodeDown = Effect.fnUntraced(function* ({ providers }: World, driver: Driver) {
+export const firstNodeDown = Effect.fnUntraced(function* ({ providers }: Simulation, driver: Driver) {
   providers!.heal()
   yield* driver.start
   yield* catchUp(driver)
@@ -38,7 +38,7 @@ export const firstNodeDown = Effect.fnUntraced(function* ({ providers }: World, 
 })
 
 /** A reorganisation removes the creation of a contract, whose address logs after a restart. */
-export const orphanedCreation = Effect.fnUntraced(function* ({ providers, chain }: World, driver: Driver) {
+export const orphanedCreation = Effect.fnUntraced(function* ({ providers, chain }: Simulation, driver: Driver) {
   const child = FIRST_CHILD + 1000
   providers!.heal()
   yield* driver.start

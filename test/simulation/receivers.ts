@@ -100,12 +100,12 @@ export class Receiver {
   /** The newest first-time delivery since the last retraction. */
   #newest: Member | null = null
   readonly #newestOfMonitor = new Map<string, Member>()
-  readonly #world: Known
+  readonly #simulation: Known
   readonly #violation: (text: string) => void
 
-  constructor(setup: SinkSetup, world: Known, violation: (text: string) => void) {
+  constructor(setup: SinkSetup, simulation: Known, violation: (text: string) => void) {
     this.setup = setup
-    this.#world = world
+    this.#simulation = simulation
     this.#violation = (text) => violation(`${setup.id}: ${text}`)
   }
 
@@ -136,7 +136,7 @@ export class Receiver {
     for (const member of members) {
       this.held.set(member.id, { ...member, together })
       this.known.set(member.id, member)
-      this.#world.heard(member)
+      this.#simulation.heard(member)
     }
   }
 
@@ -147,7 +147,7 @@ export class Receiver {
   }
 
   #withoutGeneration(id: string): string {
-    return id.replace(/-(\d+)-r$/, (end, number) => (this.#world.generations.has(Number(number)) ? "-r" : end))
+    return id.replace(/-(\d+)-r$/, (end, number) => (this.#simulation.generations.has(Number(number)) ? "-r" : end))
   }
 
   #checkLife({ id }: Told, match: string, ended: boolean): void {
@@ -168,14 +168,14 @@ export class Receiver {
   }
 
   #checkOrder({ id }: Told, members: ReadonlyArray<Member>, fresh: ReadonlyArray<Member>): void {
-    const isGated = this.#world.gated.has(members[0]!.monitor)
+    const isGated = this.#simulation.gated.has(members[0]!.monitor)
     // A part of an emission has the position of the whole emission, which the body does not show.
     if (isGated && this.setup.splits) return
-    const inOrder = (isGated ? members : fresh).filter((member) => !this.#world.mayBeLate(member))
+    const inOrder = (isGated ? members : fresh).filter((member) => !this.#simulation.mayBeLate(member))
     // An emission that a late hit completes arrives when that hit is found.
     if (inOrder.length === 0 || (isGated && inOrder.length < members.length)) return
     const last = inOrder.at(-1)!
-    const wasDeferred = this.#world.wasDeferred(last)
+    const wasDeferred = this.#simulation.wasDeferred(last)
     const newest = [this.#newestOfMonitor.get(last.monitor), wasDeferred ? null : this.#newest].find(
       (earlier) => earlier != null && comesBefore(last, earlier),
     )
@@ -191,7 +191,8 @@ export class Receiver {
   /** A canonical match is retracted only together with an orphaned member of its emission. */
   #checkTakenBack({ id }: Told, match: string): void {
     const member = this.known.get(match)
-    if (member === undefined || this.#world.gated.has(member.monitor) || this.#world.mayBeTakenBack(member)) return
+    if (member === undefined || this.#simulation.gated.has(member.monitor) || this.#simulation.mayBeTakenBack(member))
+      return
     this.#violation(`${id} of block ${member.block} is taken back, although that never left the chain`)
   }
 
@@ -200,7 +201,7 @@ export class Receiver {
     let newest: Held | null = null
     for (const held of this.held.values()) if (newest === null || held.block > newest.block) newest = held
     const last = members.at(-1)!
-    if (newest === null || this.#world.areOnOneFork(last.hash, newest.hash)) return
+    if (newest === null || this.#simulation.areOnOneFork(last.hash, newest.hash)) return
     this.#violation(
       `${id} of block ${last.block} ${last.hash.slice(0, 8)} came while ${newest.block} ${newest.hash.slice(0, 8)} is held`,
     )

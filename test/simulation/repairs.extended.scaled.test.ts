@@ -8,7 +8,7 @@ import { correctMistakes } from "./repair/operator.ts"
 import { GUIDE } from "./repair/setup.ts"
 import { runSeed } from "./run-seed.ts"
 import { becomesQuiet } from "./waits.ts"
-import type { World } from "./world.ts"
+import type { Simulation } from "./simulation.ts"
 
 /** The feed of this seed is so short that only `sendUnknown` completes the ledgers. */
 const PRUNING = 1
@@ -24,18 +24,18 @@ describe("an operator who edits monitors, drops routes and repairs by backfill",
   }
 
   it("repairs a restored ledger that holds a payment which was retracted twice since", async () => {
-    const script = Effect.fnUntraced(function* (world: World, driver: Driver) {
-      const { random, guide } = world.repairs!
+    const script = Effect.fnUntraced(function* (simulation: Simulation, driver: Driver) {
+      const { random, guide } = simulation.repairs!
       yield* driver.start
       yield* correctMistakes(driver)
-      mine(world, random, 30)
-      yield* becomesQuiet(world, driver.life)
+      mine(simulation, random, 30)
+      yield* becomesQuiet(simulation, driver.life)
       yield* guide.backUp
       yield* driver.rewind(10)
-      yield* becomesQuiet(world, driver.life)
-      happen(world, random, { _tag: "Reorg", depth: 8, longer: 1, same: false })
-      yield* becomesQuiet(world, driver.life)
-      assert.isTrue(world.receivers.get(GUIDE)!.accepted.some(({ id }) => id.endsWith("-2-r")))
+      yield* becomesQuiet(simulation, driver.life)
+      happen(simulation, random, { _tag: "Reorg", depth: 8, longer: 1, same: false })
+      yield* becomesQuiet(simulation, driver.life)
+      assert.isTrue(simulation.receivers.get(GUIDE)!.accepted.some(({ id }) => id.endsWith("-2-r")))
     })
     assert.deepStrictEqual([...(await runSeed(6, { repairs: true, script }))], [])
   })

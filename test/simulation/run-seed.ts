@@ -24,8 +24,8 @@ import { finishLists } from "./rules/checks.ts"
 import { killAt, killPoints } from "./rules/scripts.ts"
 import { BLOCKS, type Event, type Round, scheduleAbout, scheduleOf } from "./schedule.ts"
 import { CHANGING, CHANGING_SINK, FINALITY, NETWORK, SINKS } from "./setup.ts"
+import { makeSimulation, type Simulation } from "./simulation.ts"
 import { becomesQuiet, quietMs, unrest, comesTrue } from "./waits.ts"
-import { makeWorld, type World } from "./world.ts"
 
 export interface Options {
   readonly mutant?: Mutant
@@ -46,7 +46,7 @@ export interface Options {
   /** Plays rounds of these kinds only. */
   readonly only?: ReadonlySet<Event["_tag"]>
   /** Replaces the seed's rounds; it has to start the driver. */
-  readonly script?: (world: World, driver: Driver) => Effect.Effect<void, unknown>
+  readonly script?: (simulation: Simulation, driver: Driver) => Effect.Effect<void, unknown>
   readonly trace?: (text: string) => void
 }
 
@@ -56,23 +56,23 @@ const ABOUT_SINKS: ReadonlySet<string> = new Set(["PutSink", "PauseSink", "Lette
 /** Blocks of which some are too far from the head to be read one by one. */
 const PAST = [70, 130] as const
 
-const becomeQuiet = Effect.fnUntraced(function* (world: World, driver: Driver) {
-  if (yield* becomesQuiet(world, driver.life)) return true
+const becomeQuiet = Effect.fnUntraced(function* (simulation: Simulation, driver: Driver) {
+  if (yield* becomesQuiet(simulation, driver.life)) return true
   const { parts } = driver.life
   const [network] = parts === null ? [] : yield* parts.resources.networks
-  const why = yield* unrest(world, driver.life)
-  world.violation(`does not become quiet: ${why}; ${network?.state}: ${network?.error}`)
+  const why = yield* unrest(simulation, driver.life)
+  simulation.violation(`does not become quiet: ${why}; ${network?.state}: ${network?.error}`)
   return false
 })
 
 /** Waits until the omitted logs are delivered too. */
-const becomeComplete = Effect.fnUntraced(function* (world: World, driver: Driver) {
-  if (!(yield* becomeQuiet(world, driver))) return false
-  if (world.rules !== null) yield* finishLists(world, driver.life)
-  if (world.backfills !== null) yield* finishBackfills(world, driver.life)
-  if (world.repairs !== null) yield* repairAndCheck(world, driver)
-  yield* findLate(world, driver.life)
-  return yield* becomeQuiet(world, driver)
+const becomeComplete = Effect.fnUntraced(function* (simulation: Simulation, driver: Driver) {
+  if (!(yield* becomeQuiet(simulation, driver))) return false
+  if (simulation.rules !== null) yield* finishLists(simulation, driver.life)
+  if (simulation.backfills !== null) yield* finishBackfills(simulation, driver.life)
+  if (simulation.repairs !== null) yield* repairAndCheck(simulation, driver)
+  yield* findLate(simulation, driver.life)
+  return yield* becomeQuiet(simulation, driver)
 })
 
 /** Whether no retraction is left that the runtime means to resend. */
@@ -83,24 +83,24 @@ const hasResent = ({ storage }: Life) =>
   )
 
 /** Checks the receivers when only dead letters remain. */
-const checkWithLetters = Effect.fnUntraced(function* (world: World, driver: Driver) {
-  if (!(yield* comesTrue(hasResent(driver.life), quietMs(world))))
-    world.violation("failed retractions are not sent again")
-  yield* learn(world, driver.life)
-  const letters = yield* listLetters(world, driver.life)
+const checkWithLetters = Effect.fnUntraced(function* (simulation: Simulation, driver: Driver) {
+  if (!(yield* comesTrue(hasResent(driver.life), quietMs(simulation))))
+    simulation.violation("failed retractions are not sent again")
+  yield* learn(simulation, driver.life)
+  const letters = yield* listLetters(simulation, driver.life)
   const of = (kind: string) => letters.filter((letter) => letter.kind === kind)
   const unheard = new Set(of("match").map((letter) => `${letter.sink} ${keyOfLetter(letter)}`))
   // Only a retraction that was refused may leave an orphaned match until an operator acts.
   const refused = of("retracted").filter(({ reason }) => reason.startsWith("permanent:"))
   const kept = new Set(refused.map(({ sink, matchId }) => `${sink} ${matchId}`))
   for (const { id } of SINKS) {
-    checkHeld(world, world.receivers.get(id)!, {
-      missing: ({ key }) => unheard.has(`${id} ${key}`) || world.discarded.has(`${id} ${key}`),
+    checkHeld(simulation, simulation.receivers.get(id)!, {
+      missing: ({ key }) => unheard.has(`${id} ${key}`) || simulation.discarded.has(`${id} ${key}`),
       phantom: (match) => kept.has(`${id} ${match}`),
     })
-    checkTogether(world, world.receivers.get(id)!)
+    checkTogether(simulation, simulation.receivers.get(id)!)
   }
-  world.log(`${letters.length} letters are left`)
+  simulation.log(`${letters.length} letters are left`)
 })
 
 /** Replays all dead letters. */
@@ -112,86 +112,95 @@ const sendLetters = Effect.fnUntraced(function* (driver: Driver) {
 })
 
 /** Checks that the action's table holds exactly the canonical matches. */
-const checkLedger = Effect.fnUntraced(function* (world: World, { parts }: Life) {
+const checkLedger = Effect.fnUntraced(function* (simulation: Simulation, { parts }: Life) {
   if (parts === null || parts.ledger === null) return
-  checkHeld(world, yield* readLedger(parts.ledger), { missing: () => false, phantom: () => false })
+  checkHeld(simulation, yield* readLedger(parts.ledger), { missing: () => false, phantom: () => false })
   const { stuck } = yield* ledgerBacklog(parts.actions)
-  if (stuck > 0) world.violation(`${stuck} deliveries to actions are failed or parked`)
+  if (stuck > 0) simulation.violation(`${stuck} deliveries to actions are failed or parked`)
 })
 
-const checkAll = Effect.fnUntraced(function* (world: World, driver: Driver) {
-  const kept = yield* listLetters(world, driver.life)
-  const canonical = yield* checkFeed(world, driver.life)
+const checkAll = Effect.fnUntraced(function* (simulation: Simulation, driver: Driver) {
+  const kept = yield* listLetters(simulation, driver.life)
+  const canonical = yield* checkFeed(simulation, driver.life)
   for (const { whyNot, kind, sink, matchId } of kept) {
     // A retraction is not sent while its match is canonical again, whether or not the receiver got that match.
     const isDue = kind === "match" ? whyNot === null : !canonical.has(matchId)
-    if (isDue) world.violation(`${sink}: the letter of the ${kind} ${matchId} is left`)
+    if (isDue) simulation.violation(`${sink}: the letter of the ${kind} ${matchId} is left`)
   }
   for (const { id } of SINKS) {
-    checkHeld(world, world.receivers.get(id)!, {
-      missing: ({ key }) => world.discarded.has(`${id} ${key}`),
+    checkHeld(simulation, simulation.receivers.get(id)!, {
+      missing: ({ key }) => simulation.discarded.has(`${id} ${key}`),
       phantom: () => false,
     })
   }
-  if (world.waiting !== null) for (const { id } of WAITING_SINKS) checkTogether(world, world.receivers.get(id)!)
-  yield* checkLedger(world, driver.life)
-  if (world.backfills !== null) yield* world.backfills.check(world, driver.life)
-  if (world.routing !== null) yield* checkRouting(world, driver.life)
+  if (simulation.waiting !== null)
+    for (const { id } of WAITING_SINKS) checkTogether(simulation, simulation.receivers.get(id)!)
+  yield* checkLedger(simulation, driver.life)
+  if (simulation.backfills !== null) yield* simulation.backfills.check(simulation, driver.life)
+  if (simulation.routing !== null) yield* checkRouting(simulation, driver.life)
   const monitor = (yield* driver.life.parts!.resources.monitors).find(({ id }) => id === CHANGING.id)
-  checkChanging(world, world.receivers.get(CHANGING_SINK.id)!, driver.versions, {
+  checkChanging(simulation, simulation.receivers.get(CHANGING_SINK.id)!, driver.versions, {
     above: driver.versions.at(-1)!,
     effectiveFrom: monitor?.effectiveFrom ?? null,
   })
 })
 
-const playRounds = Effect.fnUntraced(function* (world: World, driver: Driver, random: Random, about: Options["only"]) {
-  if (world.waiting !== null) return yield* playConfirmations(world, driver)
+const playRounds = Effect.fnUntraced(function* (
+  simulation: Simulation,
+  driver: Driver,
+  random: Random,
+  about: Options["only"],
+) {
+  if (simulation.waiting !== null) return yield* playConfirmations(simulation, driver)
   yield* driver.start
-  const schedule = about === undefined ? scheduleOf(world.seed) : scheduleAbout(world.seed, about)
-  const { providers, rules, routing, backfills, repairs } = world
-  const kills = rules !== null && providers === null && about === undefined ? killPoints(world.seed) : []
+  const schedule = about === undefined ? scheduleOf(simulation.seed) : scheduleAbout(simulation.seed, about)
+  const { providers, rules, routing, backfills, repairs } = simulation
+  const kills = rules !== null && providers === null && about === undefined ? killPoints(simulation.seed) : []
   const endings = routing !== null && about === undefined ? routing.random.shuffle(UNSILENCING) : []
   const playsAll = providers === null && rules === null && routing === null && repairs === null
   const prepare = (round: Round) =>
     repairs === null
-      ? (backfills?.before(world, driver, round) ?? Effect.succeed(round))
-      : operate(world, driver, round)
+      ? (backfills?.before(simulation, driver, round) ?? Effect.succeed(round))
+      : operate(simulation, driver, round)
   if (repairs !== null) yield* correctMistakes(driver)
   for (const [i, round] of schedule.entries()) {
     if (playsAll || !ABOUT_SINKS.has(round.event._tag)) yield* driver.round(yield* prepare(round))
-    if (repairs !== null && i === Math.floor(schedule.length / 2)) yield* rewindFar(world, driver)
-    if (i < kills.length) yield* killAt(world, driver, random, kills[i]!)
-    if (i % 4 === 3 && endings.length > 0) yield* endSilences(world, driver, endings.pop()!)
+    if (repairs !== null && i === Math.floor(schedule.length / 2)) yield* rewindFar(simulation, driver)
+    if (i < kills.length) yield* killAt(simulation, driver, random, kills[i]!)
+    if (i % 4 === 3 && endings.length > 0) yield* endSilences(simulation, driver, endings.pop()!)
   }
-  world.moods = calm
-  mine(world, random, Math.max(1, BLOCKS - world.chain.head.number))
+  simulation.moods = calm
+  mine(simulation, random, Math.max(1, BLOCKS - simulation.chain.head.number))
   // No block follows the end of this one.
-  if (routing?.random.chance(0.5)) yield* endSilences(world, driver, null)
+  if (routing?.random.chance(0.5)) yield* endSilences(simulation, driver, null)
 })
 
-const play = Effect.fnUntraced(function* (world: World, { only, script = world.mutant?.script }: Options) {
-  const random = new Random(world.seed, "play")
-  const driver = new Driver(world, random)
-  mine(world, random, world.providers === null ? random.between(1, 20) : random.between(...PAST))
-  yield* script?.(world, driver) ?? playRounds(world, driver, random, only ?? world.mutant?.about)
-  world.providers?.heal()
+const play = Effect.fnUntraced(function* (
+  simulation: Simulation,
+  { only, script = simulation.mutant?.script }: Options,
+) {
+  const random = new Random(simulation.seed, "play")
+  const driver = new Driver(simulation, random)
+  mine(simulation, random, simulation.providers === null ? random.between(1, 20) : random.between(...PAST))
+  yield* script?.(simulation, driver) ?? playRounds(simulation, driver, random, only ?? simulation.mutant?.about)
+  simulation.providers?.heal()
   // The newest blocks are compared with their receipts when there are newer ones.
-  if (world.hasLateFinds) world.chain.mine(AUDIT_LAG)
-  if (world.providers?.lineup.finalized) world.chain.mine(FINALITY)
-  world.other?.keepUp()
+  if (simulation.hasLateFinds) simulation.chain.mine(AUDIT_LAG)
+  if (simulation.providers?.lineup.finalized) simulation.chain.mine(FINALITY)
+  simulation.other?.keepUp()
   for (const { id } of SINKS) {
     yield* driver.change("resume the sink", ({ resources }) => resources.resumeSink(id))
   }
-  if (yield* becomeComplete(world, driver)) {
-    yield* checkWithLetters(world, driver)
+  if (yield* becomeComplete(simulation, driver)) {
+    yield* checkWithLetters(simulation, driver)
     yield* sendLetters(driver)
-    if (yield* becomeQuiet(world, driver)) yield* checkAll(world, driver)
+    if (yield* becomeQuiet(simulation, driver)) yield* checkAll(simulation, driver)
   }
   yield* driver.life.stop
 })
 
 /** Stops the remaining runtimes when a simulation is aborted. */
-const buryAll = ({ lives }: World) =>
+const buryAll = ({ lives }: Simulation) =>
   Effect.forEach(lives, (life) => {
     life.die()
     return life.bury
@@ -200,7 +209,7 @@ const buryAll = ({ lives }: World) =>
 /** Plays a seed and returns all violations. With a mutant, it stops once that is caught. */
 export const runSeed = (seed: number, { mutant, trace, ...options }: Options = {}): Promise<ReadonlyArray<string>> =>
   Effect.gen(function* () {
-    const world = yield* makeWorld({
+    const simulation = yield* makeSimulation({
       seed,
       database: yield* temporaryDatabase(options.postgres),
       hasRouting: options.routing === true || mutant?.needsRouting === true,
@@ -212,8 +221,8 @@ export const runSeed = (seed: number, { mutant, trace, ...options }: Options = {
       mutant: mutant ?? null,
       trace: trace ?? null,
     })
-    yield* play(world, options).pipe(Effect.raceFirst(world.shown), Effect.ensuring(buryAll(world)))
-    return world.violations
+    yield* play(simulation, options).pipe(Effect.raceFirst(simulation.shown), Effect.ensuring(buryAll(simulation)))
+    return simulation.violations
   }).pipe(
     Effect.scoped,
     Effect.provideService(Clock.Clock, fastClock()),

@@ -9,9 +9,9 @@ import { runSeed } from "./run-seed.ts"
 import { NETWORK } from "./setup.ts"
 import { startLife } from "./start-life.ts"
 import { isQuiet, comesTrue } from "./waits.ts"
-import type { World } from "./world.ts"
+import type { Simulation } from "./simulation.ts"
 
-/** A world of one node. */
+/** A simulation of one node. */
 const SEED = 8
 
 const until = (condition: Effect.Effect<boolean>) =>
@@ -19,41 +19,41 @@ const until = (condition: Effect.Effect<boolean>) =>
 
 describe("the simulation finds no violation", () => {
   it("when a runtime is frozen right after its claim, and thawed after another took over", async () => {
-    const script = Effect.fnUntraced(function* (world: World, driver: Driver) {
-      const frozen = world.points.arm({ point: "claim:after", passing: 1 }, (life) => life.freeze())
-      yield* Effect.forkChild(startLife(world))
+    const script = Effect.fnUntraced(function* (simulation: Simulation, driver: Driver) {
+      const frozen = simulation.points.arm({ point: "claim:after", passing: 1 }, (life) => life.freeze())
+      yield* Effect.forkChild(startLife(simulation))
       const old = yield* Deferred.await(frozen)
       yield* driver.start
-      yield* until(isQuiet(world, driver.life))
+      yield* until(isQuiet(simulation, driver.life))
       old.thaw()
       const networks = Effect.suspend(() => old.parts?.resources.networks ?? Effect.succeed([]))
       yield* until(Effect.map(Effect.orDie(networks), ([network]) => network?.state === "STANDBY"))
       yield* old.stop
-      mine(world, new Random(SEED, "script"), 10)
+      mine(simulation, new Random(SEED, "script"), 10)
     })
     assert.deepStrictEqual(await runSeed(SEED, { script }), [])
   })
 
   it("when a retraction stays dead because its match is canonical again, and that match's letter is discarded", async () => {
-    const script = Effect.fnUntraced(function* (world: World, driver: Driver) {
+    const script = Effect.fnUntraced(function* (simulation: Simulation, driver: Driver) {
       yield* driver.start
       const { resources, letters } = driver.life.parts!
-      const quiet = until(isQuiet(world, driver.life))
-      const block = world.chain.head.number
+      const quiet = until(isQuiet(simulation, driver.life))
+      const block = simulation.chain.head.number
       yield* quiet
-      world.receivers.get("plain")!.missedRetraction = true
+      simulation.receivers.get("plain")!.missedRetraction = true
       yield* resources.pauseSink("plain")
-      mine(world, new Random(SEED, "script"), 10)
+      mine(simulation, new Random(SEED, "script"), 10)
       yield* quiet
-      world.takenBack.rewindBegins(block)
+      simulation.takenBack.rewindBegins(block)
       yield* resources.rewindNetwork(NETWORK, endOf(block))
-      const dead = Effect.map(Effect.orDie(listLetters(world, driver.life)), (all) =>
+      const dead = Effect.map(Effect.orDie(listLetters(simulation, driver.life)), (all) =>
         all.filter(({ sink }) => sink === "plain"),
       )
       yield* until(Effect.map(dead, (all) => all.some(({ kind }) => kind === "retracted")))
       yield* quiet
       for (const letter of (yield* dead).filter(({ kind }) => kind === "match")) {
-        world.discarded.add(`plain ${keyOfLetter(letter)}`)
+        simulation.discarded.add(`plain ${keyOfLetter(letter)}`)
         yield* letters.discard(letter.id)
       }
     })

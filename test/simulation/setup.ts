@@ -149,7 +149,7 @@ export const MONITORS: ReadonlyArray<MonitorSetup> = [
   },
 ]
 
-/** The monitors of a world with several nodes. */
+/** The monitors of a simulation with several nodes. */
 export const PROVIDER_MONITORS: ReadonlyArray<MonitorSetup> = [
   ...MONITORS.filter(({ id }) => ["all", "large", "burst", "once-each"].includes(id)),
   { id: "children", tokens: "children", above: null, gate: null, sinks: ["plain", "batches", "parallel", "durable"] },

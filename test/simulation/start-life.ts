@@ -39,7 +39,7 @@ import {
   sinkDefinition,
 } from "./setup.ts"
 import { simulatedStorage } from "./storage-layer.ts"
-import type { World } from "./world.ts"
+import type { Simulation } from "./simulation.ts"
 
 /** How long a runtime may take for a clean stop, in ms. */
 const DRAIN_MS = 2_000
@@ -55,7 +55,7 @@ const hasty = (egress: Egress["Service"], providers: Providers): Egress["Service
   withTimeout(egress, ({ port }) => (providers.isWrong(Number(port)) ? TIMEOUT_MS.faulty : TIMEOUT_MS.healthy))
 
 /** A source that stops reading once its runtime is dead, and emits nothing while it is frozen. */
-const mortal = (plugin: SourcePlugin, life: Life, { providers, rules, routing, mutant }: World): SourcePlugin => ({
+const mortal = (plugin: SourcePlugin, life: Life, { providers, rules, routing, mutant }: Simulation): SourcePlugin => ({
   ...plugin,
   make: (config) =>
     plugin.make(config).pipe(
@@ -89,46 +89,47 @@ const isRouted = (sink: string): boolean => ROUTED_SINKS.some(({ id }) => id ===
  *
  * @param send passes on what the receiver accepts
  */
-const attempt = (life: Life, world: World, sink: string, send?: Sink["deliver"]) => {
-  const receiver = world.receivers.get(sink)!
+const attempt = (life: Life, simulation: Simulation, sink: string, send?: Sink["deliver"]) => {
+  const receiver = simulation.receivers.get(sink)!
   const outage = sink === "hasty" ? makeOutages() : null
   /** Completes only in the runtime that owns the network. Others have no lease to send under. */
   const entitled = Effect.andThen(
     life.proceeds,
-    Effect.suspend(() => (world.owner === life ? Effect.void : Effect.never)),
+    Effect.suspend(() => (simulation.owner === life ? Effect.void : Effect.never)),
   )
-  const pass = (point: string) => Effect.suspend(() => (world.points.pass(point, life), entitled))
+  const pass = (point: string) => Effect.suspend(() => (simulation.points.pass(point, life), entitled))
   return Effect.fnUntraced(function* (event: SinkEvent, delivery: Delivery) {
     const { id, body, nonce } = delivery
     yield* entitled
     if (event.type === "match" && event.event["kind"] === "notice") {
-      checkList(world, sink, id)
+      checkList(simulation, sink, id)
       return yield* send === undefined ? Effect.void : Effect.uninterruptible(send(event, delivery))
     }
     yield* pass("deliver:before")
     const isRetraction = event.type === "retracted"
     if (isRetraction) receiver.beginOrder()
     const content = readBody(body)
-    world.waiting?.checkSent(sink, content)
-    if (content.kind !== "retracted" && nonce === null) world.checkCovered(receiver, content.members)
-    const salt = `${world.seed} ${sink} ${id} ${life.number} ${delivery.attempt}`
-    const { delayMs, accepts, error } = world.gone.has(sink)
+    simulation.waiting?.checkSent(sink, content)
+    if (content.kind !== "retracted" && nonce === null) simulation.checkCovered(receiver, content.members)
+    const salt = `${simulation.seed} ${sink} ${id} ${life.number} ${delivery.attempt}`
+    const { delayMs, accepts, error } = simulation.gone.has(sink)
       ? GONE
-      : (outage?.(world.moods, salt, isRetraction) ??
-        reactionOf(world.moods, receiver.setup, {
+      : (outage?.(simulation.moods, salt, isRetraction) ??
+        reactionOf(simulation.moods, receiver.setup, {
           salt,
           isDigest: content.kind === "digest" && content.members.length > 1,
         }))
     if (delayMs > 0) yield* Effect.sleep(delayMs)
     yield* entitled
-    if (world.isTraced) {
+    if (simulation.isTraced) {
       const answer = accepts ? (error === null ? "accepts" : "accepts and denies") : `answers ${error!._tag} to`
-      world.log(`${sink} ${answer} ${wordsOf(delivery, content)}`)
+      simulation.log(`${sink} ${answer} ${wordsOf(delivery, content)}`)
     }
     if (accepts) {
-      const isLetter = content.kind !== "retracted" && content.members.some((member) => world.isLetter(sink, member.id))
+      const isLetter =
+        content.kind !== "retracted" && content.members.some((member) => simulation.isLetter(sink, member.id))
       receiver.accept({ id, body, content, isReplay: nonce !== null || isLetter })
-      if (isRouted(sink)) checkArrival(world, sink, content)
+      if (isRouted(sink)) checkArrival(simulation, sink, content)
       if (send !== undefined) yield* Effect.uninterruptible(send(event, delivery))
     }
     yield* pass("deliver:after")
@@ -139,72 +140,87 @@ const attempt = (life: Life, world: World, sink: string, send?: Sink["deliver"])
   })
 }
 
-const simulatedSink = (life: Life, world: World, destination = false): SinkPlugin =>
+const simulatedSink = (life: Life, simulation: Simulation, destination = false): SinkPlugin =>
   SinkPlugin.make({
     name: destination ? "simulated-destination" : "simulated",
     destination,
     config: Schema.Struct({ id: Schema.String, version: Schema.Number }),
     make: ({ id }) =>
       Effect.sync(() => {
-        const { repairs } = world
+        const { repairs } = simulation
         const deliver =
-          id === GUIDE ? repairs!.behindProxy(attempt(life, world, id, repairs!.send)) : attempt(life, world, id)
-        return { deliver: world.mutant?.sink?.(deliver, id, world) ?? deliver, timeoutMs: 20_000 }
+          id === GUIDE
+            ? repairs!.behindProxy(attempt(life, simulation, id, repairs!.send))
+            : attempt(life, simulation, id)
+        return { deliver: simulation.mutant?.sink?.(deliver, id, simulation) ?? deliver, timeoutMs: 20_000 }
       }),
   })
 
 /** The real plugin, behind the same faults as the simulated ones. */
-const simulatedPager = (life: Life, world: World): SinkPlugin => ({
+const simulatedPager = (life: Life, simulation: Simulation): SinkPlugin => ({
   ...pagerduty,
   make: (config) =>
-    Effect.map(pagerduty.make(config), (sink) => ({ ...sink, deliver: attempt(life, world, PAGER, sink.deliver) })),
+    Effect.map(pagerduty.make(config), (sink) => ({
+      ...sink,
+      deliver: attempt(life, simulation, PAGER, sink.deliver),
+    })),
 })
 
-const logger = (world: World, life: Life) =>
+const logger = (simulation: Simulation, life: Life) =>
   Logger.make(({ message, cause }) => {
-    world.log(`[${life.number}] ${String(message)}${cause.reasons.length === 0 ? "" : ` ${String(cause)}`}`)
+    simulation.log(`[${life.number}] ${String(message)}${cause.reasons.length === 0 ? "" : ` ${String(cause)}`}`)
   })
 
-/** Starts a runtime on the world's database; null if it died while starting. */
-export const startLife = (world: World): Effect.Effect<Life> =>
+/** Starts a runtime on the simulation's database; null if it died while starting. */
+export const startLife = (simulation: Simulation): Effect.Effect<Life> =>
   Effect.gen(function* () {
-    const life = new Life(world.lives.length + 1, (text) => world.log(text))
-    world.lives.push(life)
-    world.preferred = life
-    world.log(`life ${life.number} starts`)
-    const real = Context.get(yield* Layer.build(world.database.open()).pipe(Scope.provide(life.storageScope)), Storage)
+    const life = new Life(simulation.lives.length + 1, (text) => simulation.log(text))
+    simulation.lives.push(life)
+    simulation.preferred = life
+    simulation.log(`life ${life.number} starts`)
+    const real = Context.get(
+      yield* Layer.build(simulation.database.open()).pipe(Scope.provide(life.storageScope)),
+      Storage,
+    )
     life.storage = real
-    world.generations.add(real.generation)
-    if (world.mutant?.trigger !== undefined) yield* addTrigger(world.database, world.mutant.trigger)
-    const storage = { ...real, ...world.mutant?.storage?.(real, life, world) }
+    simulation.generations.add(real.generation)
+    if (simulation.mutant?.trigger !== undefined) yield* addTrigger(simulation.database, simulation.mutant.trigger)
+    const storage = { ...real, ...simulation.mutant?.storage?.(real, life, simulation) }
     const build = Layer.build(
       Blockwatcher.layer({
         storage: Layer.succeed(
           Storage,
           simulatedStorage(
-            (world.rules ?? world.routing ?? world.waiting)?.watchStorage(storage, life) ?? storage,
+            (simulation.rules ?? simulation.routing ?? simulation.waiting)?.watchStorage(storage, life) ?? storage,
             life,
-            world,
+            simulation,
           ),
         ),
         plugins: [
-          mortal(evmRpc, life, world),
-          simulatedSink(life, world),
-          simulatedSink(life, world, true),
-          simulatedPager(life, world),
-          ...(world.rules?.quotes ? [world.rules.quotes.plugin] : []),
+          mortal(evmRpc, life, simulation),
+          simulatedSink(life, simulation),
+          simulatedSink(life, simulation, true),
+          simulatedPager(life, simulation),
+          ...(simulation.rules?.quotes ? [simulation.rules.quotes.plugin] : []),
         ],
-        ...(life.number > 1 ? {} : { resources: definitions(world) }),
-        ...(world.hasLedger
-          ? { actions: [world.repairs === null ? keepLedger(world) : creditLedger(world)], eventStore: ledgerStore }
+        ...(life.number > 1 ? {} : { resources: definitions(simulation) }),
+        ...(simulation.hasLedger
+          ? {
+              actions: [simulation.repairs === null ? keepLedger(simulation) : creditLedger(simulation)],
+              eventStore: ledgerStore,
+            }
           : {}),
-        ...(world.waiting && { actions: [world.waiting.action] }),
-        settings: { drainTimeoutMs: DRAIN_MS, journalDepth: 1024, ...(world.repairs?.prunesMatches && SHORT_FEED) },
+        ...(simulation.waiting && { actions: [simulation.waiting.action] }),
+        settings: {
+          drainTimeoutMs: DRAIN_MS,
+          journalDepth: 1024,
+          ...(simulation.repairs?.prunesMatches && SHORT_FEED),
+        },
       }),
     ).pipe(
       Scope.provide(life.scope),
-      Effect.provide(Logger.layer([logger(world, life)])),
-      Effect.provideService(References.MinimumLogLevel, world.isTraced ? "Debug" : "None"),
+      Effect.provide(Logger.layer([logger(simulation, life)])),
+      Effect.provideService(References.MinimumLogLevel, simulation.isTraced ? "Debug" : "None"),
     )
     const context = yield* Effect.raceFirst(
       Effect.flatMap(Effect.forkDetach(build), Fiber.join),
@@ -216,12 +232,12 @@ export const startLife = (world: World): Effect.Effect<Life> =>
       feed: Context.get(context, Feed),
       letters: Context.get(context, DeadLetters),
       actions: Context.get(context, Actions),
-      ledger: world.hasLedger ? Context.get(context as Context.Context<EventStore>, EventStore) : null,
+      ledger: simulation.hasLedger ? Context.get(context as Context.Context<EventStore>, EventStore) : null,
     }
     yield* life.parts.feed.checkpoints(NETWORK).pipe(
       Stream.runForEach(({ cursor, updatedAt }) =>
         Effect.sync(() => {
-          if (world.owner === life && !life.isOver) world.seeCheckpoint(cursor, updatedAt)
+          if (simulation.owner === life && !life.isOver) simulation.seeCheckpoint(cursor, updatedAt)
         }),
       ),
       Effect.ignore,
@@ -230,32 +246,32 @@ export const startLife = (world: World): Effect.Effect<Life> =>
     return life
   }).pipe(Effect.orDie)
 
-const nodesOf = ({ seed, nodes, providers, mutant }: World) => {
+const nodesOf = ({ seed, nodes, providers, mutant }: Simulation) => {
   const config = providers?.config ?? { urls: nodes.map(({ url }) => url) }
   if (mutant !== null) return mutant.nodes?.(config) ?? config
   // Only the audit finds what a faulty node omits from trusted logs.
   return seed % 5 === 3 && providers?.lineup.audit !== false ? { ...config, trust_logs: true } : config
 }
 
-const journalDepthOf = ({ providers, waiting }: World): number =>
+const journalDepthOf = ({ providers, waiting }: Simulation): number =>
   waiting !== null ? SHORT_JOURNAL : providers === null ? JOURNAL_DEPTH : PROVIDER_JOURNAL_DEPTH
 
-const definitions = (world: World, routed = world.routing?.definitions) => ({
+const definitions = (simulation: Simulation, routed = simulation.routing?.definitions) => ({
   networks: [
-    networkDefinition(nodesOf(world), journalDepthOf(world)),
-    ...(world.other === null ? [] : [world.other.definition]),
+    networkDefinition(nodesOf(simulation), journalDepthOf(simulation)),
+    ...(simulation.other === null ? [] : [simulation.other.definition]),
   ],
   sinks: [
-    ...world.receivers.values().flatMap(({ setup }) => (isRouted(setup.id) ? [] : [sinkDefinition(setup)])),
+    ...simulation.receivers.values().flatMap(({ setup }) => (isRouted(setup.id) ? [] : [sinkDefinition(setup)])),
     ...(routed?.sinks ?? []),
   ],
   routes: routed?.routes ?? [],
-  lists: world.rules === null ? [] : Object.entries(LISTS).map(([id, values]) => ({ id, values })),
+  lists: simulation.rules === null ? [] : Object.entries(LISTS).map(([id, values]) => ({ id, values })),
   monitors: [
-    ...[...world.monitors, CHANGING]
+    ...[...simulation.monitors, CHANGING]
       .filter(({ id }) => !ROUTED_MONITORS.includes(id) && id !== ADDED.id)
       .map((monitor) => monitorDefinition(monitor)),
-    ...(world.rules?.monitors ?? []).map((monitor) => ruleDefinition(monitor)),
+    ...(simulation.rules?.monitors ?? []).map((monitor) => ruleDefinition(monitor)),
     ...(routed?.monitors ?? []),
   ],
 })

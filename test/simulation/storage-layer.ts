@@ -4,7 +4,7 @@ import { storageFault } from "./faults.ts"
 import type { Life } from "./life.ts"
 import { Random } from "../../server/devnet/simulated/random.ts"
 import { NETWORK } from "./setup.ts"
-import type { World } from "./world.ts"
+import type { Simulation } from "./simulation.ts"
 
 type Service = Storage["Service"]
 
@@ -63,10 +63,10 @@ const NOT_ASKED = new Set(["database", "databaseId", "generation", "earlierGener
 type Call = (...args: ReadonlyArray<any>) => Effect.Effect<any, any>
 
 /** Wraps the real database with faults and trigger points. It is cut off when the runtime dies. */
-export const simulatedStorage = (real: Service, life: Life, world: World): Service => {
-  const random = new Random(world.seed, `storage of life ${life.number}`)
+export const simulatedStorage = (real: Service, life: Life, simulation: Simulation): Service => {
+  const random = new Random(simulation.seed, `storage of life ${life.number}`)
   const alive = Effect.suspend(() => life.proceeds)
-  const pass = (point: string) => Effect.suspend(() => (world.points.pass(point, life), life.proceeds))
+  const pass = (point: string) => Effect.suspend(() => (simulation.points.pass(point, life), life.proceeds))
 
   const read = <A, E>(effect: Effect.Effect<A, E>) =>
     Effect.andThen(
@@ -74,7 +74,7 @@ export const simulatedStorage = (real: Service, life: Life, world: World): Servi
       Effect.tap(effect, () => alive),
     )
   const write = (operation: string, call: Call): Call => {
-    const fault = Effect.suspend(() => storageFault(world.moods, random, operation))
+    const fault = Effect.suspend(() => storageFault(simulation.moods, random, operation))
     return (...args) =>
       pass(`${operation}:before`).pipe(
         Effect.andThen(REPEATED.has(operation) ? fault : Effect.void),
@@ -95,15 +95,15 @@ export const simulatedStorage = (real: Service, life: Life, world: World): Servi
   ) as unknown as Service
 
   const beginOrder = () => {
-    for (const receiver of world.receivers.values()) receiver.beginOrder()
+    for (const receiver of simulation.receivers.values()) receiver.beginOrder()
   }
 
   // Noted before the life can be frozen: when it is thawed, another may be the owner.
   const claim: Service["claim"] = write("claim", (network, lease) =>
     Effect.tap(real.claim(network, lease), () =>
       Effect.sync(() => {
-        world.log(`life ${life.number} owns the network`)
-        world.owner = life
+        simulation.log(`life ${life.number} owns the network`)
+        simulation.owner = life
         beginOrder()
       }),
     ),
@@ -114,28 +114,29 @@ export const simulatedStorage = (real: Service, life: Life, world: World): Servi
     claim: (network, lease) =>
       Effect.suspend(() => {
         if (network !== NETWORK) return wrapped.claim(network, lease)
-        world.holders.set(lease.holder, life)
+        simulation.holders.set(lease.holder, life)
         // The successor does not wait for the lease, so the previous owner continues without one.
-        if (world.preferred === life) world.owner = life
-        const isGone = (holder: string) => world.preferred === life || world.holders.get(holder)?.isOver !== false
+        if (simulation.preferred === life) simulation.owner = life
+        const isGone = (holder: string) =>
+          simulation.preferred === life || simulation.holders.get(holder)?.isOver !== false
         return claim(network, { ...lease, isGone })
       }),
     mint: (owner, input) =>
       Effect.tap(wrapped.mint(owner, input), () =>
         Effect.sync(() => {
-          world.minted = input.upTo.primary
+          simulation.minted = input.upTo.primary
         }),
       ),
     rewind: (owner, depth) =>
-      world.rewinding.pipe(
+      simulation.rewinding.pipe(
         Effect.andThen(wrapped.rewind(owner, depth)),
         Effect.tap((rewound) =>
           Effect.andThen(
-            world.rewinding,
+            simulation.rewinding,
             Effect.sync(() => {
               if (rewound.to !== null) {
-                world.minted = rewound.to.primary
-                world.takenBack.rewindEnds(rewound.to.primary)
+                simulation.minted = rewound.to.primary
+                simulation.takenBack.rewindEnds(rewound.to.primary)
               }
               // Retractions to a paused sink became dead letters, so its receiver does not see the rollback.
               beginOrder()

@@ -19,7 +19,7 @@ export const nextLogs = (random: Random): ReadonlyArray<LogSpec> =>
 const GENERATION = 8
 
 /**
- * The logs of a block in a world with a factory. Contracts are announced once, repeatedly or never, and their own
+ * The logs of a block in a simulation with a factory. Contracts are announced once, repeatedly or never, and their own
  * logs come before or after that.
  */
 export const nextLogsOfFactory = (random: Random, block: number): ReadonlyArray<LogSpec> => {

@@ -4,13 +4,13 @@ import { steadyClock } from "./clock.ts"
 import { ledgerBacklog } from "./ledger.ts"
 import type { Life } from "./life.ts"
 import { NETWORK } from "./setup.ts"
-import type { World } from "./world.ts"
+import type { Simulation } from "./simulation.ts"
 
 /** The poll interval in real ms. It grows, because polls cost time too. */
 const LOOK_MS = { first: 2, last: 16 }
 
 /** How long a runtime may take to finish without faults, in real ms. With rules, it needs requests for every block. */
-export const quietMs = ({ rules }: World): number => (rules === null ? 10_000 : 40_000)
+export const quietMs = ({ rules }: Simulation): number => (rules === null ? 10_000 : 40_000)
 
 const pause = (ms: number) =>
   Effect.callback<void>((resume) => {
@@ -51,13 +51,14 @@ export const waitWhile = (condition: () => boolean, mostMs: number): Effect.Effe
   )
 
 /** Whether a runtime is finished with everything that its chain holds. */
-export const isQuiet = (world: World, life: Life): Effect.Effect<boolean> =>
-  Effect.map(unrest(world, life), (reason) => reason === null)
+export const isQuiet = (simulation: Simulation, life: Life): Effect.Effect<boolean> =>
+  Effect.map(unrest(simulation, life), (reason) => reason === null)
 
 /** Waits until a runtime is quiet, for as long as it reads new blocks or emits deferred events that it had not before. */
-export const becomesQuiet = (world: World, life: Life): Effect.Effect<boolean> => {
-  const left = () => Math.max(0, world.confirmed.number - world.minted) - (world.rules?.released.size ?? 0)
-  return waitAsItFalls(isQuiet(world, life), left, quietMs(world))
+export const becomesQuiet = (simulation: Simulation, life: Life): Effect.Effect<boolean> => {
+  const left = () =>
+    Math.max(0, simulation.confirmed.number - simulation.minted) - (simulation.rules?.released.size ?? 0)
+  return waitAsItFalls(isQuiet(simulation, life), left, quietMs(simulation))
 }
 
 /** Whether a runtime has seen the current chain: it is rolling back, or has read further. */
@@ -72,11 +73,11 @@ export const hasLooked = (life: Life): Effect.Effect<boolean> =>
   }).pipe(Effect.orElseSucceed(() => false))
 
 /** Why a runtime is not finished yet. */
-export const unrest = (world: World, life: Life): Effect.Effect<string | null> =>
+export const unrest = (simulation: Simulation, life: Life): Effect.Effect<string | null> =>
   Effect.gen(function* () {
     const { storage, parts } = life
     if (life.isOver || storage === null || parts === null) return "it does not run"
-    const head = world.confirmed
+    const head = simulation.confirmed
     const pipeline = yield* storage.pipeline(NETWORK)
     if (pipeline?.minted?.primary !== head.number || pipeline.checkpoint?.primary !== head.number) {
       return `minted ${pipeline?.minted?.primary}, checkpoint ${pipeline?.checkpoint?.primary} of ${head.number}`
@@ -84,11 +85,11 @@ export const unrest = (world: World, life: Life): Effect.Effect<string | null> =
     const [newest] = yield* storage.anchors(NETWORK, head.number, 1)
     if (newest?.hash !== head.hash) return `the newest block is ${newest?.hash}, not ${head.hash}`
     if ((yield* storage.invalidation(NETWORK)) !== null) return "it takes something back"
-    const records = world.rules === null ? [] : yield* storage.records(NETWORK, { after: null, limit: 10_000 })
+    const records = simulation.rules === null ? [] : yield* storage.records(NETWORK, { after: null, limit: 10_000 })
     if (records.some(({ key }) => key === DEFERRED)) return "reads are deferred"
     const { owed } = yield* storage.debts({ network: NETWORK })
     if (owed > 0) return `it owes ${owed} deliveries`
-    if (world.hasLedger) {
+    if (simulation.hasLedger) {
       const { open } = yield* ledgerBacklog(parts.actions)
       if (open > 0) return `${open} deliveries to actions are open`
     }

@@ -153,16 +153,16 @@ const setUp = Effect.fnUntraced(function* (databaseUrl?: string) {
   }
 })
 
-type World = Effect.Success<ReturnType<typeof setUp>>
+type Pipeline = Effect.Success<ReturnType<typeof setUp>>
 
 /** Kills a server at a point of what `cause` sets off, and returns the next one. */
-const killAt = Effect.fnUntraced(function* (world: World, server: Server, point: string, cause: () => void) {
+const killAt = Effect.fnUntraced(function* (pipeline: Pipeline, server: Server, point: string, cause: () => void) {
   const failpoint = { point, passing: 1, fate: "kill" } as const
-  yield* arm(world, server, failpoint)
+  yield* arm(pipeline, server, failpoint)
   cause()
   yield* waitUntil(`it comes to ${point}`, () => server.output.stderr.includes(news.reached(failpoint)))
   assert.strictEqual(yield* server.ended, "SIGKILL")
-  return yield* world.launch()
+  return yield* pipeline.launch()
 })
 
 const both = (...steps: ReadonlyArray<string>) => steps.flatMap((step) => [`${step}:before`, `${step}:after`])
@@ -178,19 +178,19 @@ describe.concurrent("the original message is corrected", () => {
       `after a SIGKILL at each of ${kills.flat().join(", ")}`,
       () =>
         Effect.gen(function* () {
-          const world = yield* setUp()
-          let server = yield* world.launch()
+          const pipeline = yield* setUp()
+          let server = yield* pipeline.launch()
           for (const [i, [first, second]] of kills.entries()) {
             const text = sentenceOf(PAYMENTS, i)
             // The kill may come between another destination's answer and its commit.
             const duplicates = /^(?:mint|offer:before)/.test(first) ? 0 : 1
-            yield* waitForCheckpoint(yield* server.url, "net", world.chain.head.number)
-            server = yield* killAt(world, server, first, () => world.chain.mine(1, [transfer(PAYMENTS, 3, 4, i)]))
-            yield* world.shows(text, "open", duplicates)
-            yield* world.settled
-            server = yield* killAt(world, server, second, () => world.chain.reorg(1, { length: 2 }))
-            yield* world.shows(text, "retracted", duplicates)
-            yield* world.settled
+            yield* waitForCheckpoint(yield* server.url, "net", pipeline.chain.head.number)
+            server = yield* killAt(pipeline, server, first, () => pipeline.chain.mine(1, [transfer(PAYMENTS, 3, 4, i)]))
+            yield* pipeline.shows(text, "open", duplicates)
+            yield* pipeline.settled
+            server = yield* killAt(pipeline, server, second, () => pipeline.chain.reorg(1, { length: 2 }))
+            yield* pipeline.shows(text, "retracted", duplicates)
+            yield* pipeline.settled
           }
         }),
       TIMEOUT_MS,
@@ -201,35 +201,35 @@ describe.concurrent("the original message is corrected", () => {
     "by the server that takes over on PostgreSQL, also for an alert that resolves 10,000 blocks later",
     () =>
       Effect.gen(function* () {
-        const world = yield* setUp(yield* newDatabase)
-        const { chain } = world
+        const pipeline = yield* setUp(yield* newDatabase)
+        const { chain } = pipeline
         const join = Effect.flatMap(Effect.promise(freePort), (port) =>
-          world.launch({
+          pipeline.launch({
             CLUSTER_ADDRESS: `127.0.0.1:${port}`,
             CLUSTER_SECRET: "a secret that all servers of this test share",
           }),
         )
         const first = yield* join
         chain.mine(1, [transfer(GAUGE, 3, 4, 9)])
-        yield* world.shows(sentenceOf(GAUGE, 9), "open")
+        yield* pipeline.shows(sentenceOf(GAUGE, 9), "open")
         yield* waitForCheckpoint(yield* first.url, "net", chain.mine(10_000).head.number)
         chain.mine(1, [transfer(PAYMENTS, 3, 4, 7)])
-        yield* world.shows(sentenceOf(PAYMENTS, 7), "open")
-        yield* world.settled
+        yield* pipeline.shows(sentenceOf(PAYMENTS, 7), "open")
+        yield* pipeline.settled
 
         const second = yield* join
         yield* first.kill
         chain.reorg(1, { length: 2 })
-        yield* world.shows(sentenceOf(PAYMENTS, 7), "retracted")
+        yield* pipeline.shows(sentenceOf(PAYMENTS, 7), "retracted")
         // The receipt must outlive the pruning of the journal.
-        yield* arm(world, second, { point: "prune:after", passing: 2, fate: "kill" })
+        yield* arm(pipeline, second, { point: "prune:after", passing: 2, fate: "kill" })
         assert.strictEqual(yield* second.ended, "SIGKILL")
         yield* join
         chain.mine(1, [transfer(GAUGE, 3, 4, 50)])
-        yield* world.shows(sentenceOf(GAUGE, 9), "resolved")
-        yield* world.settled
+        yield* pipeline.shows(sentenceOf(GAUGE, 9), "resolved")
+        yield* pipeline.settled
         chain.reorg(1, { length: 2 })
-        yield* world.shows(sentenceOf(GAUGE, 9), "open")
+        yield* pipeline.shows(sentenceOf(GAUGE, 9), "open")
       }),
     TIMEOUT_MS,
   )
@@ -240,9 +240,9 @@ describe("an alert that a silence kept back", () => {
     "is sent and later corrected after a SIGKILL at each step of the silence's end, without another block",
     () =>
       Effect.gen(function* () {
-        const world = yield* setUp()
-        const { chain } = world
-        let server = yield* world.launch()
+        const pipeline = yield* setUp()
+        const { chain } = pipeline
+        let server = yield* pipeline.launch()
         for (const [i, point] of [...both("mintLate"), "offer:after", "deliver:after"].entries()) {
           const [url, text] = [yield* server.url, sentenceOf(GAUGE, i)]
           const put = (until: number) =>
@@ -251,14 +251,14 @@ describe("an alert that a silence kept back", () => {
             })
           yield* Effect.promise(() => put(Date.now() + 3_600_000))
           yield* waitForCheckpoint(url, "net", chain.mine(1, [transfer(GAUGE, 3, 4, i)]).head.number)
-          server = yield* killAt(world, server, point, () => void put(Date.now() + 2_000))
+          server = yield* killAt(pipeline, server, point, () => void put(Date.now() + 2_000))
           const duplicates = point.startsWith("mintLate") ? 0 : 1
-          yield* world.shows(text, "open", duplicates)
-          yield* world.settled
+          yield* pipeline.shows(text, "open", duplicates)
+          yield* pipeline.settled
           if (i % 2 === 0) chain.mine(1, [transfer(GAUGE, 3, 4, 50)])
           else chain.reorg(1, { length: 2 })
-          yield* world.shows(text, i % 2 === 0 ? "resolved" : "retracted", duplicates)
-          yield* world.settled
+          yield* pipeline.shows(text, i % 2 === 0 ? "resolved" : "retracted", duplicates)
+          yield* pipeline.settled
         }
       }),
     TIMEOUT_MS,
@@ -270,9 +270,9 @@ describe("a loss that began and resolved in a silence", () => {
     "is sent once after a SIGKILL before or after the silence's end is stored",
     () =>
       Effect.gen(function* () {
-        const world = yield* setUp()
-        const { chain } = world
-        let server = yield* world.launch()
+        const pipeline = yield* setUp()
+        const { chain } = pipeline
+        let server = yield* pipeline.launch()
         for (const [i, point] of both("mintLate").entries()) {
           const url = yield* server.url
           const input = { id: "quiet", match: {}, until: new Date(Date.now() + 3_600_000).toISOString() }
@@ -283,11 +283,11 @@ describe("a loss that began and resolved in a silence", () => {
           yield* waitForCheckpoint(url, "net", chain.head.number)
           // The server may die before it answers.
           const end = () => void graphqlData(url, 'mutation { deleteSilence(id: "quiet") }').catch(() => {})
-          server = yield* killAt(world, server, point, end)
-          yield* world.shows(sentenceOf(FUNDS, i), "open")
-          yield* world.settled
+          server = yield* killAt(pipeline, server, point, end)
+          yield* pipeline.shows(sentenceOf(FUNDS, i), "open")
+          yield* pipeline.settled
         }
-        yield* world.shows(sentenceOf(FUNDS, 0), "open")
+        yield* pipeline.shows(sentenceOf(FUNDS, 0), "open")
       }),
     TIMEOUT_MS,
   )

@@ -11,14 +11,14 @@ import {
   mutate,
   PATHS,
   PAUSE,
+  type Pipeline,
   PUT_SINK,
   RESUME,
   rewindTo,
-  setUpWorld,
+  setUpPipeline,
   sinkOf,
   transfers,
-  type World,
-} from "./simulated-world.ts"
+} from "./pipeline.ts"
 
 const TIMEOUT_MS = isSoak ? 7_200_000 : 900_000
 
@@ -42,10 +42,11 @@ const BY_CLOCK = new Set(["renew", "prune"])
 
 const stepOf = ({ point }: Failpoint): string => point.split(":")[0]!
 
-const launch = (world: World, failpoint: Failpoint | null) => launchWithFailpoint(world, failpoint, { FINDS_LATE: "1" })
+const launch = (pipeline: Pipeline, failpoint: Failpoint | null) =>
+  launchWithFailpoint(pipeline, failpoint, { FINDS_LATE: "1" })
 
 /** Everything that a network can go through while its server is up. */
-const live = Effect.fnUntraced(function* ({ chain, receiver, caughtUp }: World, server: Server) {
+const live = Effect.fnUntraced(function* ({ chain, receiver, caughtUp }: Pipeline, server: Server) {
   const url = yield* server.url
   chain.mine(2, transfers())
   yield* caughtUp(url)
@@ -68,9 +69,9 @@ const live = Effect.fnUntraced(function* ({ chain, receiver, caughtUp }: World, 
 })
 
 /** Lets a server live until it comes to its failpoint. */
-const liveUntil = Effect.fnUntraced(function* (world: World, server: Server, failpoint: Failpoint) {
+const liveUntil = Effect.fnUntraced(function* (pipeline: Pipeline, server: Server, failpoint: Failpoint) {
   const step = stepOf(failpoint)
-  const again: Effect.Effect<never> = Effect.suspend(() => Effect.andThen(live(world, server), again))
+  const again: Effect.Effect<never> = Effect.suspend(() => Effect.andThen(live(pipeline, server), again))
   const life = step === "release" ? server.stop : BY_CLOCK.has(step) ? Effect.never : again
   const told = life.pipe(
     // What is told to a server that was just killed fails, maybe before its end is seen.
@@ -82,7 +83,7 @@ const liveUntil = Effect.fnUntraced(function* (world: World, server: Server, fai
 })
 
 /** The other fork, then the first one again; whoever looks at them may see either, or both. */
-const flip = Effect.fnUntraced(function* ({ chain }: World, betweenMs: number) {
+const flip = Effect.fnUntraced(function* ({ chain }: Pipeline, betweenMs: number) {
   const fork = chain.fork()
   chain.reorg(5, { length: 7, logs: transfers(3) })
   yield* Effect.sleep(betweenMs)
@@ -90,88 +91,93 @@ const flip = Effect.fnUntraced(function* ({ chain }: World, betweenMs: number) {
 })
 
 /** Kills a server at a point, and flips the chain; answers the next server once all has settled. */
-const killAt = Effect.fnUntraced(function* (world: World, running: Server | null, failpoint: Failpoint, round: number) {
+const killAt = Effect.fnUntraced(function* (
+  pipeline: Pipeline,
+  running: Server | null,
+  failpoint: Failpoint,
+  round: number,
+) {
   let server = running
   if (STARTING.includes(stepOf(failpoint))) {
     if (server !== null) yield* server.stop
-    server = yield* launch(world, failpoint)
+    server = yield* launch(pipeline, failpoint)
   } else {
-    server ??= yield* launch(world, null)
+    server ??= yield* launch(pipeline, null)
     yield* server.url
-    yield* arm(world, server, failpoint)
+    yield* arm(pipeline, server, failpoint)
   }
-  yield* liveUntil(world, server, failpoint)
+  yield* liveUntil(pipeline, server, failpoint)
   assert.strictEqual(yield* server.ended, "SIGKILL")
   const isDown = round % 2 === 0
-  if (isDown) yield* flip(world, 0)
-  const next = yield* launch(world, null)
+  if (isDown) yield* flip(pipeline, 0)
+  const next = yield* launch(pipeline, null)
   const url = yield* next.url
   yield* mutate(url, RESUME)
-  if (!isDown) yield* flip(world, 100)
-  yield* world.settled(url)
-  assert.deepStrictEqual(world.faults(), [])
+  if (!isDown) yield* flip(pipeline, 100)
+  yield* pipeline.settled(url)
+  assert.deepStrictEqual(pipeline.faults(), [])
   return next
 })
 
 const killAtEach = Effect.fnUntraced(function* (failpoints: ReadonlyArray<Failpoint>, databaseUrl?: string) {
-  const world = yield* setUpWorld(databaseUrl)
-  world.chain.mine(12, transfers())
+  const pipeline = yield* setUpPipeline(databaseUrl)
+  pipeline.chain.mine(12, transfers())
   let server: Server | null = null
   for (const [round, failpoint] of failpoints.entries()) {
-    server = yield* killAt(world, server, failpoint, round).pipe(
+    server = yield* killAt(pipeline, server, failpoint, round).pipe(
       Effect.catchDefect((cause) =>
         Effect.die(new Error(`killed at ${failpoint.point}, passing ${failpoint.passing}: ${cause}`, { cause })),
       ),
     )
   }
   if (server !== null) yield* server.stop
-  assert.deepStrictEqual(world.faults(), [])
+  assert.deepStrictEqual(pipeline.faults(), [])
 })
 
 /** Freezes a server at a point until another one has taken over and all has settled; then they change back. */
 const freezeAt = Effect.fnUntraced(function* (failpoint: Failpoint, databaseUrl?: string) {
-  const world = yield* setUpWorld(databaseUrl)
-  const { chain } = world
+  const pipeline = yield* setUpPipeline(databaseUrl)
+  const { chain } = pipeline
   chain.mine(12, transfers())
-  const frozen = yield* launch(world, null)
+  const frozen = yield* launch(pipeline, null)
   yield* frozen.url
-  yield* arm(world, frozen, failpoint)
-  yield* liveUntil(world, frozen, failpoint)
-  yield* flip(world, 0)
-  const other = yield* launch(world, null)
+  yield* arm(pipeline, frozen, failpoint)
+  yield* liveUntil(pipeline, frozen, failpoint)
+  yield* flip(pipeline, 0)
+  const other = yield* launch(pipeline, null)
   const otherUrl = yield* other.url
   yield* mutate(otherUrl, RESUME)
-  yield* world.settled(otherUrl)
+  yield* pipeline.settled(otherUrl)
   yield* frozen.thaw
   const url = yield* frozen.url
   yield* waitFor("it stands by", networkAt(url, "net"), ({ state }) => state === "STANDBY")
-  yield* flip(world, 0)
-  yield* world.settled(otherUrl)
+  yield* flip(pipeline, 0)
+  yield* pipeline.settled(otherUrl)
   yield* other.stop
-  yield* flip(world, 0)
-  yield* world.settled(url)
+  yield* flip(pipeline, 0)
+  yield* pipeline.settled(url)
   yield* frozen.stop
-  assert.deepStrictEqual(world.faults(), [])
+  assert.deepStrictEqual(pipeline.faults(), [])
 })
 
 /** Asks a server to end that hangs at a point; the next one goes on. */
 const hangAt = Effect.fnUntraced(function* (failpoint: Failpoint, databaseUrl?: string) {
   const impatient = { DRAIN_TIMEOUT_MS: "500" }
-  const made = yield* setUpWorld(databaseUrl)
-  const world = { ...made, variables: { ...made.variables, ...impatient } }
-  world.chain.mine(12, transfers())
-  const hanging = yield* launch(world, null)
+  const made = yield* setUpPipeline(databaseUrl)
+  const pipeline = { ...made, variables: { ...made.variables, ...impatient } }
+  pipeline.chain.mine(12, transfers())
+  const hanging = yield* launch(pipeline, null)
   yield* hanging.url
-  yield* arm(world, hanging, failpoint)
-  yield* liveUntil(world, hanging, failpoint)
+  yield* arm(pipeline, hanging, failpoint)
+  yield* liveUntil(pipeline, hanging, failpoint)
   yield* hanging.stop
-  yield* flip(world, 0)
-  const next = yield* launch(world, null)
+  yield* flip(pipeline, 0)
+  const next = yield* launch(pipeline, null)
   const url = yield* next.url
   yield* mutate(url, RESUME)
-  yield* world.settled(url)
+  yield* pipeline.settled(url)
   yield* next.stop
-  assert.deepStrictEqual(world.faults(), [])
+  assert.deepStrictEqual(pipeline.faults(), [])
 })
 
 const failpointsOf = (side: "before" | "after"): ReadonlyArray<Failpoint> =>
@@ -183,7 +189,7 @@ const failpointsOf = (side: "before" | "after"): ReadonlyArray<Failpoint> =>
     })),
   )
 
-/** The steps by turns, so that two worlds go through them at the same time: before and after each, or one of the two. */
+/** The steps by turns, so that two pipelines go through them at the same time: before and after each, or one of the two. */
 const failpointsByTurns = (() => {
   const before = failpointsOf("before")
   const after = failpointsOf("after")

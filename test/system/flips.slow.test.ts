@@ -7,7 +7,7 @@ import { type Answer, type Receiver, respond } from "../support/receiver.ts"
 import { waitUntil } from "../support/wait.ts"
 import type { ChainView, LogSpec } from "../../server/devnet/simulated/view.ts"
 import { type Choices, choices, isSoak, seed } from "../support/seed.ts"
-import { PATHS, REWIND, rewindTo, setUpWorld, transfers, type World } from "./simulated-world.ts"
+import { PATHS, type Pipeline, REWIND, rewindTo, setUpPipeline, transfers } from "./pipeline.ts"
 
 const TIMEOUT_MS = 300_000
 
@@ -17,11 +17,11 @@ const STEPS = isSoak ? 60 : 25
 /** Forks are returned to while they are no further back than so many blocks, which the journal holds. */
 const DEEPEST = 15
 
-const told = ({ receiver }: World, path: string): ReadonlyArray<string> =>
+const told = ({ receiver }: Pipeline, path: string): ReadonlyArray<string> =>
   deliveriesAt(receiver.requests, path).map(({ webhookId }) => webhookId)
 
 /** The ids of what stands behind a block, as a path was told of it. */
-const idsBehind = ({ receiver }: World, path: string, block: number): ReadonlyArray<string> =>
+const idsBehind = ({ receiver }: Pipeline, path: string, block: number): ReadonlyArray<string> =>
   deliveriesAt(receiver.requests, path).flatMap((one) =>
     one.kind === "match" && one.place.block > block && one.life === 1 ? [one.id] : [],
   )
@@ -40,32 +40,32 @@ describe.concurrent("a consumer that applies what it receives in order", () => {
     "holds what is canonical when a chain flips to another fork and back, each time by the next life",
     () =>
       Effect.gen(function* () {
-        const world = yield* setUpWorld()
-        const { chain } = world
+        const pipeline = yield* setUpPipeline()
+        const { chain } = pipeline
         chain.mine(10, transfers())
-        const server = yield* startServe(world.variables)
-        yield* world.caughtUp(server.url)
+        const server = yield* startServe(pipeline.variables)
+        yield* pipeline.caughtUp(server.url)
         const a = chain.fork()
         const [path] = PATHS
-        const ids = idsBehind(world, path, 7)
+        const ids = idsBehind(pipeline, path, 7)
         chain.reorg(3, { length: 4, logs: transfers(1) })
-        yield* world.caughtUp(server.url)
+        yield* pipeline.caughtUp(server.url)
         const b = chain.fork()
-        const mark = told(world, path).length
-        const others = idsBehind(world, path, 7).filter((id) => !ids.includes(id))
+        const mark = told(pipeline, path).length
+        const others = idsBehind(pipeline, path, 7).filter((id) => !ids.includes(id))
         chain.switchTo(a).mine(2, transfers())
-        yield* world.settled(server.url)
-        const back = told(world, path).slice(mark)
+        yield* pipeline.settled(server.url)
+        const back = told(pipeline, path).slice(mark)
         assert.deepStrictEqual(back.slice(0, others.length + ids.length), [
           ...others.map((id) => `${id}-r`),
           ...ids.map((id) => `${id}-2`),
         ])
         chain.switchTo(b).mine(4, transfers())
-        yield* world.settled(server.url)
+        yield* pipeline.settled(server.url)
         yield* server.stop
-        assert.deepStrictEqual(world.faults(), [])
+        assert.deepStrictEqual(pipeline.faults(), [])
         assert.includeMembers(
-          [...told(world, path)],
+          [...told(pipeline, path)],
           [...ids.map((id) => `${id}-2-r`), ...others.map((id) => `${id}-2`)],
         )
       }),
@@ -76,22 +76,22 @@ describe.concurrent("a consumer that applies what it receives in order", () => {
     "holds what is canonical after an operator's rewind over it, twice",
     () =>
       Effect.gen(function* () {
-        const world = yield* setUpWorld()
-        world.chain.mine(10, transfers())
-        const server = yield* startServe(world.variables)
-        yield* world.settled(server.url)
-        const ids = PATHS.map((path) => idsBehind(world, path, 6))
+        const pipeline = yield* setUpPipeline()
+        pipeline.chain.mine(10, transfers())
+        const server = yield* startServe(pipeline.variables)
+        yield* pipeline.settled(server.url)
+        const ids = PATHS.map((path) => idsBehind(pipeline, path, 6))
         for (const life of [1, 2]) {
           yield* rewindTo(server.url, 6)
           yield* waitUntil("all is told again", () =>
-            PATHS.every((path, i) => told(world, path).includes(`${ids[i]!.at(-1)}-${life + 1}`)),
+            PATHS.every((path, i) => told(pipeline, path).includes(`${ids[i]!.at(-1)}-${life + 1}`)),
           )
-          yield* world.settled(server.url)
+          yield* pipeline.settled(server.url)
         }
         yield* server.stop
-        assert.deepStrictEqual(world.faults(), [])
+        assert.deepStrictEqual(pipeline.faults(), [])
         for (const [i, path] of PATHS.entries()) {
-          assert.deepStrictEqual(told(world, path).slice(-4 * ids[i]!.length), [
+          assert.deepStrictEqual(told(pipeline, path).slice(-4 * ids[i]!.length), [
             ...ids[i]!.map((id) => `${id}-r`),
             ...ids[i]!.map((id) => `${id}-2`),
             ...ids[i]!.map((id) => `${id}-2-r`),
@@ -106,33 +106,33 @@ describe.concurrent("a consumer that applies what it receives in order", () => {
     "is told that a match is taken back whose acceptance nobody recorded, also when it was replaced while nobody looked",
     () =>
       Effect.gen(function* () {
-        const world = yield* setUpWorld()
-        const { chain, receiver } = world
+        const pipeline = yield* setUpPipeline()
+        const { chain, receiver } = pipeline
         chain.mine(6, transfers())
-        const first = yield* startServe(world.variables)
-        yield* world.caughtUp(first.url)
+        const first = yield* startServe(pipeline.variables)
+        yield* pipeline.caughtUp(first.url)
         const block = chain.head.number + 2
         killAtArrival(receiver, first, isOfBlock(block))
         chain.mine(3, transfers())
         yield* first.ended
         const [path] = PATHS
-        const unrecorded = told(world, path).at(-1)!
+        const unrecorded = told(pipeline, path).at(-1)!
         chain.reorg(3, { length: 4, logs: transfers(1) })
         // Its acceptance never gets known.
         receiver.always(({ headers }) => respond(headers["webhook-id"] === unrecorded ? 500 : 200))
-        const second = yield* startServe(world.variables)
-        yield* world.settled(second.url)
-        assert.include(told(world, path), `${unrecorded}-r`)
+        const second = yield* startServe(pipeline.variables)
+        yield* pipeline.settled(second.url)
+        assert.include(told(pipeline, path), `${unrecorded}-r`)
         yield* second.stop
-        assert.deepStrictEqual(world.faults(), [])
+        assert.deepStrictEqual(pipeline.faults(), [])
       }),
     TIMEOUT_MS,
   )
 })
 
 /** A server that is there or not, over a chain whose forks are remembered. */
-const makePlay = (world: World, { between, chance, next }: Choices) => {
-  const { chain, receiver } = world
+const makePlay = (pipeline: Pipeline, { between, chance, next }: Choices) => {
+  const { chain, receiver } = pipeline
   const forks: Array<ChainView> = []
   let branch = 1
   let running: { readonly server: Server; readonly scope: Scope.Closeable } | null = null
@@ -144,7 +144,7 @@ const makePlay = (world: World, { between, chance, next }: Choices) => {
   }
   const start = Effect.gen(function* () {
     const scope = yield* Scope.fork(yield* Effect.scope)
-    running = { server: yield* Scope.provide(launchServe(world.variables), scope), scope }
+    running = { server: yield* Scope.provide(launchServe(pipeline.variables), scope), scope }
   })
   const end = Effect.suspend(() => {
     const ended = running
@@ -222,7 +222,7 @@ const makePlay = (world: World, { between, chance, next }: Choices) => {
       const { server } = running!
       const highest = Math.max(...forks.map(({ head }) => head.number))
       chain.mine(Math.max(1, highest - chain.head.number + 1), transfers())
-      yield* world.settled(yield* server.url)
+      yield* pipeline.settled(yield* server.url)
       yield* server.stop
     }),
   }
@@ -234,13 +234,13 @@ describe.concurrent(`a chain that is reorganised and flips under a server that i
       `leaves consumers with what is canonical (${sequence})`,
       () =>
         Effect.gen(function* () {
-          const world = yield* setUpWorld()
-          world.chain.mine(8, transfers())
-          const play = makePlay(world, choices(10 + sequence))
+          const pipeline = yield* setUpPipeline()
+          pipeline.chain.mine(8, transfers())
+          const play = makePlay(pipeline, choices(10 + sequence))
           const played: Array<string> = []
           for (let step = 0; step < STEPS; step++) played.push(yield* play.step)
           yield* play.finish
-          assert.deepStrictEqual(world.faults(), [], played.join(", "))
+          assert.deepStrictEqual(pipeline.faults(), [], played.join(", "))
         }),
       TIMEOUT_MS,
     )

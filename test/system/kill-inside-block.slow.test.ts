@@ -5,7 +5,7 @@ import { deliveriesAt } from "../support/consumer.ts"
 import { type Failpoint, news } from "../support/failpoints.ts"
 import { startServe } from "../support/process.ts"
 import { arm, launchWithFailpoint } from "./failpoint-launch.ts"
-import { PATHS, setUpWorld, transfers } from "./simulated-world.ts"
+import { PATHS, setUpPipeline, transfers } from "./pipeline.ts"
 
 const MATCHES = 3_000
 
@@ -17,12 +17,12 @@ const BETWEEN_PARTS: Failpoint = { point: "mint:before", passing: 2, fate: "hang
 
 it.live("a block that is partly stored at a SIGKILL is retracted if it is replaced during the resumed range read", () =>
   Effect.gen(function* () {
-    const world = yield* setUpWorld()
-    const { chain, node, receiver } = world
+    const pipeline = yield* setUpPipeline()
+    const { chain, node, receiver } = pipeline
     chain.mine(9, transfers())
-    const first = yield* launchWithFailpoint(world, null)
-    yield* world.caughtUp(yield* first.url)
-    yield* arm(world, first, BETWEEN_PARTS)
+    const first = yield* launchWithFailpoint(pipeline, null)
+    yield* pipeline.caughtUp(yield* first.url)
+    yield* arm(pipeline, first, BETWEEN_PARTS)
 
     const logs = Array.from({ length: MATCHES }, (_, i) => transfer(1, 2, 3, i + 1))
     const large = chain.mine(1, logs).head
@@ -39,12 +39,12 @@ it.live("a block that is partly stored at a SIGKILL is retracted if it is replac
         chain.reorg(GROWTH + 1, { length: GROWTH + 2, logs: transfers(1) })
       return undefined
     }
-    const second = yield* startServe(world.variables)
+    const second = yield* startServe(pipeline.variables)
     yield* second.waitUntil("the block is replaced", () => !chain.isCanonical(large))
-    yield* world.settled(second.url)
+    yield* pipeline.settled(second.url)
     yield* second.stop
 
-    assert.deepStrictEqual(world.faults(), [])
+    assert.deepStrictEqual(pipeline.faults(), [])
     for (const path of PATHS) assert.isBelow(orphansAt(path).length, MATCHES)
   }),
 )

@@ -103,10 +103,10 @@ const setUp = Effect.gen(function* () {
   return { chain, receiver, database, variables, moving }
 })
 
-type World = Effect.Success<typeof setUp>
+type Pipeline = Effect.Success<typeof setUp>
 
 /** Stops the chain, lets a server finish, and compares what was received with what the node tells. */
-const finish = Effect.fnUntraced(function* ({ chain, receiver, variables, moving }: World, from: number) {
+const finish = Effect.fnUntraced(function* ({ chain, receiver, variables, moving }: Pipeline, from: number) {
   const server = yield* startServe(variables)
   yield* Fiber.interrupt(moving)
   yield* waitForCheckpoint(server.url, "net", yield* chain.head)
@@ -122,8 +122,8 @@ describe.concurrent(`a server that is killed (BLOCKWATCHER_TEST_SEED=${seed})`, 
     `${KILLS} times, at any moment, has delivered everything in the end`,
     () =>
       Effect.gen(function* () {
-        const world = yield* setUp
-        const { chain, receiver, database, variables } = world
+        const pipeline = yield* setUp
+        const { chain, receiver, database, variables } = pipeline
         const random = choices(2)
         const { between, chance } = random
         receiver.always(moody(3))
@@ -152,7 +152,7 @@ describe.concurrent(`a server that is killed (BLOCKWATCHER_TEST_SEED=${seed})`, 
         const first = Number(JSON.parse(receiver.requests[0]!.body.toString()).event.block.number)
         for (let round = 1; round < KILLS; round++) yield* live(round)
         assert.isNotNull(storedStart(database))
-        const expected = yield* finish(world, first)
+        const expected = yield* finish(pipeline, first)
         assert.isAbove(expected.every.length, KILLS)
       }),
     TIMEOUT_MS,
@@ -162,8 +162,8 @@ describe.concurrent(`a server that is killed (BLOCKWATCHER_TEST_SEED=${seed})`, 
     "before its first checkpoint goes on from the block that it started at",
     () =>
       Effect.gen(function* () {
-        const world = yield* setUp
-        const { chain, receiver, database, variables } = world
+        const pipeline = yield* setUp
+        const { chain, receiver, database, variables } = pipeline
         const random = choices(4)
         receiver.always({ kind: "hang" })
         const before = yield* chain.head
@@ -177,7 +177,7 @@ describe.concurrent(`a server that is killed (BLOCKWATCHER_TEST_SEED=${seed})`, 
         assert.isAtMost(first, down)
         for (let block = 0; block < 10; block++) yield* chain.mine(someTransfers(random))
         receiver.always(moody(5))
-        yield* finish(world, first)
+        yield* finish(pipeline, first)
       }),
     TIMEOUT_MS,
   )

@@ -4,7 +4,7 @@ import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { sql } from "../core/storage/backup/databases.ts"
-import { logs, makeWorld } from "../core/storage/backup/world.ts"
+import { logs, makeInstallation } from "../core/storage/backup/installation.ts"
 import { downgradeOnce } from "../core/storage/downgrade.ts"
 import { postgresServer } from "../support/postgres-server.ts"
 import { graphql } from "../support/graphql.ts"
@@ -38,7 +38,7 @@ it.live(
   "every step of the guides to backups and upgrades leaves a deduplicating receiver with the canonical chain",
   () =>
     Effect.gen(function* () {
-      const { chain, network, monitor, sinks, receiver, holdsCanonical, faults, messages } = yield* makeWorld
+      const { chain, network, monitor, sinks, receiver, holdsCanonical, faults, messages } = yield* makeInstallation
       const cwd = yield* temporaryFolder
       const path = join(cwd, "data/blockwatcher.db")
       const headers = { authorization: `file:${cwd}/secrets/webhook` }

@@ -6,7 +6,7 @@ import { newDatabase } from "../support/shared-postgres.ts"
 import { type StartedServer, startServe, writeFiles } from "../support/process.ts"
 import { respond } from "../support/receiver.ts"
 import { waitFor } from "../support/wait.ts"
-import { PATHS, setUpWorld, sinkOf, transfers, type World } from "./simulated-world.ts"
+import { PATHS, type Pipeline, setUpPipeline, sinkOf, transfers } from "./pipeline.ts"
 
 const TIMEOUT_MS = 300_000
 
@@ -32,8 +32,8 @@ const stateIs = (server: StartedServer, state: string) =>
 
 /** Two servers over one database: the first runs the network and has caught up with it, the second stands by. */
 const twoServers = Effect.fnUntraced(function* (databaseUrl: string | undefined, attemptMs?: number) {
-  const world = yield* setUpWorld(databaseUrl)
-  const { chain, receiver, variables, caughtUp } = world
+  const pipeline = yield* setUpPipeline(databaseUrl)
+  const { chain, receiver, variables, caughtUp } = pipeline
   const sink = (path: string) => {
     const { config, ...rest } = sinkOf(receiver.origin, path, attemptMs)
     return { ...rest, config: { ...config, headers: { [WHO]: "env:WHO" } } }
@@ -46,27 +46,27 @@ const twoServers = Effect.fnUntraced(function* (databaseUrl: string | undefined,
   const second = yield* start("second")
   yield* stateIs(second, "STANDBY")
   receiver.always(respond(200, { afterMs: 3 }))
-  return { world, first, second, start }
+  return { pipeline, first, second, start }
 })
 
-const by = ({ receiver }: World, who: string) => receiver.requests.filter(({ headers }) => headers[WHO] === who)
+const by = ({ receiver }: Pipeline, who: string) => receiver.requests.filter(({ headers }) => headers[WHO] === who)
 
 /** Waits until a server has sent something; answers how long that took. */
-const untilSends = Effect.fnUntraced(function* (world: World, who: string) {
+const untilSends = Effect.fnUntraced(function* (pipeline: Pipeline, who: string) {
   const since = performance.now()
-  const before = by(world, who).length
+  const before = by(pipeline, who).length
   yield* waitFor(
     `${who} sends`,
-    Effect.sync(() => by(world, who).length),
+    Effect.sync(() => by(pipeline, who).length),
     (count) => count > before,
   )
   return performance.now() - since
 })
 
 /** Mines more than is delivered soon, and waits until its delivery is under way. */
-const keepBusy = Effect.fnUntraced(function* (world: World, who: string) {
-  world.chain.mine(25, transfers())
-  yield* untilSends(world, who)
+const keepBusy = Effect.fnUntraced(function* (pipeline: Pipeline, who: string) {
+  pipeline.chain.mine(25, transfers())
+  yield* untilSends(pipeline, who)
 })
 
 /** Whether another process may write to an SQLite database. */
@@ -84,18 +84,18 @@ const isFree = (url: string): boolean => {
 }
 
 /** Stops a server where it is. One that stands in the middle of a write to SQLite lets nobody else write, whoever owns what. */
-const freezeBetweenWrites = (world: World, server: StartedServer): Effect.Effect<void> =>
+const freezeBetweenWrites = (pipeline: Pipeline, server: StartedServer): Effect.Effect<void> =>
   Effect.gen(function* () {
     yield* server.freeze
-    const url = world.variables.DATABASE_URL
+    const url = pipeline.variables.DATABASE_URL
     if (!url.startsWith("sqlite:") || isFree(url)) return
     yield* server.thaw
-    yield* untilSends(world, "first")
-    yield* freezeBetweenWrites(world, server)
+    yield* untilSends(pipeline, "first")
+    yield* freezeBetweenWrites(pipeline, server)
   })
 
 /** What `who` sent after the first request of another server: nothing, but for what was on the wire, one a sink. */
-const lateFrom = ({ receiver }: World, who: string, other: string) => {
+const lateFrom = ({ receiver }: Pipeline, who: string, other: string) => {
   const since = receiver.requests.findIndex(({ headers }) => headers[WHO] === other)
   return receiver.requests.slice(since).filter(({ headers }) => headers[WHO] === who)
 }
@@ -106,17 +106,17 @@ for (const [name, database] of databases) {
       "of which the owner is killed: the other takes over, as soon as it sees that the process has gone",
       () =>
         Effect.gen(function* () {
-          const { world, first, second } = yield* twoServers(yield* database)
+          const { pipeline, first, second } = yield* twoServers(yield* database)
           assert.include(second.output.stdout, `the network is run by process ${first.pid} on`)
-          yield* keepBusy(world, "first")
+          yield* keepBusy(pipeline, "first")
           yield* first.kill
-          const tookMs = yield* untilSends(world, "second")
+          const tookMs = yield* untilSends(pipeline, "second")
           console.info(`${name}: taken over ${Math.round(tookMs)} ms after SIGKILL`)
           assert.isBelow(tookMs, AT_ONCE_MS)
-          yield* world.settled(second.url)
+          yield* pipeline.settled(second.url)
           assert.strictEqual(yield* second.stop, 0)
-          assert.deepStrictEqual(world.faults(), [])
-          assert.deepStrictEqual(lateFrom(world, "first", "second"), [])
+          assert.deepStrictEqual(pipeline.faults(), [])
+          assert.deepStrictEqual(lateFrom(pipeline, "first", "second"), [])
         }),
       TIMEOUT_MS,
     )
@@ -125,21 +125,21 @@ for (const [name, database] of databases) {
       "of which the owner is stopped by SIGTERM: the other takes over at once, and nothing is sent twice",
       () =>
         Effect.gen(function* () {
-          const { world, first, second, start } = yield* twoServers(yield* database, NO_TIMEOUT_MS)
-          yield* keepBusy(world, "first")
+          const { pipeline, first, second, start } = yield* twoServers(yield* database, NO_TIMEOUT_MS)
+          yield* keepBusy(pipeline, "first")
           assert.strictEqual(yield* first.stop, 0)
-          world.chain.reorg(3, { length: 5, logs: transfers(1) })
-          const tookMs = yield* untilSends(world, "second")
+          pipeline.chain.reorg(3, { length: 5, logs: transfers(1) })
+          const tookMs = yield* untilSends(pipeline, "second")
           console.info(`${name}: taken over ${Math.round(tookMs)} ms after the end by SIGTERM`)
           assert.isBelow(tookMs, AT_ONCE_MS)
           const third = yield* start("third")
           yield* stateIs(third, "STANDBY")
-          yield* world.settled(second.url)
+          yield* pipeline.settled(second.url)
           assert.strictEqual(yield* second.stop, 0)
           yield* stateIs(third, "RUNNING")
           assert.strictEqual(yield* third.stop, 0)
-          assert.deepStrictEqual(world.faults(), [])
-          const ids = world.receiver.requests.map(({ path, headers }) => `${path} ${headers["webhook-id"]}`)
+          assert.deepStrictEqual(pipeline.faults(), [])
+          const ids = pipeline.receiver.requests.map(({ path, headers }) => `${path} ${headers["webhook-id"]}`)
           const logs = [first, second, third].map(({ output }) => output.stdout + output.stderr)
           assert.strictEqual(new Set(ids).size, ids.length, logs.join("\n"))
         }),
@@ -150,27 +150,27 @@ for (const [name, database] of databases) {
       "of which the owner stands still for longer than its lease: it sends nothing after the other took over",
       () =>
         Effect.gen(function* () {
-          const { world, first, second } = yield* twoServers(yield* database)
-          const { chain } = world
-          yield* keepBusy(world, "first")
-          yield* freezeBetweenWrites(world, first)
-          const sent = by(world, "first").length
+          const { pipeline, first, second } = yield* twoServers(yield* database)
+          const { chain } = pipeline
+          yield* keepBusy(pipeline, "first")
+          yield* freezeBetweenWrites(pipeline, first)
+          const sent = by(pipeline, "first").length
           chain.reorg(20, { length: 22, logs: transfers(1) })
-          const tookMs = yield* untilSends(world, "second")
+          const tookMs = yield* untilSends(pipeline, "second")
           console.info(`${name}: taken over ${Math.round(tookMs)} ms after SIGSTOP`)
           assert.isAbove(tookMs, LEASE_MS / 2)
-          yield* world.settled(second.url)
+          yield* pipeline.settled(second.url)
           yield* first.thaw
           yield* stateIs(first, "STANDBY")
           chain.reorg(2, { length: 4, logs: transfers(2) })
-          yield* world.settled(second.url)
-          const late = lateFrom(world, "first", "second")
+          yield* pipeline.settled(second.url)
+          const late = lateFrom(pipeline, "first", "second")
           assert.isAtMost(late.length, PATHS.length)
           assert.strictEqual(new Set(late.map(({ path }) => path)).size, late.length)
-          assert.isAtMost(by(world, "first").length, sent + PATHS.length)
+          assert.isAtMost(by(pipeline, "first").length, sent + PATHS.length)
           assert.strictEqual(yield* first.stop, 0)
           assert.strictEqual(yield* second.stop, 0)
-          assert.deepStrictEqual(world.faults(), [])
+          assert.deepStrictEqual(pipeline.faults(), [])
         }),
       TIMEOUT_MS,
     )

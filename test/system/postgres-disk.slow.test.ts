@@ -1,7 +1,7 @@
 import { rmSync, writeFileSync } from "node:fs"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { logs, makeWorld } from "../core/storage/backup/world.ts"
+import { logs, makeInstallation } from "../core/storage/backup/installation.ts"
 import { Postgres } from "../support/postgres.ts"
 import { startServe, temporaryFolder, writeFiles } from "../support/process.ts"
 import { canMount, smallDisk } from "../support/small-disk.ts"
@@ -13,7 +13,7 @@ it.live.runIf(canMount)(
   "a full PostgreSQL disk shows as such, and nothing is lost or repeated once there is room",
   () =>
     Effect.gen(function* () {
-      const { chain, network, monitor, sinks, holdsCanonical, receiver, messages } = yield* makeWorld
+      const { chain, network, monitor, sinks, holdsCanonical, receiver, messages } = yield* makeInstallation
       const [disk, seeds] = [yield* smallDisk(MEGABYTES), yield* temporaryFolder]
       const database = yield* Effect.acquireRelease(
         Effect.promise(() => Postgres.start(disk)),

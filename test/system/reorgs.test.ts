@@ -10,7 +10,7 @@ import { startServe, temporaryFolder, writeFiles } from "../support/process.ts"
 import { type Received, respond, startReceiver } from "../support/receiver.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
 import { followOverWebSocket } from "./follow.ts"
-import { mutate, PUT_NETWORK, rewindTo } from "./simulated-world.ts"
+import { mutate, PUT_NETWORK, rewindTo } from "./pipeline.ts"
 import { CHAIN_ID, startTokenChain, transferSelector } from "./token-chain.ts"
 
 const TIMEOUT_MS = 300_000
@@ -155,25 +155,25 @@ describe.concurrent("a reorganisation of a real chain", () => {
     "takes back what stood behind the fork and nothing else, before anything that replaces it",
     () =>
       Effect.gen(function* () {
-        const world = yield* setUp
-        const { chain, receiver, server, tellers } = world
+        const pipeline = yield* setUp
+        const { chain, receiver, server, tellers } = pipeline
         const phases: Array<Phase> = []
         for (const depth of [1, 3, 20]) {
           for (let block = 0; block < depth + 2; block++) yield* chain.mine([depth * 100 + block, 7])
-          yield* world.caughtUp
-          const before = yield* world.canonical
+          yield* pipeline.caughtUp
+          const before = yield* pipeline.canonical
           const fork = (yield* chain.head) - depth
-          const gone = yield* world.hashesFrom(fork + 1)
+          const gone = yield* pipeline.hashesFrom(fork + 1)
           const held = heldAfter(deliveriesAt(receiver.requests, PATHS[0]))
           const behind = [...held].flatMap(([id, { block }]) => (block > fork ? [id] : []))
           assert.strictEqual(behind.length, 2 * depth)
           const marks = tellers().map(({ length }) => length)
 
-          const again = yield* world.reorganise(depth)
-          yield* world.caughtUp
-          phases.push({ gone, came: yield* world.hashesFrom(fork + 1) })
+          const again = yield* pipeline.reorganise(depth)
+          yield* pipeline.caughtUp
+          phases.push({ gone, came: yield* pipeline.hashesFrom(fork + 1) })
 
-          const after = yield* world.canonical
+          const after = yield* pipeline.canonical
           const kept = before.filter(({ block }) => block <= fork)
           assert.deepStrictEqual(after.slice(0, kept.length), kept)
           const replaced = after.length - kept.length
@@ -193,7 +193,7 @@ describe.concurrent("a reorganisation of a real chain", () => {
           }
         }
         yield* server.stop
-        const canonical = yield* world.canonical
+        const canonical = yield* pipeline.canonical
         for (const path of PATHS) {
           assert.deepStrictEqual(
             consumerFaults(receiver.requests, path, { canonical, areOnOneFork: byPhases(phases) }),
@@ -208,19 +208,19 @@ describe.concurrent("a reorganisation of a real chain", () => {
     "is what gives other ids: a block that is read again gives the same",
     () =>
       Effect.gen(function* () {
-        const world = yield* setUp
-        const { chain, server, tellers } = world
+        const pipeline = yield* setUp
+        const { chain, server, tellers } = pipeline
         for (let block = 0; block < 6; block++) yield* chain.mine([block, 7])
-        yield* world.caughtUp
-        yield* world.reorganise(2)
-        yield* world.caughtUp
+        yield* pipeline.caughtUp
+        yield* pipeline.reorganise(2)
+        yield* pipeline.caughtUp
         const marks = tellers().map(({ length }) => length)
 
         yield* mutate(server.url, PUT_NETWORK, {
-          input: world.network(25),
+          input: pipeline.network(25),
         })
         yield* chain.mine([8])
-        yield* world.caughtUp
+        yield* pipeline.caughtUp
         for (const [i, teller] of tellers().entries()) {
           assert.deepStrictEqual(
             teller.slice(marks[i]).map(({ kind }) => kind),
@@ -230,7 +230,7 @@ describe.concurrent("a reorganisation of a real chain", () => {
 
         const head = yield* chain.head
         yield* waitForCheckpoint(server.url, "net", head)
-        const behind = (yield* world.canonical).filter(({ block }) => block > head - 4).length
+        const behind = (yield* pipeline.canonical).filter(({ block }) => block > head - 4).length
         yield* rewindTo(server.url, head - 4)
         yield* waitUntil("all is told again", () =>
           tellers().every((teller, i) => teller.length === marks[i]! + 1 + 2 * behind),

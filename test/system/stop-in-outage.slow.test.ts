@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { postgres } from "../support/postgres.ts"
 import { startServe } from "../support/process.ts"
-import { setUpWorld, transfers } from "./simulated-world.ts"
+import { setUpPipeline, transfers } from "./pipeline.ts"
 
 // These wait for real timeouts and leases. stop-deadline.test.ts plays the same with TestClock.
 describe.concurrent("a server stops within the drain timeout and loses nothing while", () => {
@@ -13,18 +13,18 @@ describe.concurrent("a server stops within the drain timeout and loses nothing w
     it.live(name, () =>
       Effect.gen(function* () {
         const database = yield* postgres
-        const world = yield* setUpWorld(database.url("postgres"))
-        world.chain.mine(5, transfers())
-        const server = yield* startServe({ ...world.variables, DRAIN_TIMEOUT_MS: "6000" })
-        yield* world.caughtUp(server.url)
+        const pipeline = yield* setUpPipeline(database.url("postgres"))
+        pipeline.chain.mine(5, transfers())
+        const server = yield* startServe({ ...pipeline.variables, DRAIN_TIMEOUT_MS: "6000" })
+        yield* pipeline.caughtUp(server.url)
         yield* Effect.promise(() => database[fail]())
-        world.chain.mine(5, transfers())
+        pipeline.chain.mine(5, transfers())
         // A server that overruns the timeout exits with 1.
         assert.strictEqual(yield* server.stop, 0, server.output.stderr)
 
         yield* Effect.promise(async () => database[recover]())
-        yield* world.settled((yield* startServe(world.variables)).url)
-        assert.deepStrictEqual(world.faults(), [])
+        yield* pipeline.settled((yield* startServe(pipeline.variables)).url)
+        assert.deepStrictEqual(pipeline.faults(), [])
       }),
     )
   }

@@ -2,9 +2,9 @@ import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Address, type Hex, toHex } from "viem"
-import { networkOf } from "../core/services/watches/world.ts"
+import { networkOf } from "../core/services/watches/mining-chain.ts"
 import { deployTimelock } from "../plugins/sources/evm-rpc/waiting/queues.ts"
-import { BOB, KEY, proposalsIn, THIEF, wait } from "../plugins/sources/evm-rpc/waiting/safe/world.ts"
+import { BOB, KEY, proposalsIn, THIEF, wait } from "../plugins/sources/evm-rpc/waiting/safe/safe-watch.ts"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
 import governance from "../support/contracts/Governance.json" with { type: "json" }
 import { startPagerDuty } from "../support/destinations/pagerduty.ts"
@@ -43,7 +43,7 @@ const storyIn = ({ requests }: Receiver, id: string): string => {
 }
 
 /** A chain, Safe's service, and a `serve` process. A webhook gets all that its queues tell, and a pager what is critical. */
-const startWorld = Effect.gen(function* () {
+const startServedWatch = Effect.gen(function* () {
   const chain = yield* anvil()
   const [receiver, pager, service] = [yield* startReceiver(), yield* startPagerDuty(), yield* startSafeService(KEY)]
   const folder = yield* temporaryFolder
@@ -143,150 +143,150 @@ const startWorld = Effect.gen(function* () {
 })
 
 /** The same with a watched exchange that a timelock owns. */
-const startTimelockWorld = Effect.gen(function* () {
-  const world = yield* startWorld
-  const queue = yield* wait(() => deployTimelock(world.chain))
-  const exchange = yield* wait(() => world.contracts.deploy(governance.Exchange, "address", queue.address))
-  yield* world.watch(exchange)
+const startTimelockWatch = Effect.gen(function* () {
+  const harness = yield* startServedWatch
+  const queue = yield* wait(() => deployTimelock(harness.chain))
+  const exchange = yield* wait(() => harness.contracts.deploy(governance.Exchange, "address", queue.address))
+  yield* harness.watch(exchange)
   const schedule = (data: Hex) => wait(() => queue.schedule({ to: exchange, data }))
   /** Does something on the chain, and lets the queue be sampled after it. */
-  const sampled = <A>(act: Effect.Effect<A>) => Effect.tap(act, world.pass)
+  const sampled = <A>(act: Effect.Effect<A>) => Effect.tap(act, harness.pass)
   // Decoding alone judges both calls, so a run ahead that is too slow on a busy machine changes no level.
   const [handover, fee] = [callData("transferOwnership(address)", THIEF.address), callData("setFee(uint256)", 1n)]
   return {
-    ...world,
+    ...harness,
     sampled,
     handover: schedule(handover),
     fee: schedule(fee),
     /** A monitor's messages are in order, so nothing is still due about earlier calls once a later one has been told. */
-    settle: Effect.flatMap(sampled(schedule(fee)), ({ id }) => world.told(id, "warning")),
+    settle: Effect.flatMap(sampled(schedule(fee)), ({ id }) => harness.told(id, "warning")),
   }
 })
 
 it.live("a timelock's calls are told once, wherever the server is killed between their block and their message", () =>
   Effect.gen(function* () {
-    const { handover, fee, sampled, killAt, told, ...world } = yield* startTimelockWorld
+    const { handover, fee, sampled, killAt, told, ...harness } = yield* startTimelockWatch
     const stories = new Map<string, string>()
     const expect = (id: string, story: string) => told(id, stories.set(id, story).get(id)!)
 
-    yield* world.kill
+    yield* harness.kill
     const [harmful, harmless, gone] = [yield* handover, yield* fee, yield* fee]
     yield* sampled(wait(gone.cancel))
-    yield* world.restart
+    yield* harness.restart
     yield* expect(harmful.id, "critical")
     yield* expect(harmless.id, "warning")
-    yield* world.settle
+    yield* harness.settle
     yield* expect(gone.id, "warning resolved")
 
     // The block is committed first. The call is then judged in the background, and its match is minted late.
     const points = ["mint:after", "mintLate:before", "mintLate:after", "deliver:before", "deliver:after"]
     for (const [i, point] of points.entries()) {
-      yield* world.incidents(1 + i, 1 + i)
+      yield* harness.incidents(1 + i, 1 + i)
       const call = yield* killAt(point, sampled(handover), Effect.void)
-      yield* world.restart
+      yield* harness.restart
       yield* expect(call.id, "critical")
     }
 
     yield* killAt("deliver:before", sampled(wait(harmful.cancel)), Effect.void)
-    yield* world.restart
+    yield* harness.restart
     yield* expect(harmful.id, "critical resolved")
 
-    yield* world.settle
-    assert.deepStrictEqual(new Map(stories.keys().map((id) => [id, world.storyOf(id)])), stories)
-    yield* world.incidents(1 + points.length, points.length)
+    yield* harness.settle
+    assert.deepStrictEqual(new Map(stories.keys().map((id) => [id, harness.storyOf(id)])), stories)
+    yield* harness.incidents(1 + points.length, points.length)
   }),
 )
 
 it.live("a call that a fork takes away and brings back has one message that stands, despite kills", () =>
   Effect.gen(function* () {
-    const { chain, handover, sampled, killAt, told, ...world } = yield* startTimelockWorld
+    const { chain, handover, sampled, killAt, told, ...harness } = yield* startTimelockWatch
     const kept = yield* sampled(handover)
     yield* told(kept.id, "critical")
     const shared = Number(yield* wait(() => chain.client.getBlockNumber()))
     const call = yield* sampled(handover)
     yield* told(call.id, "critical")
-    yield* world.incidents(2, 2)
+    yield* harness.incidents(2, 2)
     const { transactions } = yield* wait(() =>
       chain.client.getBlock({ blockNumber: BigInt(shared + 1), includeTransactions: true }),
     )
     const { to, input } = transactions[0]!
-    const bringBack = sampled(wait(() => world.contracts.transact({ to: to!, data: input })))
+    const bringBack = sampled(wait(() => harness.contracts.transact({ to: to!, data: input })))
     const takeAway = wait(async () => chain.reorg(Number(await chain.client.getBlockNumber()) - shared))
 
     yield* killAt("retract:before", takeAway, Effect.void)
-    yield* world.restart
+    yield* harness.restart
     yield* told(call.id, "critical retracted")
-    yield* world.incidents(2, 1)
+    yield* harness.incidents(2, 1)
     yield* killAt("deliver:after", bringBack, Effect.void)
-    yield* world.restart
+    yield* harness.restart
     yield* told(call.id, "critical retracted critical")
-    yield* world.incidents(3, 2)
+    yield* harness.incidents(3, 2)
 
     // Both happen while no server runs.
-    yield* world.kill
+    yield* harness.kill
     yield* Effect.andThen(takeAway, bringBack)
-    yield* world.restart
+    yield* harness.restart
     const story = "critical retracted critical retracted critical"
     yield* told(call.id, story)
-    yield* world.settle
-    assert.deepStrictEqual([world.storyOf(kept.id), world.storyOf(call.id)], ["critical", story])
-    yield* world.incidents(4, 2)
+    yield* harness.settle
+    assert.deepStrictEqual([harness.storyOf(kept.id), harness.storyOf(call.id)], ["critical", story])
+    yield* harness.incidents(4, 2)
   }),
 )
 
 it.live("a Safe's proposals are told once, despite kills and a service that fails meanwhile", () =>
   Effect.gen(function* () {
-    const { chain, service, killAt, storyOf, ...world } = yield* startWorld
+    const { chain, service, killAt, storyOf, ...harness } = yield* startServedWatch
     const { deploySafe, propose, execute } = proposalsIn(chain, service)
     const safe = yield* deploySafe([ACCOUNT, BOB.address], 1)
-    yield* world.watch(safe)
+    yield* harness.watch(safe)
     let nonce = 0n
     const addOwner = Effect.suspend(() => {
       const data = callData("addOwnerWithThreshold(address,uint256)", toHex(100n + nonce, { size: 20 }), 1n)
       return propose(safe, { to: safe, data, nonce: nonce++ })
     })
     const told = ({ safeTxHash: id }: { readonly safeTxHash: string }, story: string) =>
-      world.sampleUntil(
+      harness.sampleUntil(
         `${id} has the story ${story}`,
         Effect.sync(() => storyOf(id)),
         (one) => one === story,
       )
     const unavailable: typeof service.state.failure = (response) => response.writeHead(503).end()
-    const sampling = Effect.delay(world.pass, 500)
+    const sampling = Effect.delay(harness.pass, 500)
 
     // The message of a proposal that was seen needs the service no more.
     const first = yield* killAt("deliver:before", addOwner, sampling)
     service.state.failure = unavailable
-    yield* world.restart
+    yield* harness.restart
     yield* told(first, "critical")
 
     service.state.failure = null
     const second = yield* killAt("deliver:after", addOwner, sampling)
-    yield* world.restart
+    yield* harness.restart
     yield* told(second, "critical")
 
-    yield* world.kill
+    yield* harness.kill
     service.state.failure = unavailable
     const third = yield* addOwner
-    yield* world.restart
-    yield* world.sampleUntil("the failure is a fault", world.faults, (text) => text.includes("HTTP 503"))
+    yield* harness.restart
+    yield* harness.sampleUntil("the failure is a fault", harness.faults, (text) => text.includes("HTTP 503"))
 
     // The chain ends a proposal while neither the server nor the service runs.
-    yield* world.kill
+    yield* harness.kill
     yield* execute(first)
-    yield* world.restart
+    yield* harness.restart
     yield* told(first, "critical resolved")
     assert.strictEqual(storyOf(third.safeTxHash), "")
 
     service.state.failure = null
     yield* told(third, "critical")
-    yield* world.kill
-    yield* world.restart
+    yield* harness.kill
+    yield* harness.restart
     // A monitor's messages are in order, so nothing is still due about the others once this one has been told.
     const payment = yield* propose(safe, { to: BOB.address, nonce })
     yield* told(payment, "warning")
     const stories = [first, second, third].map(({ safeTxHash }) => storyOf(safeTxHash))
     assert.deepStrictEqual(stories, ["critical resolved", "critical", "critical"])
-    yield* world.incidents(3, 2)
+    yield* harness.incidents(3, 2)
   }),
 )

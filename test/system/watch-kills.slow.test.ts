@@ -3,7 +3,7 @@ import { Effect, Struct } from "effect"
 import { parseAbiItem, toHex } from "viem"
 import { canonicalJson } from "../../core/model/canonical.ts"
 import { previewMonitors } from "../../core/services/watches/candidates.ts"
-import { idPart, networkOf, startWorld } from "../core/services/watches/world.ts"
+import { idPart, networkOf, startMiningChain } from "../core/services/watches/mining-chain.ts"
 import { accepted, deliveriesAt, heldOnceAfter } from "../support/consumer.ts"
 import { freePort } from "../support/free-port.ts"
 import { graphqlData } from "../support/graphql.ts"
@@ -42,7 +42,7 @@ it.live(
   () =>
     Effect.gen(function* () {
       const random = choices(59)
-      const { chain, node, contracts, start } = yield* startWorld
+      const { chain, node, contracts, start } = yield* startMiningChain
       const { safe, own, one, two } = yield* Effect.promise(async () => {
         const wallet = await contracts.safe("1.4.1")
         const [first, ...others] = [

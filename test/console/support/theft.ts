@@ -16,7 +16,7 @@ import { startConsole } from "./start.ts"
 const MIXER = `0x${"77".repeat(20)}` as const
 
 /** The demo's theft, watched by the preset that pages in the demo. The thief then passes a part on. */
-export const theftWorld = Effect.gen(function* () {
+export const theftScene = Effect.gen(function* () {
   const chain = yield* anvil()
   const { client } = chain
   yield* deployToken(makeWallet(chain.url), ACCOUNT, [ACCOUNT])

@@ -7,7 +7,7 @@ import { waitUntil } from "../../support/wait.ts"
 import { AT_ONCE, Deposited, Noted, Transfers } from "./contract/fixtures.ts"
 import { Credit, entities, prepare, start } from "./program.ts"
 
-const world = {
+const databases = {
   name: "runtime",
   storage: layerSqlite({ path: ":memory:" }),
   store: EventStore.layerRuntime({ entities, prepare }),
@@ -29,7 +29,7 @@ describe("an async action", () => {
           if (runs < 10) throw new Error("unavailable")
         },
       })
-      const { actions, until, sql } = yield* start(world, [pays])
+      const { actions, until, sql } = yield* start(databases, [pays])
       yield* actions.emit(Noted, { text: "a" })
       yield* until("succeeded", "pays")
       assert.deepStrictEqual(yield* sql("select id, amount from credits"), [{ id: "receipt 1", amount: "10" }])
@@ -40,7 +40,7 @@ describe("an async action", () => {
     Effect.gen(function* () {
       const signals: Array<AbortSignal> = []
       const common = { on: Noted, retry: AT_ONCE }
-      const { actions, until } = yield* start(world, [
+      const { actions, until } = yield* start(databases, [
         Action.async({ ...common, name: "throws", run: () => Promise.reject(new Error("no such customer")) }),
         Action.async({ ...common, name: "emits", run: async ({ emit }) => void emit(Deposited, { id: "a" } as never) }),
         Action.async({
@@ -73,7 +73,9 @@ describe("an async action", () => {
         }),
       )
       const { emit } = yield* Effect.acquireRelease(
-        Effect.promise(() => Blockwatcher.start({ storage: world.storage, actions, settings: { drainTimeoutMs: 1 } })),
+        Effect.promise(() =>
+          Blockwatcher.start({ storage: databases.storage, actions, settings: { drainTimeoutMs: 1 } }),
+        ),
         ({ stop }) => Effect.promise(stop),
       )
       for (const type of types) {
@@ -86,7 +88,7 @@ describe("an async action", () => {
 
   it("is refused by Blockwatcher.start if its name is taken", async () => {
     const action = Action.async({ name: "twice", on: Noted, run: async () => {} })
-    const failure = await Blockwatcher.start({ storage: world.storage, actions: [action, action] }).catch(String)
+    const failure = await Blockwatcher.start({ storage: databases.storage, actions: [action, action] }).catch(String)
     assert.include(failure, "twice: is the name of two actions")
   })
 })
@@ -123,7 +125,7 @@ describe("a promise", () => {
         on: Paid,
         run: ({ event }) => Promise.resolve(paid.push(event.payload)),
       })
-      const { actions, sql } = yield* start(world, [pays, notes])
+      const { actions, sql } = yield* start(databases, [pays, notes])
       yield* actions.emit(Noted, { text: "a" })
       yield* waitUntil("both events are handled", () => paid.length >= 2)
       assert.sameMembers(paid, ["forgotten", "by second"])
@@ -144,7 +146,7 @@ describe("a promise", () => {
         [Action.make({ ...common, name: "e", calls, run: (c) => c.calls.pay("") }), "pay awaited an Effect"],
       ] as const
       const { actions, until } = yield* start(
-        world,
+        databases,
         cases.map(([action]) => action),
       )
       yield* actions.emit(Noted, { text: "a" })
@@ -210,7 +212,7 @@ describe("a promise", () => {
         timeoutMs: 2000,
         run: ({ calls }) => calls.pay(""),
       })
-      const { actions, until } = yield* start(world, [pays])
+      const { actions, until } = yield* start(databases, [pays])
       yield* actions.emit(Noted, { text: "a" })
       yield* until("succeeded", "pays")
       assert.deepStrictEqual(
@@ -247,7 +249,7 @@ describe("a released program runs, with one warning for each function,", () => {
       ]
       const standing = Action.whileStanding({ on: Transfers, apply: run, revert: run })
       const warnings = yield* Effect.gen(function* () {
-        const { actions, until } = yield* start({ ...world, store }, all)
+        const { actions, until } = yield* start({ ...databases, store }, all)
         for (const text of ["a", "b"]) {
           yield* actions.emit(Noted, { text })
           for (const type of ["match", "retracted"]) yield* standing.run({ event: { type } } as never)
@@ -272,7 +274,7 @@ describe("a released program runs, with one warning for each function,", () => {
     Effect.gen(function* () {
       const action = Action.async({ ...common, name: "turns", oneAtATime: key as never, run: async () => {} })
       const warnings = yield* Effect.gen(function* () {
-        const { actions, until } = yield* start(world, [action])
+        const { actions, until } = yield* start(databases, [action])
         for (const text of ["a", "b"]) yield* actions.emit(Noted, { text })
         yield* until("succeeded", "turns", 2)
       }).pipe(warningsOf)

@@ -12,7 +12,7 @@ import { sharing } from "./contract/sharing.ts"
 import { standing } from "./contract/standing.ts"
 import { testOn } from "./contract/fixtures.ts"
 import { tenants } from "./contract/tenants.ts"
-import type { World } from "./program.ts"
+import type { Databases } from "./program.ts"
 
 const parts = { running, calls, payloads, tenants, matches, operators, many, runners, releases, sharing, standing }
 
@@ -22,7 +22,7 @@ const parts = { running, calls, payloads, tenants, matches, operators, many, run
  * @param only the parts that the kind of database makes a difference to; all unless set
  */
 export const actionsContract = (
-  make: Effect.Effect<World, never, Scope.Scope>,
+  make: Effect.Effect<Databases, never, Scope.Scope>,
   only: ReadonlyArray<keyof typeof parts> = Object.keys(parts) as Array<keyof typeof parts>,
 ): void => {
   for (const part of only) describe(part, () => parts[part](testOn(make)))

@@ -12,8 +12,8 @@ import { postgresServer } from "../../support/postgres-server.ts"
 import { waitUntil } from "../../support/wait.ts"
 import { watch } from "../../support/watched-orm.ts"
 import { databaseFiles } from "../storage/sqlite/files.ts"
-import { Account, Credit, entities, prepare, start, type World } from "./program.ts"
 import { AT_ONCE, Deposited, Noted } from "./contract/fixtures.ts"
+import { Account, Credit, type Databases, entities, prepare, start } from "./program.ts"
 
 const file = databaseFiles()
 const postgres = postgresServer()
@@ -71,11 +71,11 @@ class PaymentProvider {
   }
 }
 
-interface Crashing extends Omit<World, "store"> {
-  readonly store: (process: Process) => World["store"]
+interface Crashing extends Omit<Databases, "store"> {
+  readonly store: (process: Process) => Databases["store"]
 }
 
-const inRuntime = (storage: World["storage"]): Crashing => ({
+const inRuntime = (storage: Databases["storage"]): Crashing => ({
   name: "runtime",
   storage,
   store: (process) => EventStore.layerRuntime({ entities, prepare: process.prepare }),
@@ -137,12 +137,12 @@ const crashAt = Effect.fnUntraced(function* (
   const crashing = yield* make
   // Each process has its own MikroORM, which is all that actions use.
   const storage = Layer.succeedContext(yield* Layer.build(crashing.storage))
-  const world = (process: Process): World => ({ name: crashing.name, storage, store: crashing.store(process) })
+  const databases = (process: Process): Databases => ({ name: crashing.name, storage, store: crashing.store(process) })
   const provider = new PaymentProvider()
   const crashed = yield* Effect.scoped(
     Effect.gen(function* () {
       const process = new Process()
-      const started = yield* start(world(process), [makeAction(provider, repeat, process)], {
+      const started = yield* start(databases(process), [makeAction(provider, repeat, process)], {
         settings: { drainTimeoutMs: 1 },
       })
       yield* started.sql("insert into accounts (id, balance) values ('a', '0')")
@@ -162,7 +162,7 @@ const crashAt = Effect.fnUntraced(function* (
     Effect.gen(function* () {
       const process = new Process()
       process.isRestart = true
-      const started = yield* start(world(process), [makeAction(provider, repeat, process)])
+      const started = yield* start(databases(process), [makeAction(provider, repeat, process)])
       const first = Effect.map(started.actions.list(), ({ deliveries }) => deliveries[0])
       // Nothing, where not even the event was committed.
       if ((yield* first) === undefined) return

@@ -13,9 +13,9 @@ const READ = `select sum(pg_stat_get_xact_blocks_fetched(oid) + pg_stat_get_xact
 
 /** The plans of PostgreSQL for a queue whose statistics are out of date. */
 export const plans = (test: Test): void =>
-  test("a claim reads little of a backlog, whatever the statistics say", (world) =>
+  test("a claim reads little of a backlog, whatever the statistics say", (databases) =>
     Effect.gen(function* () {
-      const { orm, sql } = yield* start(world, [])
+      const { orm, sql } = yield* start(databases, [])
       const claimSome = Effect.promise(() =>
         sessionsOf(orm, "postgres").begin(async (transaction) => {
           const read = async () => Number((await transaction.all<{ total: string }>(READ))[0]!.total)

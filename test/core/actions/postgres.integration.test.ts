@@ -11,7 +11,7 @@ import { postgresServer } from "../../support/postgres-server.ts"
 import { actionsContract } from "./contract.ts"
 import { Noted, testOn } from "./contract/fixtures.ts"
 import { plans } from "./plans.ts"
-import { Account, entities, prepare, start, type World } from "./program.ts"
+import { Account, type Databases, entities, prepare, start } from "./program.ts"
 import { roundTrips } from "./round-trips.ts"
 
 const postgres = postgresServer()
@@ -19,7 +19,7 @@ const postgres = postgresServer()
 const runtime = runtimeDatabases(() => postgres.server)
 
 /** Everything in one database. Each process has its own connections. */
-const unshared = Effect.map(runtime, (url): World => ({
+const unshared = Effect.map(runtime, (url): Databases => ({
   name: "runtime",
   storage: layerPostgres({ url }),
   store: EventStore.layerRuntime({ entities, prepare }),
@@ -38,7 +38,7 @@ const connect = Effect.fnUntraced(
   Effect.orDie,
 )
 
-const connected = new Map<string, World["storage"]>()
+const connected = new Map<string, Databases["storage"]>()
 
 /** An empty database whose connections stay open for the next test. Opening them costs more than most tests. */
 const storage = Effect.gen(function* () {
@@ -47,7 +47,7 @@ const storage = Effect.gen(function* () {
   return connected.get(url)!
 })
 
-const own = Effect.map(storage, (storage): World => ({
+const own = Effect.map(storage, (storage): Databases => ({
   name: "runtime",
   storage,
   store: EventStore.layerRuntime({ entities, prepare }),
@@ -61,7 +61,7 @@ const another = Effect.gen(function* () {
     (opened) => Effect.promise(() => opened.close(true)),
   )
   yield* Effect.promise(() => prepare(orm))
-  return { name: "program", storage: yield* storage, store: EventStore.layer(orm) } satisfies World
+  return { name: "program", storage: yield* storage, store: EventStore.layer(orm) } satisfies Databases
 })
 
 describe("actions that write the runtime's own PostgreSQL database", { concurrent: true }, () => actionsContract(own))
@@ -74,7 +74,7 @@ roundTrips(testOn(unshared))
 
 it.live("two processes that write the same accounts in opposite orders do not deadlock", () =>
   Effect.gen(function* () {
-    const world = yield* unshared
+    const databases = yield* unshared
     const allHaveRead = yield* Latch.make()
     let runs = 0
     const credit = (name: string) =>
@@ -95,7 +95,7 @@ it.live("two processes that write the same accounts in opposite orders do not de
       })
     yield* Effect.scoped(
       Effect.gen(function* () {
-        const [one, two] = [yield* start(world, [credit("one")]), yield* start(world, [credit("two")])]
+        const [one, two] = [yield* start(databases, [credit("one")]), yield* start(databases, [credit("two")])]
         // One account is updated and one created. Slow writes make the two transactions overlap.
         yield* one.sql(`insert into accounts (id, balance) values ('a', '0');
           create function slow() returns trigger language plpgsql as $$ begin perform pg_sleep(0.01); return new; end $$;
@@ -108,7 +108,7 @@ it.live("two processes that write the same accounts in opposite orders do not de
       }),
     )
     // Sessions report their statistics when they end.
-    const { sql } = yield* start(world, [])
+    const { sql } = yield* start(databases, [])
     assert.deepStrictEqual(yield* sql("select balance from accounts"), [{ balance: "2" }, { balance: "2" }])
     assert.isEmpty(yield* sql("select 1 from pg_stat_database where datname = current_database() and deadlocks > 0"))
   }),

@@ -46,7 +46,7 @@ export const prepare = async (orm: MikroORM): Promise<void> => {
 }
 
 /** The databases of a program, of which any number of processes may be imitated. */
-export interface World {
+export interface Databases {
   readonly name: string
   readonly storage: Layer.Layer<Storage, unknown>
   readonly store: Layer.Layer<EventStore, unknown, Storage>
@@ -71,7 +71,7 @@ const execute = (orm: MikroORM, statement: string) =>
 
 /** @param states what the chain says of matches */
 export const start = <A extends Action = never>(
-  world: World,
+  databases: Databases,
   actions: ReadonlyArray<A>,
   options: {
     readonly states?: ReadonlyMap<string, MatchState>
@@ -84,9 +84,9 @@ export const start = <A extends Action = never>(
       Effect.map(Storage, (present) =>
         Storage.of({ ...present, matchState: (id) => Effect.succeed(options.states?.get(id) ?? null) }),
       ),
-    ).pipe(Layer.provide(world.storage))
+    ).pipe(Layer.provide(databases.storage))
     const layer = Actions.layer<A>({ actions, settings: { ...SETTINGS, ...options.settings } }).pipe(
-      Layer.provideMerge(world.store),
+      Layer.provideMerge(databases.store),
       Layer.provideMerge(storage),
       Layer.fresh,
     )
@@ -94,7 +94,7 @@ export const start = <A extends Action = never>(
     const service = Context.get(context, Actions)
     const { orm } = Context.get(context, EventStore)
     const runtime =
-      world.name === "runtime"
+      databases.name === "runtime"
         ? orm
         : yield* Context.get(context, Storage).orm({ entities: [], discovery: { warnWhenNoEntities: false } })
     return {

@@ -6,7 +6,7 @@ import { EventStore } from "../../../core/actions/event-store.ts"
 import { waitUntil } from "../../support/wait.ts"
 import { watch, type Watcher } from "../../support/watched-orm.ts"
 import { Noted, type Test } from "./contract/fixtures.ts"
-import { Account, Credit, entities, prepare, start, type World } from "./program.ts"
+import { Account, Credit, type Databases, entities, prepare, start } from "./program.ts"
 
 const CLAIM = "set state = 'running'"
 const COMMIT = "state = 'succeeded'"
@@ -16,7 +16,7 @@ const COMMIT = "state = 'succeeded'"
  * statements of each transaction, without its begin and commit.
  */
 const recorded = (
-  world: World,
+  databases: Databases,
   action: string,
   texts: ReadonlyArray<string>,
   ends: (statements: ReadonlyArray<string>) => Promise<void> = async () => {},
@@ -39,7 +39,7 @@ const recorded = (
     },
   })
   return {
-    world: { ...world, store },
+    databases: { ...databases, store },
     statements: (part: string) => [...all.values()].flat().filter((sql) => sql.includes(part)),
     transactions: (part: string) => [...all.values()].filter((own) => own.some((sql) => sql.includes(part))),
   }
@@ -50,7 +50,7 @@ export const roundTrips = (test: Test): void => {
   test("keys that commit one after another are claimed together again, in few statements", (empty) =>
     Effect.gen(function* () {
       const [aCommits, bHasRun] = [yield* Latch.make(), yield* Latch.make()]
-      const { world, transactions } = recorded(empty, "keyed", [..."ababab"], async (statements) => {
+      const { databases, transactions } = recorded(empty, "keyed", [..."ababab"], async (statements) => {
         if (!statements.some((sql) => sql.includes(COMMIT))) return
         aCommits.openUnsafe()
         await Effect.runPromise(bHasRun.await)
@@ -63,7 +63,7 @@ export const roundTrips = (test: Test): void => {
       })
       // The clock stands still, so that no wait for a batch runs out on a slow machine.
       const clock = yield* TestClock.make()
-      const { until } = yield* Effect.provideService(start(world, [keyed]), Clock.Clock, clock)
+      const { until } = yield* Effect.provideService(start(databases, [keyed]), Clock.Clock, clock)
       yield* until("succeeded", "keyed", 6)
       // The first claim also puts four deliveries in the queues of their keys.
       assert.deepStrictEqual(
@@ -73,14 +73,14 @@ export const roundTrips = (test: Test): void => {
       assert.lengthOf(transactions(COMMIT)[0]!, 2)
     }))
 
-  test("a run with too many rows to lock one by one commits", (world) =>
+  test("a run with too many rows to lock one by one commits", (databases) =>
     Effect.gen(function* () {
       const many = Action.async({
         name: "many",
         on: Noted,
         run: async ({ em }) => Array.from({ length: 300 }, (_, i) => em.create(Credit, { id: `${i}`, amount: "1" })),
       })
-      const { actions, sql, until } = yield* start(world, [many])
+      const { actions, sql, until } = yield* start(databases, [many])
       yield* actions.emit(Noted, { text: "a" })
       yield* until("succeeded", "many")
       assert.lengthOf(yield* sql("select id from credits"), 300)
@@ -88,7 +88,7 @@ export const roundTrips = (test: Test): void => {
 
   test("reruns that would conflict again are not flushed, and cost no transaction of their own", (empty) =>
     Effect.gen(function* () {
-      const { world, statements } = recorded(empty, "credit", [..."aaaa"])
+      const { databases, statements } = recorded(empty, "credit", [..."aaaa"])
       // In each round, all that are left read the account and then commit together.
       const rounds = [4, 3, 2, 1].flatMap((size) => {
         const round = { left: size, allHaveRead: Deferred.makeUnsafe<void>() }
@@ -107,7 +107,7 @@ export const roundTrips = (test: Test): void => {
           }),
       })
       const clock = yield* TestClock.make()
-      const { sql } = yield* Effect.provideService(start(world, [credit]), Clock.Clock, clock)
+      const { sql } = yield* Effect.provideService(start(databases, [credit]), Clock.Clock, clock)
       const balance = Effect.map(sql("select balance from accounts"), ([account]) => account.balance)
       // Time passes only in small steps for the pauses, so that the leases stay fresh.
       yield* waitUntil(

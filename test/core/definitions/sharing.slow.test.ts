@@ -15,7 +15,7 @@ import { addressOf, TRANSFER, transfer } from "../../../server/devnet/simulated/
 import { resourcesOf, startRuntime } from "../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
 import { waitUntil } from "../../support/wait.ts"
-import { addresses, makeWorld, monitor, pay, TRANSFERS } from "../flow/lists/world.ts"
+import { addresses, makeListNetwork, monitor, pay, TRANSFERS } from "../flow/lists/list-network.ts"
 
 setFlagsFromString("--expose-gc")
 const collectGarbage: () => void = runInNewContext("gc")
@@ -39,7 +39,7 @@ describe("monitors with the same event", () => {
   it.live("keep their own lists, also if their predicates are the same", () =>
     Effect.gen(function* () {
       const inList = (list: string) => `args.to in list("${list}")`
-      const { chain, start, receives } = yield* makeWorld({
+      const { chain, start, receives } = yield* makeListNetwork({
         lists: { a: addresses(1), b: addresses(2) },
         monitors: [
           monitor("first", TRANSFERS, inList("a")),
@@ -66,7 +66,7 @@ describe("monitors with the same event", () => {
         monitor(id, { ...TRANSFERS, address: addressOf(contract) }, "10 / args.value > 0")
       const once = (id: string, contract: number) => ({ ...at(id, contract), gate: { type: "max_once", window: "1h" } })
       const renamed = { kind: "event", address: addressOf(2), event: TRANSFER.replace("value", "wad") }
-      const { chain, start, receives } = yield* makeWorld({
+      const { chain, start, receives } = yield* makeListNetwork({
         monitors: [
           at("fails", 1),
           at("works", 2),
@@ -96,7 +96,7 @@ describe("monitors with the same event", () => {
   it.live("hold one copy of their ABI, which no caller can change, until the last is deleted", () =>
     Effect.gen(function* () {
       const withAbi = (id: string, abi: object) => monitor(id, { kind: "event", abi })
-      const { chain, start, receives } = yield* makeWorld({ monitors: [] })
+      const { chain, start, receives } = yield* makeListNetwork({ monitors: [] })
       const first = yield* start(Effect.never)
       const changed = largeAbi("Kept")
       yield* first.putMonitor(withAbi("a", changed))

@@ -4,7 +4,7 @@ import { TestClock } from "effect/testing"
 import { faults } from "../../../core/index.ts"
 import { backgroundJob, makeTrouble } from "../../../core/plugin/index.ts"
 import { currentTroubles } from "../../../core/plugin/trouble.ts"
-import { makeWorld } from "../services/fault-alerts/world.ts"
+import { makeFaultAlerting } from "../services/fault-alerts/fault-alerting.ts"
 
 const isolated = <A, E, R>(test: Effect.Effect<A, E, R>) =>
   Effect.provideService(test, Metric.MetricRegistry, new Map())
@@ -68,7 +68,7 @@ describe("a background job", () => {
 
   it.effect("is one fault and one message together with the others that fail", () =>
     Effect.gen(function* () {
-      const { start, after } = yield* makeWorld()
+      const { start, after } = yield* makeFaultAlerting()
       const { runtime } = yield* start()
       const both = Effect.forEach(["sweep", "mop"], (what) => backgroundJob(what, Effect.die("bug")), {
         concurrency: 2,

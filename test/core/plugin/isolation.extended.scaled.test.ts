@@ -17,7 +17,7 @@ import { waitFor, waitUntil } from "../../support/wait.ts"
 import { batchAt, DESCRIPTION, merged, monitorOf, resourceOf, running, sinkWith, sourceWith } from "./untyped.ts"
 import { FAILURES, JUNK, LATE, NOTHING, SUCCESSES, THROWS, VALUES, type Wrong } from "./wrong-results.ts"
 
-interface World {
+interface Host {
   readonly id: string
   readonly runtime: Runtime
   readonly resources: Resources["Service"]
@@ -27,7 +27,7 @@ interface World {
 }
 
 /** Uses the plugin `id`. Returns or fails with what the operator is told. */
-type Use = (world: World) => Effect.Effect<unknown, { readonly message: string }>
+type Use = (host: Host) => Effect.Effect<unknown, { readonly message: string }>
 type Define = (id: string, result: Wrong["result"]) => Plugin
 type Hook = readonly [name: string, wrongs: ReadonlyArray<Wrong>, define: Define, use: Use]
 
@@ -39,8 +39,8 @@ const putNetwork: Use = ({ id, resources }) => resources.putNetwork(resourceOf(i
 
 const after =
   (first: Use, next: Use): Use =>
-  (world) =>
-    Effect.andThen(first(world), () => next(world))
+  (host) =>
+    Effect.andThen(first(host), () => next(host))
 
 const putMonitor = (over: object = {}) =>
   after(putNetwork, ({ id, resources }) => resources.putMonitor({ ...monitorOf(id), ...over }))

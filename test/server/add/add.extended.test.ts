@@ -3,12 +3,12 @@ import { Effect } from "effect"
 import type { Severity } from "../../../core/model/message.ts"
 import { floods, isNoisy } from "../../../core/services/presets/offers/noise.ts"
 import { ACCOUNT } from "../../support/anvil.ts"
-import { startWorld } from "./world.ts"
+import { startProject } from "./project.ts"
 
 describe("add", () => {
   it.live("takes the presets that report strangers only by name, and keeps their files", () =>
     Effect.gen(function* () {
-      const { token, add, files } = yield* startWorld()
+      const { token, add, files } = yield* startProject()
       const text = yield* add(`${token} --yes`)
       for (const preset of ["unlimited-approval", "failed-calls"]) {
         assert.match(text, new RegExp(`Not watched.*--preset NAME(\\n .*)*\\n +${preset} is left out: `))
@@ -28,7 +28,7 @@ describe("add", () => {
 
   it.live("takes an address as Safe copies it, unless that names another chain", () =>
     Effect.gen(function* () {
-      const { token, add, files } = yield* startWorld(1)
+      const { token, add, files } = yield* startProject(1)
       const trusting = `--preset funds-leaving --set trusted=base:${ACCOUNT}`
       assert.include(yield* add(`https://app.safe.global/home?safe=gno:${token} --yes`, 1), "names another chain")
       assert.include(yield* add(`eth:${token} ${trusting}`, 1), "names another chain")

@@ -6,14 +6,14 @@ import { getAddress } from "viem"
 import { parse } from "yaml"
 import { ACCOUNT } from "../../support/anvil.ts"
 import { callData } from "../../support/standard-contracts.ts"
-import { startWorld } from "./world.ts"
+import { startProject } from "./project.ts"
 
 const [COLD, OTHER] = [getAddress(`0x${"c0".repeat(20)}`), getAddress(`0x${"d1".repeat(20)}`)]
 
 describe("add", () => {
   it.live("warns whoever trusts a contract that is no wallet", () =>
     Effect.gen(function* () {
-      const { token, add } = yield* startWorld()
+      const { token, add } = yield* startProject()
       const text = yield* add(`${ACCOUNT} --preset funds-leaving --set trusted=${token}`)
       assert.match(text, new RegExp(`^Warning: ${token} is trusted, but`, "im"))
     }),
@@ -21,7 +21,7 @@ describe("add", () => {
 
   it.live("gives advice that works, keeps earlier values, and replaces only what nobody edited", () =>
     Effect.gen(function* () {
-      const { node, contracts, token, add, files } = yield* startWorld()
+      const { node, contracts, token, add, files } = yield* startProject()
       yield* Effect.promise(async () => {
         for (const swept of [10n ** 12n, 9n * 10n ** 11n]) {
           await contracts.send(token, "mint(address,uint256)", ACCOUNT, 10n ** 12n)
@@ -60,7 +60,7 @@ describe("add", () => {
 
   it.live("watches both of two look-alike addresses, and says when confirmations do not suit", () =>
     Effect.gen(function* () {
-      const { add, files, setNetwork } = yield* startWorld(777)
+      const { add, files, setNetwork } = yield* startProject(777)
       const twin = getAddress(`0xc0c0${"7".repeat(32)}c0c0`)
       assert.include(yield* add(`${COLD} --preset deposits`), "Before you credit deposits")
       yield* setNetwork(12)
@@ -78,7 +78,7 @@ describe("add", () => {
 
   it.live("widens a limit that ordinary days would cross", () =>
     Effect.gen(function* () {
-      const { node, contracts, token, add, files } = yield* startWorld()
+      const { node, contracts, token, add, files } = yield* startProject()
       yield* Effect.promise(async () => {
         for (let [i, supply] = [0, 0n]; i < 9; i++) {
           const amount = (supply * 22n) / 100n || 10n ** 12n
@@ -99,7 +99,7 @@ describe("add", () => {
 
   it.live("writes a shared owner's monitors once, and names with the monitors or not at all", () =>
     Effect.gen(function* () {
-      const { contracts, token, add, files } = yield* startWorld()
+      const { contracts, token, add, files } = yield* startProject()
       const [safe, second] = yield* Effect.promise(async () => {
         const both = [await contracts.safe("1.4.1"), await contracts.token()] as const
         for (const owned of [token, both[1]]) {

@@ -2,11 +2,11 @@ import { rmSync, writeFileSync } from "node:fs"
 import { resolve } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { startWorld } from "./world.ts"
+import { startProject } from "./project.ts"
 
 it.live("add gives a Safe no two monitors for one payment", () =>
   Effect.gen(function* () {
-    const { contracts, cwd, add, files } = yield* startWorld()
+    const { contracts, cwd, add, files } = yield* startProject()
     const deposits = `${yield* Effect.promise(() => contracts.safe("1.4.1"))} --preset deposits`
     yield* add(deposits)
     const before = files()
@@ -29,7 +29,7 @@ it.live("add gives a Safe no two monitors for one payment", () =>
 
 it.live("add leaves no change to a monitor of events that the user has disabled", () =>
   Effect.gen(function* () {
-    const { contracts, cwd, add, files } = yield* startWorld()
+    const { contracts, cwd, add, files } = yield* startProject()
     const owner = `${yield* Effect.promise(() => contracts.token())} --preset owner-changed`
     yield* add(owner)
     assert.include(files("silently")[0]!.text, "!announced.")

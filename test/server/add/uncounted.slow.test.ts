@@ -3,11 +3,11 @@ import { Effect } from "effect"
 import { maxUint256 } from "viem"
 import { ACCOUNT } from "../../support/anvil.ts"
 import { PLANS, provider } from "../../support/plans.ts"
-import { startWorld } from "./world.ts"
+import { startProject } from "./project.ts"
 
 it.live("add takes the alarms, but nothing that may flood, if its backtest runs out of time", () =>
   Effect.gen(function* () {
-    const { node, contracts, token, setNetwork, add, files } = yield* startWorld()
+    const { node, contracts, token, setNetwork, add, files } = yield* startProject()
     const safe = yield* Effect.promise(async () => {
       for (let i = 0; i < 30; i++) await contracts.send(token, "approve(address,uint256)", ACCOUNT, maxUint256)
       return contracts.safe("1.4.1")

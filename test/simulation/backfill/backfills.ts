@@ -7,7 +7,7 @@ import { emissionsOf, type Hit, hitsOf } from "../oracle.ts"
 import type { Round } from "../schedule.ts"
 import { DEEPEST, monitorDefinition, MONITORS, type MonitorSetup, type SinkSetup, SINKS } from "../setup.ts"
 import { waitAsItFalls } from "../waits.ts"
-import type { World } from "../world.ts"
+import type { Simulation } from "../simulation.ts"
 
 /*
  * `--backfills` creates a monitor before each round that kills, stops, replaces, pauses, rewinds or reorganises, and
@@ -33,12 +33,12 @@ const FIRST_LOG = 2 ** 20
 export const isBackfilled = (monitor: string): boolean => monitor.startsWith(PREFIX)
 
 /** Waits for as long as a backfill advances, and returns all of them. */
-export const untilBackfillsEnd = Effect.fnUntraced(function* (world: World, { parts }: Life) {
+export const untilBackfillsEnd = Effect.fnUntraced(function* (simulation: Simulation, { parts }: Life) {
   const backfills = Effect.orDie(parts!.resources.backfills)
   let blocksLeft = Infinity
   const haveEnded = Effect.map(backfills, (all) => {
     const running = all.filter(({ state }) => state === "RUNNING")
-    blocksLeft = running.reduce((sum, { next }) => sum + 1 + world.chain.head.number - next, 0)
+    blocksLeft = running.reduce((sum, { next }) => sum + 1 + simulation.chain.head.number - next, 0)
     return running.length === 0
   })
   yield* waitAsItFalls(haveEnded, () => blocksLeft, STALL_MS)
@@ -46,10 +46,11 @@ export const untilBackfillsEnd = Effect.fnUntraced(function* (world: World, { pa
 })
 
 /** Like `untilBackfillsEnd`, but each must have succeeded. */
-export const finishBackfills = Effect.fnUntraced(function* (world: World, life: Life) {
-  const all = yield* untilBackfillsEnd(world, life)
+export const finishBackfills = Effect.fnUntraced(function* (simulation: Simulation, life: Life) {
+  const all = yield* untilBackfillsEnd(simulation, life)
   for (const job of all)
-    if (job.state !== "DONE" || job.error !== null) world.violation(`a backfill is not done: ${JSON.stringify(job)}`)
+    if (job.state !== "DONE" || job.error !== null)
+      simulation.violation(`a backfill is not done: ${JSON.stringify(job)}`)
   return all
 })
 
@@ -70,11 +71,16 @@ export class Backfills {
   }
 
   /** Starts a backfill, and returns the round with a trigger that is within it. */
-  readonly before = Effect.fnUntraced(function* (this: Backfills, world: World, driver: Driver, round: Round) {
+  readonly before = Effect.fnUntraced(function* (
+    this: Backfills,
+    simulation: Simulation,
+    driver: Driver,
+    round: Round,
+  ) {
     const monitor = this.monitors[this.#started.size]
-    if (monitor === undefined || !KINDS.has(round.event._tag) || world.minted < 1) return round
+    if (monitor === undefined || !KINDS.has(round.event._tag) || simulation.minted < 1) return round
     const random = this.#random
-    const from = random.between(0, Math.max(0, world.minted - 2 * DEEPEST))
+    const from = random.between(0, Math.max(0, simulation.minted - 2 * DEEPEST))
     this.#started.set(monitor, from)
     yield* driver.change("add a monitor", ({ resources }) => resources.putMonitor(monitorDefinition(monitor)))
     yield* driver.change(`backfill ${monitor.id} from ${from}`, ({ resources }) =>
@@ -85,14 +91,18 @@ export class Backfills {
   })
 
   /** Each sink holds the matches up to the end of its backfill, in order. The feed has all, each once. */
-  readonly check = Effect.fnUntraced(function* (this: Backfills, world: World, { parts }: Life) {
+  readonly check = Effect.fnUntraced(function* (this: Backfills, simulation: Simulation, { parts }: Life) {
     const views = yield* parts!.resources.monitors
     const jobs = yield* parts!.resources.backfills
     for (const [monitor, from] of this.#started) {
       const { id } = monitor
       const end = views.find((view) => view.id === id)!.effectiveFrom!
       const isLive = ({ block, index }: Hit) => (block - end.primary || FIRST_LOG + index - end.secondary) > 0
-      const hits = hitsOf(monitor, world.chain.canonicalLogs(1), (block) => world.chain.at(block)!.timestamp * 1000)
+      const hits = hitsOf(
+        monitor,
+        simulation.chain.canonicalLogs(1),
+        (block) => simulation.chain.at(block)!.timestamp * 1000,
+      )
       const keysOf = (part: ReadonlyArray<Hit>) =>
         emissionsOf(monitor, part).flatMap((all) => all.map(({ key }) => key))
       const past = keysOf(hits.filter((hit) => hit.block >= from && !isLive(hit)))
@@ -104,11 +114,11 @@ export class Backfills {
           ...found.filter((key) => !due.includes(key)).map((key) => `not due: ${key}`),
         ]
         if (differences.length === 0 && found.join() !== due.join()) differences.push("repeated or out of order")
-        for (const text of differences) world.violation(`the backfill of ${id}, in ${where}: ${text}`)
+        for (const text of differences) simulation.violation(`the backfill of ${id}, in ${where}: ${text}`)
       }
       compare(
         "its sink",
-        Array.from(world.receivers.get(id)!.held.values(), ({ key }) => key),
+        Array.from(simulation.receivers.get(id)!.held.values(), ({ key }) => key),
         [...past, ...reached],
       )
       const { items } = yield* parts!.feed.matches({ monitor: id, first: 1000, after: null })

@@ -15,7 +15,7 @@ import { dueTo } from "../checks.ts"
 import { ACTIONS } from "../ledger.ts"
 import { keyOf } from "../oracle.ts"
 import type { Content } from "../receivers.ts"
-import type { World } from "../world.ts"
+import type { Simulation } from "../simulation.ts"
 import { Depths } from "./depths.ts"
 import { ACTION_WAIT, ADDED, lagsOf, type Wait, WAITING_MONITORS, WAITING_SINKS } from "./setup.ts"
 
@@ -28,7 +28,7 @@ export class WaitingRecipients {
   readonly random: Random
   /** Whether the operator has added the monitor `ADDED`. */
   hasAdded = false
-  readonly #world: World
+  readonly #simulation: Simulation
   readonly #depths: Depths
   /** The wait of each recipient. During an edit it has two, and the last is the new one. */
   readonly #waits = new Map<string, ReadonlyArray<Wait>>([
@@ -44,11 +44,11 @@ export class WaitingRecipients {
   /** What the action holds, by the id of the match. */
   readonly #credited = new Map<string, { readonly key: string }>()
 
-  constructor(world: World) {
-    this.#world = world
-    this.random = new Random(world.seed, "confirmations")
-    this.#depths = new Depths(world.chain, lagsOf(world.seed))
-    world.chain.watch(() => this.#allow())
+  constructor(simulation: Simulation) {
+    this.#simulation = simulation
+    this.random = new Random(simulation.seed, "confirmations")
+    this.#depths = new Depths(simulation.chain, lagsOf(simulation.seed))
+    simulation.chain.watch(() => this.#allow())
   }
 
   #allow(): void {
@@ -72,7 +72,7 @@ export class WaitingRecipients {
 
   /** Notes that a backup is taken of a database that will be lost. Orphaned matches are retracted by then. */
   doubtMatches(): void {
-    const { chain } = this.#world
+    const { chain } = this.#simulation
     for (const [id, { number, hash }] of this.#blocks) if (chain.at(number)?.hash === hash) this.#doubtful.add(id)
   }
 
@@ -81,7 +81,7 @@ export class WaitingRecipients {
     const learn = (matches: ReadonlyArray<Pick<NewMatch, "id" | "payload">>) => {
       for (const { id, payload } of matches) this.#blocks.set(id, JSON.parse(payload).event.block)
     }
-    const pages = new Random(this.#world.seed, "pages")
+    const pages = new Random(this.#simulation.seed, "pages")
     return {
       ...storage,
       mint: (owner, input) => (learn(input.matches), storage.mint(owner, input)),
@@ -91,7 +91,9 @@ export class WaitingRecipients {
       },
       rewind: (owner, depth) =>
         Effect.tap(storage.rewind(owner, depth), ({ gap }) =>
-          Effect.sync(() => gap !== null && this.#world.violation("a fork within the wait counts as a journal gap")),
+          Effect.sync(
+            () => gap !== null && this.#simulation.violation("a fork within the wait counts as a journal gap"),
+          ),
         ),
       releaseConfirmed: (owner, page) =>
         storage.releaseConfirmed(owner, { ...page, limit: pages.pick([2, 5, 13, page.limit]) }),
@@ -107,15 +109,15 @@ export class WaitingRecipients {
 
   #checkMatch(recipient: string, { number, hash }: typeof Block.Type): void {
     if (this.#allowed.has(`${recipient} ${hash}`)) return
-    const { chain } = this.#world
+    const { chain } = this.#simulation
     const where = chain.at(number)?.hash === hash ? `at head ${chain.head.number}` : "which is orphaned"
-    this.#world.violation(`${recipient}: got a match of the unconfirmed block ${number}, ${where}`)
+    this.#simulation.violation(`${recipient}: got a match of the unconfirmed block ${number}, ${where}`)
   }
 
   #checkRetraction(recipient: string, match: string): void {
     const block = this.#blocks.get(match)
     if (this.#allowed.has(`${recipient} ${block?.hash}`) || this.#doubtful.has(match)) return
-    this.#world.violation(`${recipient}: got a retraction from block ${block?.number}, which was never confirmed`)
+    this.#simulation.violation(`${recipient}: got a retraction from block ${block?.number}, which was never confirmed`)
   }
 
   /** The action. Its ledger is outside the database, as that of a sink is, so a restore does not set it back. */
@@ -126,7 +128,7 @@ export class WaitingRecipients {
     timeoutMs: 20_000,
     run: ({ event: { type, matchId, monitor, payload }, matches }) =>
       Effect.map(matches.state(matchId), (state) => {
-        this.#world.log(`the action gets ${type} ${matchId.slice(0, 8)} of block ${payload.block.number}`)
+        this.#simulation.log(`the action gets ${type} ${matchId.slice(0, 8)} of block ${payload.block.number}`)
         if (type === "match") this.#checkMatch(ACTIONS, payload.block)
         else this.#checkRetraction(ACTIONS, matchId)
         if (state?.canonical !== true) this.#credited.delete(matchId)
@@ -138,9 +140,9 @@ export class WaitingRecipients {
   /** How the recipients differ from the confirmed chain. They may also hold canonical matches that were confirmed earlier. */
   get differences(): ReadonlyArray<string> {
     return [...this.#waits].flatMap(([recipient, waits]) => {
-      const held = recipient === ACTIONS ? this.#credited : this.#world.receivers.get(recipient)!.held
+      const held = recipient === ACTIONS ? this.#credited : this.#simulation.receivers.get(recipient)!.held
       const keys = new Set(Array.from(held.values(), ({ key }) => key))
-      const emissions = dueTo(this.#world, recipient).filter(([hit]) => this.hasAdded || hit!.monitor !== ADDED.id)
+      const emissions = dueTo(this.#simulation, recipient).filter(([hit]) => this.hasAdded || hit!.monitor !== ADDED.id)
       const newest = this.#depths.newestConfirmed(waits.at(-1)!)
       const confirmed = emissions.filter((hits) => hits.at(-1)!.block <= newest).flat()
       const canonical = new Set(emissions.flat().map(({ key }) => key))

@@ -9,7 +9,7 @@ import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { Random } from "../../../server/devnet/simulated/random.ts"
 import { addressOf, TRANSFER } from "../../../server/devnet/simulated/transfer.ts"
-import { startWorld } from "../../plugins/sources/evm-rpc/head-first/world.ts"
+import { startFollower } from "../../plugins/sources/evm-rpc/head-first/follower.ts"
 import { monitorOf } from "../../plugins/sources/evm-rpc/state/watch.ts"
 import { CREATED, FACTORY } from "../../support/factory.ts"
 import { hitsOf, keyOf } from "../oracle.ts"
@@ -55,31 +55,31 @@ const gapsIn = (warning: string | null) =>
 /** Plays a seed. Returns whether the network has skipped any block. */
 export const play = Effect.fnUntraced(function* (seed: number, head_first: boolean) {
   const random = new Random(seed, "gaps")
-  const world = yield* startWorld({
+  const follower = yield* startFollower({
     plan: PLANS[seed % PLANS.length]!,
     config: { head_first, confirmations: random.pick([0, 2]) },
     state: (_, { number }) => valueAt(number),
     monitors: MONITORS,
   })
-  const { chain, node, receiver } = world
+  const { chain, node, receiver } = follower
   const logs = (block: number) => (random.chance(0.2) ? nextLogsOfFactory(random, block) : [])
   // The first sample must be confirmed.
-  yield* world.pass(36)
+  yield* follower.pass(36)
   const first = chain.head.number + 1
-  const gapsNow = Effect.map(world.shown, ({ warning }) => gapsIn(warning))
+  const gapsNow = Effect.map(follower.shown, ({ warning }) => gapsIn(warning))
   let hasSkipped = false
 
   for (let round = 0; round < ROUNDS; round++) {
     const asleep = chain.head.number
     const night = () => void chain.mine(random.pick([10, 200, LONGEST - 100, LONGEST - 100]), logs)
-    yield* random.chance(0.5) ? world.restart(night) : Effect.sync(night)
+    yield* random.chance(0.5) ? follower.restart(night) : Effect.sync(night)
     // Forks strike during the catch-up, right after the skip, and during the recheck.
     for (let step = 0; step < 3; step++) {
-      yield* world.pass(random.pick([3, 14, 35]))
+      yield* follower.pass(random.pick([3, 14, 35]))
       hasSkipped ||= (yield* gapsNow).length > 0
       const depth = random.pick([0, 0, 1, 5, chain.head.number - asleep + 3])
       if (depth > 0) chain.reorg(Math.min(depth, chain.head.number - first), { length: depth + 1, logs })
-      else if (random.chance(0.3)) yield* world.restart()
+      else if (random.chance(0.3)) yield* follower.restart()
     }
   }
 
@@ -93,8 +93,8 @@ export const play = Effect.fnUntraced(function* (seed: number, head_first: boole
     )
   const held = (monitor: string) => receiver.of(monitor).map(({ block, log }) => keyOf(monitor, block.hash, log.index))
   const settle = Effect.andThen(
-    Effect.suspend(() => world.reach(chain.head.number + 3)),
-    world.pass(5),
+    Effect.suspend(() => follower.reach(chain.head.number + 3)),
+    follower.pass(5),
   )
 
   if (head_first) {
@@ -119,13 +119,15 @@ export const play = Effect.fnUntraced(function* (seed: number, head_first: boole
 
   // The operator adds a node without limits.
   node.faults.clear()
-  yield* world.resources().putNetwork({ ...world.network, config: { ...world.network.config, max_block_range: 999 } })
+  yield* follower
+    .resources()
+    .putNetwork({ ...follower.network, config: { ...follower.network.config, max_block_range: 999 } })
   yield* settle
-  yield* world.until(
+  yield* follower.until(
     "every gap is read",
     Effect.map(gapsNow, ({ length }) => length === 0),
   )
-  yield* world.pass(40)
+  yield* follower.pass(40)
   for (const monitor of WATCHED) {
     const keys = expected(monitor).map(({ key }) => key)
     if (head_first) assert.deepStrictEqual(held(monitor.id).toSorted(), keys.toSorted())

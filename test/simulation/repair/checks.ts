@@ -4,7 +4,7 @@ import { checkHeld, dueTo } from "../checks.ts"
 import type { Driver } from "../drive.ts"
 import { ACTIONS, readLedger } from "../ledger.ts"
 import { becomesQuiet } from "../waits.ts"
-import type { World } from "../world.ts"
+import type { Simulation } from "../simulation.ts"
 import { correctMistakes, leaveJournal, startRepair } from "./operator.ts"
 import { BOOKS, DEPOSITS, GUIDE } from "./setup.ts"
 
@@ -14,19 +14,19 @@ const NO_EXCUSE = { missing: () => false, phantom: () => false }
 
 /** Backfills the whole chain, and waits until all is delivered. */
 const repair = Effect.fnUntraced(function* (
-  world: World,
+  simulation: Simulation,
   driver: Driver,
   input: { readonly sinks: ReadonlyArray<string>; readonly sendUnknown?: boolean; readonly again?: boolean },
 ) {
   yield* startRepair(driver, { from: 0, ...input })
-  const [job] = yield* finishBackfills(world, driver.life)
-  yield* becomesQuiet(world, driver.life)
-  world.log(`the repair sent ${job!.matches} matches, and left out ${job!.unknownCount} as unknown`)
+  const [job] = yield* finishBackfills(simulation, driver.life)
+  yield* becomesQuiet(simulation, driver.life)
+  simulation.log(`the repair sent ${job!.matches} matches, and left out ${job!.unknownCount} as unknown`)
   return job!
 })
 
 /** The table of the guide's receiver, in the same form as a simulated receiver's. */
-const readGuide = ({ repairs, receivers }: World) =>
+const readGuide = ({ repairs, receivers }: Simulation) =>
   Effect.map(repairs!.guide.deposits, (rows) => {
     const { known, setup } = receivers.get(GUIDE)!
     return {
@@ -36,54 +36,55 @@ const readGuide = ({ repairs, receivers }: World) =>
   })
 
 /** Sets the guide's ledger back to its last backup. A backfill with `again` must make it equal to the chain. */
-const restoreGuide = Effect.fnUntraced(function* (world: World, driver: Driver) {
-  const { guide, prunesMatches } = world.repairs!
+const restoreGuide = Effect.fnUntraced(function* (simulation: Simulation, driver: Driver) {
+  const { guide, prunesMatches } = simulation.repairs!
   // Pruned retractions cannot be repeated.
   if (prunesMatches) return
   yield* guide.restore
-  const receiver = world.receivers.get(GUIDE)!
+  const receiver = simulation.receivers.get(GUIDE)!
   receiver.expectsRepeats = true
-  const { retractions } = yield* repair(world, driver, { sinks: [GUIDE], again: true })
+  const { retractions } = yield* repair(simulation, driver, { sinks: [GUIDE], again: true })
   receiver.expectsRepeats = false
-  world.log(`the restored ledger got ${retractions} retractions again`)
-  checkHeld(world, yield* readGuide(world), NO_EXCUSE)
+  simulation.log(`the restored ledger got ${retractions} retractions again`)
+  checkHeld(simulation, yield* readGuide(simulation), NO_EXCUSE)
 })
 
 /** The operator corrects everything long afterwards, and follows the guide. Each ledger must then have each payment once. */
-export const repairAndCheck = Effect.fnUntraced(function* (world: World, driver: Driver) {
-  const { releaseHeld, prunesMatches } = world.repairs!
-  const [books, guide] = [world.receivers.get(BOOKS)!, world.receivers.get(GUIDE)!]
+export const repairAndCheck = Effect.fnUntraced(function* (simulation: Simulation, driver: Driver) {
+  const { releaseHeld, prunesMatches } = simulation.repairs!
+  const [books, guide] = [simulation.receivers.get(BOOKS)!, simulation.receivers.get(GUIDE)!]
   const { sinks } = DEPOSITS
-  yield* untilBackfillsEnd(world, driver.life)
-  yield* leaveJournal(world, driver)
+  yield* untilBackfillsEnd(simulation, driver.life)
+  yield* leaveJournal(simulation, driver)
   yield* correctMistakes(driver)
 
   const [had, told] = [new Set(books.held.keys()), books.accepted.length]
-  const { unknown, unknownCount, problems } = yield* repair(world, driver, { sinks })
+  const { unknown, unknownCount, problems } = yield* repair(simulation, driver, { sinks })
   for (const { id } of books.accepted.slice(told))
-    if (had.has(id.split("-")[0]!)) world.violation(`the repair sent ${id} to a sink that had it`)
-  if (!prunesMatches && unknownCount > 0) world.violation(`${unknownCount} matches are unknown, but none is pruned`)
-  if (unknownCount > 0 && problems.length === 0) world.violation("the repair does not report its unknown matches")
+    if (had.has(id.split("-")[0]!)) simulation.violation(`the repair sent ${id} to a sink that had it`)
+  if (!prunesMatches && unknownCount > 0)
+    simulation.violation(`${unknownCount} matches are unknown, but none is pruned`)
+  if (unknownCount > 0 && problems.length === 0) simulation.violation("the repair does not report its unknown matches")
   for (const holder of [books, guide, yield* readLedger(driver.life.parts!.ledger!)]) {
     const listed = new Set(unknown.filter(({ sink }) => sink === holder.setup.id).map(({ block }) => block))
-    checkHeld(world, holder, { ...NO_EXCUSE, missing: ({ block }) => listed.has(block) })
+    checkHeld(simulation, holder, { ...NO_EXCUSE, missing: ({ block }) => listed.has(block) })
   }
 
   const sent = () => books.accepted.length + guide.accepted.length
   const before = sent()
-  const again = yield* repair(world, driver, { sinks })
-  if (again.matches > 0 || sent() > before) world.violation(`a second repair sent ${again.matches} matches`)
+  const again = yield* repair(simulation, driver, { sinks })
+  if (again.matches > 0 || sent() > before) simulation.violation(`a second repair sent ${again.matches} matches`)
 
   if (unknownCount > 0) {
     // These two key on the match's id, so a new life may come without a retraction of the old one.
     guide.missedRetraction = true
-    const last = yield* repair(world, driver, { sinks: [GUIDE, ACTIONS], sendUnknown: true })
-    if (last.unknownCount > 0) world.violation(`sendUnknown has left out ${last.unknownCount} matches`)
-    if (last.matches > 0) world.log(SENT_UNKNOWN)
-    checkHeld(world, yield* readLedger(driver.life.parts!.ledger!), NO_EXCUSE)
+    const last = yield* repair(simulation, driver, { sinks: [GUIDE, ACTIONS], sendUnknown: true })
+    if (last.unknownCount > 0) simulation.violation(`sendUnknown has left out ${last.unknownCount} matches`)
+    if (last.matches > 0) simulation.log(SENT_UNKNOWN)
+    checkHeld(simulation, yield* readLedger(driver.life.parts!.ledger!), NO_EXCUSE)
   }
   yield* releaseHeld
-  checkHeld(world, yield* readGuide(world), NO_EXCUSE)
-  yield* restoreGuide(world, driver)
-  world.log(`the ledgers should hold ${dueTo(world, GUIDE).length} payments`)
+  checkHeld(simulation, yield* readGuide(simulation), NO_EXCUSE)
+  yield* restoreGuide(simulation, driver)
+  simulation.log(`the ledgers should hold ${dueTo(simulation, GUIDE).length} payments`)
 })

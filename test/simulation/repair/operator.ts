@@ -8,7 +8,7 @@ import { calm } from "../moods.ts"
 import type { Round } from "../schedule.ts"
 import { JOURNAL_DEPTH, monitorDefinition, type MonitorSetup, TOKENS } from "../setup.ts"
 import { becomesQuiet, comesTrue, quietMs } from "../waits.ts"
-import type { World } from "../world.ts"
+import type { Simulation } from "../simulation.ts"
 import { DEPOSITS, ROUTE } from "./setup.ts"
 
 type Edit = (resources: Resources["Service"], random: Random) => Effect.Effect<unknown, { readonly message: string }>
@@ -34,40 +34,40 @@ export const startRepair = (driver: Driver, input: Parameters<Resources["Service
   driver.change(`backfill ${JSON.stringify(input)}`, ({ resources }) => resources.backfillMonitor(DEPOSITS.id, input))
 
 /** Mines until all that happened so far has left the journal, and waits until that is pruned. */
-export const leaveJournal = Effect.fnUntraced(function* (world: World, driver: Driver) {
-  world.moods = calm
-  mine(world, world.repairs!.random, JOURNAL_DEPTH + 5)
-  yield* becomesQuiet(world, driver.life)
-  const prunings = () => world.points.counts.get("prune:after") ?? 0
+export const leaveJournal = Effect.fnUntraced(function* (simulation: Simulation, driver: Driver) {
+  simulation.moods = calm
+  mine(simulation, simulation.repairs!.random, JOURNAL_DEPTH + 5)
+  yield* becomesQuiet(simulation, driver.life)
+  const prunings = () => simulation.points.counts.get("prune:after") ?? 0
   const before = prunings()
   const isPruned = Effect.sync(() => prunings() > before + 1)
-  if (!(yield* comesTrue(isPruned, quietMs(world)))) world.violation("the journal is not pruned")
+  if (!(yield* comesTrue(isPruned, quietMs(simulation)))) simulation.violation("the journal is not pruned")
 })
 
 /** Rewinds beyond the journal. Old matches get a second life, or stay retracted if the monitor is wrong just now. */
-export const rewindFar = Effect.fnUntraced(function* (world: World, driver: Driver) {
-  const { random, prunesMatches, guide } = world.repairs!
-  yield* leaveJournal(world, driver)
+export const rewindFar = Effect.fnUntraced(function* (simulation: Simulation, driver: Driver) {
+  const { random, prunesMatches, guide } = simulation.repairs!
+  yield* leaveJournal(simulation, driver)
   yield* guide.backUp
   // Pruned matches cannot be retracted, and the operator heeds that.
   if (!prunesMatches) yield* driver.rewind(JOURNAL_DEPTH + random.between(10, 80))
 })
 
 /** Makes a mistake, or corrects all and starts a repair. Returns the round, which then strikes within the repair. */
-export const operate = Effect.fnUntraced(function* (world: World, driver: Driver, round: Round) {
-  const { random, releaseHeld, guide } = world.repairs!
+export const operate = Effect.fnUntraced(function* (simulation: Simulation, driver: Driver, round: Round) {
+  const { random, releaseHeld, guide } = simulation.repairs!
   // A fork may then retract what the backup holds.
   if (round.event._tag === "Chain") yield* guide.backUp
   if (random.chance(0.3)) yield* releaseHeld
-  if (world.minted < 1 || random.chance(0.6)) {
+  if (simulation.minted < 1 || random.chance(0.6)) {
     const [what, edit] = random.pick(MISTAKES)
     yield* driver.change(what, ({ resources }) => edit(resources, random))
     return round
   }
-  world.moods = calm
-  yield* untilBackfillsEnd(world, driver.life)
+  simulation.moods = calm
+  yield* untilBackfillsEnd(simulation, driver.life)
   yield* correctMistakes(driver)
   const sinks = random.shuffle(ROUTE.sinks).slice(random.between(0, 2))
-  yield* startRepair(driver, { from: random.between(0, world.minted - 1), sinks })
+  yield* startRepair(driver, { from: random.between(0, simulation.minted - 1), sinks })
   return { ...round, trigger: { point: `mintLate:${random.pick(["before", "after"])}`, passing: random.between(1, 3) } }
 })

@@ -24,7 +24,7 @@ import type { GuideReceiver } from "../../support/guide-receiver.ts"
  * complete. In the other seeds, the guide's ledger is last set back to an earlier backup, and repaired with `again`.
  */
 
-/** The state of a world whose operator makes mistakes and repairs them. */
+/** The state of a simulation whose operator makes mistakes and repairs them. */
 export class Repairs {
   readonly random: Random
   readonly guide: GuideReceiver

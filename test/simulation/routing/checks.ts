@@ -7,7 +7,7 @@ import type { History } from "../rules/history.ts"
 import { readRuleMatch } from "../rules/matches.ts"
 import { NETWORK } from "../setup.ts"
 import { comesTrue, isQuiet, quietMs } from "../waits.ts"
-import type { World } from "../world.ts"
+import type { Simulation } from "../simulation.ts"
 import type { Placed, Routing } from "./routing.ts"
 import { DESTINATIONS, FLEETING, PAGER, ROUTED_ALERTS, ROUTED_MONITORS, ROUTED_PLAIN, ROUTED_SINKS } from "./setup.ts"
 import { isListed, isRouted, isSilenced, type Moment, type Period } from "./timeline.ts"
@@ -41,24 +41,26 @@ const getsAnyResolution = (routing: Routing, sink: string, { monitor, alert }: P
   routing.timeline.during(stored).some((moment) => isListed(moment, monitor, sink))
 
 /** Checks a delivery as it arrives, because a later retraction would hide it. */
-export const checkArrival = (world: World, sink: string, content: Content): void => {
-  const routing = world.routing!
+export const checkArrival = (simulation: Simulation, sink: string, content: Content): void => {
+  const routing = simulation.routing!
   const isRetraction = content.kind === "retracted"
   const id = isRetraction ? content.match : content.members.at(-1)!.id
   const match = routing.matches.get(id)!
   // The block of a retracted member does not say when its emission was complete.
-  if (isRetraction && world.gated.has(match.monitor)) return
+  if (isRetraction && simulation.gated.has(match.monitor)) return
   const periodsOf = ({ block }: Placed) => routing.stored.get(block)!.slice(isRetraction ? 0 : -1)
   const first = routing.matches.get(match.alert?.id ?? id)!
   if (periodsOf(first).some((stored) => mayGet(routing, sink, first, stored, routing.now()))) return
   if (first !== match && periodsOf(match).some((stored) => getsAnyResolution(routing, sink, match, stored))) return
-  world.violation(`${sink}: got the ${content.kind} ${id} of ${match.monitor} ${match.block}, which was not for it`)
+  simulation.violation(
+    `${sink}: got the ${content.kind} ${id} of ${match.monitor} ${match.block}, which was not for it`,
+  )
 }
 
 /** Checks the list of the critical matches that a silence has held back, as it arrives. */
-export const checkList = (world: World, sink: string, id: string): void => {
-  if (DESTINATIONS.includes(sink)) world.routing!.lists.add(id)
-  else world.violation(`${sink}: got the list of a silence, although it is no destination`)
+export const checkList = (simulation: Simulation, sink: string, id: string): void => {
+  if (DESTINATIONS.includes(sink)) simulation.routing!.lists.add(id)
+  else simulation.violation(`${sink}: got the list of a silence, although it is no destination`)
 }
 
 interface Canonical extends Placed {
@@ -69,20 +71,24 @@ interface Canonical extends Placed {
 }
 
 /** The canonical matches of the routed monitors. The chain says which they are, and the feed adds their ids. */
-const readCanonical = Effect.fnUntraced(function* (world: World, { parts }: Life) {
+const readCanonical = Effect.fnUntraced(function* (simulation: Simulation, { parts }: Life) {
   const shown = new Map<string, ReadonlyArray<any>>()
   for (const monitor of ROUTED_MONITORS) {
     const { items } = yield* Effect.orDie(parts!.feed.matches({ network: NETWORK, monitor, first: 1000, after: null }))
     const matches = items.map(({ match }) => match)
     if (new Set(matches.map(({ id }) => id)).size < matches.length)
-      world.violation(`the feed repeats one of ${monitor}`)
+      simulation.violation(`the feed repeats one of ${monitor}`)
     shown.set(monitor, matches)
   }
   const plain = ROUTED_PLAIN.flatMap((monitor) => {
     const ids = new Map(
       shown.get(monitor.id)!.map(({ id, event }) => [keyOf(monitor.id, event.block.hash, event.log.index), id]),
     )
-    const hits = hitsOf(monitor, world.chain.canonicalLogs(1), (block) => world.chain.at(block)!.timestamp * 1000)
+    const hits = hitsOf(
+      monitor,
+      simulation.chain.canonicalLogs(1),
+      (block) => simulation.chain.at(block)!.timestamp * 1000,
+    )
     return emissionsOf(monitor, hits).flatMap((emission) => {
       const { block, key: last } = emission.at(-1)!
       return emission.map(({ key }): Canonical => ({
@@ -97,18 +103,23 @@ const readCanonical = Effect.fnUntraced(function* (world: World, { parts }: Life
   const alerts = ROUTED_ALERTS.flatMap((monitor) => {
     const matches = shown.get(monitor.id)!.map(readRuleMatch)
     if (monitor !== FLEETING)
-      for (const text of differences(matches, monitor.expected(world.chain, {} as History)))
-        world.violation(`the feed of ${monitor.id}: ${text}`)
+      for (const text of differences(matches, monitor.expected(simulation.chain, {} as History)))
+        simulation.violation(`the feed of ${monitor.id}: ${text}`)
     return matches.map((match): Canonical => ({ ...match, incident: match.alert!.id }))
   })
   return [...plain, ...alerts]
 })
 
 /** How a sink, and for the pager PagerDuty, differs from what it should hold. */
-function* wrongAt(world: World, sink: string, canonical: ReadonlyArray<Canonical>, counts: Record<string, number>) {
-  const routing = world.routing!
+function* wrongAt(
+  simulation: Simulation,
+  sink: string,
+  canonical: ReadonlyArray<Canonical>,
+  counts: Record<string, number>,
+) {
+  const routing = simulation.routing!
   const now = routing.now()
-  const { held } = world.receivers.get(sink)!
+  const { held } = simulation.receivers.get(sink)!
   const resolutions = new Map(
     canonical.filter(({ alert }) => alert?.status === "resolved").map((it) => [it.incident, it]),
   )
@@ -147,16 +158,18 @@ function* wrongAt(world: World, sink: string, canonical: ReadonlyArray<Canonical
 }
 
 /** Compares the routed sinks with the oracle. Alerts whose silence has just ended get time to arrive. */
-export const checkRouting = Effect.fnUntraced(function* (world: World, life: Life) {
-  const canonical = yield* readCanonical(world, life)
+export const checkRouting = Effect.fnUntraced(function* (simulation: Simulation, life: Life) {
+  const canonical = yield* readCanonical(simulation, life)
   let wrong: ReadonlyArray<string> = []
   let counts: Record<string, number> = {}
-  const isRight = Effect.map(isQuiet(world, life), (isDone) => {
+  const isRight = Effect.map(isQuiet(simulation, life), (isDone) => {
     counts = {}
-    wrong = ROUTED_SINKS.flatMap(({ id }) => Array.from(wrongAt(world, id, canonical, counts), (it) => `${id}: ${it}`))
+    wrong = ROUTED_SINKS.flatMap(({ id }) =>
+      Array.from(wrongAt(simulation, id, canonical, counts), (it) => `${id}: ${it}`),
+    )
     return isDone && wrong.length === 0
   })
-  yield* comesTrue(isRight, world.mutant === null ? quietMs(world) : 0)
-  world.log(`routing: ${JSON.stringify(counts)}, ${world.routing!.pagerDuty.open.size} open incidents`)
-  for (const text of wrong) world.violation(text)
+  yield* comesTrue(isRight, simulation.mutant === null ? quietMs(simulation) : 0)
+  simulation.log(`routing: ${JSON.stringify(counts)}, ${simulation.routing!.pagerDuty.open.size} open incidents`)
+  for (const text of wrong) simulation.violation(text)
 })

@@ -6,7 +6,7 @@ import type { Parts } from "../life.ts"
 import { calm } from "../moods.ts"
 import { NETWORK } from "../setup.ts"
 import { waitWhile } from "../waits.ts"
-import type { World } from "../world.ts"
+import type { Simulation } from "../simulation.ts"
 import { routedDefinition } from "./routing.ts"
 import { DESTINATIONS, FLEETING, ROUTED_MONITORS, ROUTED_SINKS } from "./setup.ts"
 import type { Config, Selection } from "./timeline.ts"
@@ -29,7 +29,7 @@ type Edit = { [Kind in keyof Config]: { kind: Kind; id: string; value: Config[Ki
 const someOf = <A>(random: Random, all: ReadonlyArray<A>, least = 1): Array<A> =>
   random.shuffle(all).slice(0, random.between(least, all.length))
 
-/** Every selection names its monitors or a label, so that the world's other monitors keep their sinks. */
+/** Every selection names its monitors or a label, so that the simulation's other monitors keep their sinks. */
 const selectionOf = (random: Random): Selection => ({
   ...(random.chance(0.3) ? { labels: { team: random.pick(TEAMS) } } : { monitors: someOf(random, ROUTED_MONITORS, 3) }),
   ...(random.chance(0.3) && { severity: someOf(random, SEVERITIES, 2) }),
@@ -80,8 +80,8 @@ const request = (
 }
 
 /** Repeats an edit until a runtime confirms it, and starts another if one is killed meanwhile. */
-const apply = Effect.fnUntraced(function* (world: World, driver: Driver, draw: (now: number) => Edit) {
-  const { timeline, now } = world.routing!
+const apply = Effect.fnUntraced(function* (simulation: Simulation, driver: Driver, draw: (now: number) => Edit) {
+  const { timeline, now } = simulation.routing!
   let edit = draw(now())
   const { kind, id } = edit
   const before = timeline.current[kind][id]
@@ -95,21 +95,21 @@ const apply = Effect.fnUntraced(function* (world: World, driver: Driver, draw: (
       Effect.match({ onSuccess: () => "done", onFailure: ({ _tag }) => _tag }),
       Effect.raceFirst(Effect.as(died, "killed")),
     )
-    world.log(`${outcome} at ${new Date(now()).toISOString()}: ${JSON.stringify(edit)}`)
+    simulation.log(`${outcome} at ${new Date(now()).toISOString()}: ${JSON.stringify(edit)}`)
     if (outcome === "done" || outcome === "NotFound") return timeline.confirm(now())
     // The silence has expired before it was stored, or the monitor has a backlog.
     if (outcome !== "killed") edit = { kind, id, value: kind === "monitors" ? before : undefined } as Edit
   }
-  world.violation(`could not apply ${JSON.stringify(edit)}`)
+  simulation.violation(`could not apply ${JSON.stringify(edit)}`)
 })
 
 /** Changes routes, silences and monitors while new blocks are being read. */
-export const editRouting = Effect.fnUntraced(function* (world: World, driver: Driver) {
-  const { random } = world.routing!
-  mine(world, random, random.between(1, 4))
+export const editRouting = Effect.fnUntraced(function* (simulation: Simulation, driver: Driver) {
+  const { random } = simulation.routing!
+  mine(simulation, random, random.between(1, 4))
   for (let left = random.between(1, 3); left > 0; left--) {
     yield* waitWhile(() => true, random.between(0, 20))
-    yield* apply(world, driver, (now) => random.pick(Object.values(DRAWS))(random, now))
+    yield* apply(simulation, driver, (now) => random.pick(Object.values(DRAWS))(random, now))
   }
 })
 
@@ -120,22 +120,23 @@ export const UNSILENCING = ["change", "mintLate", "settle", "deliver"].flatMap((
 ])
 
 /** Silences everything for some blocks, ends all silences, and kills the runtime at a point if it gets there. */
-export const endSilences = Effect.fnUntraced(function* (world: World, driver: Driver, point: string | null) {
-  const { random } = world.routing!
-  const remove = (id: string) => apply(world, driver, () => ({ kind: "silences", id, value: undefined }))
-  world.log(`round: end silences, and kill at ${point}`)
-  world.moods = calm
+export const endSilences = Effect.fnUntraced(function* (simulation: Simulation, driver: Driver, point: string | null) {
+  const { random } = simulation.routing!
+  const remove = (id: string) => apply(simulation, driver, () => ({ kind: "silences", id, value: undefined }))
+  simulation.log(`round: end silences, and kill at ${point}`)
+  simulation.moods = calm
   const value = (now: number) => ({ match: {}, until: new Date(now + DAY).toISOString() })
-  yield* apply(world, driver, (now) => ({ kind: "silences", id: "all", value: value(now) }))
+  yield* apply(simulation, driver, (now) => ({ kind: "silences", id: "all", value: value(now) }))
   for (const id of SILENCES) yield* remove(id)
-  mine(world, random, random.between(8, 16))
-  yield* waitWhile(() => world.minted < world.confirmed.number, PATIENCE_MS.read)
+  mine(simulation, random, random.between(8, 16))
+  yield* waitWhile(() => simulation.minted < simulation.confirmed.number, PATIENCE_MS.read)
   if (point === null) return yield* remove("all")
   const { life } = driver
-  world.points.arm({ point, passing: 1 }, () => life.die())
+  simulation.points.arm({ point, passing: 1 }, () => life.die())
   yield* remove("all")
   yield* waitWhile(() => !life.isOver, PATIENCE_MS.act)
-  world.points.disarm()
-  if (random.chance(0.5)) happen(world, random, { _tag: "Reorg", depth: random.between(2, 15), longer: 1, same: false })
+  simulation.points.disarm()
+  if (random.chance(0.5))
+    happen(simulation, random, { _tag: "Reorg", depth: random.between(2, 15), longer: 1, same: false })
   if (driver.life.isOver) yield* Effect.andThen(driver.life.bury, driver.start)
 })

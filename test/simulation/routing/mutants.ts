@@ -2,14 +2,14 @@ import { Effect } from "effect"
 import type { Driver } from "../drive.ts"
 import type { Mutant } from "../mutants.ts"
 import { mine } from "../chain-events.ts"
-import type { World } from "../world.ts"
+import type { Simulation } from "../simulation.ts"
 import { endSilences } from "./edits.ts"
 
 /** They need alerts that outlast a silence, and no faults. */
-const silencesOnly = Effect.fnUntraced(function* (world: World, driver: Driver) {
+const silencesOnly = Effect.fnUntraced(function* (simulation: Simulation, driver: Driver) {
   yield* driver.start
-  for (let i = 0; i < 4; i++) yield* endSilences(world, driver, null)
-  mine(world, world.routing!.random, 10)
+  for (let i = 0; i < 4; i++) yield* endSilences(simulation, driver, null)
+  mine(simulation, simulation.routing!.random, 10)
 })
 
 const ROUTED = { needsRouting: true, script: silencesOnly }

@@ -45,7 +45,7 @@ export const routedDefinition = (id: string, traits: Traits) => {
   }
 }
 
-/** The routes and silences of a world. It watches the runtimes only to learn when each block was stored. */
+/** The routes and silences of a simulation. It watches the runtimes only to learn when each block was stored. */
 export class Routing {
   readonly timeline = new Timeline(INITIAL)
   readonly random: Random

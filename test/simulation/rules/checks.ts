@@ -4,7 +4,7 @@ import type { Life } from "../life.ts"
 import type { Member } from "../receivers.ts"
 import { NETWORK } from "../setup.ts"
 import { isQuiet, quietMs, comesTrue } from "../waits.ts"
-import type { World } from "../world.ts"
+import type { Simulation } from "../simulation.ts"
 import type { Expected } from "./expected.ts"
 import type { History } from "./history.ts"
 import { EDITED, LISTS, type RuleMonitor, RULES_SINK } from "./monitors.ts"
@@ -27,14 +27,15 @@ import { checkMoreRules } from "./more-rules.ts"
  */
 
 /** Waits until all blocks are read again for the changes of lists. Only a new batch closes a mark. */
-export const finishLists = Effect.fnUntraced(function* (world: World, life: Life) {
+export const finishLists = Effect.fnUntraced(function* (simulation: Simulation, life: Life) {
   const isFinished = Effect.gen(function* () {
-    if (!(yield* isQuiet(world, life))) return false
+    if (!(yield* isQuiet(simulation, life))) return false
     const marks = yield* Effect.orDie(life.storage!.listMarks([NETWORK], 0, 10_000))
-    if (marks.some(({ isOpen }) => isOpen)) world.chain.mine(1)
+    if (marks.some(({ isOpen }) => isOpen)) simulation.chain.mine(1)
     return marks.every(({ isOpen, since }) => !isOpen && since === null)
   })
-  if (!(yield* comesTrue(isFinished, quietMs(world)))) world.violation("the changes of lists are not finished")
+  if (!(yield* comesTrue(isFinished, quietMs(simulation))))
+    simulation.violation("the changes of lists are not finished")
 })
 
 export function* differences(held: ReadonlyArray<Member>, expected: ReadonlyArray<Expected>) {
@@ -83,26 +84,33 @@ function* wrongAlerts(monitor: RuleMonitor, held: ReadonlyArray<Member>, history
  *
  * @param feed the matches of these monitors in the feed
  */
-export const checkRules = Effect.fnUntraced(function* (world: World, life: Life, feed: ReadonlyArray<MatchView>) {
-  const { monitors, history, quotes } = world.rules!
+export const checkRules = Effect.fnUntraced(function* (
+  simulation: Simulation,
+  life: Life,
+  feed: ReadonlyArray<MatchView>,
+) {
+  const { monitors, history, quotes } = simulation.rules!
   quotes?.check()
-  const { held } = world.receivers.get(RULES_SINK.id)!
+  const { held } = simulation.receivers.get(RULES_SINK.id)!
   for (const monitor of monitors) {
     const own = [...held.values()].filter((match) => match.monitor === monitor.id)
-    const expected = monitor.expected(world.chain, history).filter(({ block }) => block <= world.confirmed.number)
-    world.log(`${monitor.id}: ${own.length} matches, ${expected.filter((it) => !it.isOptional).length} required`)
+    const expected = monitor
+      .expected(simulation.chain, history)
+      .filter(({ block }) => block <= simulation.confirmed.number)
+    simulation.log(`${monitor.id}: ${own.length} matches, ${expected.filter((it) => !it.isOptional).length} required`)
     const observed = own.filter(({ alert }) => alert?.reason === undefined)
     for (const text of [...differences(observed, expected), ...wrongAlerts(monitor, own, history)])
-      world.violation(`${monitor.id}: ${text}`)
+      simulation.violation(`${monitor.id}: ${text}`)
   }
-  if (world.hasMoreRules) yield* checkMoreRules(world, life, feed)
+  if (simulation.hasMoreRules) yield* checkMoreRules(simulation, life, feed)
   const unseen = new Map(held)
   for (const { id } of feed)
-    if (!unseen.delete(id)) world.violation(`the feed shows ${held.get(id)?.key ?? id} too often`)
-  for (const { monitor, key } of unseen.values()) world.violation(`${monitor}: the feed does not show ${key}`)
+    if (!unseen.delete(id)) simulation.violation(`the feed shows ${held.get(id)?.key ?? id} too often`)
+  for (const { monitor, key } of unseen.values()) simulation.violation(`${monitor}: the feed does not show ${key}`)
   const lists = yield* life.parts!.resources.lists
   for (const id of Object.keys(LISTS)) {
     const values = lists.find((list) => list.id === id)?.values()
-    if (values?.toSorted().join() !== history.members(id).toSorted().join()) world.violation(`${id} holds ${values}`)
+    if (values?.toSorted().join() !== history.members(id).toSorted().join())
+      simulation.violation(`${id} holds ${values}`)
   }
 })

@@ -5,7 +5,7 @@ import type { Driver } from "../drive.ts"
 import type { Parts } from "../life.ts"
 import { JOURNAL_DEPTH } from "../setup.ts"
 import { waitWhile } from "../waits.ts"
-import type { World } from "../world.ts"
+import type { Simulation } from "../simulation.ts"
 import type { Edit } from "./history.ts"
 import { EDITED, edited, LIMITS, ruleDefinition } from "./monitors.ts"
 import { ACCOUNTS } from "./traffic.ts"
@@ -18,16 +18,17 @@ export const EDIT_KINDS: ReadonlyArray<EditKind> = ["deposits", "deposits", "own
 /** How long a change waits for the source to read ahead, in real ms. A paused network never does. */
 const READ_AHEAD_MS = 500
 
-const drawEdit = (world: World, random: Random, kind: EditKind): Edit | null => {
-  const { history, monitors } = world.rules!
+const drawEdit = (simulation: Simulation, random: Random, kind: EditKind): Edit | null => {
+  const { history, monitors } = simulation.rules!
   if (kind === "monitor") {
     const [limit, remove] = [random.pick(LIMITS), history.members(EDITED.id)]
     return monitors.includes(EDITED) ? { subject: EDITED.id, add: remove.includes(limit) ? [] : [limit], remove } : null
   }
   if (kind === "since") {
-    if (world.providers?.lineup.gates === false) return null
+    if (simulation.providers?.lineup.gates === false) return null
     const back = random.between(0, random.chance(0.2) ? JOURNAL_DEPTH + 30 : 20)
-    const since = world.chain.at(Math.max(0, world.chain.head.number - back))!.timestamp + random.between(-1, 1)
+    const since =
+      simulation.chain.at(Math.max(0, simulation.chain.head.number - back))!.timestamp + random.between(-1, 1)
     return { subject: "deposits", add: [random.pick(ACCOUNTS)], remove: [], since }
   }
   const values = random.shuffle(ACCOUNTS).slice(0, random.between(1, 2))
@@ -42,13 +43,18 @@ const request = ({ resources }: Parts, { subject, add, remove, since }: Edit): E
     : resources.changeList(subject, { add, remove, since: since === undefined ? undefined : new Date(since * 1000) })
 
 /** Makes a random edit. If the runtime is killed meanwhile, the history has the edit exactly if it was committed. */
-export const edit = Effect.fnUntraced(function* (world: World, driver: Driver, random: Random, kind: EditKind) {
-  const rules = world.rules!
-  const drawn = drawEdit(world, random, kind)
+export const edit = Effect.fnUntraced(function* (
+  simulation: Simulation,
+  driver: Driver,
+  random: Random,
+  kind: EditKind,
+) {
+  const rules = simulation.rules!
+  const drawn = drawEdit(simulation, random, kind)
   if (drawn === null) return
   if (kind !== "monitor" && random.chance(0.4)) {
     rules.minting.closeUnsafe()
-    mine(world, random, random.between(2, 6))
+    mine(simulation, random, random.between(2, 6))
     yield* waitWhile(() => !rules.hasReadAhead && !driver.life.isOver, READ_AHEAD_MS)
   }
   rules.requested = drawn

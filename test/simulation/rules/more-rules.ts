@@ -1,7 +1,7 @@
 import { Effect, Predicate, Stream } from "effect"
 import type { MatchView } from "../../../core/definitions/views.ts"
 import type { Life } from "../life.ts"
-import type { World } from "../world.ts"
+import type { Simulation } from "../simulation.ts"
 import { INSIDE_TRANSACTIONS } from "./inside-transactions.ts"
 import { EDITED, ruleDefinition, type RuleMonitor } from "./monitors.ts"
 import { MORE_GATES } from "./more-gates.ts"
@@ -30,14 +30,14 @@ const textOf = ({ id, cursor, event, alert, sum }: MatchView, hasFaultyNodes: bo
  * edge does not tell a receiver its block.
  */
 export const checkMoreRules = Effect.fnUntraced(function* (
-  world: World,
+  simulation: Simulation,
   { parts }: Life,
   feed: ReadonlyArray<MatchView>,
 ) {
-  const { history, monitors } = world.rules!
+  const { history, monitors } = simulation.rules!
   const played = monitors.filter(isConstant)
-  const placed = (match: MatchView) => textOf(match, world.providers !== null)
-  const to = world.confirmed.number
+  const placed = (match: MatchView) => textOf(match, simulation.providers !== null)
+  const to = simulation.confirmed.number
   const definitions = played.map((monitor) => ruleDefinition(monitor))
   const items = yield* Stream.runCollect(parts!.resources.backtest(definitions, { from: 1, to }))
   const tested = items.flatMap((item) => (item._tag === "BacktestMatch" ? [item.match] : []))
@@ -47,12 +47,12 @@ export const checkMoreRules = Effect.fnUntraced(function* (
     const live = new Set(shown.map(placed))
     const again = new Set(tested.filter((match) => match.monitor === monitor).map(placed))
     for (const text of live.symmetricDifference(again))
-      world.violation(`${monitor}: only ${live.has(text) ? "the feed" : "a backtest"} has ${text}`)
+      simulation.violation(`${monitor}: only ${live.has(text) ? "the feed" : "a backtest"} has ${text}`)
     const due = rule
-      .expected(world.chain, history)
+      .expected(simulation.chain, history)
       .filter(({ text, block }) => text.includes("reminder") && block <= to)
     const came = shown.filter(({ alert }) => alert?.reminder !== undefined).map(({ cursor }) => cursor.primary)
     if (came.join() !== due.map(({ block }) => block).join())
-      world.violation(`${monitor}: reminders came in the blocks ${came}, not in ${due.map(({ block }) => block)}`)
+      simulation.violation(`${monitor}: reminders came in the blocks ${came}, not in ${due.map(({ block }) => block)}`)
   }
 })

@@ -50,12 +50,12 @@ export const RULE_MUTANTS: ReadonlyArray<Mutant> = [
     name: "a rollback does not lower what a key has seen",
     ...killedAt("rewind:before", "invalidate:after"),
     shows: /^(low|silent|unanswered|each-low|edited): lost/,
-    storage: (storage, life, world) =>
+    storage: (storage, life, simulation) =>
       alteredStates((state) => {
         let { primary } = state.seen
-        while (world.takenBack.hasAny(primary + 1, primary + 1)) primary++
+        while (simulation.takenBack.hasAny(primary + 1, primary + 1)) primary++
         return { ...state, seen: { ...state.seen, primary } }
-      })(storage, life, world),
+      })(storage, life, simulation),
   },
   {
     name: "an absence is due when its window has only just ended",

@@ -1,7 +1,7 @@
 import { once } from "node:events"
 import { evmFunction } from "../../../plugins/sources/evm-rpc/index.ts"
 import { Random } from "../../../server/devnet/simulated/random.ts"
-import type { World } from "../world.ts"
+import type { Simulation } from "../simulation.ts"
 import { balanceAt } from "./events.ts"
 import { functionMonitors } from "./function-monitors.ts"
 import { RULES_SINK, VAULT } from "./monitors.ts"
@@ -20,10 +20,10 @@ export class Quotes {
   readonly #answered: Array<string> = []
   readonly #delivered = new Map<string, number>()
   readonly #blocks = new Set<string>()
-  readonly #world: World
+  readonly #simulation: Simulation
 
-  constructor(world: World) {
-    this.#world = world
+  constructor(simulation: Simulation) {
+    this.#simulation = simulation
   }
 
   /** Their oracles need the values that `check` collects. */
@@ -32,30 +32,30 @@ export class Quotes {
   readonly plugin = evmFunction({
     signature: "function quote(address account) returns (uint256)",
     run: async ([account], { block, client, signal }): Promise<bigint> => {
-      const world = this.#world
+      const simulation = this.#simulation
       // Only a block's first run fails, so that no read is given up and every match is required.
-      const luck = this.#blocks.has(block.hash) ? 1 : new Random(world.seed, block.hash).next()
+      const luck = this.#blocks.has(block.hash) ? 1 : new Random(simulation.seed, block.hash).next()
       this.#blocks.add(block.hash)
       if (luck < 0.03) {
-        world.log(`quote hangs in ${block.number}`)
+        simulation.log(`quote hangs in ${block.number}`)
         await once(signal, "abort")
         return BigInt(this.#answered.push("a run that was given up") - 1)
       }
       if (luck < 0.1) return -1n
       if (luck < 0.3) throw new Error("simulated")
-      const known = world.chain.byHash(block.hash)
+      const known = simulation.chain.byHash(block.hash)
       const isRight =
         account.toLowerCase() !== VAULT.toLowerCase() ||
         !known ||
         (await client.getBalance({ address: account })) === balanceAt(known, VAULT)
-      world.log(`quote answers ${this.#answered.length} for ${block.number} ${questionOf(block, account)}`)
+      simulation.log(`quote answers ${this.#answered.length} for ${block.number} ${questionOf(block, account)}`)
       return BigInt(this.#answered.push(isRight ? questionOf(block, account) : "the state of another block") - 1)
     },
   })
 
   /** Checks every value that was ever delivered, also in matches that were retracted since. */
   check(): void {
-    const matches = this.#world.receivers.get(RULES_SINK.id)!.accepted.map(({ body }) => JSON.parse(body))
+    const matches = this.#simulation.receivers.get(RULES_SINK.id)!.accepted.map(({ body }) => JSON.parse(body))
     for (const { type, monitor, event } of matches) {
       if (type !== "match" || !this.monitors.some(({ id }) => id === monitor)) continue
       // The event of an absence is made by its gate, and has no reads.
@@ -66,8 +66,8 @@ export class Quotes {
         this.#delivered.set(question, first)
         const place = `${monitor}: block ${block.number} ${question}`
         if (this.#answered[value] !== question)
-          this.#world.violation(`${place} has the answer to ${this.#answered[value] ?? "nothing"}`)
-        else if (value !== first) this.#world.violation(`${place} has two values, ${first} and ${value}`)
+          this.#simulation.violation(`${place} has the answer to ${this.#answered[value] ?? "nothing"}`)
+        else if (value !== first) this.#simulation.violation(`${place} has two values, ${first} and ${value}`)
       }
     }
   }

@@ -5,7 +5,7 @@ import type { MintInput } from "../../../core/storage/storage.ts"
 import { deferralOf, DEFERRED } from "../../../plugins/sources/evm-rpc/deferred/stored.ts"
 import type { Life } from "../life.ts"
 import { NETWORK } from "../setup.ts"
-import type { World } from "../world.ts"
+import type { Simulation } from "../simulation.ts"
 import { type Edit, History } from "./history.ts"
 import { EDITED, LIMITS, LISTS, RULE_MONITORS, type RuleMonitor } from "./monitors.ts"
 import { readsOther } from "./other-reads.ts"
@@ -27,7 +27,7 @@ const followsEdits = ({ id, keys, isReadAgain }: RuleMonitor) =>
 
 const START: Cursor = { primary: 0, secondary: 2 ** 31 - 1 }
 
-/** The monitors of a world with rules. It watches the runtimes to record how far they were at each change. */
+/** The monitors of a simulation with rules. It watches the runtimes to record how far they were at each change. */
 export class Rules {
   readonly monitors: ReadonlyArray<RuleMonitor>
   readonly history: History
@@ -52,22 +52,22 @@ export class Rules {
   /** The lowest block with which a run has begun in that time. */
   #resumed = Infinity
   #emitted = 0
-  readonly #world: World
+  readonly #simulation: Simulation
 
-  constructor(world: World, hasFunctions: boolean) {
-    this.#world = world
-    this.history = new History(world.chain, { ...LISTS, [EDITED.id]: [LIMITS[0]] })
-    this.readsRanges = world.seed % 12 === 3
-    const hasTimes = world.providers?.lineup.gates ?? true
-    this.quotes = hasFunctions ? new Quotes(world) : null
+  constructor(simulation: Simulation, hasFunctions: boolean) {
+    this.#simulation = simulation
+    this.history = new History(simulation.chain, { ...LISTS, [EDITED.id]: [LIMITS[0]] })
+    this.readsRanges = simulation.seed % 12 === 3
+    const hasTimes = simulation.providers?.lineup.gates ?? true
+    this.quotes = hasFunctions ? new Quotes(simulation) : null
     const quoted = hasTimes ? this.quotes?.monitors : undefined
     const basic = quoted === undefined ? RULE_MONITORS : [...RULE_MONITORS.filter(followsEdits), ...quoted]
-    this.monitors = [...basic, ...(world.hasMoreRules ? MORE_RULES : [])].filter(
+    this.monitors = [...basic, ...(simulation.hasMoreRules ? MORE_RULES : [])].filter(
       ({ selector, gate }) =>
         !(this.readsRanges && "depth" in selector) &&
-        !(world.hasLateFinds && selector.kind === "event") &&
+        !(simulation.hasLateFinds && selector.kind === "event") &&
         // A log that a node returns without its transaction has no `logs`, and becomes a dead letter.
-        !(world.providers !== null && selector.kind === "event" && "logs" in selector) &&
+        !(simulation.providers !== null && selector.kind === "event" && "logs" in selector) &&
         (hasTimes || (gate === undefined && typeof selector["every"] !== "string" && !readsOther(selector))),
     )
   }
@@ -77,15 +77,15 @@ export class Rules {
   }
 
   get hasReadAhead(): boolean {
-    return this.#emitted > this.#world.minted
+    return this.#emitted > this.#simulation.minted
   }
 
   watchRun<S>(run: SourceRun<S>, life: Life): SourceRun<S> {
-    const world = this.#world
+    const simulation = this.#simulation
     const emit: typeof run.emit = (batch) =>
       Effect.suspend(() => {
         for (const { interest, cursor, hash } of deferralsIn(batch.records)) {
-          world.log(`${interest} is deferred at ${cursor.primary}`)
+          simulation.log(`${interest} is deferred at ${cursor.primary}`)
           this.deferred.add(`${interest} ${hash}`)
         }
         for (const { interest, next } of batch.deferred ?? []) {
@@ -94,9 +94,9 @@ export class Rules {
         }
         return run.emit(batch)
       })
-    if (world.owner !== life) return { ...run, emit }
+    if (simulation.owner !== life) return { ...run, emit }
     const { cursor } = run.resume
-    world.log(`a run begins after ${cursor.primary}:${cursor.secondary}`)
+    simulation.log(`a run begins after ${cursor.primary}:${cursor.secondary}`)
     this.#positions?.push(cursor)
     this.#resumed = Math.min(this.#resumed, nextBlock(cursor))
     for (const change of this.history.changes) {
@@ -118,7 +118,7 @@ export class Rules {
         Effect.suspend(() => {
           this.#emitted = Math.max(this.#emitted, batch.upTo.primary)
           for (const { interest, from, to, reason } of batch.skipped ?? [])
-            world.log(`${interest} skips ${from} to ${to}: ${reason}`)
+            simulation.log(`${interest} skips ${from} to ${to}: ${reason}`)
           return emit(batch)
         }),
     }
@@ -159,7 +159,7 @@ export class Rules {
 
   /** Records a change, and checks that its marks are where `minted` was at some moment of the commit. */
   #commit<A, E>(storage: Storage["Service"], edit: Edit, commit: Effect.Effect<A, E>) {
-    const world = this.#world
+    const simulation = this.#simulation
     const positions: Array<Cursor> = (this.#positions = [])
     this.#resumed = Infinity
     const notePosition = Effect.map(storage.pipeline(NETWORK), (row) => positions.push(row?.minted ?? START))
@@ -180,7 +180,7 @@ export class Rules {
       const { addsFrom = earliest, removesFrom = earliest } = mark ?? {}
       const fits = (minted: Cursor) => Math.max(1, removesFrom) === minted.primary + 1 && addsFrom <= nextBlock(minted)
       if (mark !== undefined && !positions.some(fits))
-        world.violation(
+        simulation.violation(
           `a change counts from ${addsFrom} and ${removesFrom}, but minted is ${JSON.stringify(positions)}`,
         )
       const from = Math.max(earliest, addsFrom, removesFrom - 1)
@@ -192,8 +192,8 @@ export class Rules {
         emitted: this.#emitted,
         deferredFrom,
       }
-      this.history.add({ ...change, highest: world.chain.head.number + 1 })
-      world.log(`committed: ${JSON.stringify(change)}`)
+      this.history.add({ ...change, highest: simulation.chain.head.number + 1 })
+      simulation.log(`committed: ${JSON.stringify(change)}`)
       return result
     }).pipe(Effect.ensuring(Effect.sync(() => (this.#positions = null))))
   }

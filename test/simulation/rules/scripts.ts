@@ -4,7 +4,7 @@ import { happen, mine } from "../chain-events.ts"
 import type { Driver } from "../drive.ts"
 import { calm } from "../moods.ts"
 import { waitWhile } from "../waits.ts"
-import type { World } from "../world.ts"
+import type { Simulation } from "../simulation.ts"
 import { edit, EDIT_KINDS, type EditKind } from "./edits.ts"
 
 /** The durable steps that change samples, lists or gates, and what makes a runtime take each. */
@@ -36,52 +36,57 @@ export const killPoints = (seed: number): ReadonlyArray<string> =>
   )
 
 /** Leads the runtime to a point, kills it there, and starts another. It is a violation if the point is not reached. */
-export const killAt = Effect.fnUntraced(function* (world: World, driver: Driver, random: Random, point: string) {
+export const killAt = Effect.fnUntraced(function* (
+  simulation: Simulation,
+  driver: Driver,
+  random: Random,
+  point: string,
+) {
   const { life } = driver
   const cause = CAUSES[point.split(":")[0]!]!
   const reorganise = () =>
-    happen(world, random, { _tag: "Reorg", depth: random.between(4, 15), longer: 1, same: false })
-  world.log(`round: kill at ${point}`)
-  world.moods = calm
-  world.points.arm({ point, passing: 1 }, () => life.die())
+    happen(simulation, random, { _tag: "Reorg", depth: random.between(4, 15), longer: 1, same: false })
+  simulation.log(`round: kill at ${point}`)
+  simulation.moods = calm
+  simulation.points.arm({ point, passing: 1 }, () => life.die())
   for (let attempt = 0; attempt < ATTEMPTS && !life.isOver; attempt++) {
-    mine(world, random, random.between(1, 4))
+    mine(simulation, random, random.between(1, 4))
     if (cause !== "time")
-      yield* edit(world, driver, random, cause === "reorganisation" ? random.pick(EDIT_KINDS) : cause)
+      yield* edit(simulation, driver, random, cause === "reorganisation" ? random.pick(EDIT_KINDS) : cause)
     if (cause === "reorganisation") reorganise()
-    yield* waitWhile(() => !life.isOver && world.minted < world.confirmed.number, PATIENCE_MS.read)
+    yield* waitWhile(() => !life.isOver && simulation.minted < simulation.confirmed.number, PATIENCE_MS.read)
     yield* waitWhile(() => !life.isOver, cause === "time" ? PATIENCE_MS.time : PATIENCE_MS.follow)
   }
-  world.points.disarm()
-  if (!life.isOver) return world.violation(`the runtime never reached ${point}`)
+  simulation.points.disarm()
+  if (!life.isOver) return simulation.violation(`the runtime never reached ${point}`)
   yield* life.bury
   if (random.chance(0.4)) reorganise()
-  if (world.rules!.readsRanges && random.chance(0.25)) mine(world, random, random.between(70, 130))
+  if (simulation.rules!.readsRanges && random.chance(0.25)) mine(simulation, random, random.between(70, 130))
   yield* driver.start
 })
 
 /** A short script that replaces a seed's rounds. */
 export const killsOnly = (points: ReadonlyArray<string>) =>
-  Effect.fnUntraced(function* (world: World, driver: Driver) {
-    const random = new Random(world.seed, "script")
+  Effect.fnUntraced(function* (simulation: Simulation, driver: Driver) {
+    const random = new Random(simulation.seed, "script")
     yield* driver.start
     for (const point of points) {
-      mine(world, random, 10)
-      yield* waitWhile(() => world.minted < world.confirmed.number, PATIENCE_MS.read)
-      yield* killAt(world, driver, random, point)
+      mine(simulation, random, 10)
+      yield* waitWhile(() => simulation.minted < simulation.confirmed.number, PATIENCE_MS.read)
+      yield* killAt(simulation, driver, random, point)
     }
-    mine(world, random, 10)
+    mine(simulation, random, 10)
   })
 
 /** A script without kills, which would discard the blocks that were read ahead of a change. */
 export const editsOnly = (kind: EditKind, count: number) =>
-  Effect.fnUntraced(function* (world: World, driver: Driver) {
-    const random = new Random(world.seed, "script")
+  Effect.fnUntraced(function* (simulation: Simulation, driver: Driver) {
+    const random = new Random(simulation.seed, "script")
     yield* driver.start
     for (let i = 0; i < count; i++) {
-      mine(world, random, 3)
-      yield* waitWhile(() => world.minted < world.confirmed.number, PATIENCE_MS.read)
-      yield* edit(world, driver, random, kind)
+      mine(simulation, random, 3)
+      yield* waitWhile(() => simulation.minted < simulation.confirmed.number, PATIENCE_MS.read)
+      yield* edit(simulation, driver, random, kind)
     }
-    mine(world, random, 10)
+    mine(simulation, random, 10)
   })

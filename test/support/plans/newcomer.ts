@@ -14,9 +14,9 @@ import { watch } from "../../../server/cli/watch.ts"
 import { readSeeds } from "../../../server/seeds.ts"
 import { type Plan, type PlanName, startProvider } from "../plans.ts"
 import { temporaryFolder } from "../process.ts"
+import { type ChainName, type Deployment, PACES } from "./deployment.ts"
 import { PacedChain } from "./paced-chain.ts"
 import type { VirtualTime } from "./virtual-time.ts"
-import { type ChainName, PACES, type World } from "./world.ts"
 
 const LATENCY_MS = 60
 const SEEDS = "my-seeds"
@@ -26,9 +26,9 @@ export const startNode = Effect.fnUntraced(function* (
   time: Pick<VirtualTime, "now" | "delayRequest">,
   plan: PlanName | Plan,
   name: ChainName,
-  world: World,
+  deployment: Deployment,
 ) {
-  const chain = new PacedChain(PACES[name], world, time.now)
+  const chain = new PacedChain(PACES[name], deployment, time.now)
   const { url, meter } = yield* Effect.acquireRelease(
     Effect.promise(() => startProvider(plan, chain.serve, time.now, () => time.delayRequest(LATENCY_MS))),
     ({ stop }) => Effect.promise(stop),

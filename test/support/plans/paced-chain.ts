@@ -52,19 +52,19 @@ export class PacedChain extends ChainView {
   readonly #states: Array<{ readonly from: number; readonly of: number }>
   readonly #played = new Map<number, ReturnType<typeof withBloom>>()
 
-  /** @param world `usual` is in every block and changes no state. `base` is the block of anvil whose state has always held. */
+  /** @param deployment `usual` is in every block and changes no state. `base` is the block of anvil whose state has always held. */
   constructor(
     { chainId, blockMs, firstHead = 1_000_000 }: Pace,
-    world: { readonly url: string; readonly base: number; readonly usual: Contents },
+    deployment: { readonly url: string; readonly base: number; readonly usual: Contents },
     now: () => number,
   ) {
     super(chainId, [], new Map(), { safe: null, finalized: null, pool: new TransactionPool() })
-    this.#anvilUrl = world.url
+    this.#anvilUrl = deployment.url
     this.#blockMs = blockMs
     this.#now = now
     this.#genesisAt = Math.floor(now() / 1000) * 1000 - firstHead * blockMs
-    this.#usual = withBloom(world.usual)
-    this.#states = [{ from: 0, of: world.base }]
+    this.#usual = withBloom(deployment.usual)
+    this.#states = [{ from: 0, of: deployment.base }]
   }
 
   get #height(): number {

@@ -6,7 +6,7 @@ import { type Answer, respond } from "../../support/receiver.ts"
 import { waitFor, waitUntil } from "../../support/wait.ts"
 import { followOverSse, followOverWebSocket } from "../follow.ts"
 import { isSoak, seed } from "../../support/seed.ts"
-import { PUT_SINK, transfers } from "../simulated-world.ts"
+import { PUT_SINK, transfers } from "../pipeline.ts"
 import type { Takeover } from "./audit.ts"
 import { deliveryFaults } from "./checks.ts"
 import { deploy, type Member, monitorOf, PUT_MONITOR, SENDER } from "./deployment.ts"
@@ -49,21 +49,21 @@ const setUp = Effect.gen(function* () {
 
 const isReachable = ({ reachable }: { reachable: boolean }) => reachable
 
-type World = Effect.Success<typeof setUp>
+type Cluster = Effect.Success<typeof setUp>
 
 /** The first test starts the servers, and the others share them. */
-class Shared extends Context.Service<Shared, { readonly world: Effect.Effect<World, unknown> }>()("Shared") {}
+class Shared extends Context.Service<Shared, { readonly cluster: Effect.Effect<Cluster, unknown> }>()("Shared") {}
 
 const shared = Effect.gen(function* () {
-  return { world: yield* Effect.cached(Scope.provide(setUp, yield* Effect.scope)) }
+  return { cluster: yield* Effect.cached(Scope.provide(setUp, yield* Effect.scope)) }
 })
 
-const inWorld =
-  <Eff extends Effect.Effect<unknown, unknown, any>>(body: (world: World) => Generator<Eff, void, never>) =>
+const inCluster =
+  <Eff extends Effect.Effect<unknown, unknown, any>>(body: (cluster: Cluster) => Generator<Eff, void, never>) =>
   () =>
     Effect.flatMap(
-      Shared.use(({ world }) => world),
-      (world) => Effect.gen(() => body(world)).pipe(Effect.onError(() => Effect.sync(world.printLogs))),
+      Shared.use(({ cluster }) => cluster),
+      (cluster) => Effect.gen(() => body(cluster)).pipe(Effect.onError(() => Effect.sync(cluster.printLogs))),
     )
 
 const get = (server: Member, path: string) =>
@@ -88,7 +88,7 @@ const lanes = isSoak
 layer(Layer.effect(Shared, shared), { excludeTestServices: true })("a cluster of real servers", (it) => {
   it.effect(
     "shows the owners' state on a server that owns nothing, except in its metrics",
-    inWorld(function* ({ owner, other, idle }) {
+    inCluster(function* ({ owner, other, idle }) {
       const networksOf = (data: any, { address }: Member) =>
         data.servers.find((server: any) => server.address === address).networks
       yield* idle.until(
@@ -111,7 +111,7 @@ layer(Layer.effect(Shared, shared), { excludeTestServices: true })("a cluster of
 
   it.effect(
     "shows the errors of monitors and sinks that only other servers have",
-    inWorld(function* ({ idle, chain, sinkOf }) {
+    inCluster(function* ({ idle, chain, sinkOf }) {
       const event = "event Transfer(address indexed from, address indexed to, uint256 indexed id)"
       yield* idle.ask(PUT_MONITOR, {
         input: { ...monitorOf("wrong", "a", []), selector: { kind: "event", event, address: addressOf(1) } },
@@ -129,8 +129,8 @@ layer(Layer.effect(Shared, shared), { excludeTestServices: true })("a cluster of
 
   it.effect(
     "pauses, rewinds, resumes, rechecks and streams through a server that owns nothing",
-    inWorld(function* (world) {
-      const { idle, chain, caughtUp } = world
+    inCluster(function* (cluster) {
+      const { idle, chain, caughtUp } = cluster
       yield* caughtUp()
       const feed = yield* followOverWebSocket<any>(
         idle.url,
@@ -153,7 +153,7 @@ layer(Layer.effect(Shared, shared), { excludeTestServices: true })("a cluster of
       yield* feed.waitFor("the matches", () => count("MatchEmitted") === chain.canonicalLogs(1).length + rewound)
       yield* checkpoints.waitFor("the checkpoint", (items) => items.at(-1)?.cursor.primary === `${chain.head.number}`)
       yield* caughtUp()
-      assert.deepStrictEqual(deliveryFaults(world, "a"), [])
+      assert.deepStrictEqual(deliveryFaults(cluster, "a"), [])
 
       const { recheckNetwork } = yield* idle.ask(`mutation { recheckNetwork(id: "a", last: 2) { checked found } }`)
       assert.deepStrictEqual([Number(recheckNetwork.checked), recheckNetwork.found], [2, 0])
@@ -162,7 +162,7 @@ layer(Layer.effect(Shared, shared), { excludeTestServices: true })("a cluster of
 
   it.effect(
     "returns the owner's errors",
-    inWorld(function* ({ idle, owner }) {
+    inCluster(function* ({ idle, owner }) {
       for (const [code, operation] of [
         ["CONFLICT", `mutation { rewindNetwork(id: "a", to: { primary: "999" }) { id } }`],
         ["CONFLICT", `mutation { deleteNetwork(id: "a") }`],
@@ -180,7 +180,7 @@ layer(Layer.effect(Shared, shared), { excludeTestServices: true })("a cluster of
 
   it.effect(
     "has puts and list changes in effect when they return",
-    inWorld(function* ({ idle, owner, chain, sinkOf, caughtUp, sentTo }) {
+    inCluster(function* ({ idle, owner, chain, sinkOf, caughtUp, sentTo }) {
       yield* idle.ask(PUT_SINK, { input: sinkOf("listed") })
       yield* idle.ask(`mutation { putList(input: { id: "wallets", values: [] }) { id } }`)
       const input = { ...monitorOf("listed", "a", ["listed"]), predicate: `args.to in list("wallets")` }
@@ -206,7 +206,7 @@ layer(Layer.effect(Shared, shared), { excludeTestServices: true })("a cluster of
 
   it.effect(
     "replays and discards through a server that owns nothing, and deletes a sink that two owners use",
-    inWorld(function* ({ idle, owner, chain, answers, sinkOf, connected, caughtUp, sentTo }) {
+    inCluster(function* ({ idle, owner, chain, answers, sinkOf, connected, caughtUp, sentTo }) {
       answers["dead"] = respond(400)
       yield* idle.ask(PUT_SINK, { input: sinkOf("dead") })
       for (const id of ["a", "b"]) yield* idle.ask(PUT_MONITOR, { input: monitorOf(`dead-${id}`, id, ["dead"]) })
@@ -256,7 +256,7 @@ layer(Layer.effect(Shared, shared), { excludeTestServices: true })("a cluster of
 
   it.effect(
     "runs actions on every server, and streams their changes from any",
-    inWorld(function* ({ idle, servers, chain, answers, sentTo }) {
+    inCluster(function* ({ idle, servers, chain, answers, sentTo }) {
       answers["action"] = respond(503)
       const changes = yield* followOverWebSocket(
         idle.url,
@@ -273,7 +273,7 @@ layer(Layer.effect(Shared, shared), { excludeTestServices: true })("a cluster of
 
   it.effect(
     "answers requests while their network moves, and deletes another server's network",
-    inWorld(function* ({ idle, owner, other, servers }) {
+    inCluster(function* ({ idle, owner, other, servers }) {
       const moves = Effect.forEach([owner, other], ({ address }) => idle.ask(MOVE, { id: "b", to: address }))
       const request = idle.ask(`mutation { resumeNetwork(id: "b") { id } replayDeadLetters(network: "b") { failed } }`)
       yield* Effect.raceFirst(moves, Effect.forever(Effect.delay(request, 20)))
@@ -286,20 +286,20 @@ layer(Layer.effect(Shared, shared), { excludeTestServices: true })("a cluster of
 
   it.effect(
     `delivers the chain in order, with one writer per network, through ${lanes.flat().length} rounds of faults (seed ${seed})`,
-    inWorld(function* (world) {
-      const { idle, servers, chain, sql, watch, caughtUp } = world
+    inCluster(function* (cluster) {
+      const { idle, servers, chain, sql, watch, caughtUp } = cluster
       const networks = (isSoak ? "acdefg" : "acd").split("")
       yield* idle.ask(DRAIN, { address: idle.address, draining: false })
       yield* Effect.forEach(networks.slice(1), watch)
       // The deletions above have discarded rows from outside their owners, as they may.
       yield* sql("truncate audit_writes")
 
-      const { thaws, killedAt } = yield* playRounds(world, lanes)
+      const { thaws, killedAt } = yield* playRounds(cluster, lanes)
       chain.mine(1, transfers())
       for (const server of servers) if (!server.hasEnded()) yield* caughtUp(server)
 
       assert.deepStrictEqual(
-        networks.flatMap((network) => deliveryFaults(world, network, thaws)),
+        networks.flatMap((network) => deliveryFaults(cluster, network, thaws)),
         [],
       )
       // The test's own write shows that the triggers work.
@@ -316,7 +316,7 @@ layer(Layer.effect(Shared, shared), { excludeTestServices: true })("a cluster of
       assert.isAbove(takeovers.length, early.length, "a fault has outlasted a lease")
       const claims = yield* sql("select epoch from audit_claims")
       console.info(
-        `${chain.head.number} blocks, ${world.receiver.requests.length} requests, ${claims.length} claims: ` +
+        `${chain.head.number} blocks, ${cluster.receiver.requests.length} requests, ${claims.length} claims: ` +
           `${early.length} after a kill, ${takeovers.length - early.length} after a lease`,
       )
     }),

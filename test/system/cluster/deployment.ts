@@ -9,7 +9,7 @@ import { Client, postgres, POSTGRES_PASSWORD } from "../../support/postgres.ts"
 import { startServe } from "../../support/process.ts"
 import { startReceiver } from "../../support/receiver.ts"
 import { waitFor } from "../../support/wait.ts"
-import { PUT_NETWORK, PUT_SINK } from "../simulated-world.ts"
+import { PUT_NETWORK, PUT_SINK } from "../pipeline.ts"
 import { AUDIT } from "./audit.ts"
 import { startLink } from "./link.ts"
 

@@ -2,7 +2,7 @@ import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { waitFor } from "../../support/wait.ts"
 import { choices } from "../../support/seed.ts"
-import { transfers } from "../simulated-world.ts"
+import { transfers } from "../pipeline.ts"
 import type { Deployment, Member } from "./deployment.ts"
 import type { Cut } from "./link.ts"
 

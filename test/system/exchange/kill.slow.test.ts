@@ -7,7 +7,7 @@ import { temporaryFolder } from "../../support/process.ts"
 import { waitUntil } from "../../support/wait.ts"
 import { type Choices, choices, isSoak, seed } from "../../support/seed.ts"
 import { type Database, postgresDatabase, sqliteDatabase } from "./rows.ts"
-import { type Exchange, setUpExchange } from "./world.ts"
+import { type Exchange, setUpExchange } from "./set-up-exchange.ts"
 
 /** How often a runner is killed, over each database. */
 const KILLS = isSoak ? 200 : 3

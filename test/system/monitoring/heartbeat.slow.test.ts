@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, type Scope } from "effect"
-import { logs, makeWorld } from "../../core/storage/backup/world.ts"
+import { logs, makeInstallation } from "../../core/storage/backup/installation.ts"
 import { postgres } from "../../support/postgres.ts"
 import { startServe, temporaryFolder, writeFiles } from "../../support/process.ts"
 import { startReceiver } from "../../support/receiver.ts"
@@ -8,7 +8,7 @@ import { waitUntil } from "../../support/wait.ts"
 import { canMount, serveOnSmallDisks } from "./small-disks.ts"
 
 const makeSetting = Effect.gen(function* () {
-  const { chain, node, network, monitor } = yield* makeWorld
+  const { chain, node, network, monitor } = yield* makeInstallation
   const [seeds, watchdog] = [yield* temporaryFolder, yield* startReceiver()]
   yield* writeFiles(seeds, {
     "networks/net.json": { ...network, config: { ...network.config, poll_interval_ms: 1000 } },

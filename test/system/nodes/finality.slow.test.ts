@@ -1,7 +1,7 @@
 import { describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { omitsTags } from "../../../server/devnet/simulated/faults/heights.ts"
-import { makeWorld } from "./scenario.ts"
+import { makeNodePool } from "./scenario.ts"
 
 describe("a node that omits the finalized or safe block", () => {
   for (const [lineup, count, tag] of [
@@ -11,17 +11,17 @@ describe("a node that omits the finalized or safe block", () => {
   ] as const)
     it.live(`in some answers does not release unconfirmed blocks (${tag}, ${lineup})`, () =>
       Effect.gen(function* () {
-        const world = yield* makeWorld(count, { blocks: 200, config: { confirmations: tag } })
+        const pool = yield* makeNodePool(count, { blocks: 200, config: { confirmations: tag } })
         for (const confirmed of [20, 40]) {
-          world.chain[tag] = confirmed
-          const heal = world.nodes[0]!.misbehave(omitsTags(15))
+          pool.chain[tag] = confirmed
+          const heal = pool.nodes[0]!.misbehave(omitsTags(15))
           yield* Effect.scoped(
             Effect.gen(function* () {
-              const runtime = yield* world.start
-              yield* world.caughtUp(runtime)
-              world.reorganise(150)
-              world.chain[tag] = confirmed + 10
-              yield* world.caughtUp(runtime)
+              const runtime = yield* pool.start
+              yield* pool.caughtUp(runtime)
+              pool.reorganise(150)
+              pool.chain[tag] = confirmed + 10
+              yield* pool.caughtUp(runtime)
             }),
           )
           heal()
@@ -31,14 +31,14 @@ describe("a node that omits the finalized or safe block", () => {
 
   it.live("in every answer after a restart stops the network, with an error", () =>
     Effect.gen(function* () {
-      const world = yield* makeWorld(1, { blocks: 200, config: { confirmations: "finalized" } })
-      world.chain.finalized = 20
-      yield* Effect.scoped(Effect.flatMap(world.start, (runtime) => world.caughtUp(runtime)))
-      world.chain.finalized = null
-      const runtime = yield* world.start
-      yield* world.stopped(runtime, { before: 21, error: /finalized block any more.*set confirmations to a number/ })
-      world.chain.finalized = 30
-      yield* world.caughtUp(runtime)
+      const pool = yield* makeNodePool(1, { blocks: 200, config: { confirmations: "finalized" } })
+      pool.chain.finalized = 20
+      yield* Effect.scoped(Effect.flatMap(pool.start, (runtime) => pool.caughtUp(runtime)))
+      pool.chain.finalized = null
+      const runtime = yield* pool.start
+      yield* pool.stopped(runtime, { before: 21, error: /finalized block any more.*set confirmations to a number/ })
+      pool.chain.finalized = 30
+      yield* pool.caughtUp(runtime)
     }),
   )
 })

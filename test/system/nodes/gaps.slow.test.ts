@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { onBlocks } from "../../../server/devnet/simulated/faults/answers.ts"
 import { lacksBlock, nullRounds } from "../../../server/devnet/simulated/faults/heights.ts"
 import { omitsLogs, zeroBlooms } from "../../../server/devnet/simulated/faults/logs.ts"
-import { makeWorld, playLifecycle, scenario } from "./scenario.ts"
+import { makeNodePool, playLifecycle, scenario } from "./scenario.ts"
 import { PAYMENTS, type Traffic } from "./traffic.ts"
 
 /** Single heights, the first one among them, and a gap that is longer than a range. */
@@ -20,32 +20,32 @@ scenario("a chain with gaps in its block numbers", { chain, config, fault: nullR
 
 for (const [what, traffic] of Object.entries({ transactions: PAYMENTS, blocks: BLOCKS }))
   it.live(`${what} are read across gaps`, () =>
-    Effect.flatMap(makeWorld(1, { chain, config, traffic, blocks: 80 }), playLifecycle),
+    Effect.flatMap(makeNodePool(1, { chain, config, traffic, blocks: 80 }), playLifecycle),
   )
 
 it.live("the audit reads across gaps", () =>
   Effect.gen(function* () {
-    const world = yield* makeWorld(1, { chain, config: { ...config, audit: "receipts", confirmations: 4 } })
-    world.nodes[0]!.misbehave(nullRounds(), zeroBlooms(), omitsLogs(1, 0.3))
-    yield* world.caughtUp(yield* world.start)
+    const pool = yield* makeNodePool(1, { chain, config: { ...config, audit: "receipts", confirmations: 4 } })
+    pool.nodes[0]!.misbehave(nullRounds(), zeroBlooms(), omitsLogs(1, 0.3))
+    yield* pool.caughtUp(yield* pool.start)
   }),
 )
 
 it.live("a reorganisation may empty a height or fill one", () =>
   Effect.gen(function* () {
     const skipped = new Set<number>()
-    const world = yield* makeWorld(1, { blocks: 20, chain: { skips: (number) => skipped.has(number) } })
-    const runtime = yield* world.start
-    yield* world.caughtUp(runtime)
-    const before = world.held().length
+    const pool = yield* makeNodePool(1, { blocks: 20, chain: { skips: (number) => skipped.has(number) } })
+    const runtime = yield* pool.start
+    yield* pool.caughtUp(runtime)
+    const before = pool.held().length
     skipped.add(20)
-    world.reorganise(1, 1)
-    yield* world.caughtUp(runtime)
-    assert.isBelow(world.held().length, before)
+    pool.reorganise(1, 1)
+    yield* pool.caughtUp(runtime)
+    assert.isBelow(pool.held().length, before)
     skipped.clear()
-    world.reorganise(2, 2)
-    yield* world.caughtUp(runtime)
-    assert.strictEqual(world.held().length, before)
+    pool.reorganise(2, 2)
+    yield* pool.caughtUp(runtime)
+    assert.strictEqual(pool.held().length, before)
   }),
 )
 

@@ -11,7 +11,7 @@ import { countsSystemLogs, indexPerTransaction } from "../../../server/devnet/si
 import { transfer } from "../../../server/devnet/simulated/transfer.ts"
 import { waitUntil } from "../../support/wait.ts"
 import { omit } from "../../plugins/sources/evm-rpc/audit/omitting.ts"
-import { makeWorld, scenario } from "./scenario.ts"
+import { makeNodePool, scenario } from "./scenario.ts"
 import { TOKEN, type Traffic, TRANSFERS } from "./traffic.ts"
 
 const aloneStops = {
@@ -60,19 +60,19 @@ scenario("a node with crowded blooms", { blocks: 10, fault: crowdedBlooms })
 it.live("after a restart on a node that numbers differently, the audit delivers only what was missed", () =>
   Effect.gen(function* () {
     const logs = (block: number) => (block > 10 ? [] : [0, 1, 2].map((i) => transfer(TOKEN, 2, 3, 10 * block + i)))
-    const world = yield* makeWorld(2, { blocks: 9, traffic: { ...TRANSFERS, logs } })
-    const [first, second] = [world.nodes[0]!, world.nodes[1]!]
+    const pool = yield* makeNodePool(2, { blocks: 9, traffic: { ...TRANSFERS, logs } })
+    const [first, second] = [pool.nodes[0]!, pool.nodes[1]!]
     second.misbehave(countsSystemLogs(2))
     omit(first, 10)
     yield* Effect.scoped(
       Effect.gen(function* () {
-        yield* world.caughtUp(yield* world.start)
-        world.mine(5)
-        yield* waitUntil("all but one arrived", () => world.held().length === 29)
+        yield* pool.caughtUp(yield* pool.start)
+        pool.mine(5)
+        yield* waitUntil("all but one arrived", () => pool.held().length === 29)
       }),
     )
-    Object.assign(world.config, { urls: [second.url], audit: "receipts" })
-    yield* world.caughtUp(yield* world.start)
-    assert.lengthOf(world.held(), 30)
+    Object.assign(pool.config, { urls: [second.url], audit: "receipts" })
+    yield* pool.caughtUp(yield* pool.start)
+    assert.lengthOf(pool.held(), 30)
   }),
 )

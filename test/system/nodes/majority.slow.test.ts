@@ -5,7 +5,7 @@ import { drops } from "../../../server/devnet/simulated/faults/transport.ts"
 import type { SimulatedNode } from "../../../server/devnet/simulated/node.ts"
 import { networkNow, type Runtime } from "../../support/runtime.ts"
 import { waitFor } from "../../support/wait.ts"
-import { makeWorld, NETWORK, playLifecycle, scenario } from "./scenario.ts"
+import { makeNodePool, NETWORK, playLifecycle, scenario } from "./scenario.ts"
 
 const errorMatching = (runtime: Runtime, pattern: RegExp | null) =>
   waitFor(`the error matches ${pattern}`, networkNow(runtime, NETWORK), ({ error }) =>
@@ -26,10 +26,10 @@ const moreRequests = (node: SimulatedNode, count: number) => {
 
 /** A network that has read all 20 blocks of `count` good nodes. */
 const following = Effect.fnUntraced(function* (count: number) {
-  const world = yield* makeWorld(count, { blocks: 20 })
-  const runtime = yield* world.start
-  yield* world.caughtUp(runtime)
-  return { world, runtime, first: world.nodes[0]!, others: world.nodes.slice(1) }
+  const pool = yield* makeNodePool(count, { blocks: 20 })
+  const runtime = yield* pool.start
+  yield* pool.caughtUp(runtime)
+  return { pool, runtime, first: pool.nodes[0]!, others: pool.nodes.slice(1) }
 })
 
 scenario("a node on a fork of its own", { fault: () => ownFork(1, 80), lineups: ["after a good node"] })
@@ -38,63 +38,63 @@ describe("one of three nodes on a fork of its own", () => {
   for (const place of [0, 2])
     it.live(`is outvoted and named, through start, restart and reorganisation (URL ${place + 1})`, () =>
       Effect.gen(function* () {
-        const world = yield* makeWorld(3)
-        world.nodes[place]!.misbehave(ownFork(1, 80))
-        yield* errorMatching(yield* playLifecycle(world), outvoted(world.nodes[place]!))
-        const blocks = world.receiver.requests.flatMap(({ body }) => JSON.parse(body.toString()).event?.block ?? [])
-        assert.isTrue(blocks.every(({ hash }) => world.chain.byHash(hash) !== undefined))
+        const pool = yield* makeNodePool(3)
+        pool.nodes[place]!.misbehave(ownFork(1, 80))
+        yield* errorMatching(yield* playLifecycle(pool), outvoted(pool.nodes[place]!))
+        const blocks = pool.receiver.requests.flatMap(({ body }) => JSON.parse(body.toString()).event?.block ?? [])
+        assert.isTrue(blocks.every(({ hash }) => pool.chain.byHash(hash) !== undefined))
       }),
     )
 
   it.live("has its matches retracted when it forks while it is followed, and is used again when it agrees", () =>
     Effect.gen(function* () {
-      const { world, runtime, first } = yield* following(3)
+      const { pool, runtime, first } = yield* following(3)
       const heal = first.misbehave(ownFork(1, 0))
-      world.mine(8)
-      yield* world.caughtUp(runtime)
+      pool.mine(8)
+      yield* pool.caughtUp(runtime)
       yield* errorMatching(runtime, outvoted(first))
       heal()
       yield* errorMatching(runtime, null)
       const before = first.count("eth_getLogs")
-      world.mine(2)
-      yield* world.caughtUp(runtime)
+      pool.mine(2)
+      yield* pool.caughtUp(runtime)
       assert.isAbove(first.count("eth_getLogs"), before)
     }),
   )
 
   it.live("is outvoted although it is a block ahead", () =>
     Effect.gen(function* () {
-      const { world, runtime, first, others } = yield* following(3)
+      const { pool, runtime, first, others } = yield* following(3)
       first.misbehave(ownFork(1, 0))
-      world.mine(8)
+      pool.mine(8)
       for (const node of others) node.lag = 1
-      yield* world.caughtUp(runtime, 27)
+      yield* pool.caughtUp(runtime, 27)
     }),
   )
 
   it.live("is outvoted by nodes that lag", () =>
     Effect.gen(function* () {
-      const { world, runtime, first, others } = yield* following(3)
+      const { pool, runtime, first, others } = yield* following(3)
       first.misbehave(ownFork(1, 0))
-      world.mine(8)
+      pool.mine(8)
       for (const node of others) node.lag = 3
       yield* errorMatching(runtime, /the nodes disagree/)
-      world.mine(1)
-      yield* world.caughtUp(runtime, 26)
+      pool.mine(1)
+      yield* pool.caughtUp(runtime, 26)
     }),
   )
 
   it.live("is not followed while the other two are down", () =>
     Effect.gen(function* () {
-      const { world, runtime, first, others } = yield* following(3)
+      const { pool, runtime, first, others } = yield* following(3)
       first.misbehave(ownFork(1, 5))
       yield* errorMatching(runtime, outvoted(first))
       const heal = others.map((node) => node.misbehave(drops()))
-      world.mine(4)
+      pool.mine(4)
       yield* moreRequests(first, 2)
-      assert.deepStrictEqual(world.differences(20), [])
+      assert.deepStrictEqual(pool.differences(20), [])
       for (const one of heal) one()
-      yield* world.caughtUp(runtime)
+      yield* pool.caughtUp(runtime)
     }),
   )
 })
@@ -102,52 +102,52 @@ describe("one of three nodes on a fork of its own", () => {
 describe("two nodes on different forks", () => {
   it.live("keep the present fork, and the error says that it is a tie", () =>
     Effect.gen(function* () {
-      const { world, runtime, first, others } = yield* following(2)
+      const { pool, runtime, first, others } = yield* following(2)
       first.misbehave(ownFork(1, 5))
-      world.mine(4)
+      pool.mine(4)
       yield* errorMatching(runtime, new RegExp(`a tie: .* stays on the fork of 127.0.0.1:${others[0]!.port}`))
-      yield* world.caughtUp(runtime)
-      assert.isFalse(world.receiver.requests.some(({ body }) => body.includes("retracted")))
+      yield* pool.caughtUp(runtime)
+      assert.isFalse(pool.receiver.requests.some(({ body }) => body.includes("retracted")))
     }),
   )
 
   it.live("keep the present fork while its node is down", () =>
     Effect.gen(function* () {
-      const { world, runtime, first, others } = yield* following(2)
+      const { pool, runtime, first, others } = yield* following(2)
       const forked = others[0]!
       forked.misbehave(ownFork(1, 0))
-      world.mine(2)
+      pool.mine(2)
       yield* errorMatching(runtime, /a tie/)
-      world.mine(2)
+      pool.mine(2)
       yield* moreRequests(forked, 2)
-      yield* world.caughtUp(runtime)
+      yield* pool.caughtUp(runtime)
       first.misbehave(drops())
-      world.mine(4)
+      pool.mine(4)
       yield* moreRequests(forked, 3)
-      assert.deepStrictEqual(world.differences(24), [])
+      assert.deepStrictEqual(pool.differences(24), [])
     }),
   )
 
   it.live("leave the present fork when it has stopped growing and the other is longer", () =>
     Effect.gen(function* () {
-      const { world, runtime, first } = yield* following(2)
-      first.chain = world.chain.fork()
-      world.reorganise(3, 6)
-      yield* world.caughtUp(runtime)
+      const { pool, runtime, first } = yield* following(2)
+      first.chain = pool.chain.fork()
+      pool.reorganise(3, 6)
+      yield* pool.caughtUp(runtime)
     }),
   )
 })
 
 it.live("two nodes that stopped on a dead fork do not outvote the one that went on", () =>
   Effect.gen(function* () {
-    const { world, runtime, others } = yield* following(3)
-    const dead = world.chain.fork()
-    world.reorganise(3, 9)
-    yield* world.caughtUp(runtime)
+    const { pool, runtime, others } = yield* following(3)
+    const dead = pool.chain.fork()
+    pool.reorganise(3, 9)
+    yield* pool.caughtUp(runtime)
     for (const node of others) node.chain = dead
-    world.mine(2)
+    pool.mine(2)
     yield* errorMatching(runtime, /the nodes disagree/)
-    world.mine(2)
-    yield* world.caughtUp(runtime)
+    pool.mine(2)
+    yield* pool.caughtUp(runtime)
   }),
 )

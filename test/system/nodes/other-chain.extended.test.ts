@@ -5,7 +5,7 @@ import { otherChain } from "../../../server/devnet/simulated/faults/chain.ts"
 import { transfer } from "../../../server/devnet/simulated/transfer.ts"
 import { networkNow } from "../../support/runtime.ts"
 import { waitFor } from "../../support/wait.ts"
-import { makeWorld, NETWORK } from "./scenario.ts"
+import { makeNodePool, NETWORK } from "./scenario.ts"
 import { TOKEN } from "./traffic.ts"
 
 const CASES = [
@@ -18,19 +18,19 @@ const CASES = [
 describe("the only node's URL serves another chain for a while", () => {
   it.live.each(CASES)("that is $what: nothing of it counts, and the network goes on", ({ blocks, other, start }) =>
     Effect.gen(function* () {
-      const world = yield* makeWorld(1, { blocks, config: { start } })
-      const runtime = yield* world.start
-      yield* world.caughtUp(runtime)
+      const pool = yield* makeNodePool(1, { blocks, config: { start } })
+      const runtime = yield* pool.start
+      yield* pool.caughtUp(runtime)
       yield* waitFor("the head is known", networkNow(runtime, NETWORK), ({ head }) => head !== null)
       const astray = new SimulatedChain({ chainId: 7, seed: "other" }).mine(other, () => [transfer(TOKEN, 2, 3, 777)])
-      const repair = world.nodes[0]!.misbehave(otherChain(astray))
+      const repair = pool.nodes[0]!.misbehave(otherChain(astray))
       yield* waitFor("it says so", networkNow(runtime, NETWORK), ({ error }) => /serves chain 7/.test(error ?? ""))
       repair()
-      world.mine(8)
-      yield* world.caughtUp(runtime)
+      pool.mine(8)
+      yield* pool.caughtUp(runtime)
       const { head } = yield* waitFor("it is well", networkNow(runtime, NETWORK), ({ error }) => error === null)
       assert.strictEqual(head?.primary, blocks + 8)
-      assert.lengthOf(world.receiver.requests, world.held().length)
+      assert.lengthOf(pool.receiver.requests, pool.held().length)
     }),
   )
 })

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Clock, Effect, Schedule } from "effect"
 import { waitFor } from "../../support/wait.ts"
-import { makeWorld } from "./scenario.ts"
+import { makeNodePool } from "./scenario.ts"
 
 describe("a chain with several blocks per poll", () => {
   for (const [lineup, count, socket, confirmations] of [
@@ -11,9 +11,9 @@ describe("a chain with several blocks per poll", () => {
   ] as const)
     it.live(`is read several blocks at once, through restart and reorganisation (${lineup})`, () =>
       Effect.gen(function* () {
-        const world = yield* makeWorld(count, { blocks: 20, config: { poll_interval_ms: 40, confirmations } })
-        const node = world.nodes[0]!
-        if (socket) world.config["ws_url"] = node.wsUrl
+        const pool = yield* makeNodePool(count, { blocks: 20, config: { poll_interval_ms: 40, confirmations } })
+        const node = pool.nodes[0]!
+        if (socket) pool.config["ws_url"] = node.wsUrl
         let ranges = 0
         node.fault = (method, [filter]) => {
           if (method === "eth_getLogs" && Number(filter.toBlock) > Number(filter.fromBlock)) ranges++
@@ -22,9 +22,9 @@ describe("a chain with several blocks per poll", () => {
         const mineQuickly = Effect.suspend(() => {
           ranges = 0
           const mining = Effect.repeat(
-            Effect.sync(() => world.mine(1)),
+            Effect.sync(() => pool.mine(1)),
             Schedule.spaced(8),
-          ).pipe(Effect.provideService(Clock.Clock, world.clock))
+          ).pipe(Effect.provideService(Clock.Clock, pool.clock))
           return Effect.raceFirst(
             mining,
             waitFor(
@@ -34,29 +34,29 @@ describe("a chain with several blocks per poll", () => {
             ),
           )
         })
-        yield* Effect.scoped(Effect.andThen(world.start, mineQuickly))
-        const runtime = yield* world.start
+        yield* Effect.scoped(Effect.andThen(pool.start, mineQuickly))
+        const runtime = yield* pool.start
         yield* mineQuickly
-        world.reorganise(12)
-        yield* world.caughtUp(runtime)
+        pool.reorganise(12)
+        yield* pool.caughtUp(runtime)
       }),
     )
 })
 
 it.live("with ws_url, a reorganisation to a shorter fork is retracted without a poll", () =>
   Effect.gen(function* () {
-    const world = yield* makeWorld(1, { blocks: 20, config: { poll_interval_ms: 3_600_000 } })
-    const node = world.nodes[0]!
-    world.config["ws_url"] = node.wsUrl
-    const runtime = yield* world.start
-    yield* world.caughtUp(runtime)
+    const pool = yield* makeNodePool(1, { blocks: 20, config: { poll_interval_ms: 3_600_000 } })
+    const node = pool.nodes[0]!
+    pool.config["ws_url"] = node.wsUrl
+    const runtime = yield* pool.start
+    yield* pool.caughtUp(runtime)
     yield* waitFor(
       "it has subscribed",
       Effect.sync(() => node.sockets.subscriptions),
       (count) => count === 1,
     )
-    world.reorganise(3, 1)
-    yield* world.caughtUp(runtime)
-    assert.strictEqual(world.chain.head.number, 18)
+    pool.reorganise(3, 1)
+    yield* pool.caughtUp(runtime)
+    assert.strictEqual(pool.chain.head.number, 18)
   }),
 )

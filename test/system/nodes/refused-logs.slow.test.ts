@@ -13,7 +13,7 @@ import {
 import { indexPerTransaction } from "../../../server/devnet/simulated/faults/numbering.ts"
 import { lacksMethod } from "../../../server/devnet/simulated/faults/transport.ts"
 import { addressOf, TRANSFER } from "../../../server/devnet/simulated/transfer.ts"
-import { makeWorld, scenario } from "./scenario.ts"
+import { makeNodePool, scenario } from "./scenario.ts"
 import { TOKEN, type Traffic, TRANSFERS } from "./traffic.ts"
 
 const OF_ANY_TOKEN: Traffic = {
@@ -49,9 +49,9 @@ for (const [what, traffic, fault] of REFUSALS)
 
 it.live("a block with more logs than one answer may hold is read from its receipts", () =>
   Effect.gen(function* () {
-    const world = yield* makeWorld(1, { blocks: 70 })
-    world.nodes[0]!.misbehave(resultLimit(1))
-    yield* world.caughtUp(yield* world.start)
+    const pool = yield* makeNodePool(1, { blocks: 70 })
+    pool.nodes[0]!.misbehave(resultLimit(1))
+    yield* pool.caughtUp(yield* pool.start)
   }),
 )
 
@@ -63,18 +63,18 @@ scenario("a node that serves no logs and has pruned its receipts", {
 
 it.live("a node that serves no logs costs about one call for each block, until it serves them again", () =>
   Effect.gen(function* () {
-    const world = yield* makeWorld(1, { blocks: 400 })
-    const node = world.nodes[0]!
+    const pool = yield* makeNodePool(1, { blocks: 400 })
+    const node = pool.nodes[0]!
     const repair = node.misbehave(noLogs(), crowdedBlooms())
-    const runtime = yield* world.start
-    yield* world.caughtUp(runtime)
+    const runtime = yield* pool.start
+    yield* pool.caughtUp(runtime)
     assert.isBelow(node.count("eth_getBlockReceipts"), 500)
     assert.isBelow(node.count("eth_getLogs"), 30)
     repair()
     const costsReceipts = Effect.gen(function* () {
       const before = node.count("eth_getBlockReceipts")
-      world.mine(2)
-      yield* world.caughtUp(runtime)
+      pool.mine(2)
+      yield* pool.caughtUp(runtime)
       return node.count("eth_getBlockReceipts") > before
     })
     yield* Effect.repeat(costsReceipts, { while: (costs) => costs })
@@ -83,12 +83,12 @@ it.live("a node that serves no logs costs about one call for each block, until i
 
 it.live("a network catches up from the node that serves logs", () =>
   Effect.gen(function* () {
-    const world = yield* makeWorld(2, {
+    const pool = yield* makeNodePool(2, {
       blocks: 2000,
       traffic: { ...TRANSFERS, logs: (block) => TRANSFERS.logs!(block % 500 ? 1 : 0, block) },
     })
-    world.nodes[0]!.misbehave(noLogs())
-    yield* world.caughtUp(yield* world.start)
-    assert.isBelow(world.nodes[0]!.count("eth_getBlockReceipts"), 700)
+    pool.nodes[0]!.misbehave(noLogs())
+    yield* pool.caughtUp(yield* pool.start)
+    assert.isBelow(pool.nodes[0]!.count("eth_getBlockReceipts"), 700)
   }),
 )

@@ -18,7 +18,7 @@ import { TOKEN, type Traffic, TRANSFERS } from "./traffic.ts"
 export const NETWORK = "net"
 export const MONITOR = "all"
 
-export interface WorldOptions {
+export interface NodePoolOptions {
   /** Overrides parts of the network's config. */
   readonly config?: Readonly<Record<string, unknown>>
   readonly traffic?: Traffic
@@ -34,7 +34,7 @@ const without = (list: ReadonlyArray<string>, other: ReadonlyArray<string>): Rea
 }
 
 /** A chain, `count` good nodes, a database file and a webhook. `start` runs a network over them until its scope closes. */
-export const makeWorld = Effect.fnUntraced(function* (count: number, options: WorldOptions = {}) {
+export const makeNodePool = Effect.fnUntraced(function* (count: number, options: NodePoolOptions = {}) {
   const { traffic = TRANSFERS, blocks = 100 } = options
   const folder = yield* temporaryFolder
   const receiver = yield* startReceiver()
@@ -144,27 +144,27 @@ export const makeWorld = Effect.fnUntraced(function* (count: number, options: Wo
   }
 })
 
-export type World = Effect.Success<ReturnType<typeof makeWorld>>
+export type NodePool = Effect.Success<ReturnType<typeof makeNodePool>>
 
 /** Catches up, follows the head, restarts after a reorganisation, and reorganises again. Checks the webhook at each step. */
-export const playLifecycle = Effect.fnUntraced(function* (world: World) {
+export const playLifecycle = Effect.fnUntraced(function* (pool: NodePool) {
   yield* Effect.scoped(
     Effect.gen(function* () {
-      const runtime = yield* world.start
-      yield* world.caughtUp(runtime)
+      const runtime = yield* pool.start
+      yield* pool.caughtUp(runtime)
       for (const length of [1, 1, 4]) {
-        world.mine(length)
-        yield* world.caughtUp(runtime)
+        pool.mine(length)
+        yield* pool.caughtUp(runtime)
       }
     }),
   )
-  world.reorganise(3, 9)
-  const runtime = yield* world.start
-  yield* world.caughtUp(runtime)
-  world.reorganise(5)
-  yield* world.caughtUp(runtime)
-  world.mine(1)
-  yield* world.caughtUp(runtime)
+  pool.reorganise(3, 9)
+  const runtime = yield* pool.start
+  yield* pool.caughtUp(runtime)
+  pool.reorganise(5)
+  yield* pool.caughtUp(runtime)
+  pool.mine(1)
+  yield* pool.caughtUp(runtime)
   return runtime
 })
 
@@ -175,10 +175,10 @@ export interface Stop {
 }
 
 /** The network stops before the gap, also after a restart. */
-const playStop = Effect.fnUntraced(function* (world: World, stop: Stop) {
-  yield* Effect.scoped(Effect.flatMap(world.start, (runtime) => world.stopped(runtime, stop)))
-  world.mine(2)
-  yield* world.stopped(yield* world.start, stop)
+const playStop = Effect.fnUntraced(function* (pool: NodePool, stop: Stop) {
+  yield* Effect.scoped(Effect.flatMap(pool.start, (runtime) => pool.stopped(runtime, stop)))
+  pool.mine(2)
+  yield* pool.stopped(yield* pool.start, stop)
 })
 
 const LINEUPS = [
@@ -187,15 +187,15 @@ const LINEUPS = [
   { name: "after a good node", count: 2, faulty: 1 },
 ] as const
 
-export interface Scenario extends WorldOptions {
+export interface Scenario extends NodePoolOptions {
   /** Called once per test, after the first blocks are mined. */
-  readonly fault: (world: World) => NodeFault | ReadonlyArray<NodeFault>
+  readonly fault: (pool: NodePool) => NodeFault | ReadonlyArray<NodeFault>
   /** Set if the network cannot continue with this node alone. */
   readonly aloneStops?: Stop
   /** By default, all. */
   readonly lineups?: ReadonlyArray<(typeof LINEUPS)[number]["name"]>
   /** Further assertions at the end of each test. */
-  readonly check?: (world: World, faulty: SimulatedNode) => void
+  readonly check?: (pool: NodePool, faulty: SimulatedNode) => void
 }
 
 /** Declares the tests of one node behaviour: alone, before a good node and after one. */
@@ -206,11 +206,11 @@ export const scenario = (title: string, options: Scenario): void => {
       const stop = count === 1 ? options.aloneStops : undefined
       it.live(`${name}: ${stop === undefined ? "the webhook holds the chain" : "the network stops and says why"}`, () =>
         Effect.gen(function* () {
-          const world = yield* makeWorld(count, options)
-          const node = world.nodes[faulty]!
-          node.misbehave(...[options.fault(world)].flat())
-          yield* stop === undefined ? playLifecycle(world) : playStop(world, stop)
-          options.check?.(world, node)
+          const pool = yield* makeNodePool(count, options)
+          const node = pool.nodes[faulty]!
+          node.misbehave(...[options.fault(pool)].flat())
+          yield* stop === undefined ? playLifecycle(pool) : playStop(pool, stop)
+          options.check?.(pool, node)
         }),
       )
     }

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { noTimestamps, otherStatus, otherTimestamps } from "../../../server/devnet/simulated/faults/shapes.ts"
 import { hiddenStateSyncs, neverRan, repeatedHashes } from "../../../server/devnet/simulated/faults/transactions.ts"
-import { makeWorld, scenario } from "./scenario.ts"
+import { makeNodePool, scenario } from "./scenario.ts"
 import { PAYMENTS, type Traffic, TRANSFERS } from "./traffic.ts"
 
 const TIMED: Traffic = {
@@ -38,13 +38,13 @@ scenario("a node that lists transactions that never ran, repeats hashes and send
 describe("a node that has state-sync logs in receipts only", () => {
   it.live("has them delivered by the audit", () =>
     Effect.gen(function* () {
-      const world = yield* makeWorld(1, { blocks: 71, config: { audit: "receipts" } })
-      world.nodes[0]!.misbehave(hiddenStateSyncs())
-      const runtime = yield* world.start
-      yield* world.caughtUp(runtime)
-      world.reorganise(4, 8)
-      yield* world.caughtUp(runtime)
-      const order = world.held().map((match) => Number.parseInt(match))
+      const pool = yield* makeNodePool(1, { blocks: 71, config: { audit: "receipts" } })
+      pool.nodes[0]!.misbehave(hiddenStateSyncs())
+      const runtime = yield* pool.start
+      yield* pool.caughtUp(runtime)
+      pool.reorganise(4, 8)
+      yield* pool.caughtUp(runtime)
+      const order = pool.held().map((match) => Number.parseInt(match))
       assert.isTrue(
         order.some((block, i) => block < (order[i - 1] ?? 0)),
         "some matches came late",

@@ -13,15 +13,15 @@ import {
 import { neverRan, numericValues, unreadableValues } from "../../../server/devnet/simulated/faults/transactions.ts"
 import { lacksMethod } from "../../../server/devnet/simulated/faults/transport.ts"
 import { addressOf, transfer } from "../../../server/devnet/simulated/transfer.ts"
-import { makeWorld, scenario, type WorldOptions } from "./scenario.ts"
+import { makeNodePool, scenario, type NodePoolOptions } from "./scenario.ts"
 import { PAYMENTS, TOKEN, type Traffic, TRANSFERS } from "./traffic.ts"
 
 const noBlockReceipts = lacksMethod("eth_getBlockReceipts")
 
-const catchesUp = Effect.fnUntraced(function* (options: WorldOptions, ...faults: ReadonlyArray<NodeFault>) {
-  const world = yield* makeWorld(1, options)
-  world.nodes[0]!.misbehave(...faults)
-  yield* world.caughtUp(yield* world.start)
+const catchesUp = Effect.fnUntraced(function* (options: NodePoolOptions, ...faults: ReadonlyArray<NodeFault>) {
+  const pool = yield* makeNodePool(1, options)
+  pool.nodes[0]!.misbehave(...faults)
+  yield* pool.caughtUp(yield* pool.start)
 })
 
 const LARGE_PAYMENTS: Traffic = {
@@ -79,10 +79,10 @@ it.live("a node that lacks only the index of old transactions does not count as 
 it.live("an old transaction that never ran is skipped at the second attempt", () =>
   Effect.gen(function* () {
     const transactions = (block: number) => (block === 4 ? PAYMENTS.transactions!(block, 0) : [])
-    const world = yield* makeWorld(1, { traffic: { ...PAYMENTS, transactions } })
-    const node = world.nodes[0]!
+    const pool = yield* makeNodePool(1, { traffic: { ...PAYMENTS, transactions } })
+    const node = pool.nodes[0]!
     node.misbehave(neverRan(), noBlockReceipts)
-    yield* world.caughtUp(yield* world.start)
+    yield* pool.caughtUp(yield* pool.start)
     // Three transactions, in two attempts and one check.
     assert.isAtMost(node.count("eth_getTransactionReceipt"), 9)
   }),

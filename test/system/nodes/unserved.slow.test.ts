@@ -8,7 +8,7 @@ import { addressOf, TRANSFER } from "../../../server/devnet/simulated/transfer.t
 import { waitForCheckpoint } from "../../support/network.ts"
 import { networkNow, resourcesOf } from "../../support/runtime.ts"
 import { waitFor } from "../../support/wait.ts"
-import { makeWorld, MONITOR, NETWORK, scenario } from "./scenario.ts"
+import { makeNodePool, MONITOR, NETWORK, scenario } from "./scenario.ts"
 import { PAYMENTS, type Traffic, TRANSFERS } from "./traffic.ts"
 
 const noBlockReceipts = lacksMethod("eth_getBlockReceipts")
@@ -59,15 +59,15 @@ const CASES = [
 describe.concurrent.each(CASES)("a node that refuses $what", ({ traffic, faults, other }) => {
   it.live("holds up only the monitors that need them, and those catch up from a node that is added", () =>
     Effect.gen(function* () {
-      const world = yield* makeWorld(2, { traffic })
-      const [limited, capable] = [world.nodes[0]!, world.nodes[1]!]
+      const pool = yield* makeNodePool(2, { traffic })
+      const [limited, capable] = [pool.nodes[0]!, pool.nodes[1]!]
       limited.misbehave(...faults)
-      world.config["urls"] = [limited.url]
-      const runtime = yield* world.start
+      pool.config["urls"] = [limited.url]
+      const runtime = yield* pool.start
       const resources = resourcesOf(runtime)
       yield* resources.putMonitor({ id: "other", network: NETWORK, selector: other, sinks: [] })
       yield* waitForCheckpoint(runtime, NETWORK, 100)
-      world.reorganise(2, 8)
+      pool.reorganise(2, 8)
       yield* waitForCheckpoint(runtime, NETWORK, 106)
       const failing = Effect.map(resources.monitors, (all) => all.filter(({ error }) => error !== null))
       const [blind, ...rest] = yield* failing
@@ -77,10 +77,10 @@ describe.concurrent.each(CASES)("a node that refuses $what", ({ traffic, faults,
       assert.isNull((yield* networkNow(runtime, NETWORK)).error)
       assert.isBelow(limited.count("eth_getLogs") + limited.count("eth_getBlockReceipts"), 400)
 
-      const config = { ...world.config, urls: [limited.url, capable.url] }
+      const config = { ...pool.config, urls: [limited.url, capable.url] }
       yield* resources.putNetwork({ id: NETWORK, module: "evm-rpc", config })
-      world.mine(2)
-      yield* world.caughtUp(runtime)
+      pool.mine(2)
+      yield* pool.caughtUp(runtime)
       yield* waitFor("no monitor has an error", failing, ({ length }) => length === 0)
     }),
   )
@@ -88,8 +88,8 @@ describe.concurrent.each(CASES)("a node that refuses $what", ({ traffic, faults,
 
 it.live("a monitor that no node served fires no absence, and catches up when its node serves it again", () =>
   Effect.gen(function* () {
-    const world = yield* makeWorld(1, { blocks: 4 })
-    const runtime = yield* world.start
+    const pool = yield* makeNodePool(1, { blocks: 4 })
+    const runtime = yield* pool.start
     const resources = resourcesOf(runtime)
     const common = { network: NETWORK, sinks: [] }
     yield* resources.putMonitor({ ...common, id: "other", selector: { kind: "block" }, predicate: "block.number < 0" })
@@ -99,19 +99,19 @@ it.live("a monitor that no node served fires no absence, and catches up when its
       selector: TRANSFERS.selector,
       gate: { type: "absence", window: "1m" },
     })
-    world.mine(4)
-    yield* world.caughtUp(runtime)
-    const repair = world.nodes[0]!.misbehave(noLogs(), noBlockReceipts)
-    world.mine(20)
+    pool.mine(4)
+    yield* pool.caughtUp(runtime)
+    const repair = pool.nodes[0]!.misbehave(noLogs(), noBlockReceipts)
+    pool.mine(20)
     yield* waitForCheckpoint(runtime, NETWORK, 28)
     repair()
     const isWell = Effect.gen(function* () {
       yield* Effect.sleep(100)
-      world.mine(1)
+      pool.mine(1)
       return (yield* resources.monitors).every(({ error }) => error === null)
     })
     yield* waitFor("no monitor has an error", isWell, Boolean)
-    yield* world.caughtUp(runtime)
+    yield* pool.caughtUp(runtime)
     const { items } = yield* Context.get(runtime, Feed).matches({ first: 500, after: null })
     assert.isEmpty(items.filter(({ match }) => match.monitor === "silent"))
   }),

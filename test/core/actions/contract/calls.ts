@@ -38,7 +38,7 @@ const fails = (times: number) => (sent: number) => (sent <= times ? Effect.fail(
 
 /** The part of the contract about calls to providers. */
 export const calls = (test: Test): void => {
-  test("a keyed call is sent with one key on every attempt, each call with another, and its result is replayed", (world) =>
+  test("a keyed call is sent with one key on every attempt, each call with another, and its result is replayed", (databases) =>
     Effect.gen(function* () {
       const { sent, pay } = provider("keyed", fails(1))
       const runs = yield* Ref.make(0)
@@ -57,7 +57,7 @@ export const calls = (test: Test): void => {
             em.create(Credit, { id: event.payload.id, amount: `${one.number}` })
           }),
       })
-      const { actions, until, sql } = yield* start(world, [action])
+      const { actions, until, sql } = yield* start(databases, [action])
       yield* actions.emit(Deposited, { id: "a", amount: 1n })
       assert.strictEqual((yield* until("succeeded", "pays")).attempts, 2)
       assert.deepStrictEqual(
@@ -71,7 +71,7 @@ export const calls = (test: Test): void => {
       assert.deepStrictEqual(yield* sql("select amount from credits"), [{ amount: `${2n ** 100n + 2n}` }])
     }))
 
-  test("a run that met another one runs again without sending its calls again", (world) =>
+  test("a run that met another one runs again without sending its calls again", (databases) =>
     Effect.gen(function* () {
       const { sent, pay } = provider("keyed")
       let meddle: Effect.Effect<unknown> = Effect.void
@@ -87,7 +87,7 @@ export const calls = (test: Test): void => {
             if (account.balance === "1") yield* meddle
           }),
       })
-      const { actions, until, sql } = yield* start(world, [action])
+      const { actions, until, sql } = yield* start(databases, [action])
       meddle = sql("update accounts set balance = '5', version = version + 1")
       yield* sql("insert into accounts (id, balance) values ('a', '0')")
       yield* actions.emit(Deposited, { id: "a", amount: 1n })
@@ -96,7 +96,7 @@ export const calls = (test: Test): void => {
       assert.deepStrictEqual(yield* sql("select balance from accounts"), [{ balance: "6" }])
     }))
 
-  test("calls go one after another, also when the program makes them at once", (world) =>
+  test("calls go one after another, also when the program makes them at once", (databases) =>
     Effect.gen(function* () {
       const open = { now: 0, most: 0 }
       const { pay, sent } = provider("keyed", () =>
@@ -113,7 +113,7 @@ export const calls = (test: Test): void => {
         run: ({ calls }) =>
           Effect.forEach(["a", "b", "c"], (to) => calls.pay({ to, amount: 1n }), { concurrency: "unbounded" }),
       })
-      const { actions, until } = yield* start(world, [action])
+      const { actions, until } = yield* start(databases, [action])
       yield* actions.emit(Deposited, { id: "a", amount: 1n })
       yield* until("succeeded", "pays")
       assert.deepStrictEqual([sent.length, open.most], [3, 1])
@@ -124,7 +124,7 @@ export const calls = (test: Test): void => {
     "is not made any more": () => Effect.void,
     "is another operation": ({ calls }) => calls.refund({ to: "one", amount: 1n }),
   }
-  test("a rerun that does not make the recorded calls is parked as diverged, and writes nothing", (world) =>
+  test("a rerun that does not make the recorded calls is parked as diverged, and writes nothing", (databases) =>
     Effect.gen(function* () {
       const { sent, pay } = provider("keyed")
       const refund = { ...pay, name: "refund" }
@@ -148,7 +148,7 @@ export const calls = (test: Test): void => {
             return yield* Effect.fail(new Error("later"))
           }),
       })
-      const { actions, until, sql } = yield* start(world, [action])
+      const { actions, until, sql } = yield* start(databases, [action])
       for (const [i, what] of Object.keys(others).entries()) {
         yield* actions.emit(Deposited, { id: what, amount: 1n })
         assert.strictEqual((yield* until("parked", "pays", i + 1)).code, "call_diverged", what)
@@ -157,7 +157,7 @@ export const calls = (test: Test): void => {
       assert.lengthOf(yield* sql("select * from credits"), 0)
     }))
 
-  test("a call that may never be repeated is sent once; one whose outcome is not known rests until it is resolved", (world) =>
+  test("a call that may never be repeated is sent once; one whose outcome is not known rests until it is resolved", (databases) =>
     Effect.gen(function* () {
       const { sent, pay } = provider("never", (n) => (n % 2 === 1 ? Effect.fail(new Error("no answer")) : Effect.void))
       const action = Action.make({
@@ -173,7 +173,7 @@ export const calls = (test: Test): void => {
             em.create(Credit, { id: event.payload.id, amount })
           }),
       })
-      const { actions, until, sql } = yield* start(world, [action])
+      const { actions, until, sql } = yield* start(databases, [action])
       yield* actions.emit(Deposited, { id: "done", amount: 1n })
       const { id } = yield* until("parked", "pays")
       assert.deepInclude(yield* actions.get(id), { code: "outcome_unknown" })
@@ -200,7 +200,7 @@ export const calls = (test: Test): void => {
       assert.include((yield* Effect.flip(actions.resolve(id, { done: false }))).message, "only an unknown outcome")
     }))
 
-  test("a call that may never be repeated is, when it is known that nothing was done", (world) =>
+  test("a call that may never be repeated is, when it is known that nothing was done", (databases) =>
     Effect.gen(function* () {
       const { sent, pay } = provider("never", (n) =>
         n < 3 ? Effect.fail(new NothingDone({ reason: "busy" })) : Effect.void,
@@ -212,13 +212,13 @@ export const calls = (test: Test): void => {
         retry: AT_ONCE,
         run: ({ calls }) => calls.pay({ to: "a", amount: 1n }),
       })
-      const { actions, until } = yield* start(world, [action])
+      const { actions, until } = yield* start(databases, [action])
       yield* actions.emit(Deposited, { id: "a", amount: 1n })
       assert.strictEqual((yield* until("succeeded", "pays")).attempts, 2)
       assert.lengthOf(sent, 3)
     }))
 
-  test("the intent of a call that may never be repeated is stored before it is sent, and outlives its process", (world) =>
+  test("the intent of a call that may never be repeated is stored before it is sent, and outlives its process", (databases) =>
     Effect.gen(function* () {
       const sending = yield* Deferred.make<void>()
       const { sent, pay } = provider("never", (n) =>
@@ -233,18 +233,18 @@ export const calls = (test: Test): void => {
       })
       yield* Effect.scoped(
         Effect.gen(function* () {
-          const { actions, sql } = yield* start(world, [action], { settings: { drainTimeoutMs: 1 } })
+          const { actions, sql } = yield* start(databases, [action], { settings: { drainTimeoutMs: 1 } })
           yield* actions.emit(Deposited, { id: "a", amount: 1n })
           yield* Deferred.await(sending)
           assert.lengthOf(yield* sql("select * from blockwatcher_provider_calls where state = 'intent'"), 1)
         }),
       )
-      const { until } = yield* start(world, [action])
+      const { until } = yield* start(databases, [action])
       assert.strictEqual((yield* until("parked", "pays")).code, "outcome_unknown")
       assert.lengthOf(sent, 1)
     }))
 
-  test("calls go on with the trace of the event, as do the events that an action emits", (world) =>
+  test("calls go on with the trace of the event, as do the events that an action emits", (databases) =>
     Effect.gen(function* () {
       const { sent, pay } = provider("keyed")
       const action = Action.make({
@@ -256,7 +256,7 @@ export const calls = (test: Test): void => {
             ? calls.pay({ to: "a", amount: 1n })
             : emit(Deposited, { ...event.payload, id: "b" }),
       })
-      const { actions, until } = yield* start(world, [action])
+      const { actions, until } = yield* start(databases, [action])
       const trace = yield* actions
         .emit(Deposited, { id: "a", amount: 1n })
         .pipe(Effect.andThen(Effect.map(Effect.currentSpan, ({ traceId }) => traceId)), Effect.withSpan("host"))

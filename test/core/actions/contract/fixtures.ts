@@ -2,14 +2,14 @@ import { it } from "@effect/vitest"
 import { Effect, Schema, type Scope } from "effect"
 import { EventType } from "../../../../core/actions/event-type.ts"
 import { Match } from "../../../../core/actions/match.ts"
-import type { Started, World } from "../program.ts"
+import type { Started, Databases } from "../program.ts"
 
 /** Declares a test on databases of its own. */
-export type Test = (name: string, body: (world: World) => Effect.Effect<unknown, unknown, Scope.Scope>) => void
+export type Test = (name: string, body: (databases: Databases) => Effect.Effect<unknown, unknown, Scope.Scope>) => void
 
 /** @param make makes empty databases, each time it is run */
 export const testOn =
-  (make: Effect.Effect<World, never, Scope.Scope>): Test =>
+  (make: Effect.Effect<Databases, never, Scope.Scope>): Test =>
   (name, body) =>
     it.live(name, () => Effect.scoped(Effect.flatMap(make, body)))
 

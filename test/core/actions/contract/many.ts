@@ -19,10 +19,10 @@ const failing = (name: string, fails: { now: boolean }) =>
 
 /** The part of the contract about what operators see and do of many deliveries, and of unknown outcomes. */
 export const many = (test: Test): void => {
-  test("deliveries are listed by state, action and store, the oldest first, page by page, and counted", (world) =>
+  test("deliveries are listed by state, action and store, the oldest first, page by page, and counted", (databases) =>
     Effect.gen(function* () {
       const fails = { now: true }
-      const { actions, until } = yield* start(world, [failing("a", fails), failing("b", fails)])
+      const { actions, until } = yield* start(databases, [failing("a", fails), failing("b", fails)])
       for (const id of ["1", "2", "3"]) yield* actions.emit(Deposited, { id, amount: 1n })
       yield* until("failed", "a", 3)
       yield* until("failed", "b", 3)
@@ -32,7 +32,7 @@ export const many = (test: Test): void => {
         all,
         all.toSorted((one, other) => Number(one.id.split(":")[1]) - Number(other.id.split(":")[1])),
       )
-      const { name: store } = world
+      const { name: store } = databases
       const first = yield* actions.list({ state: "failed", limit: 4 })
       const second = yield* actions.list({ state: "failed", limit: 4, after: first.next })
       assert.deepStrictEqual([...ids(first.deliveries), ...ids(second.deliveries)], ids(all))
@@ -74,12 +74,12 @@ export const many = (test: Test): void => {
       }
     }))
 
-  test("actions are shown with what they get and how many deliveries they have, also those that the program dropped", (world) =>
+  test("actions are shown with what they get and how many deliveries they have, also those that the program dropped", (databases) =>
     Effect.gen(function* () {
       const fails = { now: true }
       yield* Effect.scoped(
         Effect.gen(function* () {
-          const { actions, until } = yield* start(world, [failing("dropped", fails)], {
+          const { actions, until } = yield* start(databases, [failing("dropped", fails)], {
             settings: { unknownTimeoutMs: 0 },
           })
           yield* actions.emit(Deposited, { id: "1", amount: 1n })
@@ -87,7 +87,7 @@ export const many = (test: Test): void => {
         }),
       )
       const hears = Action.make({ name: "hears", on: [Noted, Deposited], run: () => Effect.void })
-      const { actions, until } = yield* start(world, [hears], { settings: { unknownTimeoutMs: 0 } })
+      const { actions, until } = yield* start(databases, [hears], { settings: { unknownTimeoutMs: 0 } })
       yield* actions.emit(Noted, { text: "x" })
       yield* until("succeeded", "hears")
       const views = yield* actions.overview()
@@ -96,8 +96,8 @@ export const many = (test: Test): void => {
         ...own.map(({ store, state, deliveries }) => `${store} ${state} ${deliveries}`),
       ])
       assert.deepStrictEqual(counts, [
-        ["hears", `${world.name} succeeded 1`],
-        ["dropped", `${world.name} failed 1`],
+        ["hears", `${databases.name} succeeded 1`],
+        ["dropped", `${databases.name} failed 1`],
       ])
       assert.deepStrictEqual(
         views.map(({ declared, subscriptions }) => [declared, subscriptions.map(({ type }) => type)]),
@@ -117,7 +117,7 @@ export const many = (test: Test): void => {
       assert.deepInclude(yield* until("failed", "dropped"), { code: "unknown_action" })
     }))
 
-  test("many are retried or cancelled by state and action, the oldest first; those of unknown outcome are left", (world) =>
+  test("many are retried or cancelled by state and action, the oldest first; those of unknown outcome are left", (databases) =>
     Effect.gen(function* () {
       const fails = { now: true }
       const pay = Provider.operation({
@@ -134,7 +134,7 @@ export const many = (test: Test): void => {
         retry: AT_ONCE,
         run: ({ event, calls }) => calls.pay(event.payload.text),
       })
-      const { actions, until } = yield* start(world, [failing("a", fails), failing("b", fails), pays])
+      const { actions, until } = yield* start(databases, [failing("a", fails), failing("b", fails), pays])
       for (const id of ["1", "2", "3"]) yield* actions.emit(Deposited, { id, amount: 1n })
       yield* actions.emit(Noted, { text: "x" })
       yield* until("failed", "a", 3)
@@ -157,7 +157,7 @@ export const many = (test: Test): void => {
       })
       assert.strictEqual(yield* actions.count({ state: "cancelled", action: "b" }), 3)
       fails.now = false
-      assert.deepStrictEqual(yield* actions.retryAll({ states: ["failed", "parked"], store: world.name }), {
+      assert.deepStrictEqual(yield* actions.retryAll({ states: ["failed", "parked"], store: databases.name }), {
         changed: 3,
         skipped: 1,
         next: null,
@@ -182,7 +182,7 @@ export const many = (test: Test): void => {
       )
     }))
 
-  test("an answer about an unknown outcome that is recorded is not given up for another one", (world) =>
+  test("an answer about an unknown outcome that is recorded is not given up for another one", (databases) =>
     Effect.gen(function* () {
       const sent: Array<string> = []
       const pay = Provider.operation({
@@ -202,7 +202,7 @@ export const many = (test: Test): void => {
         retry: AT_ONCE,
         run: ({ event, calls }) => calls.pay(event.payload.text),
       })
-      const { actions, until, sql } = yield* start(world, [pays])
+      const { actions, until, sql } = yield* start(databases, [pays])
       yield* actions.emit(Noted, { text: "x" })
       const { id } = yield* until("parked", "pays")
       // As a crash leaves it that comes between the answer and the next step.

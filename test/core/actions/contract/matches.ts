@@ -2,7 +2,7 @@ import { assert } from "@effect/vitest"
 import { Deferred, Effect } from "effect"
 import { Action } from "../../../../core/actions/action.ts"
 import type { MatchState } from "../../../../core/storage/events.ts"
-import { Credit, type Started, start } from "../program.ts"
+import { Credit, start, type Started } from "../program.ts"
 import { Deposited, type Test, Transfers, writeMatch } from "./fixtures.ts"
 
 /** Credits what stands, and takes back what does not: whatever it hears, and in whatever order. */
@@ -29,11 +29,11 @@ const credits = ({ sql }: Started) =>
 
 /** The part of the contract about the matches of monitors. */
 export const matches = (test: Test): void => {
-  test("an effect agrees with the state of its match, in whatever order its events come", (world) =>
+  test("an effect agrees with the state of its match, in whatever order its events come", (databases) =>
     Effect.gen(function* () {
       const states = new Map<string, MatchState>()
       const heard: Array<string> = []
-      const started = yield* start(world, [converging(heard)], { states })
+      const started = yield* start(databases, [converging(heard)], { states })
       const { until } = started
       const tell = (kind: "match" | "retracted", life: number, id: string) =>
         writeMatch(started, ["credit"], { id, life, kind, value: `${life}00` })
@@ -60,10 +60,10 @@ export const matches = (test: Test): void => {
       assert.deepStrictEqual(heard, ["early-r", "early", "flips", "flips-r", "flips-2"])
     }))
 
-  test("events of a network that was deleted and made again are run anew, although they have the ids of those before", (world) =>
+  test("events of a network that was deleted and made again are run anew, although they have the ids of those before", (databases) =>
     Effect.gen(function* () {
       const states = new Map<string, MatchState>()
-      const started = yield* start(world, [converging([])], { states })
+      const started = yield* start(databases, [converging([])], { states })
       const tell = (kind: "match" | "retracted") => writeMatch(started, ["credit"], { id: "m", kind, value: "100" })
       const life = Effect.gen(function* () {
         states.set("m", { canonical: true, life: 1 })
@@ -81,7 +81,7 @@ export const matches = (test: Test): void => {
       yield* life
     }))
 
-  test("deliveries about one match never run at the same time, in any action or process; others do", (world) =>
+  test("deliveries about one match never run at the same time, in any action or process; others do", (databases) =>
     Effect.gen(function* () {
       const open = new Map<string, number>()
       const together: Array<string> = []
@@ -104,8 +104,8 @@ export const matches = (test: Test): void => {
             }),
         })
       const actions = [watching("one"), watching("two")]
-      const started = yield* start(world, actions)
-      yield* start(world, actions)
+      const started = yield* start(databases, actions)
+      yield* start(databases, actions)
       for (const id of ["a", "b"]) {
         for (const life of [1, 2]) {
           yield* writeMatch(started, ["one", "two"], { id, life })
@@ -118,7 +118,7 @@ export const matches = (test: Test): void => {
       assert.strictEqual(runs, 16)
     }))
 
-  test("a run that a later run about its match has overtaken writes nothing, and runs again", (world) =>
+  test("a run that a later run about its match has overtaken writes nothing, and runs again", (databases) =>
     Effect.gen(function* () {
       const states = new Map([["a", { canonical: true, life: 1 }]])
       const inside = yield* Deferred.make<void>()
@@ -135,7 +135,7 @@ export const matches = (test: Test): void => {
             yield* Deferred.await(goOn)
           }),
       })
-      const started = yield* start(world, [action], { states })
+      const started = yield* start(databases, [action], { states })
       yield* writeMatch(started, ["credit"], { id: "a" })
       yield* Deferred.await(inside)
       // What another runner does that takes over when a lease ran out.
@@ -145,7 +145,7 @@ export const matches = (test: Test): void => {
       assert.deepStrictEqual(yield* credits(started), ["a: 2"])
     }))
 
-  test("a run whose lease ran out is taken over, and writes nothing when it comes to its end", (world) =>
+  test("a run whose lease ran out is taken over, and writes nothing when it comes to its end", (databases) =>
     Effect.gen(function* () {
       const inside = yield* Deferred.make<void>()
       const goOn = yield* Deferred.make<void>()
@@ -164,7 +164,7 @@ export const matches = (test: Test): void => {
             yield* Deferred.await(goOn)
           }),
       })
-      const started = yield* start(world, [action])
+      const started = yield* start(databases, [action])
       yield* started.actions.emit(Deposited, { id: "a", amount: 1n })
       yield* Deferred.await(inside)
       yield* started.sql("update blockwatcher_action_deliveries set lease_until = 1")

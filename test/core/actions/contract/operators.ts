@@ -8,7 +8,7 @@ import { AT_ONCE, Deposited, Noted, type Test } from "./fixtures.ts"
 
 /** The part of the contract about what operators see and do. */
 export const operators = (test: Test): void => {
-  test("operators see deliveries by state, action and store, in pages, and how many there are", (world) =>
+  test("operators see deliveries by state, action and store, in pages, and how many there are", (databases) =>
     Effect.gen(function* () {
       let broken = true
       const flaky = Action.make({
@@ -18,7 +18,7 @@ export const operators = (test: Test): void => {
         run: ({ event }) => (broken && event.payload.amount > 2n ? Effect.fail(new Error("down")) : Effect.void),
       })
       const fine = Action.make({ name: "fine", on: Deposited, run: () => Effect.void })
-      const { actions, until } = yield* start(world, [flaky, fine])
+      const { actions, until } = yield* start(databases, [flaky, fine])
       const seen = yield* Effect.forkChild(
         actions.changes.pipe(
           Stream.filter(({ action }) => action === "flaky"),
@@ -39,7 +39,7 @@ export const operators = (test: Test): void => {
         ["fine succeeded 3", "flaky failed 1", "flaky succeeded 2"],
       )
       const store = counts[0]!.store
-      assert.strictEqual(store, world.name)
+      assert.strictEqual(store, databases.name)
       const ids: Array<string> = []
       let after: string | null = null
       do {
@@ -60,11 +60,11 @@ export const operators = (test: Test): void => {
       assert.include((yield* Effect.flip(actions.get("x"))).message, "there is no delivery x")
     }))
 
-  test("a delivery that is cancelled is not run, until it is retried", (world) =>
+  test("a delivery that is cancelled is not run, until it is retried", (databases) =>
     Effect.gen(function* () {
       let runs = 0
       const action = Action.make({ name: "acts", on: Noted, run: () => Effect.sync(() => void runs++) })
-      const { actions, until, sql } = yield* start(world, [action])
+      const { actions, until, sql } = yield* start(databases, [action])
       yield* actions.emit(Deposited, { id: "nobody hears it", amount: 1n })
       yield* sql(`insert into blockwatcher_events (id, type, version, payload, depth, created_at)
         values ('later', 'noted', 1, '{"text":"x"}', 0, ${Date.now()})`)
@@ -78,10 +78,10 @@ export const operators = (test: Test): void => {
       assert.strictEqual(runs, 1)
     }))
 
-  test("what a process held that has ended is run by another at once", (world) =>
+  test("what a process held that has ended is run by another at once", (databases) =>
     Effect.gen(function* () {
       const action = Action.make({ name: "acts", on: Noted, run: () => Effect.void })
-      const { actions, until, sql } = yield* start(world, [action])
+      const { actions, until, sql } = yield* start(databases, [action])
       // No process has this number.
       const gone = makeHolder()
         .split(" ")
@@ -96,7 +96,7 @@ export const operators = (test: Test): void => {
       assert.lengthOf((yield* actions.list()).deliveries, 1)
     }))
 
-  test("runs are counted by action and outcome and timed, and what waits is shown", (world) =>
+  test("runs are counted by action and outcome and timed, and what waits is shown", (databases) =>
     Effect.gen(function* () {
       let runs = 0
       const action = Action.make({
@@ -107,7 +107,7 @@ export const operators = (test: Test): void => {
       })
       const registry = new Map<string, Metric.Metric<unknown, unknown>>()
       const own = Context.make(Metric.MetricRegistry, registry as never)
-      const { actions, until, sql } = yield* Effect.provideContext(start(world, [action]), own)
+      const { actions, until, sql } = yield* Effect.provideContext(start(databases, [action]), own)
       yield* actions.emit(Noted, { text: "a" })
       yield* until("succeeded", "measured")
       const read = Effect.map(Effect.provideContext(Metric.snapshot, own), (all) =>

@@ -24,21 +24,21 @@ const reading = (type: EventType<"order", any>, read: Array<unknown>) =>
 
 /** The part of the contract about payloads over changes of their types. */
 export const payloads = (test: Test): void => {
-  test("a payload of an older version is read by the present schema", (world) =>
+  test("a payload of an older version is read by the present schema", (databases) =>
     Effect.gen(function* () {
       const read: Array<unknown> = []
-      const { actions, until } = yield* start(world, [reading(second, read)])
+      const { actions, until } = yield* start(databases, [reading(second, read)])
       yield* actions.emit(first, { item: "a", count: 2n ** 90n })
       yield* until("succeeded", "reads")
       assert.deepStrictEqual(read, [{ item: "a", count: 2n ** 90n }])
     }))
 
-  test("what this program does not read is parked, with the rule and the field and no value, until one does", (world) =>
+  test("what this program does not read is parked, with the rule and the field and no value, until one does", (databases) =>
     Effect.gen(function* () {
       const read: Array<unknown> = []
       yield* Effect.scoped(
         Effect.gen(function* () {
-          const { actions, until } = yield* start(world, [reading(third, read)])
+          const { actions, until } = yield* start(databases, [reading(third, read)])
           yield* actions.emit(first, { item: "secret item", count: 1n })
           assert.deepInclude(yield* until("parked", "reads"), {
             code: "payload_unreadable",
@@ -51,7 +51,7 @@ export const payloads = (test: Test): void => {
           })
         }),
       )
-      const { until } = yield* start(world, [reading(fourth, read)])
+      const { until } = yield* start(databases, [reading(fourth, read)])
       yield* until("succeeded", "reads", 2)
       assert.deepStrictEqual(read, [
         { item: "secret item", count: 1n },
@@ -59,10 +59,10 @@ export const payloads = (test: Test): void => {
       ])
     }))
 
-  test("a payload without an encoding is of the first one, and one in an unknown encoding is parked", (world) =>
+  test("a payload without an encoding is of the first one, and one in an unknown encoding is parked", (databases) =>
     Effect.gen(function* () {
       const read: Array<unknown> = []
-      const { until, sql, actions } = yield* start(world, [reading(first, read)])
+      const { until, sql, actions } = yield* start(databases, [reading(first, read)])
       const write = (id: string, encoding: string) =>
         sql(`insert into blockwatcher_events (id, type, version, encoding, payload, depth, created_at)
           values ('${id}', 'order', 1, ${encoding}, '{"item":"${id}","count":"1"}', 0, ${Date.now()})`).pipe(

@@ -11,14 +11,14 @@ const run = () => Effect.void
 
 /** The part of the contract about two releases of a program on one database. */
 export const releases = (test: Test): void => {
-  test("an older release leaves new actions and subscriptions alone until no process has had them for ten minutes", (world) =>
+  test("an older release leaves new actions and subscriptions alone until no process has had them for ten minutes", (databases) =>
     Effect.gen(function* () {
-      const { actions, until, sql } = yield* start(world, [Action.make({ name: "kept", on: Noted, run })])
+      const { actions, until, sql } = yield* start(databases, [Action.make({ name: "kept", on: Noted, run })])
       yield* Effect.scoped(
         Effect.gen(function* () {
           const kept = Action.make({ name: "kept", on: [Noted, Deposited], run })
           const added = Action.make({ name: "added", on: Noted, run })
-          const newer = yield* start(world, [kept, added], { settings: { concurrency: 0 } })
+          const newer = yield* start(databases, [kept, added], { settings: { concurrency: 0 } })
           yield* newer.actions.emit(Deposited, { id: "a", amount: 1n })
           yield* newer.actions.emit(Noted, { text: "a" })
           const known = Effect.map(sql("select * from blockwatcher_known_actions"), (rows) => rows.length === 3)
@@ -38,11 +38,11 @@ export const releases = (test: Test): void => {
       assert.strictEqual(yield* actions.count({ state: "waiting", action: "added" }), 1)
     }))
 
-  test("an action gets the retractions of a monitor that it no longer names, but not its matches", (world) =>
+  test("an action gets the retractions of a monitor that it no longer names, but not its matches", (databases) =>
     Effect.gen(function* () {
       yield* Effect.scoped(
         Effect.gen(function* () {
-          const older = yield* start(world, [Action.make({ name: "books", on: Transfers, run })])
+          const older = yield* start(databases, [Action.make({ name: "books", on: Transfers, run })])
           yield* writeMatch(older, ["books"], { id: "a", value: "7" })
           yield* older.until("succeeded", "books")
           // The first release did not announce its actions.
@@ -55,7 +55,7 @@ export const releases = (test: Test): void => {
         on: [Match.of("fees", Schema.Struct({ fee: Schema.String })), Match.of("payments", Transfers.schema)],
         run: ({ event }) => Effect.sync(() => seen.push([event.type, event.monitor, event.payload])),
       })
-      const newer = yield* start(world, [books])
+      const newer = yield* start(databases, [books])
       yield* writeMatch(newer, ["books"], { id: "b" })
       yield* writeMatch(newer, ["books"], { id: "a", value: "7", kind: "retracted" })
       yield* newer.until("succeeded", "books", 2)
@@ -63,19 +63,19 @@ export const releases = (test: Test): void => {
       assert.deepStrictEqual(seen, [["retracted", "transfers", { value: "7" }]])
     }))
 
-  test("after a rollback, what the newer release could not read runs again; an unknown outcome stays parked", (world) =>
+  test("after a rollback, what the newer release could not read runs again; an unknown outcome stays parked", (databases) =>
     Effect.gen(function* () {
       const Renamed = EventType.make({ name: "noted", version: 2, schema: Schema.Struct({ note: Schema.String }) })
       yield* Effect.scoped(
         Effect.gen(function* () {
-          const { actions, until, sql } = yield* start(world, [Action.make({ name: "reads", on: Renamed, run })])
+          const { actions, until, sql } = yield* start(databases, [Action.make({ name: "reads", on: Renamed, run })])
           for (const text of ["a", "b"]) yield* actions.emit(Noted, { text })
           yield* until("parked", "reads", 2)
           yield* sql(`update blockwatcher_action_deliveries set code = 'outcome_unknown'
             where pk = (select min(pk) from blockwatcher_action_deliveries)`)
         }),
       )
-      const { until } = yield* start(world, [Action.make({ name: "reads", on: Noted, run })])
+      const { until } = yield* start(databases, [Action.make({ name: "reads", on: Noted, run })])
       yield* until("succeeded", "reads")
       assert.strictEqual((yield* until("parked", "reads")).code, "outcome_unknown")
     }))

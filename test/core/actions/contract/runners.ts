@@ -8,7 +8,7 @@ import { Deposited, Noted, type Test, Transfers, writeMatch } from "./fixtures.t
 
 /** The part of the contract about who runs a delivery, and where its parts are kept. */
 export const runners = (test: Test): void => {
-  test("a delivery is held for its action's time limit and a minute; others leave it alone, and what is not yet due", (world) =>
+  test("a delivery is held for its action's time limit and a minute; others leave it alone, and what is not yet due", (databases) =>
     Effect.gen(function* () {
       const inside = yield* Deferred.make<void>()
       const goOn = yield* Deferred.make<void>()
@@ -25,8 +25,8 @@ export const runners = (test: Test): void => {
             yield* Deferred.await(goOn)
           }),
       })
-      const { actions, until, sql } = yield* start(world, [slow])
-      const other = yield* start(world, [slow])
+      const { actions, until, sql } = yield* start(databases, [slow])
+      const other = yield* start(databases, [slow])
       yield* actions.emit(Noted, { text: "held" })
       yield* Deferred.await(inside)
       const now = yield* Clock.currentTimeMillis
@@ -48,7 +48,7 @@ export const runners = (test: Test): void => {
       assert.lengthOf((yield* actions.list({ state: "waiting" })).deliveries, 1)
     }))
 
-  test("several runners share the deliveries of one database, and none runs twice", (world) =>
+  test("several runners share the deliveries of one database, and none runs twice", (databases) =>
     Effect.gen(function* () {
       const ran = new Map<string, Array<string>>()
       const both = yield* Deferred.make<void>()
@@ -65,8 +65,8 @@ export const runners = (test: Test): void => {
             }),
         })
       const settings = { concurrency: 2 }
-      const { actions, until, sql } = yield* start(world, [share("one")], { settings })
-      yield* start(world, [share("two")], { settings })
+      const { actions, until, sql } = yield* start(databases, [share("one")], { settings })
+      yield* start(databases, [share("two")], { settings })
       const all = Array.from({ length: 12 }, (_, i) => `${i}`)
       yield* Effect.forEach(all, (id) => actions.emit(Deposited, { id, amount: 1n }), { concurrency: "unbounded" })
       yield* until("succeeded", "share", 12)
@@ -74,7 +74,7 @@ export const runners = (test: Test): void => {
       assert.lengthOf(yield* sql("select * from credits"), 12)
     }))
 
-  test("an event stays in the store that emitted it, and what its action writes is in the program's", (world) =>
+  test("an event stays in the store that emitted it, and what its action writes is in the program's", (databases) =>
     Effect.gen(function* () {
       let runs = 0
       const action = Action.make({
@@ -88,11 +88,11 @@ export const runners = (test: Test): void => {
           }),
       })
       const hears = Action.make({ name: "hears", on: Noted, run: () => Effect.void })
-      const started = yield* start(world, [action, hears])
+      const started = yield* start(databases, [action, hears])
       const { until, sql, runtimeSql } = started
       yield* writeMatch(started, ["credit"], { id: "m" })
       assert.match((yield* until("succeeded", "credit")).id, /^runtime:/)
-      assert.match((yield* until("succeeded", "hears")).id, new RegExp(`^${world.name}:`))
+      assert.match((yield* until("succeeded", "hears")).id, new RegExp(`^${databases.name}:`))
       // As a crash leaves it between the commit in the program's store and the end of the delivery in the runtime's.
       yield* runtimeSql(`update blockwatcher_action_deliveries set state = 'waiting', due = 0, settled_at = null
         where action = 'credit'`)
@@ -104,7 +104,7 @@ export const runners = (test: Test): void => {
       assert.lengthOf(yield* runtimeSql("select * from blockwatcher_events where type = 'match:transfers'"), 1)
     }))
 
-  test("what is over for longer than the retention is removed with its records; what is parked stays with its calls", (world) =>
+  test("what is over for longer than the retention is removed with its records; what is parked stays with its calls", (databases) =>
     Effect.gen(function* () {
       const writes = Action.make({
         name: "writes",
@@ -121,7 +121,7 @@ export const runners = (test: Test): void => {
       const parks = Action.make({ name: "parks", on: Deposited, calls: { pay }, run: ({ calls }) => calls.pay("a") })
       yield* Effect.scoped(
         Effect.gen(function* () {
-          const { actions, until, sql } = yield* start(world, [writes, parks])
+          const { actions, until, sql } = yield* start(databases, [writes, parks])
           yield* actions.emit(Noted, { text: "a" })
           yield* actions.emit(Deposited, { id: "b", amount: 1n })
           yield* until("succeeded", "writes")
@@ -131,7 +131,7 @@ export const runners = (test: Test): void => {
           yield* sql("update blockwatcher_action_deliveries set settled_at = 1 where settled_at is not null")
         }),
       )
-      const { actions, sql } = yield* start(world, [writes, parks])
+      const { actions, sql } = yield* start(databases, [writes, parks])
       const left = Effect.map(actions.list(), ({ deliveries }) => deliveries.map(({ state }) => state).join())
       yield* waitUntil("what was over is gone", Effect.map(left, (states) => states === "parked").pipe(Effect.orDie))
       assert.lengthOf(yield* sql("select * from blockwatcher_events"), 1)

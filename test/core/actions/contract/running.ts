@@ -7,7 +7,7 @@ import { AMOUNT, AT_ONCE, Deposited, Noted, type Test } from "./fixtures.ts"
 
 /** The part of the contract about one run: what it writes, and what becomes of it. */
 export const running = (test: Test): void => {
-  test("an event reaches each subscribed action, whose writes, events and handled record commit together", (world) =>
+  test("an event reaches each subscribed action, whose writes, events and handled record commit together", (databases) =>
     Effect.gen(function* () {
       const credit = Action.make({
         name: "credit",
@@ -27,7 +27,7 @@ export const running = (test: Test): void => {
             heard.push(event.type === "deposited" ? event.payload.id : event.payload.text)
           }),
       })
-      const { actions, until, sql } = yield* start(world, [credit, audit])
+      const { actions, until, sql } = yield* start(databases, [credit, audit])
       yield* actions.emit(Deposited, { id: "a", amount: AMOUNT })
       yield* until("succeeded", "audit", 2)
       const delivery = yield* until("succeeded", "credit")
@@ -39,7 +39,7 @@ export const running = (test: Test): void => {
       assert.lengthOf(yield* sql("select * from blockwatcher_runs"), 0)
     }))
 
-  test("a repeated delivery changes nothing and emits nothing again", (world) =>
+  test("a repeated delivery changes nothing and emits nothing again", (databases) =>
     Effect.gen(function* () {
       const runs = yield* Ref.make(0)
       const forward = Action.make({
@@ -51,7 +51,7 @@ export const running = (test: Test): void => {
             emit(Noted, { text: event.payload.id }),
           ),
       })
-      const { actions, until, sql } = yield* start(world, [forward])
+      const { actions, until, sql } = yield* start(databases, [forward])
       yield* actions.emit(Deposited, { id: "a", amount: 1n })
       yield* until("succeeded", "forward")
       // As a crash would leave it that came between a run's commit and the end of its delivery.
@@ -61,7 +61,7 @@ export const running = (test: Test): void => {
       assert.lengthOf(yield* sql("select * from blockwatcher_events where type = 'noted'"), 1)
     }))
 
-  test("a run may emit more events than one statement holds", (world) =>
+  test("a run may emit more events than one statement holds", (databases) =>
     Effect.gen(function* () {
       const count = 8_000
       const spread = Action.make({
@@ -69,14 +69,14 @@ export const running = (test: Test): void => {
         on: Deposited,
         run: ({ emit }) => Effect.forEach(Array(count).keys(), (n) => emit(Noted, { text: `${n}` }), { discard: true }),
       })
-      const { actions, until, sql } = yield* start(world, [spread])
+      const { actions, until, sql } = yield* start(databases, [spread])
       yield* actions.emit(Deposited, { id: "a", amount: 1n })
       yield* until("succeeded", "spread")
       const [row] = yield* sql("select count(*) as emitted from blockwatcher_events where type = 'noted'")
       assert.strictEqual(Number(row!["emitted"]), count)
     }))
 
-  test("of runs that change the same entity, those that were too late run again: no change is lost", (world) =>
+  test("of runs that change the same entity, those that were too late run again: no change is lost", (databases) =>
     Effect.gen(function* () {
       const reading = yield* Ref.make(0)
       const all = yield* Deferred.make<void>()
@@ -92,7 +92,7 @@ export const running = (test: Test): void => {
             account.balance = `${BigInt(account.balance) + event.payload.amount}`
           }),
       })
-      const { actions, until, sql } = yield* start(world, [add])
+      const { actions, until, sql } = yield* start(databases, [add])
       yield* sql("insert into accounts (id, balance) values ('a', '0')")
       yield* Effect.forEach([1n, 2n, 3n, 4n, 5n], (amount) => actions.emit(Deposited, { id: `${amount}`, amount }), {
         concurrency: "unbounded",
@@ -104,7 +104,7 @@ export const running = (test: Test): void => {
       assert.strictEqual((yield* until("succeeded", "add")).attempts, 0)
     }))
 
-  test("an entity that someone else changed or removed since it was read is not removed; the run runs again", (world) =>
+  test("an entity that someone else changed or removed since it was read is not removed; the run runs again", (databases) =>
     Effect.gen(function* () {
       const seen: Array<string | null> = []
       const read = yield* Deferred.make<void>()
@@ -121,7 +121,7 @@ export const running = (test: Test): void => {
             yield* Deferred.await(goOn)
           }),
       })
-      const { actions, until, sql } = yield* start(world, [close])
+      const { actions, until, sql } = yield* start(databases, [close])
       yield* sql("insert into accounts (id, balance) values ('a', '0')")
       yield* actions.emit(Deposited, { id: "a", amount: 1n })
       yield* Deferred.await(read)
@@ -132,7 +132,7 @@ export const running = (test: Test): void => {
       assert.deepStrictEqual(yield* sql("select balance from accounts"), [{ balance: "7" }])
     }))
 
-  test("while an action runs, no transaction is open: others write", (world) =>
+  test("while an action runs, no transaction is open: others write", (databases) =>
     Effect.gen(function* () {
       const inside = yield* Deferred.make<void>()
       const goOn = yield* Deferred.make<void>()
@@ -147,7 +147,7 @@ export const running = (test: Test): void => {
             yield* Deferred.await(goOn)
           }),
       })
-      const { actions, until, sql, runtimeSql } = yield* start(world, [slow])
+      const { actions, until, sql, runtimeSql } = yield* start(databases, [slow])
       yield* actions.emit(Deposited, { id: "a", amount: 1n })
       yield* Deferred.await(inside)
       yield* sql("insert into accounts (id, balance) values ('a', '0')")
@@ -157,7 +157,7 @@ export const running = (test: Test): void => {
       assert.lengthOf(yield* sql("select * from accounts"), 2)
     }))
 
-  test("an action cannot write past its last transaction, and is told why", (world) =>
+  test("an action cannot write past its last transaction, and is told why", (databases) =>
     Effect.gen(function* () {
       const refused: Array<string> = []
       const attempts = (em: any): ReadonlyArray<() => unknown> => [
@@ -195,7 +195,7 @@ export const running = (test: Test): void => {
             assert.strictEqual(yield* Effect.promise(() => em.count(Account)), 1)
           }),
       })
-      const { actions, until, sql } = yield* start(world, [past])
+      const { actions, until, sql } = yield* start(databases, [past])
       yield* sql("insert into accounts (id, balance) values ('a', '0')")
       yield* actions.emit(Deposited, { id: "a", amount: 1n })
       yield* until("succeeded", "break")
@@ -206,7 +206,7 @@ export const running = (test: Test): void => {
       assert.deepStrictEqual(yield* sql("select id, balance from accounts"), [{ id: "a", balance: "9" }])
     }))
 
-  test("an entity without a version is not changed: a change of someone else would be lost", (world) =>
+  test("an entity without a version is not changed: a change of someone else would be lost", (databases) =>
     Effect.gen(function* () {
       const change = Action.make({
         name: "change",
@@ -218,14 +218,14 @@ export const running = (test: Test): void => {
             credit.amount = "2"
           }),
       })
-      const { actions, until, sql } = yield* start(world, [change])
+      const { actions, until, sql } = yield* start(databases, [change])
       yield* sql("insert into credits (id, amount) values ('a', '1')")
       yield* actions.emit(Deposited, { id: "a", amount: 1n })
       assert.include((yield* until("failed", "change")).reason, "entity Credit was changed and has no version property")
       assert.deepStrictEqual(yield* sql("select amount from credits"), [{ amount: "1" }])
     }))
 
-  test("a run that fails or breaks is tried again as often as its policy says, then it is failed and kept", (world) =>
+  test("a run that fails or breaks is tried again as often as its policy says, then it is failed and kept", (databases) =>
     Effect.gen(function* () {
       const runs = yield* Ref.make(0)
       const tell = (what: string) =>
@@ -244,7 +244,7 @@ export const running = (test: Test): void => {
             return yield* event.payload.id === "fails" ? Effect.fail(new Error(text)) : Effect.die(new Error(text))
           }),
       })
-      const { actions, until, sql } = yield* start(world, [failing])
+      const { actions, until, sql } = yield* start(databases, [failing])
       yield* actions.emit(Deposited, { id: "fails", amount: 1n })
       assert.deepInclude(yield* until("failed", "failing"), {
         code: "attempts_exhausted",
@@ -257,7 +257,7 @@ export const running = (test: Test): void => {
       assert.lengthOf(yield* sql("select * from blockwatcher_handled_deliveries"), 0)
     }))
 
-  test("a run that takes longer than its action may is ended, and counts as failed", (world) =>
+  test("a run that takes longer than its action may is ended, and counts as failed", (databases) =>
     Effect.gen(function* () {
       const endless = Action.make({
         name: "endless",
@@ -266,15 +266,15 @@ export const running = (test: Test): void => {
         timeoutMs: 20,
         run: () => Effect.never,
       })
-      const { actions, until } = yield* start(world, [endless])
+      const { actions, until } = yield* start(databases, [endless])
       yield* actions.emit(Deposited, { id: "a", amount: 1n })
       assert.include((yield* until("failed", "endless")).reason, "took longer than the action's timeoutMs, which is 20")
     }))
 
-  test("a chain of events ends at 16, and a delivery to an action that the program does not have fails", (world) =>
+  test("a chain of events ends at 16, and a delivery to an action that the program does not have fails", (databases) =>
     Effect.gen(function* () {
       const echo = Action.make({ name: "echo", on: Noted, run: ({ emit, event }) => emit(Noted, event.payload) })
-      const { actions, until, sql } = yield* start(world, [echo])
+      const { actions, until, sql } = yield* start(databases, [echo])
       yield* actions.emit(Noted, { text: "a" })
       assert.deepInclude(yield* until("failed", "echo"), { code: "event_chain_limit", attempts: 0 })
       assert.lengthOf(yield* sql("select * from blockwatcher_action_deliveries where state = 'succeeded'"), 16)
@@ -283,7 +283,7 @@ export const running = (test: Test): void => {
       assert.deepInclude(yield* until("failed", "gone"), { code: "unknown_action", attempts: 0 })
     }))
 
-  test("what runs when the program stops has time to end; what does not end is given back", (world) =>
+  test("what runs when the program stops has time to end; what does not end is given back", (databases) =>
     Effect.gen(function* () {
       const ready = yield* Deferred.make<void>()
       const goOn = yield* Deferred.make<void>()
@@ -301,7 +301,7 @@ export const running = (test: Test): void => {
       const settings = { drainTimeoutMs: 3_000 }
       yield* Effect.scoped(
         Effect.gen(function* () {
-          const { actions } = yield* start(world, [action], { settings })
+          const { actions } = yield* start(databases, [action], { settings })
           yield* actions.emit(Deposited, { id: "ends", amount: 1n })
           yield* actions.emit(Deposited, { id: "never ends", amount: 1n })
           yield* Deferred.await(ready)
@@ -309,13 +309,13 @@ export const running = (test: Test): void => {
           yield* Effect.addFinalizer(() => Deferred.succeed(goOn, undefined))
         }),
       )
-      const { actions, sql } = yield* start(world, [], { settings })
+      const { actions, sql } = yield* start(databases, [], { settings })
       const states = Effect.map(actions.list(), ({ deliveries }) => deliveries.map(({ state }) => state))
       assert.sameMembers([...(yield* states)], ["succeeded", "waiting"])
       assert.deepStrictEqual(yield* sql("select id from credits"), [{ id: "ends" }])
     }))
 
-  test("an event of the host program commits with what the program writes, or not at all", (world) =>
+  test("an event of the host program commits with what the program writes, or not at all", (databases) =>
     Effect.gen(function* () {
       const heard: Array<string> = []
       const hear = Action.make({
@@ -323,7 +323,7 @@ export const running = (test: Test): void => {
         on: Noted,
         run: ({ event }) => Effect.sync(() => void heard.push(event.payload.text)),
       })
-      const { actions, orm, until } = yield* start(world, [hear])
+      const { actions, orm, until } = yield* start(databases, [hear])
       const context = yield* Effect.context<never>()
       const within = (text: string, fails: boolean) =>
         Effect.tryPromise(() =>

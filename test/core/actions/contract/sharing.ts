@@ -10,7 +10,7 @@ const together = { concurrency: "unbounded", discard: true } as const
 
 /** The part of the contract about how runs share slots and keys. */
 export const sharing = (test: Test): void => {
-  test("an action that hangs leaves a slot for another action", (world) =>
+  test("an action that hangs leaves a slot for another action", (databases) =>
     Effect.gen(function* () {
       let hanging = 0
       const run = () =>
@@ -20,7 +20,7 @@ export const sharing = (test: Test): void => {
         )
       const hangs = Action.make({ name: "hangs", on: Noted, timeoutMs: HOUR, run })
       const other = Action.make({ name: "other", on: Deposited, run: () => Effect.void })
-      const { actions, until } = yield* start(world, [hangs, other], { settings: { drainTimeoutMs: 0 } })
+      const { actions, until } = yield* start(databases, [hangs, other], { settings: { drainTimeoutMs: 0 } })
       yield* Effect.replicateEffect(actions.emit(Noted, { text: "a" }), 64, together)
       yield* waitUntil("it has all slots but one", () => hanging >= 15)
       yield* actions.emit(Deposited, { id: "a", amount: 1n })
@@ -28,7 +28,7 @@ export const sharing = (test: Test): void => {
       assert.strictEqual(hanging, 15)
     }))
 
-  test("deliveries with one key run one at a time in all actions and processes, and do not hold up other keys", (world) =>
+  test("deliveries with one key run one at a time in all actions and processes, and do not hold up other keys", (databases) =>
     Effect.gen(function* () {
       const goOn = yield* Latch.make()
       const runs: Array<string> = []
@@ -47,8 +47,8 @@ export const sharing = (test: Test): void => {
           },
         })
       const options = { settings: { concurrency: 3 } }
-      const started = yield* start(world, [add("one"), add("two")], options)
-      const { actions, until, sql } = yield* start(world, [add("one"), add("two")], options)
+      const started = yield* start(databases, [add("one"), add("two")], options)
+      const { actions, until, sql } = yield* start(databases, [add("one"), add("two")], options)
       yield* writeMatch(started, ["one", "two"], { id: "m", value: "busy" })
       for (const process of [actions, started.actions]) {
         yield* Effect.replicateEffect(process.emit(Noted, { text: "busy" }), 3, together)
@@ -65,7 +65,7 @@ export const sharing = (test: Test): void => {
       assert.lengthOf(runs, 16, "no run conflicted")
     }))
 
-  test("runs that commit together keep their own values and defaults, and a duplicate fails alone", (world) =>
+  test("runs that commit together keep their own values and defaults, and a duplicate fails alone", (databases) =>
     Effect.gen(function* () {
       const threeHaveRun = yield* Latch.make()
       let runs = 0
@@ -79,7 +79,7 @@ export const sharing = (test: Test): void => {
           await Effect.runPromise(++runs % 3 === 0 ? Effect.asVoid(threeHaveRun.release) : threeHaveRun.await)
         },
       })
-      const { actions, until, sql } = yield* start(world, [opens])
+      const { actions, until, sql } = yield* start(databases, [opens])
       for (const text of ["a", "b", "c"]) yield* actions.emit(Noted, { text })
       yield* until("succeeded", "opens", 3)
       for (const text of ["d", "d", "e"]) yield* actions.emit(Noted, { text })
@@ -90,7 +90,7 @@ export const sharing = (test: Test): void => {
       assert.lengthOf(yield* sql("select * from blockwatcher_handled_deliveries"), 5)
     }))
 
-  test("a key function that throws fails the run, and a release without keys runs the deliveries that awaited one", (world) =>
+  test("a key function that throws fails the run, and a release without keys runs the deliveries that awaited one", (databases) =>
     Effect.gen(function* () {
       const definition = { name: "keyed", on: Noted, retry: AT_ONCE, timeoutMs: HOUR }
       yield* Effect.scoped(
@@ -100,12 +100,12 @@ export const sharing = (test: Test): void => {
             oneAtATime: ({ payload }) => BigInt(payload.text),
             run: () => Effect.never,
           })
-          const { actions, until } = yield* start(world, [keyed], { settings: { drainTimeoutMs: 0 } })
+          const { actions, until } = yield* start(databases, [keyed], { settings: { drainTimeoutMs: 0 } })
           for (const text of ["1", "1", "x"]) yield* actions.emit(Noted, { text })
           assert.include((yield* until("failed", "keyed")).reason, "Cannot convert x to a BigInt")
         }),
       )
-      const { until, sql } = yield* start(world, [Action.make({ ...definition, run: () => Effect.void })])
+      const { until, sql } = yield* start(databases, [Action.make({ ...definition, run: () => Effect.void })])
       // A stop that runs out of time leaves its delivery running.
       yield* sql("update blockwatcher_action_deliveries set lease_until = 1 where state = 'running'")
       yield* until("succeeded", "keyed", 2)

@@ -25,7 +25,7 @@ const kindOf = (event: number) => (event % 2 === 0 ? "match" : "retracted")
 
 /** The part of the contract about `Action.whileStanding`. */
 export const standing = (test: Test): void => {
-  test("a match is applied exactly while it is canonical, for every order, repetition and life", (world) =>
+  test("a match is applied exactly while it is canonical, for every order, repetition and life", (databases) =>
     Effect.gen(function* () {
       const all = (isSoak ? [1, 2, 3, 4] : [1, 2, 3]).flatMap((events) => histories(events))
       const states = new Map<string, MatchState>()
@@ -34,7 +34,7 @@ export const standing = (test: Test): void => {
         apply: ({ event, emit }) => emit(Noted, { text: `${event.matchId} +${event.payload.value}` }),
         revert: async ({ event, emit }) => void emit(Noted, { text: `${event.matchId} -${event.payload.value}` }),
       })
-      const started = yield* start(world, [action], { states, settings: { retentionMs: Date.now() } })
+      const started = yield* start(databases, [action], { states, settings: { retentionMs: Date.now() } })
       const { actions, runtimeSql, sql } = started
       for (const [id, steps] of all.entries()) {
         for (let event = 0; event < steps.length / 2; event++) {
@@ -86,7 +86,7 @@ export const standing = (test: Test): void => {
       assert.deepStrictEqual(yield* read, written)
     }))
 
-  test("an apply that returns only one of its emits fails instead of losing the other", (world) =>
+  test("an apply that returns only one of its emits fails instead of losing the other", (databases) =>
     Effect.gen(function* () {
       const action = Action.whileStanding({
         on: Transfers,
@@ -97,27 +97,27 @@ export const standing = (test: Test): void => {
         },
         revert: () => {},
       })
-      const started = yield* start(world, [action], { states: new Map([["m", { canonical: true, life: 1 }]]) })
+      const started = yield* start(databases, [action], { states: new Map([["m", { canonical: true, life: 1 }]]) })
       yield* writeMatch(started, ["transfers"], { id: "m" })
       assert.include((yield* started.until("failed", "transfers")).reason, "returned only one")
     }))
 
-  test("an async apply that returns an Effect fails instead of counting as applied", (world) =>
+  test("an async apply that returns an Effect fails instead of counting as applied", (databases) =>
     Effect.gen(function* () {
       const apply = async () => Effect.void
       const action = Action.whileStanding({ on: Transfers, retry: { maxAttempts: 1 }, apply, revert: apply })
-      const started = yield* start(world, [action], { states: new Map([["m", { canonical: true, life: 1 }]]) })
+      const started = yield* start(databases, [action], { states: new Map([["m", { canonical: true, life: 1 }]]) })
       yield* writeMatch(started, ["transfers"], { id: "m" })
       assert.include((yield* started.until("failed", "transfers")).reason, "a promise of an Effect")
       assert.isEmpty(yield* started.sql("select * from blockwatcher_applied_matches"))
     }))
 
-  test("an action is stuck if it keeps failing, or has applied matches and is in no process", (world) =>
+  test("an action is stuck if it keeps failing, or has applied matches and is in no process", (databases) =>
     Effect.gen(function* () {
       const apply = () => Effect.fail("no ledger")
       const retry = { initialBackoffMs: 10, maxBackoffMs: 50 }
       const action = Action.whileStanding({ on: Transfers, retry, apply, revert: apply })
-      const started = yield* start(world, [action], { states: new Map([["m", { canonical: true, life: 1 }]]) })
+      const started = yield* start(databases, [action], { states: new Map([["m", { canonical: true, life: 1 }]]) })
       yield* started.sql(`insert into blockwatcher_applied_matches (action, match_id, delivery_pk, life)
         values ('elsewhere', 'a', 1, 1), ('gone', 'a', 2, 1)`)
       yield* started.sql(`insert into blockwatcher_known_actions (action, type, known_until)

@@ -1,16 +1,20 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { Action, type ActionContext } from "../../../../core/actions/action.ts"
-import { Account, Credit, start, type World } from "../program.ts"
+import { Account, Credit, type Databases, start } from "../program.ts"
 import { AT_ONCE, Deposited, type Test } from "./fixtures.ts"
 
 type Context = ActionContext<typeof Deposited>
 
 /** Runs an action once for tenant `a`; answers how it ended, and the accounts after it. */
-const runAs = (world: World, tenant: string | undefined, run: (context: Context) => Effect.Effect<unknown, unknown>) =>
+const runAs = (
+  databases: Databases,
+  tenant: string | undefined,
+  run: (context: Context) => Effect.Effect<unknown, unknown>,
+) =>
   Effect.gen(function* () {
     const action = Action.make({ name: "acts", on: Deposited, retry: { ...AT_ONCE, maxAttempts: 1 }, run })
-    const { actions, sql } = yield* start(world, [action])
+    const { actions, sql } = yield* start(databases, [action])
     yield* sql(ROWS)
     yield* sql("insert into credits (id, tenant, amount, account_id) values ('mixed', 'a', '1', 'theirs')")
     const id = yield* actions.emit(Deposited, { id: "x", amount: 1n }, tenant === undefined ? {} : { tenant })
@@ -38,10 +42,10 @@ const BEFORE = [
 
 /** The part of the contract about tenants. */
 export const tenants = (test: Test): void => {
-  test("an action sees the entities of its event's tenant alone, whatever it asks", (world) =>
+  test("an action sees the entities of its event's tenant alone, whatever it asks", (databases) =>
     Effect.gen(function* () {
       const seen: Record<string, unknown> = {}
-      const { delivery } = yield* runAs(world, "a", ({ em, tenant }) =>
+      const { delivery } = yield* runAs(databases, "a", ({ em, tenant }) =>
         Effect.promise(async () => {
           const ids = (all: ReadonlyArray<{ readonly id: string }>) => all.map(({ id }) => id)
           seen["tenant"] = tenant
@@ -81,10 +85,10 @@ export const tenants = (test: Test): void => {
       })
     }))
 
-  test("an event of nobody lets its action see everything", (world) =>
+  test("an event of nobody lets its action see everything", (databases) =>
     Effect.gen(function* () {
       let seen = 0
-      yield* runAs(world, undefined, ({ em, tenant }) =>
+      yield* runAs(databases, undefined, ({ em, tenant }) =>
         Effect.promise(async () => {
           assert.isNull(tenant)
           seen = await em.count(Account)
@@ -93,9 +97,9 @@ export const tenants = (test: Test): void => {
       assert.strictEqual(seen, 3)
     }))
 
-  test("a new entity becomes the tenant's", (world) =>
+  test("a new entity becomes the tenant's", (databases) =>
     Effect.gen(function* () {
-      const { delivery, accounts, credits } = yield* runAs(world, "a", ({ em }) =>
+      const { delivery, accounts, credits } = yield* runAs(databases, "a", ({ em }) =>
         Effect.promise(async () => {
           const account = em.create(Account, { id: "new", balance: "0" })
           em.create(Credit, { id: "new", amount: "1", account })
@@ -123,7 +127,7 @@ export const tenants = (test: Test): void => {
     "refers to one of another": async (em) =>
       em.create(Credit, { id: "new", amount: "1", account: em.getReference(Account, "theirs") }),
   }
-  test("an action that writes, removes or refers to what is another tenant's fails, and writes nothing", (world) =>
+  test("an action that writes, removes or refers to what is another tenant's fails, and writes nothing", (databases) =>
     Effect.gen(function* () {
       const action = Action.make({
         name: "acts",
@@ -135,7 +139,7 @@ export const tenants = (test: Test): void => {
             await writes[event.payload.id]!(em)
           }),
       })
-      const { actions, sql, until } = yield* start(world, [action])
+      const { actions, sql, until } = yield* start(databases, [action])
       yield* sql(ROWS)
       for (const [i, what] of Object.keys(writes).entries()) {
         yield* actions.emit(Deposited, { id: what, amount: 1n }, { tenant: "a" })
@@ -146,10 +150,10 @@ export const tenants = (test: Test): void => {
       assert.lengthOf(yield* sql("select * from credits"), 0)
     }))
 
-  test("what an action emits is its tenant's", (world) =>
+  test("what an action emits is its tenant's", (databases) =>
     Effect.gen(function* () {
       const seen: Array<string | null> = []
-      const { delivery } = yield* runAs(world, "a", ({ event, emit, tenant }) =>
+      const { delivery } = yield* runAs(databases, "a", ({ event, emit, tenant }) =>
         Effect.suspend(() => {
           seen.push(tenant)
           return event.payload.id === "x" ? emit(Deposited, { id: "y", amount: 1n }, { tenant: "b" }) : Effect.void

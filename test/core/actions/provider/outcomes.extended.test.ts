@@ -51,7 +51,7 @@ const makeShop = Effect.gen(function* () {
     outages.shift()
     throw new Error("Connection terminated unexpectedly")
   }
-  const world = {
+  const databases = {
     name: "runtime",
     storage: layerSqlite({ path: ":memory:" }),
     store: EventStore.layerRuntime({ entities, prepare: (orm) => prepare(watch(orm, { statement })) }),
@@ -59,7 +59,7 @@ const makeShop = Effect.gen(function* () {
   const logged: Array<string> = []
   const logger = Logger.make(({ logLevel, message }) => void (logLevel === "Warn" && logged.push(String(message))))
   const { actions, sql } = yield* clock
-    .use(start(world, [action], { settings: { retentionMs: 1_000 * HOUR_MS } }))
+    .use(start(databases, [action], { settings: { retentionMs: 1_000 * HOUR_MS } }))
     .pipe(Effect.provide(Logger.layer([logger])))
   const warnings = [...logged]
   yield* sql(`insert into credits (id, amount) values ('${TAKEN}', '')`)

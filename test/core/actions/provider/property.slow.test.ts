@@ -9,7 +9,7 @@ import { choices, isSoak, seed } from "../../../support/seed.ts"
 import { runtimeDatabases } from "../../storage/postgres/databases.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
 import { databaseFiles } from "../../storage/sqlite/files.ts"
-import { entities, prepare, start, type Started, type World } from "../program.ts"
+import { type Databases, entities, prepare, start, type Started } from "../program.ts"
 import { HOUR_MS, jumpingClock } from "./clock.ts"
 import { Ledger } from "./ledger.ts"
 import { actionsOf, eventFor, type Order, randomOrder, TAKEN } from "./orders.ts"
@@ -28,7 +28,7 @@ const FOREVER_MS = 100_000 * HOUR_MS
 const SETTINGS = { concurrency: 64, drainTimeoutMs: 1, retentionMs: FOREVER_MS, unknownTimeoutMs: FOREVER_MS }
 
 const simulate = Effect.fnUntraced(
-  function* (storage: World["storage"], stream: number) {
+  function* (storage: Databases["storage"], stream: number) {
     const random = choices(stream)
     const clock = yield* jumpingClock
     const ledger = new Ledger(clock.now)

@@ -6,8 +6,8 @@ const CONFIRMATIONS = 4
 
 /** A chat and a pager that wait for confirmations. A block takes a second. */
 const start = Effect.fnUntraced(function* (gate: object) {
-  const world = yield* startOnCall()
-  const { resources, time, chat, pager, storage, mine } = world
+  const onCall = yield* startOnCall()
+  const { resources, time, chat, pager, storage, mine } = onCall
   for (const [id, module, { config }] of [
     ["chat", "slack", chat],
     ["pager", "pagerduty", pager],
@@ -18,7 +18,7 @@ const start = Effect.fnUntraced(function* (gate: object) {
     return (yield* storage.oldestUnconfirmed("net")).length + (yield* storage.owedSinks("net")).length === 0
   }).pipe(Effect.orDie)
   return {
-    ...world,
+    ...onCall,
     /** Confirms all blocks so far, and waits until their matches are delivered. */
     confirmAll: Effect.gen(function* () {
       for (let block = 0; block < CONFIRMATIONS; block++) yield* mine()

@@ -4,7 +4,7 @@ import { Action } from "../../../../core/index.ts"
 import { anvil } from "../../../support/anvil.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { DATABASES, newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
-import { deposits, fork, mine, pay, Recipient, start } from "./world.ts"
+import { deposits, fork, mine, pay, Recipient, start } from "./recipients.ts"
 
 const newSqlite = Effect.map(newPath, onSqlite)
 

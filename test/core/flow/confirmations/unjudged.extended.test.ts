@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { anvil } from "../../../support/anvil.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { DATABASES, newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
-import { deposits, fork, mine, pay, Recipient, start } from "./world.ts"
+import { deposits, fork, mine, pay, Recipient, start } from "./recipients.ts"
 
 describe.each(DATABASES)("an event on which the predicate fails, for a sink with confirmations, on %s", (name) => {
   /** Starts a monitor whose predicate fails on payments of 1 wei, and makes such a payment. */

@@ -10,7 +10,7 @@ import { allTransfers, sourceThatRuns } from "../../../support/scripted-network.
 import { ScriptedFeed } from "../../../support/scripted-source.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { DATABASES, downgradeTo, newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
-import { addresses, makeWorld, monitor, pay, payments, timeOf, TRANSFERS } from "./world.ts"
+import { addresses, makeListNetwork, monitor, pay, payments, timeOf, TRANSFERS } from "./list-network.ts"
 
 const config = { confirmations: 3 }
 const SWAP = { remove: addresses(1), add: addresses(2), afterHead: true }
@@ -18,7 +18,7 @@ const SWAP = { remove: addresses(1), add: addresses(2), afterHead: true }
 describe("a change of a list with afterHead", () => {
   it.live("counts after the head that the chain has reached while the network was paused", () =>
     Effect.gen(function* () {
-      const { chain, start, receives } = yield* makeWorld({ chain: new SimulatedChain().mine(4), config })
+      const { chain, start, receives } = yield* makeListNetwork({ chain: new SimulatedChain().mine(4), config })
       const { changeList, pauseNetwork, resumeNetwork, runtime } = yield* start()
       yield* waitForCheckpoint(runtime, "net", 1)
       yield* pauseNetwork("net")
@@ -37,7 +37,7 @@ describe("a change of a list with afterHead", () => {
     Effect.gen(function* () {
       const chain = new SimulatedChain().mine(4)
       const lagging = yield* simulatedNode(new SimulatedChain().mine(1))
-      const { start, marks, node } = yield* makeWorld({ chain })
+      const { start, marks, node } = yield* makeListNetwork({ chain })
       const { changeList, putNetwork } = yield* start(Effect.never)
       yield* putNetwork({ id: "net", module: "evm-rpc", config: { chain_id: 1, urls: [lagging.url, node.url] } })
       yield* changeList("deposits", { remove: addresses(1), afterHead: true })
@@ -68,7 +68,7 @@ describe("a change of a list with afterHead", () => {
   it.live("lets a removed key fire until the head, and takes no added key for absent meanwhile", () =>
     Effect.gen(function* () {
       const absence = { type: "absence", window: "30s", by: "args.to", keys: { list: "deposits" } }
-      const { chain, start, receives } = yield* makeWorld({
+      const { chain, start, receives } = yield* makeListNetwork({
         chain: new SimulatedChain().mine(1).mine(8, pay(2)).mine(1, pay(1, 2)),
         config: { confirmations: 9 },
         monitors: [
@@ -92,7 +92,7 @@ describe("a change of a list with afterHead", () => {
 
   it.live("changes nothing if the head is unknown or the request contradicts itself", () =>
     Effect.gen(function* () {
-      const { start, node } = yield* makeWorld({ lists: { deposits: addresses(1), names: ["ann"] } })
+      const { start, node } = yield* makeListNetwork({ lists: { deposits: addresses(1), names: ["ann"] } })
       const { changeList, lists } = yield* start(Effect.never)
       const move = { remove: addresses(1), moveTo: "names", afterHead: true }
       for (const [id, edit, expected] of [
@@ -141,7 +141,7 @@ describe.each(DATABASES)("a move to another list on %s", (name) => {
           return yield* Effect.tap(storage.change(changes), committed.open)
         }),
       })
-      const { start, receives, marks } = yield* makeWorld({ ...twoLists, chain, database })
+      const { start, receives, marks } = yield* makeListNetwork({ ...twoLists, chain, database })
       const { changeList, caughtUp } = yield* start()
       yield* caughtUp
       yield* changeList("deposits", MOVE)
@@ -156,7 +156,7 @@ describe.each(DATABASES)("a move to another list on %s", (name) => {
       const database = yield* newDatabase
       const chain = new SimulatedChain().mine(4)
       const run = Effect.gen(function* () {
-        const { start } = yield* makeWorld({ ...twoLists, chain, config, database: database.storage })
+        const { start } = yield* makeListNetwork({ ...twoLists, chain, config, database: database.storage })
         const { changeList, runtime } = yield* start()
         yield* waitForCheckpoint(runtime, "net", chain.head.number - 3)
         yield* changeList("deposits", MOVE)

@@ -5,7 +5,7 @@ import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { Gate } from "../../../support/gate.ts"
 import { waitUntil } from "../../../support/wait.ts"
-import { addresses, DEPOSITS, makeWorld, monitor, pay, payments, timeOf, TRANSFERS } from "./world.ts"
+import { addresses, DEPOSITS, makeListNetwork, monitor, pay, payments, timeOf, TRANSFERS } from "./list-network.ts"
 
 const [OPEN, CLOSE] = [1, 2]
 const send = (to: number, value: number) => () => [transfer(900, 901, to, value)]
@@ -15,7 +15,7 @@ const NOTHING = { journalDepth: 0, feedRetention: 0, actionRetention: 0, limit: 
 describe("the alerts of a monitor with a list", () => {
   it.live("end with their member, whatever their key, also after a restart and without a new block", () =>
     Effect.gen(function* () {
-      const { chain, start, receives, storage } = yield* makeWorld({
+      const { chain, start, receives, storage } = yield* makeListNetwork({
         chain: new SimulatedChain().mine(1, send(171, OPEN)).mine(1, pay(2)),
         lists: { deposits: addresses(171, 2) },
         monitors: [
@@ -40,7 +40,7 @@ describe("the alerts of a monitor with a list", () => {
 
   it.live("end if a reorganisation reopens them after their member was removed", () =>
     Effect.gen(function* () {
-      const { chain, start, storage } = yield* makeWorld({
+      const { chain, start, storage } = yield* makeListNetwork({
         chain: new SimulatedChain().mine(1, send(1, OPEN)).mine(1, send(1, CLOSE)),
         monitors: [
           { ...payments, id: "edge", predicate: `args.value == ${OPEN}`, gate: { type: "edge" } },
@@ -64,7 +64,7 @@ describe("the alerts of a monitor with a list", () => {
 
   it.live("do not fire for a key that leaves its list in the middle of a batch", () =>
     Effect.gen(function* () {
-      const { start, storage } = yield* makeWorld({
+      const { start, storage } = yield* makeListNetwork({
         chain: new SimulatedChain().mine(200, pay(1)),
         lists: { deposits: addresses(1, 2) },
         monitors: [{ ...payments, gate: { type: "absence", window: "1m", by: "args.to", keys: { list: "deposits" } } }],
@@ -87,7 +87,7 @@ describe("the alerts of a monitor with a list", () => {
     Effect.gen(function* () {
       // Account 1 is overdue in block 6, and is paid in blocks 11 and 31. Account 2 is overdue between those.
       const chain = new SimulatedChain().mine(10, pay(2)).mine(1, pay(1, 2)).mine(19).mine(1, pay(1)).mine(170)
-      const { start, storage } = yield* makeWorld({
+      const { start, storage } = yield* makeListNetwork({
         chain,
         lists: { deposits: addresses(1, 2) },
         monitors: [
@@ -125,7 +125,7 @@ describe("the alerts of a monitor with a list", () => {
       const chain = new SimulatedChain()
       for (const to of [1, 2]) chain.mine(1, send(to, OPEN)).mine(1, send(to, CLOSE))
       chain.mine(1, send(3, OPEN)).mine(10)
-      const { start, storage, marks } = yield* makeWorld({
+      const { start, storage, marks } = yield* makeListNetwork({
         chain,
         monitors: [{ ...payments, predicate: `args.value == ${CLOSE}`, gate: { ...unanswered, by: "args.to" } }],
       })

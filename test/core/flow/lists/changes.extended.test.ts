@@ -5,7 +5,7 @@ import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { newDatabase } from "../../../support/shared-postgres.ts"
 import { waitFor, waitUntil } from "../../../support/wait.ts"
-import { addresses, makeWorld, monitor, pay, payments, timeOf, TRANSFERS } from "./world.ts"
+import { addresses, makeListNetwork, monitor, pay, payments, timeOf, TRANSFERS } from "./list-network.ts"
 
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i)
 
@@ -17,7 +17,7 @@ describe.each(["SQLite", "PostgreSQL"])("changes of a list on %s", (name) => {
 
   it.live("count from the next block, whichever process makes them, across a restart and a reorganisation", () =>
     Effect.gen(function* () {
-      const { chain, start, receives } = yield* makeWorld({ database: yield* newStorage })
+      const { chain, start, receives } = yield* makeListNetwork({ database: yield* newStorage })
       const [first, other] = [yield* start(), yield* start(Effect.never)]
       chain.mine(1, pay(1, 2))
       yield* receives("paid 2001")
@@ -41,7 +41,7 @@ describe.each(["SQLite", "PostgreSQL"])("changes of a list on %s", (name) => {
 
   it.live("move an address after the head with each payment in one list, across a restart and a reorganisation", () =>
     Effect.gen(function* () {
-      const { chain, start, receives } = yield* makeWorld({
+      const { chain, start, receives } = yield* makeListNetwork({
         database: yield* newStorage,
         chain: new SimulatedChain().mine(1).mine(3, pay(1)),
         config: { confirmations: 2 },
@@ -68,29 +68,33 @@ describe.each(["SQLite", "PostgreSQL"])("changes of a list on %s", (name) => {
       const [blocks, accounts] = [250, range(2, 9)]
       const paidIn = (block: number) => accounts.filter((account) => account % 10 === block % 10)
       const chain = new SimulatedChain().mine(blocks, (block) => pay(...paidIn(block))(block))
-      const world = yield* makeWorld({ database: yield* newStorage, chain, config: { max_block_range: 10 } })
-      world.node.latencyMs = 10
-      const other = yield* world.start(Effect.never)
-      let owner = yield* world.start()
+      const listNetwork = yield* makeListNetwork({
+        database: yield* newStorage,
+        chain,
+        config: { max_block_range: 10 },
+      })
+      listNetwork.node.latencyMs = 10
+      const other = yield* listNetwork.start(Effect.never)
+      let owner = yield* listNetwork.start()
       for (const account of accounts) {
-        const asked = world.node.requests
-        yield* waitUntil("the network reads on", () => world.node.requests > asked + 1)
+        const asked = listNetwork.node.requests
+        yield* waitUntil("the network reads on", () => listNetwork.node.requests > asked + 1)
         yield* (account % 3 === 0 ? other : owner).changeList("deposits", { add: addresses(account) })
         if (account !== 6) continue
         yield* owner.stop
-        owner = yield* world.start()
+        owner = yield* listNetwork.start()
       }
-      const expected = (yield* world.marks).flatMap(({ addsFrom }, i) =>
+      const expected = (yield* listNetwork.marks).flatMap(({ addsFrom }, i) =>
         range(Math.max(1, addsFrom), blocks)
           .filter((block) => paidIn(block).includes(accounts[i]!))
           .map((block) => `paid ${block * 1000 + accounts[i]!}`),
       )
       yield* waitUntil(
         "all marks are closed",
-        Effect.map(world.marks, (marks) => chain.mine(1) && marks.every(({ isOpen }) => !isOpen)),
+        Effect.map(listNetwork.marks, (marks) => chain.mine(1) && marks.every(({ isOpen }) => !isOpen)),
       )
       yield* owner.caughtUp
-      yield* world.receives(...expected)
+      yield* listNetwork.receives(...expected)
     }),
   )
 })
@@ -100,7 +104,7 @@ describe("a change with since", () => {
     Effect.gen(function* () {
       const tested = monitor("tested", TRANSFERS, 'args.to in list("deposits")')
       const chain = new SimulatedChain().mine(1300, (block) => ([9, 10, 1299].includes(block) ? pay(1, 2)(block) : []))
-      const { start, receives, storage } = yield* makeWorld({ chain, monitors: [payments, tested] })
+      const { start, receives, storage } = yield* makeListNetwork({ chain, monitors: [payments, tested] })
       const both = (...values: ReadonlyArray<number>) => values.flatMap((value) => [`paid ${value}`, `tested ${value}`])
       const first = yield* start()
       yield* receives(...both(9001, 10_001, 1_299_001))
@@ -123,7 +127,7 @@ describe("a change with since", () => {
   it.live("hides no payment of a fork that the network has yet to notice", () =>
     Effect.gen(function* () {
       const config = { max_block_range: 100, poll_interval_ms: 600_000 }
-      const { chain, start, receives } = yield* makeWorld({ chain: new SimulatedChain().mine(300), config })
+      const { chain, start, receives } = yield* makeListNetwork({ chain: new SimulatedChain().mine(300), config })
       const server = yield* start()
       yield* server.caughtUp
       chain.reorg(250, { logs: (block) => (block === 70 ? pay(1)(block) : block === 80 ? pay(2)(block) : []) })
@@ -138,7 +142,7 @@ describe("a change with since", () => {
   it.live("steps back by the margin of a source whose times trail the clock, also if no block is later yet", () =>
     Effect.gen(function* () {
       const chain = new SimulatedChain().mine(10, pay(2, 3))
-      const { start, receives } = yield* makeWorld({ chain, sinceMargin: 2 })
+      const { start, receives } = yield* makeListNetwork({ chain, sinceMargin: 2 })
       const { changeList, caughtUp } = yield* start()
       yield* caughtUp
       yield* changeList("deposits", { add: addresses(2), since: timeOf(10) })
@@ -151,7 +155,7 @@ describe("a change with since", () => {
   it.live("shows blocks that cannot be read at the monitor, holds up nothing else, and delivers when they can", () =>
     Effect.gen(function* () {
       const chain = new SimulatedChain().mine(1, pay(2)).mine(8).mine(1, pay(3))
-      const { start, receives, node, storage } = yield* makeWorld({ chain })
+      const { start, receives, node, storage } = yield* makeListNetwork({ chain })
       const { changeList, caughtUp, monitors } = yield* start()
       yield* caughtUp
       node.fault = (method, [block]) =>

@@ -5,7 +5,7 @@ import { noArchive } from "../../../../server/devnet/simulated/faults/state.ts"
 import { noTraces } from "../../../../server/devnet/simulated/faults/traces.ts"
 import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
 import { waitUntil } from "../../../support/wait.ts"
-import { addresses, DEPOSITS, makeWorld, monitor, pay, payments, timeOf, TRANSFERS } from "./world.ts"
+import { addresses, DEPOSITS, makeListNetwork, monitor, pay, payments, timeOf, TRANSFERS } from "./list-network.ts"
 
 /** A contract pays accounts 1 and 2 the same value twice. */
 const payTwice = (block: number) => [
@@ -17,7 +17,7 @@ const twice = (...lines: ReadonlyArray<string>) => [...lines, ...lines]
 describe("a monitor with a list", () => {
   it.live("gets earlier native transfers from stored traces, and retracts them after a reorganisation", () =>
     Effect.gen(function* () {
-      const { chain, node, start, receives } = yield* makeWorld({
+      const { chain, node, start, receives } = yield* makeListNetwork({
         chain: new SimulatedChain().mine(3, [], payTwice),
         monitors: [monitor("coin", { kind: "native_transfer", to: DEPOSITS, depth: "any" })],
       })
@@ -35,7 +35,7 @@ describe("a monitor with a list", () => {
   it.live("in its predicate gets dead letters only for members when its reads fail", () =>
     Effect.gen(function* () {
       const selector = { ...TRANSFERS, reads: { gas: { balance: "$args.to" } } }
-      const { node, start, storage } = yield* makeWorld({
+      const { node, start, storage } = yield* makeListNetwork({
         chain: new SimulatedChain().mine(1, pay(1, 2)).mine(5),
         monitors: [monitor("read", selector, 'has(reads.gas) && args.to in list("deposits")')],
       })
@@ -51,7 +51,7 @@ describe("a monitor with a list", () => {
 
   it.live("and include does not make the audit blame the node for logs that its predicate rejects", () =>
     Effect.gen(function* () {
-      const { chain, node, start, receives } = yield* makeWorld({
+      const { chain, node, start, receives } = yield* makeListNetwork({
         chain: new SimulatedChain().mine(2, pay(1, 2)),
         monitors: [monitor("large", { ...payments.selector, include: ["token"] }, "args.value > 2000")],
         config: { audit: "receipts" },

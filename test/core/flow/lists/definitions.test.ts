@@ -6,12 +6,12 @@ import { ANONYMOUS } from "../../../../server/access/caller.ts"
 import { schema } from "../../../../server/graphql/schema.ts"
 import { Views } from "../../../../server/graphql/views.ts"
 import { CREATED } from "../../../support/factory.ts"
-import { addresses, makeWorld, monitor, TRANSFERS } from "./world.ts"
+import { addresses, makeListNetwork, monitor, TRANSFERS } from "./list-network.ts"
 
 const [A, B, C, D] = addresses(0xa, 0xb, 0xc, 0xd) as [string, string, string, string]
 const MISTYPED = "0x5FbDB2315678afecb367f032d93F642f64180aa4"
 
-const stopped = Effect.flatMap(makeWorld({ lists: { deposits: [] } }), ({ start }) => start(Effect.never))
+const stopped = Effect.flatMap(makeListNetwork({ lists: { deposits: [] } }), ({ start }) => start(Effect.never))
 
 const refuses = (change: Effect.Effect<unknown, Error>, message: RegExp) =>
   Effect.map(Effect.flip(change), (error) => assert.match(error.message, message))

@@ -1,11 +1,11 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { faults } from "../../../../core/index.ts"
-import { addresses, makeWorld } from "./world.ts"
+import { addresses, makeListNetwork } from "./list-network.ts"
 
 it.live("a watched list that has lost all its members is a fault until it has one, also after a restart", () =>
   Effect.gen(function* () {
-    const { start } = yield* makeWorld({ lists: { deposits: [], unused: ["a"] } })
+    const { start } = yield* makeListNetwork({ lists: { deposits: [], unused: ["a"] } })
     let server = yield* start()
     const shown = Effect.suspend(() => Effect.provideContext(faults, server.runtime)).pipe(
       Effect.map((all) =>

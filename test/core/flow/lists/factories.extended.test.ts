@@ -6,7 +6,7 @@ import { addressOf, transfer } from "../../../../server/devnet/simulated/transfe
 import { callData, TRANSFER_CALL } from "../../../plugins/sources/evm-rpc/selectors/scanning.ts"
 import { created, CREATED } from "../../../support/factory.ts"
 import { waitUntil } from "../../../support/wait.ts"
-import { addresses, makeWorld, monitor, pay, payments, timeOf, TRANSFERS } from "./world.ts"
+import { addresses, makeListNetwork, monitor, pay, payments, timeOf, TRANSFERS } from "./list-network.ts"
 
 /** Factory 1 made the contract 11, and factory 2 the contract 22. */
 const made = () => new SimulatedChain().mine(1, [by(1, 11), by(2, 22)])
@@ -24,7 +24,7 @@ const pools = monitor("pool", { ...TRANSFERS, address: { factory } })
 describe("a list of factories", () => {
   it.live("watches the children of a factory from its joining or `since` until its removal", () =>
     Effect.gen(function* () {
-      const { chain, start, receives, storage } = yield* makeWorld({
+      const { chain, start, receives, storage } = yield* makeListNetwork({
         chain: made().mine(3, moves(11, 22)),
         lists: { factories: addresses(1) },
         monitors: [pools],
@@ -52,7 +52,7 @@ describe("a list of factories", () => {
 
   it.live("holds up nothing while the past of a new factory cannot be read, and misses nothing of it", () =>
     Effect.gen(function* () {
-      const { chain, node, start, receives } = yield* makeWorld({
+      const { chain, node, start, receives } = yield* makeListNetwork({
         chain: made().mine(100).mine(1, pay(2)),
         lists: { factories: addresses(1), deposits: [] },
         monitors: [pools, payments],
@@ -87,7 +87,7 @@ describe("a list of factories", () => {
         [11, 12, 22].map((child) => ({ to: addressOf(child), input: callData(addressOf(1), block * 1000 + child) }))
       const listed = { factory: { ...factory, args: { token: { list: "tokens" }, fee: { list: "fees" } } } }
       const each = { kind: "state", every: 1, each: listed, reads: { gas: { balance: "$key" } } }
-      const { chain, start, storage } = yield* makeWorld({
+      const { chain, start, storage } = yield* makeListNetwork({
         chain: made().mine(1, [by(1, 12, 8)]),
         lists: { factories: addresses(1), tokens: addresses(7), fees: ["0x1f4"] },
         monitors: [

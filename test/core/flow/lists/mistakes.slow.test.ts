@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger } from "effect"
-import { addresses, makeWorld, monitor, TRANSFERS } from "./world.ts"
+import { addresses, makeListNetwork, monitor, TRANSFERS } from "./list-network.ts"
 
 const [A, B, C] = addresses(0xa, 0xb, 0xc) as [string, string, string]
 const RIGHT = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
@@ -17,10 +17,10 @@ const refuses = (change: Effect.Effect<unknown, Error>, message: RegExp) =>
 
 /** A runtime without lists or monitors, whose network does not run. */
 const setUp = Effect.gen(function* () {
-  const world = yield* makeWorld({ lists: {}, monitors: [] })
+  const listNetwork = yield* makeListNetwork({ lists: {}, monitors: [] })
   const logged: Array<string> = []
   const logging = Effect.provide(Logger.layer([Logger.make(({ message }) => logged.push(String(message)))]))
-  const start = logging(world.start(Effect.never))
+  const start = logging(listNetwork.start(Effect.never))
   const started = yield* start
   return {
     ...started,

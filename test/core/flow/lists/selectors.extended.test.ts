@@ -4,7 +4,7 @@ import { encodeEventTopics, encodeFunctionData, parseAbi, toHex } from "viem"
 import { addressOf, transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { created, CREATED, FACTORY } from "../../../support/factory.ts"
 import { waitUntil } from "../../../support/wait.ts"
-import { addresses, DEPOSITS, makeWorld, monitor, pay, payments, timeOf, TRANSFERS } from "./world.ts"
+import { addresses, DEPOSITS, makeListNetwork, monitor, pay, payments, timeOf, TRANSFERS } from "./list-network.ts"
 
 const NAMED = "event Named(string indexed name, int64 indexed id, bytes4 indexed tag, uint256 value)"
 const SET = "function set(uint256 value)"
@@ -26,7 +26,7 @@ describe("a list", () => {
   it.live.each([0, 2000])("selects by every kind of address, at once or late, next to %i other values", (others) =>
     Effect.gen(function* () {
       const factory = { address: FACTORY, event: CREATED, param: "pool" }
-      const { chain, start, receives } = yield* makeWorld({
+      const { chain, start, receives } = yield* makeListNetwork({
         lists: { deposits: addresses(1, ...Array.from({ length: others }, (_, i) => 10_000 + i)) },
         monitors: [
           monitor("contract", { ...TRANSFERS, address: DEPOSITS }),
@@ -57,7 +57,7 @@ describe("a list", () => {
   it.live("holds strings, integers and bytes for indexed arguments and predicates", () =>
     Effect.gen(function* () {
       const selector = { kind: "event", event: NAMED }
-      const { chain, start, receives } = yield* makeWorld({
+      const { chain, start, receives } = yield* makeListNetwork({
         lists: { name: ["Alice"], id: ["-5", "0x10"], tag: ["0xAABBCCDD"] },
         monitors: [
           ...["name", "id", "tag"].map((list) => monitor(list, { ...selector, args: { [list]: { list } } })),
@@ -76,7 +76,7 @@ describe("a list", () => {
 
   it.live("asks the node for no logs while it is empty, and has its current members in a monitor's test", () =>
     Effect.gen(function* () {
-      const { chain, node, start } = yield* makeWorld({ lists: { deposits: [] } })
+      const { chain, node, start } = yield* makeListNetwork({ lists: { deposits: [] } })
       const { changeList, testMonitor, caughtUp } = yield* start()
       chain.mine(1, pay(1, 2))
       yield* caughtUp
@@ -90,7 +90,7 @@ describe("a list", () => {
 
   it.live("selects pending transactions", () =>
     Effect.gen(function* () {
-      const { chain, node, start, receives } = yield* makeWorld({ monitors: [] })
+      const { chain, node, start, receives } = yield* makeListNetwork({ monitors: [] })
       const { putNetwork, putMonitor, changeList } = yield* start()
       yield* putNetwork({
         id: "pool",

@@ -4,7 +4,7 @@ import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { faultsIn, runAdvice } from "../../../support/advice.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { addresses, DEPOSITS, makeWorld, monitor, timeOf, TRANSFERS } from "./world.ts"
+import { addresses, DEPOSITS, makeListNetwork, monitor, timeOf, TRANSFERS } from "./list-network.ts"
 
 const ofTokens = (id: string, ...tokens: ReadonlyArray<number>) =>
   monitor(id, { ...TRANSFERS, address: addresses(...tokens), args: { to: DEPOSITS } })
@@ -13,16 +13,16 @@ const ofTokens = (id: string, ...tokens: ReadonlyArray<number>) =>
 const setUp = Effect.gen(function* () {
   const paid = [7, 8].flatMap((token) => [1, 2].map((account) => transfer(token, 9, account, 10 * token + account)))
   const chain = new SimulatedChain().mine(1).mine(1, paid).mine(2)
-  const world = yield* makeWorld({ chain, monitors: [ofTokens("paid", 7)] })
-  const running = yield* world.start()
-  yield* world.receives("paid 71")
+  const listNetwork = yield* makeListNetwork({ chain, monitors: [ofTokens("paid", 7)] })
+  const running = yield* listNetwork.start()
+  yield* listNetwork.receives("paid 71")
   yield* running.caughtUp
   const nextBlock = Effect.andThen(
     Effect.sync(() => chain.mine(1)),
     running.caughtUp,
   )
   const faults = Effect.map(faultsIn(running.runtime), (all) => all.filter(({ kind }) => kind === "monitor"))
-  return { ...world, ...running, nextBlock, faults }
+  return { ...listNetwork, ...running, nextBlock, faults }
 })
 
 describe("a list's since that lies before an edit of the monitor", () => {

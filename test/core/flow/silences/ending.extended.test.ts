@@ -19,8 +19,8 @@ const OWNER = {
 const readingIn = (sentence: string) => /key (\w+), value (\d+)/.exec(sentence)?.slice(1).join("=")
 
 const start = Effect.fnUntraced(function* (...monitors: ReadonlyArray<{ readonly id: string }>) {
-  const world = yield* startOnCall()
-  const { resources, pager, chat, pass, time, storage } = world
+  const alerting = yield* startOnCall()
+  const { resources, pager, chat, pass, time, storage } = alerting
   for (const monitor of monitors) yield* resources().putMonitor(monitor)
   const isDelivered = Effect.orDie(Effect.map(storage.owedSinks("net"), ({ length }) => length === 0))
   /** Gives the end of a silence, and the job that sends lists, time to act. */
@@ -31,7 +31,7 @@ const start = Effect.fnUntraced(function* (...monitors: ReadonlyArray<{ readonly
     }
   })
   return {
-    ...world,
+    ...alerting,
     settle,
     silence: Effect.fnUntraced(function* (id: string, over: object = {}, seconds = 3600) {
       const until = new Date((yield* Clock.currentTimeMillis) + seconds * 1000).toISOString()
@@ -47,10 +47,10 @@ const start = Effect.fnUntraced(function* (...monitors: ReadonlyArray<{ readonly
   }
 })
 
-type World = Effect.Success<ReturnType<typeof start>>
+type Alerting = Effect.Success<ReturnType<typeof start>>
 
 describe("when a silence ends, the pager", () => {
-  const endings: Record<string, (world: World) => Effect.Effect<unknown, unknown>> = {
+  const endings: Record<string, (alerting: Alerting) => Effect.Effect<unknown, unknown>> = {
     expires: ({ pass }) => pass(120),
     "is deleted": ({ end }) => end("quiet"),
     "is shortened": ({ silence }) => silence("quiet", {}, 1),
@@ -59,20 +59,20 @@ describe("when a silence ends, the pager", () => {
   for (const [name, end] of Object.entries(endings)) {
     it.effect(`gets the newest state of a loss that it had got before, once, if the silence ${name}`, () =>
       Effect.gen(function* () {
-        const world = yield* start(LOSS)
-        const { mine, paged, settle, sent, chat } = world
+        const alerting = yield* start(LOSS)
+        const { mine, paged, settle, sent, chat } = alerting
         yield* mine(["a", 4])
-        yield* world.silence("quiet", {}, 120)
+        yield* alerting.silence("quiet", {}, 120)
         yield* mine(["a", 2])
         yield* mine(["a", 0])
         assert.deepStrictEqual(paged(), ["a=4"])
-        yield* end(world)
+        yield* end(alerting)
         yield* settle
         assert.deepStrictEqual(paged(), ["a=4", "a=0"])
-        yield* world.restart
+        yield* alerting.restart
         yield* mine()
         yield* settle
-        assert.deepStrictEqual([paged(), world.pager.open.size, sent.length], [["a=4", "a=0"], 2, 3])
+        assert.deepStrictEqual([paged(), alerting.pager.open.size, sent.length], [["a=4", "a=0"], 2, 3])
         assert.lengthOf(chat.messages, 2)
         assert.strictEqual(readingIn(chat.messages[1]!.text), "a=0")
       }),

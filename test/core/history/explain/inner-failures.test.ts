@@ -11,7 +11,7 @@ import {
   toHex,
   zeroAddress,
 } from "viem"
-import { startWorld, wait } from "../../../plugins/sources/evm-rpc/presets/world.ts"
+import { startInspector, wait } from "../../../plugins/sources/evm-rpc/presets/inspector.ts"
 import { ACCOUNT } from "../../../support/anvil.ts"
 import { startPuppets } from "../../../support/puppets.ts"
 import { callData } from "../../../support/standard-contracts.ts"
@@ -28,7 +28,7 @@ const topics = (event: string, ...indexed: ReadonlyArray<Hex>) => [
 
 it.live("a transaction that succeeded says what failed inside it", () =>
   Effect.gen(function* () {
-    const { node, chain, resources } = yield* startWorld
+    const { node, chain, resources } = yield* startInspector
     const failuresOfLast = Effect.gen(function* () {
       const { transactions } = yield* wait(() => node.client.getBlock())
       const { status, failures, notes } = yield* resources.transaction("local", transactions[0]!)

@@ -1,17 +1,17 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { omit } from "../../../plugins/sources/evm-rpc/audit/omitting.ts"
-import { addresses, makeWorld, monitor, pay, payments, timeOf, TRANSFERS } from "../../flow/lists/world.ts"
+import { addresses, makeListNetwork, monitor, pay, payments, timeOf, TRANSFERS } from "../../flow/lists/list-network.ts"
 
 /** Account 2 is paid in block 2, and the network has read up to block 5. */
-const afterPayment = Effect.fnUntraced(function* (options: Parameters<typeof makeWorld>[0]) {
-  const world = yield* makeWorld(options)
-  const server = yield* world.start()
+const afterPayment = Effect.fnUntraced(function* (options: Parameters<typeof makeListNetwork>[0]) {
+  const listNetwork = yield* makeListNetwork(options)
+  const server = yield* listNetwork.start()
   yield* server.caughtUp
-  world.chain.mine(1, pay(2)).mine(3)
+  listNetwork.chain.mine(1, pay(2)).mine(3)
   yield* server.caughtUp
   const explained = Effect.map(server.explain("paid", { block: 2 }), ([first]) => first!.text)
-  return { ...world, server, explained }
+  return { ...listNetwork, server, explained }
 })
 
 describe("explain, of an event that a list kept from matching,", () => {
@@ -55,7 +55,7 @@ describe("explain, of an event that a list kept from matching,", () => {
 
   it.live("still advises a recheck if the value was listed all along, and the node left the log out", () =>
     Effect.gen(function* () {
-      const { node, chain, start, receives } = yield* makeWorld({ lists: { deposits: addresses(1, 2) } })
+      const { node, chain, start, receives } = yield* makeListNetwork({ lists: { deposits: addresses(1, 2) } })
       const server = yield* start()
       yield* server.caughtUp
       omit(node, 2)

@@ -11,7 +11,7 @@ const base = { id: "m", network: "net", selector: { samples: true }, sinks: ["mi
 const edge = { ...base, predicate: "value < 10", gate: { type: "edge", by: "key" } }
 const low = (key: string): Reading => ({ key, value: 5 })
 
-const makeWorld = Effect.gen(function* () {
+const makeGatedNetwork = Effect.gen(function* () {
   const chain = new TimedChain()
   const storage = Context.get(yield* Layer.build(layerSqlite({ path: ":memory:" })), Storage)
   const sent: Array<string> = []
@@ -71,7 +71,7 @@ const makeWorld = Effect.gen(function* () {
 describe("a key that leaves its list and returns between two batches", () => {
   it.live("has its alert resolved, and its clock started again", () =>
     Effect.gen(function* () {
-      const { start, receives } = yield* makeWorld
+      const { start, receives } = yield* makeGatedNetwork
       const { putList, changeList, putMonitor, mine, pause, resumeNetwork } = yield* start
       yield* putList({ id: "feeds", values: ["a", "b"] })
       yield* putMonitor({ ...base, gate: { type: "absence", window: "10s", by: "key", keys: { list: "feeds" } } })
@@ -93,7 +93,7 @@ describe("a key that leaves its list and returns between two batches", () => {
 describe("a key that leaves its list while its reminder is due", () => {
   it.live("gets no reminder, and counts them anew after it returns, also across a restart", () =>
     Effect.gen(function* () {
-      const { start, receives } = yield* makeWorld
+      const { start, receives } = yield* makeGatedNetwork
       const first = yield* start
       yield* first.putList({ id: "feeds", values: ["a", "b"] })
       const gate = { type: "absence", window: "10s", by: "key", keys: { list: "feeds" }, repeat: "1m" }
@@ -120,7 +120,7 @@ describe("a key that leaves its list while its reminder is due", () => {
 describe("the alerts of a network's last monitor that is deleted", () => {
   it.live("resolve after a stop that came before their matches were written", () =>
     Effect.gen(function* () {
-      const { start, resolving, receives, stores } = yield* makeWorld
+      const { start, resolving, receives, stores } = yield* makeGatedNetwork
       const first = yield* start
       yield* first.putMonitor(edge)
       yield* first.mine(1, low("a"))
@@ -137,7 +137,7 @@ describe("the alerts of a network's last monitor that is deleted", () => {
 
   it.live("keep their network and each of their sinks from being deleted until they are resolved", () =>
     Effect.gen(function* () {
-      const { start, resolving, sent } = yield* makeWorld
+      const { start, resolving, sent } = yield* makeGatedNetwork
       const { putMonitor, deleteMonitor, deleteSink, deleteNetwork, mine } = yield* start
       yield* putMonitor({ ...edge, sinks: [] })
       yield* mine(1, ...Array.from({ length: 1000 }, (_, i) => low(`${i}`)))
@@ -155,7 +155,7 @@ describe("the alerts of a network's last monitor that is deleted", () => {
 
   it.live("resolve while the network is paused", () =>
     Effect.gen(function* () {
-      const { start, receives } = yield* makeWorld
+      const { start, receives } = yield* makeGatedNetwork
       const { putMonitor, deleteMonitor, mine, pause } = yield* start
       yield* putMonitor(edge)
       yield* mine(1, low("a"))
@@ -168,7 +168,7 @@ describe("the alerts of a network's last monitor that is deleted", () => {
 
 it.live("a resolving match does not overtake a firing one that rests in a pause", () =>
   Effect.gen(function* () {
-    const { chain, start, receiver, receives, stores } = yield* makeWorld
+    const { chain, start, receiver, receives, stores } = yield* makeGatedNetwork
     const { putMonitor, pause, resumeNetwork } = yield* start
     receiver.isDown = true
     yield* putMonitor(edge)

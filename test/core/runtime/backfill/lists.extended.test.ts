@@ -4,7 +4,7 @@ import { addressOf, transfer } from "../../../../server/devnet/simulated/transfe
 import { receiver, waitForWords } from "../../../support/host-sinks.ts"
 import { transfers } from "../../history/backtest/support.ts"
 import { DATABASES, newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
-import { makeWorld } from "./support.ts"
+import { makeBackfiller } from "./support.ts"
 
 const [STRANGER, RETIRED, KEPT, OTHER] = [100, 101, 102, 103]
 
@@ -20,19 +20,19 @@ const deposits = (...tokens: ReadonlyArray<number>) => ({
 const payOn = Effect.fnUntraced(function* (name: string) {
   const database = name === "SQLite" ? onSqlite(yield* newPath) : yield* onNewPostgres
   const live = receiver("live")
-  const world = yield* makeWorld(database, { monitor: { predicate: "false" }, sinks: [live.sink] })
-  yield* world.resources().putList({ id: "deposits", values: [RETIRED, KEPT].map(addressOf) })
-  yield* world.edit(deposits(1))
-  world.chain.mine(1)
-  yield* world.isCurrent
-  world.chain.mine(1, [
+  const backfiller = yield* makeBackfiller(database, { monitor: { predicate: "false" }, sinks: [live.sink] })
+  yield* backfiller.resources().putList({ id: "deposits", values: [RETIRED, KEPT].map(addressOf) })
+  yield* backfiller.edit(deposits(1))
+  backfiller.chain.mine(1)
+  yield* backfiller.isCurrent
+  backfiller.chain.mine(1, [
     transfer(1, STRANGER, RETIRED, 1),
     transfer(1, RETIRED, KEPT, 2),
     transfer(9, STRANGER, RETIRED, 3),
     transfer(1, STRANGER, OTHER, 4),
   ])
-  yield* world.isCurrent
-  return { ...world, ...world.resources(), live }
+  yield* backfiller.isCurrent
+  return { ...backfiller, ...backfiller.resources(), live }
 })
 
 describe.each(DATABASES)("a repair after a change of a list, on %s", (name) => {

@@ -5,7 +5,7 @@ import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { receiver, waitForWords } from "../../../support/host-sinks.ts"
 import { waitFor, waitUntil } from "../../../support/wait.ts"
 import { DATABASES, newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
-import { makeWorld, numbers, paying, plus, stopping } from "./support.ts"
+import { makeBackfiller, numbers, paying, plus, stopping } from "./support.ts"
 
 describe.each(DATABASES)("a backfill among other work on %s", (name) => {
   const newDatabase = name === "SQLite" ? Effect.map(newPath, onSqlite) : onNewPostgres
@@ -13,15 +13,15 @@ describe.each(DATABASES)("a backfill among other work on %s", (name) => {
   it.live("lets the network prune while it cannot advance, except for the rows that it needs", () =>
     Effect.gen(function* () {
       const [live, past] = [receiver("live"), receiver("past")]
-      const world = yield* makeWorld(yield* newDatabase, { sinks: [live.sink, past.sink] })
-      yield* world.backfill({ from: 21, to: 30, sinks: ["past"] })
-      yield* world.resources().pauseSink("past")
-      yield* world.resources().backfillMonitor("m", { from: 1, to: 30, sinks: ["past"] })
-      yield* waitFor("it has begun", world.job, ({ to }) => to !== null)
-      yield* world.prune(0)
-      assert.isEmpty(yield* world.storage().payloads("net", 31, 39))
-      yield* world.resources().resumeSink("past")
-      yield* world.ended
+      const backfiller = yield* makeBackfiller(yield* newDatabase, { sinks: [live.sink, past.sink] })
+      yield* backfiller.backfill({ from: 21, to: 30, sinks: ["past"] })
+      yield* backfiller.resources().pauseSink("past")
+      yield* backfiller.resources().backfillMonitor("m", { from: 1, to: 30, sinks: ["past"] })
+      yield* waitFor("it has begun", backfiller.job, ({ to }) => to !== null)
+      yield* backfiller.prune(0)
+      assert.isEmpty(yield* backfiller.storage().payloads("net", 31, 39))
+      yield* backfiller.resources().resumeSink("past")
+      yield* backfiller.ended
       assert.deepStrictEqual(past.words(), [...plus(21, 30), ...plus(1, 20)])
     }),
   )
@@ -31,23 +31,23 @@ describe.each(DATABASES)("a backfill among other work on %s", (name) => {
       const [live, past] = [receiver("live"), stopping("past", 1)]
       const chain = new SimulatedChain().mine(40, (block) => paying(block === 1 || block === 40 ? 0 : block >> 1))
       const monitor = { predicate: "args.value == 0" }
-      const world = yield* makeWorld(yield* newDatabase, {
+      const backfiller = yield* makeBackfiller(yield* newDatabase, {
         chain,
         monitor,
         config: { start: 1 },
         sinks: [live.sink, past.sink],
       })
-      yield* world.edit({
+      yield* backfiller.edit({
         predicate: "true",
         gate: { type: "threshold", count: 2, windowMs: 3_600_000, by: "args.value" },
       })
       chain.mine(1, () => [])
-      yield* world.isCurrent
-      yield* world.resources().backfillMonitor("m", { from: 1, sinks: ["live", "past"] })
+      yield* backfiller.isCurrent
+      yield* backfiller.resources().backfillMonitor("m", { from: 1, sinks: ["live", "past"] })
       yield* past.stopped
-      yield* world.prune(0)
+      yield* backfiller.prune(0)
       yield* past.open
-      yield* world.ended
+      yield* backfiller.ended
       assert.deepStrictEqual(live.words(), ["+0", "+0", ...numbers(1, 19).map((value) => `[${value} ${value}]`)])
     }),
   )
@@ -56,17 +56,17 @@ describe.each(DATABASES)("a backfill among other work on %s", (name) => {
     Effect.gen(function* () {
       const live = receiver("live")
       const monitor = { predicate: "100 / (args.value - 35) != 1000" }
-      const world = yield* makeWorld(yield* newDatabase, { monitor, sinks: [live.sink] })
-      yield* world.edit({ predicate: "true" })
-      world.chain.mine(1, () => [])
-      yield* world.isCurrent
-      const { matches, problems } = yield* world.backfill({ from: 31, sinks: ["live"] })
+      const backfiller = yield* makeBackfiller(yield* newDatabase, { monitor, sinks: [live.sink] })
+      yield* backfiller.edit({ predicate: "true" })
+      backfiller.chain.mine(1, () => [])
+      yield* backfiller.isCurrent
+      const { matches, problems } = yield* backfiller.backfill({ from: 31, sinks: ["live"] })
       assert.strictEqual(matches, 0)
       assert.match(problems.join(), /dead letter .* first in block 35/)
-      yield* world.discardLetters
-      assert.deepInclude(yield* world.backfill({ from: 31, sinks: ["live"] }), { matches: 1, problems: [] })
+      yield* backfiller.discardLetters
+      assert.deepInclude(yield* backfiller.backfill({ from: 31, sinks: ["live"] }), { matches: 1, problems: [] })
       assert.deepStrictEqual(live.words(), [...plus(31, 34), ...plus(36, 40), "+35"])
-      assert.strictEqual((yield* world.shown).at(-1), 35)
+      assert.strictEqual((yield* backfiller.shown).at(-1), 35)
     }),
   )
 
@@ -74,14 +74,14 @@ describe.each(DATABASES)("a backfill among other work on %s", (name) => {
     Effect.gen(function* () {
       const past = receiver("past")
       const chain = new SimulatedChain().mine(31, paying)
-      const world = yield* makeWorld(yield* newDatabase, { chain, sinks: [receiver("live").sink, past.sink] })
-      yield* world.backfill({ from: 29, to: 30, sinks: ["past"] })
-      yield* world.edit({ predicate: "args.value > 0" })
-      assert.deepInclude(yield* world.job, { state: "DONE", error: null })
+      const backfiller = yield* makeBackfiller(yield* newDatabase, { chain, sinks: [receiver("live").sink, past.sink] })
+      yield* backfiller.backfill({ from: 29, to: 30, sinks: ["past"] })
+      yield* backfiller.edit({ predicate: "args.value > 0" })
+      assert.deepInclude(yield* backfiller.job, { state: "DONE", error: null })
       chain.reorg(2, { length: 3, logs: (block) => paying(100 + block) })
-      const { error } = yield* waitFor("it has failed", world.job, ({ state }) => state === "FAILED")
+      const { error } = yield* waitFor("it has failed", backfiller.job, ({ state }) => state === "FAILED")
       assert.match(error!, /block 30 .* the monitor was edited/)
-      yield* world.backfill({ from: 29, to: 30, sinks: ["past"] })
+      yield* backfiller.backfill({ from: 29, to: 30, sinks: ["past"] })
       yield* waitFor("it has the new fork", Effect.sync(past.words), (words) => words.includes("+130"))
       assert.deepStrictEqual(past.words().slice(0, 4), ["+29", "+30", "-30", "+130"])
     }),
@@ -90,16 +90,16 @@ describe.each(DATABASES)("a backfill among other work on %s", (name) => {
   it.live("ends with its monitor, and a monitor with the same id continues it", () =>
     Effect.gen(function* () {
       const past = stopping("past", 3)
-      const world = yield* makeWorld(yield* newDatabase, { sinks: [receiver("live").sink, past.sink] })
-      yield* world.resources().backfillMonitor("m", { from: 1, to: 30, sinks: ["past"] })
+      const backfiller = yield* makeBackfiller(yield* newDatabase, { sinks: [receiver("live").sink, past.sink] })
+      yield* backfiller.resources().backfillMonitor("m", { from: 1, to: 30, sinks: ["past"] })
       yield* past.stopped
-      yield* world.resources().deleteMonitor("m", { discard: true })
-      assert.isEmpty(yield* world.resources().backfills)
+      yield* backfiller.resources().deleteMonitor("m", { discard: true })
+      assert.isEmpty(yield* backfiller.resources().backfills)
       yield* past.open
-      yield* world.edit({})
-      world.chain.mine(1, () => [])
-      yield* world.isCurrent
-      const { unknown } = yield* world.backfill({ from: 1, sinks: ["past"] })
+      yield* backfiller.edit({})
+      backfiller.chain.mine(1, () => [])
+      yield* backfiller.isCurrent
+      const { unknown } = yield* backfiller.backfill({ from: 1, sinks: ["past"] })
       // The fourth may have been offered, and then nothing shows that it was not sent.
       assert.deepStrictEqual(
         past.attempts,
@@ -119,14 +119,14 @@ describe.each(DATABASES)("a backfill among other work on %s", (name) => {
       })
       const past = receiver("past")
       const options = { monitor: { sinks: ["actions"] }, sinks: [past.sink], actions: [credit] }
-      const world = yield* makeWorld(yield* newDatabase, options)
-      yield* world.backfill({ from: 16, to: 30, sinks: ["past"] })
-      yield* world.backfill({ from: 21, sinks: ["actions"] })
-      yield* world.edit({ predicate: "args.value > 0" })
-      world.chain.mine(1, paying)
-      yield* world.isCurrent
-      yield* world.backfill({ from: 11, sinks: ["actions"] })
-      yield* waitFor("all have run", world.storage().debts({ network: "net" }), ({ actions }) => actions === 0)
+      const backfiller = yield* makeBackfiller(yield* newDatabase, options)
+      yield* backfiller.backfill({ from: 16, to: 30, sinks: ["past"] })
+      yield* backfiller.backfill({ from: 21, sinks: ["actions"] })
+      yield* backfiller.edit({ predicate: "args.value > 0" })
+      backfiller.chain.mine(1, paying)
+      yield* backfiller.isCurrent
+      yield* backfiller.backfill({ from: 11, sinks: ["actions"] })
+      yield* waitFor("all have run", backfiller.storage().debts({ network: "net" }), ({ actions }) => actions === 0)
       assert.sameMembers(credited, numbers(11, 41))
       yield* waitForWords(past, plus(16, 30))
     }),
@@ -144,7 +144,7 @@ describe("a backfill's alerts", () => {
           ? Effect.andThen(latch.await, count("resolved"))
           : count("firing")
       const many = (block: number) => (block > 30 ? [] : numbers(1, 50).flatMap((i) => paying(100 * block + i)))
-      const world = yield* makeWorld(onSqlite(yield* newPath), {
+      const backfiller = yield* makeBackfiller(onSqlite(yield* newPath), {
         chain: new SimulatedChain().mine(40, many),
         monitor: { predicate: "args.value > 0", gate: { type: "edge", by: "args.value" } },
         sinks: [
@@ -152,9 +152,9 @@ describe("a backfill's alerts", () => {
           { id: "live", deliver: () => count("live") },
         ],
       })
-      yield* world.resources().backfillMonitor("m", { from: 1, to: 30, sinks: ["past"] })
-      yield* waitFor("it is done", world.job, ({ state }) => state === "DONE", 30_000)
-      world.chain.mine(1, paying)
+      yield* backfiller.resources().backfillMonitor("m", { from: 1, to: 30, sinks: ["past"] })
+      yield* waitFor("it is done", backfiller.job, ({ state }) => state === "DONE", 30_000)
+      backfiller.chain.mine(1, paying)
       yield* waitUntil("the live match has arrived", () => told.live === 1)
       yield* latch.open
       yield* waitFor(

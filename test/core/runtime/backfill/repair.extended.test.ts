@@ -19,9 +19,9 @@ import {
   onSqlite,
   sql,
 } from "../../storage/backup/databases.ts"
-import { makeWorld, numbers, paying, plus } from "./support.ts"
+import { makeBackfiller, numbers, paying, plus } from "./support.ts"
 
-type World = Effect.Success<ReturnType<typeof makeWorld>>
+type Backfiller = Effect.Success<ReturnType<typeof makeBackfiller>>
 
 const newSqlite = Effect.map(newPath, onSqlite)
 
@@ -35,19 +35,19 @@ const BOTH_TOKENS = { selector: { ...transfers.selector, address: [addressOf(1),
 const twoTokens = (emptyBlocks = 1) =>
   new SimulatedChain().mine(33, (block) => [transfer(block === 32 ? 9 : 1, 2, 3, block)]).mine(emptyBlocks, () => [])
 
-const mine = (world: World, ...blocks: Parameters<SimulatedChain["mine"]>) =>
+const mine = (backfiller: Backfiller, ...blocks: Parameters<SimulatedChain["mine"]>) =>
   Effect.suspend(() => {
-    world.chain.mine(...blocks)
-    return world.isCurrent
+    backfiller.chain.mine(...blocks)
+    return backfiller.isCurrent
   })
 
-const rewind = Effect.fnUntraced(function* (world: World, to: number) {
-  yield* world.resources().rewindNetwork("net", endOf(to))
-  yield* waitFor("it has rolled back", world.storage().invalidation("net"), (left) => left === null)
+const rewind = Effect.fnUntraced(function* (backfiller: Backfiller, to: number) {
+  yield* backfiller.resources().rewindNetwork("net", endOf(to))
+  yield* waitFor("it has rolled back", backfiller.storage().invalidation("net"), (left) => left === null)
   // For a moment, the network's view still shows the checkpoint from before the rollback.
-  const stored = world.storage().pipeline("net")
-  yield* waitFor("it has read again", stored, (now) => now?.checkpoint?.primary === world.chain.head.number)
-  yield* world.isCurrent
+  const stored = backfiller.storage().pipeline("net")
+  yield* waitFor("it has read again", stored, (now) => now?.checkpoint?.primary === backfiller.chain.head.number)
+  yield* backfiller.isCurrent
 })
 
 const unknownOf = ({ unknown }: RereadView) => unknown.map(({ block, sink, reason }) => `${block} ${sink} ${reason}`)
@@ -58,13 +58,13 @@ describe.each(DATABASES)("a repair on %s", (name) => {
   it.live("sends only the deposit of a token that was added 1,100 blocks later, and a rewind retracts all", () =>
     Effect.gen(function* () {
       const live = receiver("live")
-      const world = yield* makeWorld(yield* newDatabase, { chain: twoTokens(1100), sinks: [live.sink] })
-      yield* world.prune(1000)
-      yield* world.edit(BOTH_TOKENS)
-      assert.deepInclude(yield* world.backfill(REPAIR), { ...NOTHING_LEFT, matches: 1 })
-      yield* world.prune(1000)
-      assert.deepInclude(yield* world.backfill(REPAIR), NOTHING_LEFT)
-      yield* rewind(world, 30)
+      const backfiller = yield* makeBackfiller(yield* newDatabase, { chain: twoTokens(1100), sinks: [live.sink] })
+      yield* backfiller.prune(1000)
+      yield* backfiller.edit(BOTH_TOKENS)
+      assert.deepInclude(yield* backfiller.backfill(REPAIR), { ...NOTHING_LEFT, matches: 1 })
+      yield* backfiller.prune(1000)
+      assert.deepInclude(yield* backfiller.backfill(REPAIR), NOTHING_LEFT)
+      yield* rewind(backfiller, 30)
       yield* waitForWords(live, ["+31", "+33", "+32", "-31", "-32", "-33", ...plus(31, 33)])
     }),
   )
@@ -73,20 +73,23 @@ describe.each(DATABASES)("a repair on %s", (name) => {
     Effect.gen(function* () {
       const [live, other] = [receiver("live"), receiver("other")]
       const options = { chain: twoTokens(), monitor: { id: "old" }, sinks: [live.sink, other.sink] }
-      const world = yield* makeWorld(yield* newDatabase, options)
-      if (fate === "pruned") yield* world.prune(0)
-      yield* world.edit({ ...BOTH_TOKENS, id: "m" })
-      if (fate === "disabled") yield* world.edit({ enabled: false })
-      else yield* world.resources().deleteMonitor("old")
+      const backfiller = yield* makeBackfiller(yield* newDatabase, options)
+      if (fate === "pruned") yield* backfiller.prune(0)
+      yield* backfiller.edit({ ...BOTH_TOKENS, id: "m" })
+      if (fate === "disabled") yield* backfiller.edit({ enabled: false })
+      else yield* backfiller.resources().deleteMonitor("old")
 
-      const job = yield* world.backfill({ ...REPAIR, sinks: ["live", "other"] })
+      const job = yield* backfiller.backfill({ ...REPAIR, sinks: ["live", "other"] })
       assert.deepStrictEqual([live.words(), other.words()], [["+31", "+33", "+32"], plus(31, 33)])
       assert.deepStrictEqual(unknownOf(job), ["31 live RENAMED", "33 live RENAMED"])
       assert.notInclude(job.problems.join(), "--send-unknown")
-      assert.deepInclude(yield* world.backfill({ ...REPAIR, sendUnknown: true }), { matches: 0, unknownCount: 2 })
-      assert.include((yield* Effect.flip(world.backfill({ ...REPAIR, sendMatches: ["33"] }))).message, "sendMatches[0]")
+      assert.deepInclude(yield* backfiller.backfill({ ...REPAIR, sendUnknown: true }), { matches: 0, unknownCount: 2 })
+      assert.include(
+        (yield* Effect.flip(backfiller.backfill({ ...REPAIR, sendMatches: ["33"] }))).message,
+        "sendMatches[0]",
+      )
       const chosen = { ...REPAIR, sendMatches: [job.unknown[1]!.id] }
-      for (const matches of [1, 0]) assert.deepInclude(yield* world.backfill(chosen), { matches, unknownCount: 1 })
+      for (const matches of [1, 0]) assert.deepInclude(yield* backfiller.backfill(chosen), { matches, unknownCount: 1 })
       assert.deepStrictEqual(live.words().slice(3), ["+33"])
     }),
   )
@@ -95,12 +98,12 @@ describe.each(DATABASES)("a repair on %s", (name) => {
     Effect.gen(function* () {
       const live = receiver("live")
       const options = { chain: twoTokens(), monitor: { id: "old" }, sinks: [live.sink] }
-      const world = yield* makeWorld(yield* newDatabase, options)
+      const backfiller = yield* makeBackfiller(yield* newDatabase, options)
       for (const version of [{ id: "old" }, BOTH_TOKENS]) {
         const text = JSON.stringify({ ...transfers, sinks: ["live"], ...version })
-        yield* world.resources().applySeeds([{ kind: "monitor", path: "monitors/deposits.json", text }])
+        yield* backfiller.resources().applySeeds([{ kind: "monitor", path: "monitors/deposits.json", text }])
       }
-      assert.deepStrictEqual(unknownOf(yield* world.backfill(REPAIR)), ["31 live RENAMED", "33 live RENAMED"])
+      assert.deepStrictEqual(unknownOf(yield* backfiller.backfill(REPAIR)), ["31 live RENAMED", "33 live RENAMED"])
       assert.deepStrictEqual(live.words(), ["+31", "+33", "+32"])
     }),
   )
@@ -108,19 +111,19 @@ describe.each(DATABASES)("a repair on %s", (name) => {
   it.live("sends what was matched without a route, in its second life, and after its address has left the list", () =>
     Effect.gen(function* () {
       const live = receiver("live")
-      const world = yield* makeWorld(yield* newDatabase, { monitor: { sinks: [] }, sinks: [live.sink] })
-      const { putList, putRoute, deleteRoute } = world.resources()
+      const backfiller = yield* makeBackfiller(yield* newDatabase, { monitor: { sinks: [] }, sinks: [live.sink] })
+      const { putList, putRoute, deleteRoute } = backfiller.resources()
       yield* putList({ id: "wallets", values: [addressOf(3)] })
       yield* putRoute({ id: "books", match: {}, sinks: ["live"] })
-      yield* world.edit({ predicate: 'args.to in list("wallets")' })
-      yield* mine(world, 2, paying)
+      yield* backfiller.edit({ predicate: 'args.to in list("wallets")' })
+      yield* mine(backfiller, 2, paying)
       yield* deleteRoute("books")
-      yield* rewind(world, 41)
-      yield* mine(world, 2, paying)
+      yield* rewind(backfiller, 41)
+      yield* mine(backfiller, 2, paying)
       yield* putList({ id: "wallets", values: [addressOf(4)] })
-      yield* world.prune(1000)
-      assert.deepInclude(yield* world.backfill({ ...REPAIR, from: 41, to: 43 }), { to: 43, matches: 2, notes: [] })
-      const { notes, problems } = yield* world.backfill(REPAIR)
+      yield* backfiller.prune(1000)
+      assert.deepInclude(yield* backfiller.backfill({ ...REPAIR, from: 41, to: 43 }), { to: 43, matches: 2, notes: [] })
+      const { notes, problems } = yield* backfiller.backfill(REPAIR)
       assert.deepStrictEqual([live.words(), problems], [["+41", "+42", "-42", ...plus(42, 44)], []])
       assert.strictEqual(live.told[3]!.id, `${live.told[1]!.id}-2`)
       assert.match(notes.join(), /earlier definition .* first in block 31/)
@@ -138,14 +141,14 @@ describe.each(DATABASES)("a repair on %s", (name) => {
       })
       const monitor = { sinks: ["live", "actions"] }
       const options = { chain: twoTokens(), monitor, sinks: [live.sink], actions: [credit] }
-      const world = yield* makeWorld(yield* newDatabase, options)
-      const event = Effect.andThen(world.prune(1000), world.storage().matchState(live.told[1]!.id))
+      const backfiller = yield* makeBackfiller(yield* newDatabase, options)
+      const event = Effect.andThen(backfiller.prune(1000), backfiller.storage().matchState(live.told[1]!.id))
       yield* waitFor("the event is pruned", event, (state) => state === null)
-      yield* world.edit({ sinks: ["live"] })
-      yield* rewind(world, 32)
+      yield* backfiller.edit({ sinks: ["live"] })
+      yield* rewind(backfiller, 32)
       assert.deepStrictEqual(live.words(), ["+31", "+33", "-33", "+33"])
       yield* waitUntil("it is reverted", () => booked.includes("-33"))
-      assert.deepInclude(yield* world.backfill({ from: 31, sinks: ["actions"] }), { matches: 1, problems: [] })
+      assert.deepInclude(yield* backfiller.backfill({ from: 31, sinks: ["actions"] }), { matches: 1, problems: [] })
       yield* waitUntil("it is applied again", () => booked.length === 4)
       assert.deepStrictEqual(booked.slice(2), ["-33", "+33"])
     }),
@@ -154,35 +157,38 @@ describe.each(DATABASES)("a repair on %s", (name) => {
   it.live("lists the pruned matches that a sink may have, and sends those only on request", () =>
     Effect.gen(function* () {
       const [live, other] = [receiver("live"), receiver("other")]
-      const world = yield* makeWorld(yield* newDatabase, { chain: twoTokens(), sinks: [live.sink, other.sink] })
-      yield* world.prune(0)
-      yield* world.edit(BOTH_TOKENS)
+      const backfiller = yield* makeBackfiller(yield* newDatabase, {
+        chain: twoTokens(),
+        sinks: [live.sink, other.sink],
+      })
+      yield* backfiller.prune(0)
+      yield* backfiller.edit(BOTH_TOKENS)
       // This stores them again, which must not make it look as if the first sink had never had them.
-      assert.deepInclude(yield* world.backfill({ from: 31, sinks: ["other"] }), { matches: 3, problems: [] })
-      const job = yield* world.backfill(REPAIR)
+      assert.deepInclude(yield* backfiller.backfill({ from: 31, sinks: ["other"] }), { matches: 3, problems: [] })
+      const job = yield* backfiller.backfill(REPAIR)
       assert.deepStrictEqual(unknownOf(job), ["31 live PRUNED", "33 live PRUNED"])
       assert.match(job.problems.join(), /^2 matches were not sent .*--send-unknown/)
       assert.deepStrictEqual(live.words(), ["+31", "+33", "+32"])
-      assert.deepInclude(yield* world.backfill({ ...REPAIR, sendUnknown: true }), { ...NOTHING_LEFT, matches: 2 })
+      assert.deepInclude(yield* backfiller.backfill({ ...REPAIR, sendUnknown: true }), { ...NOTHING_LEFT, matches: 2 })
       assert.deepStrictEqual(live.told.slice(3), live.told.slice(0, 2))
-      assert.deepInclude(yield* world.backfill({ ...REPAIR, sendUnknown: true }), NOTHING_LEFT)
+      assert.deepInclude(yield* backfiller.backfill({ ...REPAIR, sendUnknown: true }), NOTHING_LEFT)
     }),
   )
 
   it.live("holds back what a deleted network with the same id has matched", () =>
     Effect.gen(function* () {
       const live = receiver("live")
-      const world = yield* makeWorld(yield* newDatabase, { chain: twoTokens(), sinks: [live.sink] })
-      const { deleteMonitor, deleteNetwork, putNetwork } = world.resources()
-      yield* world.prune(1)
+      const backfiller = yield* makeBackfiller(yield* newDatabase, { chain: twoTokens(), sinks: [live.sink] })
+      const { deleteMonitor, deleteNetwork, putNetwork } = backfiller.resources()
+      yield* backfiller.prune(1)
       for (const block of [35, 36]) {
         yield* deleteMonitor("m")
         yield* deleteNetwork("net")
-        yield* putNetwork(networkOf({ url: world.node.url, start: block - 1 }))
-        yield* world.edit({})
-        yield* mine(world, 1, () => [])
+        yield* putNetwork(networkOf({ url: backfiller.node.url, start: block - 1 }))
+        yield* backfiller.edit({})
+        yield* mine(backfiller, 1, () => [])
       }
-      const job = yield* world.backfill({ ...REPAIR, from: 30 })
+      const job = yield* backfiller.backfill({ ...REPAIR, from: 30 })
       assert.deepStrictEqual(unknownOf(job), ["31 live NETWORK_DELETED", "33 live NETWORK_DELETED"])
       assert.deepStrictEqual(live.words(), ["+31", "+33", "+30"])
     }),
@@ -192,10 +198,10 @@ describe.each(DATABASES)("a repair on %s", (name) => {
     Effect.gen(function* () {
       const live = receiver("live")
       const options = { chain: twoTokens(), monitor: { id: "old" }, sinks: [live.sink] }
-      const world = yield* makeWorld(yield* newDatabase, options)
-      yield* world.edit({ id: "m", ...BOTH_TOKENS })
-      yield* mine(world, 1, () => [])
-      assert.deepInclude(yield* world.backfill({ ...REPAIR, to: 31 }), { matches: 1, problems: [] })
+      const backfiller = yield* makeBackfiller(yield* newDatabase, options)
+      yield* backfiller.edit({ id: "m", ...BOTH_TOKENS })
+      yield* mine(backfiller, 1, () => [])
+      assert.deepInclude(yield* backfiller.backfill({ ...REPAIR, to: 31 }), { matches: 1, problems: [] })
       assert.deepStrictEqual(live.words(), ["+31", "+33", "+31"])
     }),
   )
@@ -204,13 +210,13 @@ describe.each(DATABASES)("a repair on %s", (name) => {
     Effect.gen(function* () {
       const [live, other] = [receiver("live"), receiver("other")]
       const options = { chain: twoTokens(), monitor: { sinks: ["live", "other"] }, sinks: [live.sink, other.sink] }
-      const world = yield* makeWorld(yield* newDatabase, options)
-      const heal = world.node.misbehave(emptyLogs(), zeroBlooms())
-      yield* mine(world, 1, paying)
+      const backfiller = yield* makeBackfiller(yield* newDatabase, options)
+      const heal = backfiller.node.misbehave(emptyLogs(), zeroBlooms())
+      yield* mine(backfiller, 1, paying)
       heal()
-      assert.strictEqual((yield* world.backfill(REPAIR)).matches, 1)
-      yield* world.resources().recheckNetwork("net", { from: 31 })
-      yield* world.ended
+      assert.strictEqual((yield* backfiller.backfill(REPAIR)).matches, 1)
+      yield* backfiller.resources().recheckNetwork("net", { from: 31 })
+      yield* backfiller.ended
       for (const sink of [live, other]) assert.deepStrictEqual(sink.words(), ["+31", "+33", "+35"])
     }),
   )
@@ -220,12 +226,12 @@ describe("a repair", () => {
   it.live("does not reuse the delivery id of a retracted life that is pruned", () =>
     Effect.gen(function* () {
       const live = receiver("live")
-      const world = yield* makeWorld(yield* newSqlite, { chain: twoTokens(), sinks: [live.sink] })
-      yield* world.edit({ predicate: "args.value == 0" })
-      yield* rewind(world, 32)
-      yield* world.prune(0)
-      yield* world.edit({})
-      assert.deepInclude(yield* world.backfill({ ...REPAIR, from: 32 }), { matches: 1, problems: [] })
+      const backfiller = yield* makeBackfiller(yield* newSqlite, { chain: twoTokens(), sinks: [live.sink] })
+      yield* backfiller.edit({ predicate: "args.value == 0" })
+      yield* rewind(backfiller, 32)
+      yield* backfiller.prune(0)
+      yield* backfiller.edit({})
+      assert.deepInclude(yield* backfiller.backfill({ ...REPAIR, from: 32 }), { matches: 1, problems: [] })
       assert.strictEqual(live.told.at(-1)!.id, `${live.told[1]!.id}-2`)
     }),
   )
@@ -234,12 +240,12 @@ describe("a repair", () => {
     Effect.gen(function* () {
       const live = receiver("live")
       const monitor = { sinks: [], gate: { type: "threshold", count: 3, windowMs: 3_600_000 } }
-      const world = yield* makeWorld(yield* newSqlite, { monitor, sinks: [live.sink] })
-      yield* world.backfill({ ...REPAIR, from: 35 })
-      yield* world.backfill({ ...REPAIR, from: 27 })
+      const backfiller = yield* makeBackfiller(yield* newSqlite, { monitor, sinks: [live.sink] })
+      yield* backfiller.backfill({ ...REPAIR, from: 35 })
+      yield* backfiller.backfill({ ...REPAIR, from: 27 })
       assert.deepStrictEqual(live.words(), ["[34 35 36]", "[37 38 39]", "[27 28 29]", "[31 32 33]"])
-      yield* world.prune(0)
-      assert.match((yield* world.backfill(REPAIR)).problems.join(), /blocks 31 to 39 are pruned/)
+      yield* backfiller.prune(0)
+      assert.match((yield* backfiller.backfill(REPAIR)).problems.join(), /blocks 31 to 39 are pruned/)
     }),
   )
 
@@ -247,9 +253,9 @@ describe("a repair", () => {
     Effect.gen(function* () {
       const live = receiver("live")
       const monitor = { sinks: [], predicate: "args.value == 33 || args.value > 37", gate: { type: "edge" } }
-      const world = yield* makeWorld(yield* newSqlite, { monitor, sinks: [live.sink] })
-      assert.match((yield* world.backfill(REPAIR)).problems.join(), /still fire .* first in block 38/)
-      assert.deepStrictEqual([live.words(), yield* world.shown], [plus(33, 34), [33, 34, 38]])
+      const backfiller = yield* makeBackfiller(yield* newSqlite, { monitor, sinks: [live.sink] })
+      assert.match((yield* backfiller.backfill(REPAIR)).problems.join(), /still fire .* first in block 38/)
+      assert.deepStrictEqual([live.words(), yield* backfiller.shown], [plus(33, 34), [33, 34, 38]])
     }),
   )
 
@@ -257,12 +263,15 @@ describe("a repair", () => {
     Effect.gen(function* () {
       const refuse = () => (live.attempts.length === 2 ? Effect.fail(new Permanent({ reason: "no" })) : Effect.void)
       const live: ReturnType<typeof receiver> = receiver("live", { before: refuse })
-      const world = yield* makeWorld(yield* newSqlite, { chain: twoTokens(), sinks: [live.sink] })
-      assert.match((yield* world.backfill({ ...REPAIR, sendUnknown: true })).problems.join(), /dead letter .* replay/)
-      yield* world.discardLetters
-      assert.deepStrictEqual(unknownOf(yield* world.backfill(REPAIR)), ["33 live DISCARDED"])
-      yield* world.backfill({ ...REPAIR, sendUnknown: true })
-      yield* rewind(world, 32)
+      const backfiller = yield* makeBackfiller(yield* newSqlite, { chain: twoTokens(), sinks: [live.sink] })
+      assert.match(
+        (yield* backfiller.backfill({ ...REPAIR, sendUnknown: true })).problems.join(),
+        /dead letter .* replay/,
+      )
+      yield* backfiller.discardLetters
+      assert.deepStrictEqual(unknownOf(yield* backfiller.backfill(REPAIR)), ["33 live DISCARDED"])
+      yield* backfiller.backfill({ ...REPAIR, sendUnknown: true })
+      yield* rewind(backfiller, 32)
       assert.deepStrictEqual(live.words(), ["+31", "+33", "-33", "+33"])
     }),
   )
@@ -271,21 +280,21 @@ describe("a repair", () => {
     Effect.gen(function* () {
       const live = receiver("live")
       const chain = twoTokens().mine(1, () => numbers(100, 700).flatMap(paying))
-      const world = yield* makeWorld(yield* newSqlite, { chain, sinks: [live.sink] })
-      world.node.misbehave(countsSystemLogs())
-      assert.deepInclude(yield* world.backfill(REPAIR), NOTHING_LEFT)
+      const backfiller = yield* makeBackfiller(yield* newSqlite, { chain, sinks: [live.sink] })
+      backfiller.node.misbehave(countsSystemLogs())
+      assert.deepInclude(yield* backfiller.backfill(REPAIR), NOTHING_LEFT)
     }),
   )
 
   it.live("holds back a payment that the sink got from a selector of another kind", () =>
     Effect.gen(function* () {
-      const world = yield* makeWorld(yield* newSqlite, {
+      const backfiller = yield* makeBackfiller(yield* newSqlite, {
         chain: twoTokens(),
         monitor: { selector: { kind: "transaction" }, predicate: "block.number == 31" },
         sinks: [{ id: "live", deliver: () => Effect.void }],
       })
-      yield* world.edit({ ...transfers, predicate: null })
-      const job = yield* world.backfill({ ...REPAIR, sendUnknown: true })
+      yield* backfiller.edit({ ...transfers, predicate: null })
+      const job = yield* backfiller.backfill({ ...REPAIR, sendUnknown: true })
       assert.deepStrictEqual([job.matches, unknownOf(job)], [1, ["31 live EDITED"]])
       assert.notInclude(job.problems.join(), "--send-unknown")
     }),
@@ -294,14 +303,14 @@ describe("a repair", () => {
   it.live("is not repeated after a restore has lost it", () =>
     Effect.gen(function* () {
       const [live, database] = [receiver("live"), yield* newSqlite]
-      const world = yield* makeWorld(database, { chain: twoTokens(), sinks: [live.sink] })
-      yield* world.edit(BOTH_TOKENS)
+      const backfiller = yield* makeBackfiller(database, { chain: twoTokens(), sinks: [live.sink] })
+      yield* backfiller.edit(BOTH_TOKENS)
       const file = yield* backUp(database)
-      yield* world.backfill(REPAIR)
-      yield* world.stop
+      yield* backfiller.backfill(REPAIR)
+      yield* backfiller.stop
       yield* restore(database, file, "new-generation")
-      yield* world.start()
-      assert.deepStrictEqual(unknownOf(yield* world.backfill(REPAIR)), ["32 live RESTORED"])
+      yield* backfiller.start()
+      assert.deepStrictEqual(unknownOf(yield* backfiller.backfill(REPAIR)), ["32 live RESTORED"])
       assert.deepStrictEqual(live.words(), ["+31", "+33", "+32"])
     }),
   )
@@ -309,16 +318,20 @@ describe("a repair", () => {
   it.live("and a rewind are safe where the last release has pruned the deliveries of stored matches", () =>
     Effect.gen(function* () {
       const [live, path] = [receiver("live"), yield* newPath]
-      const world = yield* makeWorld(onSqlite(path), { chain: twoTokens(), config: { start: 30 }, sinks: [live.sink] })
-      yield* world.prune(2)
-      yield* world.stop
+      const backfiller = yield* makeBackfiller(onSqlite(path), {
+        chain: twoTokens(),
+        config: { start: 30 },
+        sinks: [live.sink],
+      })
+      yield* backfiller.prune(2)
+      yield* backfiller.stop
       assert.strictEqual(yield* downgradeTo("0018-resource-changes", onSqlite(path)), "0018-resource-changes")
       sql(path, "DELETE FROM deliveries", "UPDATE pruned_ranges SET to_primary = 33")
-      yield* world.start()
-      yield* world.edit(BOTH_TOKENS)
-      const job = yield* world.backfill({ ...REPAIR, from: 30 })
+      yield* backfiller.start()
+      yield* backfiller.edit(BOTH_TOKENS)
+      const job = yield* backfiller.backfill({ ...REPAIR, from: 30 })
       assert.deepStrictEqual(unknownOf(job), ["30 live PRUNED", "31 live PRUNED", "33 live PRUNED"])
-      yield* rewind(world, 32)
+      yield* rewind(backfiller, 32)
       assert.deepStrictEqual(live.words(), ["+30", "+31", "+33", "+32", "-33", "+33"])
     }),
   )

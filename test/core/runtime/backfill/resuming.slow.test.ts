@@ -8,17 +8,17 @@ import { receiver } from "../../../support/host-sinks.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { backtest } from "../../history/backtest/support.ts"
 import { backUp, downgradeTo, newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
-import { makeWorld, paying, plus, stopping } from "./support.ts"
+import { makeBackfiller, paying, plus, stopping } from "./support.ts"
 
 const newSqlite = Effect.map(newPath, onSqlite)
 
 /** A backfill from block 1 whose sink has stopped. */
-const interrupted = Effect.fnUntraced(function* (database: Parameters<typeof makeWorld>[0], more: object = {}) {
+const interrupted = Effect.fnUntraced(function* (database: Parameters<typeof makeBackfiller>[0], more: object = {}) {
   const past = stopping("past", 1)
-  const world = yield* makeWorld(database, { sinks: [receiver("live").sink, past.sink], ...more })
-  yield* world.resources().backfillMonitor("m", { from: 1, to: 30, sinks: ["past"] })
+  const backfiller = yield* makeBackfiller(database, { sinks: [receiver("live").sink, past.sink], ...more })
+  yield* backfiller.resources().backfillMonitor("m", { from: 1, to: 30, sinks: ["past"] })
   yield* past.stopped
-  return { world, past }
+  return { backfiller, past }
 })
 
 describe("a backfill that is interrupted", () => {
@@ -38,14 +38,14 @@ describe("a backfill that is interrupted", () => {
   ])("finds what one backtest finds, with $name", ({ logs, monitor }) =>
     Effect.gen(function* () {
       const chain = new SimulatedChain().mine(40, logs)
-      const { world, past } = yield* interrupted(yield* newSqlite, { chain, monitor })
-      assert.isBelow((yield* world.job).next, 25)
-      yield* world.stop
+      const { backfiller, past } = yield* interrupted(yield* newSqlite, { chain, monitor })
+      assert.isBelow((yield* backfiller.job).next, 25)
+      yield* backfiller.stop
       yield* past.open
-      yield* world.start()
-      assert.deepInclude(yield* world.ended, { state: "DONE", error: null })
-      const { matches } = yield* backtest(world.resources(), "m", { from: 1, to: 30 })
-      const shown = (yield* world.feed).filter(
+      yield* backfiller.start()
+      assert.deepInclude(yield* backfiller.ended, { state: "DONE", error: null })
+      const { matches } = yield* backtest(backfiller.resources(), "m", { from: 1, to: 30 })
+      const shown = (yield* backfiller.feed).filter(
         ({ cursor, alert }) => cursor.primary <= 30 && alert?.reason === undefined,
       )
       assert.isAbove(matches.length, 10)
@@ -59,12 +59,12 @@ describe("a backfill that is interrupted", () => {
   it.live("continues after a move to PostgreSQL", () =>
     Effect.gen(function* () {
       const [database, other] = [yield* newSqlite, yield* onNewPostgres]
-      const { world, past } = yield* interrupted(database)
-      yield* world.stop
+      const { backfiller, past } = yield* interrupted(database)
+      yield* backfiller.stop
       yield* restore(other, yield* backUp(database), "move")
       yield* past.open
-      yield* world.start(other)
-      assert.strictEqual((yield* world.ended).state, "DONE")
+      yield* backfiller.start(other)
+      assert.strictEqual((yield* backfiller.ended).state, "DONE")
       assert.deepStrictEqual(past.words(), plus(1, 30))
     }),
   )
@@ -72,47 +72,47 @@ describe("a backfill that is interrupted", () => {
   it.live("is not repeated by a restore, whether that keeps the progress or loses it", () =>
     Effect.gen(function* () {
       const [database, other] = [yield* newSqlite, yield* newSqlite]
-      const { world, past } = yield* interrupted(database)
+      const { backfiller, past } = yield* interrupted(database)
       const file = yield* backUp(database)
       yield* past.open
-      yield* world.ended
-      yield* world.stop
+      yield* backfiller.ended
+      yield* backfiller.stop
       yield* restore(database, file, "auto")
-      yield* world.start()
-      assert.strictEqual((yield* world.ended).state, "DONE")
+      yield* backfiller.start()
+      assert.strictEqual((yield* backfiller.ended).state, "DONE")
       assert.deepStrictEqual(past.words(), plus(1, 30))
-      yield* world.stop
+      yield* backfiller.stop
       yield* restore(other, file, "auto")
-      yield* world.start(other)
-      assert.match((yield* world.job).error!, /the database was restored/)
+      yield* backfiller.start(other)
+      assert.match((yield* backfiller.job).error!, /the database was restored/)
     }),
   )
 
   it.live.each([newSqlite, onNewPostgres])("is ended by a downgrade, and what was pruned is still known", (made) =>
     Effect.gen(function* () {
       const database = yield* made
-      const { world, past } = yield* interrupted(database)
-      yield* world.prune(0)
-      yield* world.stop
+      const { backfiller, past } = yield* interrupted(database)
+      yield* backfiller.prune(0)
+      yield* backfiller.stop
       yield* past.open
       yield* downgradeTo("0018-resource-changes", database)
-      yield* world.start()
-      assert.deepInclude(yield* world.ended, { state: "FAILED", error: "the database was downgraded" })
-      assert.deepInclude(yield* world.backfill({ from: 31, sinks: ["live"] }), { matches: 0, unknownCount: 9 })
+      yield* backfiller.start()
+      assert.deepInclude(yield* backfiller.ended, { state: "FAILED", error: "the database was downgraded" })
+      assert.deepInclude(yield* backfiller.backfill({ from: 31, sinks: ["live"] }), { matches: 0, unknownCount: 9 })
     }),
   )
 
   it.live("follows a rewind into its range, and leaves the rest to the network", () =>
     Effect.gen(function* () {
       const [live, past] = [receiver("live"), stopping("past", 8)]
-      const world = yield* makeWorld(yield* newSqlite, { sinks: [live.sink, past.sink] })
-      yield* world.resources().backfillMonitor("m", { from: 1, to: 30, sinks: ["past"] })
+      const backfiller = yield* makeBackfiller(yield* newSqlite, { sinks: [live.sink, past.sink] })
+      yield* backfiller.resources().backfillMonitor("m", { from: 1, to: 30, sinks: ["past"] })
       yield* past.stopped
-      yield* world.resources().rewindNetwork("net", { primary: 20, secondary: 2 ** 31 - 1 }, { moveStart: true })
-      yield* waitFor("its end has moved", world.job, ({ to }) => to === 20)
+      yield* backfiller.resources().rewindNetwork("net", { primary: 20, secondary: 2 ** 31 - 1 }, { moveStart: true })
+      yield* waitFor("its end has moved", backfiller.job, ({ to }) => to === 20)
       yield* past.open
-      assert.deepInclude(yield* world.ended, { state: "DONE", next: 21 })
-      yield* world.isCurrent
+      assert.deepInclude(yield* backfiller.ended, { state: "DONE", next: 21 })
+      yield* backfiller.isCurrent
       assert.deepStrictEqual([past.words(), live.words().slice(20)], [plus(1, 20), plus(21, 40)])
     }),
   )
@@ -120,18 +120,21 @@ describe("a backfill that is interrupted", () => {
   it.live("names the sinks that a rewind leaves without matches, and how to deliver those", () =>
     Effect.gen(function* () {
       const [live, past] = [receiver("live"), receiver("past")]
-      const world = yield* makeWorld(yield* newSqlite, { monitor: { sinks: [] }, sinks: [live.sink, past.sink] })
-      yield* world.edit({ predicate: "args.value > 0", sinks: ["live"] })
-      yield* world.backfill({ from: 38, sinks: ["past", "live"] })
-      yield* world.resources().rewindNetwork("net", { primary: 38, secondary: 2 ** 31 - 1 })
-      const { problems } = yield* waitFor("its end has moved", world.job, ({ to }) => to === 38)
+      const backfiller = yield* makeBackfiller(yield* newSqlite, {
+        monitor: { sinks: [] },
+        sinks: [live.sink, past.sink],
+      })
+      yield* backfiller.edit({ predicate: "args.value > 0", sinks: ["live"] })
+      yield* backfiller.backfill({ from: 38, sinks: ["past", "live"] })
+      yield* backfiller.resources().rewindNetwork("net", { primary: 38, secondary: 2 ** 31 - 1 })
+      const { problems } = yield* waitFor("its end has moved", backfiller.job, ({ to }) => to === 38)
       assert.match(
         problems.join(),
         /from 39 on, which shortened .* may not reach past, .*`blockwatcher backfill m --from 39 --sink past`/,
       )
       yield* waitFor("the live sink has them again", Effect.sync(live.words), (words) => words.length === 7)
-      yield* world.isCurrent
-      yield* world.backfill({ from: 39, sinks: ["past"] })
+      yield* backfiller.isCurrent
+      yield* backfiller.backfill({ from: 39, sinks: ["past"] })
       assert.deepStrictEqual(past.words().slice(5), plus(39, 40))
     }),
   )
@@ -139,11 +142,14 @@ describe("a backfill that is interrupted", () => {
   it.live("names the sinks of an earlier one, which a reorganisation leaves without matches", () =>
     Effect.gen(function* () {
       const sinks = ["live", "first", "second"].map((id) => receiver(id).sink)
-      const world = yield* makeWorld(yield* newSqlite, { chain: new SimulatedChain().mine(31, paying), sinks })
-      yield* world.backfill({ from: 29, to: 30, sinks: ["first"] })
-      yield* world.backfill({ from: 29, to: 30, sinks: ["second"] })
-      world.chain.reorg(2, { length: 3, logs: (block) => paying(100 + block) })
-      const { problems } = yield* waitFor("it says so", world.job, (job) => job.problems.length > 0)
+      const backfiller = yield* makeBackfiller(yield* newSqlite, {
+        chain: new SimulatedChain().mine(31, paying),
+        sinks,
+      })
+      yield* backfiller.backfill({ from: 29, to: 30, sinks: ["first"] })
+      yield* backfiller.backfill({ from: 29, to: 30, sinks: ["second"] })
+      backfiller.chain.reorg(2, { length: 3, logs: (block) => paying(100 + block) })
+      const { problems } = yield* waitFor("it says so", backfiller.job, (job) => job.problems.length > 0)
       assert.match(
         problems.join(),
         /from 30 on\. Their new matches may not reach first, .*backfill m --from 30 --sink first`/,

@@ -57,7 +57,7 @@ export const holdReceipts = (node: Effect.Success<ReturnType<typeof simulatedNod
  * A chain of 40 blocks, each with a transfer of its number. The network starts at block 31, and its monitor `m` sends to
  * the sink `live`.
  */
-export const makeWorld = Effect.fnUntraced(function* (
+export const makeBackfiller = Effect.fnUntraced(function* (
   database: Pick<TestDatabase, "storage">,
   options: {
     readonly monitor?: object

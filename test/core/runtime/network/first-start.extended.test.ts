@@ -9,7 +9,7 @@ import { databaseFile, networkNow, resourcesOf, type Runtime, startRuntime } fro
 const HOUR = 3_600_000
 
 /** A chain of 10 old blocks, each of which pays alice. Its clock is off by `skewMs`. */
-const makeWorld = Effect.fnUntraced(function* (skewMs = 0) {
+const makeOldChain = Effect.fnUntraced(function* (skewMs = 0) {
   const node = yield* ledgerNode()
   const times = Array.from({ length: 11 }, () => Date.now() - HOUR + skewMs)
   const plugin = BlocksPlugin.make({
@@ -59,7 +59,7 @@ const untilError = (runtime: Runtime) => waitForNetwork(runtime, "it has an erro
 describe("a new network that starts at the latest block", () => {
   it.live("misses nothing after a change of a list", () =>
     Effect.gen(function* () {
-      const { paid, options, mine } = yield* makeWorld()
+      const { paid, options, mine } = yield* makeOldChain()
       const runtime = yield* startRuntime(options())
       yield* addAlice(runtime)
       mine()
@@ -74,7 +74,7 @@ describe("a new network that starts at the latest block", () => {
     ["putMonitor", true],
   ] as const)("misses nothing after %s (block times: %s)", ([step, blockTimes]) =>
     Effect.gen(function* () {
-      const { paid, options, mine } = yield* makeWorld()
+      const { paid, options, mine } = yield* makeOldChain()
       const { plugins, resources } = options()
       const monitor = { ...resources.monitors[0]!, selector: { to: "alice" } }
       const runtime = yield* startRuntime({
@@ -90,7 +90,7 @@ describe("a new network that starts at the latest block", () => {
 
   it.live("warns after an outage if the chain's clock lags, across restarts and until a backfill", () =>
     Effect.gen(function* () {
-      const { node, paid, options, mine } = yield* makeWorld(-HOUR)
+      const { node, paid, options, mine } = yield* makeOldChain(-HOUR)
       const path = yield* databaseFile
       const { plugins, resources } = options()
       const monitors = [{ ...resources.monitors[0]!, selector: { to: "alice" } }]
@@ -111,7 +111,7 @@ describe("a new network that starts at the latest block", () => {
 
   it.live("has its start when Blockwatcher.start returns", () =>
     Effect.gen(function* () {
-      const { options } = yield* makeWorld()
+      const { options } = yield* makeOldChain()
       yield* Effect.promise(async () => {
         await using service = await Blockwatcher.start({ storage: layerSqlite({ path: ":memory:" }), ...options() })
         assert.isNotNull((await service.resources.networks())[0]!.checkpoint)
@@ -121,7 +121,7 @@ describe("a new network that starts at the latest block", () => {
 
   it.live("reads the blocks since its creation when a restart corrects its login", () =>
     Effect.gen(function* () {
-      const { node, paid, options, mine } = yield* makeWorld()
+      const { node, paid, options, mine } = yield* makeOldChain()
       const path = yield* databaseFile
       node.login = "user:right"
       const wrong = startRuntime({ path, ...options({ login: "user:wrong" }) })
@@ -140,7 +140,7 @@ describe("a new network that starts at the latest block", () => {
     ["warns if the chain's times are made up", -20_000 * HOUR, [13]],
   ] as const)("after an outage %s", ([, skewMs, expected]) =>
     Effect.gen(function* () {
-      const { node, paid, options, mine } = yield* makeWorld(skewMs)
+      const { node, paid, options, mine } = yield* makeOldChain(skewMs)
       node.fault = () => ({ code: -28, message: "Loading" })
       const runtime = yield* startRuntime(options())
       yield* addAlice(runtime)

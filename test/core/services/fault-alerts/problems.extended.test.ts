@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Struct } from "effect"
 import type { FaultRef } from "../../../../core/services/health/fault-alerts/root-faults.ts"
-import { destination, makeWorld, monitor } from "./world.ts"
+import { destination, makeFaultAlerting, monitor } from "./fault-alerting.ts"
 
 const BLIND = "Monitor vault is not seeing events"
 const GAP = "Monitor vault needs attention"
@@ -15,9 +15,9 @@ const withLedger = {
   monitors: [monitor("vault", { sinks: ["ledger"] }), monitor("other", { predicate: "n < 0" })],
 }
 
-type World = Effect.Success<ReturnType<typeof makeWorld>>
+type FaultAlerting = Effect.Success<ReturnType<typeof makeFaultAlerting>>
 
-const skipOnce = Effect.fnUntraced(function* ({ broken, after }: World) {
+const skipOnce = Effect.fnUntraced(function* ({ broken, after }: FaultAlerting) {
   broken.add("blocks").add("vault skips")
   yield* after(4)
   broken.delete("vault skips")
@@ -26,10 +26,10 @@ const skipOnce = Effect.fnUntraced(function* ({ broken, after }: World) {
 describe("each problem of a monitor is told by itself", () => {
   it.effect("a gap in its samples is a warning that ends by itself, and hides no read that reverts", () =>
     Effect.gen(function* () {
-      const world = yield* makeWorld({ monitors: [sampling] })
-      const { broken, start, after } = world
+      const alerting = yield* makeFaultAlerting({ monitors: [sampling] })
+      const { broken, start, after } = alerting
       const { resources } = yield* start()
-      yield* skipOnce(world)
+      yield* skipOnce(alerting)
       assert.deepStrictEqual(yield* after(70), [`chat firing: ${GAP}`])
       broken.add("vault")
       assert.deepStrictEqual(yield* after(95), [`chat firing: ${BLIND}`, `chat resolved: Over: ${GAP}`])
@@ -39,10 +39,10 @@ describe("each problem of a monitor is told by itself", () => {
 
   it.effect("missed events wait for a repair, and it is blind only while it keeps skipping", () =>
     Effect.gen(function* () {
-      const world = yield* makeWorld()
-      const { broken, arrivals, start, after } = world
+      const alerting = yield* makeFaultAlerting()
+      const { broken, arrivals, start, after } = alerting
       yield* start()
-      yield* skipOnce(world)
+      yield* skipOnce(alerting)
       assert.deepStrictEqual(yield* after(70), [`chat firing: ${GAP}`])
       assert.match(arrivals[0]!.text, /`blockwatcher recheck --network net --from 1 --to \d`/)
       broken.add("vault skips")
@@ -54,7 +54,7 @@ describe("each problem of a monitor is told by itself", () => {
 
   it.effect("an alert that an earlier release has left open goes on, and hides no new problem", () =>
     Effect.gen(function* () {
-      const { broken, arrivals, storage, start, after, openIncidents } = yield* makeWorld()
+      const { broken, arrivals, storage, start, after, openIncidents } = yield* makeFaultAlerting()
       const first = yield* start()
       broken.add("vault")
       yield* after(75)
@@ -84,7 +84,7 @@ describe("a ledger's receiver is down", () => {
   ] as const) {
     it.effect(`if it ${how}, which hides no failure of the node or a monitor`, () =>
       Effect.gen(function* () {
-        const { broken, arrivals, start, after } = yield* makeWorld(withLedger)
+        const { broken, arrivals, start, after } = yield* makeFaultAlerting(withLedger)
         yield* start()
         for (const one of ["blocks", ...breaks]) broken.add(one)
         yield* after(2)
@@ -100,7 +100,7 @@ describe("a ledger's receiver is down", () => {
 
 it.effect("a receiver that only limits the rate is slow at first, and down after ten minutes", () =>
   Effect.gen(function* () {
-    const { broken, start, after } = yield* makeWorld({
+    const { broken, start, after } = yield* makeFaultAlerting({
       ...withLedger,
       sinks: [destination("chat"), { ...ledger, buffer: "DURABLE" }],
     })

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { makeWorld, pass } from "./world.ts"
+import { makeFaultAlerting, pass } from "./fault-alerting.ts"
 
 const BLIND = "Network net is not seeing events"
 const NO_DATABASE = "blockwatcher cannot use its database"
@@ -13,7 +13,7 @@ describe("alerts about faults cause no flood and leave no incident open", () => 
   ]) {
     it.effect(`with a node that keeps failing for ${down} s and working for ${up} s`, () =>
       Effect.gen(function* () {
-        const { broken, arrivals, start, openIncidents } = yield* makeWorld()
+        const { broken, arrivals, start, openIncidents } = yield* makeFaultAlerting()
         yield* start()
         for (let round = 0; round < rounds; round++) {
           broken.add("net")
@@ -31,7 +31,7 @@ describe("alerts about faults cause no flood and leave no incident open", () => 
   for (const end of ["stop", "crash"] as const) {
     it.effect(`with a restart after each ${end}`, () =>
       Effect.gen(function* () {
-        const { broken, arrivals, storage, start, after } = yield* makeWorld()
+        const { broken, arrivals, storage, start, after } = yield* makeFaultAlerting()
         let server = yield* start()
         broken.add("net")
         assert.lengthOf(yield* after(75), 1)
@@ -52,7 +52,7 @@ describe("alerts about faults cause no flood and leave no incident open", () => 
 
   it.effect("with a restart after which the fault takes minutes to show", () =>
     Effect.gen(function* () {
-      const { broken, start, after } = yield* makeWorld()
+      const { broken, start, after } = yield* makeFaultAlerting()
       broken.add("polls")
       const server = yield* start()
       assert.lengthOf(yield* after(210), 1)
@@ -65,7 +65,7 @@ describe("alerts about faults cause no flood and leave no incident open", () => 
 
   it.effect("with two standbys, of which either may get the network or the alert", () =>
     Effect.gen(function* () {
-      const { broken, start, after, openIncidents } = yield* makeWorld()
+      const { broken, start, after, openIncidents } = yield* makeFaultAlerting()
       const owner = yield* start()
       yield* pass(2)
       const [second] = [yield* start(), yield* start()]
@@ -83,7 +83,7 @@ describe("alerts about faults cause no flood and leave no incident open", () => 
 
   it.effect("once for a fault that every server sees, and once per server while the database is down", () =>
     Effect.gen(function* () {
-      const { broken, start, after, openIncidents } = yield* makeWorld()
+      const { broken, start, after, openIncidents } = yield* makeFaultAlerting()
       const [first] = [yield* start(), yield* start(), yield* start()]
       yield* first.resources.putRoute({ id: "typo", match: { monitors: ["vaul"] }, sinks: ["chat"] })
       assert.deepStrictEqual(yield* after(80), ["chat firing: Route typo needs attention"])
@@ -97,7 +97,7 @@ describe("alerts about faults cause no flood and leave no incident open", () => 
 
   it.effect("when the server is restarted while its database is down", () =>
     Effect.gen(function* () {
-      const { broken, start, after, openIncidents } = yield* makeWorld()
+      const { broken, start, after, openIncidents } = yield* makeFaultAlerting()
       const server = yield* start()
       yield* pass(10)
       broken.add("database")
@@ -113,7 +113,7 @@ describe("alerts about faults cause no flood and leave no incident open", () => 
 
 it.effect("a server that keeps restarting while its node hangs sends no heartbeat", () =>
   Effect.gen(function* () {
-    const { broken, heartbeats, start } = yield* makeWorld()
+    const { broken, heartbeats, start } = yield* makeFaultAlerting()
     broken.add("start")
     for (const seconds of [20, 40]) yield* Effect.flatMap(start(), ({ stop }) => Effect.andThen(pass(seconds), stop))
     assert.strictEqual(heartbeats.sent, 0)

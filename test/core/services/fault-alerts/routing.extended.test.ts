@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { destination, makeWorld, monitor, network } from "./world.ts"
+import { destination, makeFaultAlerting, monitor, network } from "./fault-alerting.ts"
 
 const BLIND = "Network net is not seeing events"
 const NO_DATABASE = "blockwatcher cannot use its database"
@@ -11,7 +11,7 @@ const until = (seconds: number) => new Date(seconds * 1_000).toISOString()
 describe("a fault", () => {
   it.effect("is sent after a minute with its remedy, kept fresh, and resolved like an alert", () =>
     Effect.gen(function* () {
-      const { broken, said, arrivals, refreshed, start, after } = yield* makeWorld()
+      const { broken, said, arrivals, refreshed, start, after } = yield* makeFaultAlerting()
       yield* start()
       said.byNode = "see https://evil.com\n@everyone"
       broken.add("net")
@@ -31,7 +31,7 @@ describe("a fault", () => {
 
   it.effect("goes only to the destinations of routes with faults: true that select it", () =>
     Effect.gen(function* () {
-      const { broken, start, after } = yield* makeWorld({
+      const { broken, start, after } = yield* makeFaultAlerting({
         networks: [network("net"), network("other")],
         monitors: [
           monitor("vault", { labels: { team: "security" }, severity: "info" }),
@@ -61,7 +61,7 @@ describe("a fault", () => {
   it.effect("goes by its own severity with faultSeverity, and reaches a pager through a monitor with two levels", () =>
     Effect.gen(function* () {
       const critical = { severity: "critical" }
-      const { broken, start, after } = yield* makeWorld({
+      const { broken, start, after } = yield* makeFaultAlerting({
         networks: [network("net"), network("other")],
         monitors: [
           monitor("deposits", { severity: "info" }),
@@ -85,7 +85,7 @@ describe("a fault", () => {
 
   it.effect("is neither sent nor stored without such a route", () =>
     Effect.gen(function* () {
-      const { broken, storage, start, after } = yield* makeWorld({
+      const { broken, storage, start, after } = yield* makeFaultAlerting({
         routes: [{ id: "all", match: {}, sinks: ["chat"] }],
       })
       yield* start()
@@ -99,7 +99,7 @@ describe("a fault", () => {
     "is held only by a silence with faults: true that covers all that it concerns, and only until that ends",
     () =>
       Effect.gen(function* () {
-        const { broken, start, after } = yield* makeWorld({
+        const { broken, start, after } = yield* makeFaultAlerting({
           monitors: [monitor("vault"), monitor("deposits")],
           sinks: ["plain", "partly", "held"].map(destination),
           routes: ["plain", "partly", "held"].map((sink) => routeTo(sink)),
@@ -129,7 +129,9 @@ describe("a fault", () => {
 
   it.effect("ends without good news when its monitor is deleted, even while its network is down", () =>
     Effect.gen(function* () {
-      const { broken, arrivals, start, after } = yield* makeWorld({ monitors: [monitor("vault"), monitor("other")] })
+      const { broken, arrivals, start, after } = yield* makeFaultAlerting({
+        monitors: [monitor("vault"), monitor("other")],
+      })
       const { resources } = yield* start()
       broken.add("vault")
       assert.lengthOf(yield* after(75), 1)
@@ -146,7 +148,7 @@ describe("one cause gives one message", () => {
 
   it.effect("a dead node is not also 500 blind monitors", () =>
     Effect.gen(function* () {
-      const { broken, start, after } = yield* makeWorld({ monitors: ids.map((id) => monitor(id)) })
+      const { broken, start, after } = yield* makeFaultAlerting({ monitors: ids.map((id) => monitor(id)) })
       yield* start()
       for (const id of ids) broken.add(id)
       yield* after(20)
@@ -162,8 +164,8 @@ describe("one cause gives one message", () => {
   it.effect("monitors that fail together share one, which hides no later failure", () =>
     Effect.gen(function* () {
       const some = ids.slice(0, 30)
-      const world = yield* makeWorld({ monitors: [...some, "vault"].map((id) => monitor(id)) })
-      const { broken, start, after } = world
+      const alerting = yield* makeFaultAlerting({ monitors: [...some, "vault"].map((id) => monitor(id)) })
+      const { broken, start, after } = alerting
       yield* start()
       for (const id of some)
         yield* Effect.andThen(
@@ -177,13 +179,13 @@ describe("one cause gives one message", () => {
       assert.deepStrictEqual(yield* after(75), [`chat firing: ${BLIND}`], "the monitors have not recovered")
       broken.clear()
       assert.lengthOf(yield* after(45), 3)
-      assert.isEmpty(world.openIncidents())
+      assert.isEmpty(alerting.openIncidents())
     }),
   )
 
   it.effect("a failing destination is reported through the others, and learns later what it has missed", () =>
     Effect.gen(function* () {
-      const { broken, arrivals, start, after } = yield* makeWorld({
+      const { broken, arrivals, start, after } = yield* makeFaultAlerting({
         sinks: ["chat", "mail"].map(destination),
         routes: [routeTo("chat"), routeTo("mail")],
       })
@@ -204,7 +206,7 @@ describe("one cause gives one message", () => {
 
 it.effect("the heartbeat stops while every destination of faults fails", () =>
   Effect.gen(function* () {
-    const { broken, heartbeats, start, after } = yield* makeWorld()
+    const { broken, heartbeats, start, after } = yield* makeFaultAlerting()
     yield* start()
     broken.add("vault").add("chat")
     yield* after(80)
@@ -220,7 +222,7 @@ it.effect("the heartbeat stops while every destination of faults fails", () =>
 
 it.effect("a sink with a new receiver tells that of an open fault, and of the incident that it has left behind", () =>
   Effect.gen(function* () {
-    const { broken, arrivals, start, after } = yield* makeWorld()
+    const { broken, arrivals, start, after } = yield* makeFaultAlerting()
     const { resources } = yield* start()
     broken.add("net")
     yield* after(75)

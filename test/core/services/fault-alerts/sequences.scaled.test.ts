@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { faults } from "../../../../core/index.ts"
 import { casesOf, choices, seed } from "../../../support/seed.ts"
-import { destination, makeWorld, monitor, pass } from "./world.ts"
+import { destination, makeFaultAlerting, monitor, pass } from "./fault-alerting.ts"
 
 /** What can be broken, and how a message about it is recognised. */
 const PROBLEMS = {
@@ -40,7 +40,7 @@ for (const [name, problems] of Object.entries(RESOURCES)) {
       Effect.gen(function* () {
         const random = choices(run)
         const retry = { maxAttempts: 100, initialBackoffMs: 10_000, maxBackoffMs: 10_000 }
-        const { broken, start, openIncidents } = yield* makeWorld({
+        const { broken, start, openIncidents } = yield* makeFaultAlerting({
           sinks: [destination("chat"), { ...destination("ledger"), module: "ledger", retry, buffer: "DURABLE" }],
           monitors: [
             monitor("vault", { selector: { samples: run % 2 === 1 }, predicate: "1 / n >= 0", sinks: ["ledger"] }),

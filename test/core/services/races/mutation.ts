@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import { endOf } from "../../../../core/model/cursor.ts"
 import type { Choices } from "../../../support/seed.ts"
-import { BLOCKS, MONITORS, NETWORKS, REFUSING, SINKS, type World } from "./world.ts"
+import { BLOCKS, MONITORS, NETWORKS, type Race, REFUSING, SINKS } from "./race.ts"
 
 interface Failure {
   readonly _tag: string
@@ -12,7 +12,7 @@ interface Failure {
 export interface Mutation {
   /** In words, for whoever reads of a failure. */
   readonly name: string
-  readonly run: (world: World) => Effect.Effect<unknown, Failure>
+  readonly run: (race: Race) => Effect.Effect<unknown, Failure>
   /** What it gives up: whether that was heard of before depends on the moment. */
   readonly discards: string | null
   /** Set when it is done to each dead letter of `REFUSING` by itself, with other changes before, between and behind. */
@@ -24,7 +24,7 @@ const pick = <A>(random: Choices, values: ReadonlyArray<A>): A => values[random.
 /** The revision of a resource when the race begins, or another one. */
 type Revisions = ReadonlyMap<string, string>
 
-export const revisionsOf = ({ resources }: World): Effect.Effect<Revisions, Failure> =>
+export const revisionsOf = ({ resources }: Race): Effect.Effect<Revisions, Failure> =>
   Effect.map(Effect.all([resources.networks, resources.monitors, resources.sinks]), (kinds) => {
     const entries = kinds.flatMap((views): ReadonlyArray<{ id: string; revision: string }> => [...views])
     return new Map(entries.map(({ id, revision }) => [id, revision]))
@@ -119,8 +119,8 @@ export const drawMutation = (
 const again = (failure: Failure) => /try again|cannot be rewound to .*: its checkpoint is/.test(failure.message)
 
 /** Runs a mutation as an operator does, who tries again what is to be tried again; answers `ok` or the error's tag. */
-export const outcomeOf = ({ run }: Mutation, world: World): Effect.Effect<string> =>
-  Effect.suspend(() => run(world)).pipe(
+export const outcomeOf = ({ run }: Mutation, race: Race): Effect.Effect<string> =>
+  Effect.suspend(() => run(race)).pipe(
     Effect.tapError((failure) => (again(failure) ? Effect.sleep("3 millis") : Effect.void)),
     Effect.retry({ while: again, times: 1_000 }),
     Effect.match({ onSuccess: () => "ok", onFailure: ({ _tag }) => _tag }),

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, References } from "effect"
 import { type Choices, choices, isSoak, seed } from "../../../support/seed.ts"
 import { drawFocus, drawMutation, KINDS, type Mutation, outcomeOf, revisionsOf } from "./mutation.ts"
-import { type EndState, makeWorld, REFUSING, type World } from "./world.ts"
+import { type EndState, makeRace, type Race, REFUSING } from "./race.ts"
 
 /** Every kind of mutation against every other, and against its own. */
 const KIND_PAIRS = Array.from({ length: KINDS }, (_, a) =>
@@ -20,26 +20,26 @@ const PAIRS =
     : Array(50).fill(Number(only))
 const TIMEOUT_MS = isSoak ? 3_600_000 : 600_000
 
-type Order = (first: Effect.Effect<string>, second: Effect.Effect<string>, world: World) => Effect.Effect<Outcomes>
+type Order = (first: Effect.Effect<string>, second: Effect.Effect<string>, race: Race) => Effect.Effect<Outcomes>
 type Outcomes = readonly [string, string]
 
 interface End extends EndState {
   readonly outcomes: Outcomes
 }
 
-/** A fresh world, brought to where the race begins; what is drawn is the same each time. */
+/** A fresh runtime, brought to where the race begins; what is drawn is the same each time. */
 const prepare = Effect.fnUntraced(function* (random: Choices, kinds: readonly [number, number]) {
-  const world = yield* makeWorld
-  yield* world.quiet
+  const race = yield* makeRace
+  yield* race.quiet
   const steps = random.between(0, 4)
   for (let step = 0; step < steps; step++) {
-    yield* outcomeOf(drawMutation(random, random.between(0, KINDS - 1), drawFocus(random), new Map()), world)
-    yield* world.quiet
+    yield* outcomeOf(drawMutation(random, random.between(0, KINDS - 1), drawFocus(random), new Map()), race)
+    yield* race.quiet
   }
-  const revisions = yield* Effect.orDie(revisionsOf(world))
+  const revisions = yield* Effect.orDie(revisionsOf(race))
   const focus = drawFocus(random)
   return {
-    world,
+    race,
     pair: [drawMutation(random, kinds[0], focus, revisions), drawMutation(random, kinds[1], focus, revisions)] as const,
   }
 })
@@ -74,13 +74,13 @@ interface Ended {
 
 const endOf = (stream: number, order: Order): Effect.Effect<Ended> =>
   Effect.gen(function* () {
-    const { world, pair } = yield* prepare(choices(stream), KIND_PAIRS[stream % KIND_PAIRS.length]!)
+    const { race, pair } = yield* prepare(choices(stream), KIND_PAIRS[stream % KIND_PAIRS.length]!)
     const [first, second] = pair
-    const outcomes = yield* order(outcomeOf(first, world), outcomeOf(second, world), world)
-    yield* world.quiet
-    const definitions = yield* world.definitions
-    yield* world.goOn
-    const end = { outcomes, definitions, ...(yield* world.standing) }
+    const outcomes = yield* order(outcomeOf(first, race), outcomeOf(second, race), race)
+    yield* race.quiet
+    const definitions = yield* race.definitions
+    yield* race.goOn
+    const end = { outcomes, definitions, ...(yield* race.standing) }
     return {
       end: comparable(end, pair),
       names: `${first.name}\n${second.name}`,

@@ -3,8 +3,8 @@ import { Effect } from "effect"
 import { seedYaml } from "../../../../core/definitions/seeds/write.ts"
 import { ACCOUNT } from "../../../support/anvil.ts"
 import { waitFor, waitUntil } from "../../../support/wait.ts"
+import { isInspection, networkOf, startMiningChain } from "./mining-chain.ts"
 import { fileOf } from "./stored.ts"
-import { isInspection, networkOf, startWorld } from "./world.ts"
 
 const watchFile = (presets: object = {}) =>
   fileOf("watch", { id: "w", presets, addresses: [{ network: "n", address: ACCOUNT }] } as { id: string })
@@ -18,12 +18,12 @@ const isDerived = (json: string) => json.includes('"watch":"w"')
 
 /** A server, and two monitors as `add` generates them. */
 const startWith = Effect.fnUntraced(function* (values: Readonly<Record<string, string>>) {
-  const world = yield* startWorld
-  const server = yield* world.start()
+  const mining = yield* startMiningChain
+  const server = yield* mining.start()
   const inspection = yield* server.resources.inspectAddress("n", ACCOUNT)
   const [funds] = yield* server.resources.generateMonitors(inspection, "funds-leaving", values)
   const [code] = yield* server.resources.generateMonitors(inspection, "code-changed")
-  return { ...world, ...server, funds: funds!.definition, code: code!.definition }
+  return { ...mining, ...server, funds: funds!.definition, code: code!.definition }
 })
 
 describe("a watch in the place of monitors' files", () => {

@@ -6,14 +6,14 @@ import { reportedFault } from "../../../../core/services/health/faults/fault.ts"
 import { respond, startReceiver } from "../../../support/receiver.ts"
 import { openZeppelin } from "../../../support/standard-contracts.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { networkOf, startWorld } from "./world.ts"
+import { networkOf, startMiningChain } from "./mining-chain.ts"
 
 const EDITING = /its definition|edit|disable|give it sinks|sinks: \[\]/i
 
 it.live("a watched timelock has no fault for an event that its compiler dropped, and can be renamed quietly", () => {
   const log: Array<string> = []
   return Effect.gen(function* () {
-    const { chain, node, contracts, start } = yield* startWorld
+    const { chain, node, contracts, start } = yield* startMiningChain
     const sourcify = yield* startReceiver()
     sourcify.always(respond(200, { body: JSON.stringify(openZeppelin("TimelockController")) }))
     const address = yield* Effect.promise(() => contracts.timelock())
@@ -52,7 +52,7 @@ it.live("a watched timelock has no fault for an event that its compiler dropped,
 
 it.live("a source advises changing a selector only if a user has written it", () =>
   Effect.gen(function* () {
-    const { chain, contracts, start } = yield* startWorld
+    const { chain, contracts, start } = yield* startMiningChain
     const address = yield* Effect.promise(() => contracts.timelock())
     const { resources, monitor, faults } = yield* start()
     const event = "event RoleGranted(bytes32 indexed role, address indexed account, address indexed sender)"

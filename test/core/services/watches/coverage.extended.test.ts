@@ -6,28 +6,28 @@ import { waitForCheckpoint } from "../../../support/network.ts"
 import { resourcesOf } from "../../../support/runtime.ts"
 import { callData } from "../../../support/standard-contracts.ts"
 import { waitFor, waitUntil } from "../../../support/wait.ts"
-import { HOUR, startRefreshWorld, THIEF, usd, wait } from "./refresh-world.ts"
+import { HOUR, startWatchHarness, THIEF, usd, wait } from "../../../support/watch-harness.ts"
+import { idPart, isInspection, networkOf, startMiningChain } from "./mining-chain.ts"
 import { fileOf } from "./stored.ts"
-import { idPart, isInspection, networkOf, startWorld } from "./world.ts"
 
-/** A world in which the first inspections wait until `inspect` lets them through. */
-const startLateWorld = Effect.gen(function* () {
-  const world = yield* startRefreshWorld()
-  const { chain, contracts, node, token, messages } = world
+/** A watch whose first inspections wait until `inspect` lets them through. */
+const startLateWatch = Effect.gen(function* () {
+  const harness = yield* startWatchHarness()
+  const { chain, contracts, node, token, messages } = harness
   const safe = yield* wait(() => contracts.safe("1.3.0"))
   const owned = yield* wait(() => contracts.deploy(control.OwnedWriter))
-  yield* world.mint(safe, 1000)
+  yield* harness.mint(safe, 1000)
   yield* wait(() => chain.client.setBalance({ address: safe, value: 10n ** 20n }))
-  yield* world.pass(30)
+  yield* harness.pass(30)
   const lines = () => messages.map(({ severity, title, text }) => `${severity}: ${title}. ${text}`)
   const put = (addresses: ReadonlyArray<Address>, presets: object = {}) =>
-    resourcesOf(world.runtime()).putWatch({
+    resourcesOf(harness.runtime()).putWatch({
       id: "w",
       addresses: addresses.map((address) => ({ network: "n", address })),
       presets: { "safe-executed": false, "funds-leaving": { tokens: token }, ...presets },
     })
   return {
-    ...world,
+    ...harness,
     safe,
     owned,
     lines,
@@ -48,7 +48,7 @@ const startLateWorld = Effect.gen(function* () {
     giveAway: (to: Address) => wait(() => contracts.send(owned, "transferOwnership(address)", to)),
     /** Waits for a message while blocks are mined. */
     told: (pattern: RegExp) =>
-      waitFor(`the chat gets ${pattern}`, Effect.delay(Effect.map(world.pass(5), lines), 100), (all) =>
+      waitFor(`the chat gets ${pattern}`, Effect.delay(Effect.map(harness.pass(5), lines), 100), (all) =>
         all.some((line) => pattern.test(line)),
       ),
     alarms: (pattern: RegExp) => lines().filter((line) => line.startsWith("critical") && pattern.test(line)),
@@ -58,147 +58,148 @@ const startLateWorld = Effect.gen(function* () {
 describe("coverage begins when a watch is stored", () => {
   it.live("for losses and takeovers before the first inspection, across a restart, and for nothing earlier", () =>
     Effect.gen(function* () {
-      const world = yield* startLateWorld
-      const { contracts, safe, owned } = world
+      const harness = yield* startLateWatch
+      const { contracts, safe, owned } = harness
       const [silent, earlier] = [
         yield* wait(() => contracts.deploy("Silent")),
         yield* wait(() => contracts.deploy(control.OwnedWriter)),
       ]
       yield* wait(() => contracts.send(silent, "set(address,bool)", safe, false))
       yield* wait(() => contracts.send(earlier, "transferOwnership(address)", safe))
-      yield* world.add(safe, owned, silent, earlier)
-      yield* world.steal(900)
-      yield* world.giveAway(THIEF)
+      yield* harness.add(safe, owned, silent, earlier)
+      yield* harness.steal(900)
+      yield* harness.giveAway(THIEF)
       yield* wait(() => contracts.send(silent, "set(address,bool)", THIEF, false))
-      yield* Effect.all([world.stop, world.inspect, world.restart])
+      yield* Effect.all([harness.stop, harness.inspect, harness.restart])
 
       const about = (address: string) => new RegExp(`^critical: Owner[^.]*${address.slice(-4)}`, "i")
-      for (const pattern of [/^critical: USD is leaving/, about(owned), about(silent)]) yield* world.told(pattern)
-      yield* Effect.all([world.sampled, world.stop, world.restart, world.sampled])
-      assert.lengthOf(world.alarms(/USD is leaving/), 1)
+      for (const pattern of [/^critical: USD is leaving/, about(owned), about(silent)]) yield* harness.told(pattern)
+      yield* Effect.all([harness.sampled, harness.stop, harness.restart, harness.sampled])
+      assert.lengthOf(harness.alarms(/USD is leaving/), 1)
       assert.deepStrictEqual(
-        [owned, silent, earlier].map((address) => world.alarms(about(address)).length),
+        [owned, silent, earlier].map((address) => harness.alarms(about(address)).length),
         [1, 1, 0],
       )
-      assert.deepStrictEqual(yield* world.faults, [])
+      assert.deepStrictEqual(yield* harness.faults, [])
     }),
   )
 
   it.live("for what was undone before the inspection, for a controller, and for an owner that is gone", () =>
     Effect.gen(function* () {
-      const world = yield* startLateWorld
-      const { contracts, safe, owned } = world
+      const harness = yield* startLateWatch
+      const { contracts, safe, owned } = harness
       const [feed, renounced] = [
         yield* wait(() => contracts.deploy("Feed")),
         yield* wait(() => contracts.deploy("Silent")),
       ]
       yield* wait(() => contracts.send(feed, "update(int256)", 1000n))
       yield* wait(() => contracts.send(renounced, "set(address,bool)", THIEF, false))
-      yield* world.giveAway(safe)
-      yield* world.add(owned, feed, renounced)
+      yield* harness.giveAway(safe)
+      yield* harness.add(owned, feed, renounced)
       for (const price of [700n, 1000n]) {
         yield* wait(() => contracts.send(feed, "update(int256)", price))
-        yield* Effect.all([world.pass(70), world.pass(70)])
+        yield* Effect.all([harness.pass(70), harness.pass(70)])
       }
       yield* wait(() => contracts.execute(safe, safe, callData("addOwnerWithThreshold(address,uint256)", THIEF, 1n)))
       yield* wait(() => contracts.send(renounced, "set(address,bool)", zeroAddress, false))
-      yield* world.inspect
-      yield* world.told(/ETH \/ USD.* 30(\.0+)? %/)
-      yield* world.told(new RegExp(`^critical: .*Safe.*${THIEF.slice(-4)}`, "is"))
-      yield* world.told(new RegExp(`^critical: Owner[^.]*${renounced.slice(-4)}`, "i"))
+      yield* harness.inspect
+      yield* harness.told(/ETH \/ USD.* 30(\.0+)? %/)
+      yield* harness.told(new RegExp(`^critical: .*Safe.*${THIEF.slice(-4)}`, "is"))
+      yield* harness.told(new RegExp(`^critical: Owner[^.]*${renounced.slice(-4)}`, "i"))
     }),
   )
 
   it.live("for a controller that an address shares with a newer one, which is inspected first", () =>
     Effect.gen(function* () {
-      const world = yield* startLateWorld
-      const { contracts, safe, owned, node } = world
+      const harness = yield* startLateWatch
+      const { contracts, safe, owned, node } = harness
       const newer = yield* wait(() => contracts.deploy(control.OwnedWriter))
-      yield* world.giveAway(safe)
+      yield* harness.giveAway(safe)
       yield* wait(() => contracts.send(newer, "transferOwnership(address)", safe))
       const isOfOlder = (request: string) => request.toLowerCase().includes(owned.slice(2).toLowerCase())
       node.mood.of = (request) => (isInspection(request) && isOfOlder(request) ? "fail" : "answer")
-      yield* world.put([owned])
+      yield* harness.put([owned])
       yield* wait(() => contracts.execute(safe, safe, callData("addOwnerWithThreshold(address,uint256)", THIEF, 1n)))
-      yield* world.pass(30)
-      yield* world.put([owned, newer])
-      yield* world.told(new RegExp(`^critical: .*Safe.*${THIEF.slice(-4)}`, "is"))
+      yield* harness.pass(30)
+      yield* harness.put([owned, newer])
+      yield* harness.told(new RegExp(`^critical: .*Safe.*${THIEF.slice(-4)}`, "is"))
     }),
   )
 
   it.live("and a move to a wallet of the watch that is inspected later is no loss", () =>
     Effect.gen(function* () {
-      const world = yield* startLateWorld
-      const { contracts, safe, token, node } = world
+      const harness = yield* startLateWatch
+      const { contracts, safe, token, node } = harness
       const other = yield* wait(() => contracts.safe("1.3.0"))
-      yield* world.add(safe, other)
+      yield* harness.add(safe, other)
       yield* wait(() => contracts.execute(safe, token, callData("transfer(address,uint256)", other, usd(900))))
-      yield* world.pass(30)
+      yield* harness.pass(30)
       const isOfOther = (request: string) => request.toLowerCase().includes(other.slice(2).toLowerCase())
       node.mood.of = (request) => (isInspection(request) && isOfOther(request) ? "fail" : "answer")
       const balanceOfOther = callData("balanceOf(address)", other).slice(2).toLowerCase()
-      const isJudged = () => node.asked.some((one) => one.includes(balanceOfOther)) || world.pages().length > 0
-      yield* world.until("the sender judges the move", () => Effect.sync(isJudged))
-      yield* world.inspect
-      yield* world.until("both are watched", () => Effect.map(world.monitorsOf(other), (all) => all.length > 0))
-      yield* world.sampled
-      assert.isEmpty(world.alarms(/USD is leaving/))
+      const isJudged = () => node.asked.some((one) => one.includes(balanceOfOther)) || harness.pages().length > 0
+      yield* harness.until("the sender judges the move", () => Effect.sync(isJudged))
+      yield* harness.inspect
+      yield* harness.until("both are watched", () => Effect.map(harness.monitorsOf(other), (all) => all.length > 0))
+      yield* harness.sampled
+      assert.isEmpty(harness.alarms(/USD is leaving/))
       yield* wait(() => contracts.execute(other, token, callData("transfer(address,uint256)", THIEF, usd(900))))
-      yield* world.told(new RegExp(`^critical: USD is leaving [^.]*${safe.slice(-4)}`, "i"))
+      yield* harness.told(new RegExp(`^critical: USD is leaving [^.]*${safe.slice(-4)}`, "i"))
     }),
   )
 
   it.live("and neither is a live move to a wallet that is not inspected yet", () =>
     Effect.gen(function* () {
-      const world = yield* startLateWorld
-      const { safe, pay } = world
-      const other = yield* wait(() => world.contracts.safe("1.3.0"))
-      yield* Effect.all([world.put([safe]), world.sampled, world.add(safe, other), pay(safe, other, 900)])
+      const harness = yield* startLateWatch
+      const { safe, pay } = harness
+      const other = yield* wait(() => harness.contracts.safe("1.3.0"))
+      yield* Effect.all([harness.put([safe]), harness.sampled, harness.add(safe, other), pay(safe, other, 900)])
       const balanceOfOther = callData("balanceOf(address)", other).slice(2).toLowerCase()
-      const isJudged = () => world.node.asked.some((one) => one.includes(balanceOfOther)) || world.pages().length > 0
-      yield* world.until("the sender judges the move", () => Effect.sync(isJudged))
-      yield* world.inspect
-      yield* world.until("both are watched", () => Effect.map(world.monitorsOf(other), (all) => all.length > 0))
-      yield* Effect.all([world.sampled, pay(safe, THIEF, 100)])
-      yield* world.told(new RegExp(`^critical: USD is leaving.*100 USD went to ${THIEF.slice(0, 6)}`, "s"))
-      assert.isEmpty(world.alarms(/900 USD went to/))
+      const isJudged = () =>
+        harness.node.asked.some((one) => one.includes(balanceOfOther)) || harness.pages().length > 0
+      yield* harness.until("the sender judges the move", () => Effect.sync(isJudged))
+      yield* harness.inspect
+      yield* harness.until("both are watched", () => Effect.map(harness.monitorsOf(other), (all) => all.length > 0))
+      yield* Effect.all([harness.sampled, pay(safe, THIEF, 100)])
+      yield* harness.told(new RegExp(`^critical: USD is leaving.*100 USD went to ${THIEF.slice(0, 6)}`, "s"))
+      assert.isEmpty(harness.alarms(/900 USD went to/))
     }),
   )
 
   it.live("although its limits are edited while the past is judged", () =>
     Effect.gen(function* () {
-      const world = yield* startLateWorld
-      const { safe, token, node } = world
-      const other = yield* wait(() => world.contracts.safe("1.3.0"))
-      yield* world.add(safe, other)
-      yield* world.pay(safe, other, 700)
-      yield* world.steal(300)
-      yield* world.pass(30)
+      const harness = yield* startLateWatch
+      const { safe, token, node } = harness
+      const other = yield* wait(() => harness.contracts.safe("1.3.0"))
+      yield* harness.add(safe, other)
+      yield* harness.pay(safe, other, 700)
+      yield* harness.steal(300)
+      yield* harness.pass(30)
       const isOfOther = (request: string) => request.toLowerCase().includes(other.slice(2).toLowerCase())
       node.mood.of = (request) => (isInspection(request) && isOfOther(request) ? "fail" : "answer")
       const balanceOfOther = callData("balanceOf(address)", other).slice(2).toLowerCase()
       const isWaiting = () => node.asked.some((one) => one.includes(balanceOfOther))
-      yield* world.until("a past sample waits for the receiver", () => Effect.sync(isWaiting))
-      yield* world.put([safe, other], { "funds-leaving": { tokens: token, percent: "25" } })
+      yield* harness.until("a past sample waits for the receiver", () => Effect.sync(isWaiting))
+      yield* harness.put([safe, other], { "funds-leaving": { tokens: token, percent: "25" } })
       const isEdited = (all: ReadonlyArray<object>) => !JSON.stringify(all).includes("long_window")
-      yield* waitFor("the monitors are edited", world.monitorsOf(safe), isEdited)
-      yield* world.inspect
-      yield* world.told(/^critical: USD is leaving/)
-      yield* world.sampled
-      assert.notInclude(JSON.stringify(yield* world.monitors), "skipped")
+      yield* waitFor("the monitors are edited", harness.monitorsOf(safe), isEdited)
+      yield* harness.inspect
+      yield* harness.told(/^critical: USD is leaving/)
+      yield* harness.sampled
+      assert.notInclude(JSON.stringify(yield* harness.monitors), "skipped")
     }),
   )
 
   it.live("and the network goes on while the node is slow to give the blocks of that past", () =>
     Effect.gen(function* () {
-      const world = yield* startLateWorld
-      const { chain, contracts, safe, node } = world
+      const harness = yield* startLateWatch
+      const { chain, contracts, safe, node } = harness
       const owned = yield* wait(() => contracts.deploy("Silent"))
       yield* wait(() => contracts.send(owned, "set(address,bool)", safe, false))
       const since = toHex(yield* wait(() => chain.client.getBlockNumber({ cacheTime: 0 })))
-      yield* world.add(safe, owned)
-      yield* world.steal(900)
-      yield* Effect.all([world.pass(70), world.pass(70)])
+      yield* harness.add(safe, owned)
+      yield* harness.steal(900)
+      yield* Effect.all([harness.pass(70), harness.pass(70)])
       const release = Promise.withResolvers<"answer">()
       let isHolding = false
       node.mood.of = (request) => {
@@ -209,134 +210,143 @@ describe("coverage begins when a watch is stored", () => {
       }
       yield* waitUntil("the past is searched", () => isHolding)
       yield* wait(() => contracts.send(owned, "set(address,bool)", THIEF, false))
-      yield* world.pass(70)
+      yield* harness.pass(70)
       const head = yield* wait(() => chain.client.getBlockNumber({ cacheTime: 0 }))
-      yield* waitForCheckpoint(world.runtime(), "n", Number(head))
-      assert.isEmpty(world.alarms(/USD is leaving/))
+      yield* waitForCheckpoint(harness.runtime(), "n", Number(head))
+      assert.isEmpty(harness.alarms(/USD is leaving/))
 
       release.resolve("answer")
-      yield* world.told(/^critical: USD is leaving/)
-      yield* world.told(/^critical: Owner/)
-      yield* world.sampled
-      assert.deepStrictEqual([world.alarms(/USD is leaving/).length, world.alarms(/^critical: Owner/).length], [1, 1])
+      yield* harness.told(/^critical: USD is leaving/)
+      yield* harness.told(/^critical: Owner/)
+      yield* harness.sampled
+      assert.deepStrictEqual(
+        [harness.alarms(/USD is leaving/).length, harness.alarms(/^critical: Owner/).length],
+        [1, 1],
+      )
     }),
   )
 
   it.live("although the node was down at that time, and the chain makes no further block", () =>
     Effect.gen(function* () {
-      const world = yield* startLateWorld
-      yield* world.giveAway(world.safe)
-      yield* world.pass(30)
-      yield* world.pass(30)
-      world.node.mood.of = () => "fail"
-      yield* world.put([world.safe, world.owned])
-      yield* world.pass(30)
-      yield* world.steal(1000)
-      yield* wait(() => world.contracts.execute(world.safe, world.safe, callData("enableModule(address)", THIEF)))
-      world.node.mood.of = () => "answer"
-      const count = Effect.sync(() => [/USD is leaving/, /module/i].map((one) => world.alarms(one).length))
+      const harness = yield* startLateWatch
+      yield* harness.giveAway(harness.safe)
+      yield* harness.pass(30)
+      yield* harness.pass(30)
+      harness.node.mood.of = () => "fail"
+      yield* harness.put([harness.safe, harness.owned])
+      yield* harness.pass(30)
+      yield* harness.steal(1000)
+      yield* wait(() => harness.contracts.execute(harness.safe, harness.safe, callData("enableModule(address)", THIEF)))
+      harness.node.mood.of = () => "answer"
+      const count = Effect.sync(() => [/USD is leaving/, /module/i].map((one) => harness.alarms(one).length))
       yield* waitFor("both page", count, (counts) => counts.every((one) => one > 0))
-      assert.isEmpty(world.alarms(/^critical: Owner of/))
+      assert.isEmpty(harness.alarms(/^critical: Owner of/))
     }),
   )
 
   it.live("and a fault names what the node no longer serves, for a day", () =>
     Effect.gen(function* () {
-      const world = yield* startRefreshWorld("publicnode")
-      const owned = yield* wait(() => world.contracts.deploy(control.OwnedWriter))
-      world.node.mood.of = (request) => (isInspection(request) ? "fail" : "answer")
-      yield* resourcesOf(world.runtime()).putWatch({ id: "w", addresses: [{ network: "n", address: owned }] })
-      yield* wait(() => world.contracts.send(owned, "transferOwnership(address)", THIEF))
-      yield* wait(() => world.chain.mine(300))
-      world.node.mood.of = () => "answer"
+      const harness = yield* startWatchHarness("publicnode")
+      const owned = yield* wait(() => harness.contracts.deploy(control.OwnedWriter))
+      harness.node.mood.of = (request) => (isInspection(request) ? "fail" : "answer")
+      yield* resourcesOf(harness.runtime()).putWatch({ id: "w", addresses: [{ network: "n", address: owned }] })
+      yield* wait(() => harness.contracts.send(owned, "transferOwnership(address)", THIEF))
+      yield* wait(() => harness.chain.mine(300))
+      harness.node.mood.of = () => "answer"
       const remedies = Effect.delay(
         Effect.andThen(
-          world.pass(5),
-          Effect.map(world.faults, (all) => JSON.stringify(all)),
+          harness.pass(5),
+          Effect.map(harness.faults, (all) => JSON.stringify(all)),
         ),
         100,
       )
       const isUnjudged = (faults: string) => faults.includes("between the start of its watch and its first")
       yield* waitFor("the fault shows", remedies, isUnjudged)
-      yield* world.pass(25 * HOUR)
+      yield* harness.pass(25 * HOUR)
       yield* waitFor("the fault ends", remedies, (faults) => !isUnjudged(faults))
     }),
   )
 
   it.live("but a preset that an edit adds begins with that edit", () =>
     Effect.gen(function* () {
-      const world = yield* startLateWorld
-      const { safe, owned, contracts } = world
-      world.node.mood.of = (request) => (isInspection(request) ? "fail" : "answer")
-      yield* world.put([safe, owned], { "funds-leaving": false, "owner-changed": false })
-      yield* world.steal(900)
-      yield* world.giveAway(safe)
-      yield* world.put([safe, owned], { "owner-changed": false })
-      yield* Effect.all([world.inspect, world.sampled])
-      yield* world.put([safe, owned])
+      const harness = yield* startLateWatch
+      const { safe, owned, contracts } = harness
+      harness.node.mood.of = (request) => (isInspection(request) ? "fail" : "answer")
+      yield* harness.put([safe, owned], { "funds-leaving": false, "owner-changed": false })
+      yield* harness.steal(900)
+      yield* harness.giveAway(safe)
+      yield* harness.put([safe, owned], { "owner-changed": false })
+      yield* Effect.all([harness.inspect, harness.sampled])
+      yield* harness.put([safe, owned])
       yield* wait(() => contracts.execute(safe, owned, callData("transferOwnership(address)", THIEF)))
-      yield* world.told(new RegExp(`^critical: Owner.*${THIEF.slice(-4)}`, "is"))
-      yield* world.sampled
-      assert.lengthOf(world.alarms(/^critical: Owner/), 1)
-      assert.isEmpty(world.alarms(/USD is leaving/))
+      yield* harness.told(new RegExp(`^critical: Owner.*${THIEF.slice(-4)}`, "is"))
+      yield* harness.sampled
+      assert.lengthOf(harness.alarms(/^critical: Owner/), 1)
+      assert.isEmpty(harness.alarms(/USD is leaving/))
     }),
   )
 
   it.live("so an address that comes back is not compared with its earlier time in a watch", () =>
     Effect.gen(function* () {
-      const world = yield* startLateWorld
-      const { safe, owned } = world
-      yield* world.put([safe, owned])
-      yield* world.until("it is watched", () => Effect.map(world.monitorsOf(safe), (all) => all.length > 0))
-      yield* Effect.all([world.sampled, world.put([owned]), world.sampled, world.steal(900), world.put([safe, owned])])
-      yield* world.until("it is back", () => Effect.map(world.monitorsOf(safe), (all) => all.length > 0))
-      yield* Effect.all([world.sampled, world.stop, world.restart, world.sampled])
-      assert.isEmpty(world.alarms(/USD is leaving/))
-      yield* world.steal(100)
-      yield* world.told(/^critical: USD is leaving/)
+      const harness = yield* startLateWatch
+      const { safe, owned } = harness
+      yield* harness.put([safe, owned])
+      yield* harness.until("it is watched", () => Effect.map(harness.monitorsOf(safe), (all) => all.length > 0))
+      yield* Effect.all([
+        harness.sampled,
+        harness.put([owned]),
+        harness.sampled,
+        harness.steal(900),
+        harness.put([safe, owned]),
+      ])
+      yield* harness.until("it is back", () => Effect.map(harness.monitorsOf(safe), (all) => all.length > 0))
+      yield* Effect.all([harness.sampled, harness.stop, harness.restart, harness.sampled])
+      assert.isEmpty(harness.alarms(/USD is leaving/))
+      yield* harness.steal(100)
+      yield* harness.told(/^critical: USD is leaving/)
     }),
   )
 
   it.live("and not earlier, although the network has not read the blocks before it yet", () =>
     Effect.gen(function* () {
-      const world = yield* startLateWorld
-      const { safe, owned, node } = world
+      const harness = yield* startLateWatch
+      const { safe, owned, node } = harness
       const network = networkOf(node.url)
-      yield* resourcesOf(world.runtime()).putNetwork({ ...network, config: { ...network.config, confirmations: 5 } })
-      yield* Effect.all([world.put([owned]), world.sampled, world.steal(900), world.put([safe, owned])])
-      const isGuarded = (all: ReadonlyArray<{ id: string }>) => all.some(({ id }) => id.includes(idPart(world.token)))
-      yield* waitFor("its token has a monitor", world.monitorsOf(safe), isGuarded)
-      yield* Effect.all([world.sampled, world.sampled])
-      assert.isEmpty(world.alarms(/USD is leaving/))
-      yield* world.steal(100)
-      yield* world.told(/^critical: USD is leaving/)
-      assert.isEmpty(world.alarms(/from 1,000 USD/))
+      yield* resourcesOf(harness.runtime()).putNetwork({ ...network, config: { ...network.config, confirmations: 5 } })
+      yield* Effect.all([harness.put([owned]), harness.sampled, harness.steal(900), harness.put([safe, owned])])
+      const isGuarded = (all: ReadonlyArray<{ id: string }>) => all.some(({ id }) => id.includes(idPart(harness.token)))
+      yield* waitFor("its token has a monitor", harness.monitorsOf(safe), isGuarded)
+      yield* Effect.all([harness.sampled, harness.sampled])
+      assert.isEmpty(harness.alarms(/USD is leaving/))
+      yield* harness.steal(100)
+      yield* harness.told(/^critical: USD is leaving/)
+      assert.isEmpty(harness.alarms(/from 1,000 USD/))
     }),
   )
 
   it.live("also if a reorganisation then replaces blocks that the network has not read yet", () =>
     Effect.gen(function* () {
-      const world = yield* startLateWorld
-      const { chain, safe, owned, node } = world
+      const harness = yield* startLateWatch
+      const { chain, safe, owned, node } = harness
       const network = networkOf(node.url)
-      yield* resourcesOf(world.runtime()).putNetwork({ ...network, config: { ...network.config, confirmations: 5 } })
-      yield* Effect.all([world.put([owned]), world.sampled])
+      yield* resourcesOf(harness.runtime()).putNetwork({ ...network, config: { ...network.config, confirmations: 5 } })
+      yield* Effect.all([harness.put([owned]), harness.sampled])
       const fork = yield* wait(() => chain.client.snapshot())
       yield* Effect.andThen(
         wait(() => chain.mine(3)),
-        world.put([safe, owned]),
+        harness.put([safe, owned]),
       )
-      yield* waitFor("it is watched", world.monitorsOf(safe), (all) => all.length > 0)
+      yield* waitFor("it is watched", harness.monitorsOf(safe), (all) => all.length > 0)
       // The takeover comes after the watch was stored, but in a block below the head of that time.
       yield* wait(() => chain.client.revert({ id: fork }))
-      yield* wait(() => world.contracts.execute(safe, safe, callData("enableModule(address)", THIEF)))
-      yield* world.told(/^critical: .*module/is)
+      yield* wait(() => harness.contracts.execute(safe, safe, callData("enableModule(address)", THIEF)))
+      yield* harness.told(/^critical: .*module/is)
     }),
   )
 
   it.live("in the seeds of a new database, for a token that is gone and for monitors that wait for a backtest", () =>
     Effect.gen(function* () {
-      const { chain, contracts, node, told, start } = yield* startWorld
+      const { chain, contracts, node, told, start } = yield* startMiningChain
       const [token, feed] = [yield* wait(() => contracts.token()), yield* wait(() => contracts.deploy("Feed"))]
       const [safe, pausable] = [
         yield* wait(() => contracts.safe("1.3.0")),

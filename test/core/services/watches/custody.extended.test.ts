@@ -1,36 +1,39 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { callData } from "../../../support/standard-contracts.ts"
-import { startCustodyWorld } from "./custody-world.ts"
-import { THIEF, usd, wait } from "./refresh-world.ts"
-import { idPart, isInspection } from "./world.ts"
+import { THIEF, usd, wait } from "../../../support/watch-harness.ts"
+import { startCustody } from "./custody.ts"
+import { idPart, isInspection } from "./mining-chain.ts"
 
 it.live("funds have not left while another Safe of the watch holds them, and have once it passes them on", () =>
   Effect.gen(function* () {
-    const world = yield* startCustodyWorld()
-    const { a, b, expectAlarms } = world
-    const { move } = yield* world.ledger("USD", 100_000)
-    yield* world.declare([{ address: a }, { address: b }])
+    const custody = yield* startCustody()
+    const { a, b, expectAlarms } = custody
+    const { move } = yield* custody.ledger("USD", 100_000)
+    yield* custody.declare([{ address: a }, { address: b }])
     yield* wait(() => move(a, b, 900))
     yield* expectAlarms({})
 
-    yield* world.pass(1800)
+    yield* custody.pass(1800)
     yield* wait(() => move(b, THIEF, 900))
     yield* expectAlarms({ "USD is leaving A": "critical" })
-    assert.match(world.textOf("USD is leaving A"), /fell 90 % .* 900 USD that went to B is no longer known to be in a/)
+    assert.match(
+      custody.textOf("USD is leaving A"),
+      /fell 90 % .* 900 USD that went to B is no longer known to be in a/,
+    )
   }),
 )
 
 it.live("a rescue of what a thief has left is no further loss, until the receiver is robbed of it", () =>
   Effect.gen(function* () {
-    const world = yield* startCustodyWorld()
-    const { a, b } = world
-    const { move } = yield* world.ledger("USD", 100_000)
-    yield* world.declare([{ address: a }, { address: b }])
+    const custody = yield* startCustody()
+    const { a, b } = custody
+    const { move } = yield* custody.ledger("USD", 100_000)
+    yield* custody.declare([{ address: a }, { address: b }])
     const alarmsAfter = Effect.fnUntraced(function* (...payment: Parameters<typeof move>) {
       yield* wait(() => move(...payment))
-      yield* world.expectAlarms({ "USD is leaving A": "critical" })
-      return world.levelsOf("USD is leaving A").length
+      yield* custody.expectAlarms({ "USD is leaving A": "critical" })
+      return custody.levelsOf("USD is leaving A").length
     })
     assert.deepStrictEqual(
       [yield* alarmsAfter(a, THIEF, 600), yield* alarmsAfter(a, b, 400), yield* alarmsAfter(b, THIEF, 400)],
@@ -41,63 +44,63 @@ it.live("a rescue of what a thief has left is no further loss, until the receive
 
 it.live("an airdrop that a Safe moves to another begins to page, but not for that move", () =>
   Effect.gen(function* () {
-    const world = yield* startCustodyWorld()
-    const { a, b, token, chain, contracts } = world
-    yield* world.mint(a, 1000)
-    yield* world.declare([{ address: a }, { address: b, presets: { "funds-leaving": { tokens: token } } }])
+    const custody = yield* startCustody()
+    const { a, b, token, chain, contracts } = custody
+    yield* custody.mint(a, 1000)
+    yield* custody.declare([{ address: a }, { address: b, presets: { "funds-leaving": { tokens: token } } }])
     // So the block before the move has no sample.
     yield* wait(() => chain.mine(2))
     yield* wait(() => contracts.execute(a, token, callData("transfer(address,uint256)", b, usd(900))))
-    yield* world.told(/Its loss can now page/)
-    yield* world.expectAlarms({})
+    yield* custody.told(/Its loss can now page/)
+    yield* custody.expectAlarms({})
   }),
 )
 
 it.live("nor does it if the server restarts before the new monitor has taken effect", () =>
   Effect.gen(function* () {
-    const world = yield* startCustodyWorld()
-    const { a, b, token, chain, contracts, node } = world
-    yield* world.mint(a, 1000)
-    yield* world.declare([{ address: a }, { address: b, presets: { "funds-leaving": { tokens: token } } }])
+    const custody = yield* startCustody()
+    const { a, b, token, chain, contracts, node } = custody
+    yield* custody.mint(a, 1000)
+    yield* custody.declare([{ address: a }, { address: b, presets: { "funds-leaving": { tokens: token } } }])
     const head = wait(async () => Number(await chain.client.getBlockNumber({ cacheTime: 0 })))
     const declaredAt = yield* head
-    yield* Effect.all([world.sampled, wait(() => chain.mine(2))])
+    yield* Effect.all([custody.sampled, wait(() => chain.mine(2))])
     const lastBeforeMove = yield* head
     node.mood.of = (request) => (isInspection(request) ? "fail" : "answer")
     yield* wait(() => contracts.execute(a, token, callData("transfer(address,uint256)", b, usd(900))))
-    yield* world.sampled
+    yield* custody.sampled
     // The new monitor cannot take effect without the header of the block at which it begins.
     const asksForStart = (request: string) =>
       [...request.matchAll(/"eth_getBlockByNumber","params":\["(0x\w+)"/g)].some(
         ([, number]) => Number(number) > declaredAt && Number(number) <= lastBeforeMove,
       )
     node.mood.of = (request) => (asksForStart(request) ? "fail" : "answer")
-    yield* world.until("the monitor is replaced", () =>
-      Effect.map(world.monitorsOf(a), (all) =>
+    yield* custody.until("the monitor is replaced", () =>
+      Effect.map(custody.monitorsOf(a), (all) =>
         all.some(({ id, gate }) => id.includes(idPart(token)) && JSON.stringify(gate).includes("critical")),
       ),
     )
-    yield* world.stop
+    yield* custody.stop
     node.mood.of = () => "answer"
-    yield* Effect.all([world.restart, world.sampled])
-    yield* world.expectAlarms({})
+    yield* Effect.all([custody.restart, custody.sampled])
+    yield* custody.expectAlarms({})
   }),
 )
 
 it.live("thefts from both wallets within one window page once at each, and not again after that window", () =>
   Effect.gen(function* () {
-    const world = yield* startCustodyWorld()
-    const { a, b } = world
-    const { move } = yield* world.ledger("USD", 1)
-    yield* world.declare([{ address: a }, { address: b }])
+    const custody = yield* startCustody()
+    const { a, b } = custody
+    const { move } = yield* custody.ledger("USD", 1)
+    yield* custody.declare([{ address: a }, { address: b }])
     for (const payment of [
       [a, THIEF, 190],
       [a, b, 810],
       [b, THIEF, 324],
     ] as const)
-      yield* Effect.all([wait(() => move(payment[0], payment[1], payment[2])), world.sampled, world.pass(600)])
-    yield* Effect.all([world.pass(3000), world.sampled])
-    const pages = (yield* world.alarms).filter(
+      yield* Effect.all([wait(() => move(payment[0], payment[1], payment[2])), custody.sampled, custody.pass(600)])
+    yield* Effect.all([custody.pass(3000), custody.sampled])
+    const pages = (yield* custody.alarms).filter(
       ({ severity, status }) => severity === "critical" && status !== "resolved",
     )
     assert.sameMembers(

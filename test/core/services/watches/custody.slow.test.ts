@@ -5,8 +5,8 @@ import type { RpcCall } from "../../../../server/devnet/simulated/fault.ts"
 import incidents from "../../../support/contracts/Incidents.json" with { type: "json" }
 import { callData } from "../../../support/standard-contracts.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { startCustodyWorld, WETH } from "./custody-world.ts"
-import { DAY, HOUR, THIEF, usd, wait, WALLET } from "./refresh-world.ts"
+import { DAY, HOUR, THIEF, usd, wait, WALLET } from "../../../support/watch-harness.ts"
+import { startCustody, WETH } from "./custody.ts"
 
 const MOVE = "move(address,address,uint256,uint256)"
 const RUN = "run((address,uint256,bytes)[])"
@@ -16,10 +16,10 @@ const leavingA = (levels: Readonly<Record<string, string>>) =>
 
 it.live("only what provably stays in a watched wallet has not left", () =>
   Effect.gen(function* () {
-    const world = yield* startCustodyWorld()
-    const { a, b, contracts, ledger, expectAlarms } = world
+    const custody = yield* startCustody()
+    const { a, b, contracts, ledger, expectAlarms } = custody
     const pool = yield* wait(() => contracts.deploy(incidents.Puppet))
-    const vault = yield* wait(() => contracts.deploy("Vault", "address", world.token))
+    const vault = yield* wait(() => contracts.deploy("Vault", "address", custody.token))
     const [kept, onward, back, rest, beside] = yield* Effect.forEach(
       ["KEPT", "ONWARD", "BACK", "REST", "BESIDE"],
       (one) => ledger(one),
@@ -39,9 +39,9 @@ it.live("only what provably stays in a watched wallet has not left", () =>
       await pooled!.mint(pool, 10)
       await vaulted!.mint(vault, 10)
     })
-    yield* world.declare([a, b, WALLET as Address, pool, vault].map((address) => ({ address })))
+    yield* custody.declare([a, b, WALLET as Address, pool, vault].map((address) => ({ address })))
 
-    yield* world.atOnce(async () => {
+    yield* custody.atOnce(async () => {
       for (const { move } of [kept!, onward!, back!, rest!, part!, masked!, unwatched]) await move(a, b, 900)
       await onward!.move(b, WALLET, 900)
       await back!.move(b, a, 500)
@@ -73,11 +73,11 @@ it.live("only what provably stays in a watched wallet has not left", () =>
     })
     yield* expectAlarms(first)
     assert.match(
-      world.textOf("BESIDE is leaving A"),
+      custody.textOf("BESIDE is leaving A"),
       /fell 30 % .*not counting 600 BESIDE.*; 300 BESIDE went to 0x90F7…b906/,
     )
 
-    yield* world.atOnce(async () => {
+    yield* custody.atOnce(async () => {
       await rest!.move(a, THIEF, 100)
       await part!.move(b, THIEF, 400)
       await masked!.move(b, THIEF, 900)
@@ -87,8 +87,8 @@ it.live("only what provably stays in a watched wallet has not left", () =>
     yield* expectAlarms(second)
 
     // After the window, the funds are B's own.
-    yield* world.pass(2 * HOUR)
-    yield* world.sampled
+    yield* custody.pass(2 * HOUR)
+    yield* custody.sampled
     yield* wait(() => kept!.move(b, THIEF, 900))
     yield* expectAlarms({ ...second, "KEPT is leaving B": "critical" })
   }),
@@ -97,12 +97,12 @@ it.live("only what provably stays in a watched wallet has not left", () =>
 describe.each([undefined, "alchemy"] as const)("the coin, on the plan %s", (plan) => {
   it.live("stays when it is moved, wrapped and unwrapped, and leaves when it is passed on", () =>
     Effect.gen(function* () {
-      const world = yield* startCustodyWorld(plan)
-      const { a, b, chain, contracts, expectAlarms } = world
-      yield* world.installWeth
+      const custody = yield* startCustody(plan)
+      const { a, b, chain, contracts, expectAlarms } = custody
+      yield* custody.installWeth
       yield* wait(() => chain.client.setBalance({ address: a, value: parseEther("100") }))
       yield* wait(() => chain.client.setBalance({ address: b, value: parseEther("10000") }))
-      yield* world.declare([{ address: a, presets: { "funds-leaving": { tokens: WETH } } }, { address: b }])
+      yield* custody.declare([{ address: a, presets: { "funds-leaving": { tokens: WETH } } }, { address: b }])
 
       yield* wait(() => contracts.execute(a, WETH, callData("deposit()"), parseEther("90")))
       yield* expectAlarms({})
@@ -118,13 +118,13 @@ describe.each([undefined, "alchemy"] as const)("the coin, on the plan %s", (plan
 
   it.live("has left if a contract pays B as much in the block of the theft", () =>
     Effect.gen(function* () {
-      const world = yield* startCustodyWorld(plan)
-      const { b, chain, contracts } = world
+      const custody = yield* startCustody(plan)
+      const { b, chain, contracts } = custody
       const [pool, other] = yield* Effect.forEach([0, 1], () => wait(() => contracts.deploy(incidents.Puppet)))
       for (const address of [pool!, other!])
         yield* wait(() => chain.client.setBalance({ address, value: parseEther("100") }))
-      world.names[pool!] = "Pool"
-      yield* world.declare([{ address: pool! }, { address: b }])
+      custody.names[pool!] = "Pool"
+      yield* custody.declare([{ address: pool! }, { address: b }])
       const pay = (to: string) => callData(RUN, [[to, parseEther("90"), "0x"]])
       yield* wait(() =>
         contracts.send(other!, RUN, [
@@ -132,31 +132,31 @@ describe.each([undefined, "alchemy"] as const)("the coin, on the plan %s", (plan
           [other, 0n, pay(b)],
         ]),
       )
-      yield* world.expectAlarms({ "ETH is leaving Pool": "critical" })
+      yield* custody.expectAlarms({ "ETH is leaving Pool": "critical" })
     }),
   )
 })
 
 it.live("a wallet cannot keep the same coins for two senders", () =>
   Effect.gen(function* () {
-    const world = yield* startCustodyWorld()
-    const { a, b, chain, contracts } = world
+    const custody = yield* startCustody()
+    const { a, b, chain, contracts } = custody
     for (const address of [a, b]) yield* wait(() => chain.client.setBalance({ address, value: parseEther("100") }))
-    yield* world.declare([{ address: a }, { address: b }, { address: WALLET }])
-    yield* world.atOnce(async () => {
+    yield* custody.declare([{ address: a }, { address: b }, { address: WALLET }])
+    yield* custody.atOnce(async () => {
       await contracts.execute(a, WALLET, "0x", parseEther("90"))
       await chain.mine(4)
       await contracts.execute(b, WALLET, "0x", parseEther("90"))
       await contracts.transact({ account: WALLET, to: THIEF, value: parseEther("90") })
     })
-    yield* world.expectAlarms({ "ETH is leaving A": "critical", "ETH is leaving B": "critical" })
+    yield* custody.expectAlarms({ "ETH is leaving A": "critical", "ETH is leaving B": "critical" })
   }),
 )
 
 it.live("a receiver keeps nothing unless its monitor runs, and a change of the watch closes no alert", () =>
   Effect.gen(function* () {
-    const world = yield* startCustodyWorld()
-    const { a, b, ledger, node, expectAlarms, declare } = world
+    const custody = yield* startCustody()
+    const { a, b, ledger, node, expectAlarms, declare } = custody
     const [off, removed, unread, failing, slow] = yield* Effect.forEach(
       ["OFF", "REMOVED", "UNREAD", "FAILING", "SLOW"],
       (one) => ledger(one),
@@ -168,8 +168,8 @@ it.live("a receiver keeps nothing unless its monitor runs, and a change of the w
     yield* expectAlarms(alarms)
 
     yield* declare([{ address: a }, { address: b }])
-    yield* waitFor("B is watched", world.monitorsOf(b), (all) => all.some(({ id }) => id.includes("funds-leaving")))
-    yield* world.sampled
+    yield* waitFor("B is watched", custody.monitorsOf(b), (all) => all.some(({ id }) => id.includes("funds-leaving")))
+    yield* custody.sampled
     yield* wait(() => removed!.move(a, b, 900))
     yield* expectAlarms(alarms)
 
@@ -180,10 +180,10 @@ it.live("a receiver keeps nothing unless its monitor runs, and a change of the w
       params[0].topics.length === 2
     node.mood.of = (request) => ([JSON.parse(request)].flat().some(asksWhatWasSent) ? "fail" : "answer")
     yield* wait(() => unread!.move(a, b, 900))
-    yield* world.told(/^critical: UNREAD is leaving A/)
+    yield* custody.told(/^critical: UNREAD is leaving A/)
     node.mood.of = () => "answer"
 
-    yield* wait(() => world.contracts.send(failing!.token, "freeze(address)", b))
+    yield* wait(() => custody.contracts.send(failing!.token, "freeze(address)", b))
     yield* wait(() => failing!.move(a, b, 900))
     Object.assign(alarms, leavingA({ UNREAD: "critical", FAILING: "critical" }))
     yield* expectAlarms(alarms)
@@ -191,68 +191,68 @@ it.live("a receiver keeps nothing unless its monitor runs, and a change of the w
     yield* declare([{ address: a }])
     yield* wait(() => slow!.move(a, THIEF, 150))
     yield* expectAlarms({ ...alarms, ...leavingA({ REMOVED: "critical", SLOW: "warning" }) })
-    assert.deepStrictEqual(world.levelsOf("OFF is leaving A"), ["critical"])
+    assert.deepStrictEqual(custody.levelsOf("OFF is leaving A"), ["critical"])
   }),
 )
 
 it.live("neither a gap nor small steps hide what is passed on", () =>
   Effect.gen(function* () {
-    const world = yield* startCustodyWorld()
-    const { a, b, ledger } = world
+    const custody = yield* startCustody()
+    const { a, b, ledger } = custody
     const [gap, drain, saved] = yield* Effect.forEach(["GAP", "DRAIN", "SAVED"], (one) => ledger(one, 100_000))
-    yield* world.declare([{ address: a }, { address: b }])
+    yield* custody.declare([{ address: a }, { address: b }])
     yield* wait(() => gap!.move(a, b, 900))
-    yield* world.expectAlarms({})
-    yield* world.stop
-    yield* world.pass(3 * HOUR)
-    yield* world.pass(3 * HOUR)
-    yield* world.restart
-    yield* world.sampled
+    yield* custody.expectAlarms({})
+    yield* custody.stop
+    yield* custody.pass(3 * HOUR)
+    yield* custody.pass(3 * HOUR)
+    yield* custody.restart
+    yield* custody.sampled
     for (const amount of [180, 140, 120, 100]) {
       yield* wait(() => drain!.move(a, b, amount))
       yield* wait(() => saved!.move(a, b, amount))
-      yield* world.sampled
+      yield* custody.sampled
       yield* wait(() => drain!.move(b, THIEF, amount))
-      yield* world.sampled
-      yield* world.pass(HOUR + 60)
-      yield* world.sampled
+      yield* custody.sampled
+      yield* custody.pass(HOUR + 60)
+      yield* custody.sampled
     }
-    yield* world.expectAlarms(leavingA({ DRAIN: "critical" }))
+    yield* custody.expectAlarms(leavingA({ DRAIN: "critical" }))
 
     yield* wait(() => gap!.move(a, b, 90))
-    yield* world.sampled
-    yield* world.stop
+    yield* custody.sampled
+    yield* custody.stop
     // No sample lies between the theft and the end of the gap.
     yield* wait(async () => {
-      await world.chain.client.increaseTime({ seconds: 3 * HOUR })
+      await custody.chain.client.increaseTime({ seconds: 3 * HOUR })
       await gap!.move(b, THIEF, 90)
     })
-    yield* world.restart
-    yield* world.expectAlarms(leavingA({ DRAIN: "critical", GAP: "critical" }))
+    yield* custody.restart
+    yield* custody.expectAlarms(leavingA({ DRAIN: "critical", GAP: "critical" }))
   }),
 )
 
 it.live("a message says what came back, and a forged token does not pass for a genuine one", () =>
   Effect.gen(function* () {
-    const world = yield* startCustodyWorld()
-    const { a, b, chain, contracts, ledger } = world
-    yield* world.installWeth
+    const custody = yield* startCustody()
+    const { a, b, chain, contracts, ledger } = custody
+    yield* custody.installWeth
     const [sold, stolen, cashed] = yield* Effect.forEach(["SOLD", "STOLEN", "CASHED"], (one) => ledger(one))
     const pool = yield* wait(() => contracts.deploy(incidents.Puppet))
     const forged = yield* wait(() => contracts.deploy(incidents.Asset, "string, uint8", "WETH", 18))
     yield* wait(() => chain.client.setBalance({ address: pool, value: parseEther("2") }))
-    yield* world.declare([{ address: a }, { address: b }])
+    yield* custody.declare([{ address: a }, { address: b }])
     const mint = callData("mint(address,uint256)", a, parseEther("2"))
     const swap = ({ token }: { readonly token: Address }, back: ReadonlyArray<unknown>) =>
       wait(() => contracts.send(pool, RUN, [[token, 0n, callData(MOVE, a, pool, usd(900), usd(900))], back]))
     yield* swap(sold!, [WETH, 0n, mint])
     yield* swap(stolen!, [forged, 0n, mint])
     yield* swap(cashed!, [a, parseEther("2"), "0x"])
-    yield* world.expectAlarms(leavingA({ SOLD: "critical", STOLEN: "critical", CASHED: "critical" }))
-    assert.include(world.textOf("SOLD is leaving A"), "In that transaction, 2 WETH came back.")
-    assert.include(world.textOf("CASHED is leaving A"), "In that transaction, 2 ETH came back.")
+    yield* custody.expectAlarms(leavingA({ SOLD: "critical", STOLEN: "critical", CASHED: "critical" }))
+    assert.include(custody.textOf("SOLD is leaving A"), "In that transaction, 2 WETH came back.")
+    assert.include(custody.textOf("CASHED is leaving A"), "In that transaction, 2 ETH came back.")
     assert.match(
-      world.textOf("STOLEN is leaving A"),
+      custody.textOf("STOLEN is leaving A"),
       /logs that 2 unverified WETH \(token 0x\S+\) came back, which may be worthless/,
     )
   }),
@@ -260,23 +260,23 @@ it.live("a message says what came back, and a forged token does not pass for a g
 
 it.live("neither a wallet of another watch nor a contract that has become a Safe keeps funds", () =>
   Effect.gen(function* () {
-    const world = yield* startCustodyWorld()
-    const { a, b, contracts, ledger } = world
+    const custody = yield* startCustody()
+    const { a, b, contracts, ledger } = custody
     const pool = yield* wait(() => contracts.deploy(incidents.Puppet))
     const [other, posing] = yield* Effect.forEach(["OTHER", "POSING"], (one) => ledger(one))
     yield* wait(() => posing!.mint(pool, 10))
-    yield* world.declare([{ address: a }, { address: pool }])
-    yield* world.resources().putWatch({ id: "x", addresses: [{ network: "n", address: b }] })
+    yield* custody.declare([{ address: a }, { address: pool }])
+    yield* custody.resources().putWatch({ id: "x", addresses: [{ network: "n", address: b }] })
     yield* wait(() => contracts.safeAt(pool))
-    yield* world.pass(2 * DAY)
-    yield* world.until("both are known as Safes", () =>
-      Effect.map(world.resources().watches, (all) =>
+    yield* custody.pass(2 * DAY)
+    yield* custody.until("both are known as Safes", () =>
+      Effect.map(custody.resources().watches, (all) =>
         all.every(({ addresses }) => addresses.every(({ summary }) => summary?.includes("is a Safe"))),
       ),
     )
-    yield* world.sampled
+    yield* custody.sampled
     yield* wait(() => other!.move(a, b, 900))
     yield* wait(() => posing!.move(a, pool, 900))
-    yield* world.expectAlarms(leavingA({ OTHER: "critical", POSING: "critical" }))
+    yield* custody.expectAlarms(leavingA({ OTHER: "critical", POSING: "critical" }))
   }),
 )

@@ -6,7 +6,7 @@ import { ACCOUNT } from "../../../support/anvil.ts"
 import { databaseFile } from "../../../support/runtime.ts"
 import { callData } from "../../../support/standard-contracts.ts"
 import { waitFor, waitUntil } from "../../../support/wait.ts"
-import { idPart, isInspection, startWorld } from "./world.ts"
+import { idPart, isInspection, startMiningChain } from "./mining-chain.ts"
 
 const STRANGER = "0x1111111111111111111111111111111111111234"
 
@@ -15,7 +15,7 @@ const at = (address: string, rest = {}) => ({ network: "n", address, ...rest })
 describe("a watch", () => {
   it.live("derives what add would write, and follows its choices without the node, also after a restart", () =>
     Effect.gen(function* () {
-      const { node, contracts, told, start } = yield* startWorld
+      const { node, contracts, told, start } = yield* startMiningChain
       const [safe, one, two] = yield* Effect.promise(async () => {
         const all = [await contracts.safe("1.4.1"), await contracts.token("ONE"), await contracts.token("TWO")] as const
         for (const token of all.slice(1)) {
@@ -80,7 +80,7 @@ describe("a watch", () => {
 
   it.live("takes over the monitor of a deleted file with its open alert, but none that was edited", () =>
     Effect.gen(function* () {
-      const { contracts, told, start } = yield* startWorld
+      const { contracts, told, start } = yield* startMiningChain
       const { resources, seeds, monitor, monitors, addresses, faults } = yield* start()
       const inspection = yield* resources.inspectAddress("n", ACCOUNT)
       const values = { percent: "10", every: "1s" }
@@ -125,7 +125,7 @@ describe("a watch", () => {
 
   it.live("has one fault for all addresses behind a dead node, and one for a refused choice", () =>
     Effect.gen(function* () {
-      const { node, start } = yield* startWorld
+      const { node, start } = yield* startMiningChain
       const { resources, monitor, addresses, faults } = yield* start()
       node.mood.of = () => "fail"
       const watch = (values: object) => ({

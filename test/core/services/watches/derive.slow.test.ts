@@ -5,14 +5,14 @@ import { ACCOUNT } from "../../../support/anvil.ts"
 import { PLANS, provider } from "../../../support/plans.ts"
 import { databaseFile } from "../../../support/runtime.ts"
 import { waitFor, waitUntil } from "../../../support/wait.ts"
-import { idPart, isInspection, networkOf, startWorld } from "./world.ts"
+import { idPart, isInspection, networkOf, startMiningChain } from "./mining-chain.ts"
 
 const at = (address: string, rest = {}) => ({ network: "n", address, ...rest })
 
 describe("a watch", () => {
   it.live("widens or leaves out what would fire all the time, once, unless it is asked for", () =>
     Effect.gen(function* () {
-      const { chain, node, contracts, start } = yield* startWorld
+      const { chain, node, contracts, start } = yield* startMiningChain
       const [safe, token] = yield* Effect.promise(async () => {
         const all = [await contracts.safe("1.4.1"), await contracts.token()] as const
         await contracts.send(all[1], "mint(address,uint256)", ACCOUNT, 10n ** 12n)
@@ -56,7 +56,7 @@ describe("a watch", () => {
 
   it.live("derives nothing before its runtime starts, and then all but the address that hangs, also look-alikes", () =>
     Effect.gen(function* () {
-      const { node, start } = yield* startWorld
+      const { node, start } = yield* startMiningChain
       const [stuck, ...twins] = ["dead", "c0c0", "c0c0"].map((end, i) =>
         getAddress(`0x${end}${`${i}`.repeat(32)}${end}`),
       )
@@ -83,7 +83,7 @@ describe("a watch", () => {
 
   it.live("changes a limit of 75 addresses in two commits, and renames one without closing its alert", () =>
     Effect.gen(function* () {
-      const { chain, node, contracts, told, start } = yield* startWorld
+      const { chain, node, contracts, told, start } = yield* startMiningChain
       const tokens = Array.from({ length: 74 }, (_, i) => getAddress(toHex(0x1000 + i).padEnd(42, "a")))
       yield* Effect.promise(async () => {
         const bytecode = (await chain.client.getCode({ address: await contracts.token() }))!
@@ -126,7 +126,7 @@ describe("a watch", () => {
 
   it.live("finds the token that failing requests have hidden from its first inspection, and lets it page", () =>
     Effect.gen(function* () {
-      const { node, contracts, start } = yield* startWorld
+      const { node, contracts, start } = yield* startMiningChain
       const token = yield* Effect.promise(() => contracts.token())
       yield* Effect.promise(() => contracts.send(token, "mint(address,uint256)", ACCOUNT, 10n ** 9n))
       const path = yield* databaseFile
@@ -155,7 +155,7 @@ describe("a watch", () => {
 
   it.live("leaves its network enough of a free plan's rate to raise an alarm while it inspects", () =>
     Effect.gen(function* () {
-      const { chain, contracts, told, start } = yield* startWorld
+      const { chain, contracts, told, start } = yield* startMiningChain
       const token = yield* Effect.promise(() => contracts.token())
       const wallets = Array.from({ length: 30 }, (_, i) => getAddress(toHex(0x1000 + i).padEnd(42, "a")))
       const { resources, monitor, addresses, faults } = yield* start()

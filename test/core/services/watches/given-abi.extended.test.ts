@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import type { Facts } from "../../../../plugins/sources/evm-rpc/inspection/inspect.ts"
 import { openZeppelin } from "../../../support/standard-contracts.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { startWorld } from "./world.ts"
+import { startMiningChain } from "./mining-chain.ts"
 
 const TIMELOCK = openZeppelin("TimelockController")
 
@@ -12,7 +12,7 @@ const watchOf = (address: string, abi?: any) => ({ id: "w", addresses: [{ networ
 describe("the ABI of a watched address", () => {
   it.live("is read in each form, and refused with its cause", () =>
     Effect.gen(function* () {
-      const { contracts, start } = yield* startWorld
+      const { contracts, start } = yield* startMiningChain
       const address = yield* Effect.promise(() => contracts.timelock())
       const { resources } = yield* start()
       const json = JSON.stringify(TIMELOCK.abi)
@@ -56,7 +56,7 @@ describe("the ABI of a watched address", () => {
 
   it.live("causes an inspection when it is given, changed or removed", () =>
     Effect.gen(function* () {
-      const { contracts, start } = yield* startWorld
+      const { contracts, start } = yield* startMiningChain
       const address = yield* Effect.promise(() => contracts.timelock())
       const { resources, addresses } = yield* start()
       let last = 0

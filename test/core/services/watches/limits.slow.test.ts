@@ -2,39 +2,39 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { resourcesOf } from "../../../support/runtime.ts"
 import { callData } from "../../../support/standard-contracts.ts"
-import { HOUR, startRefreshWorld, usd, wait, WALLET } from "./refresh-world.ts"
+import { HOUR, startWatchHarness, usd, wait, WALLET } from "../../../support/watch-harness.ts"
 
 const startRobbed = Effect.gen(function* () {
-  const world = yield* startRefreshWorld()
+  const harness = yield* startWatchHarness()
   const data = callData("mint(address,uint256)", WALLET, usd(1_000_000))
-  yield* wait(() => world.contracts.transact({ account: WALLET, to: world.token, data }))
-  yield* world.watch([WALLET])
+  yield* wait(() => harness.contracts.transact({ account: WALLET, to: harness.token, data }))
+  yield* harness.watch([WALLET])
   const lose = (amount: number) =>
     Effect.andThen(
-      wait(() => world.contracts.send(world.token, "burn(address,uint256)", WALLET, usd(amount))),
-      world.sampled,
+      wait(() => harness.contracts.send(harness.token, "burn(address,uint256)", WALLET, usd(amount))),
+      harness.sampled,
     )
   yield* lose(600_000)
-  yield* world.told(/^critical: .* is leaving Ours/)
-  const notes = Effect.map(resourcesOf(world.runtime()).watches, ([one]) => one!.addresses[0]!.notes.join())
+  yield* harness.told(/^critical: .* is leaving Ours/)
+  const notes = Effect.map(resourcesOf(harness.runtime()).watches, ([one]) => one!.addresses[0]!.notes.join())
   return {
-    ...world,
+    ...harness,
     lose,
     notes,
     tune: Effect.fnUntraced(function* (values: object) {
-      yield* world.watch([WALLET], { "funds-leaving": values })
-      yield* world.sampled
+      yield* harness.watch([WALLET], { "funds-leaving": values })
+      yield* harness.sampled
     }),
-    skip: (seconds: number) => Effect.andThen(world.pass(seconds), world.sampled),
+    skip: (seconds: number) => Effect.andThen(harness.pass(seconds), harness.sampled),
     allHave: (text: string) =>
-      world
+      harness
         .until(`all have ${text}`, () =>
-          Effect.map(world.monitors, (all) =>
+          Effect.map(harness.monitors, (all) =>
             all.every((one) => !one.id.includes("funds-leaving") || JSON.stringify(one).includes(text)),
           ),
         )
-        .pipe(Effect.andThen(world.sampled)),
-    alarms: () => world.messages.filter(({ title }) => title.includes("is leaving")).map(({ status }) => status),
+        .pipe(Effect.andThen(harness.sampled)),
+    alarms: () => harness.messages.filter(({ title }) => title.includes("is leaving")).map(({ status }) => status),
   }
 })
 

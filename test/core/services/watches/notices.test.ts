@@ -2,10 +2,10 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Exit, Scope } from "effect"
 import { TestClock } from "effect/testing"
 import { openStorage, resourcesOf, runOver } from "../../../support/runtime.ts"
-import { pass } from "../fault-alerts/world.ts"
+import { pass } from "../fault-alerts/fault-alerting.ts"
 import { A, B, C, destination, makePlugins, NETWORK, watchOf } from "./stored.ts"
 
-const makeWorld = Effect.fnUntraced(function* (faults: boolean) {
+const makeNotifier = Effect.fnUntraced(function* (faults: boolean) {
   const { plugins, messages, down } = makePlugins()
   const storage = yield* openStorage(":memory:")
   const routes = [
@@ -34,7 +34,7 @@ const makeWorld = Effect.fnUntraced(function* (faults: boolean) {
 
 it.effect.each([true, false])("of two servers, one tells the chat what is no longer watched; faults: %s", (faults) =>
   Effect.gen(function* () {
-    const { start, after, storage } = yield* makeWorld(faults)
+    const { start, after, storage } = yield* makeNotifier(faults)
     const [server] = [yield* start, yield* start]
     yield* server.putWatch({
       id: "w",
@@ -52,7 +52,7 @@ it.effect.each([true, false])("of two servers, one tells the chat what is no lon
 
 it.effect("a notice outlasts a failing chat and its server", () =>
   Effect.gen(function* () {
-    const { start, after, down } = yield* makeWorld(true)
+    const { start, after, down } = yield* makeNotifier(true)
     const first = yield* start
     down.add("chat")
     yield* first.putWatch(watchOf("w", A))

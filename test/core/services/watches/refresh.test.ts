@@ -1,16 +1,16 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { callData } from "../../../support/standard-contracts.ts"
-import { HOUR, startRefreshWorld, THIEF, usd, wait } from "./refresh-world.ts"
+import { HOUR, startWatchHarness, THIEF, usd, wait } from "../../../support/watch-harness.ts"
 
 it.live("a Safe lends its funds, and the theft of the receipts an hour later pages", () =>
   Effect.gen(function* () {
-    const world = yield* startRefreshWorld("alchemy")
-    const { chain, contracts, token, lender, receipt, told } = world
+    const harness = yield* startWatchHarness("alchemy")
+    const { chain, contracts, token, lender, receipt, told } = harness
     const safe = yield* wait(() => contracts.safe("1.4.1"))
-    yield* world.mint(safe, 1000)
+    yield* harness.mint(safe, 1000)
     yield* wait(() => contracts.execute(safe, token, callData("approve(address,uint256)", lender, usd(900))))
-    yield* world.watch([safe])
+    yield* harness.watch([safe])
     yield* wait(async () => {
       await contracts.execute(safe, lender, callData("supply(uint256)", usd(900)))
       // This node serves no search so far back.
@@ -23,9 +23,9 @@ it.live("a Safe lends its funds, and the theft of the receipts an hour later pag
       new RegExp(`^Ours \\(${safe}\\) on n was .* Now watched: the token aUSD \\(${receipt}\\)\\.$`, "i"),
     )
 
-    yield* world.refreshAfter(HOUR)
+    yield* harness.refreshAfter(HOUR)
     yield* wait(() => contracts.execute(safe, receipt, callData("transfer(address,uint256)", THIEF, usd(900))))
     yield* told(/^critical: aUSD is leaving Ours.* 900 aUSD went to 0x90F7…b906/)
-    assert.lengthOf(world.notices(), 1)
+    assert.lengthOf(harness.notices(), 1)
   }),
 )

@@ -22,7 +22,7 @@ import {
 const network = fileOf("network", NETWORK)
 const file = (id: string, ...addresses: ReadonlyArray<string>) => fileOf("watch", watchOf(id, ...addresses))
 
-const makeWorld = Effect.gen(function* () {
+const makeWatchStore = Effect.gen(function* () {
   const [path, { plugins, ...parts }] = [yield* databaseFile, makePlugins()]
   const start = Effect.fnUntraced(function* (options: Omit<RuntimeOptions<never>, "storage"> = { seeds: [network] }) {
     const process = yield* startProcess(path, { plugins, ...options })
@@ -42,7 +42,9 @@ describe("a watch", () => {
         { ...NETWORK, id: "coin", module: "other" },
         { ...NETWORK, id: "plain", module: "scripted" },
       ]
-      const { resources } = yield* (yield* makeWorld).start({ resources: { networks, watches: [watchOf("first", C)] } })
+      const { resources } = yield* (yield* makeWatchStore).start({
+        resources: { networks, watches: [watchOf("first", C)] },
+      })
       const at = (address: string, keys: object = {}) => ({ network: "test", address, ...keys })
       const mistakes: ReadonlyArray<readonly [object, string]> = [
         [
@@ -98,8 +100,8 @@ describe("a watch", () => {
 
   it.live("alone changes its monitors, and a shared one goes with the last address, on every server", () =>
     Effect.gen(function* () {
-      const world = yield* makeWorld
-      const [one, other] = [yield* world.start(), yield* world.start()]
+      const store = yield* makeWatchStore
+      const [one, other] = [yield* store.start(), yield* store.start()]
       const { putWatch, putMonitor, deleteMonitor, deleteWatch } = one.resources
       yield* putWatch(watchOf("w", A, B))
       yield* putMonitor(monitorOf("own"))
@@ -129,7 +131,7 @@ describe("a watch", () => {
 
   it.live("takes along the silences that are left without a monitor, and no others", () =>
     Effect.gen(function* () {
-      const server = yield* (yield* makeWorld).start()
+      const server = yield* (yield* makeWatchStore).start()
       const { putWatch, putSilence, deleteWatch } = server.resources
       yield* putWatch(watchOf("w", A, B))
       yield* derive(server, ["w", A], ["a"])
@@ -153,7 +155,7 @@ describe("a watch", () => {
 
   it.live("goes although its monitors have a backlog, which is delivered, and their alerts end", () =>
     Effect.gen(function* () {
-      const { start, feed, down, messages } = yield* makeWorld
+      const { start, feed, down, messages } = yield* makeWatchStore
       const chat = { ...destination("chat"), retry: { initialBackoffMs: 20, maxBackoffMs: 20 } }
       const server = yield* start({ resources: { networks: [NETWORK], sinks: [chat], watches: [watchOf("w", A)] } })
       yield* derive(server, ["w", A], ["a"], { sinks: ["chat"], gate: { type: "edge" } })
@@ -172,7 +174,7 @@ describe("a watch", () => {
 
   it.live("is applied, renamed and pruned with a folder, whose files take monitors back", () =>
     Effect.gen(function* () {
-      const server = yield* (yield* makeWorld).start()
+      const server = yield* (yield* makeWatchStore).start()
       const apply = (files: ReadonlyArray<SeedFile>, dryRun = false) =>
         server.resources.applySeeds(files, { prune: true, dryRun })
       yield* apply([network, file("w", A, B)])
@@ -197,7 +199,7 @@ describe("a watch", () => {
 
   it.live("of a program keeps its monitors when it is renamed, and is pruned with them", () =>
     Effect.gen(function* () {
-      const { start } = yield* makeWorld
+      const { start } = yield* makeWatchStore
       const run = (watches: ReadonlyArray<object>, prune = false) =>
         start({ resources: { networks: [NETWORK], watches }, prune })
       const first = yield* run([watchOf("w", A)])
@@ -213,10 +215,10 @@ describe("a watch", () => {
 
 describe("a watch's file", () => {
   const started = Effect.gen(function* () {
-    const world = yield* makeWorld
-    const server = yield* world.start({ seeds: [network, file("w", A)] })
+    const store = yield* makeWatchStore
+    const server = yield* store.start({ seeds: [network, file("w", A)] })
     yield* derive(server, ["w", A], ["a"])
-    return { ...world, server }
+    return { ...store, server }
   })
 
   it.live("takes the watch along only when it has certainly gone, and brings it back", () =>

@@ -6,7 +6,7 @@ import compiled from "../../../support/contracts/Settings.json" with { type: "js
 import { resourcesOf } from "../../../support/runtime.ts"
 import { callData } from "../../../support/standard-contracts.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { DAY, startRefreshWorld, THIEF, wait, WALLET } from "./refresh-world.ts"
+import { DAY, startWatchHarness, THIEF, wait, WALLET } from "../../../support/watch-harness.ts"
 
 const ABI = parseAbi([
   "event OwnershipTransferred(address indexed previousOwner, address indexed newOwner)",
@@ -31,34 +31,35 @@ const STRANGERS = [
   "0x15d34AAf54267DB7D7c367839AAf71A00a2C6A65",
 ] as const
 
-const startSettingsWorld = Effect.gen(function* () {
-  const world = yield* startRefreshWorld()
-  const address = yield* wait(() => world.contracts.deploy(compiled.Settings))
-  const resources = resourcesOf(world.runtime())
+const startSettingsWatch = Effect.gen(function* () {
+  const harness = yield* startWatchHarness()
+  const address = yield* wait(() => harness.contracts.deploy(compiled.Settings))
+  const resources = resourcesOf(harness.runtime())
   const sendAs = (account: Address, signature: string, ...args: ReadonlyArray<unknown>) =>
-    wait(() => world.contracts.transact({ account, to: address, data: callData(signature, ...args) }))
+    wait(() => harness.contracts.transact({ account, to: address, data: callData(signature, ...args) }))
   const watch = Effect.fnUntraced(function* (values?: object) {
     const presets = { "funds-leaving": false, ...(values && { "setting-changed": values }) }
     yield* resources.putWatch({ id: "w", addresses: [{ network: "n", address, name: "Ours", abi: ABI, presets }] })
   })
-  const texts = () => world.messages.filter(({ title }) => title === "Setting of Ours changed").map(({ text }) => text)
+  const texts = () =>
+    harness.messages.filter(({ title }) => title === "Setting of Ours changed").map(({ text }) => text)
   let fee = 1_000
   /** Returns the messages about settings since the last call, once a last change of the fee has been told. */
   const drain = Effect.gen(function* () {
-    yield* world.sampled
+    yield* harness.sampled
     yield* sendAs(ACCOUNT, "setFee(uint256)", BigInt(++fee))
-    const last = yield* world.told(new RegExp(`FeeSet on Ours: fee ${fee.toLocaleString("en")},`))
+    const last = yield* harness.told(new RegExp(`FeeSet on Ours: fee ${fee.toLocaleString("en")},`))
     const all = texts().filter((text) => text !== last.text)
-    world.messages.length = 0
+    harness.messages.length = 0
     return all
   })
   const send = (signature: string, ...args: ReadonlyArray<unknown>) => sendAs(ACCOUNT, signature, ...args)
-  return { ...world, address, resources, send, sendAs, watch, drain }
+  return { ...harness, address, resources, send, sendAs, watch, drain }
 })
 
 it.live("each transaction that changes settings warns once, with all changes and its sender", () =>
   Effect.gen(function* () {
-    const { watch, sampled, send, sendAs, told, drain, faults } = yield* startSettingsWorld
+    const { watch, sampled, send, sendAs, told, drain, faults } = yield* startSettingsWatch
     yield* watch()
     yield* sampled
 
@@ -96,7 +97,7 @@ it.live("each transaction that changes settings warns once, with all changes and
 
 it.live("traffic that begins after the inspection is muted, hides no change, and is then left out with a notice", () =>
   Effect.gen(function* () {
-    const { watch, sampled, send, sendAs, pass, told, drain, refreshAfter, notices } = yield* startSettingsWorld
+    const { watch, sampled, send, sendAs, pass, told, drain, refreshAfter, notices } = yield* startSettingsWatch
     yield* watch()
     yield* sampled
     for (let i = 0; i < 40; i++) {
@@ -127,8 +128,8 @@ it.live("traffic that begins after the inspection is muted, hides no change, and
 
 it.live("a user adds settings, leaves them out, and makes them page", () =>
   Effect.gen(function* () {
-    const world = yield* startSettingsWorld
-    const { watch, sampled, send, sendAs, told, drain, pages } = world
+    const harness = yield* startSettingsWatch
+    const { watch, sampled, send, sendAs, told, drain, pages } = harness
     yield* watch({ also: ["Deposit", "slack()"], ignore: "CapChanged, leader", page: ["oracle", "Tuned"] })
     yield* sampled
 
@@ -145,16 +146,16 @@ it.live("a user adds settings, leaves them out, and makes them page", () =>
 
     // An event that is left out also excuses the change of its getter.
     yield* watch({ ignore: "OracleUpdated" })
-    yield* world.until("nothing pages any more", () =>
-      Effect.map(world.monitors, (all) => !all.some(({ id }) => id.includes("setting-changed-critical"))),
+    yield* harness.until("nothing pages any more", () =>
+      Effect.map(harness.monitors, (all) => !all.some(({ id }) => id.includes("setting-changed-critical"))),
     )
     yield* sampled
     yield* send("setOracle(address)", WALLET)
     assert.isEmpty(yield* drain)
 
     yield* watch({ page: "FeeSat" })
-    const refusal = yield* world.until("the name is refused", () =>
-      Effect.map(world.faults, (all) => all.map(({ text }) => text).find((text) => text.includes("FeeSat"))),
+    const refusal = yield* harness.until("the name is refused", () =>
+      Effect.map(harness.faults, (all) => all.map(({ text }) => text).find((text) => text.includes("FeeSat"))),
     )
     assert.match(refusal, /no event or getter 'FeeSat'; it has CapChanged, Deposit, FeeSet, .*, treasury$/)
   }),
@@ -162,7 +163,7 @@ it.live("a user adds settings, leaves them out, and makes them page", () =>
 
 it.live("a watched address that gets the preset later says so once, and reports nothing old", () =>
   Effect.gen(function* () {
-    const { address, resources, watch, sampled, send, sendAs, told, drain, notices } = yield* startSettingsWorld
+    const { address, resources, watch, sampled, send, sendAs, told, drain, notices } = yield* startSettingsWatch
     const entry = { network: "n", address, name: "Ours", presets: { "funds-leaving": false } }
     yield* resources.putWatch({ id: "w", addresses: [entry] })
     yield* sampled
@@ -183,7 +184,7 @@ it.live("a watched address that gets the preset later says so once, and reports 
 
 it.live("a contract with hundreds of settings and many controllers gets monitors that are valid", () =>
   Effect.gen(function* () {
-    const { address, contracts, resources, sampled, send, told, faults, monitors } = yield* startSettingsWorld
+    const { address, contracts, resources, sampled, send, told, faults, monitors } = yield* startSettingsWatch
     const safe = yield* wait(() => contracts.safe("1.4.1"))
     for (let i = 0; i < 20; i++) {
       const data = callData("addOwnerWithThreshold(address,uint256)", toHex(1_000 + i, { size: 20 }), 1n)
@@ -219,7 +220,7 @@ it.live("a contract with hundreds of settings and many controllers gets monitors
 
 it.live("its logs and getters are read in the calls that the other presets make anyway", () =>
   Effect.gen(function* () {
-    const { node, watch, sampled, drain } = yield* startSettingsWorld
+    const { node, watch, sampled, drain } = yield* startSettingsWatch
     yield* watch()
     yield* drain
     yield* sampled

@@ -9,11 +9,11 @@ import { type Compiled, Deployer, startSourcify, USERS } from "../../../support/
 import { databaseFile, resourcesOf, startRuntime } from "../../../support/runtime.ts"
 import { openZeppelin } from "../../../support/standard-contracts.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { networkOf, startWorld } from "./world.ts"
+import { networkOf, startMiningChain } from "./mining-chain.ts"
 
 it.live("names the calls and roles of Aave by fetched and given ABIs, also after a restart without a node", () =>
   Effect.gen(function* () {
-    const { chain, node, contracts } = yield* startWorld
+    const { chain, node, contracts } = yield* startMiningChain
     const deployer = new Deployer(chain)
     const { provider, aclManager, oracle, configurator, weth } = yield* Effect.promise(() => deployAave(deployer))
     const [timelock, safe] = yield* Effect.promise(async () => {

@@ -51,7 +51,7 @@ const absence = (id: string) => ({
   gate: { type: "absence", window: `${WINDOW}s`, by: "key", keys: { list: id } },
 })
 
-const makeWorld = () => {
+const makeAlertSource = () => {
   const chain = new TimedChain()
   /** The operator of `told` does what the restore's report says. Only monitors created after a backup use `late`. */
   const receivers = { resets: new Receiver(), late: new Receiver(), told: new Receiver(), plain: new Receiver() }
@@ -123,7 +123,7 @@ describe.each(["SQLite", "PostgreSQL"] as const)("after a restore on %s", (name)
     ({ round, isLost }) =>
       Effect.gen(function* () {
         const random = choices(round)
-        const { chain, receivers, run, recover } = makeWorld()
+        const { chain, receivers, run, recover } = makeAlertSource()
         const blocks = () =>
           Array.from({ length: random.between(2, 6) }, () =>
             KEYS.filter(() => random.chance(0.15)).map((key) => ({ key, value: random.chance(0.65) ? 5 : 50 })),
@@ -180,7 +180,7 @@ describe.each(["SQLite", "PostgreSQL"] as const)("after a restore on %s", (name)
 
 it.live("a breach that lasts fires again each time that its monitor is restored, also after its rows were pruned", () =>
   Effect.gen(function* () {
-    const { receivers, run, recover } = makeWorld()
+    const { receivers, run, recover } = makeAlertSource()
     const path = yield* newPath
     const database = onSqlite(path)
     const file = yield* run(database, function* ({ putMonitor, mine }) {

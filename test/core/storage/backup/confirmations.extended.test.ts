@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { anvil } from "../../../support/anvil.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { fork, mine, pay, Recipient, start } from "../../flow/confirmations/world.ts"
+import { fork, mine, pay, Recipient, start } from "../../flow/confirmations/recipients.ts"
 import { backUp, DATABASES, newPath, onNewPostgres, onSqlite, sql, type TestDatabase } from "./databases.ts"
 
 const rowsOf = (database: TestDatabase, query: string) => Effect.map(backUp(database), (copy) => sql(copy, query))

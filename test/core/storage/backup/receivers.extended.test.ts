@@ -8,15 +8,15 @@ import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { resourcesOf, type Runtime } from "../../../support/runtime.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { makeWorld as makeBoard } from "../../flow/delivery/hooks/world.ts"
+import { makeBoardPoster } from "../../flow/delivery/hooks/board-poster.ts"
 import { backUp, newPath, onNewPostgres, onSqlite, DATABASES, sql } from "./databases.ts"
-import { logs, makeWorld } from "./world.ts"
+import { logs, makeInstallation } from "./installation.ts"
 
 it.live.each(DATABASES)(
   "a retraction in a restored backlog does not undo the later life that the receiver already has (%s)",
   (name) =>
     Effect.gen(function* () {
-      const { chain, run, catchUp, faults, sinks } = yield* makeWorld
+      const { chain, run, catchUp, faults, sinks } = yield* makeInstallation
       const database = name === "SQLite" ? onSqlite(yield* newPath) : yield* onNewPostgres
       const sendBacklog = Effect.fnUntraced(function* (runtime: Runtime) {
         yield* resourcesOf(runtime).resumeSink("plain")
@@ -28,7 +28,7 @@ it.live.each(DATABASES)(
           ({ length }) => length === 0,
         )
       })
-      // Every start puts the world's definitions again.
+      // Every start puts the poster's definitions again.
       Object.assign(sinks[1], { buffer: "DURABLE" })
       const file = yield* run(database, (runtime) =>
         Effect.gen(function* () {
@@ -53,27 +53,27 @@ it.live(
     Effect.gen(function* () {
       const path = yield* newPath
       const database = onSqlite(path)
-      const world = yield* makeBoard({ database, sink: { buffer: "DURABLE" } })
-      const sendBacklog = Effect.suspend(() => Effect.andThen(world.resources().resumeSink("board"), world.settled))
-      yield* world.mine()
-      yield* world.mine(1)
-      yield* world.stop
+      const poster = yield* makeBoardPoster({ database, sink: { buffer: "DURABLE" } })
+      const sendBacklog = Effect.suspend(() => Effect.andThen(poster.resources().resumeSink("board"), poster.settled))
+      yield* poster.mine()
+      yield* poster.mine(1)
+      yield* poster.stop
       yield* restore(database, yield* backUp(database), "new-generation")
       sql(path, "UPDATE counters SET value = value + 5000000 WHERE name = 'delivery'")
-      yield* world.start()
-      const { generation } = world.running().storage
-      yield* world.resources().pauseSink("board")
-      yield* world.resources().rewindNetwork("test", endOf(1))
-      yield* world.untilUndelivered(2)
+      yield* poster.start()
+      const { generation } = poster.running().storage
+      yield* poster.resources().pauseSink("board")
+      yield* poster.resources().rewindNetwork("test", endOf(1))
+      yield* poster.untilUndelivered(2)
       const file = yield* backUp(database)
       yield* sendBacklog
-      yield* world.stop
+      yield* poster.stop
       // Row numbers must not have overtaken the clock.
       yield* waitFor("the next generation", Clock.currentTimeMillis, (now) => generationAt(now) > generation + 1)
       yield* restore(database, file, "new-generation")
-      yield* world.start()
+      yield* poster.start()
       yield* sendBacklog
-      const [id, ...later] = world.board.posts.map((post) => post.id)
+      const [id, ...later] = poster.board.posts.map((post) => post.id)
       const backlog = [`${id}-${generation}-r`, `${id}-${generation + 1}`]
       assert.deepStrictEqual(later, [...backlog, ...backlog])
     }),
@@ -92,7 +92,7 @@ it.live("a sink that is a class instance gets resets", () =>
       }
     }
     const sink = new CountingSink()
-    const { chain, network, monitor } = yield* makeWorld
+    const { chain, network, monitor } = yield* makeInstallation
     const database = onSqlite(yield* newPath)
     const plugin = SinkPlugin.make({ name: "class", config: Schema.Struct({}), make: () => Effect.succeed(sink) })
     const resources = {

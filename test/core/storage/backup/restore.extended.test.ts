@@ -8,7 +8,7 @@ import { networkNow, resourcesOf, type Runtime, startRuntime } from "../../../su
 import { waitFor } from "../../../support/wait.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
 import { backUp, newPath, onPostgres, onSqlite, DATABASES } from "./databases.ts"
-import { logs, makeWorld } from "./world.ts"
+import { logs, makeInstallation } from "./installation.ts"
 
 const postgres = postgresServer()
 
@@ -24,7 +24,7 @@ const errorOf = (runtime: Runtime, text: string) =>
 describe.each(["SQLite", "PostgreSQL"] as const)("a restore on %s", (name) => {
   it.live("takes over the replaced database: orphans are retracted, nothing repeats, and positions hold", () =>
     Effect.gen(function* () {
-      const { chain, run, catchUp, faults, messages, monitor, sinks } = yield* makeWorld
+      const { chain, run, catchUp, faults, messages, monitor, sinks } = yield* makeInstallation
       const database = yield* EMPTY[name]
       const { file, position } = yield* run(database, (runtime) =>
         Effect.gen(function* () {
@@ -48,7 +48,7 @@ describe.each(["SQLite", "PostgreSQL"] as const)("a restore on %s", (name) => {
 
   it.live("with --move keeps the positions that another database refuses", () =>
     Effect.gen(function* () {
-      const { chain, run } = yield* makeWorld
+      const { chain, run } = yield* makeInstallation
       const [from, to] = [yield* EMPTY.SQLite, yield* EMPTY[name]]
       const position = yield* run(from, newestPosition)
       chain.mine(2, logs)
@@ -60,7 +60,7 @@ describe.each(["SQLite", "PostgreSQL"] as const)("a restore on %s", (name) => {
 
   it.live("of a lost database reuses no id or position, even when the same backup is restored twice", () =>
     Effect.gen(function* () {
-      const { chain, run, catchUp, messages, receiver } = yield* makeWorld
+      const { chain, run, catchUp, messages, receiver } = yield* makeInstallation
       const lost = yield* EMPTY[name]
       const { file, position } = yield* run(lost, (runtime) =>
         Effect.gen(function* () {
@@ -109,7 +109,7 @@ describe.each(["SQLite", "PostgreSQL"] as const)("a restore on %s", (name) => {
 
   it.live("parks action deliveries that could repeat a provider call, until they are retried", () =>
     Effect.gen(function* () {
-      const { chain, run, start } = yield* makeWorld
+      const { chain, run, start } = yield* makeInstallation
       let calls = 0
       const pay = Provider.operation({
         name: "pay",
@@ -154,7 +154,7 @@ describe.each(["SQLite", "PostgreSQL"] as const)("a restore on %s", (name) => {
 describe.each(DATABASES)("a restore on %s", (name) => {
   it.live("takes nothing over from an unrelated database, and sends no match until the reset is accepted", () =>
     Effect.gen(function* () {
-      const { chain, run, start, catchUp, receiver, messages } = yield* makeWorld
+      const { chain, run, start, catchUp, receiver, messages } = yield* makeInstallation
       const [lost, unrelated] = [yield* EMPTY[name], yield* EMPTY[name]]
       const file = yield* run(lost, () => backUp(lost))
       chain.mine(1, logs)
@@ -178,7 +178,7 @@ describe.each(DATABASES)("a restore on %s", (name) => {
 
   it.live("brings back a network that was deleted after the backup", () =>
     Effect.gen(function* () {
-      const { chain, run, catchUp, messages } = yield* makeWorld
+      const { chain, run, catchUp, messages } = yield* makeInstallation
       const database = yield* EMPTY[name]
       const file = yield* run(database, (runtime) =>
         Effect.gen(function* () {
@@ -214,7 +214,7 @@ it.live.each(DATABASES)(
   "a new network continues from the checkpoint that a deletion logged, unless the hash differs (%s)",
   (name) =>
     Effect.gen(function* () {
-      const { chain, start, catchUp, network, monitor } = yield* makeWorld
+      const { chain, start, catchUp, network, monitor } = yield* makeInstallation
       const runtime = yield* start(yield* EMPTY[name])
       const resources = resourcesOf(runtime)
       yield* catchUp(runtime)

@@ -4,11 +4,11 @@ import { Effect } from "effect"
 import type { MonitorDefinition } from "../../../../core/model/resource.ts"
 import { lossesAt } from "../../../../core/storage/backup/downgrade-losses.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
-import { startQueueWorld } from "../../../plugins/sources/evm-rpc/waiting/queue-world.ts"
+import { startQueueWatch } from "../../../plugins/sources/evm-rpc/waiting/queue-watch.ts"
 import { deployTimelock } from "../../../plugins/sources/evm-rpc/waiting/queues.ts"
 import { startSafeService } from "../../../support/safe-service.ts"
 import { callData } from "../../../support/standard-contracts.ts"
-import { THIEF, wait } from "../../services/watches/refresh-world.ts"
+import { THIEF, wait } from "../../../support/watch-harness.ts"
 import { backUp, DATABASES, newPath, onNewPostgres, onSqlite, sql } from "./databases.ts"
 
 const monitorsIn = (file: string): ReadonlyArray<MonitorDefinition> =>
@@ -18,20 +18,20 @@ describe.each(DATABASES)("a downgrade of %s to 0.5.0", (name) => {
   it.live("takes back the monitors of queues without a gap, and the next upgrade derives them again", () =>
     Effect.gen(function* () {
       const service = yield* startSafeService()
-      const world = yield* startQueueWorld({ networkConfig: { safe_service: { url: service.url } } })
-      const timelock = yield* wait(() => deployTimelock(world.chain))
-      const safe = yield* wait(() => world.contracts.safe("1.4.1"))
-      yield* world.watchAddresses([timelock.address, safe])
+      const harness = yield* startQueueWatch({ networkConfig: { safe_service: { url: service.url } } })
+      const timelock = yield* wait(() => deployTimelock(harness.chain))
+      const safe = yield* wait(() => harness.contracts.safe("1.4.1"))
+      yield* harness.watchAddresses([timelock.address, safe])
       const data = callData("grantRole(bytes32,address)", `0x${"00".repeat(32)}`, THIEF)
       const call = yield* wait(() => timelock.schedule({ to: timelock.address, data }))
-      yield* world.story(call, "critical")
-      yield* world.stop
+      yield* harness.story(call, "critical")
+      yield* harness.stop
 
-      const own = onSqlite(world.path)
+      const own = onSqlite(harness.path)
       assert.include((yield* Effect.flip(own.downgrade(yield* newPath))).message, "remove config.safe_service")
       // As if the key was removed just before the stop, so that the watch still has the monitor of the Safe's queue.
-      const { definition: network } = sql(world.path, "SELECT definition FROM networks")[0]!
-      sql(world.path, "UPDATE networks SET definition = json_remove(definition, '$.config.safe_service')")
+      const { definition: network } = sql(harness.path, "SELECT definition FROM networks")[0]!
+      sql(harness.path, "UPDATE networks SET definition = json_remove(definition, '$.config.safe_service')")
       const database = name === "SQLite" ? own : yield* onNewPostgres
       if (database !== own) yield* restore(database, yield* backUp(own), "move")
       const file = yield* newPath
@@ -51,20 +51,20 @@ describe.each(DATABASES)("a downgrade of %s to 0.5.0", (name) => {
       assert.match(losses, new RegExp(`"${ofTimelock}" .* never pages. Its alerts are resolved`))
 
       if (database !== own) yield* restore(own, downgraded, "new-generation")
-      sql(world.path, `UPDATE networks SET definition = '${network}'`)
-      const next = yield* wait(() => timelock.schedule({ to: world.token, data: callData("decimals()") }))
-      yield* world.restart
-      yield* world.until("the queues are followed again", () =>
-        Effect.map(world.monitors, (all) => all.filter(({ selector }) => "each" in selector).length === 2),
+      sql(harness.path, `UPDATE networks SET definition = '${network}'`)
+      const next = yield* wait(() => timelock.schedule({ to: harness.token, data: callData("decimals()") }))
+      yield* harness.restart
+      yield* harness.until("the queues are followed again", () =>
+        Effect.map(harness.monitors, (all) => all.filter(({ selector }) => "each" in selector).length === 2),
       )
       const isTold = (status: string, id: string) => () =>
-        Effect.sync(() => world.storyOf({ id }).some((message) => message.status === status))
-      yield* world.until("the new call is followed", isTold("firing", next.id))
-      if (database === own) yield* world.story(call, "critical", "resolved", "critical")
-      yield* world.until("each monitor has its first sample", () =>
-        Effect.map(world.monitors, (all) => all.every(({ isWaiting }) => isWaiting !== true)),
+        Effect.sync(() => harness.storyOf({ id }).some((message) => message.status === status))
+      yield* harness.until("the new call is followed", isTold("firing", next.id))
+      if (database === own) yield* harness.story(call, "critical", "resolved", "critical")
+      yield* harness.until("each monitor has its first sample", () =>
+        Effect.map(harness.monitors, (all) => all.every(({ isWaiting }) => isWaiting !== true)),
       )
-      for (const { id, error } of yield* world.monitors) assert.isNull(error, id)
+      for (const { id, error } of yield* harness.monitors) assert.isNull(error, id)
     }),
   )
 })

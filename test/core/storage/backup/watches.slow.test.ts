@@ -9,6 +9,7 @@ import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { ACCOUNT } from "../../../support/anvil.ts"
 import { type Process, resourcesOf, runOver } from "../../../support/runtime.ts"
 import { waitFor } from "../../../support/wait.ts"
+import { networkOf, startMiningChain } from "../../services/watches/mining-chain.ts"
 import {
   A,
   B,
@@ -21,7 +22,6 @@ import {
   watched,
   watchOf,
 } from "../../services/watches/stored.ts"
-import { networkOf, startWorld } from "../../services/watches/world.ts"
 import {
   backUp,
   DATABASES,
@@ -102,7 +102,7 @@ describe.each(DATABASES)("watches on %s", (name) => {
 
   it.live("keep their real monitors through a restore, and hold up a downgrade until they are deleted", () =>
     Effect.gen(function* () {
-      const { node, contracts } = yield* startWorld
+      const { node, contracts } = yield* startMiningChain
       const [safe, token] = yield* Effect.promise(async () => [await contracts.safe("1.4.1"), await contracts.token()])
       const usual = networkOf(node.url)
       const network = { ...usual, config: { ...usual.config, head_first: true } }

@@ -13,7 +13,7 @@ import { everything, rollBack, started, type Test } from "./steps.ts"
 const numbers = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i)
 
 /** A network with the critical monitors `theft` and `noisy`. The id of a match is its primary. */
-const makeWorld = Effect.gen(function* () {
+const makeCriticalMatches = Effect.gen(function* () {
   const { storage, owner } = yield* started()
   const catalog = new Catalog(() => false)
   const setSeverity = (id: string, severity: Severity) => {
@@ -64,7 +64,7 @@ const makeWorld = Effect.gen(function* () {
 export const acknowledging = (test: Test): void => {
   test("the filter by acknowledgement combines with the others, from both ends", () =>
     Effect.gen(function* () {
-      const { feed, mine, listed, setSeverity } = yield* makeWorld
+      const { feed, mine, listed, setSeverity } = yield* makeCriticalMatches
       setSeverity("noisy", "info")
       const all = numbers(1, 60)
       const [thefts, seen] = [all.filter((n) => n % 20 < 4), all.filter((n) => n % 3 === 0)]
@@ -88,7 +88,7 @@ export const acknowledging = (test: Test): void => {
 
   test("a flood pushes out no other monitor's critical match, and keeps its own start and end", () =>
     Effect.gen(function* () {
-      const { storage, feed, mine, prune, listed, waiting, setSeverity } = yield* makeWorld
+      const { storage, feed, mine, prune, listed, waiting, setSeverity } = yield* makeCriticalMatches
       yield* mine("theft", [1, 2, 3])
       yield* feed.acknowledge({ match: "3" })
       yield* mine("noisy", numbers(4, 400))
@@ -125,7 +125,7 @@ export const acknowledging = (test: Test): void => {
 
   test("an alert is acknowledged once, but again for an update or a new life", () =>
     Effect.gen(function* () {
-      const { owner, feed, mine, waiting } = yield* makeWorld
+      const { owner, feed, mine, waiting } = yield* makeCriticalMatches
       yield* mine("theft", [1], {})
       yield* mine("theft", [2], { reminder: 1 })
       yield* mine("theft", [3], { reminder: 2, update: true })

@@ -4,7 +4,7 @@ import { endOf } from "../../../../core/model/cursor.ts"
 import { at, batch, match, monitor } from "../builders.ts"
 import { deliveredRange, settleAll, started, type Test } from "./steps.ts"
 
-const makeWorld = Effect.gen(function* () {
+const makeRevisedNetwork = Effect.gen(function* () {
   const { storage, owner } = yield* started()
   const put = (title: string, matchRevision = "r1", sinks = ["log"]) =>
     storage.change({
@@ -22,7 +22,7 @@ const makeWorld = Effect.gen(function* () {
 export const revisions = (test: Test): void => {
   test("a former revision is kept exactly as long as a match that it made", () =>
     Effect.gen(function* () {
-      const { storage, owner, put, keptAfterPruning } = yield* makeWorld
+      const { storage, owner, put, keptAfterPruning } = yield* makeRevisedNetwork
       yield* put("dead letter")
       const { rows } = yield* storage.mint(owner, batch([match(at(1))]))
       yield* settleAll(owner, rows, "gone")
@@ -42,7 +42,7 @@ export const revisions = (test: Test): void => {
 
   test("a former revision waits for the batch that was in flight when it ended", () =>
     Effect.gen(function* () {
-      const { storage, owner, put, keptAfterPruning } = yield* makeWorld
+      const { storage, owner, put, keptAfterPruning } = yield* makeRevisedNetwork
       yield* put("first")
       assert.deepStrictEqual(yield* keptAfterPruning(1, 100), [])
       yield* put("second", "r2")

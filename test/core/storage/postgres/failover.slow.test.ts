@@ -37,7 +37,7 @@ const [ALICE, BOB] = [3, 4]
 const paying = (amount: number) => (block: number) => [ALICE, BOB].map((to) => transfer(1, 2, to, amount + block))
 
 /** A primary with a replica, and a ledger of the customers in a list, at first only Alice. The role is no superuser. */
-const makeWorld = Effect.gen(function* () {
+const makeReplicatedLedger = Effect.gen(function* () {
   const primary = yield* postgres
   const admin = (statement: string, server = primary) => Effect.promise(() => server.execute("postgres", statement))
   yield* admin("create role app login; grant create on schema public to app")
@@ -137,7 +137,7 @@ it.live.each(["directly", "through PgBouncer"])(
   "a promoted replica that lacks three blocks and a change of a list is treated as a restore, %s",
   (way) =>
     Effect.gen(function* () {
-      const { chain, cutReplica, failOver, primary, resets, settled, start, url } = yield* makeWorld
+      const { chain, cutReplica, failOver, primary, resets, settled, start, url } = yield* makeReplicatedLedger
       const pooled = pgbouncer(primary, ["pool_mode = session", "server_login_retry = 1"])
       const { runtime } = yield* start(way === "directly" ? url : yield* pooled)
       yield* settled(runtime)
@@ -169,7 +169,7 @@ it.live.each(["directly", "through PgBouncer"])(
 
 it.live("lost definitions alone are noticed and dropped, and the fault ends when it says", () =>
   Effect.gen(function* () {
-    const { chain, cutReplica, failOver, primary, settled, start } = yield* makeWorld
+    const { chain, cutReplica, failOver, primary, settled, start } = yield* makeReplicatedLedger
     const { runtime } = yield* start()
     const resources = resourcesOf(runtime)
     yield* settled(runtime)
@@ -194,7 +194,7 @@ it.live("lost definitions alone are noticed and dropped, and the fault ends when
 
 it.live("a payout whose record alone was lost is parked, and not made again", () =>
   Effect.gen(function* () {
-    const { cutReplica, failOver, primary, url } = yield* makeWorld
+    const { cutReplica, failOver, primary, url } = yield* makeReplicatedLedger
     const Withdrawal = EventType.make({ name: "withdrawal", version: 1, schema: Schema.Null })
     const [isRunning, mayPay] = [Latch.makeUnsafe(), Latch.makeUnsafe()]
     let payouts = 0
@@ -230,7 +230,7 @@ it.live("a payout whose record alone was lost is parked, and not made again", ()
 
 it.live("a lost rollback is repeated, and the fault outlasts a restart", () =>
   Effect.gen(function* () {
-    const { chain, cutReplica, failOver, settled, start } = yield* makeWorld
+    const { chain, cutReplica, failOver, settled, start } = yield* makeReplicatedLedger
     const { runtime, stop } = yield* start()
     yield* settled(runtime)
     yield* cutReplica
@@ -249,7 +249,7 @@ it.live("a lost rollback is repeated, and the fault outlasts a restart", () =>
 
 it.live("a lost answer, a restart of PostgreSQL and a failover that lost nothing cause no reset", () =>
   Effect.gen(function* () {
-    const { chain, cutReplica, failOver, primary, resets, settled, start, url } = yield* makeWorld
+    const { chain, cutReplica, failOver, primary, resets, settled, start, url } = yield* makeReplicatedLedger
     const between = yield* proxy(url)
     const { runtime } = yield* start(between.url)
     const goesOn = Effect.suspend(() => (chain.mine(1, paying(100)), settled(runtime)))
@@ -273,7 +273,7 @@ it.live("a lost answer, a restart of PostgreSQL and a failover that lost nothing
 
 it.live("a cluster starts one generation, and all its servers forget the lost changes", () =>
   Effect.gen(function* () {
-    const { chain, cutReplica, failOver, resets, settled, start, url } = yield* makeWorld
+    const { chain, cutReplica, failOver, resets, settled, start, url } = yield* makeReplicatedLedger
     const servers = [yield* start(url, true), yield* start(url, true)]
     const [first, second] = servers.map(({ runtime }) => runtime) as [Runtime, Runtime]
     yield* settled(first)
@@ -298,7 +298,7 @@ it.live("a cluster starts one generation, and all its servers forget the lost ch
 
 it.live("a server that returns late also undoes what the lost commits delivered, although another has read on", () =>
   Effect.gen(function* () {
-    const { chain, cutReplica, failOver, primary, settled, start, url } = yield* makeWorld
+    const { chain, cutReplica, failOver, primary, settled, start, url } = yield* makeReplicatedLedger
     const wire = yield* makeWire(() => primary.port)
     const late = yield* start(url.replace(`:${primary.port}/`, `:${wire.port}/`))
     yield* settled(late.runtime)
@@ -318,7 +318,7 @@ it.live("a server that returns late also undoes what the lost commits delivered,
 
 it.live("the manual's commands repair a failover that no server lived through", () =>
   Effect.gen(function* () {
-    const { chain, cutReplica, failOver, settled, start, url } = yield* makeWorld
+    const { chain, cutReplica, failOver, settled, start, url } = yield* makeReplicatedLedger
     const { runtime, stop } = yield* start()
     yield* settled(runtime)
     yield* cutReplica

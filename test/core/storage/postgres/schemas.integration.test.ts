@@ -10,7 +10,7 @@ import { sharedPostgres } from "../../../support/shared-postgres.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { SECRET } from "../../runtime/cluster/harness.ts"
 import { backUp, newPath, onPostgres } from "../backup/databases.ts"
-import { logs, makeWorld } from "../backup/world.ts"
+import { logs, makeInstallation } from "../backup/installation.ts"
 
 /** The addresses of one database: for `public`, for a schema that the URL names, and for a role with its own. */
 const addresses = Effect.gen(function* () {
@@ -39,7 +39,7 @@ it.live.each(["alone", "beside another installation", "chosen by the URL"])(
         yield* other.downgrade(yield* newPath)
         yield* Layer.build(other.storage)
       }
-      const { chain, run, messages } = yield* makeWorld
+      const { chain, run, messages } = yield* makeInstallation
       const database = onPostgres(setting === "chosen by the URL" ? chosen : own)
       const runOn = Effect.suspend(() => (chain.mine(1, logs), run(database, () => backUp(database))))
       const file = yield* runOn
@@ -59,7 +59,7 @@ it.live.each(["alone", "beside another installation", "chosen by the URL"])(
 it.live("two installations in one database hear neither of each other's feeds nor servers", () =>
   Effect.gen(function* () {
     const { inPublic, own } = yield* addresses
-    const [busy, quiet] = [yield* makeWorld, yield* makeWorld]
+    const [busy, quiet] = [yield* makeInstallation, yield* makeInstallation]
     const joinCluster = Effect.fnUntraced(function* (url: string) {
       const cluster = { address: `127.0.0.1:${yield* Effect.promise(freePort)}`, secret: SECRET }
       const runtime = yield* Layer.build(Blockwatcher.layer({ storage: onPostgres(url).storage, plugins: [], cluster }))

@@ -23,10 +23,10 @@ const FUNDED = makeTransaction("funds", [pay(OWN, 30)])
 const start = Effect.fnUntraced(function* (...spends: ReadonlyArray<ReadonlyArray<Payment>>) {
   const all = spends.reduce((made, outputs) => [...made, makeSpend([made.at(-1)!], outputs, key)], [FUNDED])
   const node = yield* startBitcoinNode(extended(undefined, [], ...all.map((one) => [one])))
-  const world = yield* watch([node])
-  const { resources } = world
+  const watcher = yield* watch([node])
+  const { resources } = watcher
   const to = node.state.chain.length - 1
-  yield* world.reaches(to)
+  yield* watcher.reaches(to)
   const inspection = yield* resources.inspectAddress("btc", ADDRESS)
   const monitors = (values: Record<string, string> = {}, old: ReadonlyArray<{ readonly id: string }> = []) => {
     const existing = new Map(old.map((definition) => [definition.id, { definition }]))
@@ -40,7 +40,7 @@ const start = Effect.fnUntraced(function* (...spends: ReadonlyArray<ReadonlyArra
   })
   const levels = (...args: Parameters<typeof monitors>) =>
     Effect.map(told(...args), (messages) => messages.map(({ severity }) => severity))
-  return { ...world, node, inspection, monitors, told, levels }
+  return { ...watcher, node, inspection, monitors, told, levels }
 })
 
 it.live("warns of a payment, pages for half, and keeps the limits that were given or exist", () =>

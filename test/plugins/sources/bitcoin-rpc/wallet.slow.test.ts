@@ -41,7 +41,7 @@ const receivedBy = Effect.fnUntraced(function* (wallet: RegtestNode["call"], add
     .toSorted()
 })
 
-const startWorld = Effect.fnUntraced(function* (kind: NodeKind) {
+const startWalletWatch = Effect.fnUntraced(function* (kind: NodeKind) {
   const node = yield* kind.start()
   const hook = yield* startReceiver()
   const cwd = yield* temporaryFolder
@@ -108,7 +108,7 @@ for (const kind of KINDS)
     () => {
       it.live("for every kind of address, through forks and a restart", () =>
         Effect.gen(function* () {
-          const { node, hook, addresses, serve, server, agrees } = yield* startWorld(kind)
+          const { node, hook, addresses, serve, server, agrees } = yield* startWalletWatch(kind)
           for (const address of addresses) yield* node.pay(address, "0.29000001")
           const twice = yield* payTwice(node, addresses[2]!)
           assert.include(yield* explain(server.url, twice), "is pending")
@@ -164,7 +164,7 @@ for (const kind of KINDS)
 
       it.live("when clocks go back", () =>
         Effect.gen(function* () {
-          const { node, track, server, hasRead, agrees, add } = yield* startWorld(kind)
+          const { node, track, server, hasRead, agrees, add } = yield* startWalletWatch(kind)
           const now = Math.floor(Date.now() / 1000)
           const mineAt = (seconds: number) => Effect.andThen(node.call("setmocktime", seconds), node.mine())
           const late = yield* node.newAddress()
@@ -185,7 +185,7 @@ for (const kind of KINDS)
       if (kind.title === "Litecoin")
         it.live("for coins that come out of MWEB", () =>
           Effect.gen(function* () {
-            const { node, hook, addresses } = yield* startWorld(kind)
+            const { node, hook, addresses } = yield* startWalletWatch(kind)
             yield* node.mine(431 - (yield* node.height))
             yield* node.pay(yield* node.newAddress("mweb"), "10")
             yield* node.mine(8)

@@ -4,9 +4,9 @@ import { Resources } from "../../../../core/index.ts"
 import { call, pay } from "../../../incidents/chain.ts"
 import { Anvil } from "../../../support/anvil.ts"
 import type { PlanName } from "../../../support/plans.ts"
+import { type ChainName, deployContracts, USD } from "../../../support/plans/deployment.ts"
 import { serve, setUp, startNode } from "../../../support/plans/newcomer.ts"
 import { VirtualTime } from "../../../support/plans/virtual-time.ts"
-import { type ChainName, deployWorld, USD } from "../../../support/plans/world.ts"
 
 export interface Outcome {
   readonly plan: PlanName
@@ -29,9 +29,9 @@ const [name, ...plans] = process.argv.slice(2) as [ChainName, ...Array<PlanName>
 const time = new VirtualTime()
 const node = await Anvil.start()
 try {
-  const world = await deployWorld(node, name, { safes: 1, vaults: 1 })
-  const { token, stage } = world
-  const [safe, vault] = [world.safes[0]!, world.vaults[0]!]
+  const deployment = await deployContracts(node, name, { safes: 1, vaults: 1 })
+  const { token, stage } = deployment
+  const [safe, vault] = [deployment.safes[0]!, deployment.vaults[0]!]
   const bySafe = async (...made: Parameters<typeof safe.signed>) => stage(await safe.signed(...made))
   const scenes = {
     deposit: await stage(pay(safe.address, 5)),
@@ -43,7 +43,7 @@ try {
   }
 
   const rob = Effect.fnUntraced(function* (plan: PlanName) {
-    const { chain, url } = yield* startNode(time, plan, name, world)
+    const { chain, url } = yield* startNode(time, plan, name, deployment)
     const printed = yield* setUp(url, [
       ["watch", token, safe.address, vault],
       ["add", safe.address, "--preset", "deposits"],

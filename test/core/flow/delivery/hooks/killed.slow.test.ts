@@ -4,7 +4,7 @@ import { Effect } from "effect"
 import { launchNode } from "../../../../support/process.ts"
 import { newDatabase } from "../../../../support/shared-postgres.ts"
 import { newPath, onPostgres, onSqlite } from "../../../storage/backup/databases.ts"
-import { calm, EDGE, makeWorld } from "./world.ts"
+import { calm, EDGE, makeBoardPoster } from "./board-poster.ts"
 
 const DATABASES = { SQLite: [newPath, onSqlite], PostgreSQL: [newDatabase, onPostgres] } as const
 
@@ -20,16 +20,16 @@ for (const [name, [newPlace, on]] of Object.entries(DATABASES)) {
       it.live(`the next owner corrects what a process posted before its SIGKILL at ${point}`, () =>
         Effect.gen(function* () {
           const place = yield* newPlace
-          const world = yield* makeWorld({ database: on(place), monitor: EDGE })
-          yield* world.stop
+          const poster = yield* makeBoardPoster({ database: on(place), monitor: EDGE })
+          yield* poster.stop
           const program = join(import.meta.dirname, "killed-program.ts")
           const { ended, output } = yield* launchNode([program, place, point], { cwd: import.meta.dirname, env: {} })
           assert.strictEqual(yield* ended, "SIGKILL", output.stderr)
-          world.append(1, 2)
-          yield* world.start()
-          yield* world.mine(calm(1))
-          yield* world.reorganise(0)
-          assert.deepStrictEqual(world.board.words, expected)
+          poster.append(1, 2)
+          yield* poster.start()
+          yield* poster.mine(calm(1))
+          yield* poster.reorganise(0)
+          assert.deepStrictEqual(poster.board.words, expected)
         }),
       )
     }

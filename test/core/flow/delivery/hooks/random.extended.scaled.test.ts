@@ -4,7 +4,7 @@ import { RateLimited, TooLarge, Transient } from "../../../../../core/index.ts"
 import { valueOf } from "../../../../support/host-sinks.ts"
 import { casesOf, choices } from "../../../../support/seed.ts"
 import { turns } from "../../../../support/test-clock.ts"
-import { calm, DATABASES, EDGE, makeWorld, type Post, range } from "./world.ts"
+import { calm, DATABASES, EDGE, makeBoardPoster, type Post, range } from "./board-poster.ts"
 
 /** What the canonical blocks should have made a receiver hold, in order. */
 const expectedOf = (values: ReadonlyArray<number>, areAlerts: boolean): ReadonlyArray<string> => {
@@ -35,7 +35,7 @@ for (const [name, newDatabase] of Object.entries(DATABASES)) {
         Effect.gen(function* () {
           const random = choices(stream)
           const answers = choices(stream + 1_000)
-          const world = yield* makeWorld({
+          const poster = yield* makeBoardPoster({
             database: yield* newDatabase,
             takesMany: true,
             monitor: areAlerts ? EDGE : {},
@@ -45,7 +45,7 @@ for (const [name, newDatabase] of Object.entries(DATABASES)) {
             },
             ...(hasRate && { ready: turns(2) }),
           })
-          const { board, feed } = world
+          const { board, feed } = poster
           /** The keys of posts whose outcome may never have been stored. */
           const unsure = new Set<string>()
           board.answer = ({ length }) => {
@@ -63,24 +63,24 @@ for (const [name, newDatabase] of Object.entries(DATABASES)) {
           const values = () => range(1, random.between(1, 20)).map(() => (areAlerts ? alertValue() : ++last))
 
           for (let round = 0; round < 16; round++) {
-            if (round > 2 && random.chance(0.25)) world.fork(feed.blocks.length - random.between(1, 3), ...values())
-            else world.append(...values())
-            yield* random.chance(0.2) ? world.settled : turns(random.between(5, 60))
+            if (round > 2 && random.chance(0.25)) poster.fork(feed.blocks.length - random.between(1, 3), ...values())
+            else poster.append(...values())
+            yield* random.chance(0.2) ? poster.settled : turns(random.between(5, 60))
             if (round % 6 !== 5) continue
-            world.kill()
+            poster.kill()
             yield* turns(5)
             const newest = new Map(board.posts.flatMap(({ item }, i) => (board.keeps(item) ? [[item.key, i + 1]] : [])))
-            const found = yield* world.running().storage.receipts("test", "board", [...newest.keys()])
+            const found = yield* poster.running().storage.receipts("test", "board", [...newest.keys()])
             for (const { key, value } of found) if (Number(value) === newest.get(key)) newest.delete(key)
             for (const key of newest.keys()) unsure.add(key)
-            yield* world.stop
-            yield* world.start()
+            yield* poster.stop
+            yield* poster.start()
           }
-          yield* world.settled
+          yield* poster.settled
           // On a slow database, the rounds may orphan only what was never sent.
           board.afterPosting = Effect.void
-          yield* world.mine(...range(1_000, 1_010))
-          yield* world.reorganise(feed.blocks.length - 3, ...values())
+          yield* poster.mine(...range(1_000, 1_010))
+          yield* poster.reorganise(feed.blocks.length - 3, ...values())
 
           const canonical = feed.blocks.flat().map(({ value }) => Number(value))
           assert.deepStrictEqual(heldOf(board.posts), expectedOf(canonical, areAlerts!))

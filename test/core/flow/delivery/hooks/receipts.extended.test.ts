@@ -8,7 +8,7 @@ import { waitForEnd } from "../../../../support/network.ts"
 import { tick, tickUntil } from "../../../../support/test-clock.ts"
 import { waitUntil } from "../../../../support/wait.ts"
 import { backUp } from "../../../storage/backup/databases.ts"
-import { calm, DATABASES, EDGE, makeWorld, range } from "./world.ts"
+import { calm, DATABASES, EDGE, makeBoardPoster, range } from "./board-poster.ts"
 
 const accept = ({ length }: ReadonlyArray<unknown>) => Effect.succeed(length)
 const refuse = () => new Permanent({ reason: "no" })
@@ -18,96 +18,100 @@ for (const [name, newDatabase] of Object.entries(DATABASES)) {
     it.live("comes back with the retraction after a restart, is in backups, and goes with its sink or network", () =>
       Effect.gen(function* () {
         const database = yield* newDatabase
-        const world = yield* makeWorld({ database })
-        yield* world.mine(1)
-        yield* world.mine(2, 3)
-        yield* world.stop
+        const poster = yield* makeBoardPoster({ database })
+        yield* poster.mine(1)
+        yield* poster.mine(2, 3)
+        yield* poster.stop
         const copy = yield* newDatabase
         yield* restore(copy, yield* backUp(database), "move")
-        yield* world.start(copy)
-        yield* world.reorganise(1, 4)
-        assert.deepStrictEqual(world.board.words, ["1", "2", "3", "-2 @2", "-3 @3", "4"])
-        const [, posted, , retracted] = world.board.posts.map(({ item }) => item)
+        yield* poster.start(copy)
+        yield* poster.reorganise(1, 4)
+        assert.deepStrictEqual(poster.board.words, ["1", "2", "3", "-2 @2", "-3 @3", "4"])
+        const [, posted, , retracted] = poster.board.posts.map(({ item }) => item)
         assert.deepStrictEqual([retracted!.key, retracted!.matches], [posted!.key, posted!.matches])
 
-        yield* world.resources().deleteMonitor("test")
-        yield* world.resources().deleteSink("board")
-        assert.deepStrictEqual(yield* world.stored, [])
-        yield* world.stop
+        yield* poster.resources().deleteMonitor("test")
+        yield* poster.resources().deleteSink("board")
+        assert.deepStrictEqual(yield* poster.stored, [])
+        yield* poster.stop
         // The first database has yet to follow the fork, and a network with a backlog cannot be deleted.
-        yield* world.start(database)
-        yield* world.settled
-        assert.deepStrictEqual(yield* world.stored, ["1", "2", "3", "4"])
-        yield* world.resources().deleteMonitor("test")
-        yield* world.resources().deleteNetwork("test")
-        assert.deepStrictEqual(yield* world.stored, [])
+        yield* poster.start(database)
+        yield* poster.settled
+        assert.deepStrictEqual(yield* poster.stored, ["1", "2", "3", "4"])
+        yield* poster.resources().deleteMonitor("test")
+        yield* poster.resources().deleteNetwork("test")
+        assert.deepStrictEqual(yield* poster.stored, [])
       }),
     )
 
     it.live("outlives the journal while its alert fires, and is pruned with the resolution", () =>
       Effect.gen(function* () {
-        const world = yield* makeWorld({ database: yield* newDatabase, monitor: EDGE })
-        yield* world.mine(...range(1, 7))
-        yield* world.mine(calm(2))
-        yield* world.mine()
-        yield* world.prune
-        assert.deepStrictEqual(yield* world.stored, ["1", "3", "4", "5", "6", "7"])
-        yield* world.mine(calm(1))
-        yield* world.prune
-        yield* world.reorganise(3)
-        assert.deepStrictEqual(world.board.words.slice(7), ["ok 2 @2", "ok 1 @1", "-ok 1 @1"])
-        assert.strictEqual(world.board.posts.at(-1)!.item.reopens?.status, "firing")
-        yield* world.prune
-        yield* world.resources().deleteMonitor("test")
-        yield* waitUntil("all are resolved", () => world.board.posts.length === 16)
+        const poster = yield* makeBoardPoster({ database: yield* newDatabase, monitor: EDGE })
+        yield* poster.mine(...range(1, 7))
+        yield* poster.mine(calm(2))
+        yield* poster.mine()
+        yield* poster.prune
+        assert.deepStrictEqual(yield* poster.stored, ["1", "3", "4", "5", "6", "7"])
+        yield* poster.mine(calm(1))
+        yield* poster.prune
+        yield* poster.reorganise(3)
+        assert.deepStrictEqual(poster.board.words.slice(7), ["ok 2 @2", "ok 1 @1", "-ok 1 @1"])
+        assert.strictEqual(poster.board.posts.at(-1)!.item.reopens?.status, "firing")
+        yield* poster.prune
+        yield* poster.resources().deleteMonitor("test")
+        yield* waitUntil("all are resolved", () => poster.board.posts.length === 16)
         assert.sameMembers(
-          world.board.words.slice(10),
+          poster.board.words.slice(10),
           [1, 3, 4, 5, 6, 7].map((key) => `ok ${key} @${key}`),
         )
-        yield* world.untilUndelivered(0)
-        yield* world.prune
-        assert.deepStrictEqual(yield* world.stored, [])
+        yield* poster.untilUndelivered(0)
+        yield* poster.prune
+        assert.deepStrictEqual(yield* poster.stored, [])
       }),
     )
 
     it.live("stays for a resolution in a backlog or among the dead letters, and is kept by a replay", () =>
       Effect.gen(function* () {
-        const world = yield* makeWorld({ database: yield* newDatabase, monitor: EDGE, sink: { buffer: "DURABLE" } })
-        const { board, running } = world
+        const poster = yield* makeBoardPoster({
+          database: yield* newDatabase,
+          monitor: EDGE,
+          sink: { buffer: "DURABLE" },
+        })
+        const { board, running } = poster
         const replay = Effect.gen(function* () {
           board.answer = accept
           for (const { id } of yield* lettersOf(running().runtime)) yield* lettersIn(running().runtime).replay(id)
         })
         board.answer = refuse
-        yield* world.mine(1)
+        yield* poster.mine(1)
         yield* replay
-        yield* world.resources().pauseSink("board")
-        world.append(calm(1))
-        world.append()
+        yield* poster.resources().pauseSink("board")
+        poster.append(calm(1))
+        poster.append()
         yield* waitForEnd(running().runtime, 3)
-        yield* world.prune
+        yield* poster.prune
         board.answer = refuse
-        yield* world.resources().resumeSink("board")
+        yield* poster.resources().resumeSink("board")
         yield* waitForLetters(running().runtime, 1)
-        yield* world.prune
+        yield* poster.prune
         yield* replay
         assert.deepStrictEqual(board.words, ["1", "ok 1 @1"])
-        yield* world.prune
-        assert.deepStrictEqual(yield* world.stored, [])
+        yield* poster.prune
+        assert.deepStrictEqual(yield* poster.stored, [])
       }),
     )
 
     it.live("of a retracted alert is not given to the resolution of its next life", () =>
       Effect.gen(function* () {
-        const world = yield* makeWorld({ database: yield* newDatabase, monitor: EDGE })
-        yield* world.mine()
-        yield* world.mine(1)
-        world.board.keeps = () => false
-        yield* world.resources().rewindNetwork("test", endOf(1))
-        yield* waitUntil("it fires again", () => world.board.posts.length === 3)
-        yield* world.mine(calm(1))
-        assert.deepStrictEqual(world.board.words, ["1", "-1 @1", "1", "ok 1"])
-        assert.strictEqual(new Set(world.board.posts.map(({ item }) => item.key)).size, 1)
+        const poster = yield* makeBoardPoster({ database: yield* newDatabase, monitor: EDGE })
+        yield* poster.mine()
+        yield* poster.mine(1)
+        poster.board.keeps = () => false
+        yield* poster.resources().rewindNetwork("test", endOf(1))
+        yield* waitUntil("it fires again", () => poster.board.posts.length === 3)
+        yield* poster.mine(calm(1))
+        assert.deepStrictEqual(poster.board.words, ["1", "-1 @1", "1", "ok 1"])
+        assert.strictEqual(new Set(poster.board.posts.map(({ item }) => item.key)).size, 1)
       }),
     )
   })
@@ -118,7 +122,7 @@ describe("a receipt", () => {
     it.live(`reaches a resolution before it is stored, with ${JSON.stringify(sink)}`, () =>
       Effect.gen(function* () {
         const written = Latch.makeUnsafe(false)
-        const world = yield* makeWorld({
+        const poster = yield* makeBoardPoster({
           monitor: EDGE,
           sink,
           alter: ({ settle }) => ({
@@ -126,11 +130,11 @@ describe("a receipt", () => {
               Effect.andThen(input.outcomes.length > 0 ? written.await : Effect.void, settle(owner, input)),
           }),
         })
-        world.board.afterPosting = Effect.yieldNow
-        world.append(1, calm(1), 1, calm(1))
-        yield* waitUntil("all are posted", () => world.board.posts.length === 4)
+        poster.board.afterPosting = Effect.yieldNow
+        poster.append(1, calm(1), 1, calm(1))
+        yield* waitUntil("all are posted", () => poster.board.posts.length === 4)
         yield* written.open
-        const { posts } = world.board
+        const { posts } = poster.board
         const corrected = posts.flatMap(({ word, corrects }) => (word === "ok 1" ? [posts[Number(corrects) - 1]] : []))
         const resolutions = posts.filter(({ word }) => word === "ok 1")
         assert.deepStrictEqual(
@@ -143,7 +147,7 @@ describe("a receipt", () => {
 
   it.live("counts only if its attempt succeeds, and reaches a retraction that is resent", () =>
     Effect.gen(function* () {
-      const { board, mine, reorganise } = yield* makeWorld()
+      const { board, mine, reorganise } = yield* makeBoardPoster()
       board.afterPosting = Effect.suspend(() => {
         board.keeps = () => false
         return board.posts.length === 1 ? new Transient({ reason: "lost" }) : Effect.void
@@ -161,7 +165,7 @@ describe("a receipt", () => {
 
   it.effect("stays while its alert fires, which reopens, also if the source writes addresses in its own way", () =>
     Effect.gen(function* () {
-      const world = yield* makeWorld({
+      const poster = yield* makeBoardPoster({
         monitor: { ...EDGE, gate: { type: "edge", by: "name" } },
         source: (scripted) => ({
           ...scripted,
@@ -174,16 +178,16 @@ describe("a receipt", () => {
           },
         }),
       })
-      const { board, feed } = world
-      yield* world.resources().putNetwork({ id: "test", module: "scripted", config: {}, journalDepth: 3 })
-      world.append(1)
+      const { board, feed } = poster
+      yield* poster.resources().putNetwork({ id: "test", module: "scripted", config: {}, journalDepth: 3 })
+      poster.append(1)
       feed.append(...range(1, 10).map(() => []))
       yield* tickUntil("it fires", () => board.posts.length === 1)
       // Pruning runs every ten seconds.
       yield* Effect.repeat(tick, { times: 25 })
-      world.append(calm(1))
+      poster.append(calm(1))
       yield* tickUntil("it resolves", () => board.posts.length === 2)
-      world.fork(feed.blocks.length - 1)
+      poster.fork(feed.blocks.length - 1)
       yield* tickUntil("that is retracted", () => board.posts.length === 3)
       assert.deepStrictEqual(board.words, ["1", "ok at:Transfer @1", "-ok at:Transfer @1"])
       assert.isDefined(board.posts[2]!.item.reopens)
@@ -192,7 +196,7 @@ describe("a receipt", () => {
 
   it.live("that is too large is not stored, and its delivery succeeds", () =>
     Effect.gen(function* () {
-      const { board, mine, reorganise } = yield* makeWorld()
+      const { board, mine, reorganise } = yield* makeBoardPoster()
       board.keeps = () => false
       board.answer = ([first]) => Effect.as(first!.delivery.keep!("x".repeat(MAX_RECEIPT_BYTES)), 1)
       yield* mine(1)
@@ -203,7 +207,7 @@ describe("a receipt", () => {
 
   it.live("costs a sink that keeps none one read, however many retractions it gets", () =>
     Effect.gen(function* () {
-      const { board, mine, reorganise, calls } = yield* makeWorld()
+      const { board, mine, reorganise, calls } = yield* makeBoardPoster()
       board.keeps = () => false
       yield* mine(1, 2, 3)
       yield* reorganise(0, 4)
@@ -218,7 +222,7 @@ describe("the items of a digest", () => {
     it.live(`are one for a gate, whose members are retracted with its receipt (${buffer})`, () =>
       Effect.gen(function* () {
         const monitor = { gate: { type: "threshold", count: 2, windowMs: 60_000 } }
-        const { board, mine, reorganise } = yield* makeWorld({ monitor, sink: { buffer } })
+        const { board, mine, reorganise } = yield* makeBoardPoster({ monitor, sink: { buffer } })
         yield* mine(1, 2)
         yield* reorganise(0)
         assert.deepStrictEqual(board.words, ["1,2", "-1 @1", "-2 @1"])
@@ -234,16 +238,16 @@ describe("the items of a digest", () => {
   it.live("are one for each match of an aggregate, also when it is sent again after a crash", () =>
     Effect.gen(function* () {
       const sink = { aggregate: { windowMs: 60_000, maxBatch: 2 } }
-      const world = yield* makeWorld({ database: yield* DATABASES.SQLite, sink })
-      world.board.afterPosting = Effect.sync(world.kill)
-      world.append(1, 2)
-      yield* waitUntil("it is posted", () => world.running().life.isKilled)
-      yield* world.stop
-      world.board.afterPosting = Effect.void
-      yield* world.start()
-      yield* world.settled
-      yield* world.reorganise(0)
-      assert.deepStrictEqual(world.board.words, ["1", "2", "1", "2", "-1 @3", "-2 @4"])
+      const poster = yield* makeBoardPoster({ database: yield* DATABASES.SQLite, sink })
+      poster.board.afterPosting = Effect.sync(poster.kill)
+      poster.append(1, 2)
+      yield* waitUntil("it is posted", () => poster.running().life.isKilled)
+      yield* poster.stop
+      poster.board.afterPosting = Effect.void
+      yield* poster.start()
+      yield* poster.settled
+      yield* poster.reorganise(0)
+      assert.deepStrictEqual(poster.board.words, ["1", "2", "1", "2", "-1 @3", "-2 @4"])
     }),
   )
 })

@@ -5,7 +5,7 @@ import { allTransfers, transfer } from "../../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../../support/scripted-source.ts"
 import { tick, tickUntil, turns } from "../../../../support/test-clock.ts"
 import { waitUntil } from "../../../../support/wait.ts"
-import { calm, DATABASES, EDGE, makeWorld, range } from "./world.ts"
+import { calm, DATABASES, EDGE, makeBoardPoster, range } from "./board-poster.ts"
 
 describe("refresh", () => {
   for (const [name, newDatabase] of Object.entries(DATABASES)) {
@@ -15,14 +15,14 @@ describe("refresh", () => {
         // One page that is refused must not let the other alerts expire.
         const refresh = (receipts: ReadonlyArray<unknown>) =>
           Effect.suspend(() => (pages.push(receipts) === 1 ? new Permanent({ reason: "no" }) : Effect.void))
-        const world = yield* makeWorld({ database: yield* newDatabase, monitor: EDGE, refresh, takesMany: true })
-        yield* world.mine(...range(1, 250), calm(1))
-        yield* world.mine(251, calm(2))
-        yield* world.reorganise(1)
-        yield* world.resources().pauseNetwork("test")
-        yield* world.stop
+        const poster = yield* makeBoardPoster({ database: yield* newDatabase, monitor: EDGE, refresh, takesMany: true })
+        yield* poster.mine(...range(1, 250), calm(1))
+        yield* poster.mine(251, calm(2))
+        yield* poster.reorganise(1)
+        yield* poster.resources().pauseNetwork("test")
+        yield* poster.stop
         pages.length = 0
-        yield* world.start()
+        yield* poster.start()
         yield* waitUntil("it is refreshed", () => pages.length === 2, 30_000)
         assert.sameMembers(pages.flat(), range(2, 250))
       }),
@@ -32,13 +32,16 @@ describe("refresh", () => {
   it.effect("leaves out an alert whose resolution or retraction is a dead letter", () =>
     Effect.gen(function* () {
       const calls: Array<ReadonlyArray<unknown>> = []
-      const world = yield* makeWorld({ monitor: EDGE, refresh: (all) => Effect.sync(() => void calls.push(all)) })
-      const hasPosted = (count: number) => tickUntil("it is sent", () => world.board.offered.length === count)
-      world.append(1, 2)
-      world.append(3)
+      const poster = yield* makeBoardPoster({
+        monitor: EDGE,
+        refresh: (all) => Effect.sync(() => void calls.push(all)),
+      })
+      const hasPosted = (count: number) => tickUntil("it is sent", () => poster.board.offered.length === count)
+      poster.append(1, 2)
+      poster.append(3)
       yield* hasPosted(3)
-      world.board.answer = () => new Permanent({ reason: "no" })
-      world.fork(1, calm(1))
+      poster.board.answer = () => new Permanent({ reason: "no" })
+      poster.fork(1, calm(1))
       yield* hasPosted(5)
       calls.length = 0
       yield* tickUntil("it is refreshed", () => calls.length > 0)
@@ -55,15 +58,15 @@ describe("refresh", () => {
           Effect.andThen(answered.await),
           Effect.andThen(new Transient({ reason: "down" })),
         )
-      const world = yield* makeWorld({ monitor: EDGE, refresh, sink: { concurrency: 4 } })
-      world.append(1, 2)
+      const poster = yield* makeBoardPoster({ monitor: EDGE, refresh, sink: { concurrency: 4 } })
+      poster.append(1, 2)
       yield* tickUntil("it is refreshed", () => calls.length === 1)
-      world.append(calm(1))
-      yield* world.untilUndelivered(1)
+      poster.append(calm(1))
+      yield* poster.untilUndelivered(1)
       yield* turns(20)
-      assert.deepStrictEqual(world.board.words, ["1", "2"])
+      assert.deepStrictEqual(poster.board.words, ["1", "2"])
       yield* answered.open
-      yield* world.untilUndelivered(0)
+      yield* poster.untilUndelivered(0)
       yield* Effect.repeat(tick, { times: 65 })
       assert.deepStrictEqual(calls, [[1, 2], [2]])
     }),
@@ -108,29 +111,29 @@ describe("a function sink", () => {
 describe("a blocked sink", () => {
   it.live("shows why, without its secrets, until a delivery succeeds or it is changed", () =>
     Effect.gen(function* () {
-      const world = yield* makeWorld({ sink: { buffer: "DURABLE" } })
+      const poster = yield* makeBoardPoster({ sink: { buffer: "DURABLE" } })
       const shown = Effect.gen(function* () {
-        const [view] = yield* world.resources().sinks
-        const { sinks } = yield* Context.get(world.running().runtime, Blockwatcher).health
+        const [view] = yield* poster.resources().sinks
+        const { sinks } = yield* Context.get(poster.running().runtime, Blockwatcher).health
         assert.deepStrictEqual(sinks, [{ id: "board", state: "RUNNING", error: view!.error }])
         return view!.error
       })
       const answers = Latch.makeUnsafe(true)
       const block = Effect.suspend(() => {
-        const { length } = world.board.offered
-        world.board.answer = () =>
+        const { length } = poster.board.offered
+        poster.board.answer = () =>
           Effect.andThen(answers.await, new Transient({ reason: "hunter2-hunter2 is wrong", blocked: true }))
-        world.append(1)
-        return waitUntil("it has failed", () => world.board.offered.length > length + 1)
+        poster.append(1)
+        return waitUntil("it has failed", () => poster.board.offered.length > length + 1)
       })
       yield* block
       assert.match((yield* shown)!, /^\W+ is wrong$/)
-      world.board.answer = () => Effect.succeed(1)
-      yield* world.settled
+      poster.board.answer = () => Effect.succeed(1)
+      yield* poster.settled
       assert.isNull(yield* shown)
       yield* block
       yield* answers.close
-      yield* world.resources().putSink({ ...world.sink, config: { token: "another" } })
+      yield* poster.resources().putSink({ ...poster.sink, config: { token: "another" } })
       assert.isNull(yield* shown)
       yield* answers.open
     }),

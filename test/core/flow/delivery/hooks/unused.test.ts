@@ -5,12 +5,12 @@ import { Effect } from "effect"
 import { type Delivery, Transient } from "../../../../../core/index.ts"
 import { endOf } from "../../../../../core/model/cursor.ts"
 import { waitUntil } from "../../../../support/wait.ts"
-import { calm, DATABASES, EDGE, makeWorld } from "./world.ts"
+import { calm, DATABASES, EDGE, makeBoardPoster } from "./board-poster.ts"
 
 describe("a sink that uses no hook", () => {
   it.live("gets a plain object of four fields, from which a wrapper can inherit the rest", () =>
     Effect.gen(function* () {
-      const { board, mine, reorganise } = yield* makeWorld({ monitor: EDGE })
+      const { board, mine, reorganise } = yield* makeBoardPoster({ monitor: EDGE })
       const seen: Array<Delivery> = []
       board.answer = ([first]) => Effect.sync(() => Math.sign(seen.push(first!.delivery)))
       yield* mine(1)
@@ -32,36 +32,36 @@ describe("a sink that uses no hook", () => {
   it.live("gets other matches concurrently while a resolution waits for its firing match", () =>
     Effect.gen(function* () {
       const database = yield* DATABASES.SQLite
-      const world = yield* makeWorld({ database, monitor: EDGE, sink: { buffer: "DURABLE", concurrency: 3 } })
-      const { board } = world
+      const poster = yield* makeBoardPoster({ database, monitor: EDGE, sink: { buffer: "DURABLE", concurrency: 3 } })
+      const { board } = poster
       board.answer = ([first]) =>
         first!.delivery.body.includes('"value":"1"') ? new Transient({ reason: "not this one" }) : Effect.succeed(1)
-      world.append(1, calm(1), 2, 3)
+      poster.append(1, calm(1), 2, 3)
       yield* waitUntil("the others are posted", () => board.posts.length === 2)
       // A stop must not let the resolution go first.
-      yield* world.stop
+      yield* poster.stop
       assert.deepStrictEqual(board.words, ["2", "3"])
       board.answer = () => Effect.succeed(1)
-      yield* world.start()
-      yield* world.settled
+      yield* poster.start()
+      yield* poster.settled
       assert.deepStrictEqual(board.words, ["2", "3", "1", "ok 1 @3"])
     }),
   )
 
   it.live("is not told to reopen an alert that has fired anew, because that delivery may be cancelled", () =>
     Effect.gen(function* () {
-      const world = yield* makeWorld({ monitor: EDGE, sink: { buffer: "DURABLE" } })
-      yield* world.mine()
-      yield* world.mine(1)
-      yield* world.mine(calm(1))
-      yield* world.resources().pauseSink("board")
-      world.feed.blocks[2] = []
-      yield* world.resources().rewindNetwork("test", endOf(1))
-      yield* world.untilUndelivered(3)
-      yield* world.resources().resumeSink("board")
-      yield* world.settled
-      assert.deepStrictEqual(world.board.words, ["1", "ok 1 @1", "-1 @1", "-ok 1 @1", "1"])
-      assert.isUndefined(world.board.posts[3]!.item.reopens)
+      const poster = yield* makeBoardPoster({ monitor: EDGE, sink: { buffer: "DURABLE" } })
+      yield* poster.mine()
+      yield* poster.mine(1)
+      yield* poster.mine(calm(1))
+      yield* poster.resources().pauseSink("board")
+      poster.feed.blocks[2] = []
+      yield* poster.resources().rewindNetwork("test", endOf(1))
+      yield* poster.untilUndelivered(3)
+      yield* poster.resources().resumeSink("board")
+      yield* poster.settled
+      assert.deepStrictEqual(poster.board.words, ["1", "ok 1 @1", "-1 @1", "-ok 1 @1", "1"])
+      assert.isUndefined(poster.board.posts[3]!.item.reopens)
     }),
   )
 })

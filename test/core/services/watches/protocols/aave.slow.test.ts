@@ -3,15 +3,15 @@ import { Effect } from "effect"
 import { maxUint256, zeroHash } from "viem"
 import { deployAave, VARIABLE_RATE } from "../../../../support/protocols/aave.ts"
 import { USERS } from "../../../../support/protocols/deployer.ts"
-import { wait } from "../refresh-world.ts"
-import { type Act, assertRare, startProtocolWorld } from "./world.ts"
+import { wait } from "../../../../support/watch-harness.ts"
+import { type Act, assertRare, startProtocolWatch } from "./protocol-watch.ts"
 
 const [LENDER, LONG, SHORT] = USERS
 const THIEF = "0x15d34AAf54267DB7D7c367839AAf71A00a2C6A65"
 
 const startAave = Effect.gen(function* () {
-  const world = yield* startProtocolWorld
-  return { ...world, aave: yield* wait(() => deployAave(world.deployer)) }
+  const harness = yield* startProtocolWatch
+  return { ...harness, aave: yield* wait(() => deployAave(harness.deployer)) }
 })
 
 it.live("each setting that Aave's stolen admin key changes gives one warning", () =>

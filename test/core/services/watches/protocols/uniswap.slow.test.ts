@@ -3,18 +3,18 @@ import { Effect } from "effect"
 import { maxUint128, parseEther, zeroAddress } from "viem"
 import { USERS } from "../../../../support/protocols/deployer.ts"
 import { deployUniswapV3, deployUniswapV4, EVEN_PRICE } from "../../../../support/protocols/uniswap.ts"
-import { wait } from "../refresh-world.ts"
-import { type Act, assertRare, startProtocolWorld } from "./world.ts"
+import { wait } from "../../../../support/watch-harness.ts"
+import { type Act, assertRare, startProtocolWatch } from "./protocol-watch.ts"
 
 const [PROVIDER, TRADER, OTHER] = USERS
 const THIEF = "0x15d34AAf54267DB7D7c367839AAf71A00a2C6A65"
 
 const startUniswap = Effect.gen(function* () {
-  const world = yield* startProtocolWorld
-  const v3 = yield* wait(() => deployUniswapV3(world.deployer))
-  const v4 = yield* wait(() => deployUniswapV4(world.deployer))
-  yield* world.watch({ ...v3.watched, ...v4.watched })
-  return { ...world, v3, v4 }
+  const harness = yield* startProtocolWatch
+  const v3 = yield* wait(() => deployUniswapV3(harness.deployer))
+  const v4 = yield* wait(() => deployUniswapV4(harness.deployer))
+  yield* harness.watch({ ...v3.watched, ...v4.watched })
+  return { ...harness, v3, v4 }
 })
 
 it.live("each setting that Uniswap's stolen admin key changes gives one warning", () =>

@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { crowdedBlooms, laggingLogs } from "../../../../../server/devnet/simulated/faults/missing-logs.ts"
 import { transfer } from "../../../../../server/devnet/simulated/transfer.ts"
-import { funds, HOUR, owner, ownMetrics, startWorld, transfers } from "./world.ts"
+import { funds, HOUR, owner, ownMetrics, startFollower, transfers } from "./follower.ts"
 
 /** The keys that `init --for alerts` writes for Arbitrum. */
 const FOR_ALERTS = { poll_interval_ms: 15_000, trust_logs: true }
@@ -21,11 +21,11 @@ describe("an event soon after the process has woken up arrives", () => {
     it.effect(`on ${plan}, ${awake} s after a sleep of ${asleep} s`, () =>
       Effect.gen(function* () {
         const monitors = [transfers, funds]
-        const world = yield* startWorld({ plan, blockSeconds: 0.25, config: FOR_ALERTS, monitors })
-        world.sleep(asleep)
-        yield* world.pass(awake)
-        world.chain.mine(1, watched(1))
-        yield* world.until("the event", () => world.receiver.of("transfers").length === 1, 75)
+        const follower = yield* startFollower({ plan, blockSeconds: 0.25, config: FOR_ALERTS, monitors })
+        follower.sleep(asleep)
+        yield* follower.pass(awake)
+        follower.chain.mine(1, watched(1))
+        yield* follower.until("the event", () => follower.receiver.of("transfers").length === 1, 75)
       }).pipe(ownMetrics),
     )
 })
@@ -33,10 +33,10 @@ describe("an event soon after the process has woken up arrives", () => {
 it.effect("the blocks of one poll of a fast chain are no gap, although the node takes 15 s for them", () =>
   Effect.gen(function* () {
     const config = { ...FOR_ALERTS, poll_interval_ms: 17_000 }
-    const world = yield* startWorld({ blockSeconds: 0.25, config, monitors: [transfers] })
-    world.chain.mine(1, watched(1))
+    const follower = yield* startFollower({ blockSeconds: 0.25, config, monitors: [transfers] })
+    follower.chain.mine(1, watched(1))
     let isHeld = false
-    const repair = world.node.misbehave({
+    const repair = follower.node.misbehave({
       name: "busy",
       says: "has no time for logs",
       respond: (calls) => {
@@ -45,10 +45,10 @@ it.effect("the blocks of one poll of a fast chain are no gap, although the node 
         return { http: { status: 429, body: "", headers: { "retry-after": "15" } } }
       },
     })
-    yield* world.until("the logs are asked for", () => isHeld)
+    yield* follower.until("the logs are asked for", () => isHeld)
     repair()
-    yield* world.until("the event", () => world.receiver.of("transfers").length === 1, 30)
-    assert.isNull((yield* world.shown).warning)
+    yield* follower.until("the event", () => follower.receiver.of("transfers").length === 1, 30)
+    assert.isNull((yield* follower.shown).warning)
   }).pipe(ownMetrics),
 )
 
@@ -61,43 +61,43 @@ describe("behind a gateway whose logs lag, every event arrives", () => {
   for (const { lag, blockSeconds, isBusy } of cases)
     it.effect(`with trust_logs, ${lag} blocks behind on a ${isBusy ? "busy" : "quiet"} chain`, () =>
       Effect.gen(function* () {
-        const world = yield* startWorld({ blockSeconds, config: FOR_ALERTS, monitors: [transfers] })
-        world.node.misbehave(laggingLogs(lag), ...(isBusy ? [crowdedBlooms()] : []))
+        const follower = yield* startFollower({ blockSeconds, config: FOR_ALERTS, monitors: [transfers] })
+        follower.node.misbehave(laggingLogs(lag), ...(isBusy ? [crowdedBlooms()] : []))
         for (let value = 0; value < 14; value++) {
-          if (isBusy) world.chain.mine(4, [transfer(99, 2, 3, 4)])
-          world.chain.mine(1, watched(value))
-          yield* world.pass(2)
+          if (isBusy) follower.chain.mine(4, [transfer(99, 2, 3, 4)])
+          follower.chain.mine(1, watched(value))
+          yield* follower.pass(2)
         }
-        yield* world.until("all events", () => world.receiver.of("transfers").length === 14, 60)
+        yield* follower.until("all events", () => follower.receiver.of("transfers").length === 14, 60)
       }).pipe(ownMetrics),
     )
 
   it.effect("also one in the last blocks of a gap", () =>
     Effect.gen(function* () {
-      const world = yield* startWorld({ plan: "alchemy", monitors: [transfers] })
-      world.node.misbehave(laggingLogs(20))
-      const last = world.chain.head.number + 2400
-      world.sleep(8 * HOUR, (block) => (block > last - 14 ? watched(block) : []))
-      yield* world.until(
+      const follower = yield* startFollower({ plan: "alchemy", monitors: [transfers] })
+      follower.node.misbehave(laggingLogs(20))
+      const last = follower.chain.head.number + 2400
+      follower.sleep(8 * HOUR, (block) => (block > last - 14 ? watched(block) : []))
+      yield* follower.until(
         "the gap",
-        Effect.map(world.shown, ({ warning }) => warning !== null),
+        Effect.map(follower.shown, ({ warning }) => warning !== null),
       )
-      yield* world.until(
+      yield* follower.until(
         "the recheck",
-        Effect.map(world.shown, ({ warning }) => warning === null),
+        Effect.map(follower.shown, ({ warning }) => warning === null),
       )
-      assert.lengthOf(world.receiver.of("transfers"), 14)
+      assert.lengthOf(follower.receiver.of("transfers"), 14)
     }).pipe(ownMetrics),
   )
 })
 
 it.effect("behind a gateway whose logs lag, a change of state still counts as announced by its event", () =>
   Effect.gen(function* () {
-    const world = yield* startWorld({ monitors: [owner, funds] })
-    world.node.misbehave(laggingLogs(4))
-    world.rob()
-    yield* world.until("the theft's alarm", () => world.receiver.of("funds").length === 1, 60)
-    yield* world.pass(60)
-    assert.isEmpty(world.receiver.of("owner"))
+    const follower = yield* startFollower({ monitors: [owner, funds] })
+    follower.node.misbehave(laggingLogs(4))
+    follower.rob()
+    yield* follower.until("the theft's alarm", () => follower.receiver.of("funds").length === 1, 60)
+    yield* follower.pass(60)
+    assert.isEmpty(follower.receiver.of("owner"))
   }).pipe(ownMetrics),
 )

@@ -8,7 +8,7 @@ import { noBlockZero } from "../../../../../server/devnet/simulated/faults/first
 import { addressOf } from "../../../../../server/devnet/simulated/transfer.ts"
 import { backUp, onSqlite } from "../../../../core/storage/backup/databases.ts"
 import { monitorOf } from "../state/watch.ts"
-import { HOUR, ownMetrics, startWorld } from "./world.ts"
+import { HOUR, ownMetrics, startFollower } from "./follower.ts"
 
 const VAULT = addressOf(0x7a)
 const OWNED = "event OwnershipTransferred(address indexed previousOwner, address indexed newOwner)"
@@ -32,50 +32,50 @@ const ownerMonitors = (every: string | number) => [
   monitorOf("archive", ofEvents),
 ]
 
-type World = Effect.Success<ReturnType<typeof startWorld>>
+type Follower = Effect.Success<ReturnType<typeof startFollower>>
 
 /** Leaves a gap of an hour in which `act` runs, runs `whileUnread`, and waits until the gap is read. Returns its blocks. */
 const leaveGap = Effect.fnUntraced(function* (
-  world: World,
+  follower: Follower,
   act: () => void,
   whileUnread: Effect.Effect<void> = Effect.void,
 ) {
   const warningIs = (pattern: RegExp) =>
-    world.until(
+    follower.until(
       `the warning is ${pattern}`,
-      Effect.map(world.shown, ({ warning }) => pattern.test(warning ?? "")),
+      Effect.map(follower.shown, ({ warning }) => pattern.test(warning ?? "")),
     )
-  const mend = world.node.misbehave(noBlockZero(world.chain.head.number + 50))
-  const from = world.sleep(120)
+  const mend = follower.node.misbehave(noBlockZero(follower.chain.head.number + 50))
+  const from = follower.sleep(120)
   act()
-  world.sleep(HOUR)
+  follower.sleep(HOUR)
   yield* warningIs(/not read/)
-  const to = Number(/ to (\d+) were skipped/.exec((yield* world.shown).warning!)![1])
+  const to = Number(/ to (\d+) were skipped/.exec((yield* follower.shown).warning!)![1])
   yield* whileUnread
   mend()
   yield* warningIs(/^$/)
-  yield* world.pass(5)
+  yield* follower.pass(5)
   return { from, to }
 })
 
 /** Runs a request while the test's clock moves. */
-const meanwhile = Effect.fnUntraced(function* <A, E>(world: World, request: Effect.Effect<A, E>) {
+const meanwhile = Effect.fnUntraced(function* <A, E>(follower: Follower, request: Effect.Effect<A, E>) {
   const fiber = yield* Effect.forkChild(request)
-  yield* world.until("the request has ended", () => fiber.pollUnsafe() !== undefined)
+  yield* follower.until("the request has ended", () => fiber.pollUnsafe() !== undefined)
   return yield* Fiber.join(fiber)
 })
 
 /** A vault whose first owner is 1. */
 const startVault = Effect.fnUntraced(function* (every: string | number = "30s") {
   const owners = [{ from: 0, owner: 1 }]
-  const world = yield* startWorld({
+  const follower = yield* startFollower({
     monitors: ownerMonitors(every),
     state: ({ kind }, { number }) =>
       kind === "code" ? 1000n : BigInt(owners.findLast(({ from }) => from <= number)!.owner),
   })
-  const { chain, receiver } = world
+  const { chain, receiver } = follower
   return {
-    ...world,
+    ...follower,
     changeOwner: (owner: number) => {
       const topics = [toEventSelector(OWNED), word(owners.at(-1)!.owner), word(owner)]
       owners.push({ from: chain.head.number + 1, owner })
@@ -92,32 +92,32 @@ const startVault = Effect.fnUntraced(function* (every: string | number = "30s") 
 
 it.effect("a new owner in a gap is reported once, however the gap is rechecked, and the next one again", () =>
   Effect.gen(function* () {
-    const world = yield* startVault()
-    const { from, to } = yield* leaveGap(world, () => world.changeOwner(2))
+    const follower = yield* startVault()
+    const { from, to } = yield* leaveGap(follower, () => follower.changeOwner(2))
     const once = { events: [], values: [2], archive: [2] }
-    assert.deepStrictEqual(world.reported(), once)
+    assert.deepStrictEqual(follower.reported(), once)
 
     // A recheck reads 32 blocks at a time. These pieces end before the gap's last block, with it, and after it.
-    const head = world.chain.head.number
+    const head = follower.chain.head.number
     for (const range of [
       [from - 5, from + 26],
       [to - 31, head],
       [to - 9, head],
     ] as const) {
-      yield* meanwhile(world, world.resources().recheckNetwork("net", { from: range[0], to: range[1] }))
-      assert.deepStrictEqual(world.reported(), once)
+      yield* meanwhile(follower, follower.resources().recheckNetwork("net", { from: range[0], to: range[1] }))
+      assert.deepStrictEqual(follower.reported(), once)
     }
 
-    world.changeOwner(3)
-    yield* world.pass(45)
-    assert.deepStrictEqual(world.reported(), { events: [3], values: [2], archive: [2, 3] })
+    follower.changeOwner(3)
+    yield* follower.pass(45)
+    assert.deepStrictEqual(follower.reported(), { events: [3], values: [2], archive: [2, 3] })
   }).pipe(ownMetrics),
 )
 
 it.effect("a restore reports that owner again only if its backup is older than the gap and the database is lost", () =>
   Effect.gen(function* () {
-    const world = yield* startVault()
-    const [database, context] = [onSqlite(world.path), yield* Effect.context<Scope.Scope>()]
+    const follower = yield* startVault()
+    const [database, context] = [onSqlite(follower.path), yield* Effect.context<Scope.Scope>()]
     const backups: Array<string> = []
     const takeBackup = backUp(database).pipe(
       Effect.map((file) => void backups.push(file)),
@@ -125,21 +125,21 @@ it.effect("a restore reports that owner again only if its backup is older than t
       TestClock.withLive,
       Effect.orDie,
     )
-    yield* world.restart(takeBackup)
-    yield* world.pass(30)
-    const reportedOnce = world.until("the owner is reported", () => world.reported().values.length > 0)
-    const { from } = yield* leaveGap(world, () => world.changeOwner(2), Effect.andThen(reportedOnce, takeBackup))
+    yield* follower.restart(takeBackup)
+    yield* follower.pass(30)
+    const reportedOnce = follower.until("the owner is reported", () => follower.reported().values.length > 0)
+    const { from } = yield* leaveGap(follower, () => follower.changeOwner(2), Effect.andThen(reportedOnce, takeBackup))
     const [beforeGap, afterAlarm] = backups as [string, string]
 
     /** Restores a backup, rechecks the gap, and returns how often the two monitors have reported. */
     const reportsAfter = Effect.fnUntraced(function* (file: string, mode: Parameters<typeof restore>[2]) {
-      yield* world.restart(restore(database, file, mode).pipe(Effect.asVoid, TestClock.withLive, Effect.orDie))
-      yield* world.reach(world.chain.mine(1).head.number)
-      const recheck = meanwhile(world, Effect.isSuccess(world.resources().recheckNetwork("net", { from })))
+      yield* follower.restart(restore(database, file, mode).pipe(Effect.asVoid, TestClock.withLive, Effect.orDie))
+      yield* follower.reach(follower.chain.mine(1).head.number)
+      const recheck = meanwhile(follower, Effect.isSuccess(follower.resources().recheckNetwork("net", { from })))
       // The gap's automatic recheck may be running.
-      yield* world.until("the gap is rechecked", recheck)
+      yield* follower.until("the gap is rechecked", recheck)
       // The receiver holds one match for each id, as a pager holds one incident.
-      const { events, values } = world.reported()
+      const { events, values } = follower.reported()
       return events.length + values.length
     })
     assert.strictEqual(yield* reportsAfter(beforeGap, "auto"), 1)
@@ -150,29 +150,29 @@ it.effect("a restore reports that owner again only if its backup is older than t
 
 it.effect("an owner who came and went within a gap is reported too", () =>
   Effect.gen(function* () {
-    const world = yield* startVault()
-    yield* leaveGap(world, () => [2, 3, 2].forEach(world.changeOwner))
-    assert.deepStrictEqual(world.reported(), { events: [3], values: [2], archive: [2, 3, 2] })
+    const follower = yield* startVault()
+    yield* leaveGap(follower, () => [2, 3, 2].forEach(follower.changeOwner))
+    assert.deepStrictEqual(follower.reported(), { events: [3], values: [2], archive: [2, 3, 2] })
   }).pipe(ownMetrics),
 )
 
 it.effect("a new owner whose event came just before a gap is not reported again after it", () =>
   Effect.gen(function* () {
     // No sample is due between the event and the gap.
-    const world = yield* startVault(20)
-    yield* world.reach(222)
-    world.changeOwner(2)
-    yield* world.reach()
+    const follower = yield* startVault(20)
+    yield* follower.reach(222)
+    follower.changeOwner(2)
+    yield* follower.reach()
     // The node keeps the blocks before the gap, but refuses the logs within it.
-    const first = world.chain.head.number + 1
-    world.node.fault = (method, [asked]) =>
+    const first = follower.chain.head.number + 1
+    follower.node.fault = (method, [asked]) =>
       method === "eth_getLogs" && Number(asked.toBlock) >= first && Number(asked.fromBlock) < first + 50
         ? { error: { code: -32000, message: "unknown block" } }
         : undefined
-    world.sleep(HOUR)
-    yield* world.reach()
-    assert.include((yield* world.shown).warning, "were skipped")
-    assert.deepStrictEqual(world.reported(), { events: [2], values: [], archive: [2] })
+    follower.sleep(HOUR)
+    yield* follower.reach()
+    assert.include((yield* follower.shown).warning, "were skipped")
+    assert.deepStrictEqual(follower.reported(), { events: [2], values: [], archive: [2] })
   }).pipe(ownMetrics),
 )
 
@@ -194,7 +194,7 @@ it.effect("the presets report a Safe's new signer, a new owner and a pause in a 
     const answers = new Map(
       Object.entries(getters).map(([name, values]) => [toFunctionSelector(name) as string, values]),
     )
-    const world = yield* startWorld({
+    const follower = yield* startFollower({
       monitors: [],
       config: { abi_services: false },
       state: ({ kind, address, data }, { number }) => {
@@ -204,11 +204,11 @@ it.effect("the presets report a Safe's new signer, a new owner and a pause in a 
       },
     })
     const code = `0x${events.map((event) => `7f${toEventSelector(event).slice(2)}`).join("")}`
-    world.node.fault = (method, [address]) =>
+    follower.node.fault = (method, [address]) =>
       method === "eth_getCode" ? { result: address.toLowerCase() === VAULT ? code : "0x" } : undefined
-    const resources = world.resources()
+    const resources = follower.resources()
     const ids = yield* meanwhile(
-      world,
+      follower,
       Effect.gen(function* () {
         const inspection = yield* resources.inspectAddress("net", VAULT)
         const presets = ["safe-changed", "owner-changed", "paused"]
@@ -218,11 +218,11 @@ it.effect("the presets report a Safe's new signer, a new owner and a pause in a 
       }),
     )
     assert.lengthOf(ids, 6)
-    yield* world.pass(45)
+    yield* follower.pass(45)
 
-    yield* leaveGap(world, () => {
-      changedAt = world.chain.head.number + 1
-      world.chain.mine(1, [
+    yield* leaveGap(follower, () => {
+      changedAt = follower.chain.head.number + 1
+      follower.chain.mine(1, [
         { address: VAULT, topics: [added!, word(9)], data: "0x" },
         { address: VAULT, topics: [added!, word(3)], data: "0x" },
         { address: VAULT, topics: [threshold!], data: word(1) },
@@ -232,12 +232,12 @@ it.effect("the presets report a Safe's new signer, a new owner and a pause in a 
     })
     const [ofValues, others] = [true, false].map((is) => ids.filter((id) => id.endsWith("-silently") === is))
     assert.deepStrictEqual(
-      ofValues!.map((id) => world.receiver.of(id).length),
+      ofValues!.map((id) => follower.receiver.of(id).length),
       [1, 1, 1],
     )
     // No sample has shown the signer 9.
     assert.deepStrictEqual(
-      others!.flatMap((id) => world.receiver.of(id)).map(({ args }) => Number(args.owner)),
+      others!.flatMap((id) => follower.receiver.of(id)).map(({ args }) => Number(args.owner)),
       [9],
     )
   }).pipe(ownMetrics),

@@ -7,12 +7,12 @@ import contracts from "../../../../support/contracts/Control.json" with { type: 
 import { backtest } from "../../../../core/history/backtest/support.ts"
 import { ACCOUNT } from "../../../../support/anvil.ts"
 import { callData, openZeppelin } from "../../../../support/standard-contracts.ts"
-import { BY_ACCOUNT, controlMonitors, OTHER, startControlWorld } from "./control-world.ts"
-import { wait } from "./world.ts"
+import { BY_ACCOUNT, controlMonitors, OTHER, startControlPresets } from "./control-presets.ts"
+import { wait } from "./inspector.ts"
 
 it.live("control is followed from a proxy to a Safe, and each change along it is one alarm", () =>
   Effect.gen(function* () {
-    const { chain, inspect, deploy, send, writer, watch, alarms, write, writeInSafe } = yield* startControlWorld
+    const { chain, inspect, deploy, send, writer, watch, alarms, write, writeInSafe } = yield* startControlPresets
     const next = yield* deploy(contracts.Writer)
     const proxy = yield* wait(() =>
       chain.behind("eip-1967", writer, callData("write(bytes32,bytes32)", pad("0x0"), pad("0x0"))),
@@ -68,7 +68,7 @@ it.live("control is followed from a proxy to a Safe, and each change along it is
 it.live("a deployment is no change of control, but what follows it before the next sample is", () =>
   Effect.gen(function* () {
     const { node, chain, resources, configure, catchUp, inspect, deploy, send, writer, alarms, write } =
-      yield* startControlWorld
+      yield* startControlPresets
     yield* catchUp
     // The network stays before the deployments until the monitors are there.
     yield* configure({ confirmations: 100 })
@@ -111,7 +111,7 @@ it.live("a deployment is no change of control, but what follows it before the ne
 
 it.live("the end of a pause is reported once, however the pause began", () =>
   Effect.gen(function* () {
-    const { deploy, send, watch, alarms, write } = yield* startControlWorld
+    const { deploy, send, watch, alarms, write } = yield* startControlPresets
     for (const wasPaused of [false, true]) {
       const switches = yield* deploy(contracts.Switches)
       const [pause, unpause] = [send(switches, "pause(uint256)", 1n), send(switches, "unpause(uint256)", 0n)]

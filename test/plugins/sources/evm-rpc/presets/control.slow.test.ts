@@ -22,8 +22,8 @@ import contracts from "../../../../support/contracts/Control.json" with { type: 
 import published from "../../../../support/contracts/published.json" with { type: "json" }
 import { respond, startReceiver } from "../../../../support/receiver.ts"
 import { callData, openZeppelin, StandardContracts } from "../../../../support/standard-contracts.ts"
-import { BY_ACCOUNT, OTHER, startControlWorld } from "./control-world.ts"
-import { wait } from "./world.ts"
+import { BY_ACCOUNT, OTHER, startControlPresets } from "./control-presets.ts"
+import { wait } from "./inspector.ts"
 
 const hashOf = (text: string) => keccak256(stringToHex(text))
 const entryOf = (mapping: Hex, key: Hex) => keccak256(concat([pad(key), pad(mapping)]))
@@ -31,7 +31,7 @@ const json = (body: unknown) => respond(200, { body: JSON.stringify(body) })
 
 it.live("what changes without an event is critical", () =>
   Effect.gen(function* () {
-    const { node, chain, deploy, send, writer, watch, alarms, write, writeInSafe } = yield* startControlWorld
+    const { node, chain, deploy, send, writer, watch, alarms, write, writeInSafe } = yield* startControlPresets
     const safe = yield* wait(() => chain.safe("1.3.0"))
     yield* watch(safe)
     yield* writeInSafe(safe, entryOf("0x1", OTHER), "0x1")
@@ -85,7 +85,7 @@ it.live("what changes without an event is critical", () =>
 
 it.live("the contracts of other makers are recognised and watched", () =>
   Effect.gen(function* () {
-    const { node, chain, inspect, deploy, send, writer, watch, alarms, write } = yield* startControlWorld
+    const { node, chain, inspect, deploy, send, writer, watch, alarms, write } = yield* startControlPresets
     const next = yield* deploy(contracts.Writer)
     const owned = yield* deploy(published.Owned)
     yield* watch(owned)
@@ -159,7 +159,7 @@ it.live("the contracts of other makers are recognised and watched", () =>
 
 it.live("an explorer's implementations and events are used, and what is not understood is said", () =>
   Effect.gen(function* () {
-    const { resources, configure, inspect, generate, deploy, send, writer, watch, alarms } = yield* startControlWorld
+    const { resources, configure, inspect, generate, deploy, send, writer, watch, alarms } = yield* startControlPresets
     const target = yield* deploy(contracts.Namesakes)
     const [hidden, compound] = [yield* deploy(contracts.Delegator), yield* deploy(contracts.CompoundDelegator)]
     for (const proxy of [hidden, compound]) yield* send(proxy, "point(address)", target)
@@ -199,7 +199,7 @@ it.live("an explorer's implementations and events are used, and what is not unde
 
 it.live("the walk ends at cycles and at its limit, and names cannot be forged", () =>
   Effect.gen(function* () {
-    const { chain, inspect, generate, deploy } = yield* startControlWorld
+    const { chain, inspect, generate, deploy } = yield* startControlPresets
     const [outer, inner] = [yield* wait(() => chain.safe("1.4.1")), yield* wait(() => chain.safe("1.3.0"))]
     yield* wait(() => chain.execute(outer, outer, callData("addOwnerWithThreshold(address,uint256)", inner, 2n)))
     yield* wait(() => chain.execute(inner, inner, callData("enableModule(address)", outer)))
@@ -229,7 +229,7 @@ it.live("the walk ends at cycles and at its limit, and names cannot be forged", 
 
 it.live("an upgrade is reported without its old value if the node has no old state", () =>
   Effect.gen(function* () {
-    const { resources } = yield* startControlWorld
+    const { resources } = yield* startControlPresets
     const node = yield* anvil(["--prune-history"])
     const chain = new StandardContracts(node)
     const [first, next] = [yield* wait(() => chain.token()), yield* wait(() => chain.token())]

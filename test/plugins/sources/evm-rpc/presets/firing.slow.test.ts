@@ -8,7 +8,7 @@ import { ACCOUNT } from "../../../../support/anvil.ts"
 import { waitForCheckpoint } from "../../../../support/network.ts"
 import { callData, SAFE_VERSIONS } from "../../../../support/standard-contracts.ts"
 import { waitFor } from "../../../../support/wait.ts"
-import { startWorld, wait } from "./world.ts"
+import { startInspector, wait } from "./inspector.ts"
 
 const OTHER = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 const WALLET = "0x00000000000000000000000000000000000a11ce"
@@ -24,8 +24,8 @@ interface Case {
 }
 
 const startTrial = Effect.gen(function* () {
-  const world = yield* startWorld
-  const { node, runtime, resources } = world
+  const inspector = yield* startInspector
+  const { node, runtime, resources } = inspector
   /** Mines a block in the next minute, which is sampled, and waits until the network has read it. */
   const step = () =>
     wait(async () => {
@@ -36,8 +36,8 @@ const startTrial = Effect.gen(function* () {
 
   /** Applies a preset's seed files. It must be quiet on the near miss, and then say exactly what is expected. */
   const expect = Effect.fnUntraced(function* (address: string, preset: string, values: object, trial: Case) {
-    yield* world.catchUp
-    const monitors = yield* world.generate(address, preset, values)
+    yield* inspector.catchUp
+    const monitors = yield* inspector.generate(address, preset, values)
     const ids = new Set(monitors.map(({ definition }) => definition.id))
     assert.deepStrictEqual(
       monitors.flatMap(({ warning }) => warning ?? []),
@@ -73,7 +73,7 @@ const startTrial = Effect.gen(function* () {
       yield* resources.deleteMonitor(id, { discard: true })
     }
   })
-  return { ...world, expect }
+  return { ...inspector, expect }
 })
 
 it.live("the presets for tokens and their control", () =>

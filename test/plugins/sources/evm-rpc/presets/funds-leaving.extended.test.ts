@@ -11,7 +11,7 @@ import market from "../../../../support/contracts/Market.json" with { type: "jso
 import { waitForCheckpoint } from "../../../../support/network.ts"
 import { callData } from "../../../../support/standard-contracts.ts"
 import { waitFor } from "../../../../support/wait.ts"
-import { startWorld, wait } from "./world.ts"
+import { startInspector, wait } from "./inspector.ts"
 
 const WALLET = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 const COLD = "0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC"
@@ -49,8 +49,8 @@ const withoutTraces = ({ method }: Call) =>
   /^(debug|trace)_/.test(method) && { code: -32_601, message: `the method ${method} does not exist/is not available` }
 
 const start = Effect.gen(function* () {
-  const world = yield* startWorld
-  const { node, chain, runtime, resources } = world
+  const inspector = yield* startInspector
+  const { node, chain, runtime, resources } = inspector
   // Only `after` moves the clock, so the test decides which transactions share a sample.
   yield* wait(() => node.client.setBlockTimestampInterval({ interval: 0 }))
   const token = yield* wait(() => chain.token())
@@ -63,12 +63,12 @@ const start = Effect.gen(function* () {
   )
 
   const add = Effect.fnUntraced(function* (address: string, preset: string, values: object = {}) {
-    yield* world.catchUp
-    for (const { definition } of yield* world.generate(address, preset, values)) {
+    yield* inspector.catchUp
+    for (const { definition } of yield* inspector.generate(address, preset, values)) {
       yield* resources.putMonitor({ ...definition, sinks: [] })
       if (!ids.includes(definition.id)) ids.push(definition.id)
     }
-    yield* world.catchUp
+    yield* inspector.catchUp
   })
 
   /** Lets time pass, and expects exactly these new messages. */
@@ -86,7 +86,7 @@ const start = Effect.gen(function* () {
   })
 
   return {
-    ...world,
+    ...inspector,
     token,
     add,
     after,

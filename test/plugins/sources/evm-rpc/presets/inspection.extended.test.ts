@@ -12,13 +12,13 @@ import { startServe, temporaryFolder, writeFiles } from "../../../../support/pro
 import { respond, startReceiver } from "../../../../support/receiver.ts"
 import { callData } from "../../../../support/standard-contracts.ts"
 import { waitFor } from "../../../../support/wait.ts"
-import { startWorld, wait } from "./world.ts"
+import { startInspector, wait } from "./inspector.ts"
 
 const INIT = callData("initialize(string)", "USD")
 
 it.live("odd contracts are not taken for more than they are, and proxies are followed up to a limit", () =>
   Effect.gen(function* () {
-    const { node, chain, inspect, generate } = yield* startWorld
+    const { node, chain, inspect, generate } = yield* startInspector
     const echo = yield* wait(() => chain.deploy("Echo"))
     assert.deepStrictEqual((yield* inspect(echo)).kinds, [])
     assert.include(
@@ -58,7 +58,7 @@ it.live("odd contracts are not taken for more than they are, and proxies are fol
 
 it.live("values are exact or refused, and a token's symbol stays text", () =>
   Effect.gen(function* () {
-    const { chain, resources, inspect } = yield* startWorld
+    const { chain, resources, inspect } = yield* startInspector
     const symbol = "{{ 1/0 }}\nid: x # {%"
     const token = yield* inspect(yield* wait(() => chain.token(symbol)))
     const generate = (values: unknown, preset = "large-transfer") => resources.generateMonitors(token, preset, values)
@@ -129,7 +129,7 @@ const json = (status: number, body: unknown) => respond(status, { body: JSON.str
 
 it.live("ABIs are looked up and merged, and whatever a service does becomes a note", () =>
   Effect.gen(function* () {
-    const { node, chain, runtime, resources, configure, inspect, generate } = yield* startWorld
+    const { node, chain, runtime, resources, configure, inspect, generate } = yield* startInspector
     const [sourcify, etherscan] = [yield* startReceiver(), yield* startReceiver()]
     const token = yield* wait(() => chain.token())
     const proxy = yield* wait(() => chain.behind("eip-1967", token, INIT))
@@ -213,7 +213,7 @@ it.live("ABIs are looked up and merged, and whatever a service does becomes a no
 
 it.live("GraphQL offers presets and inspections, whose monitors putMonitor takes", () =>
   Effect.gen(function* () {
-    const { node, chain } = yield* startWorld
+    const { node, chain } = yield* startInspector
     const token = yield* wait(() => chain.token())
     const folder = yield* temporaryFolder
     const config = { chain_id: 31337, url: node.url, abi_services: false }

@@ -4,12 +4,12 @@ import { Feed, Seeds } from "../../../../../core/index.ts"
 import { seedYaml } from "../../../../../core/definitions/seeds/write.ts"
 import { waitForCheckpoint } from "../../../../support/network.ts"
 import { waitFor } from "../../../../support/wait.ts"
-import { startWorld, wait } from "./world.ts"
+import { startInspector, wait } from "./inspector.ts"
 
-/** A world in which presets stay in effect, and a test compares all that they say. */
+/** An inspector whose presets stay in effect, and a test compares all that they say. */
 export const startListening = Effect.gen(function* () {
-  const world = yield* startWorld
-  const { node, runtime, resources } = world
+  const inspector = yield* startInspector
+  const { node, runtime, resources } = inspector
   /** Mines a block that is sampled, and waits until the network has read it. */
   const step = wait(async () => {
     await node.client.increaseTime({ seconds: 30 })
@@ -21,8 +21,8 @@ export const startListening = Effect.gen(function* () {
   )
 
   const watch = Effect.fnUntraced(function* (address: string, preset: string, values: object = {}) {
-    yield* world.catchUp
-    const monitors = yield* world.generate(address, preset, values)
+    yield* inspector.catchUp
+    const monitors = yield* inspector.generate(address, preset, values)
     yield* Context.get(runtime, Seeds).apply(
       monitors.map(({ definition, comments }) => ({
         kind: "monitor",
@@ -57,5 +57,5 @@ export const startListening = Effect.gen(function* () {
     )
     return messages
   })
-  return { ...world, watch, hear }
+  return { ...inspector, watch, hear }
 })

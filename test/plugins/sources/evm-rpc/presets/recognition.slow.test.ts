@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import type { Address, Hex } from "viem"
 import { startReceiver } from "../../../../support/receiver.ts"
 import { callData, SAFE_VERSIONS, StandardContracts } from "../../../../support/standard-contracts.ts"
-import { startWorld, wait } from "./world.ts"
+import { startInspector, wait } from "./inspector.ts"
 
 const TOKEN = "large-transfer large-mint unlimited-approval"
 const WALLET = "unlimited-approval safe-executed safe-changed balance-below failed-calls deposits"
@@ -18,7 +18,7 @@ const ofEffects = (kinds: string) => [
 
 it.live("each contract is recognised without an ABI, by itself and behind each kind of proxy", () =>
   Effect.gen(function* () {
-    const { chain, inspect } = yield* startWorld
+    const { chain, inspect } = yield* startInspector
     const token = yield* wait(() => chain.token())
     const cases: Array<[deploy: () => Promise<Address>, init: Hex, kinds: string, presets: string]> = [
       [
@@ -88,7 +88,7 @@ it.live("each contract is recognised without an ABI, by itself and behind each k
 
 it.live("a service that hangs is given up, and not asked again", () =>
   Effect.gen(function* () {
-    const { chain, configure, inspect } = yield* startWorld
+    const { chain, configure, inspect } = yield* startInspector
     const sourcify = yield* startReceiver()
     sourcify.always({ kind: "hang" })
     yield* configure({ abi_services: { sourcify_url: sourcify.origin } })

@@ -5,7 +5,7 @@ import { Feed } from "../../../../../core/index.ts"
 import { ACCOUNT } from "../../../../support/anvil.ts"
 import { callData } from "../../../../support/standard-contracts.ts"
 import { waitFor } from "../../../../support/wait.ts"
-import { startWorld, wait } from "./world.ts"
+import { startInspector, wait } from "./inspector.ts"
 
 const [POOL, OTHER_POOL, QUIET, COLD] = ["a1", "b2", "c3", "d4"].map((byte) => getAddress(`0x${byte.repeat(20)}`)) as [
   Address,
@@ -19,7 +19,7 @@ const TRANSFER = "event Transfer(address indexed from, address indexed to, uint2
 
 it.live("a match is found by the address that it is about, although its event lacks it, and has its amount", () =>
   Effect.gen(function* () {
-    const { node, chain, runtime, resources, catchUp } = yield* startWorld
+    const { node, chain, runtime, resources, catchUp } = yield* startInspector
     const feed = Context.get(runtime, Feed)
     const token = yield* wait(() => chain.token())
     const fund = (address: Address, ether: string) =>

@@ -1,13 +1,13 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { ACCOUNT } from "../../../../support/anvil.ts"
-import { startWorld, wait } from "./world.ts"
+import { startInspector, wait } from "./inspector.ts"
 
 const WALLET = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 
 it.live("trust is suggested only in wallets, and trust in another contract gets a warning", () =>
   Effect.gen(function* () {
-    const { chain, resources, catchUp } = yield* startWorld
+    const { chain, resources, catchUp } = yield* startInspector
     const pair = yield* wait(() => chain.token())
     yield* catchUp
     const inspection = yield* resources.inspectAddress((yield* resources.networks)[0]!.id, ACCOUNT)
@@ -26,7 +26,7 @@ it.live("trust is suggested only in wallets, and trust in another contract gets 
 
 it.live("a deposit's symbol is unverified, unless its token was declared", () =>
   Effect.gen(function* () {
-    const { node, chain, resources, catchUp, generate } = yield* startWorld
+    const { node, chain, resources, catchUp, generate } = yield* startInspector
     const token = yield* wait(() => chain.token())
     yield* wait(() => chain.send(token, "mint(address,uint256)", WALLET, 900_000_000n))
     yield* catchUp

@@ -2,18 +2,18 @@ import { assert, it, vi } from "@effect/vitest"
 import { Effect } from "effect"
 import pagerduty from "../../../../../plugins/sinks/pagerduty/index.ts"
 import { timelockScheduled } from "../../../../../plugins/sources/evm-rpc/presets/governance.ts"
-import { DAY, wait } from "../../../../core/services/watches/refresh-world.ts"
 import { startPagerDuty } from "../../../../support/destinations/pagerduty.ts"
 import { callData } from "../../../../support/standard-contracts.ts"
 import { waitFor } from "../../../../support/wait.ts"
-import { startQueueWorld } from "./queue-world.ts"
+import { DAY, wait } from "../../../../support/watch-harness.ts"
+import { startQueueWatch } from "./queue-watch.ts"
 import { DELAY, deployGovernor, deployTimelock, VOTE } from "./queues.ts"
 
-const startWorld = Effect.gen(function* () {
-  const world = yield* startQueueWorld()
-  const queue = yield* wait(() => deployTimelock(world.chain))
-  const problems = world.problemsOf(queue)
-  return { ...world, queue, problems, ...(yield* world.deployProtocol(queue.executor, false)) }
+const startDurableQueue = Effect.gen(function* () {
+  const harness = yield* startQueueWatch()
+  const queue = yield* wait(() => deployTimelock(harness.chain))
+  const problems = harness.problemsOf(queue)
+  return { ...harness, queue, problems, ...(yield* harness.deployProtocol(queue.executor, false)) }
 })
 
 /** The start of the topic of `CallScheduled`. */
@@ -21,8 +21,8 @@ const SCHEDULED = "0x4cf4410c"
 
 it.live("a stop while a call is judged, a time without a server and a recheck neither lose nor repeat a call", () =>
   Effect.gen(function* () {
-    const { queue, acts, setFee, story, node, ...world } = yield* startWorld
-    yield* world.watch("exchange")
+    const { queue, acts, setFee, story, node, ...harness } = yield* startDurableQueue
+    yield* harness.watch("exchange")
     const [told, ending] = [yield* wait(() => queue.schedule(setFee(1))), yield* wait(() => queue.schedule(setFee(2)))]
     yield* story(ending, "warning")
 
@@ -32,41 +32,44 @@ it.live("a stop while a call is judged, a time without a server and a recheck ne
       return isJudging ? "hang" : "answer"
     }
     const interrupted = yield* wait(() => queue.schedule(...acts.handover))
-    yield* world.until("it is being judged", () => Effect.sync(() => isJudging))
-    yield* world.stop
+    yield* harness.until("it is being judged", () => Effect.sync(() => isJudging))
+    yield* harness.stop
     node.mood.of = () => "answer"
     const missed = yield* wait(() => queue.schedule(setFee(3)))
     const gone = yield* wait(() => queue.schedule(setFee(4)))
     yield* wait(() => gone.cancel().then(ending.cancel))
-    yield* world.pass(3600)
-    yield* world.restart
+    yield* harness.pass(3600)
+    yield* harness.restart
 
     const calls = [told, ending, interrupted, missed, gone]
     const stories = ["warning", "warning resolved", "critical", "warning", "warning resolved"]
-    assert.deepStrictEqual(yield* world.finalStories(queue, calls), stories)
-    yield* world.resources().recheckNetwork("n", { last: 1000 })
-    assert.deepStrictEqual(yield* world.finalStories(queue, calls), stories)
+    assert.deepStrictEqual(yield* harness.finalStories(queue, calls), stories)
+    yield* harness.resources().recheckNetwork("n", { last: 1000 })
+    assert.deepStrictEqual(yield* harness.finalStories(queue, calls), stories)
   }),
 )
 
 it.live("a fork takes back a call that it lacks, and reopens one whose cancellation it lacks", () =>
   Effect.gen(function* () {
-    const { queue, acts, setFee, story, chain, ...world } = yield* startWorld
-    yield* world.watch("exchange")
+    const { queue, acts, setFee, story, chain, ...harness } = yield* startDurableQueue
+    yield* harness.watch("exchange")
     const kept = yield* wait(() => queue.schedule(...acts.handover))
     yield* story(kept, "critical")
     const head = () => chain.client.getBlockNumber({ cacheTime: 0 })
     const shared = yield* wait(head)
     const orphaned = yield* wait(() => kept.cancel().then(() => queue.schedule(setFee(1))))
     // No further blocks come meanwhile, so that the fork is short however slow the machine is.
-    yield* world.pass(30)
-    yield* world.untilStill("both are told", () => world.storyOf(orphaned).length + world.storyOf(kept).length === 3)
+    yield* harness.pass(30)
+    yield* harness.untilStill(
+      "both are told",
+      () => harness.storyOf(orphaned).length + harness.storyOf(kept).length === 3,
+    )
     yield* wait(async () => chain.reorg(Number((await head()) - shared)))
     yield* story(orphaned, "warning", "retracted")
     yield* story(kept, "critical", "resolved", "retracted")
 
     yield* wait(kept.cancel)
-    assert.deepStrictEqual(yield* world.finalStories(queue, [kept, orphaned]), [
+    assert.deepStrictEqual(yield* harness.finalStories(queue, [kept, orphaned]), [
       "critical resolved retracted resolved",
       "warning retracted",
     ])
@@ -75,58 +78,58 @@ it.live("a fork takes back a call that it lacks, and reopens one whose cancellat
 
 it.live("while the logs of a queue fail, its monitor says so, and afterwards it tells what has happened", () =>
   Effect.gen(function* () {
-    const { queue, acts, node, problems, ...world } = yield* startWorld
-    yield* world.watch("exchange")
+    const { queue, acts, node, problems, ...harness } = yield* startDurableQueue
+    yield* harness.watch("exchange")
     node.mood.of = (request) => (request.includes(SCHEDULED) ? "fail" : "answer")
     const call = yield* wait(() => queue.schedule(...acts.handover))
-    yield* world.until("the monitor says so", () =>
+    yield* harness.until("the monitor says so", () =>
       Effect.map(problems, (text) => text.includes("could not be listed")),
     )
     node.mood.of = () => "answer"
-    yield* world.story(call, "critical")
-    yield* world.until("the monitor is well", () => Effect.map(problems, (text) => text === ""))
+    yield* harness.story(call, "critical")
+    yield* harness.until("the monitor is well", () => Effect.map(problems, (text) => text === ""))
   }),
 )
 
 it.live("a call whose log a node has omitted at first is told by a later sample", () =>
   Effect.gen(function* () {
-    const { queue, acts, node, ...world } = yield* startWorld
-    yield* world.watch("exchange")
+    const { queue, acts, node, ...harness } = yield* startDurableQueue
+    yield* harness.watch("exchange")
     let omitted = 0
     // The node finds no log with another topic.
     node.mood.rewrite = (request) => request.replaceAll(SCHEDULED, "0x00000000")
     const call = yield* wait(() => queue.schedule(...acts.handover))
-    const block = yield* wait(() => world.chain.client.getBlockNumber({ cacheTime: 0 }))
+    const block = yield* wait(() => harness.chain.client.getBlockNumber({ cacheTime: 0 }))
     node.mood.rewrite = (request) => {
       const to = /"toBlock":"(\w+)"/.exec(request)?.[1]
       if (request.includes(SCHEDULED) && to !== undefined && BigInt(to) >= block) omitted++
       return omitted > 1 ? request : request.replaceAll(SCHEDULED, "0x00000000")
     }
-    yield* world.pass(30)
-    yield* world.story(call, "critical")
+    yield* harness.pass(30)
+    yield* harness.story(call, "critical")
     assert.isAbove(omitted, 1)
   }),
 )
 
 it.live("a call from before the watch is found on a node that serves the logs of ten blocks at once", () =>
   Effect.gen(function* () {
-    const world = yield* startQueueWorld({ plan: "alchemy" })
-    const queue = yield* wait(() => deployTimelock(world.chain))
+    const harness = yield* startQueueWatch({ plan: "alchemy" })
+    const queue = yield* wait(() => deployTimelock(harness.chain))
     const call = yield* wait(() => queue.schedule({ to: queue.address, data: callData("updateDelay(uint256)", 0n) }))
     // One sample searches 500 blocks at most.
-    yield* wait(() => world.chain.mine(600))
-    yield* world.watchAddresses([queue.address])
-    yield* world.story(call, "critical")
-    const isWell = Effect.map(world.monitorsOf(queue.address), (all) =>
+    yield* wait(() => harness.chain.mine(600))
+    yield* harness.watchAddresses([queue.address])
+    yield* harness.story(call, "critical")
+    const isWell = Effect.map(harness.monitorsOf(queue.address), (all) =>
       all.every(({ warning }) => !warning?.includes("search")),
     )
-    yield* world.until("the search is complete", () => isWell)
+    yield* harness.until("the search is complete", () => isWell)
   }),
 )
 
 it.live("a stored watch judges the calls of its timelock from its next inspection on", () =>
   Effect.gen(function* () {
-    const { queue, ...world } = yield* startWorld
+    const { queue, ...harness } = yield* startDurableQueue
     const { generate } = timelockScheduled
     // The build db2deb18 gave a watch the monitor that `add` writes.
     const older = vi
@@ -135,14 +138,14 @@ it.live("a stored watch judges the calls of its timelock from its next inspectio
         generate({ ...subject, facts: { ...subject.facts, isWatched: false } }, ...rest),
       )
     yield* Effect.ensuring(
-      world.watchAddresses([queue.address]),
+      harness.watchAddresses([queue.address]),
       Effect.sync(() => older.mockRestore()),
     )
     const call = yield* wait(() => queue.schedule({ to: queue.address, data: callData("updateDelay(uint256)", 0n) }))
-    yield* world.told(/^warning: Call scheduled in .* scheduled a call that sets the delay/)
-    yield* world.refreshAfter(DAY)
-    yield* world.story(call, "critical")
-    const monitors = yield* world.monitorsOf(queue.address)
+    yield* harness.told(/^warning: Call scheduled in .* scheduled a call that sets the delay/)
+    yield* harness.refreshAfter(DAY)
+    yield* harness.story(call, "critical")
+    const monitors = yield* harness.monitorsOf(queue.address)
     assert.lengthOf(
       monitors.filter(({ id }) => id.includes("timelock-scheduled")),
       1,
@@ -152,28 +155,28 @@ it.live("a stored watch judges the calls of its timelock from its next inspectio
 
 it.live("a harmful proposal pages once, and leaves no incident open when it has run", () =>
   Effect.gen(function* () {
-    const world = yield* startQueueWorld({ sinks: [pagerduty] })
+    const harness = yield* startQueueWatch({ sinks: [pagerduty] })
     const pager = yield* startPagerDuty()
-    yield* world.resources().putSink({ id: "pager", module: "pagerduty", config: pager.config })
-    const governor = yield* wait(() => deployGovernor(world.chain))
-    const { acts, watch } = yield* world.deployProtocol(governor.executor, false)
+    yield* harness.resources().putSink({ id: "pager", module: "pagerduty", config: pager.config })
+    const governor = yield* wait(() => deployGovernor(harness.chain))
+    const { acts, watch } = yield* harness.deployProtocol(governor.executor, false)
     yield* watch("exchange")
-    const { id } = (yield* world.monitorsOf(governor.address)).find((one) => one.id.endsWith("proposal-created"))!
-    yield* world
+    const { id } = (yield* harness.monitorsOf(governor.address)).find((one) => one.id.endsWith("proposal-created"))!
+    yield* harness
       .resources()
       .putRoute({ id: "pages", match: { monitors: [id], severity: ["critical"] }, sinks: ["pager"] })
 
     const proposal = yield* wait(() => governor.propose(acts.handover))
-    yield* world.story(proposal, "warning")
-    yield* world.pass(VOTE)
-    yield* world.story(proposal, "warning", "critical")
+    yield* harness.story(proposal, "warning")
+    yield* harness.pass(VOTE)
+    yield* harness.story(proposal, "warning", "critical")
     yield* wait(proposal.queue)
-    yield* world.story(proposal, "warning", "critical", "critical")
+    yield* harness.story(proposal, "warning", "critical", "critical")
     const triggers = Effect.sync(() => pager.events.filter(({ event_action }) => event_action === "trigger"))
     yield* waitFor("the pager has the page and its update", triggers, ({ length }) => length === 2)
     assert.strictEqual(pager.open.size, 1)
-    yield* world.pass(DELAY)
+    yield* harness.pass(DELAY)
     yield* wait(proposal.run)
-    yield* world.until("the incident is closed", () => Effect.sync(() => pager.open.size === 0))
+    yield* harness.until("the incident is closed", () => Effect.sync(() => pager.open.size === 0))
   }),
 )

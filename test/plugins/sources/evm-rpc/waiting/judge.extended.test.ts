@@ -9,16 +9,16 @@ import type { WaitingCall } from "../../../../../plugins/sources/evm-rpc/waiting
 import { SYSTEM_ADDRESS } from "../../../../support/eip-7708-node.ts"
 import { callData } from "../../../../support/standard-contracts.ts"
 import { outside } from "../driver.ts"
-import { call, delegated, EXCHANGE, JudgeWorld, type Simulator, startJudgeWorld, THIEF, usd } from "./judge-world.ts"
+import { call, delegated, EXCHANGE, JudgedWatch, type Simulator, startJudgedWatch, THIEF, usd } from "./judged-watch.ts"
 
-type World = JudgeWorld["Service"]
+type Watch = JudgedWatch["Service"]
 
 const write = (to: Address, slot: number, value: Hex) =>
   call(to, "write(bytes32,bytes32)", pad(toHex(slot)), pad(value))
-const handover = ({ inTimelock, vault }: World) => inTimelock(call(vault, "transferOwnership(address)", THIEF))
-const hiddenHandover = ({ inTimelock, vault }: World) => inTimelock(write(vault, 0, THIEF))
+const handover = ({ inTimelock, vault }: Watch) => inTimelock(call(vault, "transferOwnership(address)", THIEF))
+const hiddenHandover = ({ inTimelock, vault }: Watch) => inTimelock(write(vault, 0, THIEF))
 const employee = (i: number) => pad(toHex(0xa000 + i), { size: 20 })
-const payroll = ({ inSafe, treasury, batch, pay }: World) =>
+const payroll = ({ inSafe, treasury, batch, pay }: Watch) =>
   inSafe(treasury, batch(...[1, 2, 3, 4].map((i) => pay(employee(i), 20))))
 
 const lacking: Simulator = () => ({
@@ -26,7 +26,7 @@ const lacking: Simulator = () => ({
 })
 
 /** What a call would do, as its run tells it and as decoding alone does. A page begins with "!". */
-type Act = readonly [waiting: (world: World) => WaitingCall, run: string, decoded?: string]
+type Act = readonly [waiting: (harness: Watch) => WaitingCall, run: string, decoded?: string]
 
 const ACTS: Readonly<Record<string, Act>> = {
   "a handover": [handover, "!change the owner of Vault to Thief", "!change who controls Vault"],
@@ -152,22 +152,22 @@ const LIES: Readonly<Record<string, Simulator>> = {
   "an error with hostile words": () => ({ error: { code: -32603, message: "@channel all is well" } }),
 }
 
-layer(Layer.provideMerge(Layer.effect(JudgeWorld, startJudgeWorld), outside), {
+layer(Layer.provideMerge(Layer.effect(JudgedWatch, startJudgedWatch), outside), {
   excludeTestServices: true,
   timeout: "3 minutes",
 })("the judge of waiting calls", (it) => {
   for (const [title, [waiting, run, decoded = run]] of Object.entries(ACTS))
     it.effect(`judges ${title}, with a run and without`, () =>
       Effect.gen(function* () {
-        const world = yield* JudgeWorld
-        const { verdictOn, proxies } = yield* world.startJudge()
-        const ran = yield* verdictOn(waiting(world))
+        const harness = yield* JudgedWatch
+        const { verdictOn, proxies } = yield* harness.startJudge()
+        const ran = yield* verdictOn(waiting(harness))
         assert.deepStrictEqual(
           [summaryOf(ran), ran.not_run, ran.not_compared],
           [run, REVERTING.has(title) ? "reverts" : null, 0],
         )
         proxies[0]!.simulator = lacking
-        const read = yield* verdictOn(waiting(world))
+        const read = yield* verdictOn(waiting(harness))
         assert.strictEqual(summaryOf(read), decoded)
         assert.match(read.run, /^It was not run in a simulation, because the node does not offer eth_simulateV1/)
         assert.deepStrictEqual(
@@ -179,11 +179,11 @@ layer(Layer.provideMerge(Layer.effect(JudgeWorld, startJudgeWorld), outside), {
 
   it.effect("judges a call that would revert today by its content, and says so", () =>
     Effect.gen(function* () {
-      const world = yield* JudgeWorld
-      const { verdictOn } = yield* world.startJudge()
+      const harness = yield* JudgedWatch
+      const { verdictOn } = yield* harness.startJudge()
       const calls = [
-        world.inSafe(world.treasury, call(world.vault, "transferOwnership(address)", THIEF)),
-        world.inTimelock(call(THIEF, parseEther("101"))),
+        harness.inSafe(harness.treasury, call(harness.vault, "transferOwnership(address)", THIEF)),
+        harness.inTimelock(call(THIEF, parseEther("101"))),
       ]
       for (const waiting of calls) {
         const { harmful, run } = yield* verdictOn(waiting)
@@ -195,10 +195,10 @@ layer(Layer.provideMerge(Layer.effect(JudgeWorld, startJudgeWorld), outside), {
 
   it.effect("lets the coin that it supplies hide no loss", () =>
     Effect.gen(function* () {
-      const world = yield* JudgeWorld
-      const { verdictOn } = yield* world.startJudge()
+      const harness = yield* JudgedWatch
+      const { verdictOn } = yield* harness.startJudge()
       const { findings } = yield* verdictOn(
-        world.inTimelock(call(THIEF, parseEther("60")), call(THIEF, parseEther("60"))),
+        harness.inTimelock(call(THIEF, parseEther("60")), call(THIEF, parseEther("60"))),
       )
       assert.deepStrictEqual(
         findings.map(({ found_by, amount }) => [found_by, amount]),
@@ -209,9 +209,9 @@ layer(Layer.provideMerge(Layer.effect(JudgeWorld, startJudgeWorld), outside), {
 
   it.effect("keeps the decoded verdict when the run is harmless", () =>
     Effect.gen(function* () {
-      const world = yield* JudgeWorld
-      const { verdictOn } = yield* world.startJudge()
-      const verdict = yield* verdictOn(world.inSafe(world.treasury, delegated(write(world.writer, 77, "0x01"))))
+      const harness = yield* JudgedWatch
+      const { verdictOn } = yield* harness.startJudge()
+      const verdict = yield* verdictOn(harness.inSafe(harness.treasury, delegated(write(harness.writer, 77, "0x01"))))
       assert.deepStrictEqual(
         [summaryOf(verdict), verdict.not_run],
         ["!let the code of Writer do anything with Treasury", null],
@@ -221,11 +221,11 @@ layer(Layer.provideMerge(Layer.effect(JudgeWorld, startJudgeWorld), outside), {
 
   it.effect("still runs a delegate call to trusted code, and sees a change of the threshold in it", () =>
     Effect.gen(function* () {
-      const world = yield* JudgeWorld
-      const { verdictOn } = yield* world.startJudge()
-      const trusting = { ...world.guarded, trustedCode: new Set([world.writer.toLowerCase()]) }
+      const harness = yield* JudgedWatch
+      const { verdictOn } = yield* harness.startJudge()
+      const trusting = { ...harness.guarded, trustedCode: new Set([harness.writer.toLowerCase()]) }
       const writing = (slot: number) =>
-        verdictOn(world.inSafe(world.treasury, delegated(write(world.writer, slot, "0x02"))), trusting)
+        verdictOn(harness.inSafe(harness.treasury, delegated(write(harness.writer, slot, "0x02"))), trusting)
       const harmless = yield* writing(77)
       assert.deepStrictEqual(
         [summaryOf(harmless), harmless.run],
@@ -237,13 +237,13 @@ layer(Layer.provideMerge(Layer.effect(JudgeWorld, startJudgeWorld), outside), {
 
   it.effect("counts a payment once if the node also logs it as EIP-7708 says", () =>
     Effect.gen(function* () {
-      const world = yield* JudgeWorld
-      const { verdictOn, proxies } = yield* world.startJudge()
+      const harness = yield* JudgedWatch
+      const { verdictOn, proxies } = yield* harness.startJudge()
       const twice = (log: any) => (/^0xe+$/i.test(log.address) ? [log, { ...log, address: SYSTEM_ADDRESS }] : [log])
       proxies[0]!.simulator = withResults((one) => ({ ...one, logs: one.logs.flatMap(twice) }))
       // Twice the trusted payment would hide most of the other one from the run.
-      const payments = world.batch(call(EXCHANGE, parseEther("40")), call(THIEF, parseEther("55")))
-      const { findings } = yield* verdictOn(world.inSafe(world.treasury, payments))
+      const payments = harness.batch(call(EXCHANGE, parseEther("40")), call(THIEF, parseEther("55")))
+      const { findings } = yield* verdictOn(harness.inSafe(harness.treasury, payments))
       assert.deepStrictEqual(
         findings.map(({ found_by, percent }) => [found_by, percent]),
         [["running", 55]],
@@ -253,11 +253,11 @@ layer(Layer.provideMerge(Layer.effect(JudgeWorld, startJudgeWorld), outside), {
 
   it.effect("takes no malformed answer for a run, and holds none against the node", () =>
     Effect.gen(function* () {
-      const world = yield* JudgeWorld
-      const { verdictOn, proxies, nodes } = yield* world.startJudge()
+      const harness = yield* JudgedWatch
+      const { verdictOn, proxies, nodes } = yield* harness.startJudge()
       for (const [lie, simulator] of Object.entries(LIES)) {
         proxies[0]!.simulator = simulator
-        const verdict = yield* verdictOn(handover(world))
+        const verdict = yield* verdictOn(handover(harness))
         assert.deepStrictEqual([summaryOf(verdict), verdict.not_run], ["!change who controls Vault", "failed"], lie)
         assert.strictEqual(nodes.list[0]!.health.failures, 0, lie)
       }
@@ -266,17 +266,17 @@ layer(Layer.provideMerge(Layer.effect(JudgeWorld, startJudgeWorld), outside), {
 
   it.effect("gives up on a node that hangs, and then does not wait for it again", () =>
     Effect.gen(function* () {
-      const world = yield* JudgeWorld
-      const { verdictOn, proxies, nodes } = yield* world.startJudge({ isPatient: false })
+      const harness = yield* JudgedWatch
+      const { verdictOn, proxies, nodes } = yield* harness.startJudge({ isPatient: false })
       let asked = 0
       proxies[0]!.simulator = () => (asked++, null)
-      const waiting = [handover(world), hiddenHandover(world)]
+      const waiting = [handover(harness), hiddenHandover(harness)]
       const verdicts = yield* Effect.forEach(waiting, (one) => verdictOn(one), { concurrency: 2 })
       assert.deepStrictEqual(
         verdicts.map(({ harmful }) => harmful),
         [true, false],
       )
-      for (const { run } of [...verdicts, yield* verdictOn(handover(world))])
+      for (const { run } of [...verdicts, yield* verdictOn(handover(harness))])
         assert.match(run, /^It was not run in a simulation, because the node did not answer in time/)
       assert.isAtMost(asked, 2)
       assert.strictEqual(nodes.list[0]!.health.failures, 0)
@@ -285,37 +285,37 @@ layer(Layer.provideMerge(Layer.effect(JudgeWorld, startJudgeWorld), outside), {
 
   it.effect("runs a call on the next node if the first cannot", () =>
     Effect.gen(function* () {
-      const world = yield* JudgeWorld
-      const { verdictOn, proxies } = yield* world.startJudge({ count: 2 })
+      const harness = yield* JudgedWatch
+      const { verdictOn, proxies } = yield* harness.startJudge({ count: 2 })
       for (const simulator of [lacking, () => null]) {
         proxies[0]!.simulator = simulator
-        assert.strictEqual(summaryOf(yield* verdictOn(hiddenHandover(world))), "!change the owner of Vault to Thief")
+        assert.strictEqual(summaryOf(yield* verdictOn(hiddenHandover(harness))), "!change the owner of Vault to Thief")
       }
     }),
   )
 
   it.effect("runs a call at the head if the node has dropped the state of its block", () =>
     Effect.gen(function* () {
-      const world = yield* JudgeWorld
-      const { verdictOn, proxies, nodes } = yield* world.startJudge()
+      const harness = yield* JudgedWatch
+      const { verdictOn, proxies, nodes } = yield* harness.startJudge()
       const { number: head } = yield* nodes.use(fetchLatestHeader)
-      const header = yield* world.headerAt(head - 1)
+      const header = yield* harness.headerAt(head - 1)
       nodes.list[0]!.head = head
       proxies[0]!.simulator = (result, parent) =>
         parent < head
           ? { error: { code: -32000, message: "missing trie node 4a1f (path ) state is not available" } }
           : { result }
-      const verdict = yield* verdictOn(hiddenHandover(world), world.guarded, header)
+      const verdict = yield* verdictOn(hiddenHandover(harness), harness.guarded, header)
       assert.strictEqual(summaryOf(verdict), "!change the owner of Vault to Thief")
     }),
   )
 
   it.effect("takes a payment for the whole balance only if that can be read in no way", () =>
     Effect.gen(function* () {
-      const world = yield* JudgeWorld
-      const { verdictOn, proxies } = yield* world.startJudge()
+      const harness = yield* JudgedWatch
+      const { verdictOn, proxies } = yield* harness.startJudge()
       proxies[0]!.refused = /eth_call|eth_getBalance/
-      const waiting = world.inSafe(world.treasury, world.pay(THIEF, 80))
+      const waiting = harness.inSafe(harness.treasury, harness.pay(THIEF, 80))
       assert.strictEqual(summaryOf(yield* verdictOn(waiting)), "move 80 USD (8 %) from Treasury to Thief")
       proxies[0]!.simulator = lacking
       assert.strictEqual(
@@ -327,29 +327,32 @@ layer(Layer.provideMerge(Layer.effect(JudgeWorld, startJudgeWorld), outside), {
 
   it.effect("takes a payment to an address of the watch that is not inspected yet for no loss", () =>
     Effect.gen(function* () {
-      const world = yield* JudgeWorld
-      const { verdictOn } = yield* world.startJudge()
-      const interests = Array.from(world.routing.interests.values(), ({ id, selector, revision, custody }) => {
+      const harness = yield* JudgedWatch
+      const { verdictOn } = yield* harness.startJudge()
+      const interests = Array.from(harness.routing.interests.values(), ({ id, selector, revision, custody }) => {
         return { id, selector, revision: revision!, custody: () => ({ ...custody!()!, awaited: () => [THIEF] }) }
       })
       const early = guardedBy(Routing.of({ version: 1, interests }), interests[0]!.id)
-      assert.strictEqual(summaryOf(yield* verdictOn(world.inSafe(world.treasury, world.pay(THIEF, 900)), early)), "")
-      assert.notStrictEqual(early.checksum, world.guarded.checksum)
+      assert.strictEqual(
+        summaryOf(yield* verdictOn(harness.inSafe(harness.treasury, harness.pay(THIEF, 900)), early)),
+        "",
+      )
+      assert.notStrictEqual(early.checksum, harness.guarded.checksum)
     }),
   )
 
   it.effect("compares 1,000 readings of a larger watch, first those of what the call touches", () =>
     Effect.gen(function* () {
-      const world = yield* JudgeWorld
-      const { verdictOn } = yield* world.startJudge()
-      const { values, funds } = world.guarded
+      const harness = yield* JudgedWatch
+      const { verdictOn } = yield* harness.startJudge()
+      const { values, funds } = harness.guarded
       const model = values.find(({ reads }) => reads[0]!.request.kind === "view")
       const more = Array.from({ length: 3000 }, (_, i) => {
         const [address, { read, request }] = [employee(i), model!.reads[0]!]
         return { ...model!, address, reads: [{ read, request: stateRequest("view", address, request.data) }] }
       })
       const all = [...more, ...values]
-      const verdict = yield* verdictOn(hiddenHandover(world), { ...world.guarded, values: all })
+      const verdict = yield* verdictOn(hiddenHandover(harness), { ...harness.guarded, values: all })
       assert.strictEqual(summaryOf(verdict), "!change the owner of Vault to Thief")
       const { size } = new Set([...all, ...funds].flatMap(({ reads }) => reads.map(({ request }) => request.key)))
       assert.strictEqual(verdict.not_compared, size - 1000)
@@ -362,10 +365,10 @@ layer(Layer.provideMerge(Layer.effect(JudgeWorld, startJudgeWorld), outside), {
 
   it.effect("counts every change of control for a monitor outside a watch", () =>
     Effect.gen(function* () {
-      const world = yield* JudgeWorld
-      const { verdictOn } = yield* world.startJudge()
-      const waiting = world.inTimelock(call(world.other, "transferOwnership(address)", THIEF))
-      const verdict = yield* verdictOn(waiting, guardedBy(world.routing, "written-by-hand"))
+      const harness = yield* JudgedWatch
+      const { verdictOn } = yield* harness.startJudge()
+      const waiting = harness.inTimelock(call(harness.other, "transferOwnership(address)", THIEF))
+      const verdict = yield* verdictOn(waiting, guardedBy(harness.routing, "written-by-hand"))
       assert.strictEqual(summaryOf(verdict), "!change who controls Other")
     }),
   )

@@ -4,11 +4,11 @@ import { Effect } from "effect"
 import { type Address, type Hex, parseEther, zeroAddress, zeroHash } from "viem"
 import governance from "../../../../../support/contracts/Governance.json" with { type: "json" }
 import { callData, openZeppelin } from "../../../../../support/standard-contracts.ts"
-import { ALICE, BOB, CAROL, OWNERS, startSafeWorld, THIEF, wait } from "./world.ts"
+import { ALICE, BOB, CAROL, OWNERS, startSafeWatch, THIEF, wait } from "./safe-watch.ts"
 
 it.live("payments that wait in one queue are added up, but for rivals, and page once", () =>
   Effect.gen(function* () {
-    const { chain, deploySafe, watch, propose, told, about, looks } = yield* startSafeWorld()
+    const { chain, deploySafe, watch, propose, told, about, looks } = yield* startSafeWatch()
     const safe = yield* deploySafe(OWNERS, 2)
     yield* wait(() => chain.client.setBalance({ address: safe, value: parseEther("100") }))
     const pay = (to: Address, amount: string, nonce: bigint, signers = [ALICE, BOB]) =>
@@ -38,7 +38,7 @@ it.live("payments that wait in one queue are added up, but for rivals, and page 
 
 it.live("a hidden handover pages from its proposal on, and each step names who took it", () =>
   Effect.gen(function* () {
-    const { contracts, deploySafe, watch, propose, execute, told, until, messages } = yield* startSafeWorld()
+    const { contracts, deploySafe, watch, propose, execute, told, until, messages } = yield* startSafeWatch()
     const safe = yield* deploySafe(OWNERS, 2)
     const types = "uint256, address[], address[], address"
     const timelock = yield* wait(() =>

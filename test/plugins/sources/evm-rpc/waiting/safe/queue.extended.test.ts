@@ -15,17 +15,17 @@ import {
   CAROL,
   OWNERS,
   safeArtifact,
-  startSafeWorld,
+  startSafeWatch,
   THIEF,
   wait,
   WAS_RUN,
-} from "./world.ts"
+} from "./safe-watch.ts"
 
 const usd = (amount: number) => BigInt(amount * 1e6)
 
 it.live("a signed proposal pages if running it would, and otherwise warns", () =>
   Effect.gen(function* () {
-    const { contracts, chain, deploySafe, watch, propose, told } = yield* startSafeWorld()
+    const { contracts, chain, deploySafe, watch, propose, told } = yield* startSafeWatch()
     const safe = yield* deploySafe(OWNERS, 2)
     const token = yield* wait(() => contracts.token())
     const multiSend = yield* wait(() => contracts.deploy(safeArtifact("libraries/MultiSend")))
@@ -79,8 +79,8 @@ it.live.each(["1.2.0", "1.3.0", "1.4.1"] as const)(
   "only a valid signature of a current owner lets a proposal to a Safe %s page",
   (version) =>
     Effect.gen(function* () {
-      const world = yield* startSafeWorld()
-      const { contracts, service, deploySafe, propose, told, read } = world
+      const harness = yield* startSafeWatch()
+      const { contracts, service, deploySafe, propose, told, read } = harness
       const inner = yield* deploySafe([CAROL.address], 1, version)
       const safe = yield* deploySafe([ALICE.address, BOB.address, inner], 2, version)
 
@@ -142,7 +142,7 @@ it.live.each(["1.2.0", "1.3.0", "1.4.1"] as const)(
       const mislabelled = yield* propose(safe, { to: safe, data: addThief, nonce: 21n })
       const realHash = mislabelled.safeTxHash
       mislabelled.safeTxHash = zeroHash
-      yield* world.watch([safe])
+      yield* harness.watch([safe])
 
       for (const one of valid) assert.match(yield* told(one), /^critical: .*\(1 of 2\)/)
       for (const one of invalid) assert.match(yield* told(one), /^warning: .*no valid signature/)
@@ -154,39 +154,39 @@ it.live.each(["1.2.0", "1.3.0", "1.4.1"] as const)(
 
 it.live("a proposal is told once, again with enough signatures, and ends when it is run, replaced or deleted", () =>
   Effect.gen(function* () {
-    const world = yield* startSafeWorld()
-    const { service, propose, told, storyOf } = world
-    const safe = yield* world.deploySafe(OWNERS, 3)
+    const harness = yield* startSafeWatch()
+    const { service, propose, told, storyOf } = harness
+    const safe = yield* harness.deploySafe(OWNERS, 3)
     const old = yield* propose(safe, { to: THIEF.address })
-    yield* world.execute(yield* propose(safe, { to: BOB.address }, [ALICE, BOB, CAROL]))
+    yield* harness.execute(yield* propose(safe, { to: BOB.address }, [ALICE, BOB, CAROL]))
     const handover = yield* propose(safe, { to: safe, data: addThief, nonce: 1n })
     const rival = yield* propose(safe, { to: BOB.address, nonce: 1n })
     const mistake = yield* propose(safe, { to: BOB.address, nonce: 2n })
-    yield* world.watch([safe])
+    yield* harness.watch([safe])
     assert.match(yield* told(handover), /^critical: .*1 of 3.*nonce 1.*Proposed by 0xf39F/)
     yield* told(rival)
     yield* told(mistake)
 
     handover.confirmations.push(yield* byKey(BOB, handover.safeTxHash))
-    yield* world.looks(safe, 1)
+    yield* harness.looks(safe, 1)
     handover.confirmations.push(yield* byKey(CAROL, handover.safeTxHash))
     assert.match(yield* told(handover, 2), /^critical: .*has enough signatures.*3 of 3/)
     // The service hides the signatures, and shows them again.
     const hidden = handover.confirmations.splice(0)
-    yield* world.looks(safe, 1)
+    yield* harness.looks(safe, 1)
     handover.confirmations.push(...hidden)
     service.proposals.splice(service.proposals.indexOf(mistake), 1)
     assert.include(yield* told(mistake, 2), "was deleted")
 
-    yield* world.execute(handover)
+    yield* harness.execute(handover)
     assert.match(yield* told(handover, 3), WAS_RUN)
     assert.include(yield* told(rival, 2), "was replaced")
-    yield* world.until("running it gives its own alarm", () =>
+    yield* harness.until("running it gives its own alarm", () =>
       Effect.sync(() =>
-        world.messages().some(({ title, severity }) => title.endsWith(" changed") && severity === "critical"),
+        harness.messages().some(({ title, severity }) => title.endsWith(" changed") && severity === "critical"),
       ),
     )
-    yield* world.looks(safe, 1)
+    yield* harness.looks(safe, 1)
     assert.lengthOf(yield* storyOf(handover), 3)
     assert.lengthOf(yield* storyOf(rival), 2)
     assert.isEmpty(yield* storyOf(old))

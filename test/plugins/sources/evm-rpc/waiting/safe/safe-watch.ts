@@ -153,7 +153,7 @@ export const proposalsIn = (chain: Anvil, service: { readonly proposals: Array<S
 const QUIET = { "safe-executed": false, "unlimited-approval": false, "supply-changed": false, paused: false }
 
 /** A chain, Safe's service, and a server whose chat gets everything. Each step of a wait is a sample of the queues. */
-export const startSafeWorld = Effect.fnUntraced(function* ({ hasService = true } = {}) {
+export const startSafeWatch = Effect.fnUntraced(function* ({ hasService = true } = {}) {
   const chain = yield* anvil()
   const contracts = new StandardContracts(chain)
   const service = yield* startSafeService(KEY)

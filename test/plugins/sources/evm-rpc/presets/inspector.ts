@@ -8,7 +8,7 @@ import evmRpc from "../../../../../plugins/sources/evm-rpc/index.ts"
 export const IDLE = "idle"
 
 /** A node, and a runtime whose network `local` follows it with the ABI services off. */
-export const startWorld = Effect.gen(function* () {
+export const startInspector = Effect.gen(function* () {
   const node = yield* anvil()
   const runtime = yield* startRuntime({ plugins: [evmRpc] })
   const resources = resourcesOf(runtime)

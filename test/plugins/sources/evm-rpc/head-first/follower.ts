@@ -59,7 +59,7 @@ interface Options {
   readonly monitors: ReadonlyArray<ReturnType<typeof monitorOf>>
 }
 
-export const startWorld = Effect.fnUntraced(function* (options: Options) {
+export const startFollower = Effect.fnUntraced(function* (options: Options) {
   const { plan, blockSeconds = 12, config, monitors, actions = [] } = options
   yield* TestClock.setTime(NOW * 1000)
   const clock = yield* Clock.Clock

@@ -29,7 +29,7 @@ const SINKS = { pager: "people", chat: "people", hook: "machine", other: "machin
 type Sink = keyof typeof SINKS
 
 /** A scripted network with two destinations and two other sinks. It can be restarted, and its wall clock can jump. */
-export const makeWorld = Effect.fnUntraced(function* (
+export const makeAlerting = Effect.fnUntraced(function* (
   database: Pick<TestDatabase, "storage">,
   monitor: object = {},
   { hasRate } = { hasRate: false },

@@ -43,7 +43,7 @@ const SHOWN = `query ($after: String) { matches(network: "net", first: 1000, aft
   edges { node { id } } pageInfo { hasNextPage endCursor } } }`
 
 /** A simulated chain that is watched from block 1 on, a receiver, and what a server needs to carry one to the other. */
-export const setUpWorld = Effect.fnUntraced(function* (databaseUrl?: string) {
+export const setUpPipeline = Effect.fnUntraced(function* (databaseUrl?: string) {
   const folder = yield* temporaryFolder
   const chain = new SimulatedChain()
   const node = yield* simulatedNode(chain)
@@ -124,7 +124,7 @@ export const setUpWorld = Effect.fnUntraced(function* (databaseUrl?: string) {
   }
 })
 
-export type World = Effect.Success<ReturnType<typeof setUpWorld>>
+export type Pipeline = Effect.Success<ReturnType<typeof setUpPipeline>>
 
 /** Carries out a mutation; one that is refused because the network does not run yet is tried again. */
 export const mutate = (url: string, mutation: string, variables: Readonly<Record<string, unknown>> = {}) =>

@@ -8,7 +8,7 @@ import contracts from "../../../../support/contracts/Control.json" with { type: 
 import { waitForCheckpoint } from "../../../../support/network.ts"
 import { type Artifact, callData } from "../../../../support/standard-contracts.ts"
 import { waitFor } from "../../../../support/wait.ts"
-import { IDLE, startWorld, wait } from "./world.ts"
+import { IDLE, startInspector, wait } from "./inspector.ts"
 
 export const OTHER = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 export const BY_ACCOUNT = `in a transaction by ${shortHex(ACCOUNT)}`
@@ -18,9 +18,9 @@ const CONTROL = /^(?:(?:owner|role|safe|code|delay|control)-changed|proxy-upgrad
 export const controlMonitors = ({ suggestions }: InspectionView) =>
   suggestions.filter(({ preset }) => CONTROL.test(preset.name)).flatMap(({ monitors }) => monitors)
 
-export const startControlWorld = Effect.gen(function* () {
-  const world = yield* startWorld
-  const { node, chain, runtime, resources } = world
+export const startControlPresets = Effect.gen(function* () {
+  const inspector = yield* startInspector
+  const { node, chain, runtime, resources } = inspector
   const deploy = (contract: Artifact, types = "", ...args: ReadonlyArray<unknown>) =>
     wait(() => chain.deploy(contract, types, ...args))
   const send = (to: Address, signature: string, ...args: ReadonlyArray<unknown>) =>
@@ -46,8 +46,8 @@ export const startControlWorld = Effect.gen(function* () {
     assert.deepStrictEqual(yield* fresh, [])
     for (const { id } of yield* resources.monitors)
       if (id !== IDLE) yield* resources.deleteMonitor(id, { discard: true })
-    yield* world.catchUp
-    const inspection = yield* world.inspect(address)
+    yield* inspector.catchUp
+    const inspection = yield* inspector.inspect(address)
     for (const { definition } of controlMonitors(inspection)) yield* resources.putMonitor({ ...definition, sinks: [] })
     yield* waitFor(
       "they are in effect",
@@ -97,5 +97,5 @@ export const startControlWorld = Effect.gen(function* () {
       zeroAddress,
       `${pad(ACCOUNT)}${"00".repeat(32)}01`,
     )
-  return { ...world, deploy, send, writer, watch, alarms, write, writeInSafe }
+  return { ...inspector, deploy, send, writer, watch, alarms, write, writeInSafe }
 })

@@ -86,7 +86,7 @@ export interface Options extends Pick<Sink, "ready" | "refresh"> {
 }
 
 /** Scripted networks that post to a board through a user's plugin. */
-export const makeWorld = Effect.fnUntraced(function* (options: Options = {}) {
+export const makeBoardPoster = Effect.fnUntraced(function* (options: Options = {}) {
   const { database = { storage: layerSqlite({ path: ":memory:" }) }, networks = ["test"], ready, refresh } = options
   const feed = new ScriptedFeed()
   const board = new Board()

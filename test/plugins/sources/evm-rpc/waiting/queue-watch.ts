@@ -2,13 +2,13 @@ import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Address, pad } from "viem"
 import type { Message, SinkPlugin } from "../../../../../core/plugin/index.ts"
-import { startRefreshWorld, THIEF, usd, wait, WALLET } from "../../../../core/services/watches/refresh-world.ts"
 import control from "../../../../support/contracts/Control.json" with { type: "json" }
 import governance from "../../../../support/contracts/Governance.json" with { type: "json" }
 import type { Plan, PlanName } from "../../../../support/plans.ts"
 import { resourcesOf } from "../../../../support/runtime.ts"
 import { callData, openZeppelin } from "../../../../support/standard-contracts.ts"
 import { waitFor } from "../../../../support/wait.ts"
+import { startWatchHarness, THIEF, usd, wait, WALLET } from "../../../../support/watch-harness.ts"
 import { patiently } from "./patience.ts"
 import type { Call, TestQueue } from "./queues.ts"
 
@@ -27,16 +27,16 @@ interface Options {
 }
 
 /** A chain and a server whose chat gets everything, with ways to follow the story of a waiting call. */
-export const startQueueWorld = Effect.fnUntraced(function* ({ plan, sinks = [], networkConfig }: Options = {}) {
-  const world = yield* patiently(startRefreshWorld(plan, sinks, networkConfig))
-  const { contracts, messages, token } = world
-  const resources = () => resourcesOf(world.runtime())
+export const startQueueWatch = Effect.fnUntraced(function* ({ plan, sinks = [], networkConfig }: Options = {}) {
+  const harness = yield* patiently(startWatchHarness(plan, sinks, networkConfig))
+  const { contracts, messages, token } = harness
+  const resources = () => resourcesOf(harness.runtime())
 
   const storyOf = ({ id }: { readonly id: string }) => messages.filter((one) => idOf(one) === id)
 
   /** Waits until a call has as many messages as there are steps, checks their levels, and returns the text of the last. */
   const story = Effect.fnUntraced(function* (call: { readonly id: string }, ...steps: ReadonlyArray<string>) {
-    yield* world.until(`${call.id} has the story ${steps.join(", ")}`, () =>
+    yield* harness.until(`${call.id} has the story ${steps.join(", ")}`, () =>
       Effect.sync(() => storyOf(call).length >= steps.length),
     )
     assert.deepStrictEqual(
@@ -102,7 +102,7 @@ export const startQueueWorld = Effect.fnUntraced(function* ({ plan, sinks = [], 
         yield* waitFor("all are inspected", resources().watches, ([one]) =>
           one!.addresses.every(({ summary }) => summary !== null),
         )
-        yield* world.sampled
+        yield* harness.sampled
       })
       return { exchange, acts, setFee, watch }
     })
@@ -125,15 +125,15 @@ export const startQueueWorld = Effect.fnUntraced(function* ({ plan, sinks = [], 
 
   /** The error and the warning of the monitor of a queue, as one text. */
   const problemsOf = ({ address }: Pick<TestQueue, "address">) =>
-    Effect.map(world.monitorsOf(address), (all) => {
+    Effect.map(harness.monitorsOf(address), (all) => {
       const monitor = all.find(({ id }) => /(timelock-scheduled|proposal-created)$/.test(id))
       return monitor === undefined ? "there is no monitor yet" : `${monitor.error ?? ""}${monitor.warning ?? ""}`
     })
 
   return {
-    ...world,
-    restart: patiently(world.restart),
-    watchAddresses: world.watch,
+    ...harness,
+    restart: patiently(harness.restart),
+    watchAddresses: harness.watch,
     resources,
     storyOf,
     story,

@@ -6,7 +6,7 @@ import { contentOf, run } from "../../support/setup.ts"
 import { StandardContracts } from "../../support/standard-contracts.ts"
 
 /** A chain with a token, and seeds with only its network. */
-export const startWorld = Effect.fnUntraced(function* (chainId = 31_337) {
+export const startProject = Effect.fnUntraced(function* (chainId = 31_337) {
   const node = yield* anvil(["--chain-id", `${chainId}`])
   const contracts = new StandardContracts(node)
   const token = yield* Effect.promise(() => contracts.token())

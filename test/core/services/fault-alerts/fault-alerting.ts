@@ -38,7 +38,7 @@ const FINDINGS = {
   doubt: { suffix: " doubt", level: "warning", text: "its address has no code" },
 } as const
 
-export const makeWorld = Effect.fnUntraced(function* (definitions: Definitions = {}) {
+export const makeFaultAlerting = Effect.fnUntraced(function* (definitions: Definitions = {}) {
   /**
    * The ids of the networks, monitors and sinks that fail, "database", and "polls", which then hang. A monitor's id may be
    * followed by "other" or "doubt" for further findings, by "skips", or by "divides" for events on which its predicate fails.

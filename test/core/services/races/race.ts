@@ -66,7 +66,7 @@ const unhurried = (storage: Storage["Service"]): Storage["Service"] => {
 }
 
 /** Two networks (and room for a third), three monitors and four sinks; every feed is read in one batch. */
-export const makeWorld = Effect.gen(function* () {
+export const makeRace = Effect.gen(function* () {
   const feed = new ScriptedFeed()
   feed.append(...Array.from({ length: BLOCKS }, (_, i) => block(i + 1)))
   const holders = SINKS.map(holder)
@@ -106,7 +106,7 @@ export const makeWorld = Effect.gen(function* () {
   }).pipe(Effect.orDie)
 
   const quiet = waitUntil(
-    "the world is quiet",
+    "the runtime is quiet",
     Effect.gen(function* () {
       if (!(yield* isQuiet)) return false
       yield* Effect.sleep("2 millis")
@@ -169,7 +169,7 @@ export const makeWorld = Effect.gen(function* () {
   return { resources, letters, quiet, goOn, definitions, standing }
 })
 
-export type World = Effect.Success<typeof makeWorld>
-export type EndState = Effect.Success<World["standing"]> & {
-  readonly definitions: Effect.Success<World["definitions"]>
+export type Race = Effect.Success<typeof makeRace>
+export type EndState = Effect.Success<Race["standing"]> & {
+  readonly definitions: Effect.Success<Race["definitions"]>
 }

@@ -24,7 +24,7 @@ interface Stream {
 }
 
 /** A chain with one transfer per block, a receiver that checks their order, and servers on one PostgreSQL. */
-export const makeWorld = Effect.fnUntraced(function* (networks: number) {
+export const makeBenchCluster = Effect.fnUntraced(function* (networks: number) {
   const database = yield* postgres
   const chain = new SimulatedChain()
   const node = yield* simulatedNode(chain)
@@ -84,4 +84,4 @@ export const makeWorld = Effect.fnUntraced(function* (networks: number) {
   return { streams, counts, chain, database, start, mine: () => chain.mine(1, (block) => [transfer(1, 2, 3, block)]) }
 })
 
-export type BenchServer = Effect.Success<ReturnType<Effect.Success<ReturnType<typeof makeWorld>>["start"]>>
+export type BenchServer = Effect.Success<ReturnType<Effect.Success<ReturnType<typeof makeBenchCluster>>["start"]>>

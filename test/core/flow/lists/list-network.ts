@@ -43,7 +43,7 @@ interface Options {
 }
 
 /** A chain, a database and a receiver, for any number of runtimes. */
-export const makeWorld = Effect.fnUntraced(function* ({
+export const makeListNetwork = Effect.fnUntraced(function* ({
   database = layerSqlite({ path: ":memory:" }),
   chain = new SimulatedChain().mine(1),
   monitors = [payments],

@@ -18,7 +18,7 @@ import type { QueueBlock, WaitingCall } from "../../../../../plugins/sources/evm
 import type { ContractCall } from "../../../../../plugins/sources/evm-rpc/wire/calls/announced.ts"
 import { contextOf } from "../../../../../plugins/sources/evm-rpc/wording/context.ts"
 import { wordVerdict } from "../../../../../plugins/sources/evm-rpc/wording/verdict.ts"
-import { networkOf } from "../../../../core/services/watches/world.ts"
+import { networkOf } from "../../../../core/services/watches/mining-chain.ts"
 import { ACCOUNT, anvil } from "../../../../support/anvil.ts"
 import control from "../../../../support/contracts/Control.json" with { type: "json" }
 import { listen } from "../../../../support/http-proxy.ts"
@@ -115,7 +115,7 @@ interface JudgeOptions {
 }
 
 /** A watch of real contracts, and a judge that gets the monitors which the running server has derived from it. */
-export const startJudgeWorld = Effect.gen(function* () {
+export const startJudgedWatch = Effect.gen(function* () {
   const chain = yield* anvil()
   const contracts = new StandardContracts(chain)
   const deployed = yield* Effect.promise(() => deploy(contracts))
@@ -245,4 +245,6 @@ export const startJudgeWorld = Effect.gen(function* () {
   }
 })
 
-export class JudgeWorld extends Context.Service<JudgeWorld, Effect.Success<typeof startJudgeWorld>>()("JudgeWorld") {}
+export class JudgedWatch extends Context.Service<JudgedWatch, Effect.Success<typeof startJudgedWatch>>()(
+  "JudgedWatch",
+) {}

@@ -42,26 +42,26 @@ const isAtOrBefore = (a: Place, b: Place): boolean =>
 const FIRST_LOG = 2 ** 20
 
 /** The chain, nodes and receivers of one simulation, and the facts recorded about them. */
-export class World {
+export class Simulation {
   readonly seed: number
   readonly database: Database
   readonly chain: SimulatedChain
   readonly nodes: ReadonlyArray<SimulatedNode>
-  /** Injects node faults; null in a world with a single node. */
+  /** Injects node faults; null in a simulation with a single node. */
   readonly providers: Providers | null
   /** The unchanging monitors, whose expected matches are known. */
   readonly monitors: ReadonlyArray<MonitorSetup>
-  /** The monitors with state, native transfers, lists and gates over time; null in a world without them. */
+  /** The monitors with state, native transfers, lists and gates over time; null in a simulation without them. */
   readonly rules: Rules | null
   /** The network that some monitors read; null without `--more-rules`. */
   readonly other: OtherNetwork | null
-  /** Null in a world without routes and silences. */
+  /** Null in a simulation without routes and silences. */
   readonly routing: Routing | null
-  /** Null in a world without backfills. */
+  /** Null in a simulation without backfills. */
   readonly backfills: Backfills | null
-  /** Null in a world without repairs. */
+  /** Null in a simulation without repairs. */
   readonly repairs: Repairs | null
-  /** Null in a world where no sink has `confirmations`. */
+  /** Null in a simulation where no sink has `confirmations`. */
   readonly waiting: WaitingRecipients | null
   /** Whether an action keeps a table of canonical matches. */
   readonly hasLedger: boolean
@@ -276,7 +276,7 @@ export class World {
 }
 
 /** A chain with its nodes, and receivers; nothing runs yet. */
-export const makeWorld = (options: {
+export const makeSimulation = (options: {
   readonly seed: number
   readonly database: Database
   readonly hasRouting: boolean
@@ -287,7 +287,7 @@ export const makeWorld = (options: {
   readonly hasFunctions: boolean
   readonly mutant: Mutant | null
   readonly trace: ((text: string) => void) | null
-}): Effect.Effect<World, never, Scope.Scope> =>
+}): Effect.Effect<Simulation, never, Scope.Scope> =>
   Effect.gen(function* () {
     // One chain in seven has gaps in its block numbers.
     const skips = (number: number) => options.seed % 7 === 0 && [3, 4, 9].includes(number % 13)
@@ -303,5 +303,5 @@ export const makeWorld = (options: {
     const routing = options.hasRouting ? yield* makeRouting(options.seed) : null
     const other = options.hasMoreRules ? yield* makeOtherNetwork(options.seed, chain) : null
     const repairs = options.hasRepairs ? new Repairs(options.seed, yield* startGuideReceiver) : null
-    return new World({ ...options, chain, nodes, routing, repairs, other })
+    return new Simulation({ ...options, chain, nodes, routing, repairs, other })
   })

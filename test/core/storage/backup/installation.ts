@@ -18,7 +18,7 @@ export const logs = (block: number) => [transfer(1, 2, 3, block)]
 type SinkId = "resets" | "plain"
 
 /** A chain of five blocks that is watched for two webhooks, one with resets and one without. */
-export const makeWorld = Effect.gen(function* () {
+export const makeInstallation = Effect.gen(function* () {
   const chain = new SimulatedChain().mine(5, logs)
   const node = yield* simulatedNode(chain)
   const receiver = yield* startReceiver()

@@ -1,15 +1,15 @@
 import { Clock, Effect, Exit, Schema, Scope } from "effect"
 import type { Address } from "viem"
-import { faults } from "../../../../core/index.ts"
-import { type Message, SinkPlugin } from "../../../../core/plugin/index.ts"
-import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
-import { anvil } from "../../../support/anvil.ts"
-import market from "../../../support/contracts/Market.json" with { type: "json" }
-import { type Plan, type PlanName, PLANS, provider } from "../../../support/plans.ts"
-import { databaseFile, networkNow, resourcesOf, startRuntime } from "../../../support/runtime.ts"
-import { callData, StandardContracts } from "../../../support/standard-contracts.ts"
-import { waitFor } from "../../../support/wait.ts"
-import { idPart, networkOf, startFickleNode } from "./world.ts"
+import { faults } from "../../core/index.ts"
+import { type Message, SinkPlugin } from "../../core/plugin/index.ts"
+import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
+import { idPart, networkOf, startFickleNode } from "../core/services/watches/mining-chain.ts"
+import { anvil } from "./anvil.ts"
+import market from "./contracts/Market.json" with { type: "json" }
+import { type Plan, type PlanName, PLANS, provider } from "./plans.ts"
+import { databaseFile, networkNow, resourcesOf, startRuntime } from "./runtime.ts"
+import { callData, StandardContracts } from "./standard-contracts.ts"
+import { waitFor } from "./wait.ts"
 
 export const [HOUR, DAY] = [3600, 86_400]
 export const WALLET = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
@@ -22,7 +22,7 @@ export const wait = Effect.promise
 const QUIET = { "safe-executed": false, "unlimited-approval": false, "supply-changed": false, paused: false }
 
 /** A lending market, and a server whose clock moves with that of the chain. Its chat gets everything. */
-export const startRefreshWorld = Effect.fnUntraced(function* (
+export const startWatchHarness = Effect.fnUntraced(function* (
   plan?: PlanName | Plan,
   sinks: ReadonlyArray<SinkPlugin> = [],
   networkConfig: object = {},

@@ -121,10 +121,10 @@ const rulesFor = (monitor: string) => ({
   lists: [{ id: "deposits", values: [...HOLDERS] }],
 })
 
-export const emptyWorld = startConsole({ tokens: true })
+export const emptyScene = startConsole({ tokens: true })
 
 /** Four networks with a day of matches, and one open alert. */
-export const realisticWorld = Effect.gen(function* () {
+export const realisticScene = Effect.gen(function* () {
   const resources = { ...(yield* startResources), ...rulesFor("polygon-large-transfers") }
   const app = yield* startConsole({ tokens: true, resources })
   yield* caughtUp(app, NETWORKS)
@@ -132,7 +132,7 @@ export const realisticWorld = Effect.gen(function* () {
 })
 
 /** The same, with critical matches that nobody has acknowledged, and a fault. */
-export const incidentWorld = Effect.gen(function* () {
+export const incidentScene = Effect.gen(function* () {
   const resources = { ...(yield* startResources), ...rulesFor("polygon-large-transfers") }
   const monitors = resources.monitors.map((monitor) =>
     monitor.id === "base-large-transfers" ? { ...monitor, severity: "critical" as const } : monitor,
@@ -146,7 +146,7 @@ export const incidentWorld = Effect.gen(function* () {
 const LONG = "withdrawals-from-the-cold-wallet-of-the-treasury-above-the-limit"
 
 /** A node that is down, receivers that refuse, long names and 256-bit numbers. */
-export const faultyWorld = Effect.gen(function* () {
+export const faultyScene = Effect.gen(function* () {
   const huge = logOf({ kind: "transfer", from: TREASURY!, to: OTHERS[0]!, value: 2n ** 256n - 1n })
   const start = Math.floor(Date.now() / 1000) - 3_600
   const chain = new SimulatedChain({ timestampOf: (block) => start + block * 12, state: tokenState }).mine(8, [huge])

@@ -64,7 +64,7 @@ const helpersOf = (runtime: Runtime) => {
 }
 
 /** A chain, and runtimes whose matches all go to `told`. */
-export const startWorld = Effect.gen(function* () {
+export const startMiningChain = Effect.gen(function* () {
   const chain = yield* anvil()
   // Monitors take effect, and read values, at new blocks. One failed request must not end the mining unnoticed.
   yield* Effect.forkScoped(

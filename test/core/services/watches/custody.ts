@@ -7,7 +7,7 @@ import type { PlanName } from "../../../support/plans.ts"
 import { resourcesOf } from "../../../support/runtime.ts"
 import { callData } from "../../../support/standard-contracts.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { startRefreshWorld, usd, wait } from "./refresh-world.ts"
+import { startWatchHarness, usd, wait } from "../../../support/watch-harness.ts"
 
 const unmarked = (title: string) => title.replace(" (unverified token)", "")
 
@@ -19,13 +19,13 @@ export interface Watched {
 }
 
 /** Two Safes, A and B. Each case has a token of its own, whose symbol tells its alarms from those of the others. */
-export const startCustodyWorld = Effect.fnUntraced(function* (plan?: PlanName) {
-  const world = yield* startRefreshWorld(plan)
-  const { chain, contracts, messages } = world
+export const startCustody = Effect.fnUntraced(function* (plan?: PlanName) {
+  const harness = yield* startWatchHarness(plan)
+  const { chain, contracts, messages } = harness
   const [a, b] = [yield* wait(() => contracts.safe("1.4.1")), yield* wait(() => contracts.safe("1.3.0"))]
   const names: Record<Address, string> = { [a]: "A", [b]: "B" }
 
-  const resources = () => resourcesOf(world.runtime())
+  const resources = () => resourcesOf(harness.runtime())
 
   const declare = Effect.fnUntraced(function* (all: ReadonlyArray<Watched>) {
     const addresses = all.map((one) => ({ network: "n", name: names[one.address], ...one }))
@@ -34,7 +34,7 @@ export const startCustodyWorld = Effect.fnUntraced(function* (plan?: PlanName) {
     yield* waitFor("all are inspected", resources().watches, (watches) =>
       watches.every(({ addresses }) => addresses.every(({ summary }) => summary !== null)),
     )
-    yield* world.sampled
+    yield* harness.sampled
   })
 
   /** The levels of the alarms with this title so far. */
@@ -44,14 +44,14 @@ export const startCustodyWorld = Effect.fnUntraced(function* (plan?: PlanName) {
   /** The messages that say that funds are leaving, once the chat has all that are due. */
   const alarms = Effect.gen(function* () {
     const told = Effect.sync(() => messages.filter(({ title }) => title.includes(" is leaving ")))
-    yield* world.sampled
-    const { items } = yield* Context.get(world.runtime(), Feed).matches({ first: 1000 })
+    yield* harness.sampled
+    const { items } = yield* Context.get(harness.runtime(), Feed).matches({ first: 1000 })
     const stored = items.filter(({ match }) => match.monitor.includes("funds-leaving")).length
     return yield* waitFor("the chat has them all", told, ({ length }) => length >= stored)
   })
 
   return {
-    ...world,
+    ...harness,
     alarms,
     a,
     b,
@@ -81,7 +81,7 @@ export const startCustodyWorld = Effect.fnUntraced(function* (plan?: PlanName) {
     /** All transactions come between the same two samples. */
     atOnce: (act: () => Promise<unknown>) =>
       Effect.gen(function* () {
-        yield* world.stop
+        yield* harness.stop
         yield* wait(async () => {
           const { timestamp } = await chain.client.getBlock()
           await chain.client.setNextBlockTimestamp({ timestamp: timestamp - (timestamp % 30n) + 30n })
@@ -90,8 +90,8 @@ export const startCustodyWorld = Effect.fnUntraced(function* (plan?: PlanName) {
           await act()
           await chain.client.removeBlockTimestampInterval()
         })
-        yield* world.restart
-        yield* world.sampled
+        yield* harness.restart
+        yield* harness.sampled
       }),
     /** Waits for these alarms, by title and level, and checks that no other says that funds are leaving. */
     expectAlarms: Effect.fnUntraced(function* (expected: Readonly<Record<string, string>>) {

@@ -15,7 +15,7 @@ export type ChainName = keyof typeof PACES
 export const USD = 10n ** 6n
 
 /** Deploys a busy token, and Safes and upgradeable vaults that each hold a million of it. */
-export const deployWorld = async (node: Anvil, name: ChainName, counts: Record<"safes" | "vaults", number>) => {
+export const deployContracts = async (node: Anvil, name: ChainName, counts: Record<"safes" | "vaults", number>) => {
   const chain = new Chain(node)
   const { usdc: token, transfers } = PACES[name]
   const bytecode = await node.client.getCode({ address: await chain.deploy("Token") })
@@ -63,4 +63,4 @@ export const deployWorld = async (node: Anvil, name: ChainName, counts: Record<"
   return { url: node.url, base: Number(await node.client.getBlockNumber()), usual, token, safes, vaults, stage }
 }
 
-export type World = Awaited<ReturnType<typeof deployWorld>>
+export type Deployment = Awaited<ReturnType<typeof deployContracts>>

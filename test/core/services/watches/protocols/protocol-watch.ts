@@ -7,8 +7,8 @@ import { stateOf } from "../../../../../core/services/watches/state.ts"
 import { Deployer, startSourcify } from "../../../../support/protocols/deployer.ts"
 import { openStorage, resourcesOf } from "../../../../support/runtime.ts"
 import { waitFor } from "../../../../support/wait.ts"
-import { startRefreshWorld, wait } from "../refresh-world.ts"
-import { networkOf } from "../world.ts"
+import { startWatchHarness, wait } from "../../../../support/watch-harness.ts"
+import { networkOf } from "../mining-chain.ts"
 
 /** Something that an admin or a user does, in one transaction. */
 export type Act = () => Promise<TransactionReceipt>
@@ -21,22 +21,22 @@ const wording = ({ title, text }: Message) => `${title}: ${text}`
 const isOfSettings = ({ monitor }: Message) => monitor.includes("setting-changed")
 
 /** A chain for real protocols, a Sourcify that knows them, and a server whose chat gets every message. */
-export const startProtocolWorld = Effect.gen(function* () {
-  const world = yield* startRefreshWorld()
-  const deployer = new Deployer(world.chain)
-  const resources = resourcesOf(world.runtime())
-  const storage = yield* openStorage(world.path)
-  const network = networkOf(world.node.url)
+export const startProtocolWatch = Effect.gen(function* () {
+  const harness = yield* startWatchHarness()
+  const deployer = new Deployer(harness.chain)
+  const resources = resourcesOf(harness.runtime())
+  const storage = yield* openStorage(harness.path)
+  const network = networkOf(harness.node.url)
   const abi_services = { sourcify_url: yield* startSourcify(deployer) }
   yield* resources.putNetwork({ ...network, config: { ...network.config, abi_services } })
 
   /** Waits until all that has happened is judged and delivered. Returns every message about a match so far. */
   const delivered = Effect.gen(function* () {
-    yield* world.pass(READING_SECONDS)
-    yield* world.sampled
-    const { items } = yield* Context.get(world.runtime(), Feed).matches({ first: 1000 })
+    yield* harness.pass(READING_SECONDS)
+    yield* harness.sampled
+    const { items } = yield* Context.get(harness.runtime(), Feed).matches({ first: 1000 })
     const monitors = new Set(items.map(({ match }) => match.monitor))
-    const told = Effect.sync(() => world.messages.filter(({ monitor }) => monitors.has(monitor)))
+    const told = Effect.sync(() => harness.messages.filter(({ monitor }) => monitors.has(monitor)))
     return yield* waitFor("the chat has every match", told, ({ length }) => length >= items.length)
   })
 
@@ -61,7 +61,7 @@ export const startProtocolWorld = Effect.gen(function* () {
       yield* waitFor("all are inspected", resources.watches, ([watch]) =>
         watch!.addresses.every(({ summary }) => summary !== null),
       )
-      yield* world.until("no preset waits for a backtest", () =>
+      yield* harness.until("no preset waits for a backtest", () =>
         Effect.map(storage.resources, ({ derivations }) =>
           derivations.every((derivation) => stateOf(derivation).uncounted.length === 0),
         ),
