@@ -221,9 +221,10 @@ describe("a webhook's reason", () => {
         headers: { "x-plain": "plainvalue", "x-short": "env:SHORT" },
         signing_secrets: ["env:SIGNING"],
       })
-      assert.notMatch(reason, /SECRET|B12345|abcdef9|passw0rd|plainvalue|q7/)
+      // The reason also repeats the signature, so the short secret has a character that base64 lacks.
+      assert.notMatch(reason, /SECRET|B12345|abcdef9|passw0rd|plainvalue|q~/)
       assert.match(reason, /^HTTP 400 from http:\/\/127\.0\.0\.1:\d+: no \*\*\*/)
-    }).pipe(Effect.provide(pluginServices({ SHORT: "q7", SIGNING: "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw" }))),
+    }).pipe(Effect.provide(pluginServices({ SHORT: "q~", SIGNING: "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw" }))),
   )
 })
 
