@@ -50,6 +50,9 @@ class LongestFirst extends BaseSequencer {
   }
 }
 
+/** Vitest ignores `--sequence.shuffle.files` if the configuration names a sequencer. */
+const isShuffled = process.argv.some((argument) => argument.startsWith("--sequence.shuffle"))
+
 /** Two for each core, because many tests mostly wait. A worker and its servers take up to about 1.5 GB. */
 const WORKERS = Math.max(
   2,
@@ -162,7 +165,7 @@ export default defineConfig(({ mode }) => ({
     experimental: { viteModuleRunner: false, nodeLoader: false },
     // A large young generation saves about a tenth of the CPU time.
     execArgv: ["--conditions=blockwatcher-source", "--min-semi-space-size=32", "--max-semi-space-size=64"],
-    sequence: { sequencer: LongestFirst },
+    sequence: isShuffled ? {} : { sequencer: LongestFirst },
     // They only end a test that hangs. On a busy machine, a test can take ten times as long as usual.
     testTimeout: 300_000,
     hookTimeout: 300_000,
