@@ -6,6 +6,7 @@ import { Effect, Layer } from "effect"
 import { TestClock } from "effect/testing"
 import { type WebSocket, WebSocketServer } from "ws"
 import { Egress, type EgressPolicy, type SocketRequest } from "../../../core/plugin/egress.ts"
+import { freePort } from "../../support/free-port.ts"
 import { respond, startReceiver } from "../../support/receiver.ts"
 
 const local = Layer.fresh(Egress.layer({ loopback: true, allow: [] }))
@@ -144,8 +145,8 @@ describe("a WebSocket through Egress", () => {
       assert.strictEqual(hangs.kind, "timeout")
       assert.match(hangs.reason, /not open within 100 ms/)
 
-      const { port: left } = yield* Effect.scoped(Effect.map(startReceiver(), ({ port }) => ({ port })))
-      const gone = yield* Effect.flip(open(`ws://127.0.0.1:${left}`))
+      const closedPort = yield* Effect.promise(freePort)
+      const gone = yield* Effect.flip(open(`ws://127.0.0.1:${closedPort}`))
       assert.match(gone.reason, /connection refused/)
     }).pipe(Effect.scoped, Effect.provide(local)),
   )

@@ -7,6 +7,7 @@ import { addressFilter } from "../../../core/plugin/egress/address.ts"
 import { guardedConnector } from "../../../core/plugin/egress/dial.ts"
 import { undiciTransport } from "../../../core/plugin/egress/undici.ts"
 import { Egress, type EgressPolicy, type HttpRequest } from "../../../core/plugin/egress.ts"
+import { freePort } from "../../support/free-port.ts"
 import { respond, startReceiver } from "../../support/receiver.ts"
 
 const request = (url: string, options: Partial<HttpRequest> = {}): HttpRequest => ({
@@ -207,7 +208,7 @@ describe("Egress", () => {
 
     it.live("a closed port fails as transport, and the next request connects again", () =>
       Effect.gen(function* () {
-        const { port } = yield* Effect.scoped(startReceiver())
+        const port = yield* Effect.promise(freePort)
         const error = yield* failure(`http://127.0.0.1:${port}/`)
         assert.strictEqual(error.kind, "transport")
         assert.strictEqual(error.reason, `http://127.0.0.1:${port}: connection refused (ECONNREFUSED)`)

@@ -13,6 +13,7 @@ import {
 } from "../../../core/index.ts"
 import { runEffect, Secrets, SinkPlugin } from "../../../core/plugin/index.ts"
 import { GraphqlServer } from "../../../server/index.ts"
+import { freePort } from "../../support/free-port.ts"
 import { allTransfers, transfer } from "../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
 
@@ -96,7 +97,7 @@ describe("a runtime without Effect", () => {
       Redacted.value(token) === "mine" ? ({ name: "me", scope: "admin" } as const) : null
     const { url } = await GraphqlServer.start(own, {
       host: "127.0.0.1",
-      port: 0,
+      port: await freePort(),
       token: "secret",
       closeTimeoutMs: 1,
       authenticate,

@@ -83,7 +83,7 @@ export const makeHarness = Effect.fnUntraced(function* (postgres: PostgresClient
   const start = Effect.fnUntraced(function* (options: StartOptions = {}) {
     const { secret = SECRET, plugins = [scriptedSource(feed)], reachesReceiver = true, ...rest } = options
     const scope = yield* Scope.fork(parent)
-    let listenPort = 0
+    const listenPort = yield* Effect.promise(freePort)
     const link = yield* Scope.provide(
       makeWire(() => listenPort),
       scope,
@@ -106,7 +106,6 @@ export const makeHarness = Effect.fnUntraced(function* (postgres: PostgresClient
       monitors: networks.map((id) => ({ id, network: id, selector: { name: "Transfer" }, sinks: ["receiver"] })),
     }
     const build = Effect.gen(function* () {
-      listenPort = yield* Effect.promise(freePort)
       const layer = Blockwatcher.layer({
         storage: Layer.effect(
           Storage,
@@ -123,7 +122,6 @@ export const makeHarness = Effect.fnUntraced(function* (postgres: PostgresClient
     const registry = new Map()
     const logger = Logger.make(({ message }) => void log.push(String(message)))
     const runtime = yield* build.pipe(
-      Effect.retry({ while: ({ message }) => message.includes("EADDRINUSE") }),
       Effect.annotateLogs({ server: address }),
       Effect.provide(Logger.layer([logger], { mergeWithExisting: true })),
       Effect.provideService(Metric.MetricRegistry, registry),

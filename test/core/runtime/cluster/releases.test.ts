@@ -36,7 +36,7 @@ const startTransport = Effect.gen(function* () {
   const port = yield* Effect.promise(freePort)
   const at = { host: "127.0.0.1", port }
   return { at, ...(yield* makeTransport("self:1", at, () => Redacted.make(SECRET))) }
-}).pipe(Effect.retry({ times: 3 }))
+})
 
 const framesOf = Effect.fnUntraced(function* (socket: TLSSocket) {
   yield* Effect.addFinalizer(() => Effect.sync(() => socket.destroy()))

@@ -7,25 +7,22 @@ import { makeWire } from "./wire.ts"
 
 const SECRET = "the shared secret"
 
-const start = Effect.fnUntraced(
-  function* (secret: string) {
-    const scope = yield* Scope.fork(yield* Effect.scope)
-    const traffic: Array<Buffer> = []
-    const port = yield* Effect.promise(freePort)
-    const wire = yield* makeWire(
-      () => port,
-      (chunk) => traffic.push(chunk),
-    )
-    const address = `127.0.0.1:${wire.port}`
-    const transport = yield* Scope.provide(
-      makeTransport(address, { host: "127.0.0.1", port }, () => Redacted.make(secret)),
-      scope,
-    )
-    yield* transport.handle("echo", Effect.succeed)
-    return { ...transport, address, wire, traffic, stop: Scope.close(scope, Exit.void) }
-  },
-  (starting) => Effect.retry(starting, { times: 3 }),
-)
+const start = Effect.fnUntraced(function* (secret: string) {
+  const scope = yield* Scope.fork(yield* Effect.scope)
+  const traffic: Array<Buffer> = []
+  const port = yield* Effect.promise(freePort)
+  const wire = yield* makeWire(
+    () => port,
+    (chunk) => traffic.push(chunk),
+  )
+  const address = `127.0.0.1:${wire.port}`
+  const transport = yield* Scope.provide(
+    makeTransport(address, { host: "127.0.0.1", port }, () => Redacted.make(secret)),
+    scope,
+  )
+  yield* transport.handle("echo", Effect.succeed)
+  return { ...transport, address, wire, traffic, stop: Scope.close(scope, Exit.void) }
+})
 
 // The test clock stands still, so no timeout can fire.
 describe("a request between servers", () => {

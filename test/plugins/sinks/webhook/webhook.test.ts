@@ -3,6 +3,7 @@ import { Effect, Fiber } from "effect"
 import { Webhook } from "standardwebhooks"
 import type { DeliveryError } from "../../../../core/plugin/contract/error.ts"
 import webhook from "../../../../plugins/sinks/webhook/index.ts"
+import { freePort } from "../../../support/free-port.ts"
 import { type Answer, respond, startReceiver } from "../../../support/receiver.ts"
 import {
   aMatch,
@@ -172,7 +173,7 @@ describe("a webhook's answer", () => {
 
   it.live("a refused connection is Transient, an address outside the policy Permanent", () =>
     Effect.gen(function* () {
-      const { origin } = yield* Effect.scoped(startReceiver())
+      const origin = `http://127.0.0.1:${yield* Effect.promise(freePort)}`
       const refused = yield* failureOf({ url: `${origin}/secret` }).pipe(services)
       assert.strictEqual(tagOf(refused), "Transient")
       assert.strictEqual(refused.reason, `${origin}: connection refused (ECONNREFUSED)`)

@@ -4,6 +4,7 @@ import { startOf } from "../../../../core/model/cursor.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer, transfer721 } from "../../../../server/devnet/simulated/transfer.ts"
+import { freePort } from "../../../support/free-port.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { drive, makeSource, positions, quick, scan, transferInterests } from "./driver.ts"
 import { live } from "./live.ts"
@@ -193,12 +194,11 @@ describe("start", () => {
   live(
     "a node that is away is unavailable, not refused",
     Effect.gen(function* () {
-      const node = yield* simulatedNode(new SimulatedChain())
-      const source = yield* makeSource({ ...quick, url: node.url })
-      yield* Effect.promise(() => node.stop())
+      const host = `127.0.0.1:${yield* Effect.promise(freePort)}`
+      const source = yield* makeSource({ ...quick, url: `http://${host}` })
       const error = yield* Effect.flip(source.start)
       assert.strictEqual(error._tag, "SourceUnavailable")
-      assert.include(error.message, `127.0.0.1:${node.port}`)
+      assert.include(error.message, host)
     }),
   )
 })
