@@ -1,7 +1,7 @@
 import { mkdtempSync, rmSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
-import { Context, Effect, Exit, Layer, Scope } from "effect"
+import { Context, Effect, Exit, Layer, Random, Scope } from "effect"
 import {
   type Action,
   Blockwatcher,
@@ -11,12 +11,16 @@ import {
   type RuntimeOptions,
   Storage,
 } from "../../core/index.ts"
+import { seed } from "./seed.ts"
 
 type Options = Omit<RuntimeOptions<never, Action<any, never>>, "storage"> & { readonly path?: string }
 
+/** Builds a runtime whose jitter follows the seed of the run. */
+const buildSeeded = <A, E, R>(layer: Layer.Layer<A, E, R>) => Random.withSeed(Layer.build(layer), seed)
+
 /** Starts a runtime in the present scope, in memory unless a database file is named; closing the scope drains it. */
 export const startRuntime = Effect.fnUntraced(function* ({ path, ...options }: Options) {
-  return yield* Layer.build(Blockwatcher.layer({ storage: layerSqlite({ path: path ?? ":memory:" }), ...options }))
+  return yield* buildSeeded(Blockwatcher.layer({ storage: layerSqlite({ path: path ?? ":memory:" }), ...options }))
 })
 
 export type Runtime = Effect.Success<ReturnType<typeof startRuntime>>
@@ -45,12 +49,12 @@ export const startOver = Effect.fnUntraced(function* (
 ) {
   const storage = yield* openStorage(":memory:")
   const altered = Layer.succeed(Storage, { ...storage, ...alter(storage) })
-  return { runtime: yield* Layer.build(Blockwatcher.layer({ storage: altered, ...options })), storage }
+  return { runtime: yield* buildSeeded(Blockwatcher.layer({ storage: altered, ...options })), storage }
 })
 
 /** Starts a runtime over a database that others use too. */
 export const runOver = (storage: Storage["Service"], options: Omit<RuntimeOptions<never>, "storage">) =>
-  Layer.build(Blockwatcher.layer({ storage: Layer.succeed(Storage, storage), ...options }))
+  buildSeeded(Blockwatcher.layer({ storage: Layer.succeed(Storage, storage), ...options }))
 
 /** One of the processes that share a database: a runtime with a connection of its own. */
 export interface Process {
@@ -72,7 +76,7 @@ export const startProcess = Effect.fnUntraced(function* (
   const context = yield* Layer.build(layerSqlite({ path })).pipe(Scope.provide(scope))
   const storage = Context.get(context, Storage)
   const altered = Layer.succeed(Storage, { ...storage, ...alter(storage) })
-  const runtime = yield* Layer.build(Blockwatcher.layer({ storage: altered, ...options })).pipe(Scope.provide(scope))
+  const runtime = yield* buildSeeded(Blockwatcher.layer({ storage: altered, ...options })).pipe(Scope.provide(scope))
   const close = Scope.close(scope, Exit.void)
   return { runtime, resources: resourcesOf(runtime), storage, close } satisfies Process
 })

@@ -11,6 +11,9 @@ export const casesOf = <A>(first: ReadonlyArray<A>, further: ReadonlyArray<A>): 
 /** The seed of a run's random choices. Only the soak tries a new one each time. */
 export const seed = Number(process.env["BLOCKWATCHER_TEST_SEED"] ?? (isSoak ? Date.now() % 1_000_000 : 1))
 
+/** The options of a property test, which would otherwise draw other cases in each run. */
+export const SEEDED = { arbitrary: { seed } }
+
 /** Random choices that a seed decides; `stream` keeps those of different parts of a test apart. */
 export interface Choices {
   /** A number in [0, 1). */

@@ -10,6 +10,7 @@ import {
   type RecordType,
 } from "../../../core/model/fields.ts"
 import { matchIdDeriver, matchIdEncoder } from "../../../core/model/match-id.ts"
+import { SEEDED } from "../../support/seed.ts"
 import { decodeMatchId, normalise } from "./match-id-decoder.ts"
 import { Generator } from "./field-generator.ts"
 
@@ -189,44 +190,54 @@ describe("a match's id", () => {
     )
   })
 
-  it.prop("can be read back from what is hashed, so that no two events share it", { seed: Schema.Int }, ({ seed }) => {
-    const generator = new Generator(seed)
-    const fields = generator.record(4)
-    const names = Object.keys(fields.fields)
-    const shape: EventShape = { ...shapeOf({}, []), fields, identity: names }
-    const values = generator.fieldsOf(fields)
-    const cursor = { primary: generator.below(2 ** 40), secondary: generator.below(2 ** 31) }
-    const place = { network: generator.text(), monitor: generator.text() }
-    const read = decodeMatchId(matchIdEncoder(shape, place)(cursor, 5, values))
-    assert.deepStrictEqual(read, {
-      version: 1,
-      ...place,
-      cursor,
-      index: 5,
-      values: names.map((name) => normalise(fields.fields[name]!, values[name]!)),
-    })
-    return true
-  })
+  it.prop(
+    "can be read back from what is hashed, so that no two events share it",
+    { seed: Schema.Int },
+    ({ seed }) => {
+      const generator = new Generator(seed)
+      const fields = generator.record(4)
+      const names = Object.keys(fields.fields)
+      const shape: EventShape = { ...shapeOf({}, []), fields, identity: names }
+      const values = generator.fieldsOf(fields)
+      const cursor = { primary: generator.below(2 ** 40), secondary: generator.below(2 ** 31) }
+      const place = { network: generator.text(), monitor: generator.text() }
+      const read = decodeMatchId(matchIdEncoder(shape, place)(cursor, 5, values))
+      assert.deepStrictEqual(read, {
+        version: 1,
+        ...place,
+        cursor,
+        index: 5,
+        values: names.map((name) => normalise(fields.fields[name]!, values[name]!)),
+      })
+      return true
+    },
+    SEEDED,
+  )
 
-  it.prop("does not see fields that are no identity", { seed: Schema.Int }, ({ seed }) => {
-    const generator = new Generator(seed)
-    const enrichment = generator.record(3)
-    const shape: EventShape = {
-      ...transfer,
-      fields: { kind: "record", fields: { added: enrichment, ...transfer.fields.fields } },
-    }
-    const values = {
-      ...transferFields,
-      added: generator.fieldsOf(enrichment),
-      transaction: { hash: generator.bytes(), index: generator.below(1000) },
-      block: { number: 12, hash: `0x${"ab".repeat(32)}`, timestamp: generator.below(2 ** 40) },
-    }
-    assert.strictEqual(
-      matchIdDeriver(shape, scope)(logCursor, 0, values),
-      matchIdDeriver(transfer, scope)(logCursor, 0, transferFields),
-    )
-    return true
-  })
+  it.prop(
+    "does not see fields that are no identity",
+    { seed: Schema.Int },
+    ({ seed }) => {
+      const generator = new Generator(seed)
+      const enrichment = generator.record(3)
+      const shape: EventShape = {
+        ...transfer,
+        fields: { kind: "record", fields: { added: enrichment, ...transfer.fields.fields } },
+      }
+      const values = {
+        ...transferFields,
+        added: generator.fieldsOf(enrichment),
+        transaction: { hash: generator.bytes(), index: generator.below(1000) },
+        block: { number: 12, hash: `0x${"ab".repeat(32)}`, timestamp: generator.below(2 ** 40) },
+      }
+      assert.strictEqual(
+        matchIdDeriver(shape, scope)(logCursor, 0, values),
+        matchIdDeriver(transfer, scope)(logCursor, 0, transferFields),
+      )
+      return true
+    },
+    SEEDED,
+  )
 
   it("does not depend on the names of arguments, on how integers are declared, or on the case of hex digits", () => {
     const first = deriveArgs(

@@ -2,6 +2,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { describe } from "vitest"
 import { CheckpointTracker } from "../../../../core/flow/delivery/checkpoint-tracker.ts"
+import { SEEDED } from "../../../support/seed.ts"
 
 const at = (primary: number) => ({ primary, secondary: 0 })
 
@@ -61,5 +62,6 @@ describe("the progress tracker", () => {
           assert.strictEqual(tracker.inFlight, left.filter((n) => n > 0).length)
         }
       }),
+    SEEDED,
   )
 })

@@ -7,6 +7,7 @@ import { encodePayload } from "../../../../core/model/sink-event.ts"
 import { layerSqlite } from "../../../../core/storage/sqlite/layer.ts"
 import type { StoredFeedItem } from "../../../../core/storage/feed-item.ts"
 import { type NewMatch, type Owner, Storage } from "../../../../core/storage/storage.ts"
+import { SEEDED } from "../../../support/seed.ts"
 import { Generator } from "../../model/field-generator.ts"
 import { lease } from "../../storage/builders.ts"
 import { END, followWhile, monitors, networks, pause, type Written } from "./follow.ts"
@@ -149,7 +150,7 @@ describe("subscriptions", () => {
         )
         return true
       }),
-    { arbitrary: { runs: 20 } },
+    { arbitrary: { ...SEEDED.arbitrary, runs: 20 } },
   )
 
   it.live.prop(
@@ -164,7 +165,7 @@ describe("subscriptions", () => {
         )
         return true
       }),
-    { arbitrary: { runs: 10 } },
+    { arbitrary: { ...SEEDED.arbitrary, runs: 10 } },
   )
 
   it.live("of 200 clients cost one read of each group that is written", () => {

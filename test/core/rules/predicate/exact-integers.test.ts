@@ -1,5 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Arbitrary, Effect, Schema } from "effect"
+import { SEEDED } from "../../../support/seed.ts"
 import { eventWith, failureOf, holds, problemsOf } from "./evaluate.ts"
 
 const UINT256_MAX = 2n ** 256n - 1n
@@ -33,33 +34,41 @@ const RELATIONS: { readonly [op: string]: (a: bigint, b: bigint) => boolean } = 
 }
 
 describe("integers", () => {
-  it.effect.prop("arithmetic is exact, of fields and of literals", { a: integer, b: integer }, ({ a, b }) =>
-    Effect.sync(() => {
-      const event = eventWith({ value: a, other: b })
-      for (const [op, apply] of Object.entries(OPERATORS)) {
-        if (b === 0n && (op === "/" || op === "%")) continue
-        const expected = apply(a, b)
-        assert.isTrue(holds(`args.value ${op} args.other == ${expected}`, event), op)
-        assert.isTrue(holds(`${a} ${op} ${b} == ${expected}`), op)
-        assert.isFalse(holds(`args.value ${op} args.other == ${expected + 1n}`, event), op)
-      }
-      assert.isTrue(holds(`-args.value == ${-a}`, event))
-    }),
+  it.effect.prop(
+    "arithmetic is exact, of fields and of literals",
+    { a: integer, b: integer },
+    ({ a, b }) =>
+      Effect.sync(() => {
+        const event = eventWith({ value: a, other: b })
+        for (const [op, apply] of Object.entries(OPERATORS)) {
+          if (b === 0n && (op === "/" || op === "%")) continue
+          const expected = apply(a, b)
+          assert.isTrue(holds(`args.value ${op} args.other == ${expected}`, event), op)
+          assert.isTrue(holds(`${a} ${op} ${b} == ${expected}`), op)
+          assert.isFalse(holds(`args.value ${op} args.other == ${expected + 1n}`, event), op)
+        }
+        assert.isTrue(holds(`-args.value == ${-a}`, event))
+      }),
+    SEEDED,
   )
 
-  it.effect.prop("comparisons and `in` are exact", { a: integer, b: integer }, ({ a, b }) =>
-    Effect.sync(() => {
-      for (const other of [a, a + 1n, a - 1n, b]) {
-        const event = eventWith({ value: a, other, ids: [other] })
-        for (const [op, apply] of Object.entries(RELATIONS)) {
-          assert.strictEqual(holds(`args.value ${op} args.other`, event), apply(a, other))
-          assert.strictEqual(holds(`args.value ${op} ${other}`, event), apply(a, other))
+  it.effect.prop(
+    "comparisons and `in` are exact",
+    { a: integer, b: integer },
+    ({ a, b }) =>
+      Effect.sync(() => {
+        for (const other of [a, a + 1n, a - 1n, b]) {
+          const event = eventWith({ value: a, other, ids: [other] })
+          for (const [op, apply] of Object.entries(RELATIONS)) {
+            assert.strictEqual(holds(`args.value ${op} args.other`, event), apply(a, other))
+            assert.strictEqual(holds(`args.value ${op} ${other}`, event), apply(a, other))
+          }
+          assert.strictEqual(holds("args.value in args.ids", event), a === other)
+          assert.strictEqual(holds(`args.value in [${other}]`, event), a === other)
+          assert.strictEqual(holds(`args.ids == [${a}]`, event), a === other)
         }
-        assert.strictEqual(holds("args.value in args.ids", event), a === other)
-        assert.strictEqual(holds(`args.value in [${other}]`, event), a === other)
-        assert.strictEqual(holds(`args.ids == [${a}]`, event), a === other)
-      }
-    }),
+      }),
+    SEEDED,
   )
 
   it("numbers of the source are exact integers in arithmetic too", () => {

@@ -3,6 +3,7 @@ import { Effect, Schema } from "effect"
 import type { Fields } from "../../../../core/model/fields.ts"
 import { compileKey } from "../../../../core/rules/gates/key.ts"
 import { PredicateFailure } from "../../../../core/rules/predicate/predicate.ts"
+import { SEEDED } from "../../../support/seed.ts"
 import { ALICE, eventWith, shape } from "./evaluate.ts"
 
 const keyOf = (source: string, event: Fields = eventWith()): string => {
@@ -55,8 +56,11 @@ describe("the key by which a gate tells hits apart", () => {
     assert.notStrictEqual(keyOf("name", named(keys[0]!)), keys[0])
   })
 
-  it.effect.prop("is equal for equal strings alone", { a: Schema.String, b: Schema.String }, ({ a, b }) =>
-    Effect.sync(() => assert.strictEqual(keyOf("name", named(a)) === keyOf("name", named(b)), a === b)),
+  it.effect.prop(
+    "is equal for equal strings alone",
+    { a: Schema.String, b: Schema.String },
+    ({ a, b }) => Effect.sync(() => assert.strictEqual(keyOf("name", named(a)) === keyOf("name", named(b)), a === b)),
+    SEEDED,
   )
 
   it("is refused unless it is a string, an address, bytes, a bool or an int, with line and column", () => {

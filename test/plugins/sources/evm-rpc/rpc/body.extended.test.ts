@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import { Schema } from "effect"
 import { describe } from "vitest"
 import { parseBody } from "../../../../../plugins/sources/evm-rpc/rpc/body.ts"
-import { isSoak } from "../../../../support/seed.ts"
+import { isSoak, SEEDED } from "../../../../support/seed.ts"
 
 /** A repeatable choice of whole numbers below a bound. */
 const choices = (seed: number) => {
@@ -59,7 +59,7 @@ const expected = (bytes: Buffer): unknown => {
 }
 
 /** Each body has about half a megabyte. */
-const RUNS = { arbitrary: { runs: isSoak ? 200 : 25 } }
+const RUNS = { arbitrary: { ...SEEDED.arbitrary, runs: isSoak ? 200 : 25 } }
 
 describe("the body of an answer", () => {
   it.prop(
