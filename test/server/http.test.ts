@@ -2,7 +2,7 @@ import { once } from "node:events"
 import { readFileSync } from "node:fs"
 import { createServer, request as httpRequest } from "node:http"
 import type { AddressInfo } from "node:net"
-import { Effect, Layer, Logger, ManagedRuntime, Redacted } from "effect"
+import { Effect, Layer, Logger, ManagedRuntime, Metric, Redacted } from "effect"
 import { afterEach, assert, beforeEach, describe, it, onTestFinished } from "vitest"
 import { getIntrospectionQuery } from "graphql"
 import { Blockwatcher, DeadLetters, type Health, layerSqlite, Resources } from "../../core/index.ts"
@@ -34,6 +34,7 @@ const serve = async (token: Redacted.Redacted | null = null) => {
         }),
       ),
       Layer.provide(Logger.layer([])),
+      Layer.provideMerge(Layer.succeed(Metric.MetricRegistry, new Map())),
     ),
   )
   const { url, address } = await runtime.runPromise(Effect.service(GraphqlServer))

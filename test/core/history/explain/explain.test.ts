@@ -138,6 +138,6 @@ describe("explain", () => {
       const before = [rows(), yield* calls]
       assert.match(yield* answer(resources, "m", 3), /^HELD_BY_GATE The gate would hold it: 1 of 2 hits.*is disabled/)
       assert.deepStrictEqual([rows(), yield* calls], before)
-    }),
+    }).pipe(Effect.provideService(Metric.MetricRegistry, new Map())),
   )
 })
