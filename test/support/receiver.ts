@@ -149,7 +149,8 @@ export const startReceiver = (options: { readonly port?: number } = {}): Effect.
           return Effect.sync(stop)
         })
 
-      const server = createServer((request, response) => {
+      // If it closed idle connections, a client that had stalled could send its next request into one.
+      const server = createServer({ keepAliveTimeout: 0 }, (request, response) => {
         const chunks: Array<Buffer> = []
         const { socket } = request
         request.on("error", () => {})

@@ -8,6 +8,7 @@ import { guardedConnector } from "../../../core/plugin/egress/dial.ts"
 import { undiciTransport } from "../../../core/plugin/egress/undici.ts"
 import { Egress, type EgressPolicy, type HttpRequest } from "../../../core/plugin/egress.ts"
 import { freePort } from "../../support/free-port.ts"
+import { postponeTimeout } from "../../support/postponed-timeout.ts"
 import { respond, startReceiver } from "../../support/receiver.ts"
 
 const request = (url: string, options: Partial<HttpRequest> = {}): HttpRequest => ({
@@ -156,9 +157,10 @@ describe("Egress", () => {
       Effect.gen(function* () {
         const receiver = yield* startReceiver()
         receiver.always(answer)
-        const error = yield* failure(`${receiver.origin}/secret?key=1`, { timeoutMs: 2_000 })
+        yield* postponeTimeout(300, () => receiver.requests.length > 0)
+        const error = yield* failure(`${receiver.origin}/secret?key=1`, { timeoutMs: 300 })
         assert.strictEqual(error.kind, "timeout")
-        assert.strictEqual(error.reason, `${receiver.origin}: no complete response within 2000 ms`)
+        assert.strictEqual(error.reason, `${receiver.origin}: no complete response within 300 ms`)
         yield* receiver.waitUntilAbandoned(1)
       }).pipe(Effect.provide(local)),
     )

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber } from "effect"
-import { afterEach, vi } from "vitest"
+import { afterEach, beforeEach, vi } from "vitest"
 import { NotOwner, Storage, StorageError } from "../../../../core/index.ts"
 import { HeldLease, instant, leaseMs } from "../../../../core/flow/ownership/held-lease.ts"
 import { NetworkStatus } from "../../../../core/flow/ownership/status.ts"
@@ -8,16 +8,16 @@ import { waitUntil } from "../../../support/wait.ts"
 
 const owner = { network: "test", epoch: 1 }
 
-afterEach(() => void vi.restoreAllMocks())
+const start = { monotonic: Math.floor(performance.now()), wall: Date.now() }
 
-const clocks = { monotonic: performance.now.bind(performance), wall: Date.now }
-
-/** Lets so much time have passed since the test began, on both clocks or on one alone. */
+/** Stops the clocks, with so much time passed since the test began, on both or on one alone. */
 const passed = (ms: number, which: "both" | "monotonic" | "wall" = "both") => {
-  vi.restoreAllMocks()
-  if (which !== "wall") vi.spyOn(performance, "now").mockImplementation(() => clocks.monotonic() + ms)
-  if (which !== "monotonic") vi.spyOn(Date, "now").mockImplementation(() => clocks.wall() + ms)
+  vi.spyOn(performance, "now").mockReturnValue(start.monotonic + (which === "wall" ? 0 : ms))
+  vi.spyOn(Date, "now").mockReturnValue(start.wall + (which === "monotonic" ? 0 : ms))
 }
+
+beforeEach(() => passed(0))
+afterEach(() => void vi.restoreAllMocks())
 
 /** A storage of which `renew` alone is there. */
 const renewing = (renew: Storage["Service"]["renew"]) => ({ renew }) as Storage["Service"]
@@ -41,7 +41,7 @@ describe("a lease", () => {
       assert.isFalse(lease.covers(5_000), which)
       passed(20_000, which)
       assert.isFalse(lease.covers(0), which)
-      vi.restoreAllMocks()
+      passed(0)
     }
   })
 

@@ -1,5 +1,6 @@
 import {
   chmodSync,
+  existsSync,
   mkdirSync,
   mkdtempSync,
   readdirSync,
@@ -14,6 +15,7 @@ import { dirname, join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber } from "effect"
 import script, { ScriptsDirectory } from "../../../../plugins/sinks/script/index.ts"
+import { postponeTimeout } from "../../../support/postponed-timeout.ts"
 import { aMatch, configProblems, makeSink, matchDelivery, pluginServices } from "../sink.ts"
 
 const PATH = "/usr/local/bin:/usr/bin:/bin"
@@ -175,12 +177,17 @@ describe("a script", () => {
 
   it.live("that prints without an end is killed when its time is up, with its whole group", () =>
     Effect.gen(function* () {
+      const printed = join((yield* scriptsDirectory).root, "printed")
+      yield* postponeTimeout(300, () => existsSync(printed))
+      // The first lines are more than a pipe holds, so the sink has read some when the file appears.
       const { tag, reason, read } = yield* runShell(
-        'sleep 1000 & echo $! > child; while :; do echo "to stdout and on"; echo "to stderr and on" >&2; done',
-        { config: { timeout_ms: 1_500 } },
+        `sleep 1000 & echo $! > child
+        yes "to stderr and on" | head -n 50000 >&2; : > "${printed}"
+        while :; do echo "to stdout and on"; echo "to stderr and on" >&2; done`,
+        { config: { timeout_ms: 300 } },
       )
       assert.strictEqual(tag, "Transient")
-      assert.match(reason, /^script run\.sh: killed, it had not ended within 1500 ms: .*to stderr and on/)
+      assert.match(reason, /^script run\.sh: killed, it had not ended within 300 ms: .*to stderr and on/)
       assert.isAtMost(reason.length, 300)
       yield* gone(Number(read("child")))
     }).pipe(services()),

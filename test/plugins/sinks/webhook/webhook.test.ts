@@ -4,6 +4,7 @@ import { Webhook } from "standardwebhooks"
 import type { DeliveryError } from "../../../../core/plugin/contract/error.ts"
 import webhook from "../../../../plugins/sinks/webhook/index.ts"
 import { freePort } from "../../../support/free-port.ts"
+import { postponeTimeout } from "../../../support/postponed-timeout.ts"
 import { type Answer, respond, startReceiver } from "../../../support/receiver.ts"
 import {
   aMatch,
@@ -126,6 +127,7 @@ describe("a webhook's answer", () => {
       const receiver = yield* startReceiver()
       receiver.always(answer)
       const neverEnds = answer.kind === "hang" || answer.kind === "trickle"
+      if (neverEnds) yield* postponeTimeout(300, () => receiver.requests.length > 0)
       const outcome = yield* deliverTo({ url: receiver.origin, timeout_ms: neverEnds ? 300 : 10_000 }).pipe(
         Effect.match({ onSuccess: () => null, onFailure: tagOf }),
       )

@@ -1,9 +1,11 @@
-import { assert, describe, it } from "@effect/vitest"
-import { Effect, Exit, Logger, Schedule, Scope } from "effect"
+import { Server } from "node:net"
+import { assert, describe, it, vi } from "@effect/vitest"
+import { Effect, Exit, Logger, Scope } from "effect"
 import { createPublicClient, decodeEventLog, http } from "viem"
 import { type FaultLevel, startSimulatedDevnet } from "../../../../server/devnet/simulated/devnet.ts"
 import { TOKEN_ABI, TOKEN_ADDRESS } from "../../../../server/devnet/token.ts"
 import { LARGE } from "../../../../server/devnet/traffic.ts"
+import { tickUntil } from "../../../support/test-clock.ts"
 import { call } from "./call.ts"
 
 /** Starts a quick one; `lines` are what it logs. */
@@ -11,7 +13,7 @@ const start = Effect.fnUntraced(function* (faults: FaultLevel) {
   const lines: Array<string> = []
   const logger = Logger.layer([Logger.make(({ message }) => void lines.push(String(message)))])
   const scope = yield* Scope.make()
-  const devnet = yield* startSimulatedDevnet({ faults, seed: 1, blockMs: 5 }).pipe(
+  const devnet = yield* startSimulatedDevnet({ faults, seed: 1, blockMs: 100 }).pipe(
     Effect.provide(logger),
     Effect.provideService(Scope.Scope, scope),
   )
@@ -19,19 +21,20 @@ const start = Effect.fnUntraced(function* (faults: FaultLevel) {
 })
 
 const logged = (lines: ReadonlyArray<string>, ...wanted: ReadonlyArray<RegExp>) =>
-  Effect.suspend(() =>
-    wanted.every((one) => lines.some((line) => one.test(line))) ? Effect.void : Effect.fail(lines),
-  ).pipe(Effect.retry(Schedule.spaced("10 millis")), Effect.timeout("30 seconds"))
+  tickUntil(`it logs ${wanted.join(", ")}`, () => wanted.every((pattern) => lines.some((line) => pattern.test(line))))
 
 describe("a simulated devnet", () => {
-  it.live("moves its token, reorganises, is served by three providers, and ends with its scope", () =>
+  it.effect("moves its token, reorganises, is served by three providers, and ends with its scope", () =>
     Effect.gen(function* () {
+      const listen = vi.spyOn(Server.prototype, "listen")
       const { urls, lines, stop, chainId } = yield* start("none")
+      const servers = (listen.mock.contexts as Array<Server>).filter(({ listening }) => listening)
+      listen.mockRestore()
       assert.strictEqual(chainId, 31_337)
       yield* logged(lines, /^devnet: blocks? \d+ .*reorganised$/)
       const heads = yield* Effect.forEach(urls, (url) => Effect.promise(() => call(url, "eth_blockNumber")))
       assert.strictEqual(heads.length, 3)
-      assert.isAtMost(Number(heads[2].result) - Number(heads[0].result), 20)
+      assert.strictEqual(new Set(heads.map(({ result }) => result)).size, 1)
       const logs = yield* Effect.promise(() =>
         createPublicClient({ transport: http(urls[1]!) }).getLogs({ address: TOKEN_ADDRESS, fromBlock: 0n }),
       )
@@ -45,9 +48,16 @@ describe("a simulated devnet", () => {
       assert.isTrue(transfers.some(({ from, to }) => from === to))
       assert.isTrue(events.some(({ eventName }) => eventName === "Approval"))
       assert.notExists(lines.find((line) => line.includes("node")))
+      // Another devnet may take port 8545 as soon as it is free, so a new request would not tell.
+      assert.deepStrictEqual(
+        servers.map(({ listening }) => listening),
+        [true, true, true],
+      )
       yield* stop
-      const after = yield* Effect.promise(() => call(urls[0]!, "eth_chainId").catch(({ message }) => message))
-      assert.strictEqual(after, "fetch failed")
+      assert.deepStrictEqual(
+        servers.map(({ listening }) => listening),
+        [false, false, false],
+      )
     }),
   )
 
@@ -55,7 +65,7 @@ describe("a simulated devnet", () => {
     ["some", 2],
     ["all", 3],
   ] as const)
-    it.live(`tells what is wrong with at most ${most} of its providers, and when they are well again`, () =>
+    it.effect(`tells what is wrong with at most ${most} of its providers, and when they are well again`, () =>
       Effect.gen(function* () {
         const { lines, stop } = yield* start(faults)
         yield* logged(

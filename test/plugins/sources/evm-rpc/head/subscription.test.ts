@@ -147,9 +147,12 @@ describe.concurrent("a WebSocket that announces new blocks", () => {
       const { chain, node, driven } = yield* follow(HOUR)
       node.lag = 1
       const before = node.count("eth_getBlockByNumber")
+      // The node catches up right after its third answer. A wait for that could outlast the source's last look.
+      node.fault = () => {
+        if (node.count("eth_getBlockByNumber") >= before + 3) queueMicrotask(() => (node.lag = 0))
+        return undefined
+      }
       chain.mine(1, valued)
-      yield* waitUntil("it was looked for", () => node.count("eth_getBlockByNumber") >= before + 3)
-      node.lag = 0
       yield* waitUntil("the block is seen", () => driven.upTo === 6)
     }),
   )
