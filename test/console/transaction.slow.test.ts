@@ -3,6 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { paths } from "../../server/console/app/shell/paths.ts"
 import { THIEF } from "../../server/devnet/theft.ts"
+import { withoutMethods } from "../support/rpc-proxy.ts"
 import { assertAccessible, assertFitsPhone } from "./support/looks.ts"
 import { theftScene } from "./support/theft.ts"
 
@@ -70,9 +71,9 @@ const seeOthers = async ({ open, node, hashes }: Scene) => {
   await shows(hashes.reverted, "operate", "It reverted", '"not the owner"')
   await shows(hashes.unknown, "operate", "No node of the network knows", "No stored match")
   await shows(hashes.theft, "read", "Only its matches are shown", "Delivered")
-  node.refused = /^(debug|trace)_/
+  node.intercept = withoutMethods(/^(debug|trace)_/)
   await shows(hashes.fake, "operate", "Unverified token", '"<b>DEVD</b>"', "Coins that contracts sent are not shown")
-  node.refused = /./
+  node.intercept = withoutMethods(/./)
   await shows(hashes.theft, "operate", "This could not be read", "Delivered")
 }
 

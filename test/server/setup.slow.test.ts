@@ -1,8 +1,5 @@
 import { appendFileSync, globSync, readFileSync } from "node:fs"
-import { createServer } from "node:http"
-import type { AddressInfo } from "node:net"
 import { join } from "node:path"
-import { text as textOf } from "node:stream/consumers"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { parse } from "yaml"
@@ -15,6 +12,7 @@ import { freePort } from "../support/free-port.ts"
 import { launchNode, launchProgram, temporaryFolder, writeFiles } from "../support/process.ts"
 import { programPath } from "../support/programs.ts"
 import { respond, startReceiver } from "../support/receiver.ts"
+import { rpcProxy } from "../support/rpc-proxy.ts"
 import { BIN, contentOf, ENV, run, startProtocolChain } from "../support/setup.ts"
 
 /** Runs commands that must fail with a reason and change no file. */
@@ -61,15 +59,9 @@ const converse = Effect.fnUntraced(function* (
 
 /** A way to the node that leaves every request for logs unanswered. */
 const withoutLogs = Effect.fnUntraced(function* (url: string) {
-  const server = createServer(async (request, response) => {
-    const body = await textOf(request)
-    if (body.includes("eth_getLogs")) return
-    const answer = await fetch(url, { method: "POST", headers: { "content-type": "application/json" }, body })
-    response.end(await answer.text())
-  })
-  yield* Effect.addFinalizer(() => Effect.sync(() => server.close().closeAllConnections()))
-  yield* Effect.callback<void>((resume) => void server.listen(0, "127.0.0.1", () => resume(Effect.void)))
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
+  const proxy = yield* rpcProxy(url)
+  proxy.fateOf = (request) => (request.includes("eth_getLogs") ? "hang" : "answer")
+  return proxy.url
 })
 
 const networkAt = (url: string) => ({

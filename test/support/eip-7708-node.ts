@@ -2,13 +2,12 @@
  * A proxy that makes anvil log payments as EIP-7708 says, from a block on that a test chooses. The bundled anvil does not
  * have those rules. Logs, receipts, blooms and log indices agree with each other, as on a real node.
  */
-import { text } from "node:stream/consumers"
 import { Effect } from "effect"
 import { type Hex, pad, toHex } from "viem"
 import { bloomOf } from "../../server/devnet/simulated/bloom.ts"
 import { TRANSFER_TOPIC } from "../../server/devnet/simulated/transfer.ts"
 import type { Anvil } from "./anvil.ts"
-import { listen } from "./listen.ts"
+import { rpcProxy } from "./rpc-proxy.ts"
 
 export const SYSTEM_ADDRESS = "0xfffffffffffffffffffffffffffffffffffffffe"
 
@@ -106,20 +105,10 @@ export const startEip7708Node = Effect.fnUntraced(function* (node: Anvil) {
       return { ...result, logsBloom: bloomOfLogs(await logsOfBlock(result.hash)) }
     return result
   }
-  const answer = async (request: { readonly method: string; readonly params: ReadonlyArray<unknown> }) => {
-    const answered = await send(request)
-    if (answered.result == null) return answered
-    return { ...answered, result: await rewrite(request.method, request.params, answered.result) }
-  }
 
-  const url = yield* listen((request, response) => {
-    text(request)
-      .then(JSON.parse)
-      .then((body) => (Array.isArray(body) ? Promise.all(body.map(answer)) : answer(body)))
-      .then(
-        (answers) => response.end(JSON.stringify(answers)),
-        () => response.destroy(),
-      )
+  const { url } = yield* rpcProxy(node.url, async ({ method, params }, forward) => {
+    const answer = await forward()
+    return answer.result == null ? answer : { result: await rewrite(method, params, answer.result) }
   })
   return {
     url,

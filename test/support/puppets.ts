@@ -1,8 +1,4 @@
-/* Contracts and a node that do as a test tells them. */
-import { once } from "node:events"
-import { createServer } from "node:http"
-import type { AddressInfo } from "node:net"
-import { text } from "node:stream/consumers"
+/* Contracts that do as a test tells them. */
 import { Effect } from "effect"
 import {
   type Abi,
@@ -50,27 +46,3 @@ export const startPuppets = ({ client }: Anvil) => {
     transfer: (from: Address, to: Address, value: bigint) => [[TOPIC, pad(from), pad(to)], toHex(value, { size: 32 })],
   }
 }
-
-/** Passes requests on to a node, which then knows none of the `refused` methods. */
-export const startFilteringNode = Effect.fnUntraced(function* (target: string) {
-  const node = { url: "", refused: /^$/, rewrite: (answer: string) => answer }
-  const ask = async (request: string) => {
-    const body = request.replaceAll(/(?<="method":")\w+/g, (method) => (node.refused.test(method) ? "none" : method))
-    const response = await fetch(target, { method: "POST", body })
-    return node.rewrite(await response.text())
-  }
-  const server = createServer((request, response) => {
-    text(request)
-      .then(ask)
-      .then(
-        (answer) => response.end(answer),
-        () => response.destroy(),
-      )
-  })
-  yield* Effect.acquireRelease(
-    Effect.promise(() => once(server.listen(0, "127.0.0.1"), "listening")),
-    () => Effect.sync(() => server.close().closeAllConnections()),
-  )
-  node.url = `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-  return node
-})

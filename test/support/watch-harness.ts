@@ -3,10 +3,11 @@ import type { Address } from "viem"
 import { faults } from "../../core/index.ts"
 import { type Message, SinkPlugin } from "../../core/plugin/index.ts"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
-import { idPart, networkOf, startFickleNode } from "../core/services/watches/mining-chain.ts"
+import { idPart, networkOf } from "../core/services/watches/mining-chain.ts"
 import { anvil } from "./anvil.ts"
 import market from "./contracts/Market.json" with { type: "json" }
 import { type Plan, type PlanName, PLANS, provider } from "./plans.ts"
+import { rpcProxy } from "./rpc-proxy.ts"
 import { databaseFile, networkNow, resourcesOf, startRuntime } from "./runtime.ts"
 import { callData, StandardContracts } from "./standard-contracts.ts"
 import { waitFor } from "./wait.ts"
@@ -31,7 +32,7 @@ export const startWatchHarness = Effect.fnUntraced(function* (
   const contracts = new StandardContracts(chain)
   const limits = typeof plan === "string" ? PLANS[plan] : plan
   const limited = limits && (yield* provider({ ...limits, rate: undefined }, chain.url))
-  const node = yield* startFickleNode(limited?.url ?? chain.url)
+  const node = yield* rpcProxy(limited?.url ?? chain.url)
   const token = yield* wait(() => contracts.token())
   const lender = yield* wait(() => contracts.deploy(market.Market, "address", token))
   const { data } = yield* wait(() => chain.client.call({ to: lender, data: callData("receipt()") }))

@@ -109,7 +109,7 @@ it.live(
       yield* ask(put("Route"), { id: "all", match: {}, sinks: ["hook"] })
 
       // Whichever server is asked tells why nothing is watched.
-      node.mood.of = () => "fail"
+      node.fateOf = () => "fail"
       yield* ask(put("Watch"), watchOf(0))
       for (const { url } of servers) {
         const shown = Effect.promise(() => graphqlData(url, STATE))
@@ -119,7 +119,7 @@ it.live(
       }
 
       const failing = choices(60)
-      node.mood.of = () => (failing.chance(0.05) ? "fail" : "answer")
+      node.fateOf = () => (failing.chance(0.05) ? "fail" : "answer")
       yield* waitFor("the first monitors are derived", state, ({ monitors }) => monitors.length > 0)
       yield* killOwner
       const alarm = `n-${idPart(own)}-owner-changed`
@@ -143,7 +143,7 @@ it.live(
         yield* killOwner
       }
 
-      node.mood.of = () => "answer"
+      node.fateOf = () => "answer"
       const isCalm = ({ monitors }: any) => canonicalJson(revisionsOf(monitors)) === canonicalJson(calm)
       const last = yield* waitFor(`the monitors are ${calm.join(", ")}`, state, isCalm)
       const derived = last.watch.addresses.flatMap(({ monitors }: any) => monitors) as ReadonlyArray<Shown>

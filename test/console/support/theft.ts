@@ -7,8 +7,9 @@ import { deployToken, TOKEN_ADDRESS } from "../../../server/devnet/token.ts"
 import { makeWallet } from "../../../server/devnet/wallet.ts"
 import { ACCOUNT, anvil } from "../../support/anvil.ts"
 import { waitForCheckpoint } from "../../support/network.ts"
-import { startFilteringNode, startPuppets } from "../../support/puppets.ts"
+import { startPuppets } from "../../support/puppets.ts"
 import { respond, startReceiver } from "../../support/receiver.ts"
+import { rpcProxy } from "../../support/rpc-proxy.ts"
 import { resourcesOf } from "../../support/runtime.ts"
 import { waitFor } from "../../support/wait.ts"
 import { startConsole } from "./start.ts"
@@ -21,7 +22,7 @@ export const theftScene = Effect.gen(function* () {
   const { client } = chain
   yield* deployToken(makeWallet(chain.url), ACCOUNT, [ACCOUNT])
   yield* deployReserve(makeWallet(chain.url), ACCOUNT)
-  const [node, slack] = [yield* startFilteringNode(chain.url), yield* startReceiver()]
+  const [node, slack] = [yield* rpcProxy(chain.url), yield* startReceiver()]
   slack.always(respond(200, { body: "ok" }))
   const config = { url: node.url, chain_id: 31337, confirmations: 0, start: 4, poll_interval_ms: 200 }
   const names = { [TOKEN_ADDRESS]: "Devnet Dollar", [RESERVE_ADDRESS]: "Reserve" }

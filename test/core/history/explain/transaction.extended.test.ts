@@ -20,8 +20,9 @@ import { TRANSFER } from "../../../../server/devnet/simulated/transfer.ts"
 import { ACCOUNT, anvil } from "../../../support/anvil.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { respond, startReceiver } from "../../../support/receiver.ts"
+import { rpcProxy, withoutMethods } from "../../../support/rpc-proxy.ts"
 import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
-import { startFilteringNode, startPuppets } from "../../../support/puppets.ts"
+import { startPuppets } from "../../../support/puppets.ts"
 
 const BOB = getAddress(`0x${"b0".repeat(20)}`)
 const ETHER = 10n ** 18n
@@ -49,7 +50,7 @@ it.live(
       ]
       const sourcify = yield* startReceiver()
       sourcify.always(respond(200, { body: JSON.stringify({ abi: VERIFIED }) }))
-      const limited = yield* startFilteringNode(node.url)
+      const limited = yield* rpcProxy(node.url)
       const names = { [ACCOUNT]: "Ann", [BOB]: "Bob", [real]: "USDC", [weth]: "WETH" }
       const network = (id: string, url: string) => ({
         id,
@@ -157,9 +158,9 @@ it.live(
       const unwrapped = yield* report(act(weth, "pay", [BOB, ETHER]))
       assert.sameMembers(lines(unwrapped), ["WETH -1 ETH", "Bob 1 ETH", "Bob -1 WETH"])
       assert.deepEqual(unwrapped.calls[0]!.arguments[0], { name: "who", value: `Bob (${BOB})` })
-      limited.refused = /^debug_/
+      limited.intercept = withoutMethods(/^debug_/)
       assert.deepEqual((yield* resources.transaction("limited", unwrapped.hash)).changes, unwrapped.changes)
-      limited.refused = /^(debug|trace)_/
+      limited.intercept = withoutMethods(/^(debug|trace)_/)
       const untraced = yield* resources.transaction("limited", unwrapped.hash)
       assert.deepEqual(lines(untraced), ["Bob -1 WETH"])
       assert.include(untraced.gaps[0], "Coins that contracts sent are not shown")
@@ -205,7 +206,8 @@ it.live(
       )
 
       // In no block.
-      limited.rewrite = (answer) => answer.replaceAll(/"blockHash":"\w+"/g, `"blockHash":"${word(1n)}"`)
+      limited.intercept = async (_, forward) =>
+        JSON.parse(JSON.stringify(await forward()).replaceAll(/"blockHash":"\w+"/g, `"blockHash":"${word(1n)}"`))
       assert.deepInclude(yield* resources.transaction("limited", paid.hash), {
         status: "ORPHANED",
         changes: [],
@@ -219,7 +221,7 @@ it.live(
       assert.strictEqual((yield* resources.transaction("net", word(7n))).status, "UNKNOWN")
       assert.include((yield* Effect.flip(resources.transaction("net", "0x12"))).message, "64 hex digits")
       assert.strictEqual((yield* Effect.flip(resources.transaction("nett", paid.hash)))._tag, "NotFound")
-      limited.refused = /getTransaction/
+      limited.intercept = withoutMethods(/getTransaction/)
       assert.strictEqual((yield* Effect.flip(resources.transaction("limited", paid.hash)))._tag, "SourceUnavailable")
     }),
   120_000,

@@ -43,13 +43,13 @@ describe("a watch in the place of monitors' files", () => {
       yield* waitUntil("it fires", () => told.length > 0)
       const before = yield* monitor(funds.id)
 
-      node.mood.of = (request) => (isInspection(request) ? "fail" : "answer")
+      node.fateOf = (request) => (isInspection(request) ? "fail" : "answer")
       const prune = resources.applySeeds([...base, watchFile({ "funds-leaving": values })], { prune: true })
       const { warnings } = yield* prune
       assert.sameMembers([...(yield* monitors).keys()], [funds.id, code.id, "n-unwanted"])
       assert.match(warnings.join(), /a watch may take them over.*n-unwanted/)
 
-      node.mood.of = () => "answer"
+      node.fateOf = () => "answer"
       const after = yield* monitor(funds.id, isDerived)
       assert.deepStrictEqual([after.revision, after.effectiveFrom], [before.revision, before.effectiveFrom])
       // A folder undoes the edits of the API.

@@ -34,12 +34,12 @@ const startLateWatch = Effect.gen(function* () {
     put,
     add: (...addresses: ReadonlyArray<Address>) =>
       Effect.suspend(() => {
-        node.mood.of = (request) => (isInspection(request) ? "fail" : "answer")
+        node.fateOf = (request) => (isInspection(request) ? "fail" : "answer")
         return put(addresses)
       }),
     inspect: Effect.andThen(
       wait(() => chain.mine(3)),
-      Effect.sync(() => void (node.mood.of = () => "answer")),
+      Effect.sync(() => void (node.fateOf = () => "answer")),
     ),
     steal: (amount: number) =>
       wait(() => contracts.execute(safe, token, callData("transfer(address,uint256)", THIEF, usd(amount)))),
@@ -117,7 +117,7 @@ describe("coverage begins when a watch is stored", () => {
       yield* harness.giveAway(safe)
       yield* wait(() => contracts.send(newer, "transferOwnership(address)", safe))
       const isOfOlder = (request: string) => request.toLowerCase().includes(owned.slice(2).toLowerCase())
-      node.mood.of = (request) => (isInspection(request) && isOfOlder(request) ? "fail" : "answer")
+      node.fateOf = (request) => (isInspection(request) && isOfOlder(request) ? "fail" : "answer")
       yield* harness.put([owned])
       yield* wait(() => contracts.execute(safe, safe, callData("addOwnerWithThreshold(address,uint256)", THIEF, 1n)))
       yield* harness.pass(30)
@@ -135,7 +135,7 @@ describe("coverage begins when a watch is stored", () => {
       yield* wait(() => contracts.execute(safe, token, callData("transfer(address,uint256)", other, usd(900))))
       yield* harness.pass(30)
       const isOfOther = (request: string) => request.toLowerCase().includes(other.slice(2).toLowerCase())
-      node.mood.of = (request) => (isInspection(request) && isOfOther(request) ? "fail" : "answer")
+      node.fateOf = (request) => (isInspection(request) && isOfOther(request) ? "fail" : "answer")
       const balanceOfOther = callData("balanceOf(address)", other).slice(2).toLowerCase()
       const isJudged = () => node.asked.some((one) => one.includes(balanceOfOther)) || harness.pages().length > 0
       yield* harness.until("the sender judges the move", () => Effect.sync(isJudged))
@@ -176,7 +176,7 @@ describe("coverage begins when a watch is stored", () => {
       yield* harness.steal(300)
       yield* harness.pass(30)
       const isOfOther = (request: string) => request.toLowerCase().includes(other.slice(2).toLowerCase())
-      node.mood.of = (request) => (isInspection(request) && isOfOther(request) ? "fail" : "answer")
+      node.fateOf = (request) => (isInspection(request) && isOfOther(request) ? "fail" : "answer")
       const balanceOfOther = callData("balanceOf(address)", other).slice(2).toLowerCase()
       const isWaiting = () => node.asked.some((one) => one.includes(balanceOfOther))
       yield* harness.until("a past sample waits for the receiver", () => Effect.sync(isWaiting))
@@ -202,7 +202,7 @@ describe("coverage begins when a watch is stored", () => {
       yield* Effect.all([harness.pass(70), harness.pass(70)])
       const release = Promise.withResolvers<"answer">()
       let isHolding = false
-      node.mood.of = (request) => {
+      node.fateOf = (request) => {
         if (!request.startsWith("[") || !request.includes(`"eth_getBlockByNumber","params":["${since}"`))
           return "answer"
         isHolding = true
@@ -232,12 +232,12 @@ describe("coverage begins when a watch is stored", () => {
       yield* harness.giveAway(harness.safe)
       yield* harness.pass(30)
       yield* harness.pass(30)
-      harness.node.mood.of = () => "fail"
+      harness.node.fateOf = () => "fail"
       yield* harness.put([harness.safe, harness.owned])
       yield* harness.pass(30)
       yield* harness.steal(1000)
       yield* wait(() => harness.contracts.execute(harness.safe, harness.safe, callData("enableModule(address)", THIEF)))
-      harness.node.mood.of = () => "answer"
+      harness.node.fateOf = () => "answer"
       const count = Effect.sync(() => [/USD is leaving/, /module/i].map((one) => harness.alarms(one).length))
       yield* waitFor("both page", count, (counts) => counts.every((one) => one > 0))
       assert.isEmpty(harness.alarms(/^critical: Owner of/))
@@ -248,11 +248,11 @@ describe("coverage begins when a watch is stored", () => {
     Effect.gen(function* () {
       const harness = yield* startWatchHarness("publicnode")
       const owned = yield* wait(() => harness.contracts.deploy(control.OwnedWriter))
-      harness.node.mood.of = (request) => (isInspection(request) ? "fail" : "answer")
+      harness.node.fateOf = (request) => (isInspection(request) ? "fail" : "answer")
       yield* resourcesOf(harness.runtime()).putWatch({ id: "w", addresses: [{ network: "n", address: owned }] })
       yield* wait(() => harness.contracts.send(owned, "transferOwnership(address)", THIEF))
       yield* wait(() => harness.chain.mine(300))
-      harness.node.mood.of = () => "answer"
+      harness.node.fateOf = () => "answer"
       const remedies = Effect.delay(
         Effect.andThen(
           harness.pass(5),
@@ -271,7 +271,7 @@ describe("coverage begins when a watch is stored", () => {
     Effect.gen(function* () {
       const harness = yield* startLateWatch
       const { safe, owned, contracts } = harness
-      harness.node.mood.of = (request) => (isInspection(request) ? "fail" : "answer")
+      harness.node.fateOf = (request) => (isInspection(request) ? "fail" : "answer")
       yield* harness.put([safe, owned], { "funds-leaving": false, "owner-changed": false })
       yield* harness.steal(900)
       yield* harness.giveAway(safe)
@@ -357,13 +357,13 @@ describe("coverage begins when a watch is stored", () => {
       const addresses = [safe, feed, pausable].map((address) => ({ network: "n", address }))
       const watch = { id: "w", addresses }
       const seeds = [fileOf("network", networkOf(node.url)), fileOf("watch", watch)]
-      node.mood.of = (request) => (isInspection(request) ? "fail" : "answer")
+      node.fateOf = (request) => (isInspection(request) ? "fail" : "answer")
       yield* start({ seeds })
       yield* wait(() => contracts.execute(safe, token, callData("transfer(address,uint256)", THIEF, usd(1000))))
       yield* wait(() => contracts.send(feed, "update(int256)", 700n))
       yield* wait(() => contracts.send(pausable, "pause(uint256)", 1n))
       yield* wait(() => chain.mine(3))
-      node.mood.of = () => "answer"
+      node.fateOf = () => "answer"
       const expected = [`funds-leaving-${idPart(token)}`, idPart(feed), `${idPart(pausable)}-paused`]
       const monitors = Effect.sync(() => told.map(({ monitor }) => monitor))
       yield* waitFor("all are reported", monitors, (ids) =>

@@ -66,7 +66,7 @@ it.live("nor does it if the server restarts before the new monitor has taken eff
     const declaredAt = yield* head
     yield* Effect.all([custody.sampled, wait(() => chain.mine(2))])
     const lastBeforeMove = yield* head
-    node.mood.of = (request) => (isInspection(request) ? "fail" : "answer")
+    node.fateOf = (request) => (isInspection(request) ? "fail" : "answer")
     yield* wait(() => contracts.execute(a, token, callData("transfer(address,uint256)", b, usd(900))))
     yield* custody.sampled
     // The new monitor cannot take effect without the header of the block at which it begins.
@@ -74,14 +74,14 @@ it.live("nor does it if the server restarts before the new monitor has taken eff
       [...request.matchAll(/"eth_getBlockByNumber","params":\["(0x\w+)"/g)].some(
         ([, number]) => Number(number) > declaredAt && Number(number) <= lastBeforeMove,
       )
-    node.mood.of = (request) => (asksForStart(request) ? "fail" : "answer")
+    node.fateOf = (request) => (asksForStart(request) ? "fail" : "answer")
     yield* custody.until("the monitor is replaced", () =>
       Effect.map(custody.monitorsOf(a), (all) =>
         all.some(({ id, gate }) => id.includes(idPart(token)) && JSON.stringify(gate).includes("critical")),
       ),
     )
     yield* custody.stop
-    node.mood.of = () => "answer"
+    node.fateOf = () => "answer"
     yield* Effect.all([custody.restart, custody.sampled])
     yield* custody.expectAlarms({})
   }),

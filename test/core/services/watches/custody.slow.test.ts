@@ -178,10 +178,10 @@ it.live("a receiver keeps nothing unless its monitor runs, and a change of the w
       method === "eth_getLogs" &&
       params[0].address?.[0] === unread!.token.toLowerCase() &&
       params[0].topics.length === 2
-    node.mood.of = (request) => ([JSON.parse(request)].flat().some(asksWhatWasSent) ? "fail" : "answer")
+    node.fateOf = (request) => ([JSON.parse(request)].flat().some(asksWhatWasSent) ? "fail" : "answer")
     yield* wait(() => unread!.move(a, b, 900))
     yield* custody.told(/^critical: UNREAD is leaving A/)
-    node.mood.of = () => "answer"
+    node.fateOf = () => "answer"
 
     yield* wait(() => custody.contracts.send(failing!.token, "freeze(address)", b))
     yield* wait(() => failing!.move(a, b, 900))

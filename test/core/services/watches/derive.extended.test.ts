@@ -127,7 +127,7 @@ describe("a watch", () => {
     Effect.gen(function* () {
       const { node, start } = yield* startMiningChain
       const { resources, monitor, addresses, faults } = yield* start()
-      node.mood.of = () => "fail"
+      node.fateOf = () => "fail"
       const watch = (values: object) => ({
         id: "w",
         addresses: [at(ACCOUNT, { name: "Ours", presets: { "funds-leaving": values } }), at(STRANGER)],
@@ -146,7 +146,7 @@ describe("a watch", () => {
       assert.include(dead!.text, "2 addresses on n are not watched: for Ours")
       assert.isEmpty(others)
 
-      node.mood.of = () => "answer"
+      node.fateOf = () => "answer"
       for (const address of [ACCOUNT, STRANGER]) yield* monitor(`${idPart(address)}-code-changed`)
       const [refused, doubtful] = yield* ofWatch
       assert.match(`${refused!.cause} ${refused!.text}`, /^choices_refused Ours .* funds-leaving is refused: tokens/)

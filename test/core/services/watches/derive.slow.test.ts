@@ -40,7 +40,7 @@ describe("a watch", () => {
       assert.match(ofSafe!.notes.join(), /safe-executed is left out: it would have fired 28 times/)
       assert.include(ofToken!.notes.join(), "supply-changed has percent=25")
 
-      node.mood.of = () => "fail"
+      node.fateOf = () => "fail"
       yield* resources.putWatch({ id: "w", addresses: [at(safe, { name: "Treasury" }), at(token, { name: "Ours" })] })
       assert.strictEqual((yield* monitor("supply-changed", (json) => json.includes("Ours"))).predicate, wide.predicate)
       assert.notInclude([...(yield* monitors).keys()].join(), "safe-executed")
@@ -60,7 +60,7 @@ describe("a watch", () => {
       const [stuck, ...twins] = ["dead", "c0c0", "c0c0"].map((end, i) =>
         getAddress(`0x${end}${`${i}`.repeat(32)}${end}`),
       )
-      node.mood.of = (request) => (request.toLowerCase().includes(stuck!.slice(2).toLowerCase()) ? "hang" : "answer")
+      node.fateOf = (request) => (request.toLowerCase().includes(stuck!.slice(2).toLowerCase()) ? "hang" : "answer")
       const go = yield* Deferred.make<void>()
       const { resources, addresses, monitors } = yield* start({ startAfter: Deferred.await(go) })
       yield* resources.putWatch({ id: "w", addresses: [stuck!, ...twins].map((one) => at(one)) })
@@ -130,7 +130,7 @@ describe("a watch", () => {
       const token = yield* Effect.promise(() => contracts.token())
       yield* Effect.promise(() => contracts.send(token, "mint(address,uint256)", ACCOUNT, 10n ** 9n))
       const path = yield* databaseFile
-      node.mood.of = (request) => (request.includes("eth_getLogs") ? "fail" : "answer")
+      node.fateOf = (request) => (request.includes("eth_getLogs") ? "fail" : "answer")
       yield* Effect.scoped(
         Effect.gen(function* () {
           const { resources, addresses } = yield* start({ path })
@@ -140,7 +140,7 @@ describe("a watch", () => {
           assert.include(first!.notes.join(), "inspected again soon")
         }),
       )
-      node.mood.of = () => "answer"
+      node.fateOf = () => "answer"
       const real = yield* Clock.Clock
       const now = () => real.currentTimeMillisUnsafe() + 16 * 60_000
       const later = Object.assign(Object.create(real), {

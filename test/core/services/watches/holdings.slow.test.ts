@@ -220,13 +220,13 @@ it.live("a drain through the Safe's own approval pages, even if the refresh come
     const harness = yield* start()
     const { safe, token, node } = harness
     yield* Effect.andThen(harness.mint(safe, 1000), harness.watch([safe]))
-    node.mood.of = (request) => (isInspection(request) ? "hang" : "answer")
+    node.fateOf = (request) => (isInspection(request) ? "hang" : "answer")
     yield* Effect.andThen(harness.execute(token, "approve(address,uint256)", ACCOUNT, usd(1000)), harness.sampled)
     yield* wait(() => harness.contracts.send(token, "transferFrom(address,address,uint256)", safe, THIEF, usd(1000)))
     yield* harness.told(/^warning: USD is leaving Ours/)
     for (let hour = 0; hour < 3; hour++) yield* Effect.andThen(harness.pass(HOUR), harness.sampled)
     yield* harness.stop
-    node.mood.of = () => "answer"
+    node.fateOf = () => "answer"
     yield* harness.restart
     yield* harness.told(/^critical: USD is leaving Ours.* from 1,000 USD to 0 USD/)
   }),
@@ -236,7 +236,7 @@ it.live("the first inspection finds a major token that came and was stolen while
   Effect.gen(function* () {
     const harness = yield* start("publicnode")
     const { safe, node } = harness
-    node.mood.of = (request) => (isInspection(request) ? "hang" : "answer")
+    node.fateOf = (request) => (isInspection(request) ? "hang" : "answer")
     yield* resourcesOf(harness.runtime()).putWatch({
       id: "w",
       addresses: [{ network: "n", address: safe, name: "Ours" }],
@@ -244,7 +244,7 @@ it.live("the first inspection finds a major token that came and was stolen while
     yield* harness.untilStill("its inspection has begun", () => node.asked.some(isInspection))
     yield* Effect.all([harness.mint(safe, 1000, USDC), harness.pass(600), harness.take(safe, 1000, USDC)])
     yield* Effect.all([wait(() => harness.chain.mine(40)), harness.stop])
-    node.mood.of = () => "answer"
+    node.fateOf = () => "answer"
     yield* harness.restart
     yield* harness.told(/^critical: USDC is leaving Ours/)
   }),

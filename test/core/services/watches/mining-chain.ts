@@ -1,38 +1,11 @@
-import { createServer } from "node:http"
-import { text } from "node:stream/consumers"
 import { Context, Effect } from "effect"
 import { faults, type SinkEvent, Seeds } from "../../../../core/index.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { anvil } from "../../../support/anvil.ts"
-import { listen } from "../../../support/http-proxy.ts"
+import { rpcProxy } from "../../../support/rpc-proxy.ts"
 import { resourcesOf, type Runtime, startRuntime } from "../../../support/runtime.ts"
 import { StandardContracts } from "../../../support/standard-contracts.ts"
 import { waitFor } from "../../../support/wait.ts"
-
-/** A node that records what it is asked, and can fail, hang or answer late for some requests. */
-export const startFickleNode = Effect.fnUntraced(function* (target: string) {
-  const asked: Array<string> = []
-  const mood: {
-    of: (request: string) => "answer" | "fail" | "hang" | Promise<"answer">
-    /** Changes a request before the node gets it. */
-    rewrite?: (request: string) => string
-  } = { of: () => "answer" }
-  const server = createServer(async (request, response) => {
-    try {
-      const body = await text(request)
-      asked.push(body)
-      const fate = await mood.of(body)
-      if (fate === "fail") response.writeHead(503).end()
-      if (fate !== "answer") return
-      const headers = { "content-type": "application/json" }
-      const answer = await (await fetch(target, { method: "POST", headers, body: mood.rewrite?.(body) ?? body })).text()
-      response.writeHead(200, headers).end(answer)
-    } catch {
-      response.destroy()
-    }
-  })
-  return { url: `http://127.0.0.1:${yield* listen(server)}`, asked, mood }
-})
 
 export const networkOf = (url: string) => ({
   id: "n",
@@ -78,7 +51,7 @@ export const startMiningChain = Effect.gen(function* () {
       ),
     ),
   )
-  const node = yield* startFickleNode(chain.url)
+  const node = yield* rpcProxy(chain.url)
   const told: Array<Extract<SinkEvent, { type: "match" }>> = []
   const deliver = (event: SinkEvent) => Effect.sync(() => void (event.type === "match" && told.push(event)))
   const resources = {

@@ -53,12 +53,12 @@ describe("a refresh finds what came back", () => {
     Effect.gen(function* () {
       const harness = yield* withSafe("alchemy")
       yield* harness.watch([harness.safe])
-      harness.node.mood.of = (request) => (isInspection(request) ? "hang" : "answer")
+      harness.node.fateOf = (request) => (isInspection(request) ? "hang" : "answer")
       yield* harness.execute(harness.lender, "supply(uint256)", usd(900))
       yield* harness.told(/: USD is leaving Ours/)
       yield* harness.execute(harness.receipt, "transfer(address,uint256)", THIEF, usd(900))
       yield* Effect.all([wait(() => harness.chain.mine(20)), harness.sampled, harness.stop])
-      harness.node.mood.of = () => "answer"
+      harness.node.fateOf = () => "answer"
       yield* harness.restart
       yield* harness.told(/^critical: aUSD is leaving Ours.* 900 aUSD went to 0x90F7…b906/)
     }),
@@ -270,7 +270,7 @@ describe("a refresh follows control", () => {
       const { contracts, token } = harness
       yield* wait(() => contracts.send(token, "grantRole(bytes32,address)", pad("0x0"), WALLET))
       yield* harness.watch([token])
-      harness.node.mood.of = (request) => (request.includes('"toBlock":"latest"') ? "fail" : "answer")
+      harness.node.fateOf = (request) => (request.includes('"toBlock":"latest"') ? "fail" : "answer")
       for (const days of [1, 8]) yield* harness.refreshAfter(days * DAY)
       for (const admin of [ACCOUNT, WALLET]) assert.isNotEmpty(yield* harness.monitorsOf(admin))
       assert.isEmpty(harness.notices())

@@ -97,7 +97,7 @@ it.live("names the calls and roles of Aave by fetched and given ABIs, also after
         yield* waitFor("each is told", textsOf(resources), (texts) => missingIn(texts).length === 0)
       }),
     )
-    node.mood.of = () => "fail"
+    node.fateOf = () => "fail"
     assert.isEmpty(missingIn(yield* textsOf(yield* start)))
   }),
 )

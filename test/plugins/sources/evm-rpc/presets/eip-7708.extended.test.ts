@@ -16,7 +16,8 @@ import { startEip7708Node, SYSTEM_ADDRESS } from "../../../../support/eip-7708-n
 import { LEDGER_SECRET, startGuideReceiver } from "../../../../support/guide-receiver.ts"
 import { waitForCheckpoint } from "../../../../support/network.ts"
 import { temporaryFolder, writeFiles } from "../../../../support/process.ts"
-import { startFilteringNode, startPuppets } from "../../../../support/puppets.ts"
+import { startPuppets } from "../../../../support/puppets.ts"
+import { rpcProxy, withoutMethods } from "../../../../support/rpc-proxy.ts"
 import { resourcesOf, type Runtime, startProcess, startRuntime } from "../../../../support/runtime.ts"
 import { callData, StandardContracts } from "../../../../support/standard-contracts.ts"
 import { waitFor, waitUntil } from "../../../../support/wait.ts"
@@ -205,8 +206,7 @@ it.live(
       yield* Effect.promise(() => node.client.setBalance({ address: payer, value: parseEther("100") }))
       const wallet = getAddress(addressOf(0xa000))
       const forking = yield* startEip7708Node(node)
-      const untraced = yield* startFilteringNode(forking.url)
-      untraced.refused = /^(debug|trace|ots)_/
+      const untraced = yield* rpcProxy(forking.url, withoutMethods(/^(debug|trace|ots)_/))
       yield* forking.fork
       const names = { [ACCOUNT]: "Ann", [wallet]: "Bob", [payer]: "Bridge" }
       const matches: Array<Match> = []

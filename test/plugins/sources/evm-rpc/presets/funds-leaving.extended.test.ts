@@ -1,7 +1,3 @@
-import { once } from "node:events"
-import { createServer } from "node:http"
-import type { AddressInfo } from "node:net"
-import { json } from "node:stream/consumers"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Address, parseEther } from "viem"
@@ -9,6 +5,7 @@ import { feedOf } from "../../../../core/history/backtest/support.ts"
 import { ACCOUNT, type Anvil } from "../../../../support/anvil.ts"
 import market from "../../../../support/contracts/Market.json" with { type: "json" }
 import { waitForCheckpoint } from "../../../../support/network.ts"
+import { type RpcCall, rpcProxy } from "../../../../support/rpc-proxy.ts"
 import { callData } from "../../../../support/standard-contracts.ts"
 import { waitFor } from "../../../../support/wait.ts"
 import { startInspector, wait } from "./inspector.ts"
@@ -20,32 +17,14 @@ const USDC = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
 
 const usd = (amount: number) => BigInt(amount * 1e6)
 
-type Call = { readonly id: number; readonly method: string; readonly params: ReadonlyArray<any> }
-
 /** The URL of a node like anvil that answers some calls with an error. */
-const refusing = Effect.fnUntraced(function* (
-  node: Anvil,
-  errorOf: (call: Call) => Promise<object | false> | object | false,
-) {
-  const answer = async (call: Call) => {
+const refusing = (node: Anvil, errorOf: (call: RpcCall) => Promise<object | false> | object | false) =>
+  rpcProxy(node.url, async (call, forward) => {
     const error = await errorOf(call)
-    if (error) return { jsonrpc: "2.0", id: call.id, error }
-    return (await fetch(node.url, { method: "POST", body: JSON.stringify(call) })).json()
-  }
-  const server = createServer((request, response) => {
-    json(request)
-      .then((body: any) => (Array.isArray(body) ? Promise.all(body.map(answer)) : answer(body)))
-      .then(
-        (body) => response.end(JSON.stringify(body)),
-        () => response.destroy(),
-      )
-  })
-  yield* wait(() => once(server.listen(0, "127.0.0.1"), "listening"))
-  yield* Effect.addFinalizer(() => Effect.sync(() => server.close().closeAllConnections()))
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-})
+    return error ? { error } : forward()
+  }).pipe(Effect.map(({ url }) => url))
 
-const withoutTraces = ({ method }: Call) =>
+const withoutTraces = ({ method }: RpcCall) =>
   /^(debug|trace)_/.test(method) && { code: -32_601, message: `the method ${method} does not exist/is not available` }
 
 const start = Effect.gen(function* () {

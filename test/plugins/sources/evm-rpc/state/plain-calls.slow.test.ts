@@ -1,7 +1,3 @@
-import { once } from "node:events"
-import { createServer } from "node:http"
-import type { AddressInfo } from "node:net"
-import { json } from "node:stream/consumers"
 import { afterAll, assert, beforeAll, describe } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Address, type Hex, numberToHex, zeroAddress } from "viem"
@@ -9,15 +5,14 @@ import type { Selector } from "../../../../../plugins/sources/evm-rpc/selectors/
 import type { StateSelector } from "../../../../../plugins/sources/evm-rpc/selectors/state.ts"
 import { Anvil } from "../../../../support/anvil.ts"
 import contracts from "../../../../support/contracts/State.json" with { type: "json" }
+import { type RpcAnswer, type RpcCall, rpcProxy } from "../../../../support/rpc-proxy.ts"
 import { jsonOf, makeSource, quick, scan, watching } from "../driver.ts"
 import { inRealTime } from "../live.ts"
 import { stateOf } from "./watch.ts"
 
 const [GUARDED, WALLET] = [..."13"].map((digit) => `0x${digit.repeat(40)}`) as [Address, Address]
 
-interface Request {
-  readonly id: number
-  readonly method: string
+interface Request extends RpcCall {
   params: Array<any>
 }
 
@@ -28,25 +23,11 @@ const view = (name: string, type = "uint256") => ({
 
 describe("reads on a real node", { concurrent: false }, () => {
   let node: Anvil
-  /** May change a call, or answer it. */
-  let intercept: (call: Request) => object | void = () => {}
-  const seen: Array<Request> = []
-  const proxy = createServer(async (request, response) => {
-    const body = (await json(request)) as Request | Array<Request>
-    const answers: Array<unknown> = []
-    for (const call of [body].flat()) {
-      seen.push(call)
-      const own = intercept(call)
-      const sent = { method: "POST", body: JSON.stringify(call), headers: { "content-type": "application/json" } }
-      answers.push(own ? { jsonrpc: "2.0", id: call.id, ...own } : await (await fetch(node.url, sent)).json())
-    }
-    response.end(JSON.stringify(Array.isArray(body) ? answers : answers[0]))
-  })
+  const seen: Array<RpcCall> = []
   const numbers = new Map<string, number>()
 
   beforeAll(async () => {
     node = await Anvil.start(["--timestamp", "1700000000"])
-    await once(proxy.listen(0, "127.0.0.1"), "listening")
     const { data } = await node.client.call({ data: contracts.Guarded.bytecode as Hex })
     await node.client.setCode({ address: GUARDED, bytecode: data! })
     await node.client.setStorageAt({ address: WALLET, index: 0, value: numberToHex(7, { size: 32 }) })
@@ -57,19 +38,19 @@ describe("reads on a real node", { concurrent: false }, () => {
       numbers.set((await node.client.getBlock()).hash, number)
     }
   })
-  afterAll(async () => {
-    proxy.close().closeAllConnections()
-    await node.stop()
-  })
+  afterAll(() => node.stop())
 
-  /** The reads of each sample from block `from` to 4, through a proxy that behaves like this. */
+  /** The reads of each sample from block `from` to 4, through a proxy. `intercept` may change a call, or answer it. */
   const sampled = Effect.fnUntraced(function* (
-    how: typeof intercept,
+    intercept: (call: Request) => RpcAnswer | void,
     reads: NonNullable<StateSelector["reads"]>,
     from: number,
   ) {
-    intercept = how
-    const url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`
+    const { url } = yield* rpcProxy(node.url, (call, forward) => {
+      seen.push(call)
+      const copy = { ...call, params: [...call.params] }
+      return intercept(copy) ?? forward(copy)
+    })
     const source = yield* makeSource({ ...quick, chain_id: 31_337, url })
     const selector: Selector = stateOf({ reads })
     const read = (first: number) =>

@@ -1,7 +1,3 @@
-import { once } from "node:events"
-import { createServer } from "node:http"
-import type { AddressInfo } from "node:net"
-import { text } from "node:stream/consumers"
 import { afterAll, assert, beforeAll, describe } from "@effect/vitest"
 import { Effect } from "effect"
 import {
@@ -19,6 +15,7 @@ import { matchIdDeriver } from "../../../../../core/model/match-id.ts"
 import type { Selector } from "../../../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import { addressOf } from "../../../../../server/devnet/simulated/transfer.ts"
 import { ACCOUNT, Anvil } from "../../../../support/anvil.ts"
+import { rpcProxy, withoutMethods } from "../../../../support/rpc-proxy.ts"
 import { waitUntil } from "../../../../support/wait.ts"
 import { drive, makeSource, quick, scan, shapeOf, watching } from "../driver.ts"
 import contracts from "../../../../support/contracts/Payments.json" with { type: "json" }
@@ -134,19 +131,8 @@ const mine = async (transactions: ReadonlyArray<Sent>) => {
   await node.mine(1)
 }
 
-/** Anvil without the methods whose names begin with a match of the pattern in the URL's path. */
-const gateway = createServer(async (request, response) => {
-  const body = (await text(request)).replaceAll(
-    new RegExp(`"(?:${decodeURIComponent(request.url!.slice(1))})`, "g"),
-    '"none_',
-  )
-  const answer = await fetch(node.url, { method: "POST", body, headers: { "content-type": "application/json" } })
-  response.end(await answer.text())
-})
-
 beforeAll(async () => {
   node = await Anvil.start(["--no-mining", "--gas-limit", "1000000000"])
-  await once(gateway.listen(0, "127.0.0.1"), "listening")
   const funded = { value: 10_000n, data: payer() }
   const proxy = `${contracts.WalletProxy.bytecode}${CODE.slice(2).padStart(64, "0")}` as Hex
   await mine([funded, funded, { data: payer() }, { data: proxy }])
@@ -154,17 +140,14 @@ beforeAll(async () => {
   await mine(NOTES)
 })
 
-afterAll(async () => {
-  gateway.close().closeAllConnections()
-  await node.stop()
-})
+afterAll(() => node.stop())
 
 /** The events of a block, once both methods have given the same ones with the same distinct ids. */
 const byBothMethods = Effect.fnUntraced(function* (selector: Selector, block: number, ...more: ReadonlyArray<string>) {
   const shape = shapeOf(selector)
   const [render, idOf] = [eventRenderer(shape), matchIdDeriver(shape, { network: "chain", monitor: "watch" })]
   const read = Effect.fnUntraced(function* (without: string) {
-    const url = `http://127.0.0.1:${(gateway.address() as AddressInfo).port}/${encodeURIComponent(without)}`
+    const { url } = yield* rpcProxy(node.url, withoutMethods(new RegExp(`^(${without})`)))
     const batches = yield* scan(
       yield* makeSource({ ...quick, chain_id: 31_337, url }),
       block,

@@ -27,14 +27,14 @@ it.live("a stop while a call is judged, a time without a server and a recheck ne
     yield* story(ending, "warning")
 
     let isJudging = false
-    node.mood.of = (request) => {
+    node.fateOf = (request) => {
       isJudging ||= request.includes("eth_simulateV1")
       return isJudging ? "hang" : "answer"
     }
     const interrupted = yield* wait(() => queue.schedule(...acts.handover))
     yield* harness.until("it is being judged", () => Effect.sync(() => isJudging))
     yield* harness.stop
-    node.mood.of = () => "answer"
+    node.fateOf = () => "answer"
     const missed = yield* wait(() => queue.schedule(setFee(3)))
     const gone = yield* wait(() => queue.schedule(setFee(4)))
     yield* wait(() => gone.cancel().then(ending.cancel))
@@ -80,12 +80,12 @@ it.live("while the logs of a queue fail, its monitor says so, and afterwards it 
   Effect.gen(function* () {
     const { queue, acts, node, problems, ...harness } = yield* startDurableQueue
     yield* harness.watch("exchange")
-    node.mood.of = (request) => (request.includes(SCHEDULED) ? "fail" : "answer")
+    node.fateOf = (request) => (request.includes(SCHEDULED) ? "fail" : "answer")
     const call = yield* wait(() => queue.schedule(...acts.handover))
     yield* harness.until("the monitor says so", () =>
       Effect.map(problems, (text) => text.includes("could not be listed")),
     )
-    node.mood.of = () => "answer"
+    node.fateOf = () => "answer"
     yield* harness.story(call, "critical")
     yield* harness.until("the monitor is well", () => Effect.map(problems, (text) => text === ""))
   }),
@@ -97,10 +97,10 @@ it.live("a call whose log a node has omitted at first is told by a later sample"
     yield* harness.watch("exchange")
     let omitted = 0
     // The node finds no log with another topic.
-    node.mood.rewrite = (request) => request.replaceAll(SCHEDULED, "0x00000000")
+    node.rewrite = (request) => request.replaceAll(SCHEDULED, "0x00000000")
     const call = yield* wait(() => queue.schedule(...acts.handover))
     const block = yield* wait(() => harness.chain.client.getBlockNumber({ cacheTime: 0 }))
-    node.mood.rewrite = (request) => {
+    node.rewrite = (request) => {
       const to = /"toBlock":"(\w+)"/.exec(request)?.[1]
       if (request.includes(SCHEDULED) && to !== undefined && BigInt(to) >= block) omitted++
       return omitted > 1 ? request : request.replaceAll(SCHEDULED, "0x00000000")

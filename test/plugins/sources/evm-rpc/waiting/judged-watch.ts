@@ -1,6 +1,4 @@
-import { createServer } from "node:http"
 import { createRequire } from "node:module"
-import { text } from "node:stream/consumers"
 import { assert } from "@effect/vitest"
 import { Clock, Context, Duration, Effect, Schema } from "effect"
 import { type Address, concat, encodePacked, type Hex, parseEther, size, zeroAddress } from "viem"
@@ -21,7 +19,7 @@ import { wordVerdict } from "../../../../../plugins/sources/evm-rpc/wording/verd
 import { networkOf } from "../../../../core/services/watches/mining-chain.ts"
 import { ACCOUNT, anvil } from "../../../../support/anvil.ts"
 import control from "../../../../support/contracts/Control.json" with { type: "json" }
-import { listen } from "../../../../support/http-proxy.ts"
+import { rpcProxy, UNKNOWN_METHOD } from "../../../../support/rpc-proxy.ts"
 import { resourcesOf, startRuntime } from "../../../../support/runtime.ts"
 import { callData, openZeppelin, StandardContracts } from "../../../../support/standard-contracts.ts"
 import { waitFor } from "../../../../support/wait.ts"
@@ -53,26 +51,14 @@ export type Simulator = (result: any, parent: number) => object | null
 /** A node that passes everything to anvil, and lets a test change its answers to `eth_simulateV1`. */
 const startNode = Effect.fnUntraced(function* (target: string) {
   const node = { simulator: ((result) => ({ result })) as Simulator, methods: new Set<string>(), refused: /^$/ }
-  const server = createServer(async (request, response) => {
-    try {
-      const [body, headers] = [await text(request), { "content-type": "application/json" }]
-      const asked = JSON.parse(body)
-      for (const { method } of [asked].flat()) node.methods.add(method)
-      if (node.refused.test(body)) {
-        const errors = [asked]
-          .flat()
-          .map(({ id }) => ({ jsonrpc: "2.0", id, error: { code: -32601, message: "method not found" } }))
-        return void response.end(JSON.stringify(Array.isArray(asked) ? errors : errors[0]))
-      }
-      const answer: any = await (await fetch(target, { method: "POST", headers, body })).json()
-      if (asked.method !== "eth_simulateV1" || answer.error) return void response.end(JSON.stringify(answer))
-      const changed = node.simulator(answer.result, Number(asked.params[1]))
-      if (changed !== null) response.end(JSON.stringify({ jsonrpc: "2.0", id: asked.id, ...changed }))
-    } catch {
-      response.destroy()
-    }
+  const { url } = yield* rpcProxy(target, async ({ method, params }, forward) => {
+    node.methods.add(method)
+    if (node.refused.test(method)) return UNKNOWN_METHOD
+    const answer = await forward()
+    if (method !== "eth_simulateV1" || answer.error) return answer
+    return node.simulator(answer.result, Number(params[1])) ?? new Promise<never>(() => {})
   })
-  return Object.assign(node, { url: `http://127.0.0.1:${yield* listen(server)}` })
+  return Object.assign(node, { url })
 })
 
 /**

@@ -26,7 +26,7 @@ const NODES = [
 
 const startJudgedQueue = Effect.fnUntraced(function* (canRun: boolean, networkConfig: object = {}) {
   const harness = yield* startQueueWatch({ networkConfig })
-  if (!canRun) harness.node.mood.of = (request) => (request.includes("eth_simulateV1") ? "fail" : "answer")
+  if (!canRun) harness.node.fateOf = (request) => (request.includes("eth_simulateV1") ? "fail" : "answer")
   return harness
 })
 

@@ -82,7 +82,7 @@ it.live("a harmless call stays a warning if its balance cannot be read when it i
 
     const balance = callData("balanceOf(address)", queue.address).slice(2).toLowerCase()
     let runs = 0
-    node.mood.rewrite = (request) => {
+    node.rewrite = (request) => {
       if (request.includes("eth_simulateV1")) runs++
       return request.includes(balance) ? request.replaceAll(/eth_call|eth_simulateV1/g, "eth_unknown") : request
     }
@@ -91,7 +91,7 @@ it.live("a harmless call stays a warning if its balance cannot be read when it i
     assert.deepStrictEqual(yield* harness.finalStories(queue, [payroll]), ["warning"])
 
     // A later judgement that can read the balance still counts.
-    delete node.mood.rewrite
+    delete node.rewrite
     yield* wait(async () => {
       const spending = await queue.schedule(...acts.drain)
       await harness.chain.client.increaseTime({ seconds: DELAY })

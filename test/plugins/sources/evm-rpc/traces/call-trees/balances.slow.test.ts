@@ -2,14 +2,15 @@ import { afterAll, assert, beforeAll, describe, it, vi } from "@effect/vitest"
 import { Effect } from "effect"
 import { Random } from "../../../../../../server/devnet/simulated/random.ts"
 import { Anvil } from "../../../../../support/anvil.ts"
+import { rpcProxy } from "../../../../../support/rpc-proxy.ts"
 import { seed } from "../../../../../support/seed.ts"
 import { monitor, watch } from "../../reading/details/watch.ts"
 import { makeSource, quick, scan, watching } from "../../driver.ts"
 import { inRealTime } from "../../live.ts"
 import { TRANSFERS } from "../payments.ts"
+import { answering, askOnce, inDialect, METHODS, withOnlyCallTracer } from "./answers.ts"
 import { DIALECTS } from "./dialects.ts"
 import { type MinedBlock, type MinedTree, mineTrees, type Movement, netOf } from "./ledger.ts"
-import { askOnce, inDialect, METHODS, serve, withOnlyCallTracer } from "./proxy.ts"
 import { showTree } from "./trees.ts"
 
 /** Since Cancun, a self-destruct deletes only a contract that its transaction created. Each gets half of the trees. */
@@ -75,7 +76,7 @@ describe.each(HARDFORKS)(`the transfers of ${TREES} random call trees on %s`, (h
   for (const { name, dialect, method, allowed } of NODES)
     it.live(`add up to the change of every balance: ${name}, by ${method}`, () =>
       Effect.gen(function* () {
-        const url = yield* serve(dialect === null ? ask : inDialect(ask, dialect), allowed)
+        const { url } = yield* rpcProxy(node.url, answering(dialect === null ? ask : inDialect(ask, dialect), allowed))
         const { reach, events, matches } = yield* watch({ url, chain_id: 31_337 }, [monitor("all", TRANSFERS)])
         for (const { number } of blocks) yield* reach(number)
         const byBlock = Map.groupBy(events("all"), ({ block }) => block.number)
@@ -88,7 +89,7 @@ describe.each(HARDFORKS)(`the transfers of ${TREES} random call trees on %s`, (h
   inRealTime(
     "are never invented, and missed only in reported blocks, if the node has no state diffs",
     Effect.gen(function* () {
-      const url = yield* serve(withOnlyCallTracer(ask), METHODS.debug_traceTransaction)
+      const { url } = yield* rpcProxy(node.url, answering(withOnlyCallTracer(ask), METHODS.debug_traceTransaction))
       const source = yield* makeSource({ ...quick, url, chain_id: 31_337 })
       const batches = yield* scan(source, 1, blocks.length, watching(TRANSFERS))
       const found = batches.flatMap(({ events }) => events).map((event): any => event.fields())

@@ -1,9 +1,5 @@
-import { once } from "node:events"
-import { createServer } from "node:http"
-import type { AddressInfo } from "node:net"
-import { json } from "node:stream/consumers"
-import { Effect } from "effect"
 import { toHex } from "viem"
+import { type Intercept, UNKNOWN_METHOD } from "../../../../../support/rpc-proxy.ts"
 import { type Dialect, extraHash, flatten, type Frame } from "./dialects.ts"
 
 /** The method that a node is traced by, with all the trace methods that it has. */
@@ -97,27 +93,13 @@ export const inDialect = (ask: Ask, { rewrite, extra }: Dialect): Ask => {
   }
 }
 
-/** Serves `ask` with only the trace methods that fit `allowed`, until the scope ends. Returns the URL. */
-export const serve = Effect.fnUntraced(function* (ask: Ask, allowed: RegExp) {
-  const answer = async ({ id, method, params = [] }: any) => {
-    if (method.includes("trace") && !allowed.test(method))
-      return { jsonrpc: "2.0", id, error: { code: -32_601, message: `Method ${method} not found` } }
-    return ask(method, ...params).then(
-      (result) => ({ jsonrpc: "2.0", id, result }),
-      ({ code = -32_603, message }) => ({ jsonrpc: "2.0", id, error: { code, message } }),
-    )
-  }
-  const server = createServer((request, response) => {
-    json(request)
-      .then<unknown>((body) => (Array.isArray(body) ? Promise.all(body.map(answer)) : answer(body)))
-      .then(
-        (answered) => response.end(JSON.stringify(answered)),
-        () => response.destroy(),
-      )
-  })
-  yield* Effect.acquireRelease(
-    Effect.promise(() => once(server.listen(0, "127.0.0.1"), "listening")),
-    () => Effect.sync(() => server.close().closeAllConnections()),
-  )
-  return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
-})
+/** Answers calls by `ask`, with only the trace methods that fit `allowed`. */
+export const answering =
+  (ask: Ask, allowed: RegExp): Intercept =>
+  ({ method, params }) =>
+    method.includes("trace") && !allowed.test(method)
+      ? UNKNOWN_METHOD
+      : ask(method, ...params).then(
+          (result) => ({ result }),
+          ({ code = -32_603, message }) => ({ error: { code, message } }),
+        )
