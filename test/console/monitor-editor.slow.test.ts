@@ -3,12 +3,12 @@ import type { Locator, Page } from "playwright-core"
 import type { Address } from "viem"
 import { assert, describe, expect, it } from "vitest"
 import { evmFunction } from "../../plugins/sources/evm-rpc/index.ts"
+import { TRANSFER } from "../../server/devnet/simulated/transfer.ts"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
 import { startReceiver } from "../support/receiver.ts"
 import { openZeppelin, StandardContracts } from "../support/standard-contracts.ts"
 import { assertAccessible, assertFitsPhone, choose, fill, press, reach, useConsole } from "./support.ts"
 
-const TRANSFER = "event Transfer(address indexed from, address indexed to, uint256 value)"
 const WORTH = "function worth(address token, uint256 amount) returns (uint256)"
 const PUT = "mutation ($input: MonitorInput!) { putMonitor(input: $input) { id } }"
 

@@ -4,6 +4,7 @@ import { Effect } from "effect"
 import { type Address, numberToHex, pad, parseAbiItem, toEventSelector } from "viem"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
 import { codeBlocks } from "../support/code-blocks.ts"
+import { HOUR } from "../support/constants.ts"
 import { graphqlData } from "../support/graphql.ts"
 import { LEDGER_SECRET, startGuideReceiver } from "../support/guide-receiver.ts"
 import { waitForCheckpoint } from "../support/network.ts"
@@ -16,8 +17,6 @@ const inGuide = (page: string, text: string) =>
 const CUSTOMER = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 
 const TRANSFER = parseAbiItem("event Transfer(address indexed from, address indexed to, uint256 value)")
-
-const HOUR = 3600
 
 it.live(
   "the guide's ledger is set back by a day with a fork in it, and equals the chain after the guide's steps",

@@ -2,9 +2,10 @@ import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
-import { type Address, pad, toEventSelector, toHex } from "viem"
+import { pad, toEventSelector, toHex } from "viem"
 import { afterEach, vi } from "vitest"
 import { Actions, EventStore } from "../../core/index.ts"
+import { WALLET } from "../support/constants.ts"
 import { postgresServer } from "../support/postgres-server.ts"
 import { databaseFiles } from "../core/storage/sqlite/files.ts"
 import { recorded } from "../released/releases.ts"
@@ -16,7 +17,6 @@ const postgres = postgresServer()
 const file = databaseFiles()
 afterEach(() => vi.unstubAllEnvs())
 
-const WALLET: Address = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 const topics = [toEventSelector("Transfer(address,address,uint256)"), pad(ACCOUNT), pad(WALLET)]
 /** More than a 64-bit column holds. */
 const UNIT = 10n ** 30n + 1n

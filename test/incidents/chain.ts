@@ -3,6 +3,7 @@ import { Effect } from "effect"
 import { type Address, concat, type Hex, keccak256, parseEther, parseUnits, toHex, zeroAddress } from "viem"
 import { type PrivateKeyAccount, privateKeyToAccount } from "viem/accounts"
 import { type Anvil, anvil } from "../support/anvil.ts"
+import { DAY } from "../support/constants.ts"
 import standIns from "../support/contracts/Incidents.json" with { type: "json" }
 import { callData, openZeppelin, StandardContracts } from "../support/standard-contracts.ts"
 
@@ -150,8 +151,6 @@ export class Chain extends StandardContracts {
     for (const { to, data } of sent.values()) throw new Error(`the call ${data?.slice(0, 10)} of ${to} went wrong`)
   }
 }
-
-export const DAY = 86_400
 
 /** A midnight, thirty days after the contracts were deployed. */
 export const START = Date.UTC(2025, 0, 31) / 1000

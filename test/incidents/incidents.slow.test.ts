@@ -2,7 +2,8 @@
 import { readFileSync } from "node:fs"
 import { Effect } from "effect"
 import { assert, beforeAll, describe, it } from "vitest"
-import { BLOCK_SECONDS, DAY, KEPT_STATES, START, startChain } from "./chain.ts"
+import { DAY, MINUTE } from "../support/constants.ts"
+import { BLOCK_SECONDS, KEPT_STATES, START, startChain } from "./chain.ts"
 import { HELD_OUT } from "./held-out.ts"
 import type { Alarm, Incident, Staged } from "./incident.ts"
 import { INCIDENTS } from "./incidents.ts"
@@ -10,7 +11,6 @@ import { short, watch } from "./operator.ts"
 
 const ALL = [...INCIDENTS, ...HELD_OUT]
 
-const MINUTE = 60
 const MINUTE_BLOCKS = MINUTE / BLOCK_SECONDS
 
 /** The first block directly follows a full minute, so it waits longest for the next sample. */

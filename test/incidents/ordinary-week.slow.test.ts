@@ -1,6 +1,7 @@
 import { Effect } from "effect"
 import { assert, beforeAll, describe, it } from "vitest"
-import { DAY, START, startChain } from "./chain.ts"
+import { DAY } from "../support/constants.ts"
+import { START, startChain } from "./chain.ts"
 import { short, watch } from "./operator.ts"
 import { BLOCKS_A_DAY, stageOrdinaryLife } from "./ordinary.ts"
 

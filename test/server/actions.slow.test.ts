@@ -1,6 +1,5 @@
 import { spawn } from "node:child_process"
 import { once } from "node:events"
-import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Fiber, Layer, Metric, Redacted, Schema } from "effect"
 import {
@@ -16,11 +15,11 @@ import {
 import { GraphqlServer } from "../../server/http.ts"
 import { COMPILE_CACHE, fromBundle } from "../support/bundle/bundled.ts"
 import { graphql, subscribe } from "../support/graphql.ts"
+import { BIN } from "../support/process.ts"
 import { allTransfers, transfer } from "../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
 import { waitUntil } from "../support/wait.ts"
 
-const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
 const TOKEN = "token-of-the-test"
 const ONCE = { maxAttempts: 1, initialBackoffMs: 1, maxBackoffMs: 1 }
 

@@ -11,11 +11,10 @@ import { GraphqlServer } from "../../server/http.ts"
 import { backtest, networkOf, startNetwork, transfers } from "../core/history/backtest/support.ts"
 import { recorded } from "../released/releases.ts"
 import { subscribe, webSocketClient } from "../support/graphql.ts"
-import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
+import { BIN, launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
 import { startReceiver } from "../support/receiver.ts"
 import { waitUntil } from "../support/wait.ts"
 
-const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
 const TOKEN = "token-of-the-test"
 
 /** Block N has one transfer of N. */

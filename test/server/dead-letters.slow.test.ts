@@ -1,6 +1,5 @@
 import { spawn } from "node:child_process"
 import { once } from "node:events"
-import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Layer, Redacted, Scope } from "effect"
 import { Permanent, Transient } from "../../core/index.ts"
@@ -10,11 +9,11 @@ import { lettersOf, startWithLetters, waitForLetters } from "../support/dead-let
 import { held } from "../support/gate.ts"
 import { graphql } from "../support/graphql.ts"
 import { refuser, waitForWords } from "../support/host-sinks.ts"
+import { BIN } from "../support/process.ts"
 import { resourcesOf } from "../support/runtime.ts"
 import { transfer } from "../support/scripted-network.ts"
 import { waitUntil } from "../support/wait.ts"
 
-const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
 const TOKEN = "token-of-the-test"
 
 /** A real server over a network of which `count` deliveries to the sink `a` have died. */

@@ -17,15 +17,13 @@ import { GraphqlServer } from "../../server/http.ts"
 import { UPLOAD_HEADER } from "../../server/http/upload.ts"
 import { fromBundle } from "../support/bundle/bundled.ts"
 import { graphql, graphqlData } from "../support/graphql.ts"
-import { launchNode, launchProgram, temporaryFolder, writeFiles } from "../support/process.ts"
+import { BIN, launchNode, launchProgram, temporaryFolder, writeFiles } from "../support/process.ts"
 import { programPath } from "../support/programs.ts"
 import { resourcesOf, startOver } from "../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
 import { type Choices, choices, isSoak } from "../support/seed.ts"
 import { assertValidSeeds, validatorOf } from "../support/seed-schemas.ts"
 import { serveScopes } from "./access/support.ts"
-
-const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
 
 const validate = validatorOf(seedSchemas([evmRpc, webhook, slack]))
 

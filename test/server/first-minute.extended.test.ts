@@ -12,9 +12,7 @@ import { startSimulatedDevnet } from "../../server/devnet/simulated/devnet.ts"
 import { ReorgSchedule } from "../../server/http/graphiql-countdown.ts"
 import { withStatusLine } from "../../server/logging/status-line.ts"
 import { getPage } from "../support/page.ts"
-import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
-
-const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
+import { BIN, launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
 
 describe("the devnet command", () => {
   it.live(

@@ -1,9 +1,9 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { freePort } from "../support/free-port.ts"
-import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
+import { BIN, launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
 import { startReceiver } from "../support/receiver.ts"
-import { BIN, ENV } from "../support/setup.ts"
+import { ENV } from "../support/setup.ts"
 
 const outputOf = Effect.fnUntraced(function* (cwd: string, env: Record<string, string>, ...args: Array<string>) {
   const { ended, output } = yield* launchNode([BIN, ...args], { cwd, env: { ...ENV, ...env } })

@@ -1,4 +1,3 @@
-import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { shellWord } from "../../core/base/text.ts"
@@ -7,14 +6,12 @@ import { GraphqlServer } from "../../server/http.ts"
 import { fromBundle } from "../support/bundle/bundled.ts"
 import { listener, waitForWords } from "../support/host-sinks.ts"
 import { waitForEnd } from "../support/network.ts"
-import { launchNode, launchProgram, temporaryFolder } from "../support/process.ts"
+import { BIN, launchNode, launchProgram, temporaryFolder } from "../support/process.ts"
 import { programPath } from "../support/programs.ts"
 import { resourcesOf, startRuntime } from "../support/runtime.ts"
 import { allTransfers, definitions, transfer } from "../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
 import { waitFor } from "../support/wait.ts"
-
-const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
 
 /** Three blocks with a transfer each have been delivered. */
 const start = Effect.fnUntraced(function* (options: Parameters<typeof startRuntime>[0] = {}) {

@@ -9,11 +9,11 @@ import { startChat } from "../support/destinations/chat.ts"
 import { startPagerDuty } from "../support/destinations/pagerduty.ts"
 import { slackWebhook } from "../support/destinations/slack.ts"
 import { freePort } from "../support/free-port.ts"
-import { launchNode, launchProgram, temporaryFolder, writeFiles } from "../support/process.ts"
+import { BIN, launchNode, launchProgram, temporaryFolder, writeFiles } from "../support/process.ts"
 import { programPath } from "../support/programs.ts"
 import { respond, startReceiver } from "../support/receiver.ts"
 import { rpcProxy } from "../support/rpc-proxy.ts"
-import { BIN, contentOf, ENV, run, startProtocolChain } from "../support/setup.ts"
+import { contentOf, ENV, run, startProtocolChain } from "../support/setup.ts"
 
 /** Runs commands that must fail with a reason and change no file. */
 const refuses = Effect.fnUntraced(function* (cwd: string, cases: ReadonlyArray<readonly [string, RegExp]>) {

@@ -1,6 +1,5 @@
 import { execFileSync } from "node:child_process"
 import { tmpdir } from "node:os"
-import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Metric, Scope } from "effect"
 import { parse } from "yaml"
@@ -14,12 +13,10 @@ import { addressOf, TRANSFER, transfer } from "../../server/devnet/simulated/tra
 import { GraphqlServer } from "../../server/http.ts"
 import { freePort } from "../support/free-port.ts"
 import { waitForCheckpoint } from "../support/network.ts"
-import { launchNode } from "../support/process.ts"
+import { BIN, launchNode } from "../support/process.ts"
 import { respond, startReceiver } from "../support/receiver.ts"
 import { resourcesOf, type Runtime, startRuntime } from "../support/runtime.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
-
-const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
 
 type Resources = NonNullable<Parameters<typeof startRuntime>[0]["resources"]>
 

@@ -5,9 +5,7 @@ import { Effect } from "effect"
 import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER } from "../../server/devnet/simulated/transfer.ts"
-import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
-
-const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
+import { BIN, launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
 
 const SEEDS = {
   "seeds/networks/eth.json": { id: "eth", module: "evm-rpc", config: { chain_id: 1, url: "env:RPC_URL" } },

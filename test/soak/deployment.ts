@@ -3,17 +3,14 @@ import { once } from "node:events"
 import { mkdirSync, openSync, renameSync, rmSync, symlinkSync, writeFileSync } from "node:fs"
 import { createServer, request as forward, type RequestListener } from "node:http"
 import type { AddressInfo } from "node:net"
-import { join } from "node:path"
 import { promisify } from "node:util"
 import { Deferred, Effect } from "effect"
 import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER } from "../../server/devnet/simulated/transfer.ts"
-import { temporaryFolder, writeFiles } from "../support/process.ts"
+import { BIN, temporaryFolder, writeFiles } from "../support/process.ts"
 import { respond, startReceiver } from "../support/receiver.ts"
 import { DATABASES } from "./databases.ts"
-
-const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
 
 const NODE_OPTIONS = ["--max-semi-space-size=32", "--expose-gc", "--import", import.meta.resolve("./report-heap.ts")]
 

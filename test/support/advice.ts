@@ -1,13 +1,11 @@
 import { exec } from "node:child_process"
 import { tmpdir } from "node:os"
-import { join } from "node:path"
 import { Context, Effect, Layer } from "effect"
 import { faults } from "../../core/index.ts"
 import { GraphqlServer } from "../../server/http.ts"
 import { graphqlData } from "./graphql.ts"
+import { BIN } from "./process.ts"
 import type { Runtime } from "./runtime.ts"
-
-const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
 
 export const faultsIn = (runtime: Runtime) => Effect.provideContext(faults, runtime)
 

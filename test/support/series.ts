@@ -5,6 +5,7 @@ import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
 import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import type { StateOf } from "../../server/devnet/simulated/view.ts"
+import { HOUR } from "./constants.ts"
 import { resourcesOf, startRuntime } from "./runtime.ts"
 
 /** In whole tokens, by symbol. `supply` is a market's total assets, or a pool's shares. With null, the read reverts. */
@@ -18,7 +19,6 @@ export interface Series {
 }
 
 export const HOLDER = `0x${"a1".repeat(20)}`
-export const HOUR = 3600
 
 const MAJOR: Readonly<Record<string, readonly [address: string, decimals: number]>> = {
   USDC: ["0xa0b86991c6218b36c1d19d4a2e9eb0ce3606eb48", 6],

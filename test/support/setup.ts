@@ -5,9 +5,7 @@ import { Effect } from "effect"
 import { startAnvil } from "../../server/devnet/anvil.ts"
 import { CYCLE, deployProtocol } from "../../server/devnet/protocol.ts"
 import { makeWallet } from "../../server/devnet/wallet.ts"
-import { launchNode } from "./process.ts"
-
-export const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
+import { BIN, launchNode } from "./process.ts"
 
 /** With port 0, no command looks for a server. */
 export const ENV = { BLOCKWATCHER_PORT: "0", NO_COLOR: "1" }

@@ -5,6 +5,9 @@ import { type Duration, Effect, Fiber } from "effect"
 /** Generous, because a machine that is busy starts a process slowly. */
 export const PATIENCE_MS = 180_000
 
+/** Waits for a promise, such as that of a transaction. */
+export const wait = Effect.promise
+
 /** The costlier a look and the longer the wait, the longer the pause: looks take CPU time from what is being tested. */
 const pauseMs = (lookMs: number, looks: number): number => Math.min(4 + lookMs * Math.min(looks, 40), 200)
 

@@ -5,19 +5,13 @@ import { type Message, SinkPlugin } from "../../core/plugin/index.ts"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
 import { idPart, networkOf } from "../core/services/watches/mining-chain.ts"
 import { anvil } from "./anvil.ts"
+import { usd } from "./constants.ts"
 import market from "./contracts/Market.json" with { type: "json" }
 import { type Plan, type PlanName, PLANS, provider } from "./plans.ts"
 import { rpcProxy } from "./rpc-proxy.ts"
 import { databaseFile, networkNow, resourcesOf, startRuntime } from "./runtime.ts"
 import { callData, StandardContracts } from "./standard-contracts.ts"
-import { waitFor } from "./wait.ts"
-
-export const [HOUR, DAY] = [3600, 86_400]
-export const WALLET = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
-export const THIEF = "0x90F79bf6EB2c4f870365E785982E1f101E93b906"
-
-export const usd = (amount: number) => BigInt(amount * 1e6)
-export const wait = Effect.promise
+import { wait, waitFor } from "./wait.ts"
 
 /** These would only add backtests and messages. */
 const QUIET = { "safe-executed": false, "unlimited-approval": false, "supply-changed": false, paused: false }

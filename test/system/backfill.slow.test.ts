@@ -1,4 +1,3 @@
-import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
@@ -9,13 +8,11 @@ import { numbers, paying, timeOf } from "../core/runtime/backfill/support.ts"
 import { news } from "../support/failpoints.ts"
 import { graphqlData } from "../support/graphql.ts"
 import { waitForCheckpoint } from "../support/network.ts"
-import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
+import { BIN, launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
 import { respond, startReceiver } from "../support/receiver.ts"
 import { newDatabase } from "../support/shared-postgres.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
 import { arm, launchWithFailpoint } from "./failpoint-launch.ts"
-
-const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
 
 /** Block N has a transfer of N, and the network starts at block 201. */
 const setUp = Effect.fnUntraced(function* (databaseUrl?: string) {

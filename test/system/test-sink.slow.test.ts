@@ -5,10 +5,9 @@ import { Effect } from "effect"
 import { startChat } from "../support/destinations/chat.ts"
 import { slackApp } from "../support/destinations/slack.ts"
 import { graphql, graphqlData } from "../support/graphql.ts"
-import { launchNode, startServe, temporaryFolder, writeFiles } from "../support/process.ts"
+import { BIN, launchNode, startServe, temporaryFolder, writeFiles } from "../support/process.ts"
 import { startReceiver } from "../support/receiver.ts"
 
-const BIN = join(import.meta.dirname, "../../bin/blockwatcher.js")
 const TICKER = join(import.meta.dirname, "../../examples/plugins")
 
 const ask = (url: string, query: string) => Effect.promise(() => graphqlData(url, query))

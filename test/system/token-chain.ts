@@ -1,6 +1,7 @@
 import { Array as Arr, Effect, type Scope, Semaphore } from "effect"
 import { createPublicClient, encodeFunctionData, http, parseAbiItem } from "viem"
 import { startAnvil } from "../../server/devnet/anvil.ts"
+import { TRANSFER } from "../../server/devnet/simulated/transfer.ts"
 import { deployToken, TOKEN_ABI, TOKEN_ADDRESS } from "../../server/devnet/token.ts"
 import { makeWallet } from "../../server/devnet/wallet.ts"
 
@@ -23,7 +24,6 @@ export interface TokenChain {
 }
 
 export const CHAIN_ID = 31_337
-export const TRANSFER = "event Transfer(address indexed from, address indexed to, uint256 value)"
 
 /** What the selectors of the tests' monitors look for. */
 export const transferSelector = { kind: "event", address: [TOKEN_ADDRESS], event: TRANSFER }

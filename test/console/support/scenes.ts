@@ -6,6 +6,7 @@ import { Random } from "../../../server/devnet/simulated/random.ts"
 import { HOLDERS, logOf, tokenState } from "../../../server/devnet/simulated/token-logs.ts"
 import { TRANSFER } from "../../../server/devnet/simulated/transfer.ts"
 import { TOKEN_ADDRESS } from "../../../server/devnet/token.ts"
+import { APPROVAL } from "../../support/constants.ts"
 import { respond, startReceiver } from "../../support/receiver.ts"
 import { waitForCheckpoint } from "../../support/network.ts"
 import { waitFor } from "../../support/wait.ts"
@@ -23,7 +24,6 @@ const [BLOCKS, BLOCK_S] = [720, 120]
 
 const [TREASURY, ...OTHERS] = HOLDERS
 const NAMES = { [TOKEN_ADDRESS]: "Vault", [TREASURY!]: "Treasury" }
-const APPROVAL = "event Approval(address indexed owner, address indexed spender, uint256 value)"
 
 /** A chain with more transfers by day than by night, which goes on growing. */
 const startChain = Effect.fnUntraced(function* ({ id, chainId, busy }: (typeof NETWORKS)[number]) {

@@ -15,6 +15,7 @@ import {
 } from "../../../core/index.ts"
 import { StorageError } from "../../../core/storage/error.ts"
 import { GraphqlServer } from "../../../server/http.ts"
+import { DAY_MS, HOUR_MS, MINUTE_MS } from "../../support/constants.ts"
 import { graphql, graphqlData } from "../../support/graphql.ts"
 import { refuser } from "../../support/host-sinks.ts"
 import { databaseFile } from "../../support/runtime.ts"
@@ -22,10 +23,8 @@ import { type ScriptedEvent, ScriptedFeed, scriptedSource } from "../../support/
 import { newDatabase } from "../../support/shared-postgres.ts"
 import { waitFor } from "../../support/wait.ts"
 
-const [MINUTE, HOUR, DAY] = [60_000, 3_600_000, 86_400_000]
-
 /** The start of an hour that is well over. */
-const EARLIER = Math.floor(Date.now() / HOUR) * HOUR - 3 * HOUR
+const EARLIER = Math.floor(Date.now() / HOUR_MS) * HOUR_MS - 3 * HOUR_MS
 
 const transfer = (value: number, time = EARLIER): ScriptedEvent => ({ name: "Transfer", value: BigInt(value), time })
 
@@ -90,11 +89,11 @@ for (const { name, make } of databases) {
         const monitors = [
           monitor("never", { predicate: "args.value < 0" }),
           monitor("large", { predicate: "args.value > 1" }),
-          monitor("once", { gate: { type: "max_once", windowMs: DAY } }),
+          monitor("once", { gate: { type: "max_once", windowMs: DAY_MS } }),
           monitor("blind", { selector: { name: "Other" } }),
         ]
         const first = yield* start({ plugins, resources: { networks: [network("net")], monitors } })
-        const last = EARLIER + 2 * HOUR + MINUTE
+        const last = EARLIER + 2 * HOUR_MS + MINUTE_MS
         feed.append([transfer(1), transfer(2)], [transfer(3, last)])
         yield* first.untilMonitor("never", { events: 3, hits: 0, matches: 0, lastEventAt: last, lastMatchAt: null })
         yield* first.untilMonitor("large", { events: 3, hits: 2, matches: 2, lastMatchAt: last, lastSample: null })
@@ -103,7 +102,7 @@ for (const { name, make } of databases) {
         assert.deepStrictEqual(yield* first.hourly({ monitor: "large" }), [1, 0, 1])
         assert.deepStrictEqual(yield* first.hourly({}), [2, 0, 1])
 
-        feed.fork(1, "b", [transfer(4, EARLIER + HOUR)], [])
+        feed.fork(1, "b", [transfer(4, EARLIER + HOUR_MS)], [])
         yield* first.untilMonitor("large", { events: 4, hits: 3, matches: 3 })
         assert.deepStrictEqual(yield* first.hourly({ monitor: "large" }), [1, 1, 0])
         assert.deepStrictEqual(yield* first.hourly({ network: "net" }), [2, 1, 0])
@@ -290,7 +289,7 @@ for (const { name, make } of databases) {
     it.live("answers through GraphQL, with one read for all monitors of a list", () =>
       Effect.gen(function* () {
         const feed = new ScriptedFeed()
-        feed.append([transfer(1), transfer(2, EARLIER + 6 * MINUTE)], [transfer(3, EARLIER + 6 * MINUTE)])
+        feed.append([transfer(1), transfer(2, EARLIER + 6 * MINUTE_MS)], [transfer(3, EARLIER + 6 * MINUTE_MS)])
         const source = scriptedSource(feed)
         const samples: typeof source = {
           ...source,
@@ -330,8 +329,8 @@ for (const { name, make } of databases) {
         assert.strictEqual(never.activity.lastSample.args.value, "3")
         assert.deepStrictEqual(all.matchCounts.slice(0, 3), [
           { time: since, count: 1 },
-          { time: new Date(EARLIER + 5 * MINUTE).toISOString(), count: 2 },
-          { time: new Date(EARLIER + 10 * MINUTE).toISOString(), count: 0 },
+          { time: new Date(EARLIER + 5 * MINUTE_MS).toISOString(), count: 2 },
+          { time: new Date(EARLIER + 10 * MINUTE_MS).toISOString(), count: 0 },
         ])
         assert.isAtLeast(all.matchCounts.length, 37)
 
@@ -340,9 +339,9 @@ for (const { name, make } of databases) {
           [`since: "${since}", step: "hourly"`, "INVALID", /step: must be whole minutes .* such as "5m"/],
           [`since: "${since}", step: "90s"`, "INVALID", /whole minutes/],
           [`since: "${since}", step: "0m"`, "INVALID", /whole minutes/],
-          [`since: "${ago(2 * DAY)}", step: "1m"`, "INVALID", /the limit is 1500/],
-          [`since: "${ago(7 * DAY)}", step: "30m"`, "INVALID", /kept for 2 days; .* whole hours/],
-          [`since: "${ago(100 * DAY)}", step: "1d"`, "INVALID", /kept for 90 days/],
+          [`since: "${ago(2 * DAY_MS)}", step: "1m"`, "INVALID", /the limit is 1500/],
+          [`since: "${ago(7 * DAY_MS)}", step: "30m"`, "INVALID", /kept for 2 days; .* whole hours/],
+          [`since: "${ago(100 * DAY_MS)}", step: "1d"`, "INVALID", /kept for 90 days/],
           [`since: "${since}", step: "1h", network: "typo"`, "NOT_FOUND", /network "typo" does not exist/],
           [`since: "${since}", step: "1h", network: "typo", monitor: "all"`, "NOT_FOUND", /"all" of network "typo"/],
         ] as const) {

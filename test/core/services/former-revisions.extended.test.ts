@@ -2,12 +2,11 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Stream } from "effect"
 import { Blockwatcher, Feed, layerPostgres, layerSqlite, Resources, type Severity } from "../../../core/index.ts"
 import webhook from "../../../plugins/sinks/webhook/index.ts"
+import { HOUR_MS } from "../../support/constants.ts"
 import { startReceiver } from "../../support/receiver.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
 import { newDatabase } from "../../support/shared-postgres.ts"
 import { waitFor } from "../../support/wait.ts"
-
-const HOUR = 3_600_000
 
 const THEFT = {
   id: "m",
@@ -61,7 +60,7 @@ describe.each(databases)("the matches of a changed monitor on %s", (_, database)
         (requests) => requests.map(({ body }) => String(body)),
       )
     const counted = (monitor?: string) =>
-      Effect.map(feed.matchCountsBySeverity({ monitor, since: Date.now() - HOUR, step: "1d" }), ([step]) => [
+      Effect.map(feed.matchCountsBySeverity({ monitor, since: Date.now() - HOUR_MS, step: "1d" }), ([step]) => [
         step!.critical,
         step!.warning,
         step!.info,

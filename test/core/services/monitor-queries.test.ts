@@ -3,11 +3,11 @@ import { Effect } from "effect"
 import type { MonitorSearch, Resources } from "../../../core/index.ts"
 import log from "../../../plugins/sinks/log/index.ts"
 import evmRpc from "../../../plugins/sources/evm-rpc/index.ts"
+import { USDC } from "../../support/constants.ts"
 import { resourcesOf, startRuntime } from "../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
 import { waitFor } from "../../support/wait.ts"
 
-const USDC = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
 const abi = ["Paused", "Upgraded"].map((name) => ({ type: "event", name, inputs: [] }))
 
 const scripted = (id: string, more: object = {}) => ({ id, network: "s", selector: { name: id }, sinks: [], ...more })

@@ -13,14 +13,12 @@ import { banner } from "../../../server/cli/run-server.ts"
 import { readEnvironment } from "../../../server/environment.ts"
 import type { GraphqlServerOptions } from "../../../server/http.ts"
 import { webSocketClient } from "../../support/graphql.ts"
-import { launchNode, temporaryFolder } from "../../support/process.ts"
+import { BIN, launchNode, temporaryFolder } from "../../support/process.ts"
 import { tickUntil, turns } from "../../support/test-clock.ts"
 import { waitUntil } from "../../support/wait.ts"
 import { checkAlerts } from "../../system/monitoring/promtool.ts"
 import { FakeEngine } from "../fake-engine.ts"
 import { type Answer, bearer, openEventStream, serve, transports } from "./support.ts"
-
-const BIN = join(import.meta.dirname, "../../../bin/blockwatcher.js")
 
 const entry = (name: string, scope: string) => `- { name: ${name}, scope: ${scope}, token: ${name}-s3cret }\n`
 

@@ -8,8 +8,8 @@ import { makeWallet } from "../../../server/devnet/wallet.ts"
 import { ACCOUNT, anvil } from "../../support/anvil.ts"
 import { freePort } from "../../support/free-port.ts"
 import { graphql } from "../../support/graphql.ts"
-import { launchNode, temporaryFolder, writeFiles } from "../../support/process.ts"
-import { BIN, ENV, run } from "../../support/setup.ts"
+import { BIN, launchNode, temporaryFolder, writeFiles } from "../../support/process.ts"
+import { ENV, run } from "../../support/setup.ts"
 import { waitFor } from "../../support/wait.ts"
 
 const TUTORIAL = readFileSync(new URL("../../../docs/tutorial.md", import.meta.url), "utf8")

@@ -1,9 +1,7 @@
 import { join } from "node:path"
 import { Effect } from "effect"
 import { parseAbi } from "viem"
-import { launchNode, temporaryFolder, writeFiles } from "../../support/process.ts"
-
-const BIN = join(import.meta.dirname, "../../../bin/blockwatcher.js")
+import { BIN, launchNode, temporaryFolder, writeFiles } from "../../support/process.ts"
 
 export const run = Effect.fnUntraced(function* (
   cwd: string,

@@ -2,11 +2,10 @@
  * The limits of a watch, as docs/guides/watches.md and docs/reference/presets.md state them. They are the oracle's only
  * exceptions. Where the manual leaves room, as with "about a minute", a page is allowed but not demanded.
  */
+import { HOUR } from "../../support/constants.ts"
 import { type Asset, COIN, type Holder, isWallet, MAJOR, MINOR } from "./cast.ts"
 import type { History, Transfer } from "./history.ts"
 import type { Acts, Span } from "./records.ts"
-
-export const HOUR = 3600
 
 /** Balances and owners are read at the first block at or after each multiple of this many seconds. */
 const EVERY = 30

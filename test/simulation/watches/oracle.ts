@@ -7,9 +7,10 @@
  * 3. Each incident has a cause of its own, so nothing pages twice.
  * 4. Nothing pages during its silence.
  */
+import { HOUR } from "../../support/constants.ts"
 import { type Asset, assetsOf, type Holder, HOLDERS, isWallet, MAJOR, MINOR, TOTAL_ASSETS } from "./cast.ts"
 import type { History } from "./history.ts"
-import { HOUR, Limits } from "./limits.ts"
+import { Limits } from "./limits.ts"
 import { type Acts, clockTime, type Told } from "./records.ts"
 
 /** The shares of a holding whose loss pages, smallest first, and the time within which each must be lost. */

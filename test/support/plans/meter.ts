@@ -1,8 +1,7 @@
 import type { Item, RpcCall } from "../../../server/devnet/simulated/fault.ts"
 import { blockIndexOf, STATE_METHODS } from "../../../server/devnet/simulated/state.ts"
+import { DAY_MS } from "../constants.ts"
 import { type Denial, type Plan, type PlanName, PLANS, priceOf } from "./catalog.ts"
-
-const DAY_MS = 86_400_000
 
 /** What a plan must know of the chain to judge a call. */
 export interface Heights {

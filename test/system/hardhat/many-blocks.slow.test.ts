@@ -4,13 +4,13 @@ import { Effect } from "effect"
 import { zeroHash } from "viem"
 import type { HostSink } from "../../../core/index.ts"
 import evmRpc from "../../../plugins/sources/evm-rpc/index.ts"
+import { TRANSFER } from "../../../server/devnet/simulated/transfer.ts"
 import { startHardhat } from "../../support/hardhat.ts"
 import { waitForCheckpoint } from "../../support/network.ts"
 import { networkNow, startRuntime } from "../../support/runtime.ts"
 import { waitFor } from "../../support/wait.ts"
 
 const CUSTOMER = "0x1111111111111111111111111111111111111111"
-const TRANSFER = "event Transfer(address indexed from, address indexed to, uint256 value)"
 
 it.live("deposits are confirmed by blocks that Hardhat mines at once, near the head and far behind it", () =>
   Effect.gen(function* () {

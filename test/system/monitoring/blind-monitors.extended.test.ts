@@ -1,15 +1,12 @@
-import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { getAddress, getContractAddress, pad, toEventSelector } from "viem"
 import { ACCOUNT, anvil } from "../../support/anvil.ts"
 import { graphqlData } from "../../support/graphql.ts"
 import { waitForCheckpoint } from "../../support/network.ts"
-import { launchNode, startServe, temporaryFolder } from "../../support/process.ts"
+import { BIN, launchNode, startServe, temporaryFolder } from "../../support/process.ts"
 import { waitFor } from "../../support/wait.ts"
 import { checkAlerts, samplesOf } from "./promtool.ts"
-
-const BIN = join(import.meta.dirname, "../../../bin/blockwatcher.js")
 
 const INDEXED = "event AddedOwner(address indexed owner)"
 const PLAIN = "event AddedOwner(address owner)"

@@ -1,17 +1,14 @@
-import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { endOf } from "../../../core/model/cursor.ts"
 import { addressOf } from "../../../server/devnet/simulated/transfer.ts"
 import { anvil, type Anvil } from "../../support/anvil.ts"
 import { waitForCheckpoint } from "../../support/network.ts"
-import { launchNode, startServe } from "../../support/process.ts"
+import { BIN, launchNode, startServe } from "../../support/process.ts"
 import { networkNow, resourcesOf, type Runtime } from "../../support/runtime.ts"
 import { waitFor } from "../../support/wait.ts"
 import { makeNodePool, NETWORK, type NodePool } from "./scenario.ts"
 import { PAYMENTS, TOKEN } from "./traffic.ts"
-
-const BIN = join(import.meta.dirname, "../../../bin/blockwatcher.js")
 
 const genesis = (timestamp: number) => ["--timestamp", `${timestamp}`]
 

@@ -1,11 +1,11 @@
 import { assert } from "@effect/vitest"
 import { Effect, Latch } from "effect"
 import { Action } from "../../../../core/actions/action.ts"
+import { HOUR_MS } from "../../../support/constants.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { Account, start } from "../program.ts"
 import { AT_ONCE, Deposited, Noted, type Test, Transfers, writeMatch } from "./fixtures.ts"
 
-const HOUR = 3_600_000
 const together = { concurrency: "unbounded", discard: true } as const
 
 /** The part of the contract about how runs share slots and keys. */
@@ -18,7 +18,7 @@ export const sharing = (test: Test): void => {
           Effect.sync(() => hanging++),
           Effect.never,
         )
-      const hangs = Action.make({ name: "hangs", on: Noted, timeoutMs: HOUR, run })
+      const hangs = Action.make({ name: "hangs", on: Noted, timeoutMs: HOUR_MS, run })
       const other = Action.make({ name: "other", on: Deposited, run: () => Effect.void })
       const { actions, until } = yield* start(databases, [hangs, other], { settings: { drainTimeoutMs: 0 } })
       yield* Effect.replicateEffect(actions.emit(Noted, { text: "a" }), 64, together)
@@ -36,7 +36,7 @@ export const sharing = (test: Test): void => {
         Action.async({
           name,
           on: [Noted, Transfers],
-          timeoutMs: HOUR,
+          timeoutMs: HOUR_MS,
           oneAtATime: (event) => (event.type === "noted" ? event.payload.text : event.payload.value),
           run: async ({ event, em }) => {
             const id = event.type === "noted" ? event.payload.text : event.payload.value
@@ -92,7 +92,7 @@ export const sharing = (test: Test): void => {
 
   test("a key function that throws fails the run, and a release without keys runs the deliveries that awaited one", (databases) =>
     Effect.gen(function* () {
-      const definition = { name: "keyed", on: Noted, retry: AT_ONCE, timeoutMs: HOUR }
+      const definition = { name: "keyed", on: Noted, retry: AT_ONCE, timeoutMs: HOUR_MS }
       yield* Effect.scoped(
         Effect.gen(function* () {
           const keyed = Action.make({

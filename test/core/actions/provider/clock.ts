@@ -1,7 +1,5 @@
 import { Clock, Effect } from "effect"
 
-export const HOUR_MS = 3_600_000
-
 /** A real clock whose date can jump forward. */
 export const jumpingClock = Effect.map(Clock.Clock, (real) => {
   let offset = 0

@@ -5,20 +5,9 @@ import type { Message } from "../../../../core/model/message.ts"
 import type { SourcePlugin } from "../../../../core/plugin/index.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import httpJson from "../../../../plugins/sources/http-json/index.ts"
+import { USDC } from "../../../support/constants.ts"
 import { choices } from "../../../support/seed.ts"
-import {
-  fieldsOf,
-  HASH,
-  logOf,
-  messageOf,
-  NOW,
-  position,
-  textOf,
-  transferOf,
-  TREASURY,
-  USDC,
-  VAULT,
-} from "./rendering.ts"
+import { fieldsOf, HASH, logOf, messageOf, NOW, position, textOf, transferOf, TREASURY, VAULT } from "./rendering.ts"
 
 const PIECES = [
   ...'https :// : / . evil com www @ everyone here [ ] ( ) < > ! … 1 10 .0 。 рф ™ \\ * ` " 😀 USDC'.split(" "),

@@ -3,6 +3,8 @@ import { renderMessage } from "../../../../core/flow/message/render.ts"
 import type { Alert } from "../../../../core/model/sink-event.ts"
 import type { SourcePlugin } from "../../../../core/plugin/index.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
+import { TRANSFER } from "../../../../server/devnet/simulated/transfer.ts"
+import { USDC } from "../../../support/constants.ts"
 import {
   fieldsOf,
   logOf,
@@ -11,10 +13,8 @@ import {
   position,
   STRANGER,
   textOf,
-  TRANSFER,
   transferOf,
   TREASURY,
-  USDC,
   VAULT,
 } from "./rendering.ts"
 

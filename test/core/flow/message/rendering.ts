@@ -6,14 +6,13 @@ import { MonitorDefinition, NetworkDefinition } from "../../../../core/model/res
 import type { Match } from "../../../../core/model/sink-event.ts"
 import type { SourcePlugin } from "../../../../core/plugin/index.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
+import { USDC } from "../../../support/constants.ts"
 
-export const USDC = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
 export const STRANGER = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 export const TREASURY = `0x${"1".repeat(40)}`
 export const VAULT = `0x${"2".repeat(40)}`
 export const HASH = `0x${"ab".repeat(32)}`
 export const NOW = 1_700_000_000
-export const TRANSFER = "event Transfer(address indexed from, address indexed to, uint256 value)"
 
 export const position = { transaction: { hash: HASH, index: 0 }, block: { number: 12, hash: HASH, timestamp: NOW } }
 

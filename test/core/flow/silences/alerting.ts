@@ -10,14 +10,13 @@ import {
   Storage,
 } from "../../../../core/index.ts"
 import { endOf } from "../../../../core/model/cursor.ts"
+import { HOUR_MS } from "../../../support/constants.ts"
 import { valueOf } from "../../../support/host-sinks.ts"
 import { waitForEnd } from "../../../support/network.ts"
 import { allTransfers, sourceThatRuns, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed } from "../../../support/scripted-source.ts"
 import { waitFor, waitUntil } from "../../../support/wait.ts"
 import type { TestDatabase } from "../../storage/backup/databases.ts"
-
-export const HOUR = 3_600_000
 
 /** The value that resolves the alert which a smaller one fires. */
 export const calm = (key: number): number => key + 10_000
@@ -151,7 +150,7 @@ export const makeAlerting = Effect.fnUntraced(function* (
     start: (on = database) => Effect.map(open(on, false), (next) => void (running = next)),
     withClock: Effect.provideService(Clock.Clock, clock),
     jump: (ms: number) => void (ahead += ms),
-    silence: (id: string, over: object = {}, ms = HOUR) =>
+    silence: (id: string, over: object = {}, ms = HOUR_MS) =>
       resources().putSilence({ id, match: {}, until: new Date(now() + ms).toISOString(), ...over }),
     edit: (over: object) => resources().putMonitor(allTransfers(["hook"], { ...monitor, ...over })),
     /** Adds a block, and waits until all that it causes is delivered. */

@@ -3,10 +3,11 @@ import { Effect, Metric } from "effect"
 import { PrometheusMetrics } from "effect/observability"
 import { layerSqlite } from "../../../../core/index.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
+import { HOUR_MS } from "../../../support/constants.ts"
 import { waitForState } from "../../../support/network.ts"
 import { transfer } from "../../../support/scripted-network.ts"
 import { backUp, downgradeToRules, newPath, onNewPostgres, onSqlite, sql } from "../../storage/backup/databases.ts"
-import { calm, EDGE, HOUR, makeAlerting } from "./alerting.ts"
+import { calm, EDGE, makeAlerting } from "./alerting.ts"
 
 const inMemory = { storage: layerSqlite({ path: ":memory:" }) }
 
@@ -32,7 +33,7 @@ for (const [name, newDatabase] of Object.entries(DATABASES)) {
         yield* alerting.fork(0)
         yield* alerting.tells({ ...all("-1", "-2"), pager: ["-1"] })
 
-        yield* alerting.edit({ sinks: ["pager", "chat"], gate: { type: "threshold", count: 2, windowMs: HOUR } })
+        yield* alerting.edit({ sinks: ["pager", "chat"], gate: { type: "threshold", count: 2, windowMs: HOUR_MS } })
         yield* alerting.mine(3)
         yield* alerting.mine(4)
         yield* alerting.tells({ chat: ["+3 +4"] })
@@ -108,7 +109,7 @@ for (const [name, newDatabase] of Object.entries(DATABASES)) {
         yield* alerting.stop
         const other = yield* newDatabase
         yield* restore(other, yield* backUp(database), "move")
-        alerting.jump(HOUR)
+        alerting.jump(HOUR_MS)
         yield* alerting.start(other)
         yield* alerting.tells({ pager: ["+1"], chat: ["+1"] })
         assert.deepStrictEqual(sql(yield* backUp(other), "SELECT sink FROM receipts WHERE status = 'held'"), [])
@@ -157,11 +158,11 @@ describe("a silence", () => {
   it.live("that starts later holds only from then on, and hides no other", () =>
     Effect.gen(function* () {
       const alerting = yield* makeAlerting(inMemory, EDGE)
-      const from = new Date(Date.now() + HOUR).toISOString()
-      const refusal = yield* Effect.flip(alerting.silence("empty", { from }, HOUR / 2))
+      const from = new Date(Date.now() + HOUR_MS).toISOString()
+      const refusal = yield* Effect.flip(alerting.silence("empty", { from }, HOUR_MS / 2))
       assert.include(refusal.message, "from: is not before until")
-      yield* alerting.silence("upgrade", { from }, 2 * HOUR)
-      yield* alerting.silence("now", { sinks: ["chat"] }, HOUR / 2)
+      yield* alerting.silence("upgrade", { from }, 2 * HOUR_MS)
+      yield* alerting.silence("now", { sinks: ["chat"] }, HOUR_MS / 2)
       const warning = Effect.map(
         alerting.withClock(alerting.resources().monitorsWithProblems),
         ([one]) => one?.warning ?? "",
@@ -173,11 +174,11 @@ describe("a silence", () => {
       yield* alerting.tells({ chat: ["+1"] })
       assert.isEmpty(yield* warning)
 
-      alerting.jump(HOUR)
+      alerting.jump(HOUR_MS)
       assert.include(yield* warning, "upgrade")
       yield* alerting.mine(2, calm(1))
       yield* alerting.tells({ ...all("ok 1"), hook: ["+2", "ok 1"] })
-      alerting.jump(HOUR)
+      alerting.jump(HOUR_MS)
       yield* alerting.tells({ pager: ["+2"], chat: ["+2"] })
     }),
   )
@@ -235,14 +236,14 @@ describe("a silenced alert", () => {
   })
 
   const endings: Record<string, (alerting: Effect.Success<typeof silenced>) => Effect.Effect<unknown, unknown>> = {
-    expires: (alerting) => Effect.sync(() => alerting.jump(HOUR)),
+    expires: (alerting) => Effect.sync(() => alerting.jump(HOUR_MS)),
     "is shortened": (alerting) => Effect.map(alerting.silence("quiet", {}, 60_000), () => alerting.jump(60_000)),
     "no longer selects the monitor": (alerting) => alerting.edit({ labels: { team: "b" } }),
     "ends after the route was deleted": (alerting) =>
       Effect.andThen(alerting.resources().deleteRoute("everything"), alerting.resources().deleteSilence("quiet")),
     "expires while the server is down": Effect.fnUntraced(function* (alerting) {
       yield* alerting.stop
-      alerting.jump(HOUR)
+      alerting.jump(HOUR_MS)
       yield* alerting.start()
     }),
     "ends while the network is paused": Effect.fnUntraced(function* (alerting) {
@@ -368,7 +369,7 @@ describe("a silence of keys", () => {
         alerting.tells({ pager: keys.map((key) => `+${key}`), chat: keys.map((key) => `+${key}`) })
       const many = Array.from({ length: 110 }, (_, i) => 100 + i)
       yield* alerting.silence("one", { match: { monitors: "all", keys: " 0x7 " } })
-      yield* alerting.silence("many", { match: { keys: many } }, 3 * HOUR)
+      yield* alerting.silence("many", { match: { keys: many } }, 3 * HOUR_MS)
       yield* alerting.mine(...many, 7, 8)
       yield* toPeople(8)
       yield* alerting.silence("whole")
@@ -379,7 +380,7 @@ describe("a silence of keys", () => {
       yield* alerting.start()
       yield* alerting.mine(10)
       yield* toPeople(10)
-      alerting.jump(HOUR)
+      alerting.jump(HOUR_MS)
       yield* toPeople(7)
     }),
   )

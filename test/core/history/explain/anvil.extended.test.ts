@@ -1,4 +1,3 @@
-import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { type Address, encodeFunctionData, getAddress, type Hex, parseAbi, toHex } from "viem"
@@ -11,12 +10,11 @@ import { GraphqlServer } from "../../../../server/http.ts"
 import { ACCOUNT, anvil } from "../../../support/anvil.ts"
 import payments from "../../../support/contracts/Payments.json" with { type: "json" }
 import { waitForCheckpoint } from "../../../support/network.ts"
-import { launchNode } from "../../../support/process.ts"
+import { BIN, launchNode } from "../../../support/process.ts"
 import { acceptingPlugin, FAR_FUTURE } from "../../../support/routing.ts"
 import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
 import { waitFor } from "../../../support/wait.ts"
 
-const BIN = join(import.meta.dirname, "../../../../bin/blockwatcher.js")
 const BOB = getAddress(`0x${"b0".repeat(20)}`)
 const EVE = getAddress(`0x${"e5".repeat(20)}`)
 const TRANSFER_CALL = "function transfer(address to, uint256 value)"

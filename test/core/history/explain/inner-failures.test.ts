@@ -11,13 +11,14 @@ import {
   toHex,
   zeroAddress,
 } from "viem"
-import { startInspector, wait } from "../../../plugins/sources/evm-rpc/presets/inspector.ts"
+import { startInspector } from "../../../plugins/sources/evm-rpc/presets/inspector.ts"
 import { ACCOUNT } from "../../../support/anvil.ts"
+import { ETHER } from "../../../support/constants.ts"
 import { startPuppets } from "../../../support/puppets.ts"
 import { callData } from "../../../support/standard-contracts.ts"
+import { wait } from "../../../support/wait.ts"
 
 const BOB = `0x${"b0".repeat(20)}` as const
-const ETHER = 10n ** 18n
 const EXECUTE = "execTransaction(address,uint256,bytes,uint8,uint256,uint256,uint256,address,address,bytes)"
 
 const words = (...values: ReadonlyArray<number>) => concat(values.map((value) => toHex(value, { size: 32 })))

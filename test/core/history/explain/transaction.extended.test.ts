@@ -18,6 +18,7 @@ import type { TransactionReport } from "../../../../core/index.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { TRANSFER } from "../../../../server/devnet/simulated/transfer.ts"
 import { ACCOUNT, anvil } from "../../../support/anvil.ts"
+import { ETHER } from "../../../support/constants.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { respond, startReceiver } from "../../../support/receiver.ts"
 import { rpcProxy, withoutMethods } from "../../../support/rpc-proxy.ts"
@@ -25,7 +26,6 @@ import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
 import { startPuppets } from "../../../support/puppets.ts"
 
 const BOB = getAddress(`0x${"b0".repeat(20)}`)
-const ETHER = 10n ** 18n
 const VERIFIED = parseAbi(["function sweep(address loot, string why)", "error TooLate(uint256 blocks)"])
 
 const lines = ({ changes }: TransactionReport) => changes.map(({ account, amount }) => `${account.name} ${amount.text}`)

@@ -3,15 +3,14 @@ import { Effect } from "effect"
 import { Blockwatcher, layerSqlite, type SinkEvent } from "../../../../core/index.ts"
 import { BlocksPlugin } from "../../../../plugins/shared/blocks/api.ts"
 import { ledgerNode } from "../../../plugins/shared/json-rpc/ledger-node.ts"
+import { HOUR_MS } from "../../../support/constants.ts"
 import { waitForCheckpoint, waitForNetwork } from "../../../support/network.ts"
 import { databaseFile, networkNow, resourcesOf, type Runtime, startRuntime } from "../../../support/runtime.ts"
-
-const HOUR = 3_600_000
 
 /** A chain of 10 old blocks, each of which pays alice. Its clock is off by `skewMs`. */
 const makeOldChain = Effect.fnUntraced(function* (skewMs = 0) {
   const node = yield* ledgerNode()
-  const times = Array.from({ length: 11 }, () => Date.now() - HOUR + skewMs)
+  const times = Array.from({ length: 11 }, () => Date.now() - HOUR_MS + skewMs)
   const plugin = BlocksPlugin.make({
     name: "coins",
     blockMs: 5000,
@@ -90,7 +89,7 @@ describe("a new network that starts at the latest block", () => {
 
   it.live("warns after an outage if the chain's clock lags, across restarts and until a backfill", () =>
     Effect.gen(function* () {
-      const { node, paid, options, mine } = yield* makeOldChain(-HOUR)
+      const { node, paid, options, mine } = yield* makeOldChain(-HOUR_MS)
       const path = yield* databaseFile
       const { plugins, resources } = options()
       const monitors = [{ ...resources.monitors[0]!, selector: { to: "alice" } }]
@@ -136,8 +135,8 @@ describe("a new network that starts at the latest block", () => {
   it.live.each([
     ["reads the blocks since its creation", 0, [11, 12, 13]],
     ["reads them although the chain's clock lags by 15 s", -15_000, [11, 12, 13]],
-    ["warns if the chain's times are ahead", 2 * HOUR, [13]],
-    ["warns if the chain's times are made up", -20_000 * HOUR, [13]],
+    ["warns if the chain's times are ahead", 2 * HOUR_MS, [13]],
+    ["warns if the chain's times are made up", -20_000 * HOUR_MS, [13]],
   ] as const)("after an outage %s", ([, skewMs, expected]) =>
     Effect.gen(function* () {
       const { node, paid, options, mine } = yield* makeOldChain(skewMs)

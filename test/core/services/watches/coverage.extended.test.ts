@@ -1,12 +1,13 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Address, toHex, zeroAddress } from "viem"
+import { HOUR, THIEF, usd } from "../../../support/constants.ts"
 import control from "../../../support/contracts/Control.json" with { type: "json" }
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { resourcesOf } from "../../../support/runtime.ts"
 import { callData } from "../../../support/standard-contracts.ts"
-import { waitFor, waitUntil } from "../../../support/wait.ts"
-import { HOUR, startWatchHarness, THIEF, usd, wait } from "../../../support/watch-harness.ts"
+import { wait, waitFor, waitUntil } from "../../../support/wait.ts"
+import { startWatchHarness } from "../../../support/watch-harness.ts"
 import { idPart, isInspection, networkOf, startMiningChain } from "./mining-chain.ts"
 import { fileOf } from "./stored.ts"
 

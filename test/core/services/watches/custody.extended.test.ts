@@ -1,7 +1,8 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { THIEF, usd } from "../../../support/constants.ts"
 import { callData } from "../../../support/standard-contracts.ts"
-import { THIEF, usd, wait } from "../../../support/watch-harness.ts"
+import { wait } from "../../../support/wait.ts"
 import { startCustody } from "./custody.ts"
 import { idPart, isInspection } from "./mining-chain.ts"
 

@@ -2,16 +2,15 @@ import { assert } from "@effect/vitest"
 import { Context, Effect } from "effect"
 import type { Address } from "viem"
 import { Feed } from "../../../../core/index.ts"
+import { usd, WETH } from "../../../support/constants.ts"
 import custody from "../../../support/contracts/Custody.json" with { type: "json" }
 import type { PlanName } from "../../../support/plans.ts"
 import { resourcesOf } from "../../../support/runtime.ts"
 import { callData } from "../../../support/standard-contracts.ts"
-import { waitFor } from "../../../support/wait.ts"
-import { startWatchHarness, usd, wait } from "../../../support/watch-harness.ts"
+import { wait, waitFor } from "../../../support/wait.ts"
+import { startWatchHarness } from "../../../support/watch-harness.ts"
 
 const unmarked = (title: string) => title.replace(" (unverified token)", "")
-
-export const WETH = "0xC02aaA39b223FE8D0A0e5C4F27eAD9083C756Cc2"
 
 export interface Watched {
   readonly address: Address

@@ -5,14 +5,14 @@ import { Effect } from "effect"
 import type { Address } from "viem"
 import { majorTokensOf } from "../../../../plugins/sources/evm-rpc/wording/major-tokens.ts"
 import { ACCOUNT } from "../../../support/anvil.ts"
+import { DAY, HOUR, THIEF, usd, USDC } from "../../../support/constants.ts"
 import control from "../../../support/contracts/Control.json" with { type: "json" }
 import market from "../../../support/contracts/Market.json" with { type: "json" }
 import { resourcesOf } from "../../../support/runtime.ts"
 import { callData } from "../../../support/standard-contracts.ts"
-import { DAY, HOUR, startWatchHarness, THIEF, usd, wait } from "../../../support/watch-harness.ts"
+import { wait } from "../../../support/wait.ts"
+import { startWatchHarness } from "../../../support/watch-harness.ts"
 import { isInspection } from "./mining-chain.ts"
-
-const USDC = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
 
 /** A real Safe, on a chain that has the major token USDC. */
 const start = Effect.fnUntraced(function* (...plan: Parameters<typeof startWatchHarness>) {

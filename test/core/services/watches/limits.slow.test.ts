@@ -1,8 +1,10 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { HOUR, usd, WALLET } from "../../../support/constants.ts"
 import { resourcesOf } from "../../../support/runtime.ts"
 import { callData } from "../../../support/standard-contracts.ts"
-import { HOUR, startWatchHarness, usd, wait, WALLET } from "../../../support/watch-harness.ts"
+import { wait } from "../../../support/wait.ts"
+import { startWatchHarness } from "../../../support/watch-harness.ts"
 
 const startRobbed = Effect.gen(function* () {
   const harness = yield* startWatchHarness()

@@ -1,7 +1,9 @@
 import { assert, it, vi } from "@effect/vitest"
 import { Effect } from "effect"
 import { fundsLeaving } from "../../../../plugins/sources/evm-rpc/presets/funds-leaving.ts"
-import { DAY, startWatchHarness, wait } from "../../../support/watch-harness.ts"
+import { DAY } from "../../../support/constants.ts"
+import { wait } from "../../../support/wait.ts"
+import { startWatchHarness } from "../../../support/watch-harness.ts"
 
 it.live("a stored vault without a monitor of its total assets gains one at its next inspection", () =>
   Effect.gen(function* () {

@@ -1,7 +1,9 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { THIEF, usd, WALLET } from "../../../support/constants.ts"
 import { callData } from "../../../support/standard-contracts.ts"
-import { startWatchHarness, THIEF, usd, wait, WALLET } from "../../../support/watch-harness.ts"
+import { wait } from "../../../support/wait.ts"
+import { startWatchHarness } from "../../../support/watch-harness.ts"
 
 it.live("an account gets a token for nothing but a fee, and its theft pages", () =>
   Effect.gen(function* () {

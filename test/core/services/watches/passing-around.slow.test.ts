@@ -1,9 +1,10 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Address, parseEther } from "viem"
+import { HOUR, THIEF, WETH } from "../../../support/constants.ts"
 import { callData } from "../../../support/standard-contracts.ts"
-import { HOUR, THIEF, wait } from "../../../support/watch-harness.ts"
-import { startCustody, WETH } from "./custody.ts"
+import { wait } from "../../../support/wait.ts"
+import { startCustody } from "./custody.ts"
 
 type Custody = Effect.Success<ReturnType<typeof startCustody>>
 

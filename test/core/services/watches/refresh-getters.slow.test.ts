@@ -1,8 +1,10 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { pad } from "viem"
+import { DAY, THIEF } from "../../../support/constants.ts"
 import control from "../../../support/contracts/Control.json" with { type: "json" }
-import { DAY, startWatchHarness, THIEF, wait } from "../../../support/watch-harness.ts"
+import { wait } from "../../../support/wait.ts"
+import { startWatchHarness } from "../../../support/watch-harness.ts"
 
 it.live("a getter that an inspection adds to a monitor is no change, and its next change pages", () =>
   Effect.gen(function* () {

@@ -2,14 +2,15 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Address, pad, parseEther, zeroAddress } from "viem"
 import { ACCOUNT } from "../../../support/anvil.ts"
+import { DAY, HOUR, THIEF, usd, USDC, WALLET } from "../../../support/constants.ts"
 import control from "../../../support/contracts/Control.json" with { type: "json" }
 import market from "../../../support/contracts/Market.json" with { type: "json" }
 import { resourcesOf } from "../../../support/runtime.ts"
 import { callData } from "../../../support/standard-contracts.ts"
-import { DAY, HOUR, startWatchHarness, THIEF, usd, wait, WALLET } from "../../../support/watch-harness.ts"
+import { wait } from "../../../support/wait.ts"
+import { startWatchHarness } from "../../../support/watch-harness.ts"
 import { idPart, isInspection } from "./mining-chain.ts"
 
-const USDC = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
 const PROXY_ADMIN = "0xb53127684a568b3173ae13b9f8a6016e243e63b6e8ee1178d6a717850b5d6103"
 
 /** A Safe with 1,000 USD, which the market may take. */

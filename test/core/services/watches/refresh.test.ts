@@ -1,7 +1,9 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { HOUR, THIEF, usd } from "../../../support/constants.ts"
 import { callData } from "../../../support/standard-contracts.ts"
-import { HOUR, startWatchHarness, THIEF, usd, wait } from "../../../support/watch-harness.ts"
+import { wait } from "../../../support/wait.ts"
+import { startWatchHarness } from "../../../support/watch-harness.ts"
 
 it.live("a Safe lends its funds, and the theft of the receipts an hour later pages", () =>
   Effect.gen(function* () {

@@ -2,11 +2,12 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Address, parseAbi, toEventSelector, toFunctionSelector, toHex } from "viem"
 import { ACCOUNT } from "../../../support/anvil.ts"
+import { DAY, THIEF, WALLET } from "../../../support/constants.ts"
 import compiled from "../../../support/contracts/Settings.json" with { type: "json" }
 import { resourcesOf } from "../../../support/runtime.ts"
 import { callData } from "../../../support/standard-contracts.ts"
-import { waitFor } from "../../../support/wait.ts"
-import { DAY, startWatchHarness, THIEF, wait, WALLET } from "../../../support/watch-harness.ts"
+import { wait, waitFor } from "../../../support/wait.ts"
+import { startWatchHarness } from "../../../support/watch-harness.ts"
 
 const ABI = parseAbi([
   "event OwnershipTransferred(address indexed previousOwner, address indexed newOwner)",

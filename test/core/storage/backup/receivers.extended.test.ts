@@ -28,7 +28,7 @@ it.live.each(DATABASES)(
           ({ length }) => length === 0,
         )
       })
-      // Every start puts the poster's definitions again.
+      // Every start puts the installation's definitions again.
       Object.assign(sinks[1], { buffer: "DURABLE" })
       const file = yield* run(database, (runtime) =>
         Effect.gen(function* () {

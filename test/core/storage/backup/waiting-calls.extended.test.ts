@@ -6,9 +6,10 @@ import { lossesAt } from "../../../../core/storage/backup/downgrade-losses.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
 import { startQueueWatch } from "../../../plugins/sources/evm-rpc/waiting/queue-watch.ts"
 import { deployTimelock } from "../../../plugins/sources/evm-rpc/waiting/queues.ts"
+import { THIEF } from "../../../support/constants.ts"
 import { startSafeService } from "../../../support/safe-service.ts"
 import { callData } from "../../../support/standard-contracts.ts"
-import { THIEF, wait } from "../../../support/watch-harness.ts"
+import { wait } from "../../../support/wait.ts"
 import { backUp, DATABASES, newPath, onNewPostgres, onSqlite, sql } from "./databases.ts"
 
 const monitorsIn = (file: string): ReadonlyArray<MonitorDefinition> =>

@@ -11,6 +11,7 @@ import evmMempool from "../../../../plugins/sources/evm-mempool/index.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import httpJson from "../../../../plugins/sources/http-json/index.ts"
 import { ACCOUNT, anvil } from "../../../support/anvil.ts"
+import { DAY_MS } from "../../../support/constants.ts"
 import contracts from "../../../support/contracts/State.json" with { type: "json" }
 import { startAlertmanager } from "../../../support/destinations/alertmanager.ts"
 import { startChat } from "../../../support/destinations/chat.ts"
@@ -109,7 +110,6 @@ const COUNTS = {
   absence:   [[1, 1], [2, 0], [4, 0]],
 } as const
 
-const DAY_MS = 86_400_000
 const GATES = {
   plain: null,
   threshold: { type: "threshold", count: 2, windowMs: DAY_MS },

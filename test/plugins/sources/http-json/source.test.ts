@@ -3,12 +3,12 @@ import { Effect, Layer } from "effect"
 import { TestClock } from "effect/testing"
 import { Egress, Secrets, sourceConformance } from "../../../../core/plugin/index.ts"
 import plugin from "../../../../plugins/sources/http-json/index.ts"
+import { USDC } from "../../../support/constants.ts"
 import { egressOf, makePolls, type Reply, secrets, summary } from "./polls.ts"
 
 const url = "http://127.0.0.1/list"
 const LIST = { items: "", id: "id" }
 const PAGED = { items: "results", id: "id", next: "next" }
-const USDC = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
 
 describe.each([
   ["elements", PAGED],

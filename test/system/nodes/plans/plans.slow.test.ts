@@ -1,11 +1,10 @@
 import { join } from "node:path"
 import { Effect } from "effect"
 import { assert, beforeAll, describe, it } from "vitest"
+import { MINUTE_MS } from "../../../support/constants.ts"
 import { PLAN_NAMES } from "../../../support/plans.ts"
 import { launchNode } from "../../../support/process.ts"
 import type { Outcome } from "./thefts.ts"
-
-const MINUTE = 60_000
 
 const outcomesOn = Effect.fnUntraced(function* (chain: string) {
   const program = join(import.meta.dirname, "thefts.ts")
@@ -19,13 +18,13 @@ const outcomesOn = Effect.fnUntraced(function* (chain: string) {
 
 describe.each(["Ethereum", "Arbitrum"])("the README's path at the pace of %s", (chain) => {
   let outcomes: ReadonlyArray<Outcome>
-  beforeAll(async () => void (outcomes = await Effect.runPromise(outcomesOn(chain))), 30 * MINUTE)
+  beforeAll(async () => void (outcomes = await Effect.runPromise(outcomesOn(chain))), 30 * MINUTE_MS)
 
   it.each(PLAN_NAMES)("gives an alarm within a minute of each theft, also after a night's sleep, on %s", (plan) => {
     const { printed, noise, delaysMs, log } = outcomes.find((outcome) => outcome.plan === plan)!
     assert.notInclude(printed, "cannot keep up")
     assert.deepStrictEqual(noise, [])
-    const late = Object.entries(delaysMs).filter(([, ms]) => ms === null || ms > MINUTE)
+    const late = Object.entries(delaysMs).filter(([, ms]) => ms === null || ms > MINUTE_MS)
     assert.deepStrictEqual(late, [], log.join("\n"))
   })
 })

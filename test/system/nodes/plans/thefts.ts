@@ -3,6 +3,7 @@ import { Context, Effect } from "effect"
 import { Resources } from "../../../../core/index.ts"
 import { call, pay } from "../../../incidents/chain.ts"
 import { Anvil } from "../../../support/anvil.ts"
+import { HOUR_MS } from "../../../support/constants.ts"
 import type { PlanName } from "../../../support/plans.ts"
 import { type ChainName, deployContracts, USD } from "../../../support/plans/deployment.ts"
 import { serve, setUp, startNode } from "../../../support/plans/newcomer.ts"
@@ -20,7 +21,6 @@ export interface Outcome {
 }
 
 const THIEF = "0x000000000000000000000000000000000000dEaD"
-const HOUR = 3_600_000
 const CALM_MS = 45_000
 const INSPECTION_MS = 180_000
 const PATIENCE_MS = 120_000
@@ -69,9 +69,9 @@ try {
     const noise = [...early, ...networks.flatMap(({ error, warning }) => error ?? warning ?? [])]
 
     // Just after a poll, the next one is furthest away.
-    chain.play(scenes.vault, 3 * HOUR)
-    chain.play(scenes.owner, 5 * HOUR)
-    time.suspend(8 * HOUR)
+    chain.play(scenes.vault, 3 * HOUR_MS)
+    chain.play(scenes.owner, 5 * HOUR_MS)
+    time.suspend(8 * HOUR_MS)
     const wokeAt = time.now()
     const robbedAgainAt = chain.play(scenes.coin, 2000)
     const delaysMs = {

@@ -4,8 +4,7 @@ import { LagJudge } from "../../../../../core/runtime/network/lag/judge.ts"
 import { lookUp } from "../../../../../core/runtime/network/lag/look-up.ts"
 import { SourceReports } from "../../../../../core/runtime/network/lag/reports.ts"
 import { endOf, type Source, type SourcePoll } from "../../../../../core/plugin/index.ts"
-
-const [MINUTE, HOUR, DAY] = [60, 3600, 86_400]
+import { DAY, HOUR, MINUTE } from "../../../../support/constants.ts"
 
 /** A chain and its reader, as functions of the second. By default, block 1,000,000 is new, and one comes each second. */
 interface Story {

@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { maxUint256, zeroHash } from "viem"
 import { deployAave, VARIABLE_RATE } from "../../../../support/protocols/aave.ts"
 import { USERS } from "../../../../support/protocols/deployer.ts"
-import { wait } from "../../../../support/watch-harness.ts"
+import { wait } from "../../../../support/wait.ts"
 import { type Act, assertRare, startProtocolWatch } from "./protocol-watch.ts"
 
 const [LENDER, LONG, SHORT] = USERS

@@ -6,8 +6,8 @@ import type { Message } from "../../../../../core/plugin/index.ts"
 import { stateOf } from "../../../../../core/services/watches/state.ts"
 import { Deployer, startSourcify } from "../../../../support/protocols/deployer.ts"
 import { openStorage, resourcesOf } from "../../../../support/runtime.ts"
-import { waitFor } from "../../../../support/wait.ts"
-import { startWatchHarness, wait } from "../../../../support/watch-harness.ts"
+import { wait, waitFor } from "../../../../support/wait.ts"
+import { startWatchHarness } from "../../../../support/watch-harness.ts"
 import { networkOf } from "../mining-chain.ts"
 
 /** Something that an admin or a user does, in one transaction. */

@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { maxUint128, parseEther, zeroAddress } from "viem"
 import { USERS } from "../../../../support/protocols/deployer.ts"
 import { deployUniswapV3, deployUniswapV4, EVEN_PRICE } from "../../../../support/protocols/uniswap.ts"
-import { wait } from "../../../../support/watch-harness.ts"
+import { wait } from "../../../../support/wait.ts"
 import { type Act, assertRare, startProtocolWatch } from "./protocol-watch.ts"
 
 const [PROVIDER, TRADER, OTHER] = USERS

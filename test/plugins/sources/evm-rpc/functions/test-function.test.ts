@@ -3,8 +3,8 @@ import { Effect } from "effect"
 import totalDebt from "../../../../../examples/functions/total-debt.ts"
 import worth from "../../../../../examples/functions/worth.ts"
 import { evmFunction, testFunction } from "../../../../../plugins/sources/evm-rpc/index.ts"
+import { USDC } from "../../../../support/constants.ts"
 
-const USDC = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
 const secrets = { url: "http://127.0.0.1:1" }
 
 it("testFunction gives a function the test's tools, and its arguments as a monitor would", async () => {

@@ -4,8 +4,9 @@ import { Action, Match } from "../../../../../core/index.ts"
 import { noBlockZero } from "../../../../../server/devnet/simulated/faults/first-block.ts"
 import { prunedLogs } from "../../../../../server/devnet/simulated/faults/missing-logs.ts"
 import { addressOf, transfer } from "../../../../../server/devnet/simulated/transfer.ts"
+import { HOUR } from "../../../../support/constants.ts"
 import { assetsOf, monitorOf } from "../state/watch.ts"
-import { funds, HOUR, owner, ownMetrics, startFollower, transfers, transfersOf } from "./follower.ts"
+import { funds, owner, ownMetrics, startFollower, transfers, transfersOf } from "./follower.ts"
 
 const monitors = [funds, owner, transfers]
 

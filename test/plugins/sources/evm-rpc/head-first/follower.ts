@@ -16,7 +16,6 @@ import { turns } from "../../../../support/test-clock.ts"
 import { monitorOf, Receiver } from "../state/watch.ts"
 
 const NOW = 1_790_000_000
-export const HOUR = 3600
 
 const VAULT = addressOf(0x7a)
 const OWNED = "event OwnershipTransferred(address indexed previousOwner, address indexed newOwner)"

@@ -2,7 +2,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { crowdedBlooms, laggingLogs } from "../../../../../server/devnet/simulated/faults/missing-logs.ts"
 import { transfer } from "../../../../../server/devnet/simulated/transfer.ts"
-import { funds, HOUR, owner, ownMetrics, startFollower, transfers } from "./follower.ts"
+import { HOUR } from "../../../../support/constants.ts"
+import { funds, owner, ownMetrics, startFollower, transfers } from "./follower.ts"
 
 /** The keys that `init --for alerts` writes for Arbitrum. */
 const FOR_ALERTS = { poll_interval_ms: 15_000, trust_logs: true }

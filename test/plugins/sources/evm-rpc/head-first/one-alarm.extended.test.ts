@@ -7,8 +7,9 @@ import { restore } from "../../../../../core/storage/backup/restore.ts"
 import { noBlockZero } from "../../../../../server/devnet/simulated/faults/first-block.ts"
 import { addressOf } from "../../../../../server/devnet/simulated/transfer.ts"
 import { backUp, onSqlite } from "../../../../core/storage/backup/databases.ts"
+import { HOUR } from "../../../../support/constants.ts"
 import { monitorOf } from "../state/watch.ts"
-import { HOUR, ownMetrics, startFollower } from "./follower.ts"
+import { ownMetrics, startFollower } from "./follower.ts"
 
 const VAULT = addressOf(0x7a)
 const OWNED = "event OwnershipTransferred(address indexed previousOwner, address indexed newOwner)"

@@ -3,9 +3,10 @@ import { Effect, Fiber, Metric } from "effect"
 import { TestClock } from "effect/testing"
 import { noBlockZero } from "../../../../../server/devnet/simulated/faults/first-block.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../../server/devnet/simulated/transfer.ts"
+import { HOUR } from "../../../../support/constants.ts"
 import { created, CREATED, FACTORY } from "../../../../support/factory.ts"
 import { monitorOf } from "../state/watch.ts"
-import { HOUR, owner, ownMetrics, startFollower, transfers, transfersOf } from "./follower.ts"
+import { owner, ownMetrics, startFollower, transfers, transfersOf } from "./follower.ts"
 
 type Follower = Effect.Success<ReturnType<typeof startFollower>>
 

@@ -4,9 +4,10 @@ import { noBlockZero } from "../../../../../server/devnet/simulated/faults/first
 import { needsAddress, noLogs } from "../../../../../server/devnet/simulated/faults/missing-logs.ts"
 import { lacksMethod } from "../../../../../server/devnet/simulated/faults/transport.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../../server/devnet/simulated/transfer.ts"
+import { HOUR } from "../../../../support/constants.ts"
 import { created, CREATED, FACTORY } from "../../../../support/factory.ts"
 import { monitorOf } from "../state/watch.ts"
-import { HOUR, ownMetrics, startFollower, transfers } from "./follower.ts"
+import { ownMetrics, startFollower, transfers } from "./follower.ts"
 
 const TO_WALLET = { kind: "event", event: TRANSFER, args: { to: addressOf(77) } }
 const ofAnyToken = monitorOf("any", TO_WALLET)

@@ -7,7 +7,7 @@ import { shortHex } from "../../../../../core/base/format.ts"
 import { ACCOUNT } from "../../../../support/anvil.ts"
 import { EMITTER_BYTECODE, emitterCall } from "../../../../support/emitter.ts"
 import { callData, SAFE_VERSIONS, StandardContracts } from "../../../../support/standard-contracts.ts"
-import { wait } from "./inspector.ts"
+import { wait } from "../../../../support/wait.ts"
 import { startListening } from "./listening.ts"
 
 const BOB = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"

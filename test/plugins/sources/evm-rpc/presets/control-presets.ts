@@ -7,8 +7,8 @@ import { ACCOUNT } from "../../../../support/anvil.ts"
 import contracts from "../../../../support/contracts/Control.json" with { type: "json" }
 import { waitForCheckpoint } from "../../../../support/network.ts"
 import { type Artifact, callData } from "../../../../support/standard-contracts.ts"
-import { waitFor } from "../../../../support/wait.ts"
-import { IDLE, startInspector, wait } from "./inspector.ts"
+import { wait, waitFor } from "../../../../support/wait.ts"
+import { IDLE, startInspector } from "./inspector.ts"
 
 export const OTHER = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 export const BY_ACCOUNT = `in a transaction by ${shortHex(ACCOUNT)}`

@@ -7,8 +7,8 @@ import contracts from "../../../../support/contracts/Control.json" with { type: 
 import { backtest } from "../../../../core/history/backtest/support.ts"
 import { ACCOUNT } from "../../../../support/anvil.ts"
 import { callData, openZeppelin } from "../../../../support/standard-contracts.ts"
+import { wait } from "../../../../support/wait.ts"
 import { BY_ACCOUNT, controlMonitors, OTHER, startControlPresets } from "./control-presets.ts"
-import { wait } from "./inspector.ts"
 
 it.live("control is followed from a proxy to a Safe, and each change along it is one alarm", () =>
   Effect.gen(function* () {

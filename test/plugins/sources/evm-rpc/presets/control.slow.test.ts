@@ -22,8 +22,8 @@ import contracts from "../../../../support/contracts/Control.json" with { type: 
 import published from "../../../../support/contracts/published.json" with { type: "json" }
 import { respond, startReceiver } from "../../../../support/receiver.ts"
 import { callData, openZeppelin, StandardContracts } from "../../../../support/standard-contracts.ts"
+import { wait } from "../../../../support/wait.ts"
 import { BY_ACCOUNT, OTHER, startControlPresets } from "./control-presets.ts"
-import { wait } from "./inspector.ts"
 
 const hashOf = (text: string) => keccak256(stringToHex(text))
 const entryOf = (mapping: Hex, key: Hex) => keccak256(concat([pad(key), pad(mapping)]))

@@ -7,8 +7,8 @@ import { SLOTS } from "../../../../../plugins/sources/evm-rpc/inspection/proxies
 import { ACCOUNT } from "../../../../support/anvil.ts"
 import { waitForCheckpoint } from "../../../../support/network.ts"
 import { callData, SAFE_VERSIONS } from "../../../../support/standard-contracts.ts"
-import { waitFor } from "../../../../support/wait.ts"
-import { startInspector, wait } from "./inspector.ts"
+import { wait, waitFor } from "../../../../support/wait.ts"
+import { startInspector } from "./inspector.ts"
 
 const OTHER = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 const WALLET = "0x00000000000000000000000000000000000a11ce"

@@ -3,19 +3,15 @@ import { Effect } from "effect"
 import { type Address, parseEther } from "viem"
 import { feedOf } from "../../../../core/history/backtest/support.ts"
 import { ACCOUNT, type Anvil } from "../../../../support/anvil.ts"
+import { THIEF, usd, USDC, WALLET } from "../../../../support/constants.ts"
 import market from "../../../../support/contracts/Market.json" with { type: "json" }
 import { waitForCheckpoint } from "../../../../support/network.ts"
 import { type RpcCall, rpcProxy } from "../../../../support/rpc-proxy.ts"
 import { callData } from "../../../../support/standard-contracts.ts"
-import { waitFor } from "../../../../support/wait.ts"
-import { startInspector, wait } from "./inspector.ts"
+import { wait, waitFor } from "../../../../support/wait.ts"
+import { startInspector } from "./inspector.ts"
 
-const WALLET = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 const COLD = "0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC"
-const THIEF = "0x90F79bf6EB2c4f870365E785982E1f101E93b906"
-const USDC = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
-
-const usd = (amount: number) => BigInt(amount * 1e6)
 
 /** The URL of a node like anvil that answers some calls with an error. */
 const refusing = (node: Anvil, errorOf: (call: RpcCall) => Promise<object | false> | object | false) =>

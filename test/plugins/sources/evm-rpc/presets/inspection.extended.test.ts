@@ -11,8 +11,8 @@ import { graphql, graphqlData } from "../../../../support/graphql.ts"
 import { startServe, temporaryFolder, writeFiles } from "../../../../support/process.ts"
 import { respond, startReceiver } from "../../../../support/receiver.ts"
 import { callData } from "../../../../support/standard-contracts.ts"
-import { waitFor } from "../../../../support/wait.ts"
-import { startInspector, wait } from "./inspector.ts"
+import { wait, waitFor } from "../../../../support/wait.ts"
+import { startInspector } from "./inspector.ts"
 
 const INIT = callData("initialize(string)", "USD")
 

@@ -4,6 +4,7 @@ import { waitForCheckpoint } from "../../../../support/network.ts"
 import { resourcesOf, startRuntime } from "../../../../support/runtime.ts"
 import { StandardContracts } from "../../../../support/standard-contracts.ts"
 import evmRpc from "../../../../../plugins/sources/evm-rpc/index.ts"
+import { wait } from "../../../../support/wait.ts"
 
 export const IDLE = "idle"
 
@@ -39,5 +40,3 @@ export const startInspector = Effect.gen(function* () {
   })
   return { node, chain: new StandardContracts(node), runtime, resources, configure, inspect, generate, catchUp }
 })
-
-export const wait = Effect.promise

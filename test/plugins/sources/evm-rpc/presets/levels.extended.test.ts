@@ -1,7 +1,8 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { askedCandidate } from "../../../../../core/services/presets/offers/offers.ts"
-import { HOUR, replay, startSeries } from "../../../../support/series.ts"
+import { HOUR } from "../../../../support/constants.ts"
+import { replay, startSeries } from "../../../../support/series.ts"
 import { APART, drain, expectLevels, levelsOf, seriesOf } from "./levels.ts"
 
 it.live("a fall of 20 % warns and one of 50 % pages, unless a percent is given", () =>

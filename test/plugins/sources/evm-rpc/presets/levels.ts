@@ -1,6 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
-import { type Amounts, HOUR, replay, type Series } from "../../../../support/series.ts"
+import { HOUR } from "../../../../support/constants.ts"
+import { type Amounts, replay, type Series } from "../../../../support/series.ts"
 
 export const START = 1_700_000_000
 

@@ -3,8 +3,8 @@ import { Context, Effect } from "effect"
 import { Feed, Seeds } from "../../../../../core/index.ts"
 import { seedYaml } from "../../../../../core/definitions/seeds/write.ts"
 import { waitForCheckpoint } from "../../../../support/network.ts"
-import { waitFor } from "../../../../support/wait.ts"
-import { startInspector, wait } from "./inspector.ts"
+import { wait, waitFor } from "../../../../support/wait.ts"
+import { startInspector } from "./inspector.ts"
 
 /** An inspector whose presets stay in effect, and a test compares all that they say. */
 export const startListening = Effect.gen(function* () {

@@ -2,10 +2,12 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect } from "effect"
 import { type Address, getAddress, parseEther } from "viem"
 import { Feed } from "../../../../../core/index.ts"
+import { TRANSFER } from "../../../../../server/devnet/simulated/transfer.ts"
 import { ACCOUNT } from "../../../../support/anvil.ts"
+import { THIEF, WALLET } from "../../../../support/constants.ts"
 import { callData } from "../../../../support/standard-contracts.ts"
-import { waitFor } from "../../../../support/wait.ts"
-import { startInspector, wait } from "./inspector.ts"
+import { wait, waitFor } from "../../../../support/wait.ts"
+import { startInspector } from "./inspector.ts"
 
 const [POOL, OTHER_POOL, QUIET, COLD] = ["a1", "b2", "c3", "d4"].map((byte) => getAddress(`0x${byte.repeat(20)}`)) as [
   Address,
@@ -13,9 +15,6 @@ const [POOL, OTHER_POOL, QUIET, COLD] = ["a1", "b2", "c3", "d4"].map((byte) => g
   Address,
   Address,
 ]
-const THIEF = "0x90F79bf6EB2c4f870365E785982E1f101E93b906"
-const WALLET = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
-const TRANSFER = "event Transfer(address indexed from, address indexed to, uint256 value)"
 
 it.live("a match is found by the address that it is about, although its event lacks it, and has its amount", () =>
   Effect.gen(function* () {

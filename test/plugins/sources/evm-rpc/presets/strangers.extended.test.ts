@@ -1,9 +1,9 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Stream } from "effect"
 import { ACCOUNT } from "../../../../support/anvil.ts"
-import { startInspector, wait } from "./inspector.ts"
-
-const WALLET = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
+import { WALLET } from "../../../../support/constants.ts"
+import { wait } from "../../../../support/wait.ts"
+import { startInspector } from "./inspector.ts"
 
 it.live("trust is suggested only in wallets, and trust in another contract gets a warning", () =>
   Effect.gen(function* () {

@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { HOUR, replay } from "../../../../support/series.ts"
+import { HOUR } from "../../../../support/constants.ts"
+import { replay } from "../../../../support/series.ts"
 import { APART, drain, expectLevels, firstPage, levelsOf, seriesOf } from "./levels.ts"
 
 /** A vault that has lent out everything, with these total assets. */

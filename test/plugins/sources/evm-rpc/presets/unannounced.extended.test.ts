@@ -8,7 +8,7 @@ import { ACCOUNT } from "../../../../support/anvil.ts"
 import permit2 from "../../../../support/contracts/Permit2.json" with { type: "json" }
 import unusual from "../../../../support/contracts/Unusual.json" with { type: "json" }
 import { callData, SAFE_VERSIONS } from "../../../../support/standard-contracts.ts"
-import { wait } from "./inspector.ts"
+import { wait } from "../../../../support/wait.ts"
 import { startListening } from "./listening.ts"
 
 /* Presets fire on what their names promise, also where a contract does not announce it in the usual way. */

@@ -7,8 +7,8 @@ import type { Selector } from "../../../../../plugins/sources/evm-rpc/selectors/
 import type { Transaction } from "../../../../../plugins/sources/evm-rpc/wire/transactions.ts"
 import { bloomOf } from "../../../../../server/devnet/simulated/bloom.ts"
 import { addressOf, TRANSFER, TRANSFER_TOPIC } from "../../../../../server/devnet/simulated/transfer.ts"
+import { APPROVAL } from "../../../../support/constants.ts"
 
-const APPROVAL = "event Approval(address indexed owner, address indexed spender, uint256 value)"
 const NOTE = "event Note(bytes4 indexed what, address indexed who, bytes data) anonymous"
 
 interface Watch {

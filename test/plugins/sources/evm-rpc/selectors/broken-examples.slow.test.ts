@@ -6,6 +6,7 @@ import { parse } from "yaml"
 import evmRpc from "../../../../../plugins/sources/evm-rpc/index.ts"
 import { ACCOUNT, anvil } from "../../../../support/anvil.ts"
 import { codeBlocks } from "../../../../support/code-blocks.ts"
+import { WALLET } from "../../../../support/constants.ts"
 import { waitForCheckpoint } from "../../../../support/network.ts"
 import { resourcesOf, startRuntime } from "../../../../support/runtime.ts"
 import { StandardContracts } from "../../../../support/standard-contracts.ts"
@@ -18,7 +19,6 @@ import { quick } from "../driver.ts"
 const of = (digit: number): Address => `0x${`${digit}`.repeat(40)}`
 const TOKEN = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
 const FACTORY = "0x1F98431c8aD98523631AE4a59f267346ea31F984"
-const WALLET = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 const OWNED: Address = `0x${"12".repeat(20)}`
 const SAFE: Address = `0x${"13".repeat(20)}`
 const NOWHERE = of(9)

@@ -6,9 +6,9 @@ import { compilePredicate } from "../../../../../core/rules/predicate/predicate.
 import evmRpc from "../../../../../plugins/sources/evm-rpc/index.ts"
 import type { Selector } from "../../../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import { addressOf, TRANSFER } from "../../../../../server/devnet/simulated/transfer.ts"
+import { APPROVAL } from "../../../../support/constants.ts"
 import { shapeOf } from "../driver.ts"
 
-const APPROVAL = "event Approval(address indexed owner, address indexed spender, uint256 value)"
 const NFT = "event Transfer(address indexed from, address indexed to, uint256 indexed tokenId)"
 const NOTE = "event Note(bytes4 indexed what, address indexed who, bytes data) anonymous"
 

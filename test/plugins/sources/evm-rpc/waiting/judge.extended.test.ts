@@ -6,10 +6,11 @@ import { Routing } from "../../../../../plugins/sources/evm-rpc/routing/routing.
 import { stateRequest } from "../../../../../plugins/sources/evm-rpc/selectors/reads/request.ts"
 import { guardedBy } from "../../../../../plugins/sources/evm-rpc/waiting/judge.ts"
 import type { WaitingCall } from "../../../../../plugins/sources/evm-rpc/waiting/waiting-call.ts"
+import { THIEF, usd } from "../../../../support/constants.ts"
 import { SYSTEM_ADDRESS } from "../../../../support/eip-7708-node.ts"
 import { callData } from "../../../../support/standard-contracts.ts"
 import { outside } from "../driver.ts"
-import { call, delegated, EXCHANGE, JudgedWatch, type Simulator, startJudgedWatch, THIEF, usd } from "./judged-watch.ts"
+import { call, delegated, EXCHANGE, JudgedWatch, type Simulator, startJudgedWatch } from "./judged-watch.ts"
 
 type Watch = JudgedWatch["Service"]
 

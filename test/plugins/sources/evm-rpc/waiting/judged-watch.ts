@@ -18,6 +18,7 @@ import { contextOf } from "../../../../../plugins/sources/evm-rpc/wording/contex
 import { wordVerdict } from "../../../../../plugins/sources/evm-rpc/wording/verdict.ts"
 import { networkOf } from "../../../../core/services/watches/mining-chain.ts"
 import { ACCOUNT, anvil } from "../../../../support/anvil.ts"
+import { THIEF, usd } from "../../../../support/constants.ts"
 import control from "../../../../support/contracts/Control.json" with { type: "json" }
 import { rpcProxy, UNKNOWN_METHOD } from "../../../../support/rpc-proxy.ts"
 import { resourcesOf, startRuntime } from "../../../../support/runtime.ts"
@@ -25,11 +26,8 @@ import { callData, openZeppelin, StandardContracts } from "../../../../support/s
 import { waitFor } from "../../../../support/wait.ts"
 import { secretsFrom } from "../driver.ts"
 
-export const THIEF = "0x90F79bf6EB2c4f870365E785982E1f101E93b906"
 export const EXCHANGE = "0x15d34AAf54267DB7D7c367839AAf71A00a2C6A65"
 export const MODULE = "0x9965507D1a55bcC2695C58ba16FB37d819B0A4dc"
-
-export const usd = (amount: number) => BigInt(amount * 1e6)
 
 const require = createRequire(import.meta.url)
 const library = (name: string) => require(`safe-1.4.1/build/artifacts/contracts/libraries/${name}.sol/${name}.json`)

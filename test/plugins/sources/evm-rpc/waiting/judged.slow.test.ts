@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect, Record } from "effect"
 import { startSafeService } from "../../../../support/safe-service.ts"
-import { wait } from "../../../../support/watch-harness.ts"
+import { wait } from "../../../../support/wait.ts"
 import { startQueueWatch } from "./queue-watch.ts"
 import { type Call, deployDelay, deployGovernor, deployMultiSend, deployTimelock, VOTE } from "./queues.ts"
 import { ALICE, BOB, proposalsIn } from "./safe/safe-watch.ts"

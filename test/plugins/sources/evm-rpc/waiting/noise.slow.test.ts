@@ -1,6 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { DAY, wait } from "../../../../support/watch-harness.ts"
+import { DAY } from "../../../../support/constants.ts"
+import { wait } from "../../../../support/wait.ts"
 import { startQueueWatch } from "./queue-watch.ts"
 import { deployGovernor, deployTimelock, VOTE } from "./queues.ts"
 

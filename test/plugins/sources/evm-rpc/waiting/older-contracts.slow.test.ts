@@ -1,8 +1,9 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { DAY, THIEF } from "../../../../support/constants.ts"
 import governance from "../../../../support/contracts/Governance.json" with { type: "json" }
 import { callData } from "../../../../support/standard-contracts.ts"
-import { DAY, THIEF, wait } from "../../../../support/watch-harness.ts"
+import { wait } from "../../../../support/wait.ts"
 import { startQueueWatch } from "./queue-watch.ts"
 import { DELAY, deployCompoundGovernor, deployGovernor } from "./queues.ts"
 import { ALICE, BOB, startSafeWatch } from "./safe/safe-watch.ts"

@@ -2,13 +2,14 @@ import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Address, pad } from "viem"
 import type { Message, SinkPlugin } from "../../../../../core/plugin/index.ts"
+import { THIEF, usd, WALLET } from "../../../../support/constants.ts"
 import control from "../../../../support/contracts/Control.json" with { type: "json" }
 import governance from "../../../../support/contracts/Governance.json" with { type: "json" }
 import type { Plan, PlanName } from "../../../../support/plans.ts"
 import { resourcesOf } from "../../../../support/runtime.ts"
 import { callData, openZeppelin } from "../../../../support/standard-contracts.ts"
-import { waitFor } from "../../../../support/wait.ts"
-import { startWatchHarness, THIEF, usd, wait, WALLET } from "../../../../support/watch-harness.ts"
+import { wait, waitFor } from "../../../../support/wait.ts"
+import { startWatchHarness } from "../../../../support/watch-harness.ts"
 import { patiently } from "./patience.ts"
 import type { Call, TestQueue } from "./queues.ts"
 

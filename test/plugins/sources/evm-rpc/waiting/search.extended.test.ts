@@ -10,11 +10,11 @@ import { makeNodes } from "../../../../../plugins/sources/evm-rpc/rpc/nodes.ts"
 import { addSearch, continueSearches } from "../../../../../plugins/sources/evm-rpc/waiting/search.ts"
 import { SimulatedChain } from "../../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../../server/devnet/simulated/node.ts"
+import { DAY, HOUR } from "../../../../support/constants.ts"
 import { enforce, PLANS } from "../../../../support/plans.ts"
 import { outside, secretsFrom } from "../driver.ts"
 import { patiently } from "./patience.ts"
 
-const [HOUR, DAY] = [3600, 86_400]
 const FILTER = { address: [`0x${"13".repeat(20)}`], topics: [] }
 
 /** Blocks are 12 seconds apart, so 2,000 requests for ten of them reach less than three days, and not the first block. */

@@ -1,7 +1,8 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { DAY, THIEF } from "../../../../support/constants.ts"
 import { callData } from "../../../../support/standard-contracts.ts"
-import { DAY, THIEF, wait } from "../../../../support/watch-harness.ts"
+import { wait } from "../../../../support/wait.ts"
 import { startQueueWatch } from "./queue-watch.ts"
 import {
   DELAY,

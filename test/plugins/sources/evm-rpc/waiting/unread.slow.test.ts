@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import type { Anvil } from "../../../../support/anvil.ts"
 import { PLANS } from "../../../../support/plans.ts"
 import { callData } from "../../../../support/standard-contracts.ts"
-import { wait } from "../../../../support/watch-harness.ts"
+import { wait } from "../../../../support/wait.ts"
 import { startQueueWatch } from "./queue-watch.ts"
 import { DELAY, deployDelay, deployTimelock } from "./queues.ts"
 

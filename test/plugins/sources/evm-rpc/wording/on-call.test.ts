@@ -7,7 +7,9 @@ import { renderMessage } from "../../../../../core/flow/message/render.ts"
 import { MonitorDefinition, NetworkDefinition } from "../../../../../core/model/resource.ts"
 import type { Match } from "../../../../../core/model/sink-event.ts"
 import evmRpc from "../../../../../plugins/sources/evm-rpc/index.ts"
+import { TRANSFER } from "../../../../../server/devnet/simulated/transfer.ts"
 import { ACCOUNT, type Anvil, anvil } from "../../../../support/anvil.ts"
+import { USDC } from "../../../../support/constants.ts"
 import contracts from "../../../../support/contracts/State.json" with { type: "json" }
 import { EMITTER_BYTECODE, emitterCall } from "../../../../support/emitter.ts"
 import { startRuntime } from "../../../../support/runtime.ts"
@@ -25,7 +27,6 @@ const TREASURY = at("treasury")
 const KEEPER = at("keeper")
 const FEED = at("feed")
 const PASSES = at("passes")
-const USDC = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
 const STRANGER = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 const SHARES = at("shares")
 const START = 1_700_000_000
@@ -42,7 +43,6 @@ const NAMES = {
   [PASSES]: "Passes",
 }
 
-const TRANSFER = "event Transfer(address indexed from, address indexed to, uint256 value)"
 const EVENTS = {
   addedOwner: "event AddedOwner(address indexed owner)",
   threshold: "event ChangedThreshold(uint256 threshold)",

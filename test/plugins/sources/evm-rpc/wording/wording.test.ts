@@ -14,9 +14,9 @@ import {
   textOf,
   transferOf,
   TREASURY,
-  USDC,
   VAULT,
 } from "../../../../core/flow/message/rendering.ts"
+import { USDC } from "../../../../support/constants.ts"
 
 const ETH = `${10n ** 18n}`
 const usdc = { symbol: "USDC", name: "USD Coin", decimals: 6 }

@@ -18,6 +18,7 @@ import { sortItems } from "../../../../../core/history/backtest/support.ts"
 import { messageOf } from "../../../../../core/flow/message/rendering.ts"
 import { ACCOUNT, Anvil, type SentTransaction } from "../../../../../support/anvil.ts"
 import { documentedResource } from "../../../../../support/code-blocks.ts"
+import { ETHER } from "../../../../../support/constants.ts"
 import standard from "../../../../../support/contracts/Standard.json" with { type: "json" }
 import { temporaryFolder } from "../../../../../support/process.ts"
 import { waitFor, waitUntil } from "../../../../../support/wait.ts"
@@ -28,7 +29,6 @@ import { monitor, watch } from "./watch.ts"
 /** The addresses in docs/reference/state.md. */
 const [WALLET, OWNED] = ["33", "12"].map((digits) => `0x${digits.repeat(20)}`) as [Address, Address]
 
-const ETHER = 10n ** 18n
 const STRANGER = getAddress(addressOf(0xabc123))
 const abi = parseAbi(["function transferOwnership(address)", "function renounceOwnership()"])
 

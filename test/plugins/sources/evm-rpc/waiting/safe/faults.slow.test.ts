@@ -2,7 +2,8 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import control from "../../../../../support/contracts/Control.json" with { type: "json" }
 import { callData } from "../../../../../support/standard-contracts.ts"
-import { addThief, ALICE, BOB, byKey, CAROL, KEY, OWNERS, startSafeWatch, THIEF, wait, WAS_RUN } from "./safe-watch.ts"
+import { wait } from "../../../../../support/wait.ts"
+import { addThief, ALICE, BOB, byKey, CAROL, KEY, OWNERS, startSafeWatch, THIEF, WAS_RUN } from "./safe-watch.ts"
 
 it.live("a service that hides a paging proposal and shows it again neither ends nor repeats its page", () =>
   Effect.gen(function* () {

@@ -4,7 +4,8 @@ import { Effect } from "effect"
 import { type Address, type Hex, parseEther, zeroAddress, zeroHash } from "viem"
 import governance from "../../../../../support/contracts/Governance.json" with { type: "json" }
 import { callData, openZeppelin } from "../../../../../support/standard-contracts.ts"
-import { ALICE, BOB, CAROL, OWNERS, startSafeWatch, THIEF, wait } from "./safe-watch.ts"
+import { wait } from "../../../../../support/wait.ts"
+import { ALICE, BOB, CAROL, OWNERS, startSafeWatch, THIEF } from "./safe-watch.ts"
 
 it.live("payments that wait in one queue are added up, but for rivals, and page once", () =>
   Effect.gen(function* () {

@@ -1,8 +1,10 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Hex, keccak256, pad, parseEther, zeroAddress, zeroHash } from "viem"
+import { usd } from "../../../../../support/constants.ts"
 import control from "../../../../../support/contracts/Control.json" with { type: "json" }
 import { callData } from "../../../../../support/standard-contracts.ts"
+import { wait } from "../../../../../support/wait.ts"
 import {
   addThief,
   ALICE,
@@ -17,11 +19,8 @@ import {
   safeArtifact,
   startSafeWatch,
   THIEF,
-  wait,
   WAS_RUN,
 } from "./safe-watch.ts"
-
-const usd = (amount: number) => BigInt(amount * 1e6)
 
 it.live("a signed proposal pages if running it would, and otherwise warns", () =>
   Effect.gen(function* () {

@@ -3,8 +3,8 @@ import { Clock, Effect, Layer } from "effect"
 import { TestClock } from "effect/testing"
 import { Egress, Secrets } from "../../../../../../core/plugin/index.ts"
 import { makeSafeClient } from "../../../../../../plugins/sources/evm-rpc/waiting/safe/client.ts"
+import { HOUR_MS } from "../../../../../support/constants.ts"
 
-const HOUR_MS = 3_600_000
 const EMPTY = new TextEncoder().encode('{"next":null,"results":[]}')
 
 type Answer = (now: number, sent: number) => { readonly status?: number; readonly headers?: Record<string, string> }

@@ -16,10 +16,9 @@ import {
   type StoredProposal,
 } from "../../../../../support/safe-service.ts"
 import { type Artifact, callData, StandardContracts } from "../../../../../support/standard-contracts.ts"
-import { waitFor } from "../../../../../support/wait.ts"
+import { wait, waitFor } from "../../../../../support/wait.ts"
 import { patiently } from "../patience.ts"
 
-export const wait = Effect.promise
 export const KEY = "eyJhbGciOiJIUzI1NiJ9.k3y0fTh3T3st"
 
 /** The accounts that anvil funds. */
