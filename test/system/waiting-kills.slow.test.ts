@@ -2,7 +2,6 @@ import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Address, type Hex, toHex } from "viem"
-import { networkOf } from "../core/services/watches/mining-chain.ts"
 import { deployTimelock } from "../plugins/sources/evm-rpc/waiting/queues.ts"
 import { BOB, KEY, proposalsIn, THIEF } from "../plugins/sources/evm-rpc/waiting/safe/safe-watch.ts"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
@@ -16,11 +15,10 @@ import { type Receiver, startReceiver } from "../support/receiver.ts"
 import { startSafeService } from "../support/safe-service.ts"
 import { callData, StandardContracts } from "../support/standard-contracts.ts"
 import { wait, waitFor, waitUntil } from "../support/wait.ts"
+import { networkOf, QUIET } from "../support/watch-harness.ts"
 import { arm, launchWithFailpoint } from "./failpoint-launch.ts"
 
 const STATE = "{ watches { addresses { summary } } monitors { id effectiveFrom { primary } } faults { text } }"
-
-const QUIET = { "safe-executed": false, "unlimited-approval": false, "supply-changed": false, paused: false }
 
 /**
  * What a receiver that deduplicates by delivery id has been told about a call, such as `critical retracted critical`. A

@@ -3,7 +3,7 @@ import { Effect, Struct } from "effect"
 import { parseAbiItem, toHex } from "viem"
 import { canonicalJson } from "../../core/model/canonical.ts"
 import { previewMonitors } from "../../core/services/watches/candidates.ts"
-import { idPart, networkOf, startMiningChain } from "../core/services/watches/mining-chain.ts"
+import { startMiningChain } from "../core/services/watches/mining-chain.ts"
 import { accepted, deliveriesAt, heldOnceAfter } from "../support/consumer.ts"
 import { freePort } from "../support/free-port.ts"
 import { graphqlData } from "../support/graphql.ts"
@@ -14,6 +14,7 @@ import { choices, isSoak } from "../support/seed.ts"
 import { newDatabase } from "../support/shared-postgres.ts"
 import { callData } from "../support/standard-contracts.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
+import { idPart, networkOf } from "../support/watch-harness.ts"
 
 const ROUNDS = isSoak ? 30 : 3
 const TIMEOUT_MS = 600_000 + ROUNDS * 60_000

@@ -3,7 +3,8 @@ import { Effect } from "effect"
 import { seedYaml } from "../../../../core/definitions/seeds/write.ts"
 import { ACCOUNT } from "../../../support/anvil.ts"
 import { waitFor, waitUntil } from "../../../support/wait.ts"
-import { isInspection, networkOf, startMiningChain } from "./mining-chain.ts"
+import { isInspection, networkOf } from "../../../support/watch-harness.ts"
+import { startMiningChain } from "./mining-chain.ts"
 import { fileOf } from "./stored.ts"
 
 const watchFile = (presets: object = {}) =>

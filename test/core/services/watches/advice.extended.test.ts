@@ -6,7 +6,8 @@ import { reportedFault } from "../../../../core/services/health/faults/fault.ts"
 import { respond, startReceiver } from "../../../support/receiver.ts"
 import { openZeppelin } from "../../../support/standard-contracts.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { networkOf, startMiningChain } from "./mining-chain.ts"
+import { networkOf } from "../../../support/watch-harness.ts"
+import { startMiningChain } from "./mining-chain.ts"
 
 const EDITING = /its definition|edit|disable|give it sinks|sinks: \[\]/i
 

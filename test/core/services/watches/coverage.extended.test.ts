@@ -4,11 +4,10 @@ import { type Address, toHex, zeroAddress } from "viem"
 import { HOUR, THIEF, usd } from "../../../support/constants.ts"
 import control from "../../../support/contracts/Control.json" with { type: "json" }
 import { waitForCheckpoint } from "../../../support/network.ts"
-import { resourcesOf } from "../../../support/runtime.ts"
 import { callData } from "../../../support/standard-contracts.ts"
 import { wait, waitFor, waitUntil } from "../../../support/wait.ts"
-import { startWatchHarness } from "../../../support/watch-harness.ts"
-import { idPart, isInspection, networkOf, startMiningChain } from "./mining-chain.ts"
+import { idPart, isInspection, networkOf, startWatchHarness } from "../../../support/watch-harness.ts"
+import { startMiningChain } from "./mining-chain.ts"
 import { fileOf } from "./stored.ts"
 
 /** A watch whose first inspections wait until `inspect` lets them through. */
@@ -22,7 +21,7 @@ const startLateWatch = Effect.gen(function* () {
   yield* harness.pass(30)
   const lines = () => messages.map(({ severity, title, text }) => `${severity}: ${title}. ${text}`)
   const put = (addresses: ReadonlyArray<Address>, presets: object = {}) =>
-    resourcesOf(harness.runtime()).putWatch({
+    harness.resources().putWatch({
       id: "w",
       addresses: addresses.map((address) => ({ network: "n", address })),
       presets: { "safe-executed": false, "funds-leaving": { tokens: token }, ...presets },
@@ -247,10 +246,10 @@ describe("coverage begins when a watch is stored", () => {
 
   it.live("and a fault names what the node no longer serves, for a day", () =>
     Effect.gen(function* () {
-      const harness = yield* startWatchHarness("publicnode")
+      const harness = yield* startWatchHarness({ plan: "publicnode" })
       const owned = yield* wait(() => harness.contracts.deploy(control.OwnedWriter))
       harness.node.fateOf = (request) => (isInspection(request) ? "fail" : "answer")
-      yield* resourcesOf(harness.runtime()).putWatch({ id: "w", addresses: [{ network: "n", address: owned }] })
+      yield* harness.resources().putWatch({ id: "w", addresses: [{ network: "n", address: owned }] })
       yield* wait(() => harness.contracts.send(owned, "transferOwnership(address)", THIEF))
       yield* wait(() => harness.chain.mine(300))
       harness.node.fateOf = () => "answer"
@@ -313,7 +312,7 @@ describe("coverage begins when a watch is stored", () => {
       const harness = yield* startLateWatch
       const { safe, owned, node } = harness
       const network = networkOf(node.url)
-      yield* resourcesOf(harness.runtime()).putNetwork({ ...network, config: { ...network.config, confirmations: 5 } })
+      yield* harness.resources().putNetwork({ ...network, config: { ...network.config, confirmations: 5 } })
       yield* Effect.all([harness.put([owned]), harness.sampled, harness.steal(900), harness.put([safe, owned])])
       const isGuarded = (all: ReadonlyArray<{ id: string }>) => all.some(({ id }) => id.includes(idPart(harness.token)))
       yield* waitFor("its token has a monitor", harness.monitorsOf(safe), isGuarded)
@@ -330,7 +329,7 @@ describe("coverage begins when a watch is stored", () => {
       const harness = yield* startLateWatch
       const { chain, safe, owned, node } = harness
       const network = networkOf(node.url)
-      yield* resourcesOf(harness.runtime()).putNetwork({ ...network, config: { ...network.config, confirmations: 5 } })
+      yield* harness.resources().putNetwork({ ...network, config: { ...network.config, confirmations: 5 } })
       yield* Effect.all([harness.put([owned]), harness.sampled])
       const fork = yield* wait(() => chain.client.snapshot())
       yield* Effect.andThen(

@@ -3,8 +3,8 @@ import { Effect } from "effect"
 import { THIEF, usd } from "../../../support/constants.ts"
 import { callData } from "../../../support/standard-contracts.ts"
 import { wait } from "../../../support/wait.ts"
+import { idPart, isInspection } from "../../../support/watch-harness.ts"
 import { startCustody } from "./custody.ts"
-import { idPart, isInspection } from "./mining-chain.ts"
 
 it.live("funds have not left while another Safe of the watch holds them, and have once it passes them on", () =>
   Effect.gen(function* () {

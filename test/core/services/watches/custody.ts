@@ -5,36 +5,21 @@ import { Feed } from "../../../../core/index.ts"
 import { usd, WETH } from "../../../support/constants.ts"
 import custody from "../../../support/contracts/Custody.json" with { type: "json" }
 import type { PlanName } from "../../../support/plans.ts"
-import { resourcesOf } from "../../../support/runtime.ts"
 import { callData } from "../../../support/standard-contracts.ts"
 import { wait, waitFor } from "../../../support/wait.ts"
-import { startWatchHarness } from "../../../support/watch-harness.ts"
+import { startWatchHarness, type Watched } from "../../../support/watch-harness.ts"
 
 const unmarked = (title: string) => title.replace(" (unverified token)", "")
 
-export interface Watched {
-  readonly address: Address
-  readonly presets?: object
-}
-
 /** Two Safes, A and B. Each case has a token of its own, whose symbol tells its alarms from those of the others. */
 export const startCustody = Effect.fnUntraced(function* (plan?: PlanName) {
-  const harness = yield* startWatchHarness(plan)
+  const harness = yield* startWatchHarness({ plan })
   const { chain, contracts, messages } = harness
   const [a, b] = [yield* wait(() => contracts.safe("1.4.1")), yield* wait(() => contracts.safe("1.3.0"))]
   const names: Record<Address, string> = { [a]: "A", [b]: "B" }
 
-  const resources = () => resourcesOf(harness.runtime())
-
-  const declare = Effect.fnUntraced(function* (all: ReadonlyArray<Watched>) {
-    const addresses = all.map((one) => ({ network: "n", name: names[one.address], ...one }))
-    const presets = { "safe-executed": false, "unlimited-approval": false, "supply-changed": false, paused: false }
-    yield* resources().putWatch({ id: "w", addresses, presets })
-    yield* waitFor("all are inspected", resources().watches, (watches) =>
-      watches.every(({ addresses }) => addresses.every(({ summary }) => summary !== null)),
-    )
-    yield* harness.sampled
-  })
+  const declare = (all: ReadonlyArray<Watched>) =>
+    harness.watch(all.map((watched) => ({ name: names[watched.address], ...watched })))
 
   /** The levels of the alarms with this title so far. */
   const levelsOf = (title: string) =>
@@ -55,7 +40,6 @@ export const startCustody = Effect.fnUntraced(function* (plan?: PlanName) {
     a,
     b,
     names,
-    resources,
     declare,
     levelsOf,
     /** A holds 1,000 of it, and B this many. Each has acquired it itself, so that its loss pages. */

@@ -6,7 +6,8 @@ import { ACCOUNT } from "../../../support/anvil.ts"
 import { databaseFile } from "../../../support/runtime.ts"
 import { callData } from "../../../support/standard-contracts.ts"
 import { waitFor, waitUntil } from "../../../support/wait.ts"
-import { idPart, isInspection, startMiningChain } from "./mining-chain.ts"
+import { idPart, isInspection } from "../../../support/watch-harness.ts"
+import { startMiningChain } from "./mining-chain.ts"
 
 const STRANGER = "0x1111111111111111111111111111111111111234"
 

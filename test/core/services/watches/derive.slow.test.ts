@@ -5,7 +5,8 @@ import { ACCOUNT } from "../../../support/anvil.ts"
 import { PLANS, provider } from "../../../support/plans.ts"
 import { databaseFile } from "../../../support/runtime.ts"
 import { waitFor, waitUntil } from "../../../support/wait.ts"
-import { idPart, isInspection, networkOf, startMiningChain } from "./mining-chain.ts"
+import { idPart, isInspection, networkOf } from "../../../support/watch-harness.ts"
+import { startMiningChain } from "./mining-chain.ts"
 
 const at = (address: string, rest = {}) => ({ network: "n", address, ...rest })
 

@@ -8,17 +8,15 @@ import { ACCOUNT } from "../../../support/anvil.ts"
 import { DAY, HOUR, THIEF, usd, USDC } from "../../../support/constants.ts"
 import control from "../../../support/contracts/Control.json" with { type: "json" }
 import market from "../../../support/contracts/Market.json" with { type: "json" }
-import { resourcesOf } from "../../../support/runtime.ts"
-import { callData } from "../../../support/standard-contracts.ts"
+import type { PlanName } from "../../../support/plans.ts"
 import { wait } from "../../../support/wait.ts"
-import { startWatchHarness } from "../../../support/watch-harness.ts"
-import { isInspection } from "./mining-chain.ts"
+import { isInspection, startWatchHarness } from "../../../support/watch-harness.ts"
 
 /** A real Safe, on a chain that has the major token USDC. */
-const start = Effect.fnUntraced(function* (...plan: Parameters<typeof startWatchHarness>) {
-  const harness = yield* startWatchHarness(...plan)
+const start = Effect.fnUntraced(function* (plan?: PlanName) {
+  const harness = yield* startWatchHarness({ plan })
   const { chain, contracts } = harness
-  const safe = yield* wait(() => contracts.safe("1.4.1"))
+  const { address: safe, execute } = yield* harness.deploy.safe()
   yield* wait(async () => {
     await chain.client.setCode({ address: USDC, bytecode: (await chain.client.getCode({ address: harness.token }))! })
     await contracts.send(USDC, "initialize(string)", "USDC")
@@ -27,8 +25,7 @@ const start = Effect.fnUntraced(function* (...plan: Parameters<typeof startWatch
     ...harness,
     safe,
     newToken: (symbol: string) => wait(() => contracts.token(symbol)),
-    execute: (to: Address, signature: string, ...args: ReadonlyArray<unknown>) =>
-      wait(() => contracts.execute(safe, to, callData(signature, ...args))),
+    execute,
     /** Takes tokens in a transaction of a stranger. */
     take: (from: Address, amount: number, token: Address) =>
       wait(() => contracts.send(token, "burn(address,uint256)", from, usd(amount))),
@@ -153,7 +150,7 @@ it.live("a grant that comes after twenty tokens of strangers is named, until it 
   Effect.gen(function* () {
     const harness = yield* start()
     const { contracts, safe } = harness
-    const notes = Effect.map(resourcesOf(harness.runtime()).watches, ([watch]) => watch!.addresses[0]!.notes.join())
+    const notes = Effect.map(harness.resources().watches, ([watch]) => watch!.addresses[0]!.notes.join())
     const flood = yield* wait(() => contracts.deploy(market.Flood))
     const spam = wait(() => contracts.send(flood, "flood(address,uint256)", safe, 20n))
     yield* Effect.all([harness.watch([safe]), spam, harness.refreshAfter(DAY)])
@@ -237,7 +234,7 @@ it.live("the first inspection finds a major token that came and was stolen while
     const harness = yield* start("publicnode")
     const { safe, node } = harness
     node.fateOf = (request) => (isInspection(request) ? "hang" : "answer")
-    yield* resourcesOf(harness.runtime()).putWatch({
+    yield* harness.resources().putWatch({
       id: "w",
       addresses: [{ network: "n", address: safe, name: "Ours" }],
     })

@@ -1,7 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { HOUR, usd, WALLET } from "../../../support/constants.ts"
-import { resourcesOf } from "../../../support/runtime.ts"
 import { callData } from "../../../support/standard-contracts.ts"
 import { wait } from "../../../support/wait.ts"
 import { startWatchHarness } from "../../../support/watch-harness.ts"
@@ -18,7 +17,7 @@ const startRobbed = Effect.gen(function* () {
     )
   yield* lose(600_000)
   yield* harness.told(/^critical: .* is leaving Ours/)
-  const notes = Effect.map(resourcesOf(harness.runtime()).watches, ([one]) => one!.addresses[0]!.notes.join())
+  const notes = Effect.map(harness.resources().watches, ([one]) => one!.addresses[0]!.notes.join())
   return {
     ...harness,
     lose,

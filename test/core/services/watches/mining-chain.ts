@@ -6,15 +6,7 @@ import { rpcProxy } from "../../../support/rpc-proxy.ts"
 import { resourcesOf, type Runtime, startRuntime } from "../../../support/runtime.ts"
 import { StandardContracts } from "../../../support/standard-contracts.ts"
 import { waitFor } from "../../../support/wait.ts"
-
-export const networkOf = (url: string) => ({
-  id: "n",
-  module: "evm-rpc",
-  config: { chain_id: 31_337, url, confirmations: 0, abi_services: false, poll_interval_ms: 100 },
-})
-
-/** Only an inspection asks for the slot of an EIP-1822 proxy. */
-export const isInspection = (request: string): boolean => request.includes("c5f16f0fcc639fa48a6947836d9850f5")
+import { networkOf } from "../../../support/watch-harness.ts"
 
 const helpersOf = (runtime: Runtime) => {
   const resources = resourcesOf(runtime)
@@ -63,5 +55,3 @@ export const startMiningChain = Effect.gen(function* () {
     Effect.map(startRuntime({ plugins: [evmRpc], resources, ...options }), helpersOf)
   return { chain, node, contracts: new StandardContracts(chain), told, start }
 })
-
-export const idPart = (address: string): string => (address.slice(2, 6) + address.slice(-4)).toLowerCase()

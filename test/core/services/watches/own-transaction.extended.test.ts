@@ -7,7 +7,7 @@ import { startWatchHarness } from "../../../support/watch-harness.ts"
 
 it.live("an account gets a token for nothing but a fee, and its theft pages", () =>
   Effect.gen(function* () {
-    const harness = yield* startWatchHarness("alchemy")
+    const harness = yield* startWatchHarness({ plan: "alchemy" })
     const { chain, contracts, token, inspectedAt } = harness
     const send = (signature: string, to: string) =>
       wait(() => contracts.transact({ account: WALLET, to: token, data: callData(signature, to, usd(500)) }))

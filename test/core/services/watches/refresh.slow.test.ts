@@ -1,25 +1,22 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { type Address, pad, parseEther, zeroAddress } from "viem"
+import { pad, parseEther, zeroAddress } from "viem"
 import { ACCOUNT } from "../../../support/anvil.ts"
 import { DAY, HOUR, THIEF, usd, USDC, WALLET } from "../../../support/constants.ts"
 import control from "../../../support/contracts/Control.json" with { type: "json" }
 import market from "../../../support/contracts/Market.json" with { type: "json" }
-import { resourcesOf } from "../../../support/runtime.ts"
+import type { PlanName } from "../../../support/plans.ts"
 import { callData } from "../../../support/standard-contracts.ts"
 import { wait } from "../../../support/wait.ts"
-import { startWatchHarness } from "../../../support/watch-harness.ts"
-import { idPart, isInspection } from "./mining-chain.ts"
+import { idPart, isInspection, startWatchHarness } from "../../../support/watch-harness.ts"
 
 const PROXY_ADMIN = "0xb53127684a568b3173ae13b9f8a6016e243e63b6e8ee1178d6a717850b5d6103"
 
 /** A Safe with 1,000 USD, which the market may take. */
-const withSafe = Effect.fnUntraced(function* (...plan: Parameters<typeof startWatchHarness>) {
-  const harness = yield* startWatchHarness(...plan)
-  const { contracts, token, lender } = harness
-  const safe = yield* wait(() => contracts.safe("1.3.0"))
-  const execute = (to: Address, signature: string, ...args: ReadonlyArray<unknown>) =>
-    wait(() => contracts.execute(safe, to, callData(signature, ...args)))
+const withSafe = Effect.fnUntraced(function* (plan?: PlanName) {
+  const harness = yield* startWatchHarness({ plan })
+  const { token, lender } = harness
+  const { address: safe, execute } = yield* harness.deploy.safe("1.3.0")
   yield* Effect.all([harness.mint(safe, 1000), execute(token, "approve(address,uint256)", lender, usd(1000))])
   return { ...harness, safe, execute }
 })
@@ -37,7 +34,7 @@ describe("a refresh finds what came back", () => {
 
   it.live("for coin that a wallet sent to a trusted address while the server was down", () =>
     Effect.gen(function* () {
-      const harness = yield* startWatchHarness("alchemy")
+      const harness = yield* startWatchHarness({ plan: "alchemy" })
       const { chain, contracts, lender } = harness
       yield* harness.watch([WALLET], { "funds-leaving": { trusted: lender } })
       yield* harness.stop
@@ -67,7 +64,7 @@ describe("a refresh finds what came back", () => {
 
   it.live("for a loan, without its debt", () =>
     Effect.gen(function* () {
-      const harness = yield* startWatchHarness("alchemy")
+      const harness = yield* startWatchHarness({ plan: "alchemy" })
       const { contracts, lender } = harness
       const safe = yield* wait(() => contracts.safe("1.4.1"))
       yield* harness.mint(lender, 1000)
@@ -213,7 +210,7 @@ describe("a refresh follows control", () => {
       yield* told(new RegExp(`Now watched: the controller ${WALLET}`))
       // The week begins for each address with its own inspection, and the notice may have come from the first alone.
       yield* harness.until("both have the new controller", () =>
-        Effect.map(resourcesOf(harness.runtime()).watches, ([watch]) =>
+        Effect.map(harness.resources().watches, ([watch]) =>
           watch!.addresses.every(({ monitors }) => JSON.stringify(monitors).includes(idPart(WALLET))),
         ),
       )

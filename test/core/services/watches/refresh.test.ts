@@ -7,7 +7,7 @@ import { startWatchHarness } from "../../../support/watch-harness.ts"
 
 it.live("a Safe lends its funds, and the theft of the receipts an hour later pages", () =>
   Effect.gen(function* () {
-    const harness = yield* startWatchHarness("alchemy")
+    const harness = yield* startWatchHarness({ plan: "alchemy" })
     const { chain, contracts, token, lender, receipt, told } = harness
     const safe = yield* wait(() => contracts.safe("1.4.1"))
     yield* harness.mint(safe, 1000)

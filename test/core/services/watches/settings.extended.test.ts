@@ -4,7 +4,6 @@ import { type Address, parseAbi, toEventSelector, toFunctionSelector, toHex } fr
 import { ACCOUNT } from "../../../support/anvil.ts"
 import { DAY, THIEF, WALLET } from "../../../support/constants.ts"
 import compiled from "../../../support/contracts/Settings.json" with { type: "json" }
-import { resourcesOf } from "../../../support/runtime.ts"
 import { callData } from "../../../support/standard-contracts.ts"
 import { wait, waitFor } from "../../../support/wait.ts"
 import { startWatchHarness } from "../../../support/watch-harness.ts"
@@ -35,7 +34,7 @@ const STRANGERS = [
 const startSettingsWatch = Effect.gen(function* () {
   const harness = yield* startWatchHarness()
   const address = yield* wait(() => harness.contracts.deploy(compiled.Settings))
-  const resources = resourcesOf(harness.runtime())
+  const resources = harness.resources()
   const sendAs = (account: Address, signature: string, ...args: ReadonlyArray<unknown>) =>
     wait(() => harness.contracts.transact({ account, to: address, data: callData(signature, ...args) }))
   const watch = Effect.fnUntraced(function* (values?: object) {

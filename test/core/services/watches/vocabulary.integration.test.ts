@@ -9,7 +9,8 @@ import { type Compiled, Deployer, startSourcify, USERS } from "../../../support/
 import { databaseFile, resourcesOf, startRuntime } from "../../../support/runtime.ts"
 import { openZeppelin } from "../../../support/standard-contracts.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { networkOf, startMiningChain } from "./mining-chain.ts"
+import { networkOf } from "../../../support/watch-harness.ts"
+import { startMiningChain } from "./mining-chain.ts"
 
 it.live("names the calls and roles of Aave by fetched and given ABIs, also after a restart without a node", () =>
   Effect.gen(function* () {

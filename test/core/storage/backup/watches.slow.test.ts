@@ -9,7 +9,8 @@ import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { ACCOUNT } from "../../../support/anvil.ts"
 import { type Process, resourcesOf, runOver } from "../../../support/runtime.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { networkOf, startMiningChain } from "../../services/watches/mining-chain.ts"
+import { networkOf } from "../../../support/watch-harness.ts"
+import { startMiningChain } from "../../services/watches/mining-chain.ts"
 import {
   A,
   B,

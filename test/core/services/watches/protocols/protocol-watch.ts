@@ -5,10 +5,9 @@ import { Feed } from "../../../../../core/index.ts"
 import type { Message } from "../../../../../core/plugin/index.ts"
 import { stateOf } from "../../../../../core/services/watches/state.ts"
 import { Deployer, startSourcify } from "../../../../support/protocols/deployer.ts"
-import { openStorage, resourcesOf } from "../../../../support/runtime.ts"
+import { openStorage } from "../../../../support/runtime.ts"
 import { wait, waitFor } from "../../../../support/wait.ts"
-import { startWatchHarness } from "../../../../support/watch-harness.ts"
-import { networkOf } from "../mining-chain.ts"
+import { networkOf, startWatchHarness } from "../../../../support/watch-harness.ts"
 
 /** Something that an admin or a user does, in one transaction. */
 export type Act = () => Promise<TransactionReceipt>
@@ -24,11 +23,9 @@ const isOfSettings = ({ monitor }: Message) => monitor.includes("setting-changed
 export const startProtocolWatch = Effect.gen(function* () {
   const harness = yield* startWatchHarness()
   const deployer = new Deployer(harness.chain)
-  const resources = resourcesOf(harness.runtime())
   const storage = yield* openStorage(harness.path)
-  const network = networkOf(harness.node.url)
   const abi_services = { sourcify_url: yield* startSourcify(deployer) }
-  yield* resources.putNetwork({ ...network, config: { ...network.config, abi_services } })
+  yield* harness.resources().putNetwork(networkOf(harness.node.url, { abi_services }))
 
   /** Waits until all that has happened is judged and delivered. Returns every message about a match so far. */
   const delivered = Effect.gen(function* () {
@@ -56,11 +53,7 @@ export const startProtocolWatch = Effect.gen(function* () {
     messagesOf,
     /** Watches contracts by their names, with the defaults. */
     watch: Effect.fnUntraced(function* (contracts: Readonly<Record<string, { readonly address: Address }>>) {
-      const addresses = Object.entries(contracts).map(([name, { address }]) => ({ network: "n", name, address }))
-      yield* resources.putWatch({ id: "protocol", addresses })
-      yield* waitFor("all are inspected", resources.watches, ([watch]) =>
-        watch!.addresses.every(({ summary }) => summary !== null),
-      )
+      yield* harness.putWatch(Object.entries(contracts).map(([name, { address }]) => ({ name, address })))
       yield* harness.until("no preset waits for a backtest", () =>
         Effect.map(storage.resources, ({ derivations }) =>
           derivations.every((derivation) => stateOf(derivation).uncounted.length === 0),

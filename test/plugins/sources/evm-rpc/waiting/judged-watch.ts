@@ -16,7 +16,6 @@ import type { QueueBlock, WaitingCall } from "../../../../../plugins/sources/evm
 import type { ContractCall } from "../../../../../plugins/sources/evm-rpc/wire/calls/announced.ts"
 import { contextOf } from "../../../../../plugins/sources/evm-rpc/wording/context.ts"
 import { wordVerdict } from "../../../../../plugins/sources/evm-rpc/wording/verdict.ts"
-import { networkOf } from "../../../../core/services/watches/mining-chain.ts"
 import { ACCOUNT, anvil } from "../../../../support/anvil.ts"
 import { THIEF, usd } from "../../../../support/constants.ts"
 import control from "../../../../support/contracts/Control.json" with { type: "json" }
@@ -24,6 +23,7 @@ import { rpcProxy, UNKNOWN_METHOD } from "../../../../support/rpc-proxy.ts"
 import { resourcesOf, startRuntime } from "../../../../support/runtime.ts"
 import { callData, openZeppelin, StandardContracts } from "../../../../support/standard-contracts.ts"
 import { waitFor } from "../../../../support/wait.ts"
+import { networkOf } from "../../../../support/watch-harness.ts"
 import { secretsFrom } from "../driver.ts"
 
 export const EXCHANGE = "0x15d34AAf54267DB7D7c367839AAf71A00a2C6A65"

@@ -1,15 +1,13 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Address, pad } from "viem"
-import type { Message, SinkPlugin } from "../../../../../core/plugin/index.ts"
+import type { Message } from "../../../../../core/plugin/index.ts"
 import { THIEF, usd, WALLET } from "../../../../support/constants.ts"
 import control from "../../../../support/contracts/Control.json" with { type: "json" }
 import governance from "../../../../support/contracts/Governance.json" with { type: "json" }
-import type { Plan, PlanName } from "../../../../support/plans.ts"
-import { resourcesOf } from "../../../../support/runtime.ts"
 import { callData, openZeppelin } from "../../../../support/standard-contracts.ts"
-import { wait, waitFor } from "../../../../support/wait.ts"
-import { startWatchHarness } from "../../../../support/watch-harness.ts"
+import { wait } from "../../../../support/wait.ts"
+import { startWatchHarness, type WatchHarnessOptions } from "../../../../support/watch-harness.ts"
 import { patiently } from "./patience.ts"
 import type { Call, TestQueue } from "./queues.ts"
 
@@ -20,18 +18,10 @@ const idOf = ({ fields }: Message) => fields.find(({ name }) => name === "Id" ||
 const stepOf = ({ status, severity, retracted }: Message) =>
   retracted ? "retracted" : status === "resolved" ? status : severity
 
-interface Options {
-  /** The plan of a provider whose limits the node has. */
-  readonly plan?: PlanName | Plan
-  readonly networkConfig?: object
-  readonly sinks?: ReadonlyArray<SinkPlugin>
-}
-
-/** A chain and a server whose chat gets everything, with ways to follow the story of a waiting call. */
-export const startQueueWatch = Effect.fnUntraced(function* ({ plan, sinks = [], networkConfig }: Options = {}) {
-  const harness = yield* patiently(startWatchHarness(plan, sinks, networkConfig))
+/** The harness for watches, with ways to follow the story of a waiting call. */
+export const startQueueWatch = Effect.fnUntraced(function* (options?: WatchHarnessOptions) {
+  const harness = yield* patiently(startWatchHarness(options))
   const { contracts, messages, token } = harness
-  const resources = () => resourcesOf(harness.runtime())
 
   const storyOf = ({ id }: { readonly id: string }) => messages.filter((one) => idOf(one) === id)
 
@@ -88,22 +78,8 @@ export const startQueueWatch = Effect.fnUntraced(function* ({ plan, sinks = [], 
       const watch = Effect.fnUntraced(function* (extent: "all" | "exchange") {
         const treasury = { address: executor, presets: { "funds-leaving": { tokens: token } } }
         const others = extent === "all" ? [{ address: proxy }, treasury, ...(isSafe ? [] : [{ address: safe }])] : []
-        const addresses = [{ address: exchange, name: "Exchange" }, ...others].map((one) => ({ network: "n", ...one }))
-        const presets = {
-          "safe-executed": false,
-          "unlimited-approval": false,
-          "supply-changed": false,
-          paused: false,
-        } as const
-        yield* resources().putWatch({
-          id: "w",
-          addresses,
-          presets: { ...presets, "large-transfer": false, "large-mint": false },
-        })
-        yield* waitFor("all are inspected", resources().watches, ([one]) =>
-          one!.addresses.every(({ summary }) => summary !== null),
-        )
-        yield* harness.sampled
+        const presets = { "large-transfer": false, "large-mint": false }
+        yield* harness.watch([{ address: exchange, name: "Exchange" }, ...others], presets)
       })
       return { exchange, acts, setFee, watch }
     })
@@ -135,7 +111,6 @@ export const startQueueWatch = Effect.fnUntraced(function* ({ plan, sinks = [], 
     ...harness,
     restart: patiently(harness.restart),
     watchAddresses: harness.watch,
-    resources,
     storyOf,
     story,
     finalStories,

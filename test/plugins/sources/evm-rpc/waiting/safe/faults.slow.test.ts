@@ -36,7 +36,7 @@ it.live("a service that fails or lies is a warning, and neither ends nor repeats
     yield* told(handover)
     const fault = (text: string) =>
       until(`there is the fault ${text}`, () =>
-        Effect.map(harness.faults(), (all) => all.find((one) => JSON.stringify(one).includes(text))),
+        Effect.map(harness.faults, (all) => all.find((one) => JSON.stringify(one).includes(text))),
       )
 
     service.state.failure = (response) => response.writeHead(503).end(`<!channel> ${KEY}`)
@@ -63,7 +63,7 @@ it.live("a service that fails or lies is a warning, and neither ends nor repeats
     yield* told(meanwhile)
     service.state.tamper = (page) => page
     yield* until("the fault ends", () =>
-      Effect.map(harness.faults(), (all) => !JSON.stringify(all).includes("may go unseen")),
+      Effect.map(harness.faults, (all) => !JSON.stringify(all).includes("may go unseen")),
     )
     assert.lengthOf(yield* storyOf(handover), 1)
 
@@ -150,7 +150,7 @@ it.live(
       assert.notInclude((yield* resources().monitors).map(({ id }) => id).join(), "safe-queued")
       assert.isEmpty(service.asked)
 
-      yield* harness.configure(true)
+      yield* harness.useService()
       assert.match(yield* harness.told(handover), /^critical: .*hands the ownership/)
       assert.lengthOf(yield* linesAbout("asked every 30 s"), 1)
       assert.notInclude(JSON.stringify(yield* resources().networks), KEY)
@@ -165,7 +165,7 @@ it.live("the networks of a server share one quota", () =>
     service.state.quota = { remaining: 0, reset: 86_400 }
     const faultOf = (network: string) =>
       harness.until(`${network} has a fault`, () =>
-        Effect.map(harness.faults(), (all) =>
+        Effect.map(harness.faults, (all) =>
           all.find(({ resource, text }) => resource === `${network}-queue` && text.includes("may go unseen")),
         ),
       )
@@ -173,7 +173,7 @@ it.live("the networks of a server share one quota", () =>
     yield* resources().putMonitor({ id: "n-queue", network: "n", selector, sinks: [] })
     assert.include((yield* faultOf("n")).text, "HTTP 429")
 
-    yield* harness.configure(true, "m")
+    yield* harness.useService("m")
     yield* resources().putMonitor({ id: "m-queue", network: "m", selector, sinks: [] })
     assert.include((yield* faultOf("m")).text, "the quota of Safe's service is used up")
     assert.lengthOf(service.asked, 1)

@@ -1,14 +1,11 @@
 import { createRequire } from "node:module"
-import { Context, Effect, Exit, Schema, Scope } from "effect"
+import { Context, Effect } from "effect"
 import { type Address, concat, encodePacked, type Hex, pad, size, toHex, zeroAddress } from "viem"
 import { mnemonicToAccount } from "viem/accounts"
-import { faults, Feed } from "../../../../../../core/index.ts"
-import { type Message, type SinkEvent, SinkPlugin } from "../../../../../../core/plugin/index.ts"
-import evmRpc from "../../../../../../plugins/sources/evm-rpc/index.ts"
-import { type Anvil, anvil } from "../../../../../support/anvil.ts"
+import { Feed } from "../../../../../../core/index.ts"
+import { type Anvil } from "../../../../../support/anvil.ts"
 import published from "../../../../../support/contracts/published.json" with { type: "json" }
 import { waitForCheckpoint } from "../../../../../support/network.ts"
-import { databaseFile, resourcesOf, startRuntime } from "../../../../../support/runtime.ts"
 import {
   type Confirmation,
   type SafeFields,
@@ -17,6 +14,7 @@ import {
 } from "../../../../../support/safe-service.ts"
 import { type Artifact, callData, StandardContracts } from "../../../../../support/standard-contracts.ts"
 import { wait, waitFor } from "../../../../../support/wait.ts"
+import { networkOf, QUIET, startWatchHarness } from "../../../../../support/watch-harness.ts"
 import { patiently } from "../patience.ts"
 
 export const KEY = "eyJhbGciOiJIUzI1NiJ9.k3y0fTh3T3st"
@@ -148,57 +146,27 @@ export const proposalsIn = (chain: Anvil, service: { readonly proposals: Array<S
   }
 }
 
-/** These presets would only add backtests and messages. */
-const QUIET = { "safe-executed": false, "unlimited-approval": false, "supply-changed": false, paused: false }
-
-/** A chain, Safe's service, and a server whose chat gets everything. Each step of a wait is a sample of the queues. */
+/** The harness for watches, with Safe's service. Each step of a wait is a sample of the queues. */
 export const startSafeWatch = Effect.fnUntraced(function* ({ hasService = true } = {}) {
-  const chain = yield* anvil()
-  const contracts = new StandardContracts(chain)
   const service = yield* startSafeService(KEY)
-  const delivered = new Map<string, { readonly event: SinkEvent; readonly message: Message }>()
-  const chat = SinkPlugin.make({
-    name: "chat",
-    config: Schema.Struct({}),
-    destination: true,
-    make: () =>
-      Effect.succeed({
-        timeoutMs: 2_000,
-        deliver: (event, { items }) =>
-          Effect.map(items!, (all) => {
-            // A delivery that a restart repeats has the same matches.
-            for (const { matches, message } of all) delivered.set(`${event.type} ${matches[0]?.id}`, { event, message })
-          }),
-      }),
-  })
-  const path = yield* databaseFile
-  const start = Effect.gen(function* () {
-    const scope = yield* Scope.fork(yield* Effect.scope)
-    return { scope, runtime: yield* Scope.provide(patiently(startRuntime({ plugins: [evmRpc, chat], path })), scope) }
-  })
-  let server = yield* start
-  const resources = () => resourcesOf(server.runtime)
-  const configure = (withService: boolean, id = "n") => {
-    const config = { chain_id: 31_337, url: chain.url, confirmations: 0, abi_services: false, poll_interval_ms: 100 }
-    const more = withService && { safe_service: { url: service.url, api_key: KEY } }
-    return resources().putNetwork({ id, module: "evm-rpc", config: { ...config, ...more } })
-  }
-  yield* configure(hasService)
-  yield* resources().putSink({ id: "chat", module: "chat", config: {} })
-  yield* resources().putRoute({ id: "all", match: {}, sinks: ["chat"] })
+  const withService = { safe_service: { url: service.url, api_key: KEY } }
+  const harness = yield* patiently(startWatchHarness({ networkConfig: hasService ? withService : {} }))
+  const { chain, contracts, resources } = harness
 
+  // Only the chain's time passes, because the server's clock paces its requests to the service.
   const pass = wait(async () => {
     await chain.client.increaseTime({ seconds: 30 })
     await chain.mine(1)
     return Number(await chain.client.getBlockNumber())
   })
-  const sample = Effect.flatMap(pass, (head) => waitForCheckpoint(server.runtime, "n", head))
+  const sample = Effect.flatMap(pass, (head) => waitForCheckpoint(harness.runtime(), "n", head))
   const until = <A, E>(what: string, find: () => Effect.Effect<A | undefined | false, E>) =>
     waitFor(what, Effect.delay(Effect.andThen(sample, Effect.suspend(find)), 400), Boolean) as Effect.Effect<A>
 
   /** What the chat has got about a proposal, as `severity: text`. */
   const about = ({ safeTxHash }: Pick<StoredProposal, "safeTxHash">) =>
-    [...delivered.values()]
+    harness
+      .deliveries()
       .filter(({ message }) => message.fields.some(({ name, value }) => name === "safeTxHash" && value === safeTxHash))
       .map(
         ({ event, message }) => `${event.type === "match" ? "" : `${event.type} `}${message.severity}: ${message.text}`,
@@ -209,29 +177,24 @@ export const startSafeWatch = Effect.fnUntraced(function* ({ hasService = true }
     contracts,
     service,
     resources,
-    configure,
+    /** Puts a network that names the service. */
+    useService: (id = "n") => resources().putNetwork({ ...networkOf(harness.node.url, withService), id }),
     until,
     ...proposalsIn(chain, service),
     about,
-    messages: () => Array.from(delivered.values(), ({ message }) => message),
-    faults: () => Effect.provideContext(faults, server.runtime),
-    restart: Effect.gen(function* () {
-      yield* Scope.close(server.scope, Exit.void)
-      server = yield* start
-    }),
+    messages: () => harness.deliveries().map(({ message }) => message),
+    faults: harness.faults,
+    restart: Effect.andThen(harness.stop, patiently(harness.restart)),
     /** The states of the alerts of a proposal, as they are stored, oldest first. */
     storyOf: ({ safeTxHash }: Pick<StoredProposal, "safeTxHash">) =>
-      Effect.map(Context.get(server.runtime, Feed).matches({ first: 200, after: null }), ({ items }) =>
+      Effect.map(Context.get(harness.runtime(), Feed).matches({ first: 200, after: null }), ({ items }) =>
         items.filter(({ match }) => match.event["key"] === safeTxHash).map(({ match }) => match.alert?.status),
       ),
 
     /** Watches addresses, and waits until every monitor is in effect. */
     watch: Effect.fnUntraced(function* (addresses: ReadonlyArray<Address>, presets: object = {}) {
-      const watched = addresses.map((address) => ({ network: "n", address }))
-      yield* resources().putWatch({ id: "w", addresses: watched, presets: { ...QUIET, ...presets } })
-      yield* waitFor("all are inspected", resources().watches, ([one]) =>
-        one!.addresses.every(({ summary }) => summary !== null),
-      )
+      const watched = addresses.map((address) => ({ address }))
+      yield* harness.putWatch(watched, { ...QUIET, ...presets })
       const monitors = Effect.delay(Effect.andThen(pass, resources().monitors), 200)
       yield* waitFor(
         "all are in effect",
