@@ -105,7 +105,7 @@ const longThenReleased = (...include: Array<string>) => [
 const apart = (...include: Array<string>) => ({ extends: true as const, test: { name: "apart", include } })
 
 const sources = sourcesIn("test")
-const files = { programTests: programTests(sources), postgresTests: postgresTests(sources) }
+const PROGRAM_TESTS = programTests(sources)
 
 /** Runs only those tests of its files that `isSelected` gives to the suite. */
 const selecting = (suite: Selection["suite"], include: Array<string>, exclude: Array<string>): TestUserConfig => ({
@@ -113,16 +113,16 @@ const selecting = (suite: Selection["suite"], include: Array<string>, exclude: A
   exclude: [INSTALLS, MUTANTS, ...exclude],
   isolate: false,
   runner: "test/support/suites/runner.ts",
-  provide: { selection: { suite, ...files } },
+  provide: { selection: { suite, programTests: PROGRAM_TESTS } },
 })
 
-const ON_POSTGRES = { ...WITH_PROGRAMS, ...selecting("postgres", files.postgresTests, []) }
+const ON_POSTGRES = { ...WITH_PROGRAMS, ...selecting("postgres", postgresTests(sources), []) }
 
 /** The suites by `--mode`. `npm test` runs `main`. */
 const SUITES: Readonly<Record<string, TestUserConfig>> = {
   main: { ...SHORTCUTS, ...selecting("main", [ALL], [EXTENDED, SLOW, INTEGRATION]), env: NO_PROGRAMS },
   extended: { ...SHORTCUTS, ...selecting("main", [EXTENDED], []), env: NO_PROGRAMS },
-  integration: { ...WITH_PROGRAMS, ...selecting("integration", [INTEGRATION, ...files.programTests], [SLOW]) },
+  integration: { ...WITH_PROGRAMS, ...selecting("integration", [INTEGRATION, ...PROGRAM_TESTS], [SLOW]) },
   "postgres-15": ON_POSTGRES,
   "postgres-18": ON_POSTGRES,
   slow: { ...WITH_PROGRAMS, projects: [apart(MUTANTS), ...longThenReleased(SLOW, SCALED)] },
@@ -153,7 +153,11 @@ export default defineConfig(({ mode }) => ({
       ...(process.env["RERUN_LIST"] ? ["./test/support/rerun-reporter.ts"] : []),
     ],
     slowTestThreshold: 60_000,
-    tags: [{ name: "integration", description: "Needs a program that npm ci does not install." }],
+    tags: [
+      { name: "integration", description: "Needs a program that npm ci does not install." },
+      { name: "PostgreSQL", description: "Runs in the suite integration, and on each version of PostgreSQL." },
+      { name: "SQLite", description: "Runs on SQLite alone, so no version of PostgreSQL repeats it." },
+    ],
     coverage: {
       include: ["{client,core,plugins,server}/**/*.ts"],
       exclude: ["server/console/app/**", "test/**"],

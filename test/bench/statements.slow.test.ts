@@ -8,7 +8,8 @@ const assertRuns = async (contender: string, task: object) => {
   assert.include(statements.find(({ name }) => name === "owed")!.plan, "deliveries_owed")
 }
 
-it("the bench runs the statements of SQLite", () =>
-  assertRuns("statements", { databases: [{ path: ":memory:", rows: 1_000 }] }))
+it("the bench runs the statements of SQLite", { tags: ["SQLite"] }, () =>
+  assertRuns("statements", { databases: [{ path: ":memory:", rows: 1_000 }] }),
+)
 
 it("the bench runs the statements of PostgreSQL", () => assertRuns("statements-postgres", { sizes: [1_000] }))

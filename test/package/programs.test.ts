@@ -122,27 +122,26 @@ describe("a package of npm that tests need", () => {
 })
 
 describe("the suite of a test", () => {
-  const files = { programTests: ["both.test.ts", "mail.test.ts"], postgresTests: ["both.test.ts", "both.slow.test.ts"] }
+  const programTests = ["both.test.ts", "both.slow.test.ts", "mail.test.ts"]
 
   it.each([
-    ["both.test.ts", "on SQLite", [], "main"],
-    ["both.test.ts", "on PostgreSQL", [], "integration"],
-    ["mail.test.ts", "in a browser", ["integration"], "integration"],
-    ["all.integration.test.ts", "on SQLite", [], "integration"],
-    ["plain.test.ts", "parses a PostgreSQL URL", ["integration"], "main"],
-  ])("is exactly one for %s, %s", (file, title, tags, expected) => {
+    ["both.test.ts", ["SQLite"], "main"],
+    ["both.test.ts", ["PostgreSQL"], "integration"],
+    ["mail.test.ts", ["integration"], "integration"],
+    ["all.integration.test.ts", ["SQLite"], "integration"],
+    ["plain.test.ts", ["integration"], "main"],
+  ])("is exactly one for %s with the tags %j", (file, tags, expected) => {
     const suites = (["main", "integration"] as const).filter((suite) =>
-      isSelected({ suite, ...files }, { file, title, tags }),
+      isSelected({ suite, programTests }, { file, tags }),
     )
     assert.deepStrictEqual<ReadonlyArray<string>>(suites, [expected])
   })
 
   it("is also that of each PostgreSQL version, unless it runs on SQLite alone", () => {
-    const titles = ["on SQLite", "from SQLite to PostgreSQL", "in a cluster"]
     const selected = (file: string) =>
-      titles.filter((title) => isSelected({ suite: "postgres", ...files }, { file, title, tags: [] }))
-    assert.deepStrictEqual(selected("both.test.ts"), ["from SQLite to PostgreSQL"])
-    assert.deepStrictEqual(selected("both.slow.test.ts"), ["from SQLite to PostgreSQL", "in a cluster"])
+      [["SQLite"], ["PostgreSQL"], []].filter((tags) => isSelected({ suite: "postgres", programTests }, { file, tags }))
+    assert.deepStrictEqual(selected("both.test.ts"), [["PostgreSQL"]])
+    assert.deepStrictEqual(selected("both.slow.test.ts"), [["PostgreSQL"], []])
   })
 })
 
@@ -153,7 +152,7 @@ it("npm run test:suite refuses an unknown suite, and lists the known ones", () =
   assert.match(stderr, /^ {2}integration +the tests that need PostgreSQL/m)
 })
 
-describe("PostgreSQL", () => {
+describe("PostgreSQL", { tags: ["PostgreSQL"] }, () => {
   const own = (major: number) => ({ path: `/usr/lib/postgresql/${major}/bin/postgres`, major })
   const cached = (major: number) => ({ path: `${INSTALL_FOLDER}/postgresql-${major}/bin/postgres`, major })
 
@@ -253,7 +252,7 @@ describe(".ci/run", () => {
     assert.deepInclude(runCi("extended"), { status: 1, runs: ["run test", "run test:suite extended"] })
   })
 
-  it.each(["15", "18"])("fails if the tests fail only on PostgreSQL %s", (version) => {
+  it.each(["15", "18"])("fails if the tests fail only on PostgreSQL %s", { tags: ["PostgreSQL"] }, (version) => {
     assert.strictEqual(runCi(`postgres-${version}`, "--all").status, 1)
   })
 })

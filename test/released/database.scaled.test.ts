@@ -67,7 +67,14 @@ const isFirst = ([name, release]: (typeof cases)[number]) =>
   name === "postgres database" || (name === "sqlite database" && release === RELEASES.at(-1))
 const further = cases.filter((one) => !isFirst(one))
 
-describe.each(casesOf(cases.filter(isFirst), further))("a %s of %s", (name, release) => {
+const describeEachCase = (declare: (name: keyof typeof OPEN, release: Release) => void) => {
+  for (const [name, release] of casesOf(cases.filter(isFirst), further)) {
+    const tags = [name === "postgres database" ? "PostgreSQL" : "SQLite"]
+    describe(`a ${name} of ${release}`, { tags }, () => declare(name, release))
+  }
+}
+
+describeEachCase((name, release) => {
   const recording = readFileSync(recorded(release, `${name.split(" ")[0]}.json`), "utf8")
   const { before, after: released }: { before: BeforeUpgrade; after: AfterUpgrade } = JSON.parse(recording)
   let today: AfterUpgrade

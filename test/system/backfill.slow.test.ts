@@ -38,42 +38,47 @@ const setUp = Effect.fnUntraced(function* (databaseUrl?: string) {
 })
 
 describe.concurrent("blockwatcher backfill", { timeout: 120_000 }, () => {
-  it.live.each(["SQLite", "PostgreSQL"])("delivers each match once and in order across SIGKILLs on %s", (database) =>
-    Effect.gen(function* () {
-      const { receiver, setting, server, url, command } = yield* setUp(
-        database === "SQLite" ? undefined : yield* newDatabase,
-      )
-      const first = { point: "backfill:after", passing: 3, fate: "kill" } as const
-      yield* arm(setting, server, first)
-      const lost = yield* command(url, "m", "--from", "1", "--to", "200", "--sink", "hook")
-      assert.strictEqual(lost.code, 1)
-      assert.strictEqual(yield* server.ended, "SIGKILL")
-      for (const point of ["backfill:before", "deliver:after"]) {
-        const failpoint = { point, passing: 3, fate: "kill" } as const
-        const next = yield* launchWithFailpoint(setting, failpoint)
-        yield* waitUntil(`it comes to ${point}`, () => next.output.stderr.includes(news.reached(failpoint)))
-        assert.strictEqual(yield* next.ended, "SIGKILL")
-      }
-      const last = yield* (yield* launchWithFailpoint(setting, null)).url
-      const shown = yield* command(last, "m")
-      assert.deepStrictEqual(
-        [shown.code, shown.stdout],
-        [0, "blocks 1 to 200: 200 matches for the feed and for hook\n"],
-      )
+  for (const database of ["SQLite", "PostgreSQL"]) {
+    it.live(
+      `delivers each match once and in order across SIGKILLs on ${database}`,
+      () =>
+        Effect.gen(function* () {
+          const { receiver, setting, server, url, command } = yield* setUp(
+            database === "SQLite" ? undefined : yield* newDatabase,
+          )
+          const first = { point: "backfill:after", passing: 3, fate: "kill" } as const
+          yield* arm(setting, server, first)
+          const lost = yield* command(url, "m", "--from", "1", "--to", "200", "--sink", "hook")
+          assert.strictEqual(lost.code, 1)
+          assert.strictEqual(yield* server.ended, "SIGKILL")
+          for (const point of ["backfill:before", "deliver:after"]) {
+            const failpoint = { point, passing: 3, fate: "kill" } as const
+            const next = yield* launchWithFailpoint(setting, failpoint)
+            yield* waitUntil(`it comes to ${point}`, () => next.output.stderr.includes(news.reached(failpoint)))
+            assert.strictEqual(yield* next.ended, "SIGKILL")
+          }
+          const last = yield* (yield* launchWithFailpoint(setting, null)).url
+          const shown = yield* command(last, "m")
+          assert.deepStrictEqual(
+            [shown.code, shown.stdout],
+            [0, "blocks 1 to 200: 200 matches for the feed and for hook\n"],
+          )
 
-      // An attempt whose outcome a kill has lost is repeated with the same id.
-      const firsts = Effect.sync(() => [
-        ...new Map(receiver.requests.map(({ headers, body }) => [headers["webhook-id"], `${body}`])).values(),
-      ])
-      const bodies = yield* waitFor("all are delivered", firsts, ({ length }) => length >= 200)
-      assert.deepStrictEqual(
-        bodies.map((body) => Number(JSON.parse(body).event.args.value)),
-        numbers(1, 200),
-      )
-      const query = `{ matches(monitor: "m", first: 1000) { edges { cursor } } }`
-      assert.lengthOf((yield* Effect.promise(() => graphqlData(last, query))).matches.edges, 205)
-    }),
-  )
+          // An attempt whose outcome a kill has lost is repeated with the same id.
+          const firsts = Effect.sync(() => [
+            ...new Map(receiver.requests.map(({ headers, body }) => [headers["webhook-id"], `${body}`])).values(),
+          ])
+          const bodies = yield* waitFor("all are delivered", firsts, ({ length }) => length >= 200)
+          assert.deepStrictEqual(
+            bodies.map((body) => Number(JSON.parse(body).event.args.value)),
+            numbers(1, 200),
+          )
+          const query = `{ matches(monitor: "m", first: 1000) { edges { cursor } } }`
+          assert.lengthOf((yield* Effect.promise(() => graphqlData(last, query))).matches.edges, 205)
+        }),
+      { tags: [database] },
+    )
+  }
 
   it.live.each(["--send-unknown", "--send-match"])(
     "lists a match that the sink may have, and sends it with %s",

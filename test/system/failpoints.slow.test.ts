@@ -210,7 +210,7 @@ const databases = [
 
 // On the other versions of PostgreSQL, the run is not long.
 for (const [name, database] of isLong ? databases : databases.slice(1)) {
-  describe.concurrent(`a chain that flips over ${name}`, () => {
+  describe.concurrent(`a chain that flips over ${name}`, { tags: [name] }, () => {
     for (const [turn, failpoints] of failpointsByTurns.entries()) {
       it.live(
         `after its server was killed at each durable step, ${turn + 1} of ${failpointsByTurns.length}: nothing is lost and nothing untrue stays`,

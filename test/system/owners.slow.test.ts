@@ -101,7 +101,7 @@ const lateFrom = ({ receiver }: Pipeline, who: string, other: string) => {
 }
 
 for (const [name, database] of databases) {
-  describe.concurrent(`two servers over one ${name} database`, () => {
+  describe.concurrent(`two servers over one ${name} database`, { tags: [name] }, () => {
     it.live(
       "of which the owner is killed: the other takes over, as soon as it sees that the process has gone",
       () =>

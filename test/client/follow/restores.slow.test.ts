@@ -5,13 +5,14 @@ import { Clock, Context, Effect, Exit, Layer, Scope } from "effect"
 import type { FollowOptions } from "../../../client/index.ts"
 import { Blockwatcher, Feed } from "../../../core/index.ts"
 import { restore, type RestoreMode } from "../../../core/storage/backup/restore.ts"
-import { backUp, DATABASES, newPath, onNewPostgres, onSqlite } from "../../core/storage/backup/databases.ts"
+import { backUp, newPath, onNewPostgres, onSqlite } from "../../core/storage/backup/databases.ts"
 import { shortWaitsClock } from "../../simulation/clock.ts"
 import { waitForCheckpoint } from "../../support/network.ts"
 import { launchNode } from "../../support/process.ts"
 import { resourcesOf } from "../../support/runtime.ts"
 import { allTransfers, transfer } from "../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
+import { DATABASES } from "../../support/suites/databases.ts"
 import { waitFor } from "../../support/wait.ts"
 import { failureOf, following, startFront, take, TOKEN, wordsOf } from "./support.ts"
 
@@ -71,20 +72,25 @@ const setUp = Effect.fnUntraced(function* (ids: Array<string>, name = "SQLite", 
 })
 
 describe("follow after a restore", () => {
-  it.live.each(DATABASES)("gives each reset once, also to a consumer that stops between them (%s)", (name) =>
-    Effect.gen(function* () {
-      const { url, pay, backup, restoreFrom, gives } = yield* setUp(["a", "b"], name)
-      yield* pay(2)
-      const behind = yield* gives("0", ["a 1"], { network: "a" })
-      const file = yield* backup
-      yield* pay(1)
-      let { position } = (yield* take(6, { url, after: "0" })).at(-1)!
-      yield* restoreFrom(file)
-      for (const change of ["reset a 2", "reset b 2"]) position = yield* gives(position, [change])
-      assert.sameMembers((yield* take(2, { url, after: position })).map(wordsOf), ["a 3", "b 3"])
-      yield* gives(behind, ["reset a 2", "a 2", "a 3"], { network: "a" })
-    }),
-  )
+  for (const name of DATABASES) {
+    it.live(
+      `gives each reset once, also to a consumer that stops between them (${name})`,
+      () =>
+        Effect.gen(function* () {
+          const { url, pay, backup, restoreFrom, gives } = yield* setUp(["a", "b"], name)
+          yield* pay(2)
+          const behind = yield* gives("0", ["a 1"], { network: "a" })
+          const file = yield* backup
+          yield* pay(1)
+          let { position } = (yield* take(6, { url, after: "0" })).at(-1)!
+          yield* restoreFrom(file)
+          for (const change of ["reset a 2", "reset b 2"]) position = yield* gives(position, [change])
+          assert.sameMembers((yield* take(2, { url, after: position })).map(wordsOf), ["a 3", "b 3"])
+          yield* gives(behind, ["reset a 2", "a 2", "a 3"], { network: "a" })
+        }),
+      { tags: [name] },
+    )
+  }
 
   it.live("gives another reset before the matches of a fork that is deeper than the first", () =>
     Effect.gen(function* () {

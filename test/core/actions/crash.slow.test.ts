@@ -197,31 +197,33 @@ const ONCE = { balance: "1", credits: 1, noted: 1 }
 const NEVER = { balance: "0", credits: 0, noted: 0 }
 const plain = ([row]: ReadonlyArray<any>) => ({ ...row, credits: Number(row.credits), noted: Number(row.noted) })
 
-describe.each([
-  ["the runtime's own SQLite database", sqliteOwn, 1],
-  ["another SQLite database", sqliteAnother, 2],
+for (const [which, name, make, every] of [
+  ["the runtime's own", "SQLite", sqliteOwn, 1],
+  ["another", "SQLite", sqliteAnother, 2],
   // A server takes its time to make a database.
-  ["the runtime's own PostgreSQL database", postgresOwn, 3],
-] as const)("a process that ends at any statement of a run, over %s", (_, make, every) => {
-  it.live("leaves every effect made once, in the database and at the provider", () =>
-    Effect.gen(function* () {
-      const steps = yield* crashEverywhere(make, every, "keyed", ({ effects }, parked, rows, at) => {
-        assert.deepStrictEqual([parked, plain(rows)], [false, ONCE], `at ${at}`)
-        assert.strictEqual(effects.size, 1, `at ${at}`)
-      })
-      assert.isAbove(steps, 10)
-    }),
-  )
+  ["the runtime's own", "PostgreSQL", postgresOwn, 3],
+] as const) {
+  describe(`a process that ends at any statement of a run, over ${which} ${name} database`, { tags: [name] }, () => {
+    it.live("leaves every effect made once, in the database and at the provider", () =>
+      Effect.gen(function* () {
+        const steps = yield* crashEverywhere(make, every, "keyed", ({ effects }, parked, rows, at) => {
+          assert.deepStrictEqual([parked, plain(rows)], [false, ONCE], `at ${at}`)
+          assert.strictEqual(effects.size, 1, `at ${at}`)
+        })
+        assert.isAbove(steps, 10)
+      }),
+    )
 
-  it.live("leaves a call that may never be repeated sent at most once, and parks it when nobody knows", () =>
-    Effect.gen(function* () {
-      let unknown = 0
-      yield* crashEverywhere(make, every, "never", ({ requests }, parked, rows, at) => {
-        if (parked) unknown++
-        assert.deepStrictEqual(plain(rows), parked ? NEVER : ONCE, `at ${at}`)
-        assert.isAtMost(requests.length, 1, `at ${at}`)
-      })
-      if (every === 1) assert.isAbove(unknown, 0)
-    }),
-  )
-})
+    it.live("leaves a call that may never be repeated sent at most once, and parks it when nobody knows", () =>
+      Effect.gen(function* () {
+        let unknown = 0
+        yield* crashEverywhere(make, every, "never", ({ requests }, parked, rows, at) => {
+          if (parked) unknown++
+          assert.deepStrictEqual(plain(rows), parked ? NEVER : ONCE, `at ${at}`)
+          assert.isAtMost(requests.length, 1, `at ${at}`)
+        })
+        if (every === 1) assert.isAbove(unknown, 0)
+      }),
+    )
+  })
+}

@@ -4,6 +4,7 @@ import { MikroORM as Sqlite } from "@mikro-orm/sqlite"
 import { Effect, Layer } from "effect"
 import { EventStore } from "../../../core/actions/event-store.ts"
 import { postgresServer } from "../../support/postgres-server.ts"
+import { describeEachDatabase } from "../../support/suites/databases.ts"
 import { databaseFiles } from "../storage/sqlite/files.ts"
 import { entities } from "./program.ts"
 
@@ -37,7 +38,7 @@ const kinds = {
   },
 }
 
-describe.each(["SQLite", "PostgreSQL"] as const)("a program's own database on %s", (kind) => {
+describeEachDatabase("a program's own database on %s", (kind) => {
   const { open, tables, references } = kinds[kind]
 
   const opened = Effect.gen(function* () {

@@ -31,14 +31,20 @@ describe("schema tools", () => {
       Effect.promise(() => Sqlite.init({ entities, dbName: ":memory:", schemaGenerator: { skipTables } })),
       (orm) => Effect.promise(() => orm.close(true)),
     )
-  const stores: Record<string, Layer.Layer<EventStore, unknown>> = {
-    "the runtime's SQLite": Layer.provide(inRuntime, layerSqlite({ path: ":memory:" })),
-    "the runtime's PostgreSQL": Layer.unwrap(
-      Effect.map(runtimeUrl, (url) => Layer.provide(inRuntime, layerPostgres({ url }))),
-    ),
-    "a program's SQLite": Layer.unwrap(Effect.map(ownSqlite(), (orm) => EventStore.layer(orm))),
-    "a program's PostgreSQL": Layer.unwrap(Effect.map(postgres.database, (url) => EventStore.postgres(url, entities))),
-  }
+  const stores: ReadonlyArray<[owner: string, name: string, Layer.Layer<EventStore, unknown>]> = [
+    ["the runtime", "SQLite", Layer.provide(inRuntime, layerSqlite({ path: ":memory:" }))],
+    [
+      "the runtime",
+      "PostgreSQL",
+      Layer.unwrap(Effect.map(runtimeUrl, (url) => Layer.provide(inRuntime, layerPostgres({ url })))),
+    ],
+    ["a program", "SQLite", Layer.unwrap(Effect.map(ownSqlite(), (orm) => EventStore.layer(orm)))],
+    [
+      "a program",
+      "PostgreSQL",
+      Layer.unwrap(Effect.map(postgres.database, (url) => EventStore.postgres(url, entities))),
+    ],
+  ]
 
   it.live("that could drop a store's new tables at the next start cause a warning", () =>
     Effect.gen(function* () {
@@ -51,21 +57,26 @@ describe("schema tools", () => {
     }),
   )
 
-  it.live.each(Object.keys(stores))("create and drop only the program's tables in %s database", (name) =>
-    Effect.gen(function* () {
-      const { orm, database } = yield* open(stores[name]!)
-      const objects = Effect.map(sql(orm, OBJECTS[database]), (rows) => rows.map((row) => row.name as string))
-      const ours = (yield* objects).filter((object) => !/accounts|credits/.test(object))
-      assert.includeMembers(ours, name.startsWith("the runtime") ? RUNTIME_TABLES : ["blockwatcher_events"])
-      yield* Effect.promise(() => orm.schema.update())
-      assert.includeMembers(yield* objects, ["accounts", "credits"])
-      yield* Effect.promise(() => orm.schema.drop({ dropMigrationsTable: true }))
-      assert.deepStrictEqual(yield* objects, ours)
-    }),
-  )
+  for (const [owner, name, store] of stores) {
+    it.live(
+      `create and drop only the program's tables in ${owner}'s ${name} database`,
+      () =>
+        Effect.gen(function* () {
+          const { orm, database } = yield* open(store)
+          const objects = Effect.map(sql(orm, OBJECTS[database]), (rows) => rows.map((row) => row.name as string))
+          const ours = (yield* objects).filter((object) => !/accounts|credits/.test(object))
+          assert.includeMembers(ours, owner === "the runtime" ? RUNTIME_TABLES : ["blockwatcher_events"])
+          yield* Effect.promise(() => orm.schema.update())
+          assert.includeMembers(yield* objects, ["accounts", "credits"])
+          yield* Effect.promise(() => orm.schema.drop({ dropMigrationsTable: true }))
+          assert.deepStrictEqual(yield* objects, ours)
+        }),
+      { tags: [name] },
+    )
+  }
 })
 
-describe("EventStore.postgres", () => {
+describe("EventStore.postgres", { tags: ["PostgreSQL"] }, () => {
   const customer = (properties: object) =>
     defineEntity({ name: "Customer", properties: { id: p.text().primary(), ...properties } })
   const older = () => [customer({ name: p.text().nullable().index(), score: p.integer() })]

@@ -1,9 +1,10 @@
-import { assert, describe, it } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { MikroORM as Postgres } from "@mikro-orm/postgresql"
 import { MikroORM as Sqlite } from "@mikro-orm/sqlite"
 import { Effect, Layer } from "effect"
 import { EventStore, layerPostgres, layerSqlite } from "../../../core/index.ts"
 import { postgresServer } from "../../support/postgres-server.ts"
+import { describeEachDatabase } from "../../support/suites/databases.ts"
 import { databaseFiles } from "../storage/sqlite/files.ts"
 import { entities } from "./program.ts"
 
@@ -21,7 +22,7 @@ const databases = {
   })),
 }
 
-describe.each(["SQLite", "PostgreSQL"] as const)("one %s database for both stores", (kind) => {
+describeEachDatabase("one %s database for both stores", (kind) => {
   it.live("fails with advice to use layerRuntime, whichever store had it first", () =>
     Effect.gen(function* () {
       for (const first of [0, 1]) {

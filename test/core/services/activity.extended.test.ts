@@ -43,8 +43,8 @@ const network = (id: string, module = "scripted") => ({ id, module, config: {} }
 type Options = Omit<RuntimeOptions<never>, "storage">
 
 const databases = [
-  { name: "sqlite", make: Effect.map(databaseFile, (path) => () => layerSqlite({ path })) },
-  { name: "postgres", make: Effect.map(newDatabase, (url) => () => layerPostgres({ url })) },
+  { name: "SQLite", make: Effect.map(databaseFile, (path) => () => layerSqlite({ path })) },
+  { name: "PostgreSQL", make: Effect.map(newDatabase, (url) => () => layerPostgres({ url })) },
 ] as const
 
 for (const { name, make } of databases) {
@@ -80,7 +80,7 @@ for (const { name, make } of databases) {
     }),
   )
 
-  describe(`activity on ${name}`, () => {
+  describe(`activity on ${name}`, { tags: [name] }, () => {
     it.live("counts events, hits and matches through a reorganisation, an edit, a restart and a deletion", () =>
       Effect.gen(function* () {
         const feed = new ScriptedFeed()

@@ -68,39 +68,46 @@ const inMemory = () => layerSqlite({ path: ":memory:" })
 
 describe("the values of a monitor", () => {
   for (const [name, make] of [
-    ["sqlite", Effect.map(databaseFile, (path) => () => layerSqlite({ path }))],
-    ["postgres", Effect.map(newDatabase, (url) => () => layerPostgres({ url }))],
+    ["SQLite", Effect.map(databaseFile, (path) => () => layerSqlite({ path }))],
+    ["PostgreSQL", Effect.map(newDatabase, (url) => () => layerPostgres({ url }))],
   ] as const) {
-    it.live(`follow a reorganisation, a restart, a rewind, edits and a deletion on ${name}`, () =>
-      Effect.gen(function* () {
-        const [database, feed] = [yield* make, new ScriptedFeed()]
-        feed.append(...blocks(1, 2, 3, 4))
-        const first = yield* start(database(), sampling(feed))
-        yield* first.until(/^1 2 3 4$/)
-        feed.fork(2, "b", [], ...blocks(5, 6))
-        yield* waitForCheckpoint(first.runtime, "net", 5)
-        yield* first.close
+    it.live(
+      `follow a reorganisation, a restart, a rewind, edits and a deletion on ${name}`,
+      () =>
+        Effect.gen(function* () {
+          const [database, feed] = [yield* make, new ScriptedFeed()]
+          feed.append(...blocks(1, 2, 3, 4))
+          const first = yield* start(database(), sampling(feed))
+          yield* first.until(/^1 2 3 4$/)
+          feed.fork(2, "b", [], ...blocks(5, 6))
+          yield* waitForCheckpoint(first.runtime, "net", 5)
+          yield* first.close
 
-        // Every write is followed by a replacement of the rows.
-        const { resources, until } = yield* start(database(), { plugins: sampling(feed).plugins }, ({ addValues }) => ({
-          addValues: (...args) => Effect.as(addValues(...args), ["m"]),
-        }))
-        yield* until(/^1 2 5 6$/)
-        yield* resources.putMonitor({ ...level, predicate: "args.value < 1" })
-        feed.append(...blocks(7))
-        yield* until(/^1 2 5 6 7$/)
-        assert.strictEqual(textOf(yield* resources.monitorValues("m", { since: 2_000, until: 4_000 })), "2 5")
-        yield* resources.pauseNetwork("net")
-        yield* resources.rewindNetwork("net", endOf(4))
-        yield* until(/^1 2 5$/)
+          // Every write is followed by a replacement of the rows.
+          const { resources, until } = yield* start(
+            database(),
+            { plugins: sampling(feed).plugins },
+            ({ addValues }) => ({
+              addValues: (...args) => Effect.as(addValues(...args), ["m"]),
+            }),
+          )
+          yield* until(/^1 2 5 6$/)
+          yield* resources.putMonitor({ ...level, predicate: "args.value < 1" })
+          feed.append(...blocks(7))
+          yield* until(/^1 2 5 6 7$/)
+          assert.strictEqual(textOf(yield* resources.monitorValues("m", { since: 2_000, until: 4_000 })), "2 5")
+          yield* resources.pauseNetwork("net")
+          yield* resources.rewindNetwork("net", endOf(4))
+          yield* until(/^1 2 5$/)
 
-        yield* resources.putMonitor({ ...level, selector: { name: "Other" } })
-        assert.isEmpty(yield* resources.monitorValues("m"))
-        yield* resources.deleteMonitor("m", { discard: true })
-        assert.strictEqual((yield* Effect.flip(resources.monitorValues("m")))._tag, "NotFound")
-        yield* resources.putMonitor(level)
-        assert.isEmpty(yield* resources.monitorValues("m"))
-      }),
+          yield* resources.putMonitor({ ...level, selector: { name: "Other" } })
+          assert.isEmpty(yield* resources.monitorValues("m"))
+          yield* resources.deleteMonitor("m", { discard: true })
+          assert.strictEqual((yield* Effect.flip(resources.monitorValues("m")))._tag, "NotFound")
+          yield* resources.putMonitor(level)
+          assert.isEmpty(yield* resources.monitorValues("m"))
+        }),
+      { tags: [name] },
     )
   }
 

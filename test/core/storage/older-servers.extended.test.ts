@@ -1,11 +1,12 @@
-import { assert, describe, it } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { useFile } from "../../../core/storage/backup/sqlite-file.ts"
 import { makeHolder } from "../../../core/storage/holder.ts"
 import { Storage } from "../../../core/storage/storage.ts"
 import { nameIn } from "../../support/postgres.ts"
 import { newDatabase, sharedPostgres } from "../../support/shared-postgres.ts"
-import { backUp, DATABASES, newPath, onPostgres, onSqlite, sql } from "./backup/databases.ts"
+import { DATABASES, describeEachDatabase } from "../../support/suites/databases.ts"
+import { backUp, newPath, onPostgres, onSqlite, sql } from "./backup/databases.ts"
 import { lease } from "./builders.ts"
 import { downgradeOnce } from "./downgrade.ts"
 
@@ -38,7 +39,7 @@ const newOldDatabase = Effect.fnUntraced(function* (name: (typeof DATABASES)[num
   }
 })
 
-describe.each(DATABASES)("an upgrade of %s", (name) => {
+describeEachDatabase("an upgrade of %s", (name) => {
   it.live("is refused while an older server runs a network, and begins once that has stopped", () =>
     Effect.gen(function* () {
       const { open, makeOld, start, format } = yield* newOldDatabase(name)
@@ -73,12 +74,15 @@ describe.each(DATABASES)("an upgrade of %s", (name) => {
   )
 })
 
-it.live("an upgrade of PostgreSQL is refused while an older server stands by without a network", () =>
-  Effect.gen(function* () {
-    const { open, makeOld, start, format } = yield* newOldDatabase("PostgreSQL")
-    yield* open
-    yield* makeOld
-    assert.match((yield* Effect.flip(start)).message, /older release.*is connected as the session \d+/)
-    assert.deepStrictEqual(yield* format, { last: "0026-seed-bases" })
-  }),
+it.live(
+  "an upgrade of PostgreSQL is refused while an older server stands by without a network",
+  () =>
+    Effect.gen(function* () {
+      const { open, makeOld, start, format } = yield* newOldDatabase("PostgreSQL")
+      yield* open
+      yield* makeOld
+      assert.match((yield* Effect.flip(start)).message, /older release.*is connected as the session \d+/)
+      assert.deepStrictEqual(yield* format, { last: "0026-seed-bases" })
+    }),
+  { tags: ["PostgreSQL"] },
 )

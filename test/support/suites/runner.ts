@@ -3,8 +3,7 @@ import { isSelected } from "./selection.ts"
 
 const keepSelected = (suite: RunnerTestSuite): void => {
   suite.tasks = suite.tasks.filter((task) => {
-    if (task.type === "test")
-      return isSelected(inject("selection"), { file: task.file.name, title: task.fullTestName, tags: task.tags ?? [] })
+    if (task.type === "test") return isSelected(inject("selection"), { file: task.file.name, tags: task.tags ?? [] })
     // Vitest reports a block that never had a test as a mistake.
     if (task.tasks.length === 0) return true
     keepSelected(task)

@@ -108,7 +108,7 @@ describe.concurrent(`an exchange whose runners are killed (BLOCKWATCHER_TEST_SEE
       Effect.gen(function* () {
         yield* killOften(yield* sqliteDatabase(join(yield* temporaryFolder, "exchange.db")), 1)
       }),
-    TIMEOUT_MS,
+    { tags: ["SQLite"], timeout: TIMEOUT_MS },
   )
 
   it.live(

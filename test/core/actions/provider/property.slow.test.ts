@@ -162,7 +162,7 @@ const simulate = Effect.fnUntraced(
   Effect.provideService(References.MinimumLogLevel, "None"),
 )
 
-describe.each([
+for (const [name, stream, storage] of [
   ["SQLite", 1, Effect.sync(() => layerSqlite({ path: file("property.db") }))],
   [
     "PostgreSQL",
@@ -172,13 +172,15 @@ describe.each([
       (url) => layerPostgres({ url }),
     ),
   ],
-] as const)("random actions on %s", (_, stream, storage) => {
-  it.live(
-    "pay exactly once through refusals, timeouts, reruns, kills, deploys and rollbacks",
-    () =>
-      Effect.gen(function* () {
-        yield* simulate(yield* storage, stream)
-      }),
-    ROUNDS * 120_000,
-  )
-})
+] as const) {
+  describe(`random actions on ${name}`, { tags: [name] }, () => {
+    it.live(
+      "pay exactly once through refusals, timeouts, reruns, kills, deploys and rollbacks",
+      () =>
+        Effect.gen(function* () {
+          yield* simulate(yield* storage, stream)
+        }),
+      ROUNDS * 120_000,
+    )
+  })
+}

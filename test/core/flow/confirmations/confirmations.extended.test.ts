@@ -2,13 +2,14 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger, References } from "effect"
 import { Action } from "../../../../core/index.ts"
 import { anvil } from "../../../support/anvil.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { DATABASES, newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
+import { newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
 import { deposits, fork, mine, pay, Recipient, start } from "./recipients.ts"
 
 const newSqlite = Effect.map(newPath, onSqlite)
 
-describe.each(DATABASES)("confirmations on %s", (name) => {
+describeEachDatabase("confirmations on %s", (name) => {
   const newDatabase = name === "SQLite" ? newSqlite : onNewPostgres
 
   it.live("a sink and an action get a payment when it is deep enough, and hear only of deeper forks", () =>

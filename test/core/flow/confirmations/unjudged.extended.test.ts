@@ -1,11 +1,12 @@
-import { assert, describe, it } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { anvil } from "../../../support/anvil.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { DATABASES, newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
+import { newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
 import { deposits, fork, mine, pay, Recipient, start } from "./recipients.ts"
 
-describe.each(DATABASES)("an event on which the predicate fails, for a sink with confirmations, on %s", (name) => {
+describeEachDatabase("an event on which the predicate fails, for a sink with confirmations, on %s", (name) => {
   /** Starts a monitor whose predicate fails on payments of 1 wei, and makes such a payment. */
   const setUp = Effect.gen(function* () {
     const node = yield* anvil()

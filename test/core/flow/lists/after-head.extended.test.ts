@@ -8,8 +8,9 @@ import { waitForCheckpoint } from "../../../support/network.ts"
 import { networkNow, resourcesOf, startRuntime } from "../../../support/runtime.ts"
 import { allTransfers, sourceThatRuns } from "../../../support/scripted-network.ts"
 import { ScriptedFeed } from "../../../support/scripted-source.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { DATABASES, downgradeTo, newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
+import { downgradeTo, newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
 import { addresses, makeListNetwork, monitor, pay, payments, timeOf, TRANSFERS } from "./list-network.ts"
 
 const config = { confirmations: 3 }
@@ -115,7 +116,7 @@ describe("a change of a list with afterHead", () => {
   )
 })
 
-describe.each(DATABASES)("a move to another list on %s", (name) => {
+describeEachDatabase("a move to another list on %s", (name) => {
   const newDatabase = name === "SQLite" ? Effect.map(newPath, onSqlite) : onNewPostgres
   const MOVE = { remove: addresses(1), moveTo: "cold", afterHead: true }
   const twoLists = {

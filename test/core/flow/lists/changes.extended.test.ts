@@ -4,12 +4,13 @@ import { layerPostgres, layerSqlite } from "../../../../core/index.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { newDatabase } from "../../../support/shared-postgres.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { waitFor, waitUntil } from "../../../support/wait.ts"
 import { addresses, makeListNetwork, monitor, pay, payments, timeOf, TRANSFERS } from "./list-network.ts"
 
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i)
 
-describe.each(["SQLite", "PostgreSQL"])("changes of a list on %s", (name) => {
+describeEachDatabase("changes of a list on %s", (name) => {
   const newStorage =
     name === "SQLite"
       ? Effect.sync(() => layerSqlite({ path: ":memory:" }))

@@ -19,7 +19,7 @@ const statesIn = (file: string) =>
   sql(file, "SELECT sink, state FROM deliveries ORDER BY sink, seq").map(({ sink, state }) => `${sink} ${state}`)
 
 for (const [name, newDatabase] of Object.entries(DATABASES)) {
-  describe(`on ${name}, a silence`, () => {
+  describe(`on ${name}, a silence`, { tags: [name] }, () => {
     it.live("keeps matches and digests from destinations, and is counted, never retracted, and pruned", () =>
       Effect.gen(function* () {
         const database = yield* newDatabase

@@ -36,37 +36,42 @@ const start = Effect.gen(function* () {
 })
 
 describe("distinct", () => {
-  it.live.each([
+  for (const { name, storage } of [
     { name: "SQLite", storage: layerSqlite({ path: ":memory:" }) },
     { name: "PostgreSQL", storage: Layer.unwrap(Effect.map(newDatabase, layerPostgres)) },
-  ])("holds two hits of a value that repeats, and a rollback brings back the one before, on $name", ({ storage }) =>
-    Effect.gen(function* () {
-      const { chain, definitions, read, reorganise, matches } = yield* makeStepper("n", [{ gate: GATE }])
-      for (let seconds = 1; seconds <= 20; seconds++) {
-        chain.add(
-          seconds,
-          Array.from({ length: 20 }, (_, at) => ({ key: "a", value: seconds, at })),
-        )
-        yield* read()
-      }
-      const session = { monitor: "n-0", revision: matchRevisionOf(definitions[0]!), key: "" }
-      const hits = yield* (yield* Storage).gateHits(session, { from: 0, to: 60_000 }, 1000)
-      assert.lengthOf(
-        hits.filter(({ consumedAt }) => consumedAt === null),
-        2,
-      )
-      yield* reorganise(10)
-      chain.add(70, [
-        { key: "b", value: 0, at: 0 },
-        { key: "c", value: 0, at: 1 },
-      ])
-      yield* read()
-      assert.deepStrictEqual(
-        (yield* matches).map(({ event }) => `${event["key"]} ${event["value"]} ${event["place"]}`),
-        ["a 10 19", "b 0 0", "c 0 1"],
-      )
-    }).pipe(Effect.provide(storage)),
-  )
+  ]) {
+    it.live(
+      `holds two hits of a value that repeats, and a rollback brings back the one before, on ${name}`,
+      () =>
+        Effect.gen(function* () {
+          const { chain, definitions, read, reorganise, matches } = yield* makeStepper("n", [{ gate: GATE }])
+          for (let seconds = 1; seconds <= 20; seconds++) {
+            chain.add(
+              seconds,
+              Array.from({ length: 20 }, (_, at) => ({ key: "a", value: seconds, at })),
+            )
+            yield* read()
+          }
+          const session = { monitor: "n-0", revision: matchRevisionOf(definitions[0]!), key: "" }
+          const hits = yield* (yield* Storage).gateHits(session, { from: 0, to: 60_000 }, 1000)
+          assert.lengthOf(
+            hits.filter(({ consumedAt }) => consumedAt === null),
+            2,
+          )
+          yield* reorganise(10)
+          chain.add(70, [
+            { key: "b", value: 0, at: 0 },
+            { key: "c", value: 0, at: 1 },
+          ])
+          yield* read()
+          assert.deepStrictEqual(
+            (yield* matches).map(({ event }) => `${event["key"]} ${event["value"]} ${event["place"]}`),
+            ["a 10 19", "b 0 0", "c 0 1"],
+          )
+        }).pipe(Effect.provide(storage)),
+      { tags: [name] },
+    )
+  }
 
   it("first matches exactly when the hits so far have enough values in a window, in any order of arrival", () => {
     for (let run = 0; run < 500; run++) {

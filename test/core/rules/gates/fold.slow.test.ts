@@ -20,84 +20,93 @@ const DATABASES = [
 const brief = ({ cursor, alert, sum }: MatchView) => `${cursor.primary} ${alert?.reason ?? alert?.status ?? sum}`
 const edge = { predicate: "value < 10", gate: { type: "edge", by: "key" } }
 
-describe.each(DATABASES)("gates on $name", ({ storage: layer }) => {
-  it.live("add up exactly where floating point would round", () =>
-    Effect.gen(function* () {
-      const above = 2n ** 201n + 3n
-      const gate = { type: "sum", of: `value == 0 ? 1 : ${2n ** 200n + 1n}`, above: `${above}`, window: "1m" }
-      const { chain, read, matches } = yield* makeStepper("net", [{ gate }])
-      for (const value of [1, 1, 0, 0]) {
-        chain.add(1, [{ key: "", value }])
+for (const { name, storage: layer } of DATABASES) {
+  describe(`gates on ${name}`, { tags: [name] }, () => {
+    it.live("add up exactly where floating point would round", () =>
+      Effect.gen(function* () {
+        const above = 2n ** 201n + 3n
+        const gate = { type: "sum", of: `value == 0 ? 1 : ${2n ** 200n + 1n}`, above: `${above}`, window: "1m" }
+        const { chain, read, matches } = yield* makeStepper("net", [{ gate }])
+        for (const value of [1, 1, 0, 0]) {
+          chain.add(1, [{ key: "", value }])
+          yield* read()
+        }
+        assert.deepStrictEqual((yield* matches).map(brief), [`4 ${above + 1n}`])
+      }).pipe(Effect.provide(layer)),
+    )
+
+    it.live("send the next alert, and no old one, whichever part of the past a restored monitor rechecks", () =>
+      Effect.gen(function* () {
+        const storage = yield* Storage
+        const absence = { type: "absence", window: "10s", by: "key" }
+        const monitors = [edge, { gate: absence }, { gate: { ...absence, opens: "value < 10" } }]
+        const { chain, definitions, read, late, matches, putMonitors } = yield* makeStepper("net", monitors)
+        // Each key names the blocks that are rechecked for it.
+        const keys = ["1", "2", "3", "12", "23", "123"]
+        const readings = (value: number) => keys.map((key) => ({ key, value }))
+        chain.add(1, readings(1))
+        chain.add(2, readings(1))
+        chain.add(9, readings(50))
         yield* read()
-      }
-      assert.deepStrictEqual((yield* matches).map(brief), [`4 ${above + 1n}`])
-    }).pipe(Effect.provide(layer)),
-  )
+        yield* storage.change({ deleteMonitors: definitions.map(({ id }) => id) })
+        yield* putMonitors
+        const before = (yield* matches).length
+        for (const block of chain.blocks)
+          for (const reading of block.readings) if (reading.key.includes(`${block.primary}`)) yield* late(reading)
+        chain.add(15)
+        chain.add(16, readings(1))
+        yield* read()
+        assert.deepStrictEqual(
+          (yield* matches).slice(before).map((match) => `${match.monitor} ${match.alert!.key}: ${brief(match)}`),
+          keys.map((key) => `net-0 ${key}: 5 firing`),
+        )
+      }).pipe(Effect.provide(layer)),
+    )
 
-  it.live("send the next alert, and no old one, whichever part of the past a restored monitor rechecks", () =>
-    Effect.gen(function* () {
-      const storage = yield* Storage
-      const absence = { type: "absence", window: "10s", by: "key" }
-      const monitors = [edge, { gate: absence }, { gate: { ...absence, opens: "value < 10" } }]
-      const { chain, definitions, read, late, matches, putMonitors } = yield* makeStepper("net", monitors)
-      // Each key names the blocks that are rechecked for it.
-      const keys = ["1", "2", "3", "12", "23", "123"]
-      const readings = (value: number) => keys.map((key) => ({ key, value }))
-      chain.add(1, readings(1))
-      chain.add(2, readings(1))
-      chain.add(9, readings(50))
-      yield* read()
-      yield* storage.change({ deleteMonitors: definitions.map(({ id }) => id) })
-      yield* putMonitors
-      const before = (yield* matches).length
-      for (const block of chain.blocks)
-        for (const reading of block.readings) if (reading.key.includes(`${block.primary}`)) yield* late(reading)
-      chain.add(15)
-      chain.add(16, readings(1))
-      yield* read()
-      assert.deepStrictEqual(
-        (yield* matches).slice(before).map((match) => `${match.monitor} ${match.alert!.key}: ${brief(match)}`),
-        keys.map((key) => `net-0 ${key}: 5 firing`),
-      )
-    }).pipe(Effect.provide(layer)),
-  )
-
-  it.live("resolve the alerts of a deleted monitor, also one that a reorganisation reopens, then prune its rows", () =>
-    Effect.gen(function* () {
-      const storage = yield* Storage
-      const { chain, read, reorganise, prune, matches } = yield* makeStepper("net", [edge])
-      chain.add(1, [{ key: "a", value: 1 }])
-      chain.add(2, [
-        { key: "b", value: 1 },
-        { key: "c", value: 50 },
-      ])
-      chain.add(3, [{ key: "a", value: 50 }])
-      yield* read()
-      yield* storage.change({ deleteMonitors: ["net-0"] })
-      chain.add(4, [{ key: "c", value: 1 }])
-      yield* read()
-      assert.deepStrictEqual((yield* matches).map(brief), ["1 firing", "2 firing", "3 resolved", "2 monitor_deleted"])
-      yield* prune(2)
-      yield* reorganise(2)
-      for (let time = 3; time < 10; time++) chain.add(time)
-      yield* read()
-      assert.deepStrictEqual((yield* matches).map(brief), [
-        "1 firing",
-        "2 firing",
-        "2 monitor_deleted",
-        "1 monitor_deleted",
-      ])
-      yield* prune(2)
-      assert.deepStrictEqual(
-        yield* storage.keyStates(
-          "net",
-          ["a", "b", "c"].map((key) => ({ series: 1, key })),
-        ),
-        [],
-      )
-    }).pipe(Effect.provide(layer)),
-  )
-})
+    it.live(
+      "resolve the alerts of a deleted monitor, also one that a reorganisation reopens, then prune its rows",
+      () =>
+        Effect.gen(function* () {
+          const storage = yield* Storage
+          const { chain, read, reorganise, prune, matches } = yield* makeStepper("net", [edge])
+          chain.add(1, [{ key: "a", value: 1 }])
+          chain.add(2, [
+            { key: "b", value: 1 },
+            { key: "c", value: 50 },
+          ])
+          chain.add(3, [{ key: "a", value: 50 }])
+          yield* read()
+          yield* storage.change({ deleteMonitors: ["net-0"] })
+          chain.add(4, [{ key: "c", value: 1 }])
+          yield* read()
+          assert.deepStrictEqual((yield* matches).map(brief), [
+            "1 firing",
+            "2 firing",
+            "3 resolved",
+            "2 monitor_deleted",
+          ])
+          yield* prune(2)
+          yield* reorganise(2)
+          for (let time = 3; time < 10; time++) chain.add(time)
+          yield* read()
+          assert.deepStrictEqual((yield* matches).map(brief), [
+            "1 firing",
+            "2 firing",
+            "2 monitor_deleted",
+            "1 monitor_deleted",
+          ])
+          yield* prune(2)
+          assert.deepStrictEqual(
+            yield* storage.keyStates(
+              "net",
+              ["a", "b", "c"].map((key) => ({ series: 1, key })),
+            ),
+            [],
+          )
+        }).pipe(Effect.provide(layer)),
+    )
+  })
+}
 
 describe("a gate", () => {
   it.live("gives two matches for a value that is low for 10,000 samples, whatever the restarts", () =>

@@ -13,30 +13,32 @@ const DATABASES = [
   { name: "PostgreSQL", runs: isLong ? 1_200 : 36, storage: Layer.unwrap(Effect.map(newDatabase, layerPostgres)) },
 ]
 
-describe.each(DATABASES)("gates on $name", ({ runs, storage }) => {
-  it.live.each([
-    { kinds: "alerts and sums", lineup: IN_SECONDS, share: 1 },
-    {
-      kinds: "reminders, distinct values, functions and other spellings",
-      lineup: IN_MINUTES,
-      share: isLong ? 0.06 : 0.3,
-    },
-  ])(
-    "$kinds equal a naive fold in random histories of batches, kills, late events, reorganisations and pruning",
-    ({ lineup, share }) =>
-      Effect.gen(function* () {
-        for (let history = 0; history * lineup.gates.length < runs * share; history++)
-          yield* playHistory(history, lineup)
-      }).pipe(Effect.provide(storage), Effect.provideService(References.MinimumLogLevel, "None")),
-    isLong ? 1_800_000 : 600_000,
-  )
+for (const { name, runs, storage } of DATABASES) {
+  describe(`gates on ${name}`, { tags: [name] }, () => {
+    it.live.each([
+      { kinds: "alerts and sums", lineup: IN_SECONDS, share: 1 },
+      {
+        kinds: "reminders, distinct values, functions and other spellings",
+        lineup: IN_MINUTES,
+        share: isLong ? 0.06 : 0.3,
+      },
+    ])(
+      "$kinds equal a naive fold in random histories of batches, kills, late events, reorganisations and pruning",
+      ({ lineup, share }) =>
+        Effect.gen(function* () {
+          for (let history = 0; history * lineup.gates.length < runs * share; history++)
+            yield* playHistory(history, lineup)
+        }).pipe(Effect.provide(storage), Effect.provideService(References.MinimumLogLevel, "None")),
+      isLong ? 1_800_000 : 600_000,
+    )
 
-  it.live(
-    "the gates of deferred events equal a naive fold, and fire and remind in the same blocks as on time",
-    () =>
-      Effect.gen(function* () {
-        for (let history = 0; history < runs / (isLong ? 100 : 15); history++) yield* playDeferrals(history)
-      }).pipe(Effect.provide(storage), Effect.provideService(References.MinimumLogLevel, "None")),
-    600_000,
-  )
-})
+    it.live(
+      "the gates of deferred events equal a naive fold, and fire and remind in the same blocks as on time",
+      () =>
+        Effect.gen(function* () {
+          for (let history = 0; history < runs / (isLong ? 100 : 15); history++) yield* playDeferrals(history)
+        }).pipe(Effect.provide(storage), Effect.provideService(References.MinimumLogLevel, "None")),
+      600_000,
+    )
+  })
+}

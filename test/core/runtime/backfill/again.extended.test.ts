@@ -6,9 +6,10 @@ import slack from "../../../../plugins/sinks/slack/index.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { type Receiver, receiver, waitForWords } from "../../../support/host-sinks.ts"
 import { startReceiver } from "../../../support/receiver.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { transfers } from "../../history/backtest/support.ts"
-import { DATABASES, newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
+import { newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
 import { makeBackfiller, paying, plus, stopping, timeOf } from "./support.ts"
 
 type Backfiller = Effect.Success<ReturnType<typeof makeBackfiller>>
@@ -46,7 +47,7 @@ const deliveriesOf = Effect.fnUntraced(function* (backfiller: Backfiller, block:
   return deliveries!.map(({ sink, state, reason }) => ({ sink, state, reason }))
 })
 
-describe.each(DATABASES)("a backfill with again on %s", (name) => {
+describeEachDatabase("a backfill with again on %s", (name) => {
   const newDatabase = name === "SQLite" ? newSqlite : onNewPostgres
 
   it.live.each(["MEMORY", "DURABLE"] as const)("repeats retractions, then matches, each time: %s", (buffer) =>

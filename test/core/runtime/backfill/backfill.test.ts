@@ -5,9 +5,10 @@ import { layerSqlite, type SinkEvent, Storage } from "../../../../core/index.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { addressOf, transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { receiver, valueOf, waitForWords } from "../../../support/host-sinks.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { backtest, transfers } from "../../history/backtest/support.ts"
-import { DATABASES, newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
+import { newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
 import { holdReceipts, makeBackfiller, numbers, paying, plus, stopping } from "./support.ts"
 
 const inMemory = { storage: layerSqlite({ path: ":memory:" }) }
@@ -36,7 +37,7 @@ const EDGE = { predicate: "args.value % 10 >= 5 || args.value % 10 < 2 && args.v
 const refusal = <A, E extends { readonly _tag: string; readonly message: string }>(effect: Effect.Effect<A, E>) =>
   Effect.map(Effect.flip(effect), ({ _tag, message }) => `${_tag}: ${message}`)
 
-describe.each(DATABASES)("a backfill on %s", (name) => {
+describeEachDatabase("a backfill on %s", (name) => {
   const newDatabase = name === "SQLite" ? Effect.map(newPath, onSqlite) : onNewPostgres
 
   it.live("delivers the past with its normal ids, in order, and only to its own sinks", () =>

@@ -1,9 +1,10 @@
-import { assert, describe, it } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { addressOf, transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { receiver, waitForWords } from "../../../support/host-sinks.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { transfers } from "../../history/backtest/support.ts"
-import { DATABASES, newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
+import { newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
 import { makeBackfiller } from "./support.ts"
 
 const [STRANGER, RETIRED, KEPT, OTHER] = [100, 101, 102, 103]
@@ -35,7 +36,7 @@ const payOn = Effect.fnUntraced(function* (name: string) {
   return { ...backfiller, ...backfiller.resources(), live }
 })
 
-describe.each(DATABASES)("a repair after a change of a list, on %s", (name) => {
+describeEachDatabase("a repair after a change of a list, on %s", (name) => {
   const afterPayments = payOn(name)
 
   it.live.each([true, false])("finds what a retired address got, not what it passed on (afterHead: %s)", (afterHead) =>

@@ -3,11 +3,12 @@ import { Effect, Latch, Schema } from "effect"
 import { Action, Match, type SinkEvent } from "../../../../core/index.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { receiver, waitForWords } from "../../../support/host-sinks.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { waitFor, waitUntil } from "../../../support/wait.ts"
-import { DATABASES, newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
+import { newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
 import { makeBackfiller, numbers, paying, plus, stopping } from "./support.ts"
 
-describe.each(DATABASES)("a backfill among other work on %s", (name) => {
+describeEachDatabase("a backfill among other work on %s", (name) => {
   const newDatabase = name === "SQLite" ? Effect.map(newPath, onSqlite) : onNewPostgres
 
   it.live("lets the network prune while it cannot advance, except for the rows that it needs", () =>

@@ -1,18 +1,19 @@
-import { assert, describe, it } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { Effect, Fiber, Latch, Layer } from "effect"
 import { Storage } from "../../../../core/index.ts"
 import { endOf } from "../../../../core/model/cursor.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { omit, three } from "../../../plugins/sources/evm-rpc/audit/omitting.ts"
 import { receiver, waitForWords } from "../../../support/host-sinks.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { waitFor, waitUntil } from "../../../support/wait.ts"
-import { DATABASES, newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
+import { newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
 import { transfers } from "../../history/backtest/support.ts"
 import { holdReceipts, makeBackfiller, paying, plus } from "./support.ts"
 
 const RANGE = { from: 31 }
 
-describe.each(DATABASES)("a recheck on %s", (name) => {
+describeEachDatabase("a recheck on %s", (name) => {
   /** The network has missed a log in blocks 41 and 75. A recheck has found the first, and stands still before the second. */
   const interrupted = Effect.gen(function* () {
     const live = receiver("live")

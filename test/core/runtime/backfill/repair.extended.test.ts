@@ -8,17 +8,10 @@ import { emptyLogs, zeroBlooms } from "../../../../server/devnet/simulated/fault
 import { countsSystemLogs } from "../../../../server/devnet/simulated/faults/numbering.ts"
 import { addressOf, transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { receiver, waitForWords } from "../../../support/host-sinks.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { waitFor, waitUntil } from "../../../support/wait.ts"
 import { networkOf, transfers } from "../../history/backtest/support.ts"
-import {
-  backUp,
-  DATABASES,
-  downgradeTo,
-  newPath,
-  onNewPostgres,
-  onSqlite,
-  sql,
-} from "../../storage/backup/databases.ts"
+import { backUp, downgradeTo, newPath, onNewPostgres, onSqlite, sql } from "../../storage/backup/databases.ts"
 import { makeBackfiller, numbers, paying, plus } from "./support.ts"
 
 type Backfiller = Effect.Success<ReturnType<typeof makeBackfiller>>
@@ -52,7 +45,7 @@ const rewind = Effect.fnUntraced(function* (backfiller: Backfiller, to: number) 
 
 const unknownOf = ({ unknown }: RereadView) => unknown.map(({ block, sink, reason }) => `${block} ${sink} ${reason}`)
 
-describe.each(DATABASES)("a repair on %s", (name) => {
+describeEachDatabase("a repair on %s", (name) => {
   const newDatabase = name === "SQLite" ? newSqlite : onNewPostgres
 
   it.live("sends only the deposit of a token that was added 1,100 blocks later, and a rewind retracts all", () =>

@@ -34,44 +34,47 @@ const lockedSqlite = Effect.gen(function* () {
 })
 
 describe("a stop ends within the drain timeout, closes the database and loses nothing while", () => {
-  for (const [name, outage] of [
-    ["PostgreSQL is down", onPostgres("stop", "resume")],
-    ["PostgreSQL is silent", onPostgres("freeze", "thaw")],
-    ["SQLite is locked", lockedSqlite],
+  for (const [name, state, outage] of [
+    ["PostgreSQL", "down", onPostgres("stop", "resume")],
+    ["PostgreSQL", "silent", onPostgres("freeze", "thaw")],
+    ["SQLite", "locked", lockedSqlite],
   ] as const) {
-    it.effect(name, () =>
-      Effect.gen(function* () {
-        const { storage, fail, recover } = yield* outage
-        const feed = new ScriptedFeed()
-        feed.append([transfer(1)])
-        const plugins = [scriptedSource(feed)]
-        const delivering = new Gate("closed")
-        const closed = yield* Latch.make()
-        const scope = yield* Scope.make()
-        const runtime = Blockwatcher.layer({
-          storage: Layer.provide(storage, Layer.effectDiscard(Effect.addFinalizer(() => closed.open))),
-          plugins,
-          resources: definitions([{ id: "mine", deliver: () => delivering.pass }]),
-          settings: { drainTimeoutMs: DRAIN_MS },
-        })
-        yield* Layer.buildWithScope(runtime, scope)
-        yield* TestClock.withLive(delivering.reached)
-        yield* fail
-        yield* delivering.open
+    it.effect(
+      `${name} is ${state}`,
+      () =>
+        Effect.gen(function* () {
+          const { storage, fail, recover } = yield* outage
+          const feed = new ScriptedFeed()
+          feed.append([transfer(1)])
+          const plugins = [scriptedSource(feed)]
+          const delivering = new Gate("closed")
+          const closed = yield* Latch.make()
+          const scope = yield* Scope.make()
+          const runtime = Blockwatcher.layer({
+            storage: Layer.provide(storage, Layer.effectDiscard(Effect.addFinalizer(() => closed.open))),
+            plugins,
+            resources: definitions([{ id: "mine", deliver: () => delivering.pass }]),
+            settings: { drainTimeoutMs: DRAIN_MS },
+          })
+          yield* Layer.buildWithScope(runtime, scope)
+          yield* TestClock.withLive(delivering.reached)
+          yield* fail
+          yield* delivering.open
 
-        const stopping = yield* Effect.forkChild(Scope.close(scope, Exit.void), { startImmediately: true })
-        yield* TestClock.adjust(DRAIN_MS)
-        yield* Fiber.join(stopping)
-        yield* closed.await
+          const stopping = yield* Effect.forkChild(Scope.close(scope, Exit.void), { startImmediately: true })
+          yield* TestClock.adjust(DRAIN_MS)
+          yield* Fiber.join(stopping)
+          yield* closed.await
 
-        yield* recover
-        const { sink, values } = recorder("mine")
-        yield* waitUntil("the match is sent again", () => values.length > 0).pipe(
-          Effect.provide(Blockwatcher.layer({ storage, plugins, resources: definitions([sink]) })),
-          TestClock.withLive,
-        )
-        assert.deepEqual(values, [1])
-      }),
+          yield* recover
+          const { sink, values } = recorder("mine")
+          yield* waitUntil("the match is sent again", () => values.length > 0).pipe(
+            Effect.provide(Blockwatcher.layer({ storage, plugins, resources: definitions([sink]) })),
+            TestClock.withLive,
+          )
+          assert.deepEqual(values, [1])
+        }),
+      { tags: [name] },
     )
   }
 })

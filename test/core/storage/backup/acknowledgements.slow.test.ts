@@ -33,38 +33,41 @@ it.live("a restore keeps acknowledgements and spared matches, and refuses a boun
 )
 
 for (const [name, make] of Object.entries({ SQLite: Effect.map(newPath, onSqlite), PostgreSQL: onNewPostgres })) {
-  it.live(`an open alert keeps and takes an acknowledgement after its match is pruned, on ${name}`, () =>
-    Effect.gen(function* () {
-      const database = yield* make
-      const alerting = yield* makeAlerting(database, EDGE)
-      const feed = () => Context.get(alerting.running().runtime, Feed)
-      const open = Effect.suspend(() => Effect.map(feed().alerts({}), ({ items }) => items.map(({ match }) => match)))
-      const states = Effect.flatMap(open, (matches) => feed().acknowledgements(matches)).pipe(
-        Effect.map((all) =>
-          all.map(({ acknowledgement, isNeeded }) => (isNeeded ? "needed" : acknowledgement?.comment)),
-        ),
-      )
-      yield* alerting.mine(1, 2, 3)
-      yield* alerting.mine()
-      const [first, second] = (yield* open).map(({ id }) => id) as [string, string]
-      yield* feed().acknowledge({ match: first, comment: "before" })
-      yield* alerting.prune
-      assert.isNull(yield* alerting.running().storage.matchById(first))
-      assert.deepStrictEqual(yield* states, ["before", "needed", "needed"])
-      assert.strictEqual(yield* feed().acknowledge({ match: first, comment: "again" }), 0)
-      assert.strictEqual(yield* feed().acknowledge({ match: second, comment: "after" }), 1)
-      yield* alerting.mine(1, calm(2))
-      yield* alerting.fork(2, 1, 2)
-      assert.deepStrictEqual(yield* states, ["before", "after", "needed"])
-      yield* alerting.stop
+  it.live(
+    `an open alert keeps and takes an acknowledgement after its match is pruned, on ${name}`,
+    () =>
+      Effect.gen(function* () {
+        const database = yield* make
+        const alerting = yield* makeAlerting(database, EDGE)
+        const feed = () => Context.get(alerting.running().runtime, Feed)
+        const open = Effect.suspend(() => Effect.map(feed().alerts({}), ({ items }) => items.map(({ match }) => match)))
+        const states = Effect.flatMap(open, (matches) => feed().acknowledgements(matches)).pipe(
+          Effect.map((all) =>
+            all.map(({ acknowledgement, isNeeded }) => (isNeeded ? "needed" : acknowledgement?.comment)),
+          ),
+        )
+        yield* alerting.mine(1, 2, 3)
+        yield* alerting.mine()
+        const [first, second] = (yield* open).map(({ id }) => id) as [string, string]
+        yield* feed().acknowledge({ match: first, comment: "before" })
+        yield* alerting.prune
+        assert.isNull(yield* alerting.running().storage.matchById(first))
+        assert.deepStrictEqual(yield* states, ["before", "needed", "needed"])
+        assert.strictEqual(yield* feed().acknowledge({ match: first, comment: "again" }), 0)
+        assert.strictEqual(yield* feed().acknowledge({ match: second, comment: "after" }), 1)
+        yield* alerting.mine(1, calm(2))
+        yield* alerting.fork(2, 1, 2)
+        assert.deepStrictEqual(yield* states, ["before", "after", "needed"])
+        yield* alerting.stop
 
-      const moved = onSqlite(yield* newPath)
-      yield* restore(moved, yield* backUp(database), "move")
-      yield* alerting.start(moved)
-      yield* alerting.mine(calm(1), 1)
-      yield* alerting.mine()
-      yield* alerting.prune
-      assert.deepStrictEqual(yield* states, ["after", "needed", "needed"])
-    }),
+        const moved = onSqlite(yield* newPath)
+        yield* restore(moved, yield* backUp(database), "move")
+        yield* alerting.start(moved)
+        yield* alerting.mine(calm(1), 1)
+        yield* alerting.mine()
+        yield* alerting.prune
+        assert.deepStrictEqual(yield* states, ["after", "needed", "needed"])
+      }),
+    { tags: [name] },
   )
 }

@@ -1,10 +1,11 @@
-import { assert, describe, it } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer, Scope } from "effect"
 import { Blockwatcher, type HostSink, type Match, Storage } from "../../../../core/index.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
 import { describeRestore } from "../../../../server/cli/restore-report.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { resourcesOf } from "../../../support/runtime.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { choices, isSoak, seed } from "../../../support/seed.ts"
 import { type Reading, TimedChain } from "../../rules/gates/chain.ts"
@@ -116,7 +117,7 @@ const withoutIds = (alerts: ReadonlyArray<string>) => alerts.map((alert) => aler
 /** Each monitor is named after what happens to it after the backup. */
 const FATES = ["kept", "edited", "disabled", "deleted", "created", "shortened", "purged"] as const
 
-describe.each(["SQLite", "PostgreSQL"] as const)("after a restore on %s", (name) => {
+describeEachDatabase("after a restore on %s", (name) => {
   const rounds = Array.from({ length: isSoak ? 12 : 1 }, (_, i) => (name === "SQLite" ? i : i + 100))
   it.live.each(rounds.flatMap((round) => [false, true].map((isLost) => ({ round, isLost }))))(
     "the receivers' open alerts are the server's, and those that hold (round $round, database lost: $isLost)",

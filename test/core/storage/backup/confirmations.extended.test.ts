@@ -1,10 +1,11 @@
 import { existsSync } from "node:fs"
-import { assert, describe, it } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { anvil } from "../../../support/anvil.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { fork, mine, pay, Recipient, start } from "../../flow/confirmations/recipients.ts"
-import { backUp, DATABASES, newPath, onNewPostgres, onSqlite, sql, type TestDatabase } from "./databases.ts"
+import { backUp, newPath, onNewPostgres, onSqlite, sql, type TestDatabase } from "./databases.ts"
 
 const rowsOf = (database: TestDatabase, query: string) => Effect.map(backUp(database), (copy) => sql(copy, query))
 
@@ -26,7 +27,7 @@ const announced = (database: TestDatabase, since: number) =>
     (rows) => rows.length > 0,
   )
 
-describe.each(DATABASES)("a downgrade of %s", (name) => {
+describeEachDatabase("a downgrade of %s", (name) => {
   const newDatabase = name === "SQLite" ? Effect.map(newPath, onSqlite) : onNewPostgres
 
   it.live("refuses while a sink or an action waits, and its steps credit nothing early", () =>

@@ -12,8 +12,6 @@ import { recorded } from "../../../released/releases.ts"
 import { temporaryFolder } from "../../../support/process.ts"
 import { newDatabase } from "../../../support/shared-postgres.ts"
 
-export const DATABASES = ["SQLite", "PostgreSQL"] as const
-
 export const newPath = Effect.map(temporaryFolder, (folder) => join(folder, "file"))
 
 export const onSqlite = (path: string) => ({ ...sqliteDatabase(path), storage: layerSqlite({ path }) })

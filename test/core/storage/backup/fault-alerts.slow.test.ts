@@ -1,12 +1,13 @@
-import { assert, describe, it } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { Blockwatcher, Storage } from "../../../../core/index.ts"
 import { revisionOf } from "../../../../core/model/canonical.ts"
 import { keyedSilencesIn } from "../../../../core/storage/backup/unsupported.ts"
 import log from "../../../../plugins/sinks/log/index.ts"
-import { backUp, DATABASES, downgradeTo, newPath, onNewPostgres, onSqlite, released, sql } from "./databases.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
+import { backUp, downgradeTo, newPath, onNewPostgres, onSqlite, released, sql } from "./databases.ts"
 
-describe.each(DATABASES)("on %s", (name) => {
+describeEachDatabase("on %s", (name) => {
   it.live("a backup holds the alerts about faults, and a downgrade leaves rules that the last release reads", () =>
     Effect.gen(function* () {
       const database = yield* name === "SQLite" ? Effect.map(newPath, onSqlite) : onNewPostgres

@@ -13,6 +13,7 @@ import { recorded } from "../../../released/releases.ts"
 import { nameIn, POSTGRES_PASSWORD } from "../../../support/postgres.ts"
 import { resourcesOf } from "../../../support/runtime.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import {
   backUp,
   downgradeToRules,
@@ -58,56 +59,62 @@ describe("a backup", () => {
     }),
   )
 
-  it.live("carries every row from SQLite to PostgreSQL and back", () =>
-    Effect.gen(function* () {
-      const [from, to] = [yield* released, yield* newPath]
-      sql(
-        from,
-        "INSERT INTO anchors SELECT 'many', row_number() OVER (), 'é\"\\' FROM matches a, matches b, matches c LIMIT 1200",
-      )
-      const between = onPostgres(yield* postgres.database)
-      const { leftOut } = yield* restore(between, yield* backUp(onSqlite(from)), "move")
-      assert.deepStrictEqual(leftOut, ["deposits"])
-      yield* between.vacuum
-      yield* restore(onSqlite(to), yield* backUp(between), "move")
-      yield* migrate(from)
-      assert.deepStrictEqual(contents(to), contents(from))
-      const numbers = "SELECT name, value FROM counters UNION ALL SELECT * FROM sqlite_sequence ORDER BY 1"
-      const moved = new Map(sql(to, numbers).map(({ name, value }) => [name, value]))
-      for (const { name, value } of sql(from, numbers)) assert.isAtLeast(moved.get(name), value, name)
-    }),
+  it.live(
+    "carries every row from SQLite to PostgreSQL and back",
+    () =>
+      Effect.gen(function* () {
+        const [from, to] = [yield* released, yield* newPath]
+        sql(
+          from,
+          "INSERT INTO anchors SELECT 'many', row_number() OVER (), 'é\"\\' FROM matches a, matches b, matches c LIMIT 1200",
+        )
+        const between = onPostgres(yield* postgres.database)
+        const { leftOut } = yield* restore(between, yield* backUp(onSqlite(from)), "move")
+        assert.deepStrictEqual(leftOut, ["deposits"])
+        yield* between.vacuum
+        yield* restore(onSqlite(to), yield* backUp(between), "move")
+        yield* migrate(from)
+        assert.deepStrictEqual(contents(to), contents(from))
+        const numbers = "SELECT name, value FROM counters UNION ALL SELECT * FROM sqlite_sequence ORDER BY 1"
+        const moved = new Map(sql(to, numbers).map(({ name, value }) => [name, value]))
+        for (const { name, value } of sql(from, numbers)) assert.isAtLeast(moved.get(name), value, name)
+      }),
+    { tags: ["PostgreSQL"] },
   )
 
-  it.live("by a PostgreSQL role that does not see everything is refused with the grant that helps", () =>
-    Effect.gen(function* () {
-      const url = yield* postgres.database
-      const run = (text: string) => Effect.promise(() => postgres.server.execute(nameIn(url), text))
-      yield* restore(onPostgres(url), yield* released, "move")
-      const whole = yield* backUp(onPostgres(url))
-      yield* run(`CREATE ROLE reader LOGIN PASSWORD '${POSTGRES_PASSWORD}';
+  it.live(
+    "by a PostgreSQL role that does not see everything is refused with the grant that helps",
+    () =>
+      Effect.gen(function* () {
+        const url = yield* postgres.database
+        const run = (text: string) => Effect.promise(() => postgres.server.execute(nameIn(url), text))
+        yield* restore(onPostgres(url), yield* released, "move")
+        const whole = yield* backUp(onPostgres(url))
+        yield* run(`CREATE ROLE reader LOGIN PASSWORD '${POSTGRES_PASSWORD}';
         GRANT SELECT ON ALL TABLES IN SCHEMA public TO reader`)
-      const reader = onPostgres(url.replace("//postgres:", "//reader:"))
-      const hide = (table: string) => `ALTER ROLE reader NOBYPASSRLS; ALTER TABLE ${table} ENABLE ROW LEVEL SECURITY`
-      for (const [change, grant] of [
-        ["", "GRANT SELECT ON ALL SEQUENCES IN SCHEMA public TO reader"],
-        ["REVOKE ALL ON blockwatcher_events_seq_seq FROM reader", "GRANT SELECT ON ALL SEQUENCES"],
-        ["REVOKE ALL ON matches FROM reader; GRANT SELECT (id) ON matches TO reader", "GRANT SELECT ON ALL TABLES"],
-        [hide("deliveries"), "ALTER ROLE reader BYPASSRLS"],
-        [hide("mikro_orm_migrations"), "ALTER ROLE reader BYPASSRLS"],
-        ["REVOKE USAGE ON SCHEMA public FROM PUBLIC", "GRANT USAGE ON SCHEMA public TO reader"],
-      ] as const) {
-        yield* run(change)
-        const file = yield* newPath
-        const message = yield* failure(reader.backUp(file, { beforeUpgrade: false }))
-        assert.include(message, grant)
-        assert.deepStrictEqual(readdirSync(dirname(file)), [])
-        yield* run(message.split("run: ")[1]!)
-      }
-      const granted = yield* backUp(reader)
-      assert.deepStrictEqual(contents(granted), contents(whole))
-      const numbers = "SELECT name, value FROM counters UNION ALL SELECT * FROM sqlite_sequence ORDER BY 1"
-      assert.deepStrictEqual(sql(granted, numbers), sql(whole, numbers))
-    }),
+        const reader = onPostgres(url.replace("//postgres:", "//reader:"))
+        const hide = (table: string) => `ALTER ROLE reader NOBYPASSRLS; ALTER TABLE ${table} ENABLE ROW LEVEL SECURITY`
+        for (const [change, grant] of [
+          ["", "GRANT SELECT ON ALL SEQUENCES IN SCHEMA public TO reader"],
+          ["REVOKE ALL ON blockwatcher_events_seq_seq FROM reader", "GRANT SELECT ON ALL SEQUENCES"],
+          ["REVOKE ALL ON matches FROM reader; GRANT SELECT (id) ON matches TO reader", "GRANT SELECT ON ALL TABLES"],
+          [hide("deliveries"), "ALTER ROLE reader BYPASSRLS"],
+          [hide("mikro_orm_migrations"), "ALTER ROLE reader BYPASSRLS"],
+          ["REVOKE USAGE ON SCHEMA public FROM PUBLIC", "GRANT USAGE ON SCHEMA public TO reader"],
+        ] as const) {
+          yield* run(change)
+          const file = yield* newPath
+          const message = yield* failure(reader.backUp(file, { beforeUpgrade: false }))
+          assert.include(message, grant)
+          assert.deepStrictEqual(readdirSync(dirname(file)), [])
+          yield* run(message.split("run: ")[1]!)
+        }
+        const granted = yield* backUp(reader)
+        assert.deepStrictEqual(contents(granted), contents(whole))
+        const numbers = "SELECT name, value FROM counters UNION ALL SELECT * FROM sqlite_sequence ORDER BY 1"
+        assert.deepStrictEqual(sql(granted, numbers), sql(whole, numbers))
+      }),
+    { tags: ["PostgreSQL"] },
   )
 
   it.live("finishes although the database changes all the time, and holds one state of it", () =>
@@ -222,7 +229,7 @@ const DATABASES = {
   })),
 }
 
-describe.each(["SQLite", "PostgreSQL"] as const)("on %s", (name) => {
+describeEachDatabase("on %s", (name) => {
   it.live("a restore refuses a database in use, and keeps what it replaces and a program's tables", () =>
     Effect.gen(function* () {
       const database = yield* DATABASES[name]

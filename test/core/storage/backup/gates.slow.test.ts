@@ -1,13 +1,14 @@
-import { assert, describe, it } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { Blockwatcher, Feed } from "../../../../core/index.ts"
 import { revisionOf } from "../../../../core/model/canonical.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { resourcesOf } from "../../../support/runtime.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { TimedChain } from "../../rules/gates/chain.ts"
-import { backUp, DATABASES, downgradeTo, downgradeToRules, newPath, onNewPostgres, onSqlite, sql } from "./databases.ts"
+import { backUp, downgradeTo, downgradeToRules, newPath, onNewPostgres, onSqlite, sql } from "./databases.ts"
 
-describe.each(DATABASES)("gates on %s", (name) => {
+describeEachDatabase("gates on %s", (name) => {
   it.live("have their reminders in a backup, which come for an alert that outlasts a downgrade and an upgrade", () =>
     Effect.gen(function* () {
       const database = yield* name === "SQLite" ? Effect.map(newPath, onSqlite) : onNewPostgres

@@ -7,45 +7,49 @@ import { generationAt } from "../../../../core/storage/generation.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { resourcesOf, type Runtime } from "../../../support/runtime.ts"
+import { DATABASES } from "../../../support/suites/databases.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { makeBoardPoster } from "../../flow/delivery/hooks/board-poster.ts"
-import { backUp, newPath, onNewPostgres, onSqlite, DATABASES, sql } from "./databases.ts"
+import { backUp, newPath, onNewPostgres, onSqlite, sql } from "./databases.ts"
 import { logs, makeInstallation } from "./installation.ts"
 
-it.live.each(DATABASES)(
-  "a retraction in a restored backlog does not undo the later life that the receiver already has (%s)",
-  (name) =>
-    Effect.gen(function* () {
-      const { chain, run, catchUp, faults, sinks } = yield* makeInstallation
-      const database = name === "SQLite" ? onSqlite(yield* newPath) : yield* onNewPostgres
-      const sendBacklog = Effect.fnUntraced(function* (runtime: Runtime) {
-        yield* resourcesOf(runtime).resumeSink("plain")
-        // Its match arrives after the backlog.
-        chain.mine(1, logs)
-        yield* waitFor(
-          "the receiver holds the canonical chain",
-          Effect.sync(() => faults("plain")),
-          ({ length }) => length === 0,
+for (const name of DATABASES) {
+  it.live(
+    `a retraction in a restored backlog does not undo the later life that the receiver already has (${name})`,
+    () =>
+      Effect.gen(function* () {
+        const { chain, run, catchUp, faults, sinks } = yield* makeInstallation
+        const database = name === "SQLite" ? onSqlite(yield* newPath) : yield* onNewPostgres
+        const sendBacklog = Effect.fnUntraced(function* (runtime: Runtime) {
+          yield* resourcesOf(runtime).resumeSink("plain")
+          // Its match arrives after the backlog.
+          chain.mine(1, logs)
+          yield* waitFor(
+            "the receiver holds the canonical chain",
+            Effect.sync(() => faults("plain")),
+            ({ length }) => length === 0,
+          )
+        })
+        // Every start puts the installation's definitions again.
+        Object.assign(sinks[1], { buffer: "DURABLE" })
+        const file = yield* run(database, (runtime) =>
+          Effect.gen(function* () {
+            yield* sendBacklog(runtime)
+            yield* resourcesOf(runtime).pauseSink("plain")
+            const first = chain.reorg(1, { length: 2, logs })
+            yield* catchUp(runtime)
+            chain.restore(first)
+            chain.mine(3, logs)
+            yield* catchUp(runtime)
+            return yield* Effect.tap(backUp(database), sendBacklog(runtime))
+          }),
         )
-      })
-      // Every start puts the installation's definitions again.
-      Object.assign(sinks[1], { buffer: "DURABLE" })
-      const file = yield* run(database, (runtime) =>
-        Effect.gen(function* () {
-          yield* sendBacklog(runtime)
-          yield* resourcesOf(runtime).pauseSink("plain")
-          const first = chain.reorg(1, { length: 2, logs })
-          yield* catchUp(runtime)
-          chain.restore(first)
-          chain.mine(3, logs)
-          yield* catchUp(runtime)
-          return yield* Effect.tap(backUp(database), sendBacklog(runtime))
-        }),
-      )
-      yield* restore(database, file, "new-generation")
-      yield* run(database, sendBacklog)
-    }),
-)
+        yield* restore(database, file, "new-generation")
+        yield* run(database, sendBacklog)
+      }),
+    { tags: [name] },
+  )
+}
 
 it.live(
   "millions of deliveries after a restore, a retraction's id is below the next life, and survives a restore",

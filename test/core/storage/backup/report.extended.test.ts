@@ -1,6 +1,6 @@
 import { readFileSync, writeFileSync } from "node:fs"
 import { gunzipSync } from "node:zlib"
-import { assert, describe, it } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { AuditLog, Blockwatcher } from "../../../../core/index.ts"
 import { restore, type RestoreMode } from "../../../../core/storage/backup/restore.ts"
@@ -10,7 +10,8 @@ import { acceptingPlugin, FAR_FUTURE } from "../../../support/routing.ts"
 import { resourcesOf, type Runtime } from "../../../support/runtime.ts"
 import { allTransfers } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
-import { backUp, DATABASES, newPath, onNewPostgres, onSqlite, sql, type TestDatabase } from "./databases.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
+import { backUp, newPath, onNewPostgres, onSqlite, sql, type TestDatabase } from "./databases.ts"
 
 const using = <A, E>({ storage }: TestDatabase, use: (runtime: Runtime) => Effect.Effect<A, E>, resources = {}) => {
   const plugins = [scriptedSource(new ScriptedFeed()), acceptingPlugin("chat", true)]
@@ -59,7 +60,7 @@ const restoreAndRead = Effect.fnUntraced(function* (database: TestDatabase, file
   return { report, entry }
 })
 
-describe.each(DATABASES)("a restore on %s names, also in the audit log,", (name) => {
+describeEachDatabase("a restore on %s names, also in the audit log,", (name) => {
   const newDatabase = name === "SQLite" ? Effect.map(newPath, onSqlite) : onNewPostgres
   const revived = ["lists/retired", "monitors/renamed", "silences/quiet"]
 

@@ -1,13 +1,14 @@
-import { assert, describe, it } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { Context, Effect, Logger, References, Schema } from "effect"
 import { Action, Actions, Feed, Match, Provider } from "../../../../core/index.ts"
 import { endOf } from "../../../../core/model/cursor.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
 import { respond } from "../../../support/receiver.ts"
 import { networkNow, resourcesOf, type Runtime, startRuntime } from "../../../support/runtime.ts"
+import { DATABASES, describeEachDatabase } from "../../../support/suites/databases.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
-import { backUp, newPath, onPostgres, onSqlite, DATABASES } from "./databases.ts"
+import { backUp, newPath, onPostgres, onSqlite } from "./databases.ts"
 import { logs, makeInstallation } from "./installation.ts"
 
 const postgres = postgresServer()
@@ -21,7 +22,7 @@ const newestPosition = (runtime: Runtime) => Effect.map(pageAfter("0")(runtime),
 const errorOf = (runtime: Runtime, text: string) =>
   waitFor(text, networkNow(runtime, "net"), ({ error }) => error?.includes(text) === true)
 
-describe.each(["SQLite", "PostgreSQL"] as const)("a restore on %s", (name) => {
+describeEachDatabase("a restore on %s", (name) => {
   it.live("takes over the replaced database: orphans are retracted, nothing repeats, and positions hold", () =>
     Effect.gen(function* () {
       const { chain, run, catchUp, faults, messages, monitor, sinks } = yield* makeInstallation
@@ -151,7 +152,7 @@ describe.each(["SQLite", "PostgreSQL"] as const)("a restore on %s", (name) => {
   )
 })
 
-describe.each(DATABASES)("a restore on %s", (name) => {
+describeEachDatabase("a restore on %s", (name) => {
   it.live("takes nothing over from an unrelated database, and sends no match until the reset is accepted", () =>
     Effect.gen(function* () {
       const { chain, run, start, catchUp, receiver, messages } = yield* makeInstallation
@@ -210,31 +211,34 @@ it.live("resets are rejected for a sink without a reset function", () =>
   }),
 )
 
-it.live.each(DATABASES)(
-  "a new network continues from the checkpoint that a deletion logged, unless the hash differs (%s)",
-  (name) =>
-    Effect.gen(function* () {
-      const { chain, start, catchUp, network, monitor } = yield* makeInstallation
-      const runtime = yield* start(yield* EMPTY[name])
-      const resources = resourcesOf(runtime)
-      yield* catchUp(runtime)
-      let log = ""
-      yield* resources.deleteMonitor("all")
-      yield* resources
-        .deleteNetwork("net")
-        .pipe(
-          Effect.provide(Logger.layer([Logger.make(({ message }) => (log += message))])),
-          Effect.provideService(References.MinimumLogLevel, "Error"),
-        )
-      const checkpoint = JSON.parse(/last checkpoint was (\{.*?\})/.exec(log)![1]!)
-      assert.deepStrictEqual(checkpoint, { ...endOf(5), hash: chain.head.hash })
-      chain.mine(2, logs)
-      const startAt = (start: unknown) => resources.putNetwork({ ...network, config: { ...network.config, start } })
-      yield* startAt({ ...checkpoint, hash: chain.head.hash })
-      yield* resources.putMonitor(monitor)
-      yield* errorOf(runtime, `but the node has ${checkpoint.hash}`)
-      yield* startAt(checkpoint)
-      yield* catchUp(runtime)
-      assert.lengthOf((yield* pageAfter("0")(runtime)).items, 2)
-    }),
-)
+for (const name of DATABASES) {
+  it.live(
+    `a new network continues from the checkpoint that a deletion logged, unless the hash differs (${name})`,
+    () =>
+      Effect.gen(function* () {
+        const { chain, start, catchUp, network, monitor } = yield* makeInstallation
+        const runtime = yield* start(yield* EMPTY[name])
+        const resources = resourcesOf(runtime)
+        yield* catchUp(runtime)
+        let log = ""
+        yield* resources.deleteMonitor("all")
+        yield* resources
+          .deleteNetwork("net")
+          .pipe(
+            Effect.provide(Logger.layer([Logger.make(({ message }) => (log += message))])),
+            Effect.provideService(References.MinimumLogLevel, "Error"),
+          )
+        const checkpoint = JSON.parse(/last checkpoint was (\{.*?\})/.exec(log)![1]!)
+        assert.deepStrictEqual(checkpoint, { ...endOf(5), hash: chain.head.hash })
+        chain.mine(2, logs)
+        const startAt = (start: unknown) => resources.putNetwork({ ...network, config: { ...network.config, start } })
+        yield* startAt({ ...checkpoint, hash: chain.head.hash })
+        yield* resources.putMonitor(monitor)
+        yield* errorOf(runtime, `but the node has ${checkpoint.hash}`)
+        yield* startAt(checkpoint)
+        yield* catchUp(runtime)
+        assert.lengthOf((yield* pageAfter("0")(runtime)).items, 2)
+      }),
+    { tags: [name] },
+  )
+}

@@ -1,10 +1,11 @@
-import { assert, describe, it } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { Blockwatcher, Feed, Resources } from "../../../../core/index.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { backUp, DATABASES, downgradeTo, newPath, onNewPostgres, onSqlite, type TestDatabase } from "./databases.ts"
+import { backUp, downgradeTo, newPath, onNewPostgres, onSqlite, type TestDatabase } from "./databases.ts"
 
 const monitor = (title: string, severity: string, limit: number) => ({
   id: "m",
@@ -18,7 +19,7 @@ const monitor = (title: string, severity: string, limit: number) => ({
 
 const SHOWN = ["critical First", "info Second", "critical First"]
 
-describe.each(DATABASES)("former revisions on %s", (name) => {
+describeEachDatabase("former revisions on %s", (name) => {
   const newDatabase: Effect.Effect<TestDatabase, never, any> =
     name === "SQLite" ? Effect.map(newPath, onSqlite) : onNewPostgres
 

@@ -1,22 +1,13 @@
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
-import { describe } from "vitest"
 import { Blockwatcher, Resources, type SeedFile } from "../../../../core/index.ts"
 import { revisionOf } from "../../../../core/model/canonical.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
 import log from "../../../../plugins/sinks/log/index.ts"
 import { acceptingPlugin, FAR_FUTURE } from "../../../support/routing.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
-import {
-  backUp,
-  DATABASES,
-  downgradeToRules,
-  newPath,
-  onNewPostgres,
-  onSqlite,
-  sql,
-  type TestDatabase,
-} from "./databases.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
+import { backUp, downgradeToRules, newPath, onNewPostgres, onSqlite, sql, type TestDatabase } from "./databases.ts"
 
 const seed = (kind: SeedFile["kind"], ...definitions: ReadonlyArray<object>): SeedFile => ({
   kind,
@@ -66,7 +57,7 @@ const rulesIn = (database: TestDatabase) =>
     Effect.map(Effect.all([routes, silences]), (rules) => rules.flat().map(({ id }) => id)),
   )
 
-describe.each(DATABASES)("routes and silences on %s", (name) => {
+describeEachDatabase("routes and silences on %s", (name) => {
   const newDatabase = name === "SQLite" ? Effect.map(newPath, onSqlite) : onNewPostgres
 
   it.live("return with a restore, which keeps later ones", () =>

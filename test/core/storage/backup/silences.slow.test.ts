@@ -1,10 +1,11 @@
-import { assert, describe, it } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { Blockwatcher } from "../../../../core/index.ts"
 import { deletedSilencesAt } from "../../../../core/storage/backup/unsupported.ts"
-import { backUp, DATABASES, newPath, onNewPostgres, onSqlite, sql } from "./databases.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
+import { backUp, newPath, onNewPostgres, onSqlite, sql } from "./databases.ts"
 
-describe.each(DATABASES)("on %s", (name) => {
+describeEachDatabase("on %s", (name) => {
   it.live("a downgrade deletes and names the silences that would be wider or earlier, and no other", () =>
     Effect.gen(function* () {
       const database = yield* name === "SQLite" ? Effect.map(newPath, onSqlite) : onNewPostgres

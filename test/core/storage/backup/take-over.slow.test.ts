@@ -1,10 +1,11 @@
 import { copyFileSync, rmSync } from "node:fs"
-import { assert, describe, it } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { restore, type RestoreMode } from "../../../../core/storage/backup/restore.ts"
 import { assignDatabaseId, RESET_RECORD } from "../../../../core/storage/generation.ts"
 import { describeRestore } from "../../../../server/cli/restore-report.ts"
-import { backUp, migrated, newPath, onNewPostgres, onSqlite, released, DATABASES, sql } from "./databases.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
+import { backUp, migrated, newPath, onNewPostgres, onSqlite, released, sql } from "./databases.ts"
 
 const copyOf = (path: string) => Effect.tap(newPath, (copy) => Effect.sync(() => copyFileSync(path, copy)))
 
@@ -25,7 +26,7 @@ const restoreOnPostgres = Effect.fnUntraced(function* (path: string, file: strin
   return restored
 })
 
-describe.each(DATABASES)("taking over on %s", (name) => {
+describeEachDatabase("taking over on %s", (name) => {
   const restoreInto: typeof restoreOnPostgres = (path, ...rest) =>
     name === "SQLite" ? restore(onSqlite(path), ...rest) : restoreOnPostgres(path, ...rest)
 
@@ -161,12 +162,15 @@ it.live("a move warns about a backup of a running server", () =>
   }),
 )
 
-it.live("an SQLite database that lost a table counts as damaged", () =>
-  Effect.gen(function* () {
-    const { path, database, file } = yield* withBackup
-    sql(path, "DROP TABLE matches")
-    assert.include((yield* Effect.flip(backUp(database))).message, "is damaged")
-    yield* restore(database, file, "move")
-    assert.isNotEmpty(sql(path, "SELECT 1 FROM matches"))
-  }),
+it.live(
+  "an SQLite database that lost a table counts as damaged",
+  () =>
+    Effect.gen(function* () {
+      const { path, database, file } = yield* withBackup
+      sql(path, "DROP TABLE matches")
+      assert.include((yield* Effect.flip(backUp(database))).message, "is damaged")
+      yield* restore(database, file, "move")
+      assert.isNotEmpty(sql(path, "SELECT 1 FROM matches"))
+    }),
+  { tags: ["SQLite"] },
 )

@@ -1,20 +1,12 @@
 import { existsSync } from "node:fs"
-import { assert, describe, it } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { Storage } from "../../../../core/index.ts"
 import { revisionOf } from "../../../../core/model/canonical.ts"
 import { resourcesOf, runOver } from "../../../support/runtime.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { A, derive, fileOf, makePlugins, monitorOf, NETWORK, watchOf } from "../../services/watches/stored.ts"
-import {
-  backUp,
-  DATABASES,
-  downgradeTo,
-  newPath,
-  onNewPostgres,
-  onSqlite,
-  sql,
-  type TestDatabase,
-} from "./databases.ts"
+import { backUp, downgradeTo, newPath, onNewPostgres, onSqlite, sql, type TestDatabase } from "./databases.ts"
 
 const serverOf = Effect.fnUntraced(function* (database: TestDatabase, ...watches: ReadonlyArray<{ id: string }>) {
   const storage = Context.get(yield* Layer.build(database.storage), Storage)
@@ -32,7 +24,7 @@ const refusalOf = Effect.fnUntraced(function* (database: TestDatabase) {
   return message
 })
 
-describe.each(DATABASES)("a downgrade of %s", (name) => {
+describeEachDatabase("a downgrade of %s", (name) => {
   const newDatabase = name === "SQLite" ? Effect.map(newPath, onSqlite) : onNewPostgres
 
   it.live("refuses the monitors of a watch that 0.4.0 cannot read, until the step that it names is taken", () =>

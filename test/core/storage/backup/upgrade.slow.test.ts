@@ -62,20 +62,23 @@ const survives = Effect.fnUntraced(function* (
   yield* restore(onSqlite(yield* newPath), kept, "move")
 })
 
-it.live("an upgrade on SQLite logs its steps, and survives kills in a migration and in the backup", () =>
-  Effect.gen(function* () {
-    const path = yield* newPath
-    const workFolders = () => readdirSync(dirname(path)).filter((name) => name.startsWith("."))
-    const killInBackup = Effect.gen(function* () {
-      yield* killAt(path, "rename")
-      assert.lengthOf(workFolders(), 1)
-      // A restarted container has another pid namespace, so it cannot tell that the process is gone.
-      const holder = join(dirname(path), workFolders()[0]!, "holder")
-      writeFileSync(holder, readFileSync(holder, "utf8").replace(/pid:\[\d+\]/, "pid:[1]"))
-    })
-    yield* survives(onSqlite(path), path, Effect.scoped(killInBackup))
-    assert.isEmpty(workFolders())
-  }),
+it.live(
+  "an upgrade on SQLite logs its steps, and survives kills in a migration and in the backup",
+  () =>
+    Effect.gen(function* () {
+      const path = yield* newPath
+      const workFolders = () => readdirSync(dirname(path)).filter((name) => name.startsWith("."))
+      const killInBackup = Effect.gen(function* () {
+        yield* killAt(path, "rename")
+        assert.lengthOf(workFolders(), 1)
+        // A restarted container has another pid namespace, so it cannot tell that the process is gone.
+        const holder = join(dirname(path), workFolders()[0]!, "holder")
+        writeFileSync(holder, readFileSync(holder, "utf8").replace(/pid:\[\d+\]/, "pid:[1]"))
+      })
+      yield* survives(onSqlite(path), path, Effect.scoped(killInBackup))
+      assert.isEmpty(workFolders())
+    }),
+  { tags: ["SQLite"] },
 )
 
 it.live("an upgrade on PostgreSQL logs its steps, and survives a kill in a migration", () =>

@@ -1,5 +1,5 @@
 /* The way back to 0.5.0, for a database whose watch follows waiting calls. */
-import { assert, describe, it } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { MonitorDefinition } from "../../../../core/model/resource.ts"
 import { lossesAt } from "../../../../core/storage/backup/downgrade-losses.ts"
@@ -9,13 +9,14 @@ import { deployTimelock } from "../../../plugins/sources/evm-rpc/waiting/queues.
 import { THIEF } from "../../../support/constants.ts"
 import { startSafeService } from "../../../support/safe-service.ts"
 import { callData } from "../../../support/standard-contracts.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { wait } from "../../../support/wait.ts"
-import { backUp, DATABASES, newPath, onNewPostgres, onSqlite, sql } from "./databases.ts"
+import { backUp, newPath, onNewPostgres, onSqlite, sql } from "./databases.ts"
 
 const monitorsIn = (file: string): ReadonlyArray<MonitorDefinition> =>
   sql(file, "SELECT definition FROM monitors ORDER BY id").map(({ definition }) => JSON.parse(definition))
 
-describe.each(DATABASES)("a downgrade of %s to 0.5.0", (name) => {
+describeEachDatabase("a downgrade of %s to 0.5.0", (name) => {
   it.live("takes back the monitors of queues without a gap, and the next upgrade derives them again", () =>
     Effect.gen(function* () {
       const service = yield* startSafeService()

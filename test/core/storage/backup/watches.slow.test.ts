@@ -1,6 +1,5 @@
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
-import { describe } from "vitest"
 import { type SeedFile, Storage } from "../../../../core/index.ts"
 import { lossesAt } from "../../../../core/storage/backup/downgrade-losses.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
@@ -8,6 +7,7 @@ import { unsupportedAt } from "../../../../core/storage/backup/unsupported.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { ACCOUNT } from "../../../support/anvil.ts"
 import { type Process, resourcesOf, runOver } from "../../../support/runtime.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { networkOf } from "../../../support/watch-harness.ts"
 import { startMiningChain } from "../../services/watches/mining-chain.ts"
@@ -23,16 +23,7 @@ import {
   watched,
   watchOf,
 } from "../../services/watches/stored.ts"
-import {
-  backUp,
-  DATABASES,
-  downgradeTo,
-  newPath,
-  onNewPostgres,
-  onSqlite,
-  sql,
-  type TestDatabase,
-} from "./databases.ts"
+import { backUp, downgradeTo, newPath, onNewPostgres, onSqlite, sql, type TestDatabase } from "./databases.ts"
 
 type Server = Pick<Process, "resources" | "storage">
 
@@ -50,7 +41,7 @@ const using = <X, E>(
     return yield* use({ storage, resources: resourcesOf(runtime) })
   }).pipe(Effect.scoped)
 
-describe.each(DATABASES)("watches on %s", (name) => {
+describeEachDatabase("watches on %s", (name) => {
   const newDatabase = name === "SQLite" ? Effect.map(newPath, onSqlite) : onNewPostgres
 
   it.live("return with a restore, which keeps later addresses, each in one watch", () =>

@@ -3,9 +3,10 @@ import { assert, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { Blockwatcher, Feed } from "../../../../core/index.ts"
 import plugin from "../../../../plugins/sources/http-json/index.ts"
-import { newPath, onNewPostgres, onSqlite, DATABASES } from "../../../core/storage/backup/databases.ts"
+import { newPath, onNewPostgres, onSqlite } from "../../../core/storage/backup/databases.ts"
 import { type Answer, respond, startReceiver } from "../../../support/receiver.ts"
 import { networkNow, resourcesOf, type Runtime, startRuntime } from "../../../support/runtime.ts"
+import { DATABASES } from "../../../support/suites/databases.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { choices, isSoak } from "../../../support/seed.ts"
 
@@ -57,63 +58,68 @@ const SERVICES = {
 
 const CASES = DATABASES.flatMap((name) => (["GET", "POST"] as const).map((method) => ({ name, method })))
 
-it.live.each(CASES)(
-  "each new element and each change of a faulty paged API matches exactly once with $method on $name",
-  ({ name, method }) =>
-    Effect.gen(function* () {
-      const { storage } = name === "SQLite" ? onSqlite(yield* newPath) : yield* onNewPostgres
-      const [edits, faults] = [choices(1), choices(2)]
-      const elements: Array<Element> = []
-      const { config, fields, show, read } = SERVICES[method]
-      const listed: typeof elements = []
-      const expected: Array<string> = []
-      const service = yield* startReceiver()
-      service.always(({ path, headers }) => {
-        if (faults.chance(0.15)) return FAILURES[faults.between(0, FAILURES.length - 1)]!
-        // Moving an element between two requests makes the pages repeat one element and miss another.
-        if (faults.chance(0.5))
-          listed.splice(faults.between(0, listed.length), 0, ...listed.splice(faults.between(0, listed.length), 1))
-        const from = Number(path.slice(1))
-        const to = from + Math.ceil(listed.length / 3)
-        const results = listed.slice(from, to).map((element) => show(element, service.requests.length))
-        const body = JSON.stringify({ results, next: to < listed.length ? `/${to}` : null })
-        const etag = hash("sha1", body)
-        return headers["if-none-match"] === etag ? respond(304) : respond(200, { body, headers: { etag } })
-      })
-      const resources = resourcesFor(
-        { url: `${service.origin}/0`, items: "results", id: "id", next: "next", ...config },
-        fields,
-      )
+for (const { name, method } of CASES) {
+  it.live(
+    `each new element and each change of a faulty paged API matches exactly once with ${method} on ${name}`,
+    () =>
+      Effect.gen(function* () {
+        const { storage } = name === "SQLite" ? onSqlite(yield* newPath) : yield* onNewPostgres
+        const [edits, faults] = [choices(1), choices(2)]
+        const elements: Array<Element> = []
+        const { config, fields, show, read } = SERVICES[method]
+        const listed: typeof elements = []
+        const expected: Array<string> = []
+        const service = yield* startReceiver()
+        service.always(({ path, headers }) => {
+          if (faults.chance(0.15)) return FAILURES[faults.between(0, FAILURES.length - 1)]!
+          // Moving an element between two requests makes the pages repeat one element and miss another.
+          if (faults.chance(0.5))
+            listed.splice(faults.between(0, listed.length), 0, ...listed.splice(faults.between(0, listed.length), 1))
+          const from = Number(path.slice(1))
+          const to = from + Math.ceil(listed.length / 3)
+          const results = listed.slice(from, to).map((element) => show(element, service.requests.length))
+          const body = JSON.stringify({ results, next: to < listed.length ? `/${to}` : null })
+          const etag = hash("sha1", body)
+          return headers["if-none-match"] === etag ? respond(304) : respond(200, { body, headers: { etag } })
+        })
+        const resources = resourcesFor(
+          { url: `${service.origin}/0`, items: "results", id: "id", next: "next", ...config },
+          fields,
+        )
 
-      const change = () => {
-        for (const element of elements.filter(() => edits.chance(3 / elements.length))) {
-          const field = edits.chance(0.5) ? "a" : "b"
-          element[field] = !element[field]
-          expected.push(`changed ${element.id} ${field} ${element.a} ${element.b}`)
-        }
-        const added = { id: elements.length, a: false, b: false }
-        elements.push(added)
-        listed.unshift(...(edits.chance(0.3) ? [added, added] : [added]))
-        expected.push(`new ${added.id}  false false`)
-      }
-
-      for (let starts = 0; starts < (isSoak ? 25 : 3); starts++) {
-        yield* Effect.gen(function* () {
-          const runtime = yield* Layer.build(Blockwatcher.layer({ storage, plugins: [plugin], resources }))
-          for (let round = 0; round < 5; round++) {
-            change()
-            const matches = yield* untilMatches(runtime, expected.length)
-            assert.sameMembers(
-              matches.map(({ event }) => `${event.kind} ${event.id} ${event.changed} ${read(event.fields).join(" ")}`),
-              expected,
-            )
-            assert.strictEqual(new Set(matches.map(({ id }) => id)).size, expected.length)
+        const change = () => {
+          for (const element of elements.filter(() => edits.chance(3 / elements.length))) {
+            const field = edits.chance(0.5) ? "a" : "b"
+            element[field] = !element[field]
+            expected.push(`changed ${element.id} ${field} ${element.a} ${element.b}`)
           }
-        }).pipe(Effect.scoped)
-      }
-      assert.deepStrictEqual(new Set(service.requests.map((request) => request.method)), new Set([method]))
-    }),
-)
+          const added = { id: elements.length, a: false, b: false }
+          elements.push(added)
+          listed.unshift(...(edits.chance(0.3) ? [added, added] : [added]))
+          expected.push(`new ${added.id}  false false`)
+        }
+
+        for (let starts = 0; starts < (isSoak ? 25 : 3); starts++) {
+          yield* Effect.gen(function* () {
+            const runtime = yield* Layer.build(Blockwatcher.layer({ storage, plugins: [plugin], resources }))
+            for (let round = 0; round < 5; round++) {
+              change()
+              const matches = yield* untilMatches(runtime, expected.length)
+              assert.sameMembers(
+                matches.map(
+                  ({ event }) => `${event.kind} ${event.id} ${event.changed} ${read(event.fields).join(" ")}`,
+                ),
+                expected,
+              )
+              assert.strictEqual(new Set(matches.map(({ id }) => id)).size, expected.length)
+            }
+          }).pipe(Effect.scoped)
+        }
+        assert.deepStrictEqual(new Set(service.requests.map((request) => request.method)), new Set([method]))
+      }),
+    { tags: [name] },
+  )
+}
 
 it.live("a sample that cannot be evaluated is an error at the monitor, and an element is a dead letter", () =>
   Effect.gen(function* () {

@@ -15,7 +15,7 @@ const POSTS = {
 }
 
 for (const [name, [newPlace, on]] of Object.entries(DATABASES)) {
-  describe(`on ${name}`, () => {
+  describe(`on ${name}`, { tags: [name] }, () => {
     for (const [point, expected] of Object.entries(POSTS)) {
       it.live(`the next owner corrects what a process posted before its SIGKILL at ${point}`, () =>
         Effect.gen(function* () {

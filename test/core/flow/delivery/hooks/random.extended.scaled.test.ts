@@ -28,7 +28,7 @@ const heldOf = (posts: ReadonlyArray<Post>): ReadonlyArray<string> => {
 }
 
 for (const [name, newDatabase] of Object.entries(DATABASES)) {
-  describe(`on ${name}`, () => {
+  describe(`on ${name}`, { tags: [name] }, () => {
     for (const stream of casesOf(name === "SQLite" ? [0, 3, 5] : [7], range(8, 15))) {
       const [areAlerts, hasRate, isDurable] = [1, 2, 4].map((bit) => (stream & bit) !== 0)
       it.live(`partial successes, kills and reorganisations lose no delivery and no receipt (${stream})`, () =>

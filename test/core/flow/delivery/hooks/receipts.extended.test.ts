@@ -14,7 +14,7 @@ const accept = ({ length }: ReadonlyArray<unknown>) => Effect.succeed(length)
 const refuse = () => new Permanent({ reason: "no" })
 
 for (const [name, newDatabase] of Object.entries(DATABASES)) {
-  describe(`on ${name}, a receipt`, () => {
+  describe(`on ${name}, a receipt`, { tags: [name] }, () => {
     it.live("comes back with the retraction after a restart, is in backups, and goes with its sink or network", () =>
       Effect.gen(function* () {
         const database = yield* newDatabase

@@ -9,23 +9,31 @@ import { calm, DATABASES, EDGE, makeBoardPoster, range } from "./board-poster.ts
 
 describe("refresh", () => {
   for (const [name, newDatabase] of Object.entries(DATABASES)) {
-    it.live(`gets the firing alerts in pages soon after a start, while the network is paused, on ${name}`, () =>
-      Effect.gen(function* () {
-        const pages: Array<ReadonlyArray<unknown>> = []
-        // One page that is refused must not let the other alerts expire.
-        const refresh = (receipts: ReadonlyArray<unknown>) =>
-          Effect.suspend(() => (pages.push(receipts) === 1 ? new Permanent({ reason: "no" }) : Effect.void))
-        const poster = yield* makeBoardPoster({ database: yield* newDatabase, monitor: EDGE, refresh, takesMany: true })
-        yield* poster.mine(...range(1, 250), calm(1))
-        yield* poster.mine(251, calm(2))
-        yield* poster.reorganise(1)
-        yield* poster.resources().pauseNetwork("test")
-        yield* poster.stop
-        pages.length = 0
-        yield* poster.start()
-        yield* waitUntil("it is refreshed", () => pages.length === 2, 30_000)
-        assert.sameMembers(pages.flat(), range(2, 250))
-      }),
+    it.live(
+      `gets the firing alerts in pages soon after a start, while the network is paused, on ${name}`,
+      () =>
+        Effect.gen(function* () {
+          const pages: Array<ReadonlyArray<unknown>> = []
+          // One page that is refused must not let the other alerts expire.
+          const refresh = (receipts: ReadonlyArray<unknown>) =>
+            Effect.suspend(() => (pages.push(receipts) === 1 ? new Permanent({ reason: "no" }) : Effect.void))
+          const poster = yield* makeBoardPoster({
+            database: yield* newDatabase,
+            monitor: EDGE,
+            refresh,
+            takesMany: true,
+          })
+          yield* poster.mine(...range(1, 250), calm(1))
+          yield* poster.mine(251, calm(2))
+          yield* poster.reorganise(1)
+          yield* poster.resources().pauseNetwork("test")
+          yield* poster.stop
+          pages.length = 0
+          yield* poster.start()
+          yield* waitUntil("it is refreshed", () => pages.length === 2, 30_000)
+          assert.sameMembers(pages.flat(), range(2, 250))
+        }),
+      { tags: [name] },
     )
   }
 
