@@ -9,7 +9,7 @@
  * - A commit succeeds only on top of `known`, so its check has seen every earlier change.
  * - A reload advances `known` only after all that can fail, so a failed reload is tried again.
  */
-import { Effect, Semaphore } from "effect"
+import { Clock, Effect, Result, Semaphore } from "effect"
 import { currentRequester, type Requester, rowsOfChange } from "../../definitions/audit/changes.ts"
 import { ACTORS } from "../../definitions/audit/request.ts"
 import { StaleResources, type StorageError } from "../../storage/error.ts"
@@ -21,8 +21,11 @@ import { Conflict } from "../../definitions/error.ts"
 import { differenceOf } from "../../definitions/resource-sync.ts"
 import { apply, type EngineParts, failedSinks, reopenedBy, retry } from "./apply.ts"
 
-/** How many times a change is retried after losing a race with another process. */
-const STALE_TRIES = 5
+/**
+ * A change that loses a race with another process is retried this often, and in any case for this long. A process with
+ * a queue of 50 changes may win all 50 races, because the loser must reload first.
+ */
+const STALE_RETRIES = { count: 5, ms: 30_000 }
 
 const THE_SERVER: Requester = { actor: ACTORS.server, operation: null }
 
@@ -112,17 +115,19 @@ export const makeWriter = Effect.fnUntraced(function* (parts: EngineParts) {
   })
 
   /** Reloads and retries a change if another process changed the resources first. */
-  const retryIfStale = <A, E, R>(
+  const retryIfStale = Effect.fnUntraced(function* <A, E, R>(
     change: Effect.Effect<A, E, R>,
-    tries = STALE_TRIES,
-  ): Effect.Effect<A, Exclude<E, StaleResources> | Conflict | StorageError, R> =>
-    change.pipe(
-      Effect.catch((error): Effect.Effect<A, Exclude<E, StaleResources> | Conflict | StorageError, R> => {
-        if (!(error instanceof StaleResources)) return Effect.fail(error as Exclude<E, StaleResources>)
-        if (tries === 0) return Effect.fail(new Conflict({ reason: error.message, cause: error }))
-        return retryIfStale(Effect.andThen(reload, change), tries - 1)
-      }),
-    )
+  ): Effect.fn.Return<A, Exclude<E, StaleResources> | Conflict | StorageError, R> {
+    const deadline = (yield* Clock.currentTimeMillis) + STALE_RETRIES.ms
+    for (let retries = 0; ; retries++) {
+      const result = yield* Effect.result(retries === 0 ? change : Effect.andThen(reload, change))
+      if (Result.isSuccess(result)) return result.success
+      const error = result.failure
+      if (!(error instanceof StaleResources)) return yield* Effect.fail(error as Exclude<E, StaleResources>)
+      if (retries >= STALE_RETRIES.count && (yield* Clock.currentTimeMillis) >= deadline)
+        return yield* new Conflict({ reason: error.message, cause: error })
+    }
+  })
 
   const exclusivelyFor = <A, E, R>(who: Requester, change: Effect.Effect<A, E, R>) =>
     // Only the wait for the lock is interruptible, so that a stored change is always applied too.
