@@ -11,22 +11,38 @@ interface Planned {
   readonly monitors: ReadonlyArray<MonitorEntry>
 }
 
-/** Warns of a map of confirmations that lacks a network whose monitors reach the sink, or that names an unknown one. */
-export const confirmationsWarnings = (
+const NOTHING_PLANNED: Planned = { networks: [], monitors: [] }
+
+const networksOf = (catalog: Catalog, planned: Planned): ReadonlySet<string> =>
+  new Set([...catalog.networks.keys(), ...planned.networks.map(({ definition }) => definition.id)])
+
+/** The networks whose monitors reach a sink, but which its map of confirmations lacks. */
+export const networksWithoutConfirmations = (
   catalog: Catalog,
   { id: sink, confirmations }: SinkDefinition,
-  planned: Planned = { networks: [], monitors: [] },
+  planned = NOTHING_PLANNED,
 ): ReadonlyArray<string> => {
   if (typeof confirmations !== "object") return []
-  const networks = new Set([...catalog.networks.keys(), ...planned.networks.map(({ definition }) => definition.id)])
   const reaches = (network: string) =>
     catalog.totals.get(network)?.sinks.has(sink) === true ||
     planned.monitors.some(
       ({ stored: { definition } }) =>
         definition.network === network && catalog.effectiveSinks(definition).includes(sink),
     )
+  return [...networksOf(catalog, planned)].filter((id) => !Object.hasOwn(confirmations, id) && reaches(id))
+}
+
+/** Warns of a map of confirmations that lacks a network whose monitors reach the sink, or that names an unknown one. */
+export const confirmationsWarnings = (
+  catalog: Catalog,
+  sink: SinkDefinition,
+  planned = NOTHING_PLANNED,
+): ReadonlyArray<string> => {
+  const { confirmations } = sink
+  if (typeof confirmations !== "object") return []
+  const networks = networksOf(catalog, planned)
   const unnamed = [...networks].filter((id) => !Object.hasOwn(confirmations, id))
-  const lacking = unnamed.filter(reaches)
+  const lacking = networksWithoutConfirmations(catalog, sink, planned)
   const unknown = Object.keys(confirmations).filter((id) => !networks.has(id))
   return [
     ...lacking.map(

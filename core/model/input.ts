@@ -4,8 +4,15 @@ import { MAX_NESTING } from "./nesting.ts"
 /** `T`, in which every number may also be a bigint. */
 export type Input<T> = T extends number ? T | bigint : T extends object ? { readonly [K in keyof T]: Input<T[K]> } : T
 
-const isPlain = (value: object): boolean =>
-  Array.isArray(value) || [Object.prototype, null].includes(Object.getPrototypeOf(value))
+/** An update of `T`, in which every key of an object may also be null. */
+export type Patch<T> = T extends string | ReadonlyArray<unknown> ? T : { readonly [K in keyof T]: Patch<T[K]> | null }
+
+/** An object of JSON, whose values are not checked yet. */
+export type PlainObject = Readonly<Record<string, unknown>>
+
+/** Whether a value is an object as JSON has them, and not a list or an instance of a class such as `Date`. */
+export const isPlainObject = (value: unknown): value is PlainObject =>
+  typeof value === "object" && value !== null && [Object.prototype, null].includes(Object.getPrototypeOf(value))
 
 /** Writes each bigint as JSON has it: as a number if that is exact, else as its digits. Parts without one are not copied. */
 export const withoutBigints = (input: unknown): unknown => {
@@ -13,7 +20,7 @@ export const withoutBigints = (input: unknown): unknown => {
   const seen = new Map<object, unknown>()
   const convert = (value: unknown, depth: number): unknown => {
     if (typeof value === "bigint") return Number.isSafeInteger(Number(value)) ? Number(value) : `${value}`
-    if (typeof value !== "object" || value === null || depth > MAX_NESTING || !isPlain(value)) return value
+    if (depth > MAX_NESTING || !(Array.isArray(value) || isPlainObject(value))) return value
     if (seen.has(value)) return seen.get(value)
     seen.set(value, value)
     const before: ReadonlyArray<unknown> = Array.isArray(value) ? value : Object.values(value)

@@ -69,6 +69,7 @@ const OPERATIONS = {
   resources: {
     networks: gathered,
     putNetwork: everywhere,
+    updateNetwork: everywhere,
     deleteNetwork: owner,
     pauseNetwork: { ...owner, audit: ["pauseNetwork", byId] },
     resumeNetwork: { ...owner, audit: ["resumeNetwork", byId] },
@@ -84,6 +85,7 @@ const OPERATIONS = {
     searchMonitors: gathered,
     monitorCounts: local,
     putMonitor: everywhere,
+    updateMonitor: everywhere,
     deleteMonitor: owner,
     // Backfills are rows of the database, which the owner finds like any change.
     backfills: local,
@@ -98,6 +100,7 @@ const OPERATIONS = {
 
     sinks: gathered,
     putSink: everywhere,
+    updateSink: everywhere,
     deleteSink: everywhere,
     pauseSink: everywhere,
     resumeSink: everywhere,
@@ -107,12 +110,15 @@ const OPERATIONS = {
 
     routes: local,
     putRoute: everywhere,
+    updateRoute: everywhere,
     deleteRoute: everywhere,
     silences: local,
     putSilence: everywhere,
+    updateSilence: everywhere,
     deleteSilence: everywhere,
     watches: local,
     putWatch: everywhere,
+    updateWatch: everywhere,
     deleteWatch: everywhere,
     lists: local,
     putList: { ...everywhere, keepsBigints: true },

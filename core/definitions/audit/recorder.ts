@@ -29,6 +29,7 @@ export interface Recorder {
 /** The operations that only store a change. It commits together with its row, so they need no row beforehand. */
 const STORED = new Set([
   ...["Network", "Monitor", "Sink", "List", "Route", "Silence"].map((kind) => `put${kind}`),
+  ...["Network", "Monitor", "Sink", "Route", "Silence"].map((kind) => `update${kind}`),
   ...["Monitor", "Sink", "List", "Route", "Silence"].map((kind) => `delete${kind}`),
   "changeList",
   "pauseSink",

@@ -1,3 +1,5 @@
+import { fileURLToPath } from "node:url"
+
 export const builtInSources = new URL("../../../plugins/sources/", import.meta.url)
 
 /**
@@ -8,6 +10,10 @@ export const builtInDirectories: ReadonlyArray<URL> = [
   builtInSources,
   new URL("../../../plugins/sinks/", import.meta.url),
 ]
+
+/** Whether the file or folder that a plugin came from ships with the package. */
+export const isBuiltInPath = (path: string): boolean =>
+  builtInDirectories.some((directory) => path.startsWith(fileURLToPath(directory)))
 
 /**
  * The names of the built-in plugins that never give way to a user's plugin. Users may have given any other name to a

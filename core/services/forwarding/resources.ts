@@ -48,8 +48,20 @@ export const forwardResources = Effect.gen(function* () {
   const change = <A, E>(store: Effect.Effect<A, E>, restart: (result: A) => Restart = () => null) =>
     Effect.tap(Effect.andThen(engine.sync, store), (result) => applyEverywhere(restart(result)))
 
-  const put = <A, E>(store: Effect.Effect<A, E>, options: PutOptions | undefined, restart?: (view: A) => Restart) =>
-    options?.validateOnly === true ? Effect.andThen(engine.sync, store) : change(store, restart)
+  /** Forwards a put or an update. A network or sink that has failed is restarted on every server. */
+  const saving =
+    <View extends { readonly id: string }, E>(
+      save: (input: unknown, options?: PutOptions) => Effect.Effect<View, E>,
+      complete: (local: ReadonlyArray<View>) => Effect.Effect<ReadonlyArray<View>> = Effect.succeed,
+      kind?: "network" | "sink",
+    ) =>
+    (input: unknown, options?: PutOptions) =>
+      Effect.flatMap(
+        options?.validateOnly === true
+          ? Effect.andThen(engine.sync, save(input, options))
+          : change(save(input, options), ({ id }) => (kind === undefined ? null : { kind, id })),
+        completeOne(complete),
+      )
 
   const pause = owners.serve(operations.pauseNetwork, (id) => local.pauseNetwork(id))
   const resume = owners.serve(operations.resumeNetwork, (id) => local.resumeNetwork(id))
@@ -92,17 +104,18 @@ export const forwardResources = Effect.gen(function* () {
     explain: (monitor, request) => Effect.andThen(engine.sync, local.explain(monitor, request)),
     explainTransaction: (...args) => Effect.andThen(engine.sync, local.explainTransaction(...args)),
     transaction: (...args) => Effect.andThen(engine.sync, local.transaction(...args)),
-    putNetwork: (input, options) =>
-      put(local.putNetwork(input, options), options, ({ id }) => ({ kind: "network", id })).pipe(
-        Effect.flatMap(completeOne(status.networks)),
-      ),
-    putMonitor: (input, options) =>
-      Effect.flatMap(put(local.putMonitor(input, options), options), completeOne(status.monitors)),
-    putSink: (input, options) =>
-      completeSink(put(local.putSink(input, options), options, ({ id }) => ({ kind: "sink", id }))),
-    putRoute: (input, options) => put(local.putRoute(input, options), options),
-    putSilence: (input, options) => put(local.putSilence(input, options), options),
-    putWatch: (input, options) => put(local.putWatch(input, options), options),
+    putNetwork: saving(local.putNetwork, status.networks, "network"),
+    putMonitor: saving(local.putMonitor, status.monitors),
+    putSink: saving(local.putSink, status.sinks, "sink"),
+    putRoute: saving(local.putRoute),
+    putSilence: saving(local.putSilence),
+    putWatch: saving(local.putWatch),
+    updateNetwork: saving(local.updateNetwork, status.networks, "network"),
+    updateMonitor: saving(local.updateMonitor, status.monitors),
+    updateSink: saving(local.updateSink, status.sinks, "sink"),
+    updateRoute: saving(local.updateRoute),
+    updateSilence: saving(local.updateSilence),
+    updateWatch: saving(local.updateWatch),
     pauseSink: (id) => completeSink(change(local.pauseSink(id))),
     resumeSink: (id) => completeSink(change(local.resumeSink(id), () => ({ kind: "sink", id }))),
     changeList: (id, edit) => change(changeList(id, edit)),

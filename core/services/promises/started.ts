@@ -6,6 +6,7 @@ import { EventStore } from "../../actions/event-store.ts"
 import type { EventType } from "../../actions/event-type.ts"
 import { Actor } from "../../definitions/audit/request.ts"
 import type { PutInputs } from "../../definitions/put-inputs.ts"
+import type { Patch } from "../../model/input.ts"
 import type { AlertPage, AlertsRequest, MatchesRequest, MatchPage } from "../../history/feed/item.ts"
 import { type TypedRequest, withTypedReads } from "../../history/feed/typed.ts"
 import type { Argument } from "../bigint-arguments.ts"
@@ -52,13 +53,15 @@ interface TypedFeed {
   readonly alerts: <A>(request: TypedRequest<Argument<AlertsRequest>, A>) => Promise<AlertPage<A>>
 }
 
+type InputOf<Kind extends string> = PutInputs[Lowercase<Kind> & keyof PutInputs]
+
 /** Restores the overload that an editor completes, because a mapped type keeps only the last one. */
 type WithTypedPuts<Service> = {
-  readonly [Name in keyof Service]: Name extends `put${infer Kind}`
+  readonly [Name in keyof Service]: Name extends `${"put" | "update"}${infer Kind}`
     ? Service[Name] extends (input: unknown, ...options: infer Options) => infer Result
       ? {
-          /** Creates or replaces the resource. The input is checked when the call runs. */
-          (input: PutInputs[Lowercase<Kind> & keyof PutInputs], ...options: Options): Result
+          /** A put creates or replaces the resource, and an update changes the given keys. Both check their input. */
+          (input: Name extends `put${string}` ? InputOf<Kind> : Patch<InputOf<Kind>>, ...options: Options): Result
           (input: unknown, ...options: Options): Result
         }
       : never

@@ -9,7 +9,7 @@ import type { Message } from "../../model/message.ts"
 import { MonitorDefinition } from "../../model/resource.ts"
 import type { Match } from "../../model/sink-event.ts"
 import { jsonSchemaOf } from "../../plugin/config/json-schema.ts"
-import type { AnyPlugin, PluginReport } from "../../plugin/registry.ts"
+import type { AnyPlugin, PluginReport, Plugins } from "../../plugin/registry.ts"
 import { isDurableByDefault } from "../../plugin/contract/sink.ts"
 import {
   describeFields,
@@ -84,12 +84,17 @@ const descriptionOf = (plugin: AnyPlugin): PluginDescription => {
   return description
 }
 
-export const makeDescriptions = Engine.useSync(({ catalog, plugins, messages }): Descriptions => ({
-  describePlugin: ({ kind, name }) =>
+/** Makes `describePlugin`, which needs no runtime. */
+export const pluginDescriber =
+  (plugins: Plugins["Service"]): Descriptions["describePlugin"] =>
+  ({ kind, name }) =>
     Effect.sync(() => {
       const plugin = kind === "unknown" ? undefined : plugins[kind](name)
       return plugin === undefined ? null : descriptionOf(plugin)
-    }),
+    })
+
+export const makeDescriptions = Engine.useSync(({ catalog, plugins, messages }): Descriptions => ({
+  describePlugin: pluginDescriber(plugins),
   describeSelector: Effect.fnUntraced(function* (network, selector) {
     const source = catalog.networks.get(network)?.definition
     if (source === undefined) {

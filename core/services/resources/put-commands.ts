@@ -1,13 +1,16 @@
-import { Clock, Effect, Predicate, Result } from "effect"
+import { Clock, Effect, Predicate, Result, String as Strings } from "effect"
 import { joined } from "../../definitions/monitor-errors.ts"
 import { droppedEvents } from "../../definitions/waiting-events.ts"
 import { checkConflicts } from "../../definitions/check-conflicts.ts"
 import { checkDefinitions, type CheckedSet } from "../../definitions/check-definitions.ts"
-import { type Conflict, Refused, revisionConflict } from "../../definitions/error.ts"
+import { checkUpdate } from "../../definitions/check-update.ts"
+import { type Conflict, type NotFound, Refused, revisionConflict } from "../../definitions/error.ts"
 import type { PutInputs } from "../../definitions/put-inputs.ts"
+import { type DefinedKind, type Definition, storedOf } from "../../definitions/stored-definitions.ts"
 import { withSubscribedSinks } from "../../definitions/subscribers.ts"
 import type { MonitorView, NetworkView, RouteView, SilenceView, SinkView, WatchView } from "../../definitions/views.ts"
 import { requireUnderived } from "../../definitions/watches/guard.ts"
+import type { Patch } from "../../model/input.ts"
 import { type NetworkDefinition, pluralOf, type ResourceKind } from "../../model/resource.ts"
 import type { Egress } from "../../plugin/egress.ts"
 import type { Plugins } from "../../plugin/registry.ts"
@@ -27,7 +30,7 @@ export interface PutOptions {
 }
 
 /** The effect that a put returns. It succeeds with the view of the resource. */
-type PutEffect<View> = Effect.Effect<View, Refused | Conflict | StorageError>
+type PutEffect<View, E = never> = Effect.Effect<View, Refused | Conflict | StorageError | E>
 
 /**
  * The overloads of a put. The first lets an editor complete keys. The one for `unknown` must be last, because inference
@@ -39,7 +42,17 @@ type Put<Input, View> = {
   (input: unknown, options?: PutOptions): PutEffect<View>
 }
 
-/** Creates or replaces one resource. */
+/** The overloads of an update, in the same order as those of a put. */
+type Update<Input, View> = {
+  /**
+   * Changes the given keys of the resource with this `id`, and then puts it. An omitted key stays, null resets it,
+   * objects merge, and lists are replaced.
+   */
+  (input: Patch<Input>, options?: PutOptions): PutEffect<View, NotFound>
+  (input: unknown, options?: PutOptions): PutEffect<View, NotFound>
+}
+
+/** Creates, replaces or changes one resource. */
 export interface PutCommands {
   readonly putNetwork: Put<PutInputs["network"], NetworkView>
   readonly putMonitor: Put<PutInputs["monitor"], MonitorView>
@@ -48,6 +61,12 @@ export interface PutCommands {
   readonly putSilence: Put<PutInputs["silence"], SilenceView>
   /** Puts a watch. The monitors of new addresses are derived later, and those of removed ones are deleted at once. */
   readonly putWatch: Put<PutInputs["watch"], WatchView>
+  readonly updateNetwork: Update<PutInputs["network"], NetworkView>
+  readonly updateMonitor: Update<PutInputs["monitor"], MonitorView>
+  readonly updateSink: Update<PutInputs["sink"], SinkView>
+  readonly updateRoute: Update<PutInputs["route"], RouteView>
+  readonly updateSilence: Update<PutInputs["silence"], SilenceView>
+  readonly updateWatch: Update<PutInputs["watch"], WatchView>
 }
 
 const labelOf = (kind: ResourceKind, input: unknown): string =>
@@ -64,12 +83,25 @@ const withStoredLimit = ({ monitors }: Engine["Service"]["catalog"], input: unkn
   return isSame ? { ...input, gate: { ...input["gate"], above: stored.above } } : input
 }
 
+const checkStrictly = (engine: Engine["Service"], kind: ResourceKind, input: unknown) =>
+  checkDefinitions(engine, { [pluralOf(kind)]: [input] }, { isStrict: true }).pipe(
+    Effect.map(Result.mapError(([refused]) => refused!.problems)),
+  )
+
 /** Validates one definition as a put does. */
 export const checkOne = Effect.fnUntraced(function* (engine: Engine["Service"], kind: ResourceKind, input: unknown) {
-  const checked = yield* checkDefinitions(engine, { [pluralOf(kind)]: [input] }, { isStrict: true })
+  const checked = yield* checkStrictly(engine, kind, input)
   if (Result.isSuccess(checked)) return checked.success
-  return yield* new Refused({ resource: labelOf(kind, input), problems: checked.failure[0]!.problems })
+  return yield* new Refused({ resource: labelOf(kind, input), problems: checked.failure })
 })
+
+const onlyOf = (set: CheckedSet, kind: DefinedKind): Stored<Definition> =>
+  kind === "monitor" ? set.monitors[0]!.stored : set[pluralOf(kind)][0]!
+
+/** A change that was stored or validated, with the texts about the waiting events that it drops. */
+interface Saved extends CheckedSet {
+  readonly dropped: ReadonlyArray<string>
+}
 
 type Needs = Storage | Plugins | Egress | Secrets
 
@@ -79,105 +111,73 @@ export const makePutCommands = Effect.fnUntraced(function* (
   const engine = yield* Engine
   const context = yield* Effect.context<Needs>()
   const storage = yield* Storage
-  const { catalog, sinks, plugins } = engine
+  const { catalog, plugins } = engine
 
-  /** Validates one definition and its revision, then stores it unless `validateOnly` is set or it is unchanged. */
-  const put = <A>(
-    kind: ResourceKind,
-    input: unknown,
-    options: PutOptions,
-    revisionOf: (id: string) => string | undefined,
-    take: (set: CheckedSet) => { readonly id: string; readonly revision: string; readonly view: A } | undefined,
-    beforeStoring: (set: CheckedSet) => Effect.Effect<unknown, StorageError> = () => Effect.void,
-  ) =>
+  const completed = (kind: DefinedKind, input: unknown): unknown =>
+    kind === "monitor" ? withSubscribedSinks(catalog.subscribers, withStoredLimit(catalog, input)) : input
+
+  /**
+   * Checks one definition and its revision, then stores it unless `validateOnly` is set or it is unchanged. `check` runs
+   * again if another process has stored a change first.
+   */
+  const save = <E>(kind: DefinedKind, check: Effect.Effect<CheckedSet, E, Needs>, options: PutOptions) =>
     engine
       .exclusively(
         Effect.gen(function* () {
-          const checked = yield* Effect.provideContext(checkOne(engine, kind, input), context)
-          const taken = take(checked)!
-          if (kind === "monitor") yield* requireUnderived(catalog, taken.id)
-          const stored = revisionOf(taken.id)
+          const checked = yield* Effect.provideContext(check, context)
+          const { definition, revision } = onlyOf(checked, kind)
+          const { id } = definition
+          if (kind === "monitor") yield* requireUnderived(catalog, id)
+          const stored = storedOf(engine, kind, id)?.revision
           if (options.ifRevision !== undefined && options.ifRevision !== (stored ?? "")) {
-            return yield* revisionConflict(`${kind} "${taken.id}"`, stored, options.ifRevision)
+            return yield* revisionConflict(`${kind} "${id}"`, stored, options.ifRevision)
           }
           yield* Effect.provideContext(checkConflicts(engine, checked), context)
-          yield* beforeStoring(checked)
-          if (options.validateOnly === true) return taken.view
-          const records = catalog.seeds.takeOver(kind, taken.id)
-          yield* taken.revision === stored && records.length === 0
-            ? engine.retry(kind, taken.id)
-            : engine.put(checked, records)
-          return taken.view
+          const dropped = kind === "monitor" ? yield* droppedEvents({ catalog, plugins, storage }, checked) : []
+          if (options.validateOnly !== true) {
+            const records = catalog.seeds.takeOver(kind, id)
+            yield* revision === stored && records.length === 0 ? engine.retry(kind, id) : engine.put(checked, records)
+          }
+          return { ...checked, dropped } satisfies Saved
         }),
       )
       .pipe(Effect.tap(options.validateOnly === true ? Effect.void : engine.untilStartsFixed))
 
+  const put = <View>(kind: DefinedKind, viewOf: (saved: Saved) => Effect.Effect<View>) =>
+    Effect.fn(`Resources.put${Strings.capitalize(kind)}`)(function* (input: unknown, options: PutOptions = {}) {
+      return yield* viewOf(yield* save(kind, checkOne(engine, kind, completed(kind, input)), options))
+    })
+
+  const update = <View>(kind: DefinedKind, viewOf: (saved: Saved) => Effect.Effect<View>) =>
+    Effect.fn(`Resources.update${Strings.capitalize(kind)}`)(function* (input: unknown, options: PutOptions = {}) {
+      // An update that seems to change nothing is never committed, and so would not be retried as stale.
+      yield* engine.sync
+      const check = checkUpdate(engine, kind, input, (merged) => checkStrictly(engine, kind, completed(kind, merged)))
+      return yield* viewOf(yield* save(kind, check, options))
+    })
+
+  const network = ({ networks }: Saved) => networkOf(networks[0]!)
+  const monitor = Effect.fnUntraced(function* ({ monitors, dropped }: Saved) {
+    const view = monitorView(engine, monitors[0]!, yield* Clock.currentTimeMillis)
+    return dropped.length === 0 ? view : { ...view, warning: joined([...dropped, view.warning]) }
+  })
+  const sink = ({ sinks }: Saved) => Effect.succeed(sinkView(engine, sinks[0]!))
+  const route = ({ routes }: Saved) => Effect.succeed(ruleViews(catalog, routes)[0]!)
+  const silence = ({ silences }: Saved) => Effect.succeed(ruleViews(catalog, silences)[0]!)
+  const watch = ({ watches }: Saved) => Effect.succeed(watchView(catalog, watches[0]!))
+
   return {
-    putNetwork: Effect.fn("Resources.putNetwork")(function* (input, options = {}) {
-      const stored = yield* put(
-        "network",
-        input,
-        options,
-        (id) => catalog.networks.get(id)?.revision,
-        ({ networks: [network] }) =>
-          network && { id: network.definition.id, revision: network.revision, view: network },
-      )
-      return yield* networkOf(stored)
-    }),
-    putMonitor: Effect.fn("Resources.putMonitor")(function* (input, options = {}) {
-      let dropped: ReadonlyArray<string> = []
-      const entry = yield* put(
-        "monitor",
-        withSubscribedSinks(catalog.subscribers, withStoredLimit(catalog, input)),
-        options,
-        (id) => catalog.monitors.get(id)?.stored.revision,
-        ({ monitors: [monitor] }) =>
-          monitor && { id: monitor.stored.definition.id, revision: monitor.stored.revision, view: monitor },
-        (set) => Effect.map(droppedEvents({ catalog, plugins, storage }, set), (texts) => (dropped = texts)),
-      )
-      const view = monitorView(engine, entry, yield* Clock.currentTimeMillis)
-      return dropped.length === 0 ? view : { ...view, warning: joined([...dropped, view.warning]) }
-    }),
-    putSink: Effect.fn("Resources.putSink")(function* (input, options = {}) {
-      const stored = yield* put(
-        "sink",
-        input,
-        options,
-        (id) => sinks.get(id)?.revision,
-        ({ sinks: [sink] }) => sink && { id: sink.definition.id, revision: sink.revision, view: sink },
-      )
-      return sinkView(engine, stored)
-    }),
-    putRoute: Effect.fn("Resources.putRoute")(function* (input, options = {}) {
-      const stored = yield* put(
-        "route",
-        input,
-        options,
-        (id) => catalog.routes.all.get(id)?.revision,
-        ({ routes: [route] }) => route && { id: route.definition.id, revision: route.revision, view: route },
-      )
-      return ruleViews(catalog, [stored])[0]!
-    }),
-    putSilence: Effect.fn("Resources.putSilence")(function* (input, options = {}) {
-      const stored = yield* put(
-        "silence",
-        input,
-        options,
-        (id) => catalog.silences.all.get(id)?.revision,
-        ({ silences: [silence] }) =>
-          silence && { id: silence.definition.id, revision: silence.revision, view: silence },
-      )
-      return ruleViews(catalog, [stored])[0]!
-    }),
-    putWatch: Effect.fn("Resources.putWatch")(function* (input, options = {}) {
-      const stored = yield* put(
-        "watch",
-        input,
-        options,
-        (id) => catalog.watches.all.get(id)?.revision,
-        ({ watches: [watch] }) => watch && { id: watch.definition.id, revision: watch.revision, view: watch },
-      )
-      return watchView(catalog, stored)
-    }),
+    putNetwork: put("network", network),
+    putMonitor: put("monitor", monitor),
+    putSink: put("sink", sink),
+    putRoute: put("route", route),
+    putSilence: put("silence", silence),
+    putWatch: put("watch", watch),
+    updateNetwork: update("network", network),
+    updateMonitor: update("monitor", monitor),
+    updateSink: update("sink", sink),
+    updateRoute: update("route", route),
+    updateSilence: update("silence", silence),
+    updateWatch: update("watch", watch),
   }
 })

@@ -1,0 +1,53 @@
+import { Clock, Effect, Result } from "effect"
+import { isPlainObject, type PlainObject } from "../model/input.ts"
+import { isTooDeep, tooDeep } from "../model/nesting.ts"
+import type { Problem } from "../model/problem.ts"
+import type { CheckedSet, CurrentDefinitions } from "./check-definitions.ts"
+import { networksWithoutConfirmations } from "./confirmations.ts"
+import { NotFound, Refused } from "./error.ts"
+import { keptKeyProblems } from "./kept-keys.ts"
+import { mergeDefinition } from "./merge.ts"
+import { type DefinedKind, storedIds, storedOf } from "./stored-definitions.ts"
+
+/**
+ * Refuses a map of confirmations that leaves out a network which feeds the sink. `{ base: 30 }` merged into `12` looks
+ * like a change for one network, but would stop the matches of all others.
+ */
+const confirmationsProblems = ({ catalog }: CurrentDefinitions, { sinks }: CheckedSet): ReadonlyArray<Problem> =>
+  sinks
+    .flatMap(({ definition }) => networksWithoutConfirmations(catalog, definition))
+    .map((network) => ({
+      path: "confirmations",
+      message: `would have no value for the network "${network}", so the sink would get no match from there; give one for each network that feeds it`,
+    }))
+
+/** Merges an update into the stored definition, and passes the result to the check of a put. */
+export const checkUpdate = Effect.fnUntraced(function* <E, R>(
+  current: CurrentDefinitions,
+  kind: DefinedKind,
+  update: unknown,
+  check: (definition: PlainObject) => Effect.Effect<Result.Result<CheckedSet, ReadonlyArray<Problem>>, E, R>,
+): Effect.fn.Return<CheckedSet, E | NotFound | Refused, R> {
+  if (!isPlainObject(update) || typeof update["id"] !== "string") {
+    const problems = [{ path: "id", message: `must be the id of the ${kind} to change, as text` }]
+    return yield* new Refused({ resource: `the ${kind}`, problems })
+  }
+  const { id } = update
+  const resource = `${kind} "${id}"`
+  if (isTooDeep(update)) return yield* new Refused({ resource, problems: [{ path: "", message: tooDeep() }] })
+  const now = yield* Clock.currentTimeMillis
+  const stored = storedOf(current, kind, id)?.definition
+  if (stored === undefined || (kind === "silence" && !storedIds(current, kind, now).includes(id)))
+    return yield* new NotFound({ resource, known: storedIds(current, kind, now) })
+
+  const merged = mergeDefinition(stored, update)
+  const checked = yield* check(merged)
+  if (Result.isFailure(checked)) {
+    const kept = yield* keptKeyProblems({ stored, update, merged, problems: checked.failure }, (definition) =>
+      Effect.map(check(definition), (result) => (Result.isFailure(result) ? result.failure : [])),
+    )
+    return yield* new Refused({ resource, problems: [...checked.failure, ...kept] })
+  }
+  const problems = update["confirmations"] === undefined ? [] : confirmationsProblems(current, checked.success)
+  return problems.length === 0 ? checked.success : yield* new Refused({ resource, problems })
+})
