@@ -4,6 +4,7 @@ import type { Json } from "../../core/model/fields.ts"
 import type { Session } from "../access/access.ts"
 import { requireOneGraphql } from "./one-copy.ts"
 import type { PacedItems } from "./paced.ts"
+import type { PluginInputs } from "./plugin-inputs/plugin-inputs.ts"
 import type { PageReads } from "./run.ts"
 import type { WithServices } from "./services.ts"
 import type { SharedEvent, SharedResults } from "./shared-results.ts"
@@ -15,6 +16,8 @@ export type Authenticated = Pick<Session, "caller" | "confirm">
 /** The context of every resolver: the engine's services, the caller, and the views that this operation has read so far. */
 export interface GraphqlContext extends WithServices, Authenticated {
   readonly views: Views
+  /** The typed inputs of the plugins, as the schema of this operation has them. */
+  readonly pluginInputs: PluginInputs
   readonly pages: PageReads
   readonly subscription: {
     readonly shared: SharedResults

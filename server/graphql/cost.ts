@@ -16,11 +16,12 @@ import {
   OperationTypeNode,
 } from "graphql"
 import { collectFields, collectSubfields, type ExecutionContext, getFieldDef } from "./internals.ts"
+import { mergeDefinition } from "../../core/definitions/merge.ts"
 import { MAX_PAGE_SIZE } from "../../core/history/feed/page-size.ts"
 import { jsonSize } from "../../core/model/json-size.ts"
 import { Budget } from "./budget.ts"
 import type { GraphqlContext } from "./builder.ts"
-import { MAX_LIST_PAGE, MAX_PAGE } from "./input.ts"
+import { defined, MAX_LIST_PAGE, MAX_PAGE } from "./input.ts"
 import type { ViewKind } from "./views.ts"
 
 /** The bytes that the executor needs besides the text: for a field or an item of a list, and for a set of fields. */
@@ -50,20 +51,32 @@ type Field = GraphQLField<unknown, unknown>
 type Arguments = Readonly<Record<string, unknown>>
 type Selection = ReadonlyMap<string, ReadonlyArray<FieldNode>>
 
-/** The length of an unknown list. The size of a page is an argument of the field that contains its `edges` or `groups`. */
+/** The fields that hold the items of a page. Its size is an argument of the field that contains them. */
+const PAGE_ITEMS = new Set(["edges", "nodes", "groups"])
+
+/** The length of an unknown list. */
 const assumedLength = ({ name }: Field, args: Arguments, outer: Arguments): number => {
-  const [{ first, last }, max] = name === "edges" || name === "groups" ? [outer, MAX_PAGE] : [args, MAX_LIST_PAGE]
+  const [{ first, last }, max] = PAGE_ITEMS.has(name) ? [outer, MAX_PAGE] : [args, MAX_LIST_PAGE]
   const size = last ?? first
   return size === undefined ? ASSUMED.items : Math.max(0, Math.min(Number(size ?? MAX_PAGE), max))
 }
 
 /** The result of a mutation, as far as its arguments tell. Later fields of the operation see what it stores. */
-const predictedResult = ({ views }: GraphqlContext, { type }: Field, { id, input }: Arguments): unknown => {
+const predictedResult = async (
+  { views }: GraphqlContext,
+  { name, type }: Field,
+  { id, input }: Arguments,
+): Promise<unknown> => {
   const kind = KINDS[getNamedType(type).name]
   if (kind === undefined || kind === "lists") return UNKNOWN
   if (!Predicate.isObject(input)) return { id }
-  if (input["validateOnly"] !== true) views.assume(kind, input as never)
-  return input
+  const key = String(input["id"])
+  const stored = () => (kind === "monitors" ? views.monitor(key) : views.use(kind, (all) => all.get(key)))
+  // The typed spelling of a config or selector is about as large as its JSON.
+  const written = { ...input, ...defined({ config: input["plugin"], selector: input["select"] }) }
+  const result = name.startsWith("update") ? mergeDefinition({ ...(await stored()) }, written) : written
+  if (input["validateOnly"] !== true) views.assume(kind, result as never)
+  return result
 }
 
 /**

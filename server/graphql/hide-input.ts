@@ -12,6 +12,8 @@ const VALUE = String.raw`(?!(?:-?[\d.]{1,12}|true|false|null)\.?$).*?`
  */
 const QUOTING = [
   String.raw`^(Syntax Error: .*?\b(?:Name|Int|Float|String|BlockString) )".*"(\.)$`,
+  // A password of digits is easily written without its quotes.
+  String.raw`^(String cannot represent [\w -]*value: ).*()$`,
   String.raw`^((?:\w+|Enum "\w+") cannot represent [\w -]*value: )${VALUE}(\. Did you mean the enum value [\w", ]+\?|)$`,
   String.raw`^(Expected value of type "[^"]+", found |Argument "\w+" has invalid value |BigInt: .*? and got )${VALUE}(\.?)$`,
   String.raw`^(Value )".*"( does not exist in "\w+" enum\..*)$`,

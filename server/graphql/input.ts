@@ -1,33 +1,17 @@
-import type { PutOptions } from "../../core/services/resources.ts"
 import { invalid } from "./errors.ts"
 
 type Input = { readonly [field: string]: unknown }
 
-/** Nested inputs in which null means absent. JSON values (`config`, `selector`) are passed on unchanged. */
-const NESTED = new Set(["gate", "retry", "throttle", "aggregate", "match"])
-
 const present = (input: Input): Input =>
   Object.fromEntries(Object.entries(input).filter(([, value]) => value !== null && value !== undefined))
-
-/** Input fields that are not part of the definition. */
-const OPTIONS = new Set(["ifRevision", "validateOnly"])
 
 type KeyOfAny<Union> = Union extends unknown ? keyof Union : never
 
 /**
- * The fields of the GraphQL input for a definition: one for each of its keys, and optionally the options of a put.
- * Every such input `satisfies` this type, so that a new key does not compile until the API can set it.
+ * The fields of the GraphQL input for a definition: one for each of its keys. Every such input `satisfies` this type, so
+ * that a new key does not compile until the API can set it.
  */
-export type InputFields<Definition> = Record<KeyOfAny<Definition>, unknown> &
-  Partial<Record<"ifRevision" | "validateOnly", unknown>>
-
-/** Converts a resource input to a definition by dropping options and null fields. */
-export const toDefinition = (input: Input): Input =>
-  Object.fromEntries(
-    Object.entries(present(input))
-      .filter(([field]) => !OPTIONS.has(field))
-      .map(([field, value]) => [field, NESTED.has(field) ? present(value as Input) : value]),
-  )
+export type InputFields<Definition, Field = unknown> = Record<KeyOfAny<Definition>, Field>
 
 interface WithEnums {
   readonly severity?: string
@@ -41,22 +25,11 @@ export const toMonitorInput = <D extends WithEnums>({ severity, gate, ...rest }:
   ...(gate && { gate: { ...gate, type: gate.type.toUpperCase(), ...defined({ above: gate.above?.toString() }) } }),
 })
 
-export const VALIDATE_ONLY = {
-  required: false,
-  defaultValue: false,
-  description: "Validates the input and returns the result without storing it.",
-} as const
-
 export const DISCARD = {
   required: false,
   defaultValue: false,
   description: "Also drops its backlog and dead letters.",
 } as const
-
-export const toPutOptions = (input: {
-  readonly ifRevision?: string | null | undefined
-  readonly validateOnly?: boolean | null | undefined
-}): PutOptions => defined({ ifRevision: input.ifRevision, validateOnly: input.validateOnly })
 
 export const MAX_PAGE = 1000
 /** The largest page of a list's values. */

@@ -9,14 +9,14 @@ import { Effect } from "effect"
 import { GraphQLError } from "graphql"
 import { AuditLog } from "../../core/services/audit-log.ts"
 import { type Caller, hasScope, type Scope } from "../access/caller.ts"
-import { type Authenticated, builder } from "./builder.ts"
+import { type Authenticated, builder, type GraphqlContext } from "./builder.ts"
 import { type EngineError, isExpected } from "./errors.ts"
 import { guardPluginArguments } from "./plugin-arguments.ts"
 import { run } from "./run.ts"
 import { forbidden } from "./scopes.ts"
-import type { Services, WithServices } from "./services.ts"
+import type { Services } from "./services.ts"
 
-type Types = typeof builder.$inferSchemaTypes
+export type Types = typeof builder.$inferSchemaTypes
 
 /** Defines the arguments of mutations. */
 export const arg = new InputFieldBuilder(builder, "Arg").argBuilder()
@@ -32,7 +32,7 @@ interface Mutation<Type extends OutputType<Types>, Args extends InputFieldMap> {
   /** Returns the change as an effect. Before that, it may throw `invalid`. */
   readonly resolve: (
     args: InputShapeFromFields<Args>,
-    context: WithServices,
+    context: GraphqlContext,
   ) => Effect.Effect<NoInfer<OutputShape<Types, Type>>, EngineError | GraphQLError, Services>
 }
 

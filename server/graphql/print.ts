@@ -1,10 +1,17 @@
 import { writeFileSync } from "node:fs"
+import { Effect } from "effect"
 import { lexicographicSortSchema, printSchema } from "graphql"
-import { schema } from "./schema.ts"
+import { builtInDirectories } from "../../core/plugin/loader/builtin.ts"
+import { Plugins } from "../../core/plugin/registry.ts"
+import { pluginDescriber } from "../../core/services/resources/descriptions.ts"
+import { schemaFor } from "./plugin-inputs/schema.ts"
 
-/** The schema as SDL, sorted, so that it only changes when the contract does. */
-export const printedSchema = (): string => `${printSchema(lexicographicSortSchema(schema))}\n`
+/** The schema with the built-in plugins as SDL. It is sorted, so that it only changes when the contract does. */
+export const printedSchema = Plugins.use((plugins) => schemaFor(plugins.reports, pluginDescriber(plugins))).pipe(
+  Effect.map(({ schema }) => `${printSchema(lexicographicSortSchema(schema))}\n`),
+  Effect.provide(Plugins.layer({ plugins: [], directories: builtInDirectories })),
+)
 
 if (import.meta.main) {
-  writeFileSync(new URL("../../schema.graphql", import.meta.url), printedSchema())
+  writeFileSync(new URL("../../schema.graphql", import.meta.url), await Effect.runPromise(printedSchema))
 }

@@ -51,7 +51,12 @@ const literal = (node: ValueNode, variables: Readonly<Record<string, unknown>> |
     case Kind.LIST:
       return node.values.map((item) => literal(item, variables))
     case Kind.OBJECT:
-      return Object.fromEntries(node.fields.map(({ name, value }) => [name.value, literal(value, variables)]))
+      // As in an input object, a variable without a value omits its key. Null would make an update reset that key.
+      return Object.fromEntries(
+        node.fields
+          .filter(({ value }) => value.kind !== Kind.VARIABLE || variables?.[value.name.value] !== undefined)
+          .map(({ name, value }) => [name.value, literal(value, variables)]),
+      )
     case Kind.VARIABLE:
       return (variables?.[node.name.value] ?? null) as Json
   }

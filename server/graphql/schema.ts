@@ -54,5 +54,5 @@ builder.subscriptionType({
   description: "Live streams. To resume a feed subscription, pass the last `position` you received as `after`.",
 })
 
-/** The executable schema. */
+/** The executable schema, without the typed inputs of plugins. */
 export const schema = withScopes(builder.toSchema({ sortSchema: true }))

@@ -106,6 +106,7 @@ export class Views {
   assume(kind: ViewKind, view: View): void {
     this.#assumed.push([kind, view])
     this.#read.get(kind)?.set(view.id, view)
+    if (kind === "monitors") this.#monitors.set(view.id, Promise.resolve(view as MonitorView))
     this.#byNetwork = undefined
   }
 

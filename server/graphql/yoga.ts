@@ -7,9 +7,9 @@ import { isExpected, maskDefect } from "./errors.ts"
 import { eventStreams } from "./event-stream.ts"
 import { hideInput, withoutInput } from "./hide-input.ts"
 import { DocumentCache, limits, shapeLimits } from "./limits.ts"
+import { followPlugins } from "./plugin-inputs/schema.ts"
 import { recordRefused, wasRefused } from "./refused-requests.ts"
 import { PageReads } from "./run.ts"
-import { schema } from "./schema.ts"
 import type { Services } from "./services.ts"
 import { SharedResults } from "./shared-results.ts"
 import { Views } from "./views.ts"
@@ -18,7 +18,10 @@ export const GRAPHQL_PATH = "/graphql"
 /** The longest request body or WebSocket message, in bytes. */
 export const MAX_MESSAGE_BYTES = 1_000_000
 
-export type Yoga = YogaServerInstance<Authenticated, GraphqlContext>
+/** The context without the part that `followPlugins` adds. */
+type OwnContext = Omit<GraphqlContext, "pluginInputs">
+
+export type Yoga = YogaServerInstance<Authenticated, OwnContext>
 
 /** Drops the unknown properties of a request, as the GraphQL over HTTP specification requires. Yoga would refuse it. */
 const ignoreUnknownProperties: Plugin = {
@@ -68,7 +71,7 @@ const contextOf = (
   shared: SharedResults,
   { caller, confirm }: Authenticated,
   request: Request | undefined,
-): GraphqlContext => {
+): OwnContext => {
   const parent = spanOf(request?.headers.get("traceparent") ?? null)
   const services = parent === undefined ? engine : Context.add(engine, Tracer.ParentSpan, parent)
   return { services, caller, confirm, views: new Views(services), pages: new PageReads(), subscription: { shared } }
@@ -77,11 +80,11 @@ const contextOf = (
 /** GraphQL over HTTP; `getEnveloped` also serves the WebSocket, so that limits and masking are the same on both. */
 export const makeYoga = (services: Context.Context<Services>, maxBytes = MAX_MESSAGE_BYTES): Yoga => {
   const shared = new SharedResults()
-  return createYoga<Authenticated, GraphqlContext>({
-    schema,
+  return createYoga<Authenticated, OwnContext>({
     graphqlEndpoint: GRAPHQL_PATH,
     context: (initial) => contextOf(services, shared, initial, initial.request),
     plugins: [
+      followPlugins(services),
       ignoreUnknownProperties,
       refuseInvalidJson,
       shapeLimits(),

@@ -1,6 +1,6 @@
 const OVERVIEW = `# The current state. Press the run button or
-# Ctrl-Enter. The next tabs follow matches
-# live, add a monitor and look for trouble.
+# Ctrl-Enter. The next tabs add a network, a
+# sink and a monitor, and follow its matches.
 query Overview {
   networks {
     id
@@ -19,14 +19,96 @@ query Overview {
     }
   }
   matches(last: 5) {
-    edges {
-      node {
-        id
-        time
-        message { title text }
-        deliveries { sink state reason }
+    nodes {
+      id
+      time
+      message { title text }
+      deliveries { sink state reason }
+    }
+  }
+}
+`
+
+const ADD_NETWORK = `# Adds a network that reads the demo's chain.
+# For another chain, give its id and your node.
+# Ctrl-Space lists the keys that fit anywhere.
+mutation AddNetwork {
+  putNetwork(
+    input: {
+      id: "example"
+      plugin: {
+        evm_rpc: {
+          chain_id: 31337
+          urls: ["env:BLOCKWATCHER_DEVNET_URL"]
+          # Right for alarms. Deposits need more.
+          confirmations: 0
+        }
       }
     }
+  ) {
+    id
+    state
+    error
+  }
+}
+`
+
+const ADD_SINK = `# Adds a sink that writes to the server's log.
+# Replace log by webhook, slack or your plugin.
+mutation AddSink {
+  putSink(
+    input: {
+      id: "example"
+      plugin: { log: { format: message } }
+    }
+  ) {
+    id
+    state
+    error
+  }
+}
+`
+
+const ADD_MONITOR = `# Adds a monitor for that network and sink.
+# With validateOnly: true it is only checked.
+mutation AddMonitor {
+  putMonitor(
+    input: {
+      id: "example"
+      network: "example"
+      title: "Any transfer"
+      severity: INFO
+      select: {
+        evm_rpc: {
+          event: {
+            event: "event Transfer(address indexed from, address indexed to, uint256 value)"
+            include: [token]
+          }
+        }
+      }
+      predicate: "args.value > 0"
+      sinks: ["example"]
+    }
+  ) {
+    id
+    warning
+  }
+}
+`
+
+const CHANGE_KEY = `# An update changes only the keys that you give,
+# and null resets one. A put replaces them all.
+mutation ChangeKey {
+  updateMonitor(
+    input: {
+      id: "example"
+      predicate: "args.value > 1000 * 1000000"
+    }
+  ) {
+    id
+    predicate
+    severity
+    sinks { id }
   }
 }
 `
@@ -38,6 +120,7 @@ subscription Matches {
     position
     match {
       id
+      monitor
       message { severity title text }
       event
     }
@@ -58,39 +141,12 @@ subscription Retractions {
 }
 `
 
-const WATCH_TRANSFERS = `# Adds a monitor. Run it again with another
-# predicate to change it; with validateOnly: true
-# it is only checked.
-mutation WatchTransfers {
-  putMonitor(
-    input: {
-      id: "graphiql-example"
-      network: "devnet"
-      title: "Any transfer"
-      severity: INFO
-      selector: {
-        kind: "event"
-        event: "event Transfer(address indexed from, address indexed to, uint256 value)"
-        include: ["token"]
-      }
-      predicate: "args.value > 0"
-      sinks: []
-    }
-  ) {
-    id
-    revision
-    predicate
-    network { id state }
-  }
-}
-`
-
 const ATTENTION = `# What is wrong and what to do, what is
 # firing now, and what sinks still owe.
 query Attention {
   faults { severity kind resource text remedy }
   alerts(first: 20) {
-    edges { node { monitor time message { title text } } }
+    nodes { monitor time message { title text } }
   }
   sinks {
     id
@@ -108,15 +164,23 @@ const ACTIVITY = `# What monitors have seen. The text may be
 query Activity {
   searchMonitors(text: "transfer", first: 20) {
     totalCount
-    edges {
-      node {
-        id
-        activity { events hits matches lastMatchAt }
-      }
+    nodes {
+      id
+      activity { events hits matches lastMatchAt }
     }
   }
 }
 `
 
 /** The operations in GraphiQL's tabs. */
-export const EXAMPLES: ReadonlyArray<string> = [OVERVIEW, MATCHES, RETRACTIONS, WATCH_TRANSFERS, ATTENTION, ACTIVITY]
+export const EXAMPLES: ReadonlyArray<string> = [
+  OVERVIEW,
+  ADD_NETWORK,
+  ADD_SINK,
+  ADD_MONITOR,
+  MATCHES,
+  CHANGE_KEY,
+  RETRACTIONS,
+  ATTENTION,
+  ACTIVITY,
+]

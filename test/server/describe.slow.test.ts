@@ -1,9 +1,7 @@
 import { assert, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
-import { parse, validate } from "graphql"
 import { Blockwatcher, layerSqlite } from "../../core/index.ts"
 import { builtInDirectories } from "../../core/plugin/loader/builtin.ts"
-import { schema } from "../../server/graphql/schema.ts"
 import { GraphqlServer } from "../../server/http.ts"
 import { EXAMPLES } from "../../server/http/graphiql-examples.ts"
 import { graphql, graphqlData, subscribe } from "../support/graphql.ts"
@@ -117,11 +115,8 @@ layer(server, { excludeTestServices: true })("what a console asks", (it) => {
     }
   })
 
-  test("GraphiQL's examples are valid, and its queries run", async (url) => {
-    for (const example of EXAMPLES) {
-      assert.deepStrictEqual(validate(schema, parse(example)), [], example)
-      if (/^query /m.test(example)) await graphqlData(url, example)
-    }
+  test("GraphiQL's queries run", async (url) => {
+    for (const example of EXAMPLES) if (/^query /m.test(example)) await graphqlData(url, example)
   })
 
   test("plugins have schemas", async (url) => {

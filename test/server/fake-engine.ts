@@ -195,6 +195,7 @@ export class FakeEngine {
           this.monitors.push(monitor(input as Partial<MonitorView>))
           return this.monitors.at(-1)!
         }),
+      updateMonitor: (input) => this.#call("updateMonitor", input, () => monitor(input as Partial<MonitorView>)),
       putSink: (input) => this.#call("putSink", input, sink),
       deleteSink: (id) => this.#call("deleteSink", id, () => {}),
       pauseSink: (id) => this.#call("pauseSink", id, sink),

@@ -3,6 +3,7 @@ import { Effect, Redacted } from "effect"
 import type { Page } from "playwright-core"
 import { assert, describe } from "vitest"
 import { launchBrowser } from "../support/browser.ts"
+import { BIN, launchNode, temporaryFolder } from "../support/process.ts"
 import { PATIENCE_MS, waitUntilAsync } from "../support/wait.ts"
 import { serveFake } from "./serve-fake.ts"
 import { emitted, monitor } from "./fake-engine.ts"
@@ -93,16 +94,42 @@ describe("GraphiQL in a browser", () => {
         await stop(page)
         await waitUntilAsync("the subscription was stopped", () => server.engine.running === 0)
 
-        await openTab(page, "WatchTransfers")
+        await openTab(page, "ChangeKey")
         await execute(page)
-        await shows(page, `"id": "graphiql-example"`)
+        await shows(page, `"id": "example"`)
         assert.include(
-          server.engine.monitors.map(({ id }) => id),
-          "graphiql-example",
+          server.engine.calls.map(({ name }) => name),
+          "updateMonitor",
         )
         assert.deepEqual(troubles, [])
       })
       assert.deepEqual(outside, [])
+    }).pipe(Effect.scoped),
+  )
+
+  it.live("leads from a network to a first match of the demo, and then changes one key", () =>
+    Effect.gen(function* () {
+      const demo = yield* launchNode([BIN, "devnet"], { cwd: yield* temporaryFolder, env: { BLOCKWATCHER_PORT: "0" } })
+      const origin = () => /open (http:\/\/[\d.:]+)/i.exec(demo.output.stdout + demo.output.stderr)?.[1]
+      yield* demo.waitUntil("the demo prints its address", () => origin() !== undefined)
+      const { context } = yield* launchBrowser
+      yield* Effect.promise(async () => {
+        const page = await context.newPage()
+        page.setDefaultTimeout(PATIENCE_MS)
+        await page.goto(`${origin()}/graphql`)
+        const run = async (tab: string, result: string) => {
+          await openTab(page, tab)
+          await execute(page)
+          await shows(page, result)
+        }
+        await run("AddNetwork", `"putNetwork": {`)
+        await run("AddSink", `"putSink": {`)
+        await run("AddMonitor", `"putMonitor": {`)
+        await run("Matches", `"monitor": "example"`)
+        await stop(page)
+        await run("ChangeKey", `"predicate": "args.value > 1000 * 1000000"`)
+        await shows(page, `"severity": "INFO"`)
+      })
     }).pipe(Effect.scoped),
   )
 
@@ -147,9 +174,9 @@ describe("GraphiQL in a browser", () => {
         await openTab(page, "Activity")
         await execute(page)
         await shows(page, "UNAUTHENTICATED")
-        await openTab(page, "WatchTransfers")
+        await openTab(page, "ChangeKey")
         await execute(page)
-        await shows(page, `"id": "graphiql-example"`)
+        await shows(page, `"id": "example"`)
 
         await openTab(page, "Matches")
         await execute(page)

@@ -21,7 +21,8 @@ const headers = { authorization: "Bearer t" }
 
 const CASES: ReadonlyArray<readonly [query: string, input: unknown, says: string]> = [
   [PUT, { ...sink, modul: "x" }, '"modul"'],
-  [PUT, { config }, '"module"'],
+  [PUT, { config }, '"id"'],
+  [PUT, { id: "s", config }, "module: is missing"],
   [PUT, JSON.stringify(sink), "SinkInput"],
   [PUT, { ...sink, module: config }, '*** at "input.module"; String cannot represent'],
   [PUT, { ...sink, concurrency: KEY }, "input.concurrency"],

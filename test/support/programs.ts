@@ -109,6 +109,7 @@ export const PROGRAMS = {
   actionlint: { commands: ["actionlint"], conda: "actionlint" },
   ntfy: { commands: ["ntfy"], conda: "ntfy" },
   "nats-server": { commands: ["nats-server"], apt: "nats-server", conda: "nats-server" },
+  "graphql-codegen": npmPackage("@graphql-codegen/typescript", "7.0.1"),
   hardhat: npmPackage("hardhat", "3.18.0"),
   // Only the compiled contracts of these three are used. They have no dependencies.
   "aave-v3": npmPackage("@aave/core-v3", "1.19.3"),

@@ -7,7 +7,7 @@ import { defined, pageSize } from "../input.ts"
 import { pacedList } from "../paced.ts"
 import { readPage, run } from "../run.ts"
 import { DeliveryKindType } from "./dead-letter.ts"
-import { PageInfoType } from "./page-info.ts"
+import { NODES, PageInfoType } from "./page-info.ts"
 
 export const ActionDeliveryStateType = builder.enumType("ActionDeliveryState", {
   description: "The state of an action delivery.",
@@ -184,6 +184,11 @@ const ActionDeliveryConnectionType = builder.objectRef<Page>("ActionDeliveryConn
     edges: t.field({
       type: [ActionDeliveryEdgeType],
       description: "Oldest first. The store `runtime` comes before the program's own.",
+      resolve: ({ deliveries }, _, context) => pacedList(context, deliveries),
+    }),
+    nodes: t.field({
+      type: [ActionDeliveryType],
+      description: NODES,
       resolve: ({ deliveries }, _, context) => pacedList(context, deliveries),
     }),
     pageInfo: t.field({

@@ -4,7 +4,7 @@ import { builder } from "../builder.ts"
 import { defined, pageSize } from "../input.ts"
 import { readPage } from "../run.ts"
 import { needs } from "../scopes.ts"
-import { PageInfoType } from "./page-info.ts"
+import { NODES, PageInfoType } from "./page-info.ts"
 
 const OUTCOMES = {
   SUCCEEDED: { description: "It was carried out." },
@@ -68,6 +68,7 @@ const AuditConnectionType = builder.objectRef<AuditPage>("AuditConnection").impl
   description: "A page of the audit log.",
   fields: (t) => ({
     edges: t.field({ type: [AuditEdgeType], description: "Oldest first.", resolve: ({ entries }) => entries }),
+    nodes: t.field({ type: [AuditEntryType], description: NODES, resolve: ({ entries }) => entries }),
     pageInfo: t.field({
       type: PageInfoType,
       description: "While `hasPreviousPage` is true, pass `startCursor` as `before`.",

@@ -7,8 +7,9 @@ import type {
 } from "../../../core/history/backtest/items.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
+import { toDefinition } from "../definition.ts"
 import { invalid } from "../errors.ts"
-import { blockNumber, defined, toDefinition } from "../input.ts"
+import { blockNumber, defined } from "../input.ts"
 import { guardPluginArguments } from "../plugin-arguments.ts"
 import { run, subscribe } from "../run.ts"
 import { needs } from "../scopes.ts"
@@ -113,7 +114,7 @@ builder.subscriptionField("backtest", (t) =>
         from: from == null ? null : blockNumber("from", from),
         to: to == null ? null : blockNumber("to", to),
       })
-      const tested = input == null ? monitor : toDefinition(input)
+      const tested = input == null ? monitor : await run(context, toDefinition(context, "monitor", input))
       if (input != null) await run(context, guardPluginArguments(context.caller, { monitor: tested }))
       return subscribe(
         context,

@@ -12,7 +12,7 @@ import { run } from "../run.ts"
 import { needs } from "../scopes.ts"
 import { HoldingType } from "./holding.ts"
 import { MatchType } from "./match.ts"
-import { PageInfoType } from "./page-info.ts"
+import { NODES, nodesOf, PageInfoType } from "./page-info.ts"
 import { PresetType, ProxyType } from "./preset.ts"
 import { MonitorType } from "./refs.ts"
 
@@ -165,6 +165,7 @@ const ContractConnection = builder.objectRef<ContractPage>("ContractConnection")
   description: "A page of watched addresses, by default ordered by network and name.",
   fields: (t) => ({
     edges: t.expose("items", { type: [ContractEdge], description: "The addresses of this page." }),
+    nodes: t.field({ type: [ContractType], description: NODES, resolve: ({ items }) => nodesOf(items) }),
     pageInfo: t.field({
       type: PageInfoType,
       description: "Where the page starts and ends.",

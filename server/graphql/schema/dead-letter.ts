@@ -14,7 +14,7 @@ import { arg } from "../mutation.ts"
 import { pacedList } from "../paced.ts"
 import { readPage } from "../run.ts"
 import { CursorType } from "./cursor.ts"
-import { PageInfoType } from "./page-info.ts"
+import { NODES, nodesOf, PageInfoType } from "./page-info.ts"
 
 export const DeliveryKindType = builder.enumType("DeliveryKind", {
   description: "What a delivery contains.",
@@ -110,6 +110,11 @@ const DeadLetterConnectionType = builder.objectRef<DeadLetterPage>("DeadLetterCo
       type: [DeadLetterEdgeType],
       description: "Oldest first.",
       resolve: (page, _, context) => pacedList(context, page.items),
+    }),
+    nodes: t.field({
+      type: [DeadLetterType],
+      description: NODES,
+      resolve: ({ items }, _, context) => pacedList(context, nodesOf(items)),
     }),
     pageInfo: t.field({
       type: PageInfoType,

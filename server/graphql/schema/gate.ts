@@ -3,6 +3,7 @@ import type { GateDefinition } from "../../../core/model/policy.ts"
 import { resolveGate } from "../../../core/rules/gates/resolve-gate.ts"
 import { builder } from "../builder.ts"
 import type { InputFields } from "../input.ts"
+import { type InputField, inputTypes } from "../resource-mutations.ts"
 
 const GateTypeType = builder.enumType("GateType", {
   description: "How a gate decides. Gates use event time, and treat each value of `by` separately.",
@@ -86,22 +87,15 @@ export const GateType = builder.objectRef<GateDefinition>("Gate").implement({
   }),
 })
 
-export const GateInput = builder.inputType("GateInput", {
-  description: "Decides which hits of a monitor become matches.",
-  fields: (t) =>
-    ({
-      type: t.field({ type: GateTypeType, description: "How it decides." }),
-      count: t.int({ required: false, description: "How many hits a threshold needs, 1 to 1000." }),
-      windowMs: t.int({
-        required: false,
-        description: "For THRESHOLD and MAX_ONCE: `window` in milliseconds.",
-      }),
-      ...Record.map(TEXTS, (description) => t.string({ required: false, description })),
-      keys: t.field({ type: "JSON", required: false, description: KEYS }),
-      by: t.string({
-        required: false,
-        description:
-          "A CEL expression, such as `args.from`, whose value is a string, an address, bytes, a bool or an integer; each value has a window of its own.",
-      }),
-    }) satisfies InputFields<GateDefinition>,
-})
+export const GATE_INPUTS = inputTypes("Gate", "Decides which hits of a monitor become matches.", {
+  type: { type: GateTypeType, required: true, description: "How it decides." },
+  count: { type: "Int", description: "How many hits a threshold needs, 1 to 1000." },
+  windowMs: { type: "Int", description: "For THRESHOLD and MAX_ONCE: `window` in milliseconds." },
+  ...Record.map(TEXTS, (description) => ({ type: "String" as const, description })),
+  keys: { type: "JSON", description: KEYS },
+  by: {
+    type: "String",
+    description:
+      "A CEL expression, such as `args.from`, whose value is a string, an address, bytes, a bool or an integer; each value has a window of its own.",
+  },
+} satisfies InputFields<GateDefinition, InputField>)

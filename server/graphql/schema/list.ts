@@ -66,13 +66,14 @@ const ListInput = builder.inputType("ListInput", {
         required: false,
         description: 'CONFLICT unless the stored list has this revision. With "", it only creates.',
       }),
-    }) satisfies InputFields<ListDefinition>,
+    }) satisfies InputFields<ListDefinition & { ifRevision: string }>,
 })
 
 mutation("putList", {
   scope: "operate",
   type: ListType,
-  description: "Creates a list or replaces its members. INVALID if a value does not fit a monitor that uses it.",
+  description:
+    "Creates a list, or replaces everything in it; `changeList` adds and removes single values. INVALID if a value does not fit a monitor that uses it.",
   args: { input: arg({ type: ListInput, description: "The list with all its members." }) },
   addsTo: ({ input }) => [input.id],
   resolve: ({ input: { id, values, ifRevision } }) =>

@@ -12,7 +12,7 @@ import { pacedList } from "../paced.ts"
 import { readPage } from "../run.ts"
 import { filterArgs, filterOf } from "./match-filter.ts"
 import { type MatchNode, MatchType } from "./match.ts"
-import { PageInfoType } from "./page-info.ts"
+import { NODES, nodesOf, PageInfoType } from "./page-info.ts"
 
 interface MatchEdge {
   readonly cursor: string
@@ -54,6 +54,11 @@ const MatchConnectionType = builder.objectRef<MatchPage | AlertPage>("MatchConne
       type: [MatchEdgeType],
       description: "Oldest first.",
       resolve: (page, _, context) => pacedList(context, edgesOf(context, page)),
+    }),
+    nodes: t.field({
+      type: [MatchType],
+      description: NODES,
+      resolve: (page, _, context) => pacedList(context, nodesOf(edgesOf(context, page))),
     }),
     pageInfo: t.field({
       type: PageInfoType,

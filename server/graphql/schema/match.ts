@@ -3,10 +3,11 @@ import { Feed, type HoldingSilence } from "../../../core/services/feed.ts"
 import { type MatchView, Resources } from "../../../core/services/resources.ts"
 import type { MatchDelivery } from "../../../core/storage/storage.ts"
 import { builder } from "../builder.ts"
-import { blockNumber, toDefinition } from "../input.ts"
+import { toDefinition } from "../definition.ts"
+import { blockNumber } from "../input.ts"
 import { NOT_SHARED } from "../projection.ts"
 import { guardPluginArguments } from "../plugin-arguments.ts"
-import { readPage } from "../run.ts"
+import { readPage, run } from "../run.ts"
 import { needs } from "../scopes.ts"
 import { CursorType } from "./cursor.ts"
 import { DeliveryType } from "./delivery.ts"
@@ -163,11 +164,12 @@ builder.queryFields((t) => ({
     },
     resolve: async (_, { input, block }, context) => {
       const primary = block == null ? undefined : blockNumber("block", block)
-      await readPage(context, guardPluginArguments(context.caller, { monitor: toDefinition(input) }))
+      const monitor = await run(context, toDefinition(context, "monitor", input))
+      await readPage(context, guardPluginArguments(context.caller, { monitor }))
       return [
         ...(await readPage(
           context,
-          Resources.use((resources) => resources.testMonitor(toDefinition(input), primary)),
+          Resources.use((resources) => resources.testMonitor(monitor, primary)),
         )),
       ]
     },

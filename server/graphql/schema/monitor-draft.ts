@@ -7,8 +7,9 @@ import type { MessagePreview } from "../../../core/services/resources/descriptio
 import { countRecent } from "../../../core/services/presets/recent-counts.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
-import { invalid } from "../errors.ts"
-import { MAX_PAGE, requireCount, toDefinition, toMonitorInput } from "../input.ts"
+import { toDefinition } from "../definition.ts"
+import { type EngineError, invalid } from "../errors.ts"
+import { MAX_PAGE, requireCount, toMonitorInput } from "../input.ts"
 import { readPage, run } from "../run.ts"
 import { needs } from "../scopes.ts"
 import { MessageType } from "./message.ts"
@@ -34,8 +35,9 @@ interface Check {
   readonly warning: string | null
 }
 
-const check = (definition: unknown) =>
-  Resources.use((resources) => resources.putMonitor(definition, { validateOnly: true })).pipe(
+const check = (definition: Effect.Effect<unknown, EngineError, Resources>) =>
+  definition.pipe(
+    Effect.flatMap((monitor) => Resources.use((resources) => resources.putMonitor(monitor, { validateOnly: true }))),
     Effect.map(({ warning }): Check => ({ problems: [], warning })),
     Effect.catchTag("Refused", ({ problems }) => Effect.succeed<Check>({ problems, warning: null })),
   )
@@ -70,7 +72,7 @@ const ParsedType = builder.objectRef<Parsed>("ParsedMonitor").implement({
 const parse = (text: string) =>
   readMonitorYaml(text).pipe(
     Effect.flatMap(({ input, locate }) =>
-      Effect.map(check(input), ({ problems }): Parsed => ({
+      Effect.map(check(Effect.succeed(input)), ({ problems }): Parsed => ({
         input: problems.length === 0 ? toMonitorInput(input) : null,
         problems: locate(problems),
       })),
@@ -132,7 +134,7 @@ builder.queryFields((t) => ({
     type: CheckType,
     description: "Checks a monitor as `putMonitor` would, but not its `ifRevision`. It contacts no node.",
     args: { input: t.arg({ type: MonitorInput, description: "The monitor to check." }) },
-    resolve: (_, { input }, context) => readPage(context, check(toDefinition(input))),
+    resolve: (_, { input }, context) => readPage(context, check(toDefinition(context, "monitor", input))),
   }),
   parseMonitorYaml: t.field({
     extensions: needs("admin"),
@@ -149,12 +151,13 @@ builder.queryFields((t) => ({
       input: t.arg({ type: MonitorInput, description: "The monitor, which need not exist." }),
       payloads: t.arg.stringList({ description: "The `payload` of one match, or those of one emission." }),
     },
-    resolve: (_, { input, payloads }, context) => {
+    resolve: async (_, { input, payloads }, context) => {
       requireCount("payloads", payloads, MAX_PAGE)
       const matches = payloads.map(matchOf)
+      const monitor = await run(context, toDefinition(context, "monitor", input))
       return readPage(
         context,
-        Resources.use((resources) => resources.previewMessage(toDefinition(input), matches)),
+        Resources.use((resources) => resources.previewMessage(monitor, matches)),
       )
     },
   }),
@@ -165,7 +168,16 @@ builder.queryFields((t) => ({
     args: { inputs: t.arg({ type: [MonitorInput], description: `1 to ${MAX_COUNTED} monitors of one network.` }) },
     resolve: async (_, { inputs }, context) => {
       requireCount("inputs", inputs, MAX_COUNTED)
-      const definitions = inputs.map((input) => ({ ...toDefinition(input), id: input.id, selector: input.selector }))
+      const definitions = await run(
+        context,
+        Effect.forEach(inputs, (input) =>
+          Effect.map(toDefinition(context, "monitor", input), (monitor) => ({
+            ...monitor,
+            id: input.id,
+            selector: monitor["selector"],
+          })),
+        ),
+      )
       const { of, notes } = await run(
         context,
         Resources.use((resources) => countRecent(resources, definitions)),

@@ -5,7 +5,7 @@ import type { MonitorPage } from "../../../core/services/resources/monitor-queri
 import { builder } from "../builder.ts"
 import { invalid } from "../errors.ts"
 import { defined, pageSize } from "../input.ts"
-import { PageInfoType } from "./page-info.ts"
+import { NODES, nodesOf, PageInfoType } from "./page-info.ts"
 import { MonitorType } from "./refs.ts"
 import { MatcherInput } from "./routing.ts"
 
@@ -21,6 +21,7 @@ const MonitorConnection = builder.objectRef<MonitorPage>("MonitorConnection").im
   description: "A page of monitors, ordered by id.",
   fields: (t) => ({
     edges: t.expose("items", { type: [MonitorEdge], description: "The monitors of this page." }),
+    nodes: t.field({ type: [MonitorType], description: NODES, resolve: ({ items }) => nodesOf(items) }),
     pageInfo: t.field({
       type: PageInfoType,
       description: "Where the page starts and ends.",

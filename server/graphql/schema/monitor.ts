@@ -4,10 +4,11 @@ import { MonitorDefinition, severityOf } from "../../../core/model/resource.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { toGraphQLError } from "../errors.ts"
-import { DISCARD, type InputFields, toDefinition, toMonitorInput, toPutOptions, VALIDATE_ONLY } from "../input.ts"
+import { DISCARD, toMonitorInput } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
+import { resourceMutations } from "../resource-mutations.ts"
 import { CursorType } from "./cursor.ts"
-import { GateInput, GateType } from "./gate.ts"
+import { GATE_INPUTS, GateType } from "./gate.ts"
 import { MonitorType, NetworkType } from "./refs.ts"
 import { SeverityType } from "./severity.ts"
 import { SinkType } from "./sink.ts"
@@ -122,59 +123,32 @@ builder.queryFields((t) => ({
   }),
 }))
 
-export const MonitorInput = builder.inputType("MonitorInput", {
-  description: "The monitor's complete definition.",
-  fields: (t) =>
-    ({
-      id: t.id({ description: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit." }),
-      network: t.id({ description: "The network that it watches." }),
-      title: t.string({ required: false, description: "The heading of its messages; the id by default." }),
-      severity: t.field({ type: SeverityType, required: false, description: "WARNING by default." }),
-      labels: t.field({
-        type: "JSON",
-        required: false,
-        description: 'Names and values by which routes and silences select it, such as { team: "security" }.',
-      }),
-      message: t.string({
-        required: false,
-        description:
-          "A template for the sentence of its messages, such as `{{ event.args.value | units(6) }} USDC left`.",
-      }),
-      selector: t.field({
-        type: "JSON",
-        description:
-          'What to look for. On EVM one of { kind: "event", address: ["0x…"], event: "event Transfer(address indexed from, address indexed to, uint256 value)" }, ' +
-          '{ kind: "call", address: ["0x…"], function: "function transfer(address to, uint256 value)" }, ' +
-          '{ kind: "transaction", from: ["0x…"], min_value: "1000000000000000000" } and { kind: "block" }.',
-      }),
-      predicate: t.string({
-        required: false,
-        description: "A CEL expression, such as `args.value >= 1000 && args.to != args.from`. Null matches all.",
-      }),
-      gate: t.field({
-        type: GateInput,
-        required: false,
-        description: "Which of its hits become matches; all by default.",
-      }),
-      sinks: t.idList({
-        required: false,
-        description: "Ids of the sinks that matches are delivered to, besides those of routes.",
-      }),
-      enabled: t.boolean({ required: false, defaultValue: true, description: "Whether the monitor is active." }),
-      ifRevision: t.string({
-        required: false,
-        description: 'CONFLICT unless the stored monitor has this revision. With "", it only creates.',
-      }),
-      validateOnly: t.boolean(VALIDATE_ONLY),
-    }) satisfies InputFields<MonitorDefinition>,
-})
-
-mutation("putMonitor", {
+export const MonitorInput = resourceMutations<MonitorDefinition>({
+  kind: "monitor",
   scope: "admin",
   type: MonitorType,
-  description: "Creates or replaces a monitor. Invalid input returns INVALID with its problems.",
-  args: { input: arg({ type: MonitorInput, description: "The monitor's complete definition." }) },
-  resolve: ({ input }) => Resources.use((resources) => resources.putMonitor(toDefinition(input), toPutOptions(input))),
+  fields: {
+    network: { type: "ID", required: true, description: "The network that it watches." },
+    title: { type: "String", description: "The heading of its messages; the id by default." },
+    severity: { type: SeverityType, description: "WARNING by default." },
+    labels: {
+      type: "JSON",
+      description: 'Names and values by which routes and silences select it, such as { team: "security" }.',
+    },
+    message: {
+      type: "String",
+      description:
+        "A template for the sentence of its messages, such as `{{ event.args.value | units(6) }} USDC left`.",
+    },
+    selector: { type: "JSON", description: 'Instead of `select`: the selector as JSON, such as { kind: "block" }.' },
+    predicate: {
+      type: "String",
+      description: "A CEL expression, such as `args.value >= 1000 && args.to != args.from`. Null matches all.",
+    },
+    gate: { ...GATE_INPUTS, description: "Which of its hits become matches; all by default." },
+    sinks: { type: ["ID"], description: "Ids of the sinks that matches are delivered to, besides those of routes." },
+    enabled: { type: "Boolean", defaultValue: true, description: "Whether the monitor is active." },
+  },
 })
 
 mutation("deleteMonitor", {

@@ -1,9 +1,10 @@
-import { Effect } from "effect"
+import { Effect, Struct } from "effect"
 import { NetworkDefinition } from "../../../core/model/resource.ts"
 import { type NetworkState, Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
-import { DISCARD, type InputFields, toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
+import { DISCARD } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
+import { pluginFields, resourceMutations } from "../resource-mutations.ts"
 import { revisionField } from "../revision.ts"
 import { CheckpointType, CursorType } from "./cursor.ts"
 import { MonitorType, NetworkType } from "./refs.ts"
@@ -47,6 +48,11 @@ NetworkType.implement({
     explorer: t.exposeString("explorer", {
       nullable: true,
       description: "The base URL of the explorer that messages link to. Null: that of a well-known chain, or none.",
+    }),
+    input: t.field({
+      type: "JSON",
+      description: "Its definition as a `NetworkInput`, to be changed and put again. It is masked as `config` is.",
+      resolve: (network) => Struct.pick(network, Struct.keys(NetworkDefinition.fields)),
     }),
     state: t.expose("state", { type: NetworkStateType, description: "The current state." }),
     error: t.exposeString("error", {
@@ -126,45 +132,27 @@ builder.queryFields((t) => ({
   }),
 }))
 
-const NetworkInput = builder.inputType("NetworkInput", {
-  description: "The network's complete definition.",
-  fields: (t) =>
-    ({
-      id: t.id({ description: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit." }),
-      module: t.string({ description: "The source plugin, such as `evm-rpc`; `plugins` lists them." }),
-      config: t.field({
-        type: "JSON",
-        description: "The plugin's config. Secrets are references: `env:NAME`, `file:PATH`.",
-      }),
-      journalDepth: t.int({
-        required: false,
-        description:
-          "For how many blocks before the checkpoint a reorganisation is followed and every match is kept. " +
-          "Defaults to the server's setting.",
-      }),
-      names: t.field({
-        type: "JSON",
-        required: false,
-        description: 'What messages call addresses. Pass it as a variable, such as { "0x…": "Treasury" }.',
-      }),
-      explorer: t.string({
-        required: false,
-        description: "The base URL of the explorer that messages link to. Well-known chains have a default.",
-      }),
-      ifRevision: t.string({
-        required: false,
-        description: 'CONFLICT unless the stored network has this revision. With "", it only creates.',
-      }),
-      validateOnly: t.boolean(VALIDATE_ONLY),
-    }) satisfies InputFields<NetworkDefinition>,
-})
-
-mutation("putNetwork", {
+resourceMutations<NetworkDefinition>({
+  kind: "network",
   scope: "admin",
   type: NetworkType,
-  description: "Creates or replaces a network. Invalid input returns INVALID with its problems.",
-  args: { input: arg({ type: NetworkInput, description: "The network's complete definition." }) },
-  resolve: ({ input }) => Resources.use((resources) => resources.putNetwork(toDefinition(input), toPutOptions(input))),
+  fields: {
+    ...pluginFields("evm-rpc"),
+    journalDepth: {
+      type: "Int",
+      description:
+        "For how many blocks before the checkpoint a reorganisation is followed and every match is kept. " +
+        "Defaults to the server's setting.",
+    },
+    names: {
+      type: "JSON",
+      description: 'What messages call addresses. Pass it as a variable, such as { "0x…": "Treasury" }.',
+    },
+    explorer: {
+      type: "String",
+      description: "The base URL of the explorer that messages link to. Well-known chains have a default.",
+    },
+  },
 })
 
 mutation("pauseNetwork", {

@@ -1,5 +1,11 @@
 import { builder } from "../builder.ts"
 
+/** The description of a connection's `nodes`. */
+export const NODES = "The `node` of each of `edges`, in the same order."
+
+export const nodesOf = <Node>(edges: ReadonlyArray<{ readonly node: Node }>): ReadonlyArray<Node> =>
+  edges.map(({ node }) => node)
+
 interface PageInfoShape {
   readonly hasNextPage: boolean
   readonly hasPreviousPage?: boolean

@@ -1,6 +1,7 @@
 import { Resources } from "../../../core/services/resources.ts"
 import type { PluginReport } from "../../../core/plugin/registry.ts"
 import { builder, type GraphqlContext } from "../builder.ts"
+import { fieldNameOf } from "../plugin-inputs/input-types.ts"
 import { readPage, run } from "../run.ts"
 
 const describe = (plugin: PluginReport, context: GraphqlContext) =>
@@ -71,11 +72,13 @@ builder.queryField("plugins", (t) =>
   t.field({
     type: [PluginType],
     description: "All plugins that were found, including those that failed to load.",
-    resolve: async (_, __, context) => [
-      ...(await run(
+    args: { name: t.arg.string({ required: false, description: "Only those of this name, such as `evm-rpc`." }) },
+    resolve: async (_, { name }, context) => {
+      const plugins = await run(
         context,
         Resources.use((resources) => resources.plugins),
-      )),
-    ],
+      )
+      return plugins.filter((plugin) => name == null || plugin.name === name || fieldNameOf(plugin.name) === name)
+    },
   }),
 )

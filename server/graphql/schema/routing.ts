@@ -1,19 +1,13 @@
-import { Effect } from "effect"
-import {
-  endOf,
-  type RouteDefinition,
-  type SilenceDefinition,
-  type SilenceMatch,
-  startOf,
-} from "../../../core/model/routing.ts"
+import { Effect, Struct } from "effect"
+import { endOf, RouteDefinition, SilenceDefinition, type SilenceMatch, startOf } from "../../../core/model/routing.ts"
 import { Resources, type RouteView, type SilenceView } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
-import { type InputFields, toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
+import type { InputFields } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
+import { resourceMutations } from "../resource-mutations.ts"
 import { SeverityType } from "./severity.ts"
 import { SinkType } from "./sink.ts"
 
-const ID_FORMAT = "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit."
 const REVISION = "Changes whenever the definition does; see `ifRevision`."
 const WARNING =
   "A probable mistake: it selects no monitor, or names a monitor, network, watch or address that does not exist."
@@ -60,6 +54,10 @@ export const MatcherInput = builder.inputType("MatcherInput", {
     }) satisfies InputFields<SilenceMatch>,
 })
 
+const toEnums = (severities: ReadonlyArray<string> | undefined) => severities?.map((name) => name.toUpperCase())
+
+const toMatcherInput = (match: SilenceMatch) => ({ ...match, severity: toEnums(match.severity) })
+
 const FAULT_SEVERITY =
   "With `faults`: only the faults of these severities are sent, whatever `match.severity` and the severities of the monitors are."
 
@@ -75,6 +73,15 @@ export const RouteType = builder.objectRef<RouteView>("Route").implement({
     }),
     faults: t.boolean({ description: SENDS_FAULTS, resolve: ({ faults }) => faults ?? false }),
     faultSeverity: t.expose("faultSeverity", { type: [SeverityType], nullable: true, description: FAULT_SEVERITY }),
+    input: t.field({
+      type: "JSON",
+      description: "Its definition as a `RouteInput`, to be changed and put again.",
+      resolve: (route) => ({
+        ...Struct.pick(route, Struct.keys(RouteDefinition.fields)),
+        match: toMatcherInput(route.match),
+        faultSeverity: toEnums(route.faultSeverity),
+      }),
+    }),
     revision: t.exposeString("revision", { description: REVISION }),
     warning: t.exposeString("warning", { nullable: true, description: WARNING }),
   }),
@@ -100,6 +107,14 @@ export const SilenceType = builder.objectRef<SilenceView>("Silence").implement({
       resolve: ({ sinks }, _, { views }) => (sinks === undefined ? null : views.sinks(sinks)),
     }),
     faults: t.boolean({ description: HOLDS_FAULTS, resolve: ({ faults }) => faults ?? false }),
+    input: t.field({
+      type: "JSON",
+      description: "Its definition as a `SilenceInput`, to be changed and put again.",
+      resolve: (silence) => ({
+        ...Struct.pick(silence, Struct.keys(SilenceDefinition.fields)),
+        match: toMatcherInput(silence.match),
+      }),
+    }),
     revision: t.exposeString("revision", { description: REVISION }),
     warning: t.exposeString("warning", { nullable: true, description: WARNING }),
   }),
@@ -111,58 +126,37 @@ builder.queryFields((t) => ({
     description: "All routes.",
     resolve: (_, __, { views }) => views.use("routes", (routes) => [...routes.values()]),
   }),
+  route: t.field({
+    type: RouteType,
+    nullable: true,
+    description: "One route, or null if it does not exist.",
+    args: { id: t.arg.id({ description: "The route's id." }) },
+    resolve: (_, { id }, { views }) => views.use("routes", (routes) => routes.get(id)),
+  }),
   silences: t.field({
     type: [SilenceType],
     description: "The silences that have not expired, also those that start later.",
     resolve: (_, __, { views }) => views.use("silences", (silences) => [...silences.values()]),
   }),
+  silence: t.field({
+    type: SilenceType,
+    nullable: true,
+    description: "One silence, or null if it does not exist or has expired.",
+    args: { id: t.arg.id({ description: "The silence's id." }) },
+    resolve: (_, { id }, { views }) => views.use("silences", (silences) => silences.get(id)),
+  }),
 }))
 
-const RouteInput = builder.inputType("RouteInput", {
-  description: "The route's complete definition.",
-  fields: (t) =>
-    ({
-      id: t.id({ description: ID_FORMAT }),
-      match: t.field({ type: MatcherInput, description: "The monitors that it selects." }),
-      sinks: t.idList({ description: "Ids of the sinks that it adds." }),
-      faults: t.boolean({ required: false, description: `${SENDS_FAULTS} Default: false.` }),
-      faultSeverity: t.field({ type: [SeverityType], required: false, description: FAULT_SEVERITY }),
-      ifRevision: t.string({
-        required: false,
-        description: 'CONFLICT unless the stored route has this revision. With "", it only creates.',
-      }),
-      validateOnly: t.boolean(VALIDATE_ONLY),
-    }) satisfies InputFields<RouteDefinition>,
-})
-
-const SilenceInput = builder.inputType("SilenceInput", {
-  description: "The silence's complete definition.",
-  fields: (t) =>
-    ({
-      id: t.id({ description: ID_FORMAT }),
-      match: t.field({ type: MatcherInput, description: "The monitors that it selects." }),
-      from: t.field({ type: "DateTime", required: false, description: "When it starts; at once by default." }),
-      until: t.field({ type: "DateTime", description: "When it ends. It must be in the future." }),
-      comment: t.string({ required: false, description: "Why it exists." }),
-      sinks: t.idList({
-        required: false,
-        description: "Ids of the destinations for which it holds; all by default. Any other sink is refused.",
-      }),
-      faults: t.boolean({ required: false, description: `${HOLDS_FAULTS} Default: false.` }),
-      ifRevision: t.string({
-        required: false,
-        description: 'CONFLICT unless the stored silence has this revision. With "", it only creates.',
-      }),
-      validateOnly: t.boolean(VALIDATE_ONLY),
-    }) satisfies InputFields<SilenceDefinition>,
-})
-
-mutation("putRoute", {
+resourceMutations<RouteDefinition>({
+  kind: "route",
   scope: "admin",
   type: RouteType,
-  description: "Creates or replaces a route. Invalid input returns INVALID with its problems.",
-  args: { input: arg({ type: RouteInput, description: "The route's complete definition." }) },
-  resolve: ({ input }) => Resources.use((resources) => resources.putRoute(toDefinition(input), toPutOptions(input))),
+  fields: {
+    match: { type: MatcherInput, required: true, description: "The monitors that it selects." },
+    sinks: { type: ["ID"], required: true, description: "Ids of the sinks that it adds." },
+    faults: { type: "Boolean", description: `${SENDS_FAULTS} Default: false.` },
+    faultSeverity: { type: [SeverityType], description: FAULT_SEVERITY },
+  },
 })
 
 mutation("deleteRoute", {
@@ -173,18 +167,21 @@ mutation("deleteRoute", {
   resolve: ({ id }) => Resources.use((resources) => resources.deleteRoute(id)).pipe(Effect.as(true)),
 })
 
-mutation("putSilence", {
+resourceMutations<SilenceDefinition>({
+  kind: "silence",
   scope: "operate",
   type: SilenceType,
-  description: "Creates or replaces a silence. Invalid input returns INVALID with its problems.",
-  args: { input: arg({ type: SilenceInput, description: "The silence's complete definition." }) },
-  resolve: ({ input }) =>
-    Resources.use((resources) =>
-      resources.putSilence(
-        toDefinition({ ...input, from: input.from?.toISOString(), until: input.until.toISOString() }),
-        toPutOptions(input),
-      ),
-    ),
+  fields: {
+    match: { type: MatcherInput, required: true, description: "The monitors that it selects." },
+    from: { type: "DateTime", description: "When it starts; at once by default." },
+    until: { type: "DateTime", required: true, description: "When it ends. It must be in the future." },
+    comment: { type: "String", description: "Why it exists." },
+    sinks: {
+      type: ["ID"],
+      description: "Ids of the destinations for which it holds; all by default. Any other sink is refused.",
+    },
+    faults: { type: "Boolean", description: `${HOLDS_FAULTS} Default: false.` },
+  },
 })
 
 mutation("deleteSilence", {

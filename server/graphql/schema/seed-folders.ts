@@ -10,8 +10,9 @@ import type { ResourceKind } from "../../../core/model/resource.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { draftSeed } from "../../../core/services/resources/seed-folders.ts"
 import { builder, type GraphqlContext } from "../builder.ts"
+import { toDefinition } from "../definition.ts"
 import { invalid } from "../errors.ts"
-import { defined, MAX_LIST_PAGE, toDefinition } from "../input.ts"
+import { defined, MAX_LIST_PAGE } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
 import { readPage, run } from "../run.ts"
 import { ListType } from "./list.ts"
@@ -120,7 +121,13 @@ builder.queryFields((t) => ({
     description: "A monitor that is not stored, as a seed in YAML. Its selector and expressions are not checked.",
     args: { input: t.arg({ type: MonitorInput, description: "The monitor's complete definition." }) },
     resolve: (_, { input }, context) =>
-      run(context, Effect.flatMap(Effect.fromResult(draftSeed(toDefinition(input))), yamlOf)),
+      run(
+        context,
+        toDefinition(context, "monitor", input).pipe(
+          Effect.flatMap((monitor) => Effect.fromResult(draftSeed(monitor))),
+          Effect.flatMap(yamlOf),
+        ),
+      ),
   }),
 }))
 

@@ -4,8 +4,9 @@ import { SinkDefinition } from "../../../core/model/resource.ts"
 import type { SinkCheck } from "../../../core/plugin/contract/sink.ts"
 import { Resources, type SinkState, type SinkView } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
-import { DISCARD, type InputFields, toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
+import { DISCARD, type InputFields } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
+import { pluginFields, resourceMutations } from "../resource-mutations.ts"
 import { revisionField } from "../revision.ts"
 
 const states = {
@@ -43,7 +44,7 @@ const RetryType = builder.objectRef<Retry>("Retry").implement({
 })
 
 const RetryInput = builder.inputType("RetryInput", {
-  description: "The retry policy. Omitted fields use their defaults.",
+  description: "How a failed delivery is tried again.",
   fields: (t) =>
     ({
       maxAttempts: t.int({ required: false, description: "Total attempts. Default 8." }),
@@ -179,59 +180,29 @@ builder.queryFields((t) => ({
   }),
 }))
 
-const SinkInput = builder.inputType("SinkInput", {
-  description: "The sink's complete definition.",
-  fields: (t) =>
-    ({
-      id: t.id({ description: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit." }),
-      module: t.string({ description: "The sink plugin, such as `webhook`; `plugins` lists them." }),
-      config: t.field({
-        type: "JSON",
-        description: "The plugin's config. Secrets are references: `env:NAME`, `file:PATH`.",
-      }),
-      retry: t.field({ type: RetryInput, required: false, description: "How deliveries are retried." }),
-      throttle: t.field({
-        type: ThrottleInput,
-        required: false,
-        description: "Limits the deliveries per time window.",
-      }),
-      aggregate: t.field({ type: AggregateInput, required: false, description: "Collects matches into digests." }),
-      concurrency: t.int({
-        required: false,
-        defaultValue: 1,
-        description: "Concurrent deliveries per network, at most 100.",
-      }),
-      buffer: t.field({
-        type: BufferTypeType,
-        required: false,
-        description:
-          "Where deliveries wait. Default DURABLE for destinations such as `slack` and brokers such as `nats`, and MEMORY for other sinks.",
-      }),
-      resets: t.boolean({
-        required: false,
-        description: "Sends a `reset` after a restore. The receiver must understand it.",
-      }),
-      confirmations: t.field({
-        type: "JSON",
-        required: false,
-        description:
-          'Sends a match only once its block is this deep: a number of blocks, "safe" or "finalized", or an object with one of those for the id of each network.',
-      }),
-      ifRevision: t.string({
-        required: false,
-        description: 'CONFLICT unless the stored sink has this revision. With "", it only creates.',
-      }),
-      validateOnly: t.boolean(VALIDATE_ONLY),
-    }) satisfies InputFields<SinkDefinition>,
-})
-
-mutation("putSink", {
+resourceMutations<SinkDefinition>({
+  kind: "sink",
   scope: "admin",
   type: SinkType,
-  description:
-    "Creates or replaces a sink. A delivery that is being retried gets all its attempts anew, and a change of the buffer repeats those in flight. Invalid input returns INVALID with its problems.",
-  args: { input: arg({ type: SinkInput, description: "The sink's complete definition." }) },
-  resolve: ({ input }) => Resources.use((resources) => resources.putSink(toDefinition(input), toPutOptions(input))),
+  note: "A delivery that is being retried gets all its attempts anew, and a change of the buffer repeats those in flight.",
+  fields: {
+    ...pluginFields("webhook"),
+    retry: { type: RetryInput, description: "How deliveries are retried." },
+    throttle: { type: ThrottleInput, description: "Limits the deliveries per time window." },
+    aggregate: { type: AggregateInput, description: "Collects matches into digests." },
+    concurrency: { type: "Int", defaultValue: 1, description: "Concurrent deliveries per network, at most 100." },
+    buffer: {
+      type: BufferTypeType,
+      description:
+        "Where deliveries wait. Default DURABLE for destinations such as `slack` and brokers such as `nats`, and MEMORY for other sinks.",
+    },
+    resets: { type: "Boolean", description: "Sends a `reset` after a restore. The receiver must understand it." },
+    confirmations: {
+      type: "JSON",
+      description:
+        'Sends a match only once its block is this deep: a number of blocks, "safe" or "finalized", or an object with one of those for the id of each network.',
+    },
+  },
 })
 
 mutation("pauseSink", {

@@ -1,10 +1,11 @@
-import { Effect } from "effect"
-import { pastedId } from "../../../core/base/explorer-link.ts"
-import type { WatchDefinition, WatchedAddress } from "../../../core/model/watch.ts"
+import { Effect, Struct } from "effect"
+import { withStoredAbis } from "../../../core/definitions/merge.ts"
+import { WatchDefinition, WatchedAddress } from "../../../core/model/watch.ts"
 import { Resources, type WatchedAddressView, type WatchView } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
-import { defined, type InputFields, toDefinition, toPutOptions, VALIDATE_ONLY } from "../input.ts"
+import type { InputFields } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
+import { type InputField, inputTypes, resourceMutations } from "../resource-mutations.ts"
 import { MonitorType } from "./refs.ts"
 
 const WATCH = {
@@ -70,6 +71,14 @@ export const WatchType = builder.objectRef<WatchView>("Watch").implement({
     id: t.exposeID("id", { description: "Its user-defined name." }),
     addresses: t.expose("addresses", { type: [WatchedAddressType], description: WATCH.addresses }),
     presets: t.expose("presets", { type: "JSON", nullable: true, description: WATCH.presets }),
+    input: t.field({
+      type: "JSON",
+      description: "Its definition as a `WatchInput`, to be changed and put again.",
+      resolve: (watch) => ({
+        ...Struct.pick(watch, Struct.keys(WatchDefinition.fields)),
+        addresses: watch.addresses.map(Struct.pick(Struct.keys(WatchedAddress.fields))),
+      }),
+    }),
     revision: t.exposeString("revision", { description: "Changes whenever the definition does; see `ifRevision`." }),
   }),
 })
@@ -89,55 +98,41 @@ builder.queryFields((t) => ({
   }),
 }))
 
-const WatchedAddressInput = builder.inputType("WatchedAddressInput", {
-  description: ADDRESS.type,
-  fields: (t) =>
-    ({
-      network: t.id({ description: ADDRESS.network }),
-      address: t.string({ description: "Its address, or an explorer's link to it." }),
-      name: t.string({ required: false, description: ADDRESS.name }),
-      abi: t.field({ type: "JSON", required: false, description: ADDRESS.abi }),
-      presets: t.field({ type: "JSON", required: false, description: ADDRESS.presets }),
-    }) satisfies InputFields<WatchedAddress>,
-})
+const ADDRESS_INPUTS = inputTypes("WatchedAddress", ADDRESS.type, {
+  network: { type: "ID", required: true, description: ADDRESS.network },
+  address: { type: "String", required: true, description: "Its address, or an explorer's link to it." },
+  name: { type: "String", description: ADDRESS.name },
+  abi: { type: "JSON", description: ADDRESS.abi },
+  presets: { type: "JSON", description: ADDRESS.presets },
+} satisfies InputFields<WatchedAddress, InputField>)
 
-const WatchInput = builder.inputType("WatchInput", {
-  description: "The watch's complete definition.",
-  fields: (t) =>
-    ({
-      id: t.id({ description: "1 to 128 letters, digits, '-', '_' or '.', starting with a letter or digit." }),
-      addresses: t.field({ type: [WatchedAddressInput], description: WATCH.addresses }),
-      presets: t.field({ type: "JSON", required: false, description: WATCH.presets }),
-      keepAbis: t.boolean({
-        required: false,
-        defaultValue: false,
-        description:
-          "An address without `abi` keeps the one that it has in the stored watch, so an edit need not send it. `abi: null` removes it.",
-      }),
-      ifRevision: t.string({
-        required: false,
-        description: 'CONFLICT unless the stored watch has this revision. With "", it only creates.',
-      }),
-      validateOnly: t.boolean(VALIDATE_ONLY),
-    }) satisfies InputFields<WatchDefinition & { keepAbis: boolean }>,
-})
-
-const placeOf = ({ network, address }: Pick<WatchedAddress, "network" | "address">): string =>
-  `${network} ${pastedId(address).toLowerCase()}`
-
-mutation("putWatch", {
+resourceMutations<WatchDefinition & { keepAbis: boolean }>({
+  kind: "watch",
   scope: "admin",
   type: WatchType,
-  description:
-    "Creates or replaces a watch. The monitors of new addresses are derived in the background, and those of removed " +
-    "ones are deleted at once. Invalid input returns INVALID with its problems.",
-  args: { input: arg({ type: WatchInput, description: "The watch's complete definition." }) },
-  resolve: Effect.fnUntraced(function* ({ input: { keepAbis, ...input } }) {
-    const resources = yield* Resources
-    const stored = keepAbis ? (yield* resources.watches).find(({ id }) => id === input.id) : undefined
-    const abis = new Map(stored?.addresses.map((one) => [placeOf(one), one.abi]))
-    const addresses = input.addresses.map((one) => defined({ abi: abis.get(placeOf(one)), ...one }))
-    return yield* resources.putWatch(toDefinition({ ...input, addresses }), toPutOptions(input))
+  note: "The monitors of new addresses are derived in the background, and those of removed ones are deleted at once.",
+  fields: {
+    addresses: {
+      type: [ADDRESS_INPUTS.type],
+      updateType: [ADDRESS_INPUTS.updateType],
+      required: true,
+      description: `${WATCH.addresses} An update replaces the whole list, but an address without \`abi\` keeps its ABI.`,
+    },
+    presets: { type: "JSON", description: WATCH.presets },
+    keepAbis: {
+      type: "Boolean",
+      updateType: null,
+      defaultValue: false,
+      description:
+        "An address without `abi` keeps the one that it has in the stored watch, so an edit need not send it. `abi: null` removes it.",
+    },
+  },
+  beforePut: Effect.fnUntraced(function* ({ keepAbis, ...watch }) {
+    const watches = keepAbis === true ? yield* (yield* Resources).watches : []
+    return withStoredAbis(
+      watches.find(({ id }) => id === watch["id"]),
+      watch,
+    )
   }),
 })
 

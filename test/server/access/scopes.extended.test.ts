@@ -41,7 +41,7 @@ describe("scopes", () => {
     assert.sameMembers(
       named("operate"),
       `pauseNetwork resumeNetwork pauseSink resumeSink checkSink testSink recheckNetwork putList changeList
-      acknowledge putSilence deleteSilence replayDeadLetter replayDeadLetters offerRetractions retryActionDelivery
+      acknowledge putSilence updateSilence deleteSilence replayDeadLetter replayDeadLetters offerRetractions retryActionDelivery
       retryActionDeliveries cancelRecheck testMonitor backtest explain explainTransaction transaction
       previewRewind inspectAddress`.split(/\s+/),
     )

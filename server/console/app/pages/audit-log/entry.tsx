@@ -43,7 +43,7 @@ const PAGES: Readonly<Record<string, (id: string) => string>> = {
 const stepOf = ({ operation, before, after, arguments: args }: Entry): string => {
   const { validateOnly, dryRun } = args as Readonly<Record<string, unknown>>
   const put = after === null ? "save" : before === null ? "create" : "edit"
-  const words = capitalised(operation.replace(/^put/, put).replaceAll(/(?=[A-Z])/g, " "))
+  const words = capitalised(operation.replace(/^(put|update)/, put).replaceAll(/(?=[A-Z])/g, " "))
   return validateOnly || dryRun ? `${words} (check only)` : words
 }
 
@@ -51,7 +51,7 @@ const stepOf = ({ operation, before, after, arguments: args }: Entry): string =>
  * Whether an entry's `before` and `after` are definitions. For a list and for a bulk operation, `after` holds numbers
  * instead.
  */
-const hasDefinitions = ({ operation, kind }: Entry) => kind !== "list" && /^(put|delete|apply)/.test(operation)
+const hasDefinitions = ({ operation, kind }: Entry) => kind !== "list" && /^(put|update|delete|apply)/.test(operation)
 
 const Details = ({ entry }: { readonly entry: Entry }) => {
   const { operation, kind, resource, actor, before, after, outcome, error } = entry

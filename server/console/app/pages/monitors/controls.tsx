@@ -1,4 +1,4 @@
-import { graphql, type VariablesOf } from "../../api/graphql.ts"
+import { graphql } from "../../api/graphql.ts"
 import { useChange } from "../../api/queries.ts"
 import { request } from "../../api/request.ts"
 import { WithScope } from "../../shell/caller.tsx"
@@ -10,17 +10,9 @@ import { DeleteButton } from "../../ui/resource-actions.tsx"
 import { toast } from "../../ui/toast.tsx"
 import type { OfMonitor } from "./monitor.ts"
 
-const INPUT = graphql(`
-  query MonitorInput($id: ID!) {
-    monitor(id: $id) {
-      input
-    }
-  }
-`)
-
-const PUT = graphql(`
-  mutation SwitchMonitor($input: MonitorInput!) {
-    putMonitor(input: $input) {
+const SWITCH = graphql(`
+  mutation SwitchMonitor($input: MonitorUpdateInput!) {
+    updateMonitor(input: $input) {
       id
     }
   }
@@ -33,13 +25,10 @@ const DELETE = graphql(`
 `)
 
 const Switch = ({ monitor: { id, enabled, revision, seed } }: OfMonitor) => {
-  const put = useChange(PUT)
+  const update = useChange(SWITCH)
   const label = enabled ? "Disable" : "Enable"
   const change = async () => {
-    const { monitor } = await request(INPUT, { id })
-    if (monitor === null) throw new Error("Someone has deleted this monitor.")
-    const input = monitor.input as VariablesOf<typeof PUT>["input"]
-    await put.mutateAsync({ input: { ...input, enabled: !enabled, ifRevision: revision } })
+    await update.mutateAsync({ input: { id, enabled: !enabled, ifRevision: revision } })
     toast(`${id} is ${label.toLowerCase()}d.`)
   }
   return (

@@ -1,0 +1,62 @@
+/* Converts the input of a resource to what core takes. */
+import { Effect, Record, Result } from "effect"
+import { Refused } from "../../core/definitions/error.ts"
+import type { DefinedKind } from "../../core/definitions/stored-definitions.ts"
+import { isPlainObject, type PlainObject } from "../../core/model/input.ts"
+import { Resources } from "../../core/services/resources.ts"
+import type { GraphqlContext } from "./builder.ts"
+import { defined } from "./input.ts"
+import type { Verb } from "./plugin-inputs/input-types.ts"
+
+/** The input of a put or an update. */
+export interface ResourceInput extends PlainObject {
+  readonly id: string
+  readonly network?: string | null
+  readonly ifRevision?: string | null
+  readonly validateOnly?: boolean | null
+}
+
+/** The source plugin of the network that a monitor will watch. It is undefined if that network does not exist. */
+const sourceOf = Effect.fnUntraced(function* ({ id, network }: ResourceInput) {
+  const resources = yield* Resources
+  const watched = network ?? (yield* resources.monitorsById([id]))[0]?.network
+  return (yield* resources.networks).find((view) => view.id === watched)?.module
+})
+
+/** Drops the options, writes times as text, and spells `plugin` and `select` as `module`, `config` and `selector`. */
+const respell = Effect.fnUntraced(function* (
+  { pluginInputs }: GraphqlContext,
+  verb: Verb,
+  kind: DefinedKind,
+  input: ResourceInput,
+) {
+  const { ifRevision: _revision, validateOnly: _only, plugin, select, ...given } = input
+  const keys: PlainObject = Record.map(given, (value) => (value instanceof Date ? value.toISOString() : value))
+  const typed = plugin ?? select
+  if (!isPlainObject(typed)) return keys
+  const path = kind === "monitor" ? "select" : "plugin"
+  const refuse = (message: string) => new Refused({ resource: `${kind} "${input.id}"`, problems: [{ path, message }] })
+  const other = ["module", "config", "selector"].filter((key) => keys[key] != null)
+  if (other.length > 0) return yield* refuse(`is another spelling of ${other.join(" and ")}; give only one of them`)
+  const read = pluginInputs[kind]!(typed, verb)
+  if (Result.isFailure(read)) return yield* refuse(read.failure)
+  const { name: module, value } = read.success
+  if (kind !== "monitor") return { ...keys, module, config: value }
+  // Sources share kinds. A `call` of evm-mempool would pass on a network of evm-rpc, and see no pending transaction.
+  const source = (yield* sourceOf(input)) ?? module
+  if (source !== module) return yield* refuse(`is for ${module}, but the monitor's network is read by ${source}`)
+  return { ...keys, selector: value }
+})
+
+/** Nested inputs in which null means absent. JSON values (`config`, `selector`) are passed on unchanged. */
+const NESTED = new Set(["gate", "retry", "throttle", "aggregate", "match"])
+
+/** Converts the input of a put to a definition. A field that is null counts as omitted. */
+export const toDefinition = (context: GraphqlContext, kind: DefinedKind, input: ResourceInput) =>
+  Effect.map(respell(context, "put", kind, input), (keys: PlainObject): PlainObject =>
+    Record.map(defined(keys), (value, key) => (NESTED.has(key) && isPlainObject(value) ? defined(value) : value)),
+  )
+
+/** Converts the input of an update, and keeps its nulls. */
+export const toUpdate = (context: GraphqlContext, kind: DefinedKind, input: ResourceInput) =>
+  respell(context, "update", kind, input)

@@ -1,0 +1,37 @@
+import { Array as Arrays, Context, Effect } from "effect"
+import { extendSchema, parse } from "graphql"
+import type { Plugin } from "graphql-yoga"
+import type { PluginReport } from "../../../core/plugin/registry.ts"
+import { Resources } from "../../../core/services/resources.ts"
+import type { GraphqlContext } from "../builder.ts"
+import { schema } from "../schema.ts"
+import { pluginInputsOf } from "./plugin-inputs.ts"
+
+/** Builds a copy of the schema with the typed inputs of these plugins. The copy keeps the guards of `withScopes`. */
+export const schemaFor = Effect.fnUntraced(function* (
+  reports: ReadonlyArray<PluginReport>,
+  describe: Resources["Service"]["describePlugin"],
+) {
+  const distinct = Arrays.dedupeWith(reports, (a, b) => a.kind === b.kind && a.name === b.name)
+  const plugins = yield* Effect.forEach(distinct, (report) =>
+    Effect.map(describe(report), (description) => (description === null ? [] : [{ ...report, ...description }])),
+  )
+  const { sdl, pluginInputs } = pluginInputsOf(plugins.flat(), Object.keys(schema.getTypeMap()))
+  if (sdl === "") return { schema, pluginInputs }
+  return { schema: extendSchema(schema, parse(sdl, { noLocation: true }), { assumeValid: true }), pluginInputs }
+})
+
+/** The schemas by the reports of their plugins, which are the same array until a plugin changes. */
+const built = new WeakMap<object, Effect.Success<ReturnType<typeof schemaFor>>>()
+
+/** Gives each new operation the schema for the plugins that are loaded now. An open subscription keeps its own. */
+export const followPlugins = (services: Context.Context<Resources>): Plugin<GraphqlContext> => ({
+  onEnveloped: ({ setSchema, extendContext }) => {
+    const { plugins, describePlugin } = Context.get(services, Resources)
+    const reports = Effect.runSync(plugins)
+    const current = built.get(reports) ?? Effect.runSync(schemaFor(reports, describePlugin))
+    built.set(reports, current)
+    setSchema(current.schema)
+    extendContext({ pluginInputs: current.pluginInputs })
+  },
+})
