@@ -65,6 +65,16 @@ const withSizeLimit = (error: GraphQLError, maxBytes: number): GraphQLError =>
       })
     : error
 
+/**
+ * Makes a malformed request, such as one without a query, get 400 whatever it accepts. Yoga answers 200 to clients of
+ * `application/json` if the error's status is marked with `spec`.
+ */
+const withBadRequestStatus = (error: GraphQLError): GraphQLError => {
+  const { code, http } = error.extensions
+  if (code !== "BAD_REQUEST" || http?.spec !== true) return error
+  return new GraphQLError(error.message, { extensions: { ...error.extensions, http: { ...http, spec: false } } })
+}
+
 /** The context of one operation. It continues the trace of its request; operations on a WebSocket have none. */
 const contextOf = (
   engine: Context.Context<Services>,
@@ -95,7 +105,7 @@ export const makeYoga = (services: Context.Context<Services>, maxBytes = MAX_MES
     ],
     maskedErrors: {
       maskError: (error) => {
-        if (isExpected(error)) return withSizeLimit(withoutInput(error), maxBytes)
+        if (isExpected(error)) return withBadRequestStatus(withSizeLimit(withoutInput(error), maxBytes))
         const masked = maskDefect(Cause.die(error))
         Effect.runForkWith(services)(masked.log)
         return masked.error

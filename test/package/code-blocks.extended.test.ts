@@ -3,7 +3,7 @@ import { globSync, readFileSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { buildSchema, parse, validate } from "graphql"
+import { buildSchema, NoDeprecatedCustomRule, parse, specifiedRules, validate } from "graphql"
 import * as Jsonc from "jsonc-parser"
 import { parseAllDocuments } from "yaml"
 import manifest from "../../package.json" with { type: "json" }
@@ -85,7 +85,11 @@ describe("in the docs,", () => {
 
   it.for([...codeBlocks("graphql"), ...inShell("graphql", /"query":"([^"]+)"/g)])(
     "the GraphQL at $place fits the schema",
-    ({ code }) => assert.deepStrictEqual(validate(schema, parse(code)).map(String), []),
+    ({ code }) =>
+      assert.deepStrictEqual(
+        validate(schema, parse(code), [...specifiedRules, NoDeprecatedCustomRule]).map(String),
+        [],
+      ),
   )
 
   it.for(DATA)("the $language at $place parses", (block) => assert.isNotEmpty(valuesOf(block)))

@@ -90,7 +90,21 @@ describe("a GraphQL client", () => {
   it("may send unknown request properties, but no malformed known ones", async () => {
     const response = await post({ ...query, id: "1", documentId: "abc" })
     assert.deepEqual(await response.json(), { data: { __typename: "Query" } })
-    for (const body of [{ ...query, variables: 1 }, null, "text"]) assert.strictEqual((await post(body)).status, 400)
+    for (const body of [{ ...query, variables: 1 }, { ...query, operationName: 0 }, {}, null, "text"])
+      for (const accept of ["*/*", "application/json", "application/graphql-response+json"])
+        assert.strictEqual((await post(body, { accept })).status, 400, `${JSON.stringify(body)} for ${accept}`)
+  })
+
+  // Apollo, urql and Relay merge the objects of one type that have one `id`.
+  it("is offered an id only where that identifies the object", async () => {
+    const response = await post({ query: "{ schema: __schema { types { name fields { name } } } }" })
+    const types: Array<{ name: string; fields: Array<{ name: string }> | null }> = JSON.parse(await response.text())
+      .data.schema.types
+    const resources = ["List", "Monitor", "Network", "Route", "Silence", "Sink", "Watch"]
+    assert.sameMembers(
+      types.filter(({ fields }) => fields?.some(({ name }) => name === "id")).map(({ name }) => name),
+      [...resources, "ActionDelivery", "ActionEvent", "AuditEntry", "DeadLetter", "Match"],
+    )
   })
 
   it("gets all four fields of PageInfo", async () => {

@@ -4,6 +4,7 @@ import type { ActionView, DeliveryChange } from "../../../core/actions/views.ts"
 import { builder } from "../builder.ts"
 import { run, subscribe } from "../run.ts"
 import { ActionDeliveryStateType, ActionDeliveryType, shownOne } from "./action-delivery.ts"
+import { formerId } from "./former-id.ts"
 
 const ActionSubscriptionType = builder.objectRef<ActionView["subscriptions"][number]>("ActionSubscription").implement({
   description: "An event type that an action subscribes to.",
@@ -82,7 +83,8 @@ builder.queryField("actions", (t) =>
 const ActionDeliveryChangeType = builder.objectRef<DeliveryChange>("ActionDeliveryChange").implement({
   description: "A change of a delivery's state.",
   fields: (t) => ({
-    id: t.exposeID("id", { description: "The delivery's id." }),
+    id: t.exposeID("id", formerId("deliveryId")),
+    deliveryId: t.exposeID("id", { description: "The delivery's id." }),
     store: t.exposeID("store", { description: "The store that holds it." }),
     action: t.exposeID("action", { description: "The action's name." }),
     event: t.exposeID("event", { description: "The event's id." }),

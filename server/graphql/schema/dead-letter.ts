@@ -15,6 +15,7 @@ import { pacedList } from "../paced.ts"
 import { readPage } from "../run.ts"
 import { CursorType } from "./cursor.ts"
 import { NODES, nodesOf, PageInfoType } from "./page-info.ts"
+import { formerId } from "./former-id.ts"
 
 export const DeliveryKindType = builder.enumType("DeliveryKind", {
   description: "What a delivery contains.",
@@ -34,7 +35,7 @@ export const SELECTION = {
     required: false,
     description: "Only dead letters of matches that were retracted (true) or that still hold (false).",
   }),
-  group: arg.id({ required: false, description: "Only dead letters of the group with this `id`." }),
+  group: arg.id({ required: false, description: "Only dead letters of this `group`, as `deadLetterGroups` gives it." }),
 }
 
 const KINDS = { MATCH: "match", RETRACTED: "retracted" } as const
@@ -130,7 +131,8 @@ const DeadLetterConnectionType = builder.objectRef<DeadLetterPage>("DeadLetterCo
 const DeadLetterGroupType = builder.objectRef<DeadLetterGroup>("DeadLetterGroup").implement({
   description: "The dead letters of one sink that have one cause.",
   fields: (t) => ({
-    id: t.exposeID("id", { description: "Pass it as `group` to list, replay or discard them." }),
+    id: t.exposeID("id", formerId("group")),
+    group: t.exposeID("id", { description: "Pass it as `group` to list, replay or discard them." }),
     sink: t.exposeID("sink", { description: "The sink that they were meant for." }),
     cause: t.exposeString("summary", { description: "How their reasons start, such as `permanent: HTTP 401 from …`." }),
     code: t.string({

@@ -13,6 +13,7 @@ import { CursorType } from "./cursor.ts"
 import { DeliveryType } from "./delivery.ts"
 import { MessageType, readDetail } from "./message.ts"
 import { MonitorInput } from "./monitor.ts"
+import { formerId } from "./former-id.ts"
 
 const AlertStatusType = builder.enumType("AlertStatus", {
   description: "Whether a match begins or ends an alert.",
@@ -23,7 +24,7 @@ const AlertStatusType = builder.enumType("AlertStatus", {
 })
 
 const AlertType = builder.objectRef<Alert>("Alert").implement({
-  description: "An alert of an EDGE or ABSENCE gate. Its matches have the same `key`, `since` and `id`.",
+  description: "An alert of an EDGE or ABSENCE gate. Its matches have the same `key`, `since` and `firingMatchId`.",
   fields: (t) => ({
     status: t.expose("status", { type: AlertStatusType, description: "What this match does to it." }),
     key: t.exposeString("key", { description: "The value of the gate's `by`; empty without one." }),
@@ -32,7 +33,8 @@ const AlertType = builder.objectRef<Alert>("Alert").implement({
       description: "When the predicate began to hold, or the absence began.",
       resolve: ({ since }) => since * 1000,
     }),
-    id: t.exposeID("id", { description: "The id of the firing match." }),
+    id: t.exposeID("id", formerId("firingMatchId")),
+    firingMatchId: t.exposeID("id", { description: "The id of the firing match. Sinks get it as `alert.id`." }),
     reminder: t.exposeInt("reminder", {
       nullable: true,
       description: "Set if this match says that the alert still fires. It counts from 1.",
@@ -62,7 +64,8 @@ const AlertType = builder.objectRef<Alert>("Alert").implement({
 export const HoldingSilenceType = builder.objectRef<HoldingSilence>("HoldingSilence").implement({
   description: "A silence that holds for a monitor now.",
   fields: (t) => ({
-    id: t.exposeID("id", { description: "The silence's id." }),
+    id: t.exposeID("id", formerId("silence")),
+    silence: t.exposeID("id", { description: "The silence's id." }),
     until: t.expose("until", { type: "DateTime", description: "When it ends." }),
     sinks: t.exposeIDList("sinks", {
       description: "The monitor's destinations that no other silence holds for longer.",
