@@ -8,6 +8,7 @@ const PNPM = "pnpm@12.30.1"
 export const OLDEST_EFFECT = manifest.peerDependencies.effect.replace("^", "")
 
 const OLDEST_VIEM = manifest.dependencies.viem.replace("^", "")
+const OLDEST_GRAPHQL = manifest.dependencies.graphql.replace("^", "")
 
 const NPM_INSTALL = ["npm", "install", "--no-audit", "--no-fund", "--prefer-offline"] as const
 
@@ -40,9 +41,9 @@ export const pack = async (): Promise<string> => {
   return destination.path(`blockwatcher-${manifest.version}.tgz`)
 }
 
-/** The program has its own version of a broker's client. */
+/** The program has its own versions of graphql and of a broker's client. */
 export const installTarball = (project: Project, tarball: string) =>
-  project.run([...NPM_INSTALL, tarball, `effect@${OLDEST_EFFECT}`, "amqplib@0.10"])
+  project.run([...NPM_INSTALL, tarball, `effect@${OLDEST_EFFECT}`, `graphql@${OLDEST_GRAPHQL}`, "amqplib@0.10"])
 
 export const installFromGit = async (project: Project, repository: Project) => {
   // Refreshes the cached lists of versions, so that the newest is found.

@@ -149,6 +149,9 @@ describe("the package", () => {
     assert.match(output(), /another version \(amqplib 0\.10\.\d+\); run "npm install amqplib@2\.4"/)
   })
 
+  it.concurrent("shares the project's copy of graphql", () =>
+    assert.lengthOf(globSync("**/node_modules/graphql/package.json", { cwd: tarball.folder }), 1))
+
   it.concurrent("lists its commands", async () => {
     assert.include(await tarball.run([COMMAND, "--help"]), "serve")
   })

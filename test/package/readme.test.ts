@@ -15,10 +15,11 @@ describe("the README", () => {
 })
 
 describe("the manual", () => {
-  // Beside another version, npm gives the server two copies of graphql, and it does not start.
-  it("installs the server's version of graphql wherever it installs graphql-ws", () => {
+  // Beside another major version, npm gives the server two copies of graphql, and it does not start.
+  it("installs the server's major version of graphql wherever it installs graphql-ws", () => {
     const installs = codeBlocks("sh").filter(({ code }) => /^npm install .*graphql-ws/m.test(code))
     assert.isNotEmpty(installs)
-    for (const { place, code } of installs) assert.include(code, ` graphql@${manifest.dependencies.graphql} `, place)
+    const [major] = /\d+/.exec(manifest.dependencies.graphql)!
+    for (const { place, code } of installs) assert.include(code, ` graphql@${major} `, place)
   })
 })

@@ -115,6 +115,10 @@ export const PROGRAMS = {
   "aave-v3": npmPackage("@aave/core-v3", "1.19.3"),
   "uniswap-v3": npmPackage("@uniswap/v3-core", "1.0.1"),
   "uniswap-v4": npmPackage("@uniswap/v4-core", "1.0.2"),
+  "graphql-http": npmPackage("graphql-http", "1.23.1"),
+  // The ends of the range in package.json.
+  "graphql-oldest": npmPackage("graphql", "16.10.0"),
+  "graphql-newest": npmPackage("graphql", "16.16.0"),
   kcat: { commands: ["kcat"], apt: "kcat" },
   litecoind: { commands: ["litecoind"], apt: "litecoind" },
   "rabbitmq-server": {
