@@ -2,9 +2,16 @@
  * `blockwatcher`: what a program that embeds the runtime imports. docs/guides/embedding.md shows how to begin.
  * A consumer in another process needs only `blockwatcher/client`, and a plugin imports `blockwatcher/plugin`.
  */
+import "./base/node-version.ts"
 
 // Start the runtime.
-export { Blockwatcher, type Health, type RuntimeOptions, type Started } from "./services/blockwatcher.ts"
+export {
+  Blockwatcher,
+  type Health,
+  type RuntimeOptions,
+  type RuntimeServices,
+  type Started,
+} from "./services/blockwatcher.ts"
 export { layerSqlite } from "./storage/sqlite/layer.ts"
 export { layerPostgres } from "./storage/postgres/layer.ts"
 export { Storage } from "./storage/storage.ts"

@@ -44,16 +44,19 @@ const moduleOf = ({ id }: Pick<HostSink, "id">): string => `host:${id}`
 
 export const isHostDefinition = (definition: SinkDefinition): boolean => definition.module === moduleOf(definition)
 
-/** Runs calls with the program's services. A replay runs in its caller's fiber, which may lack them. */
-const makeAttempt = Effect.map(Effect.context(), (services) => {
+/** Runs calls with the program's services and the runtime's. A replay runs in its caller's fiber, which may lack them. */
+const makeAttempt = Effect.fnUntraced(function* (ofRuntime: () => Context.Context<never>) {
+  const services = yield* Effect.context()
   // Merging copies every service, which is too slow to repeat for each delivery.
   const merged = new WeakMap<Context.Context<never>, Context.Context<never>>()
   const withServices = (current: Context.Context<never>): Context.Context<never> => {
     let context = merged.get(current)
     if (context === undefined) {
-      const both = Context.merge(services, current)
+      const both = Context.mergeAll(services, current, ofRuntime())
       // A worker's context already has every service. Returning that same object lets Effect skip the update.
-      context = both.mapUnsafe.size === current.mapUnsafe.size ? current : both
+      context = both.mapUnsafe.entries().every(([key, service]) => current.mapUnsafe.get(key) === service)
+        ? current
+        : both
       merged.set(current, context)
     }
     return context
@@ -67,12 +70,12 @@ const makeAttempt = Effect.map(Effect.context(), (services) => {
 })
 
 /** Wraps a host sink as a plugin. A runtime that lacks the function shows the stored sink as FAILED. */
-export const hostPlugin = (sink: HostSink): SinkPlugin =>
+export const hostPlugin = (sink: HostSink, ofRuntime = Context.empty): SinkPlugin =>
   SinkPlugin.make({
     name: moduleOf(sink),
     config: Schema.Struct({}),
     make: () =>
-      Effect.map(makeAttempt, (attempt) => ({
+      Effect.map(makeAttempt(ofRuntime), (attempt) => ({
         deliver: (event, delivery) => attempt("deliver", () => sink.deliver(event, delivery)),
         ...(sink.reset === undefined
           ? {}

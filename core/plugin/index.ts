@@ -1,4 +1,5 @@
 /* `blockwatcher/plugin`: what a sink or a source imports. docs/guides/plugins.md shows how to write one. */
+import "../base/node-version.ts"
 
 // Define a plugin, and fail in a way that the runtime acts on.
 export { SinkPlugin } from "./contract/sink.ts"

@@ -5,6 +5,7 @@ import type { DefinitionInvalid } from "../actions/error.ts"
 import type { EventStore } from "../actions/event-store.ts"
 import type { ClusterOptions } from "../runtime/cluster/options.ts"
 import type { Conflict, Refused } from "../definitions/error.ts"
+import type { HostSink } from "../definitions/host-sink.ts"
 import type { ResourceInputs, SinkServices } from "../definitions/inputs.ts"
 import type { EgressPolicy, EgressPolicyInvalid } from "../plugin/egress.ts"
 import type { HookValue } from "../plugin/contract/hook.ts"
@@ -23,6 +24,9 @@ import type { SeedFile, Seeds } from "./seeds.ts"
 import type { EngineSettings } from "../runtime/engine/settings.ts"
 
 export type { Health }
+
+/** The services that a runtime provides: to its program, and to the program's function sinks and actions. */
+export type RuntimeServices = Blockwatcher | Resources | Seeds | Feed | DeadLetters | Activity | Actions | EventStore
 
 /** A running runtime, for programs without Effect. */
 export interface Started extends StartedWith<Blockwatcher> {}
@@ -86,13 +90,19 @@ export class Blockwatcher extends Context.Service<
   static readonly layer = <E, A extends Action = never, E2 = never, R2 = never, S = never>(
     options: RuntimeOptions<E, A, E2, R2, S>,
   ): Layer.Layer<
-    Blockwatcher | Resources | Seeds | Feed | DeadLetters | Activity | Actions | EventStore,
+    RuntimeServices,
     E | E2 | EgressPolicyInvalid | DefinitionInvalid | Refused | Conflict | StorageError,
-    Requirements<A> | SinkServices<S> | Exclude<R2, Storage>
+    Exclude<Requirements<A> | SinkServices<S>, RuntimeServices> | Exclude<R2, Storage>
   > => Layer.unwrap(Effect.promise(async () => (await import("./runtime-layer.ts")).layerRuntime(options)))
 
   /** Starts a runtime in a program without Effect. Rejects if it cannot start. */
   static readonly start = async (
-    options: RuntimeOptions<unknown, Action<unknown, Scope.Scope>, unknown, Storage>,
+    options: RuntimeOptions<
+      unknown,
+      Action<unknown, Scope.Scope | RuntimeServices>,
+      unknown,
+      Storage,
+      HostSink<RuntimeServices>
+    >,
   ): Promise<Started> => (await import("./promises/started.ts")).startLayer(Blockwatcher.layer(options), Blockwatcher)
 }

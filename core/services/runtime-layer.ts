@@ -1,7 +1,7 @@
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
-import { Cause, Context, Effect, Layer, Metric } from "effect"
+import { Cause, Context, Effect, Latch, Layer, Metric } from "effect"
 import type { Action, Requirements } from "../actions/action.ts"
-import type { Actions } from "../actions/actions.ts"
+import { Actions } from "../actions/actions.ts"
 import { watchForBlindActions } from "../actions/blind.ts"
 import type { DefinitionInvalid } from "../actions/error.ts"
 import { EventStore } from "../actions/event-store.ts"
@@ -27,30 +27,30 @@ import { ServerCount } from "../plugin/contract/sink.ts"
 import { currentTroubles } from "../plugin/trouble.ts"
 import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
-import type { Activity } from "./activity.ts"
+import { Activity } from "./activity.ts"
 import { layerActivity } from "./activity/layer.ts"
 import { layerAuditLog } from "./audit-log/layer.ts"
 import { auditedServices } from "./audited.ts"
 import { acceptingBigints } from "./bigint-arguments.ts"
 import { allOwnConditions, ownConditions } from "./health/conditions.ts"
-import type { DeadLetters } from "./dead-letters.ts"
+import { DeadLetters } from "./dead-letters.ts"
 import { layerDeadLetters } from "./dead-letters/layer.ts"
 import { Engine } from "../runtime/engine/engine.ts"
 import { sendFaults } from "./health/fault-alerts/fault-alerts.ts"
-import type { Feed } from "./feed.ts"
+import { Feed } from "./feed.ts"
 import { layerFeed } from "./feed/layer.ts"
 import { healthOf } from "./health/health.ts"
 import { runHeartbeat } from "./health/heartbeat-schedule.ts"
 import { applyProgram } from "./resources/program-resources.ts"
 import { resendRefusedLetters } from "./dead-letters/refused-letters.ts"
-import type { Resources } from "./resources.ts"
+import { Resources } from "./resources.ts"
 import { layerResources } from "./resources/layer.ts"
-import type { Seeds } from "./seeds.ts"
+import { Seeds } from "./seeds.ts"
 import { layerSeeds } from "./seeds/layer.ts"
 import { deriveWatches } from "./watches/deriver.ts"
 import { layerCurrentVariables } from "../base/variables.ts"
 import { defaultSettings } from "../runtime/engine/settings.ts"
-import { Blockwatcher, type RuntimeOptions } from "./blockwatcher.ts"
+import { Blockwatcher, type RuntimeOptions, type RuntimeServices } from "./blockwatcher.ts"
 
 /** Provides `Cluster`, `Placement` and `ServerCount`. Without options nothing more is loaded, or inherited from another runtime. */
 const layerCluster = (options: ClusterOptions | undefined): Layer.Layer<never, Refused, Storage | Secrets> =>
@@ -80,30 +80,58 @@ const MayStart = Context.Reference<Effect.Effect<unknown, unknown>>("blockwatche
   defaultValue: () => Effect.void,
 })
 
+/** Starts the networks and the jobs beside them, and gives the networks these services for their function sinks. */
+class Begin extends Context.Service<
+  Begin,
+  (own: Context.Context<never>) => Effect.Effect<void, Conflict | StorageError>
+>()("blockwatcher/Begin") {}
+
+const pickRuntimeServices = Context.pick(
+  Blockwatcher,
+  Resources,
+  Seeds,
+  Feed,
+  DeadLetters,
+  Activity,
+  Actions,
+  EventStore,
+)
+
 /** `Blockwatcher.layer`. It imports the layer of each service itself, so that all their code is loaded before any starts. */
 export const layerRuntime = <E, A extends Action = never, E2 = never, R2 = never, S = never>(
   options: RuntimeOptions<E, A, E2, R2, S>,
 ): Layer.Layer<
-  Blockwatcher | Resources | Seeds | Feed | DeadLetters | Activity | Actions | EventStore,
+  RuntimeServices,
   E | E2 | EgressPolicyInvalid | DefinitionInvalid | Refused | Conflict | StorageError,
-  Requirements<A> | SinkServices<S> | Exclude<R2, Storage>
+  Exclude<Requirements<A> | SinkServices<S>, RuntimeServices> | Exclude<R2, Storage>
 > => {
   const startAfter = memberOf(options, "startAfter")
   const settings = { ...defaultSettings, ...options.settings }
   const sinks: ReadonlyArray<object> = options.resources?.sinks ?? []
   const hosts = sinks.filter(isHostSink)
   const { actions: programActions = [] } = options
-  const foundation = Layer.mergeAll(
-    programActions.length === 0 ? options.storage : Layer.provide(withOutbox(programActions), options.storage),
+  /** The services as the program gets them. No network and no action runs before they are all built. */
+  let own = Context.empty()
+  const hasBegun = Latch.makeUnsafe()
+  const withOwnServices = (action: A): A => ({
+    ...action,
+    run: (context) => Effect.flatMap(hasBegun.await, () => Effect.provideContext(action.run(context), own)),
+  })
+  // A function sink keeps a service that the program provides to this layer, such as that of another runtime.
+  const plugins = Effect.map(Effect.context(), (provided) =>
     Plugins.layer({
       plugins: [
         ...(programActions.length === 0 ? [] : [actionsPlugin]),
         ...(options.plugins ?? []),
-        ...hosts.map(hostPlugin),
+        ...hosts.map((sink) => hostPlugin(sink, () => Context.merge(own, pickRuntimeServices(provided)))),
       ],
       directories: options.pluginDirectories ?? [],
       reload: options.reloadPlugins ?? false,
     }),
+  )
+  const foundation = Layer.mergeAll(
+    programActions.length === 0 ? options.storage : Layer.provide(withOutbox(programActions), options.storage),
+    Layer.unwrap(plugins),
     Egress.layer(options.egress ?? { loopback: true, allow: [] }),
     Layer.provide(Secrets.layer, NodeFileSystem.layer),
   )
@@ -120,7 +148,7 @@ export const layerRuntime = <E, A extends Action = never, E2 = never, R2 = never
     Layer.provide(engine),
   )
   const actions = layerActions<A>({
-    actions: options.actions ?? [],
+    actions: programActions.map(withOwnServices),
     settings: {
       concurrency:
         options.settings?.actionConcurrency ??
@@ -138,7 +166,15 @@ export const layerRuntime = <E, A extends Action = never, E2 = never, R2 = never
   )
   // The program may pay next, and a network without a start would begin after the payment.
   const startsFixed = Layer.effectDiscard(Engine.use(({ untilStartsFixed }) => untilStartsFixed))
+  const begun = Layer.effectDiscard(
+    Effect.gen(function* () {
+      own = pickRuntimeServices(yield* Effect.context<RuntimeServices>())
+      yield* Begin.use((begin) => begin(own))
+      yield* hasBegun.open
+    }),
+  )
   const runtime = Layer.merge(faultAlerts, startsFixed).pipe(
+    Layer.provide(begun),
     Layer.provideMerge(exposed),
     Layer.provide(engine),
     Layer.provideMerge(actions),
@@ -156,7 +192,7 @@ export const layerRuntime = <E, A extends Action = never, E2 = never, R2 = never
   return closingWithin(Layer.fresh(runtime), settings.drainTimeoutMs) as Layer.Layer<
     Layer.Success<typeof runtime>,
     Layer.Error<typeof runtime>,
-    Requirements<A> | SinkServices<S> | Exclude<R2, Storage>
+    Exclude<Requirements<A> | SinkServices<S>, RuntimeServices> | Exclude<R2, Storage>
   >
 }
 
@@ -203,23 +239,28 @@ const start = Effect.fnUntraced(function* <S>(
     const monitor = engine.catalog.monitors.get(id)?.stored.definition
     return monitor && engine.catalog.effectiveSinks(monitor)
   })
-  yield* options.startAfter === undefined
-    ? engine.exclusively(engine.start)
-    : Effect.forkScoped(
-        Effect.andThen(mayStart, engine.exclusively(engine.start)).pipe(
-          Effect.tapCause((cause) =>
-            Cause.hasInterruptsOnly(cause)
-              ? Effect.void
-              : Effect.logFatal("the networks were not started; restart the program", cause),
+  const begin = Effect.fnUntraced(function* (services: Context.Context<never>) {
+    const startNetworks = Effect.provideContext(engine.exclusively(engine.start), services)
+    yield* options.startAfter === undefined
+      ? startNetworks
+      : Effect.forkScoped(
+          Effect.andThen(mayStart, startNetworks).pipe(
+            Effect.tapCause((cause) =>
+              Cause.hasInterruptsOnly(cause)
+                ? Effect.void
+                : Effect.logFatal("the networks were not started; restart the program", cause),
+            ),
           ),
-        ),
-      )
-  yield* Effect.forkScoped(resendRefusedLetters)
-  yield* Effect.forkScoped(Effect.andThen(mayStart, deriveWatches))
-  if (options.heartbeat !== undefined) {
-    const send = effectOf("heartbeat", memberOf(options, "heartbeat"))
-    yield* Effect.forkScoped(Effect.andThen(mayStart, runHeartbeat(send)))
-  }
+        )
+    yield* Effect.forkScoped(resendRefusedLetters)
+    yield* Effect.forkScoped(Effect.andThen(mayStart, deriveWatches))
+    if (options.heartbeat !== undefined) {
+      const send = effectOf("heartbeat", memberOf(options, "heartbeat"))
+      yield* Effect.forkScoped(Effect.andThen(mayStart, runHeartbeat(send)))
+    }
+  })
+  // The jobs use the plain services, and stop with this layer.
+  const plain = yield* Effect.context<Effect.Services<ReturnType<typeof begin>>>()
   const own = Context.make(Engine, engine).pipe(
     Context.add(Storage, storage),
     Context.add(Metric.MetricRegistry, yield* Metric.MetricRegistry),
@@ -228,5 +269,9 @@ const start = Effect.fnUntraced(function* <S>(
     health: Effect.provideContext(Effect.flatMap(ownConditions, healthOf), own),
     troubles: Effect.provideContext(currentTroubles, own),
     conditions: Effect.provideContext(allOwnConditions, own),
-  }).pipe(Context.add(RenamedMonitors, renamed), Context.add(MayStart, mayStart))
+  }).pipe(
+    Context.add(RenamedMonitors, renamed),
+    Context.add(MayStart, mayStart),
+    Context.add(Begin, (services) => Effect.setContext(begin(services), plain)),
+  )
 })

@@ -1,5 +1,5 @@
 import { readFile } from "node:fs/promises"
-import { findPackageJSON } from "node:module"
+import module from "node:module"
 import { Effect, Predicate, Schema } from "effect"
 import { errorText, PluginRefused, SinkPlugin } from "../../../core/plugin/index.ts"
 
@@ -33,7 +33,7 @@ const decodeManifest = Schema.decodeUnknownEffect(Schema.fromJsonString(Schema.S
 
 /** The installed version of a package. Null if the package is missing, or was bundled into a program. */
 const installedVersion = (name: string): Effect.Effect<string | null> =>
-  Effect.tryPromise(() => readFile(findPackageJSON(name, import.meta.url)!, "utf8")).pipe(
+  Effect.tryPromise(() => readFile(module.findPackageJSON(name, import.meta.url)!, "utf8")).pipe(
     Effect.flatMap(decodeManifest),
     Effect.match({ onSuccess: ({ version }) => version, onFailure: () => null }),
   )
