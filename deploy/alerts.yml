@@ -236,6 +236,14 @@ groups:
           summary: "{{ $labels.instance }} refuses its seed files, and its next start will fail."
           description: "The query refusedSeeds lists the problems."
 
+      - alert: BlockwatcherPluginNotLoaded
+        expr: blockwatcher_trouble_start_time_seconds{cause="plugin_not_loaded"}
+        for: 2m
+        labels: { severity: warning }
+        annotations:
+          summary: "The plugin {{ $labels.plugin }} did not load on {{ $labels.instance }}."
+          description: "Correct it before the next start. The query plugins has the error."
+
       - alert: BlockwatcherPluginUncaught
         expr: blockwatcher_trouble_start_time_seconds{cause="plugin_uncaught"}
         for: 2m

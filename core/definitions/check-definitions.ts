@@ -17,7 +17,7 @@ import {
 import type { RouteDefinition, SilenceDefinition } from "../model/routing.ts"
 import type { Derivation } from "../model/watch.ts"
 import type { Egress } from "../plugin/egress.ts"
-import { maskMisplaced } from "../plugin/secrets/mask.ts"
+import { whyMissing } from "../plugin/loader/missing.ts"
 import { Plugins } from "../plugin/registry.ts"
 import { isDurableByDefault } from "../plugin/contract/sink.ts"
 import type { Secrets } from "../plugin/secrets.ts"
@@ -107,17 +107,10 @@ interface CheckContext extends CurrentDefinitions {
 
 type Config = Readonly<Record<string, unknown>>
 
-export const missingPlugin = (plugins: Plugins["Service"], kind: "source" | "sink", name: string): Problem => {
-  const report = plugins.reports.find((r) => r.name === name && r.error !== null)
-  const loaded = plugins.reports.filter((r) => r.kind === kind && r.error === null).map((r) => r.name)
-  return {
-    path: "module",
-    message:
-      report === undefined
-        ? `no ${kind} plugin is named "${maskMisplaced(name)}"; there are: ${loaded.join(", ")}`
-        : `the plugin "${name}" (${report.source}) did not load: ${report.error}`,
-  }
-}
+export const missingPlugin = (plugins: Plugins["Service"], kind: "source" | "sink", name: string): Problem => ({
+  path: "module",
+  message: whyMissing(plugins.reports, kind, name),
+})
 
 /** The parts of a definition that concern its plugin, if they could be decoded. */
 interface PluginParts {

@@ -15,6 +15,7 @@ import { extensionsAskedFor } from "./extensions.ts"
 import { trackedOf } from "./monitor-table.ts"
 import { pluginOfNetwork } from "./network-plugin.ts"
 import type { SinkRegistry } from "./sink-registry.ts"
+import { whyMissing } from "../plugin/loader/missing.ts"
 
 /*
  * Catches up with the changes of other processes. It reads only the resources that the log of changes names, unless the
@@ -40,7 +41,7 @@ export const monitorEntry = (
   const plugin = network && pluginOfNetwork(plugins, network)
   const active =
     plugin === undefined
-      ? Result.fail([{ path: "network", message: `no source plugin is named "${network?.module}"` }])
+      ? Result.fail([{ path: "network", message: whyMissing(plugins.reports, "source", network?.module ?? "") }])
       : compileMonitor(plugin, definition, new MonitorLists(catalog.lists, definition.network))
   const extensions = plugin && active._tag === "Failure" ? extensionsAskedFor(plugin, definition.selector) : []
   const entry: MonitorEntry = {

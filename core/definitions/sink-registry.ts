@@ -13,6 +13,7 @@ import { Plugins } from "../plugin/registry.ts"
 import { Secrets, SkipsSecrets } from "../plugin/secrets.ts"
 import type { Stored } from "../storage/stored.ts"
 import { type SecretFiles, trackSecretFiles } from "./secret-files.ts"
+import { whyMissing } from "../plugin/loader/missing.ts"
 
 interface SinkEntry {
   stored: Stored<SinkDefinition>
@@ -49,7 +50,7 @@ const buildRuntime = Effect.fnUntraced(function* (
 > {
   const plugins = yield* Plugins
   const plugin = plugins.sink(definition.module)
-  if (plugin === undefined) return { runtime: null, error: `no sink plugin is named "${definition.module}"` }
+  if (plugin === undefined) return { runtime: null, error: whyMissing(plugins.reports, "sink", definition.module) }
   const config = decodeConfig(plugin.config, definition.config, plugin.sensitive)
   if (Result.isFailure(config)) {
     return { runtime: null, error: problemsText(under("config", config.failure)) }

@@ -234,6 +234,12 @@ export const TROUBLES = {
     text: "the log cannot be written",
     remedy: "Check the program that reads the server's output. Until then, log lines are dropped and log sinks fail.",
   },
+  plugin_not_loaded: {
+    ...warning,
+    text: "a plugin did not load",
+    remedy:
+      "Correct the file, because whatever uses the plugin cannot run after a restart. If nothing needs it, remove the file, or begin its name with an underscore.",
+  },
   plugin_uncaught: {
     ...warning,
     text: "a plugin or the server did not handle an error",

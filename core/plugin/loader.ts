@@ -141,6 +141,20 @@ const placeOfSyntaxError = (files: ReadonlyArray<string>): Effect.Effect<string 
     return undefined
   })
 
+/**
+ * The paths of the plugins that have not loaded since they lacked a package. Node remembers that the package had no
+ * package.json, so after its installation the import can fail with any error.
+ */
+const lackedPackage = new Set<string>()
+
+const RESTART = "; restart after installing a missing package, because Node remembers that it was missing"
+
+const isMissingPackage = (error: unknown): boolean => {
+  const { code, url }: { code?: unknown; url?: unknown } = Object(error)
+  const isOwnFile = typeof url === "string" && !url.includes("/node_modules/")
+  return (code === "ERR_MODULE_NOT_FOUND" || code === "MODULE_NOT_FOUND") && !isOwnFile
+}
+
 const loadEntry = Effect.fnUntraced(function* (entry: PluginEntry, timeLimit: Duration.Input, version: string) {
   const { module, path } = entry
   if ("reason" in module) return { source: path, name: entry.name, plugin: module } satisfies LoadedEntry
@@ -153,6 +167,8 @@ const loadEntry = Effect.fnUntraced(function* (entry: PluginEntry, timeLimit: Du
     try: () => native.importNatively(url),
     catch: (error) => error,
   }).pipe(
+    Effect.tap(() => Effect.sync(() => lackedPackage.delete(path))),
+    Effect.tapError((error) => Effect.sync(() => isMissingPackage(error) && lackedPackage.add(path))),
     Effect.map((imported) =>
       "default" in imported
         ? checkPlugin(imported.default, "the default export")
@@ -171,7 +187,7 @@ const loadEntry = Effect.fnUntraced(function* (entry: PluginEntry, timeLimit: Du
           .filesOf(url)
           .map(({ path }) => path)
           .filter((file) => existsSync(file)),
-      ).pipe(Effect.map((reason) => ({ reason }))),
+      ).pipe(Effect.map((reason) => ({ reason: lackedPackage.has(path) ? reason + RESTART : reason }))),
     ),
   )
   return { source: path, name: "reason" in plugin ? entry.name : plugin.name, plugin } satisfies LoadedEntry

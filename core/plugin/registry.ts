@@ -1,4 +1,4 @@
-import { Context, Effect, Layer } from "effect"
+import { Context, Effect, Layer, Scope } from "effect"
 import { type LoadedEntry, loadDirectory, type PluginDirectory, reloadableDirectory } from "./loader.ts"
 import { builtInDirectories, RESERVED_NAMES } from "./loader/builtin.ts"
 import { changesOf } from "./loader/changes.ts"
@@ -8,6 +8,7 @@ import { extensionFinder } from "./loader/extensions.ts"
 import { keyOf, type PluginReport, register, type Registered } from "./loader/register.ts"
 import type { AnyPlugin, Plugin, SinkPlugin } from "./contract/sink.ts"
 import type { SourcePlugin } from "./contract/source.ts"
+import { makeTrouble, type SetTrouble } from "./trouble.ts"
 
 /** Where plugins come from: values of the host program, then directories (paths or file URLs), in this order. */
 export interface PluginOrigins {
@@ -47,7 +48,7 @@ export class Plugins extends Context.Service<
 >()("blockwatcher/Plugins") {
   /**
    * Loads all plugins. If two have the same kind and name, the first is used, unless it is built in and its name is not
-   * reserved. Never fails: a plugin that does not load is logged once and listed in `reports`.
+   * reserved. Never fails: a plugin that does not load is logged once, listed in `reports`, and a trouble.
    */
   static readonly layer = (origins: PluginOrigins): Layer.Layer<Plugins> => Layer.effect(Plugins, make(origins))
 }
@@ -75,6 +76,8 @@ const make = Effect.fnUntraced(function* (origins: PluginOrigins) {
   let current = register(yield* loadAll, [])
   let version = 0
   yield* logNewProblems(current, { reports: [], warnings: [] })
+  const showTroubles = yield* makeTroubles
+  yield* showTroubles(current)
 
   const updateOf = (entries: ReadonlyArray<LoadedEntry>, isUsed: (plugin: AnyPlugin) => boolean): PluginUpdate => {
     const before = current
@@ -95,6 +98,7 @@ const make = Effect.fnUntraced(function* (origins: PluginOrigins) {
       for (const plugin of replacing) yield* logChange(plugin, "replaced")
       for (const [key, { plugin }] of before.active) if (!next.active.has(key)) yield* logChange(plugin, "removed")
       yield* logNewProblems(next, before)
+      yield* showTroubles(next)
     })
     return { added, replacing, commit }
   }
@@ -124,6 +128,19 @@ const make = Effect.fnUntraced(function* (origins: PluginOrigins) {
         Effect.map((entries) => () => updateOf(entries, isUsed)),
       )
     },
+  })
+})
+
+/** Makes a function that shows one trouble for each file whose plugin did not load, and ends those of the others. */
+const makeTroubles = Effect.map(Effect.scope, (scope) => {
+  const troubles = new Map<string, SetTrouble>()
+  return Effect.fnUntraced(function* ({ reports }: Registered) {
+    const failed = new Map(reports.filter(({ error }) => error !== null).map((report) => [report.source, report]))
+    for (const [source, setTrouble] of troubles) if (!failed.has(source)) setTrouble(null)
+    for (const [source, { name, error }] of failed) {
+      if (!troubles.has(source)) troubles.set(source, yield* Scope.provide(makeTrouble({ plugin: source }), scope))
+      troubles.get(source)!("plugin_not_loaded", `${name} (${source}): ${error}`)
+    }
   })
 })
 

@@ -24,6 +24,7 @@ import type { Reevaluation } from "./reevaluation.ts"
 export interface Pipeline extends Pick<Processor, "useSource" | "resolveEndedAlerts" | "confirm" | "wakeConfirmer"> {
   readonly emit: (batch: SourceBatch) => Effect.Effect<void>
   readonly late: Processor["late"]
+  readonly storeDecoding: Processor["storeDecoding"]
   /** Stores a step of a backfill. Returns whether storage took it, or null if the pipeline closed before that was known. */
   readonly backfill: (step: BackfillStep) => Effect.Effect<boolean | null>
   /** Stores the verdict on an event that has dead letters. Returns null if the pipeline closed first. */
@@ -196,6 +197,7 @@ export const makePipeline = Effect.fnUntraced(function* (
   return {
     emit: processor.emit,
     late: processor.late,
+    storeDecoding: processor.storeDecoding,
     backfill: (step) => Effect.raceFirst(processor.backfill(step), Effect.as(closed.await, null)),
     judge: (reevaluation) => Effect.raceFirst(processor.judge(reevaluation), Effect.as(closed.await, null)),
     useSource: processor.useSource,

@@ -8,7 +8,7 @@ import { type Cause, Clock, Context, Deferred, Effect, Latch, Option, Queue, typ
 import type { ChainDepth } from "../../model/confirmations.ts"
 import { type Cursor, formatCursor } from "../../model/cursor.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
-import type { LateBatch, SourceBatch } from "../../plugin/contract/source.ts"
+import type { Decoding, LateBatch, SourceBatch } from "../../plugin/contract/source.ts"
 import { activeSpan, inSpan, type SpanOptions } from "../../plugin/tracing.ts"
 import type { BackfillStep, Storage } from "../../storage/storage.ts"
 import { ActivityCounter } from "./activity.ts"
@@ -18,11 +18,13 @@ import { LARGE_BATCH } from "./chunks.ts"
 import { type CommitterOptions, makeCommitter, type OnFound } from "./committer.ts"
 import { makeConfirmer } from "./confirmer.ts"
 import { makeFailureReporter } from "./failures.ts"
+import { noteDecoding } from "./findings.ts"
 import { makeHeld } from "./held/held.ts"
 import { makeLateBatches } from "./late-batches.ts"
 import { makeLiveBatches } from "./live-batches.ts"
 import { NetworkMonitors } from "./monitors.ts"
 import { PendingProgress } from "./pending-progress.ts"
+import { makeSkippedReporter, type TrackedMonitor } from "./skipped.ts"
 import type { StaleBatch } from "./stale-batch.ts"
 import { commitReevaluation, type Reevaluation } from "./reevaluation.ts"
 
@@ -38,6 +40,8 @@ export interface Processor {
    * ends if `run` ends first.
    */
   readonly judge: (reevaluation: Reevaluation) => Effect.Effect<boolean>
+  /** Stores whether a monitor decodes events that no batch holds, between two batches. Never ends if `run` ends first. */
+  readonly storeDecoding: (monitor: TrackedMonitor, decoding: Decoding, primary: number) => Effect.Effect<void>
   /** Sets the source that is asked for the times of blocks. */
   readonly useSource: (source: BlockTimes["source"]) => void
   /** Enqueues a report of how deep the batches so far are, which releases the deliveries that wait for that. */
@@ -105,6 +109,7 @@ export const makeProcessor = Effect.fnUntraced(function* (
   const blocks = new BlockTimes(status)
   const alerts = yield* makeAlerts(blocks, commitLate)
   const shared = { ...options, committer, alerts, activity, report: yield* makeFailureReporter }
+  const skipped = yield* makeSkippedReporter
   const late = yield* makeLateBatches(shared)
   const live = yield* makeLiveBatches(shared, pending, late)
 
@@ -197,6 +202,13 @@ export const makeProcessor = Effect.fnUntraced(function* (
     late: emitLate,
     backfill: (step) => inTurn(commitLate({ anchors: [], matches: [], backfill: step })),
     judge: (reevaluation) => inTurn(Effect.andThen(flush, commitReevaluation(reevaluation, alerts, commitLate))),
+    storeDecoding: (monitor, decoding, primary) =>
+      noteDecoding(new Map([[monitor.id, monitor]]), [decoding], primary).pipe(
+        Effect.flatMap(skipped.store),
+        Effect.as(true),
+        inTurn,
+        Effect.asVoid,
+      ),
     useSource: (source) => {
       blocks.source = source
     },

@@ -5,10 +5,12 @@ import type { EventShape } from "../../model/fields.ts"
 import { matchIdDeriver } from "../../model/match-id.ts"
 import { broken, type ConformanceFailure, list, must } from "./check.ts"
 import type { InterestSet, SourceBatch, SourceEvent, SourcePlugin } from "../contract/source.ts"
+import { type Timed, timeUnitWarning } from "../time-unit.ts"
 
 /** An event as core sees it: its cursor, the ids of its matches, and its JSON. */
 export interface SeenEvent {
   readonly cursor: Cursor
+  readonly time: number | null
   /** Everything that must be equal each time the event is read. */
   readonly key: string
 }
@@ -73,11 +75,22 @@ export const see = (event: SourceEvent, shapes: Shapes): Effect.Effect<SeenEvent
         return [derive(event.cursor, event.index, fields), JSON.stringify(eventRenderer(shape)(fields))]
       })
       if (matches.length === 0) throw new Error("it concerns no interest")
-      if (event.time !== null && !Number.isSafeInteger(event.time)) throw new Error("its time is not in whole ms")
-      return { cursor: event.cursor, key: JSON.stringify([event.cursor, event.index, event.time, matches.toSorted()]) }
+      if (event.time !== null && !Number.isSafeInteger(event.time))
+        throw new Error(timeUnitWarning([event]) ?? "its time is not in whole ms")
+      return {
+        cursor: event.cursor,
+        time: event.time,
+        key: JSON.stringify([event.cursor, event.index, event.time, matches.toSorted()]),
+      }
     },
     catch: (error) => broken(`the event at ${formatCursor(event.cursor)}: ${(error as Error).message}`),
   })
+
+/** Logs a warning if times seem not to be in milliseconds. It is no failure, because such plugins passed in 0.6.0. */
+export const warnOfTimeUnit = (timed: Timed): Effect.Effect<void> => {
+  const warning = timeUnitWarning(timed)
+  return warning === null ? Effect.void : Effect.logWarning(warning)
+}
 
 /** Fails at the first difference between two reads of the same range. */
 export const sameEvents = Effect.fnUntraced(function* (

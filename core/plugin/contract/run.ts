@@ -78,6 +78,8 @@ export interface Finding {
   readonly isWait?: boolean | undefined
   /** @internal Set for a warning that an outside service hides something, which no edit of the monitor would repair. */
   readonly isOfService?: boolean | undefined
+  /** @internal Makes the finding count as a batch's `decoding` at this primary, so it is stored until an event decodes. */
+  readonly decodedAt?: number | undefined
 }
 
 /** Where a run resumes, and what earlier runs stored. */

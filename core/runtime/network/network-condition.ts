@@ -73,6 +73,8 @@ export class NetworkCondition {
   depth: ChainDepth | null = null
   /** Why a setting has no effect. */
   warning: string | null = null
+  /** Why the times of the source seem to have a wrong unit. It lasts until the source is built again. */
+  timeWarning: string | null = null
   /** Opens when the start of a new network no longer depends on the time. */
   readonly startFixed = Latch.makeUnsafe(false)
   /** Whether fixing the start has failed or taken long. Nobody waits for it then. */
@@ -137,7 +139,7 @@ export class NetworkCondition {
       state: this.#state(working),
       conditions: this.#conditions(readiness, working, now),
       waitingFor: this.source?.waitingFor ?? null,
-      warning: [this.missedAtStart, this.warning].filter((text) => text !== null).join("; ") || null,
+      warning: [this.missedAtStart, this.warning, this.timeWarning].filter((text) => text !== null).join("; ") || null,
       checkpoint: this.checkpoint,
       head: status.head,
       ...this.lag,

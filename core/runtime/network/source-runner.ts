@@ -25,9 +25,11 @@ import type { Pipeline } from "../../flow/pipeline/pipeline.ts"
 import { makeSource } from "../../plugin/build.ts"
 import { decodeConfig } from "../../plugin/config/decode-config.ts"
 import { PluginRefused, type SourceRefused } from "../../plugin/contract/error.ts"
+import { whyMissing } from "../../plugin/loader/missing.ts"
 import { Plugins } from "../../plugin/registry.ts"
 import { Secrets } from "../../plugin/secrets.ts"
 import type { ConfiguredStart, Resume, Source, SourceRecord, SourceRun } from "../../plugin/contract/source.ts"
+import { type Timed, timeUnitWarning } from "../../plugin/time-unit.ts"
 import { withinNone } from "../../plugin/tracing.ts"
 import { type StartChange, Storage } from "../../storage/storage.ts"
 import { SourceReports } from "./lag/reports.ts"
@@ -49,9 +51,10 @@ const startBackoff = backoffSchedule(500, 10_000).pipe(Schedule.jittered)
 
 /** Builds a network's source from its definition. */
 export const buildSource = Effect.fnUntraced(function* (definition: NetworkDefinition) {
-  const plugin = (yield* Plugins).source(definition.module)
+  const plugins = yield* Plugins
+  const plugin = plugins.source(definition.module)
   if (plugin === undefined) {
-    return yield* new PluginRefused({ reason: `no source plugin is named "${definition.module}"` })
+    return yield* new PluginRefused({ reason: whyMissing(plugins.reports, "source", definition.module) })
   }
   const config = decodeConfig(plugin.config, definition.config, plugin.sensitive)
   if (Result.isFailure(config)) {
@@ -64,6 +67,7 @@ export const buildSource = Effect.fnUntraced(function* (definition: NetworkDefin
 /** Builds the source, and records which secret files to watch. */
 const buildTrackedSource = Effect.fnUntraced(function* (definition: NetworkDefinition) {
   const { condition } = yield* SupervisedNetwork
+  condition.timeWarning = null
   condition.secretFiles = trackSecretFiles(yield* Secrets, condition.usesSecretFiles)
   return yield* Effect.provideService(buildSource(definition), Secrets, condition.secretFiles.secrets)
 })
@@ -278,6 +282,12 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
     status.reading = true
     running.offeredRewind = null
   })
+  const checkTimes = (timed: Timed, more: Timed = []) =>
+    Effect.suspend(() => {
+      if (condition.timeWarning !== null) return Effect.void
+      condition.timeWarning = timeUnitWarning(timed) ?? timeUnitWarning(more)
+      return condition.timeWarning === null ? Effect.void : Effect.logWarning(condition.timeWarning)
+    })
   const run: SourceRun<unknown> = {
     resume,
     storedAnchors: Effect.orDie(Effect.map(running.recorded, ({ anchors }) => anchors)),
@@ -290,6 +300,7 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
     emit: (batch) =>
       showsReading.pipe(
         Effect.andThen(withTime((now) => reports.onBatch(batch, now))),
+        Effect.andThen(checkTimes(batch.events, batch.times)),
         Effect.andThen(pipeline.emit(batch)),
       ),
     late: pipeline.late,
@@ -303,7 +314,10 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
         }),
       ),
     polled: (poll) =>
-      withTime((now) => reports.onPoll(poll, now)).pipe(Effect.andThen(standstill.polled(poll, running.waitingFor))),
+      withTime((now) => reports.onPoll(poll, now)).pipe(
+        Effect.andThen(checkTimes([poll])),
+        Effect.andThen(standstill.polled(poll, running.waitingFor)),
+      ),
     waits: () => {
       running.knowsDepth = true
       return waits.wanted
@@ -319,11 +333,14 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
         running.offeredRewind = to
         return rewindCommand(owner.network, to, resume.start)
       }),
-    report: ({ interest, ...finding }) =>
+    report: ({ interest, decodedAt, ...finding }) =>
       Effect.suspend(() => {
         const entry = catalog.monitors.get(interest.id)
         const monitor = entry && Result.getOrUndefined(entry.active)?.compiled
-        return monitor && monitor.matchRevision === interest.revision ? noteFinding(monitor, finding) : Effect.void
+        if (monitor === undefined || monitor.matchRevision !== interest.revision) return Effect.void
+        return decodedAt === undefined
+          ? noteFinding(monitor, finding)
+          : pipeline.storeDecoding(monitor, { ...finding, interest: interest.id }, decodedAt)
       }),
     trouble: (reason) =>
       withTime((now) => {

@@ -56,7 +56,7 @@ export const checkedReads = (written: WrittenReads, event: Schema.Decoder<unknow
     number: Schema.Int,
     hash: Schema.NonEmptyString,
     parent: Schema.String,
-    time: Schema.Int,
+    time: Schema.Number.check(Schema.isInt({ expected: "whole milliseconds since 1970" })),
     events: Schema.Array(event),
   })
   return {
