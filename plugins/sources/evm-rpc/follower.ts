@@ -54,6 +54,7 @@ import { deepBatch, nearBatch, type ReadBatch } from "./reading/batches.ts"
 import { changed } from "./reading/block-reads.ts"
 import type { Chain, Reading } from "./reading/chain.ts"
 import type { CodeCheck } from "./reading/code-check.ts"
+import type { FilterCheck } from "./reading/filter-check.ts"
 import { prefetchedLogs } from "./reading/head-read.ts"
 import type { Range } from "./reading/range-reads.ts"
 import { RangesAhead, type ReadRange } from "./reading/ranges-ahead.ts"
@@ -93,6 +94,7 @@ interface FollowerParts {
   readonly ahead: RangesAhead
   readonly background: BackgroundReads
   readonly code: CodeCheck
+  readonly filters: FilterCheck
   readonly run: SourceRun<Selector>
 }
 
@@ -115,6 +117,7 @@ export class Follower {
   readonly #waiting: Waiting
   readonly #ahead: RangesAhead
   readonly #code: CodeCheck
+  readonly #filters: FilterCheck
   readonly #headFirst: HeadFirst
   readonly agreement: Agreement
   readonly deferrals: Deferrals
@@ -133,7 +136,7 @@ export class Follower {
   /** The last version of the interests that `#emitForPast` has handled. */
   #versionWithoutPast = -1
 
-  constructor({ chain, config, announcements, watch, ahead, background, code, run }: FollowerParts) {
+  constructor({ chain, config, announcements, watch, ahead, background, code, filters, run }: FollowerParts) {
     this.#chain = chain
     this.#config = config
     this.#announcements = announcements
@@ -172,6 +175,7 @@ export class Follower {
     this.#watch = watch
     this.#ahead = ahead
     this.#code = code
+    this.#filters = filters
     this.#headFirst = new HeadFirst(config, () => this.#next)
     const reader = new DeferralReader(chain, this.#sampler, this.#factories)
     this.deferrals = new Deferrals(chain, run, this.#routing, reader, background)
@@ -227,6 +231,7 @@ export class Follower {
       yield* this.#emitForAwaited()
     }
     const routing = yield* this.#routing
+    this.#filters.track(routing, latest.number)
     const { deepEnd, to, isPrompt } = strideOf(this.#config, poll, routing, {
       next: this.#next,
       readsEarly: this.#firstSeen.wants(routing),

@@ -35,6 +35,7 @@ import { coinAsTokenWarnings, coinOverlapOf } from "./presets/mirrored-coin.ts"
 import { readBlockTime } from "./reading/block-times.ts"
 import { makeChain } from "./reading/chain.ts"
 import { CodeCheck } from "./reading/code-check.ts"
+import { FilterCheck } from "./reading/filter-check.ts"
 import { withRefusedLogs } from "./reading/logs/refused.ts"
 import { ReadCheck } from "./reading/state/read-check.ts"
 import { makeClients } from "./rpc/client.ts"
@@ -106,6 +107,7 @@ export default SourcePlugin.make({
     const announcements = new HeadAnnouncements()
     const rereads = new Rereads()
     const code = new CodeCheck(chain, config.chain_id)
+    const filters = new FilterCheck(chain, config.max_block_range)
     const readCheck = new ReadCheck(nodes, chain.peers)
     const safeService = yield* makeSafeService(nodes, config)
     const subscription =
@@ -125,7 +127,7 @@ export default SourcePlugin.make({
       run: Effect.fnUntraced(function* (run: SourceRun<Selector>) {
         const subscribed = yield* subscribe
         const outcome = yield* Effect.raceFirst(
-          runChain({ ...chainWith(run.answers), readCheck }, config, announcements, rereads, code, run).pipe(
+          runChain({ ...chainWith(run.answers), readCheck }, config, announcements, rereads, code, filters, run).pipe(
             Effect.provideService(SafeService, safeService),
           ),
           Fiber.join(subscribed),

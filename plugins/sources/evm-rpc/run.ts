@@ -9,6 +9,7 @@ import { makeLagWatch } from "./head/lag-watch.ts"
 import { BackgroundReads } from "./reading/background-reads.ts"
 import type { Chain } from "./reading/chain.ts"
 import type { CodeCheck } from "./reading/code-check.ts"
+import type { FilterCheck } from "./reading/filter-check.ts"
 import { RangesAhead } from "./reading/ranges-ahead.ts"
 import { OnSlowFailover } from "./rpc/nodes.ts"
 import type { Selector } from "./selectors/selector.ts"
@@ -21,6 +22,7 @@ export const runChain = Effect.fnUntraced(function* (
   announcements: HeadAnnouncements,
   rereads: Rereads,
   code: CodeCheck,
+  filters: FilterCheck,
   run: SourceRun<Selector>,
 ): Effect.fn.Return<SourceOutcome, SourceRefused, Scope.Scope> {
   announcements.runBegins()
@@ -29,7 +31,7 @@ export const runChain = Effect.fnUntraced(function* (
   const ahead = new RangesAhead(chain, yield* Effect.scope)
   const fibers = yield* FiberSet.make<void, never>()
   const background = new BackgroundReads(chain, fibers)
-  const follower = new Follower({ chain, config, announcements, watch, ahead, background, code, run })
+  const follower = new Follower({ chain, config, announcements, watch, ahead, background, code, filters, run })
   yield* cutGaps(chain.answers, nextOf(run.resume.cursor))
   yield* follower.deferrals.resume
   yield* Effect.addFinalizer(() => follower.deferrals.endFindings)
@@ -63,6 +65,7 @@ export const runChain = Effect.fnUntraced(function* (
     follower.audit?.compare ?? Effect.never,
     follower.agreement.watch,
     code.follow(run),
+    filters.follow(run),
     Effect.andThen(FiberSet.join(fibers), Effect.never),
   ])
 })

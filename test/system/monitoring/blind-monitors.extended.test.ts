@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { getAddress, getContractAddress, pad, toEventSelector } from "viem"
+import { concat, getAddress, getContractAddress, pad, toEventSelector } from "viem"
 import { ACCOUNT, anvil } from "../../support/anvil.ts"
 import { graphqlData } from "../../support/graphql.ts"
 import { waitForCheckpoint } from "../../support/network.ts"
@@ -41,7 +41,7 @@ const setUp = Effect.gen(function* () {
       const response = await fetch(new URL(path, server.url))
       return { status: response.status, body: await response.text() }
     })
-  return { node, folder, server, put, monitor, read, get }
+  return { node, folder, server, ask, put, monitor, read, get }
 })
 
 describe("a monitor that cannot see", () => {
@@ -127,6 +127,80 @@ describe("a monitor that cannot see", () => {
       assert.strictEqual(yield* errorAfterRestart, error)
       yield* waitForCheckpoint(running.url, "net", yield* Effect.promise(() => node.emit(address, [indexedLog])))
       assert.isNull(yield* errorAfterRestart)
+    }),
+  )
+
+  it.live("says so if its args hide the logs that do not decode, and still does when they are old", () =>
+    Effect.gen(function* () {
+      const { node, folder, server, ask, put, monitor } = yield* setUp
+      const paid = (parameters: string) => `event Paid(${parameters})`
+      const written = paid("address indexed to, uint256 id")
+      const topic = toEventSelector(written)
+      const to = pad(ACCOUNT)
+      const id = `0x${"f".repeat(64)}` as const
+      const forms = {
+        right: { topics: [topic, to], data: id },
+        plain: { topics: [topic], data: concat([to, id]) },
+        moved: { topics: [topic, id], data: to },
+        more: { topics: [topic, to, id], data: "0x" },
+      } as const
+      const deploy = (...logs: Parameters<typeof node.emit>[1]) =>
+        Effect.promise(async () => {
+          const address = await node.deployEmitter()
+          await node.emit(address, logs)
+          return address
+        })
+      const plain = yield* deploy(forms.plain)
+      const moved = yield* deploy(forms.moved)
+      const more = yield* deploy(forms.more)
+      const both = yield* deploy(forms.right, forms.plain)
+      yield* ask(`mutation { putList(input: { id: "ours", values: ["${ACCOUNT}"] }) { __typename } }`)
+      yield* ask(`mutation { putList(input: { id: "contracts", values: ["${plain}"] }) { __typename } }`)
+      const selector = {
+        kind: "event",
+        event: written,
+        args: { to: getContractAddress({ from: ACCOUNT, nonce: 99n }) },
+      }
+      yield* put("both", { ...selector, address: both })
+      const cases = [
+        ["plain", { address: plain }, "address to, uint256 id"],
+        ["listed", { address: plain, args: { to: { list: "ours" } } }, "address to, uint256 id"],
+        ["moved", { address: [both, moved] }, "address to, uint256 indexed id"],
+        ["contracts", { address: { list: "contracts" } }, "address to, uint256 id"],
+        [
+          "factory",
+          { args: {}, address: { factory: { address: plain, event: written, param: "to", args: selector.args } } },
+          "address to, uint256 id",
+        ],
+        ["more", { address: more }, "address indexed to, uint256 indexed id"],
+      ] as const
+      for (const [name, keys] of cases) yield* put(name, { ...selector, ...keys })
+      for (const [name, , fitting] of cases) {
+        const { error } = yield* waitFor(`${name} has an error`, monitor(name), (shown) => shown.error !== null)
+        assert.include(error, `would fit: ${paid(fitting)}`)
+      }
+      assert.deepStrictEqual(yield* monitor("both"), { error: null, warning: null })
+
+      // A look at one block cannot find those logs again.
+      const config = {
+        chain_id: 31337,
+        url: node.url,
+        confirmations: 0,
+        start: 1,
+        poll_interval_ms: 50,
+        max_block_range: 1,
+      }
+      yield* ask("mutation ($input: NetworkInput!) { putNetwork(input: $input) { id } }", {
+        input: { id: "net", module: "evm-rpc", config },
+      })
+      yield* server.stop
+      const { url } = yield* startServe({ DATABASE_URL: `sqlite:${folder}/rows.db` })
+      const error = Effect.promise(
+        async () => (await graphqlData(url, '{ monitor(id: "listed") { error } }')).monitor.error,
+      )
+      assert.include(yield* error, "would fit")
+      yield* waitForCheckpoint(url, "net", yield* Effect.promise(() => node.emit(plain, [forms.right])))
+      assert.isNull(yield* error)
     }),
   )
 

@@ -99,6 +99,11 @@ export class LogRouting {
     return lists === null ? matcher.routes(topic0, log) : lists.select(matcher.routes(topic0, log), log)
   }
 
+  /** The requested events that the node filters by an argument. */
+  get filteredByArguments(): ReadonlyArray<ListedEvent> {
+    return this.#asked.filter(({ event }) => event.filter.some((values, i) => i > 0 && values !== null))
+  }
+
   get hasLists(): boolean {
     return this.#compiled.lists !== null
   }

@@ -52,7 +52,7 @@ const fittingSignatures = ({ name, signature, parameters: given }: WatchedEvent,
     .map((parameters) => `event ${name}${format(parameters)}`)
     .toArray()
 
-type Wanted = Omit<ListedEvent, "shape"> & { readonly list?: ListView | null }
+type Wanted = Omit<ListedEvent, "shape"> & { readonly list?: Pick<ListView, "has"> | null }
 
 /** A position after the last topic. A bucket that begins there selects by address alone. */
 const AFTER_ALL_TOPICS = 4
@@ -254,17 +254,37 @@ export class SignatureCheck {
     return { decoding: results.decoding, undecodable: results.undecodable }
   }
 
+  /**
+   * Judges earlier logs of one first topic for some interests, by the lists as they are after `head`, and remembers nothing.
+   * A contract has a problem only if none of its logs decodes.
+   */
+  checkEarlier(
+    logs: ReadonlyArray<Log>,
+    topic: string,
+    ids: Pick<ReadonlySet<string>, "has">,
+    head: number,
+  ): ReadonlyArray<Decoding> {
+    const wanted = (this.#wanted.get(topic) ?? [])
+      .filter(({ id }) => ids.has(id))
+      .map(({ list, ...rest }) => ({
+        ...rest,
+        list: list ? { has: (value: string) => list.has(value, head + 1) } : null,
+      }))
+    const results = new DecodingResults()
+    for (const check of checksFor(wanted)) for (const log of logs) check.check(log, results)
+    const bySubject = Map.groupBy(results.decoding, ({ interest, subject }) => `${interest} ${subject}`)
+    return Array.from(bySubject.values(), (all) => all.find(({ problem }) => problem === null) ?? all[0]!)
+  }
+
   #checksOf(topic: string): ReadonlyArray<TopicCheck> {
     const wanted = this.#wanted.get(topic)
     if (wanted === undefined) return NO_CHECKS
-    if (!this.#checks.has(topic)) {
-      this.#checks.set(
-        topic,
-        Array.from(Map.groupBy(wanted, namesContracts).values(), (some) => new TopicCheck(some)),
-      )
-    }
+    if (!this.#checks.has(topic)) this.#checks.set(topic, checksFor(wanted))
     return this.#checks.get(topic)!
   }
 }
+
+const checksFor = (wanted: ReadonlyArray<Wanted>): ReadonlyArray<TopicCheck> =>
+  Array.from(Map.groupBy(wanted, namesContracts).values(), (some) => new TopicCheck(some))
 
 const NO_CHECKS: ReadonlyArray<TopicCheck> = []
