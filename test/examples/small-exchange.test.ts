@@ -21,7 +21,7 @@ const topics = [toEventSelector("Transfer(address,address,uint256)"), pad(ACCOUN
 /** More than a 64-bit column holds. */
 const UNIT = 10n ** 30n + 1n
 
-/** c8cbbf5 has the same programs as b9a265b, and db2deb18 the same as c7e196f. */
+/** c8cbbf5 has the same programs as b9a265b, and db2deb18 and 2a89d0ca the same as c7e196f. */
 const FOLDERS = {
   today: join(import.meta.dirname, "../../examples"),
   b9a265b: recorded("b9a265b", "examples"),

@@ -1,7 +1,8 @@
 import { Deferred, Effect, Fiber } from "effect"
 import { graphql } from "../support/graphql.ts"
 import { type BeforeUpgrade, CHAIN_AT_UPGRADE } from "./before-upgrade.ts"
-import { loadWatches, startOnCall, startTriage } from "./later-steps.ts"
+import { startConfirmations } from "./confirmations/steps.ts"
+import { loadGoverned, loadWatches, needsOf, startOnCall, startTriage } from "./later-steps.ts"
 import { type Database, type Program, startProgram } from "./program.ts"
 import { isSince, type Release } from "./releases.ts"
 import { TRANSFER_SINKS } from "./resources.ts"
@@ -99,12 +100,14 @@ export const afterUpgrade = Effect.fnUntraced(function* (
   const triage = yield* startTriage(release, "servicesAfterUpgrade")
   const watchSteps = yield* loadWatches(release)
   const watches = watchSteps && (yield* watchSteps.startAfterUpgrade(before.watches!))
+  const governedSteps = yield* loadGoverned(release)
+  const governed = governedSteps && (yield* governedSteps.startAfterUpgrade(before.governed!))
+  const confirmations = isSince(release, "2a89d0ca") ? yield* startConfirmations : undefined
   const start = yield* Deferred.make<void>()
   const program = yield* startProgram({
     release,
     storage,
-    secrets: { ...services?.secrets, ...onCall?.services.secrets, ...triage?.services.secrets, ...watches?.secrets },
-    plugins: [...(onCall?.services.plugins ?? []), ...(triage?.services.plugins ?? []), ...(watches?.plugins ?? [])],
+    ...needsOf(services, onCall?.services, triage?.services, watches, governed, confirmations),
     chain: CHAIN_AT_UPGRADE,
     date: "2026-01-02",
     actionsFail: false,
@@ -128,10 +131,12 @@ export const afterUpgrade = Effect.fnUntraced(function* (
   const storedOnCall = onCall && (yield* onCall.read(program))
   const storedTriage = triage && (yield* triage.read(program))
   const storedWatches = watchSteps && (yield* watchSteps.read(program))
+  const storedGoverned = governedSteps && (yield* governedSteps.read(program))
 
   yield* Deferred.succeed(start, undefined)
   const rules = services && (yield* Effect.forkChild(continueRules(program, services, releasedRules)))
   const resumed = onCall && (yield* Effect.forkChild(onCall.resume(program, onCall.services)))
+  const robbed = governed && (yield* Effect.forkChild(governed.rob(program)))
   yield* program.untilCheckpoint("main", 8)
   yield* program.untilSent(["down"], 108)
   // Retractions that failed with a transient error may go out unasked, so they belong to this step either way.
@@ -173,6 +178,9 @@ export const afterUpgrade = Effect.fnUntraced(function* (
     deliveries: { started, sinkResumed, replayed, extended, reorganised, networkResumed },
     actions: { counts: actionCounts, providerCalls: program.providerCalls, deposits: yield* program.deposits },
     feeds,
+    confirmations: confirmations && (yield* confirmations.resume(program)),
+    storedGoverned,
+    thefts: robbed && (yield* Fiber.join(robbed)),
     storedRules,
     rules: rules && (yield* Fiber.join(rules)),
     storedOnCall,
@@ -182,6 +190,7 @@ export const afterUpgrade = Effect.fnUntraced(function* (
     triage: triage && (yield* triage.resume(program, triage.services)),
     storedWatches,
     watches: watches && (yield* watches.resume(program, releasedRules === undefined)),
+    calls: governed && (yield* governed.endCalls(program)),
   }
 }, Effect.scoped)
 

@@ -1,6 +1,7 @@
 import { Effect, Fiber, Record } from "effect"
 import { respond } from "../support/receiver.ts"
-import { loadWatches, startOnCall, startTriage } from "./later-steps.ts"
+import { startConfirmations } from "./confirmations/steps.ts"
+import { loadGoverned, loadWatches, needsOf, startOnCall, startTriage } from "./later-steps.ts"
 import { resources as ofOnCall } from "./on-call/resources.ts"
 import { type Database, startProgram } from "./program.ts"
 import { isSince, type Release } from "./releases.ts"
@@ -22,6 +23,9 @@ export const beforeUpgrade = Effect.fnUntraced(function* (release: Release, stor
   const triage = yield* startTriage(release, "servicesBeforeUpgrade")
   const watchSteps = yield* loadWatches(release)
   const watches = watchSteps && (yield* watchSteps.startBeforeUpgrade)
+  const governedSteps = yield* loadGoverned(release)
+  const governed = governedSteps && (yield* governedSteps.startBeforeUpgrade)
+  const confirmations = isSince(release, "2a89d0ca") ? yield* startConfirmations : undefined
   const program = yield* startProgram({
     release,
     storage,
@@ -31,18 +35,22 @@ export const beforeUpgrade = Effect.fnUntraced(function* (release: Release, stor
       onCall ? ofOnCall : {},
       triage ? ofTriage : {},
       watches?.resources ?? {},
+      governed?.resources ?? {},
+      confirmations?.resources ?? {},
     ]),
-    secrets: { ...services?.secrets, ...onCall?.services.secrets, ...triage?.services.secrets, ...watches?.secrets },
-    plugins: [...(onCall?.services.plugins ?? []), ...(triage?.services.plugins ?? []), ...(watches?.plugins ?? [])],
+    ...needsOf(services, onCall?.services, triage?.services, watches, governed, confirmations),
     chain: [0, 1, 2, 3, 4, 5],
     date: "2026-01-01",
     actionsFail: true,
   })
   const { ask, node } = program
-  // These two come first, because a gap takes half a minute and a fault a whole one, and the other steps leave work that must not go on.
+  // These come first, because a gap takes half a minute and a fault a whole one, and the other steps leave work that must not go on.
   const watching = watches && (yield* Effect.forkChild(watches.fill(program)))
+  const governing = governed && (yield* Effect.forkChild(governed.fill(program)))
+  const confirmed = confirmations && (yield* confirmations.fill(program))
   const triaged = triage && (yield* triage.fill(program, triage.services))
   const watched = watching && (yield* Fiber.join(watching))
+  const scheduled = governing && (yield* Fiber.join(governing))
   const statuses = new Map<string, number>()
   program.receiver.always(({ path }) => respond(statuses.get(path.slice(1)) ?? 200))
   yield* program.untilCheckpoint("main", 5)
@@ -96,6 +104,8 @@ export const beforeUpgrade = Effect.fnUntraced(function* (release: Release, stor
     onCall: onCall && (yield* onCall.fill(program, onCall.services)),
     triage: triaged,
     watches: watched,
+    governed: scheduled,
+    confirmations: confirmed,
     rules: services && (yield* fillRules(program, services)),
   }
 }, Effect.scoped)

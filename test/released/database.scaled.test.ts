@@ -15,6 +15,7 @@ import { isSince, recorded, type Release, RELEASES } from "./releases.ts"
 import { TRANSFER_SINKS } from "./resources.ts"
 import { isLasting, missing } from "./shapes.ts"
 import { runCommand } from "./surface.ts"
+import type { StoredMatch } from "./watches/questions.ts"
 
 const unpack = (release: Release, name: string) => gunzipSync(readFileSync(recorded(release, `${name}.gz`)))
 
@@ -53,6 +54,9 @@ const heldAfter = (deliveries: ReadonlyArray<string>): Array<number> => {
   return [...held.values()]
 }
 
+const alertsOf = (monitor: string, matches: ReadonlyArray<StoredMatch>) =>
+  matches.filter((match) => match.monitor === monitor).map(({ alert }) => alert)
+
 /** Adds the one field that c8cbbf5's plain payment of SOL lacks. */
 const withReceived = (delivery: string): string => delivery.replace(/"value":("\d+"),/, '$&"received":$1,')
 
@@ -62,9 +66,12 @@ const cases = RELEASES.flatMap((release) => [
   ...(isSince(release, "b9a265b") ? [["sqlite backup", release] as const] : []),
 ])
 
-/** `npm test` opens the newest release's database. The suite `slow` opens the other SQLite files. */
+/**
+ * `npm test` opens the database of 0.5.0, which needs migrations and has fewer steps than later ones. The suites `slow`
+ * and `guarantees` open the other SQLite files.
+ */
 const isFirst = ([name, release]: (typeof cases)[number]) =>
-  name === "postgres database" || (name === "sqlite database" && release === RELEASES.at(-1))
+  name === "postgres database" || (name === "sqlite database" && release === "db2deb18")
 const further = cases.filter((one) => !isFirst(one))
 
 const describeEachCase = (declare: (name: keyof typeof OPEN, release: Release) => void) => {
@@ -250,13 +257,78 @@ describeEachCase((name, release) => {
   })
 
   it("resolves the open loss once, and closes the release's incident when that is acknowledged", () => {
-    const alerts = today.watches!.matches.filter(({ monitor }) => monitor === loss.monitor).map(({ alert }) => alert)
-    assert.deepStrictEqual(alerts, [loss.alert, { id: loss.alert!.id, status: "RESOLVED" }])
+    // 0.6.0 has also stored a warning, which ended when it found that the Safe itself had sent the token.
+    const stored = alertsOf(loss.monitor, matches)
+    assert.deepStrictEqual(stored.at(-1), loss.alert)
+    assert.deepStrictEqual(alertsOf(loss.monitor, today.watches!.matches), [
+      ...stored,
+      { id: loss.alert!.id, status: "RESOLVED" },
+    ])
     assert.include(today.watches!.paged, paged[0]!.replace("trigger", "resolve"))
   })
 
   it("starts the later silence at its time, and only for its address", () => {
     assert.strictEqual(today.watches!.secondLoss.delivery, "DELIVERED")
     assert.deepStrictEqual(today.watches!.newOwners, { reserve: "SILENCED", treasury: "DELIVERED" })
+  })
+
+  if (!isSince(release, "2a89d0ca")) return
+
+  it("sends a sink each waiting match once, after its three confirmations, and nothing about an orphaned one", () => {
+    const steps = [before.confirmations!, ...today.confirmations!]
+    assert.deepStrictEqual(
+      steps.map(({ sent }) => heldAfter(sent)),
+      [[3, 4], [], [5], [6], [107, 108, 109]],
+    )
+    assert.lengthOf(
+      steps.flatMap(({ sent }) => sent),
+      7,
+    )
+  })
+
+  it("runs an action for each waiting match once, after its four confirmations, and never for an orphaned one", () => {
+    const steps = [before.confirmations!, ...today.confirmations!]
+    assert.deepStrictEqual(
+      steps.map(({ runs }) => runs.map(({ value }) => value)),
+      [[3], [], [4], [5], [6, 107, 108]],
+    )
+  })
+
+  it("counts the matches that still wait, and releases the others with the release's ids and bytes", () => {
+    for (const { waiting } of today.confirmations!) assert.sameMembers(Object.values(waiting), [3, 4])
+    assert.deepStrictEqual(today.confirmations, released.confirmations)
+  })
+
+  const governed = before.governed!
+
+  it("shows the same given ABI and alerts of waiting calls", () => {
+    assert.deepStrictEqual(today.storedGoverned, released.storedGoverned)
+  })
+
+  it("takes moved funds for no loss, and does not tell of a waiting call again", () => {
+    assert.deepStrictEqual(today.thefts!.matchesBefore, governed.matches)
+  })
+
+  it("pages at both wallets when moved funds are stolen, and adds a theft to the day's earlier loss", () => {
+    assert.deepStrictEqual(today.thefts!.severities, {
+      sender: ["CRITICAL"],
+      receiver: ["CRITICAL"],
+      savings: ["CRITICAL"],
+    })
+  })
+
+  it("keeps the alert of each waiting call through an inspection, and resolves it once when the call ends", () => {
+    const { harmful, harmless } = governed.calls
+    const fired = [harmful.alert!, harmless.alert!]
+    const resolved = fired.map(({ id }) => ({ id, status: "RESOLVED" }))
+    assert.deepStrictEqual(alertsOf(harmful.monitor, today.calls!.whileWaiting), fired)
+    assert.deepStrictEqual(alertsOf(harmful.monitor, today.calls!.ended), [...fired, ...resolved])
+    assert.include(today.calls!.paged, governed.paged[0]!.replace("trigger", "resolve"))
+  })
+
+  it("reports a setting, and names the function of a new call, by the given ABI", () => {
+    assert.deepStrictEqual(today.calls!.settings, released.calls!.settings)
+    assert.lengthOf(today.calls!.settings, 1)
+    assert.include(today.calls!.newCallText, "setFee(basisPoints")
   })
 })

@@ -1,5 +1,7 @@
 import { parseAbi } from "viem"
 import { FACTORY, POOL_CREATED, RECIPIENT, SENDER, SWAP, TOKEN, TOTAL_ASSETS, TRANSFER } from "./chain.ts"
+import { confirmationSeeds } from "./confirmations/every-key.ts"
+import { governedSeeds } from "./governed/every-key.ts"
 import { onCallSeeds } from "./on-call/every-key.ts"
 import { isSince, type Release } from "./releases.ts"
 import { triageSeeds } from "./triage/every-key.ts"
@@ -160,4 +162,5 @@ export const seedsWithEveryKey = (release: Release, url: string): Record<string,
   ...(isSince(release, "c8cbbf5") && onCallSeeds(url)),
   ...(isSince(release, "c7e196f") && triageSeeds(url)),
   ...(isSince(release, "db2deb18") && watchSeeds),
+  ...(isSince(release, "2a89d0ca") && { ...confirmationSeeds, ...governedSeeds(url) }),
 })

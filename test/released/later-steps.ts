@@ -1,5 +1,6 @@
 /* The steps of a folder and their services, if the release has them. Older releases lack what those files import. */
 import { Effect } from "effect"
+import type { Options } from "./program.ts"
 import { isSince, type Release } from "./releases.ts"
 
 type When = "servicesBeforeUpgrade" | "servicesAfterUpgrade"
@@ -18,3 +19,19 @@ export const startTriage = Effect.fnUntraced(function* (release: Release, when: 
 
 export const loadWatches = (release: Release) =>
   isSince(release, "db2deb18") ? Effect.promise(() => import("./watches/steps.ts")) : Effect.undefined
+
+export const loadGoverned = (release: Release) =>
+  isSince(release, "2a89d0ca") ? Effect.promise(() => import("./governed/steps.ts")) : Effect.undefined
+
+interface Needs {
+  readonly secrets: Options["secrets"]
+  readonly plugins?: Options["plugins"]
+  readonly actions?: Options["actions"]
+}
+
+/** Joins what the steps of several folders need of the program. A folder that the release lacks is undefined. */
+export const needsOf = (...folders: ReadonlyArray<Needs | undefined>) => ({
+  secrets: Object.fromEntries(folders.flatMap((folder) => Object.entries(folder?.secrets ?? {}))),
+  plugins: folders.flatMap((folder) => folder?.plugins ?? []),
+  actions: folders.flatMap((folder) => folder?.actions ?? []),
+})

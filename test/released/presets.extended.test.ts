@@ -8,10 +8,10 @@ import { isSince, recorded, RELEASES } from "./releases.ts"
 for (const release of RELEASES.filter((one) => isSince(one, "c8cbbf5")))
   it.live(`the monitors that the presets of ${release} generated still run`, () =>
     Effect.gen(function* () {
-      const monitors: Effect.Success<typeof generateAll> = JSON.parse(
+      const monitors: Effect.Success<ReturnType<typeof generateAll>> = JSON.parse(
         readFileSync(recorded(release, "presets.json"), "utf8"),
       )
-      const { resources, mine } = yield* startChains
+      const { resources, mine } = yield* startChains(release)
       // Other values of a preset can give the same id.
       for (const [i, monitor] of monitors.entries())
         yield* resources.putMonitor({ ...monitor, id: `${monitor.id}-${i}`, sinks: [] })

@@ -5,10 +5,14 @@ import solanaRpc from "blockwatcher/plugins/solana-rpc"
 import { Context, Effect, Layer } from "effect"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
 import { extended, startBitcoinNode } from "../support/bitcoin-node.ts"
+import compiled from "../support/contracts/Settings.json" with { type: "json" }
+import { startSafeService } from "../support/safe-service.ts"
 import { SolanaLedger } from "../support/solana-ledger.ts"
 import { solanaNode } from "../support/solana-node.ts"
 import { callData, StandardContracts } from "../support/standard-contracts.ts"
+import { ABI } from "./governed/resources.ts"
 import { BITCOIN_ADDRESS, SOLANA_ADDRESS } from "./on-call/resources.ts"
+import { isSince, type Release } from "./releases.ts"
 
 /** Their addresses follow from the order, so add new ones at the end. */
 const deployAll = async (chain: StandardContracts) => {
@@ -28,9 +32,11 @@ const deployAll = async (chain: StandardContracts) => {
 }
 
 /** A runtime with a network of each source that has presets, and addresses that those fit. */
-export const startChains = Effect.gen(function* () {
+export const startChains = Effect.fnUntraced(function* (release: Release) {
   const node = yield* anvil()
   const contracts = yield* Effect.promise(() => deployAll(new StandardContracts(node)))
+  const pool = yield* Effect.promise(() => new StandardContracts(node).deploy(compiled.Settings))
+  const laterKeys = isSince(release, "2a89d0ca") && { safe_service: { url: (yield* startSafeService()).url } }
   const bitcoin = yield* startBitcoinNode(extended())
   // The wallet has no older coins.
   bitcoin.state.fault = (method, _, honest) => {
@@ -52,7 +58,7 @@ export const startChains = Effect.gen(function* () {
     plugins: [evmRpc, bitcoinRpc, solanaRpc],
     resources: {
       networks: [
-        network("evm", { url: node.url, chain_id: 31_337, confirmations: 0, abi_services: false }),
+        network("evm", { url: node.url, chain_id: 31_337, confirmations: 0, abi_services: false, ...laterKeys }),
         // Its blocks are so old that the node seems to be syncing, and the head is no start.
         network("bitcoin", { url: bitcoin.url, chain: "bitcoin", confirmations: 0, start: 1 }),
         network("solana", { url: solana.url }),
@@ -69,12 +75,16 @@ export const startChains = Effect.gen(function* () {
     await node.client.increaseTime({ seconds: 60 })
     await node.mine(1)
   })
-  return { resources: Context.get(yield* Layer.build(runtime), Resources), contracts, mint, mine }
+  return { resources: Context.get(yield* Layer.build(runtime), Resources), contracts, pool, mint, mine }
 })
 
 /** The monitors of each preset that fits an address, and of the values that change their shape. */
-export const generateAll = Effect.gen(function* () {
-  const { resources, contracts, mint } = yield* startChains
+export const generateAll = Effect.fnUntraced(function* (release: Release) {
+  const { resources, contracts, pool, mint } = yield* startChains(release)
+  const inspect = (network: string, address: string) =>
+    address === pool
+      ? resources.inspectAddress(network, pool, { abis: { [pool.toLowerCase()]: ABI } })
+      : resources.inspectAddress(network, address)
   const token = contracts[0]!
   const cases: Array<readonly [network: string, address: string, preset: string, values: object]> = [
     ["evm", ACCOUNT, "balance-below", { amount: "5", token }],
@@ -86,18 +96,18 @@ export const generateAll = Effect.gen(function* () {
     ["solana", SOLANA_ADDRESS, "deposits", { amount: "5", token: mint }],
     ["solana", mint, "deposits", { list: "solana" }],
   ]
+  if (isSince(release, "2a89d0ca"))
+    cases.push(["evm", pool, "setting-changed", {}], ["evm", pool, "setting-changed", { page: "FeeSet,oracle" }])
   const subjects = { evm: [ACCOUNT, ...contracts], bitcoin: [BITCOIN_ADDRESS], solana: [SOLANA_ADDRESS, mint] }
   for (const [network, addresses] of Object.entries(subjects))
     for (const address of addresses)
-      for (const { preset, missing } of (yield* resources.inspectAddress(network, address)).suggestions)
+      for (const { preset, missing } of (yield* inspect(network, address)).suggestions)
         cases.push([network, address, preset.name, Object.fromEntries(missing.map(({ name }) => [name, "5"]))])
   for (const { module, name } of yield* resources.presets)
     if (!cases.some(([network, , preset]) => `${network}-rpc` === module && preset === name))
       return yield* Effect.die(new Error(`no address fits the preset ${name} of ${module}; add one`))
   const generated = yield* Effect.forEach(cases, ([network, address, preset, values]) =>
-    Effect.flatMap(resources.inspectAddress(network, address), (found) =>
-      resources.generateMonitors(found, preset, values),
-    ),
+    Effect.flatMap(inspect(network, address), (found) => resources.generateMonitors(found, preset, values)),
   )
   return generated.flat().map(({ definition }) => definition)
 })

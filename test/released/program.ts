@@ -74,18 +74,20 @@ const makeActions = (failing: boolean, providerCalls: Array<string>) => {
   return [action("parked", "never", 2), action("failed", "keyed", 1), action("waiting", "keyed", 2)]
 }
 
-interface Options extends Pick<RuntimeOptions<unknown>, "storage" | "plugins" | "resources" | "startAfter"> {
+export interface Options extends Pick<RuntimeOptions<unknown>, "storage" | "plugins" | "resources" | "startAfter"> {
   readonly release: Release
   /** Besides those of its own node and receivers. */
   readonly secrets: Readonly<Record<string, string>>
   readonly chain: ReadonlyArray<number>
   readonly date: string
+  /** Besides those of the example, and those that can fail. */
+  readonly actions: ReadonlyArray<Action<never, never>>
   readonly actionsFail: boolean
 }
 
 /** A program that embeds the package, with its node and its receivers. */
 export const startProgram = Effect.fnUntraced(function* (given: Options) {
-  const { release, chain, date, actionsFail, secrets, plugins = [], ...options } = given
+  const { release, chain, date, actionsFail, secrets, plugins = [], actions, ...options } = given
   const example: ActionsExample = yield* Effect.promise(() => import(recorded(release, "examples/actions.ts")))
   const laterPlugins = isSince(release, "b9a265b")
     ? [(yield* Effect.promise(() => import("blockwatcher/plugins/http-json"))).default]
@@ -97,7 +99,7 @@ export const startProgram = Effect.fnUntraced(function* (given: Options) {
     ...options,
     plugins: [evmRpc, webhook, log, ...laterPlugins, ...plugins],
     seeds: [{ kind: "sink", path: "sinks/seeded.json", text: `{ "id": "seeded", "module": "log", "config": {} }` }],
-    actions: [...example.actions, ...makeActions(actionsFail, providerCalls)],
+    actions: [...example.actions, ...makeActions(actionsFail, providerCalls), ...actions],
     eventStore: example.eventStore,
     settings: { drainTimeoutMs: 2_000 },
   })

@@ -107,7 +107,7 @@ await Effect.gen(function* () {
   write("surface.json", JSON.stringify(surface))
   if (isSince(release, "c8cbbf5")) {
     const { generateAll } = yield* Effect.promise(() => import("./presets.ts"))
-    write("presets.json", JSON.stringify(yield* generateAll))
+    write("presets.json", JSON.stringify(yield* generateAll(release)))
   }
 }).pipe(Effect.scoped, Effect.runPromise)
 recordExports()

@@ -1,7 +1,7 @@
 import { join } from "node:path"
 
 /** The released commits, oldest first. */
-export const RELEASES = ["7fd116e", "b9a265b", "c8cbbf5", "c7e196f", "db2deb18"] as const
+export const RELEASES = ["7fd116e", "b9a265b", "c8cbbf5", "c7e196f", "db2deb18", "2a89d0ca"] as const
 
 export type Release = (typeof RELEASES)[number]
 

@@ -18,6 +18,8 @@ const BLOCK_SECONDS = 30
 
 export interface RecordedBlock {
   readonly hash: Hex
+  /** The time since the block before. The recording of db2deb18 lacks it, and has only `BLOCK_SECONDS`. */
+  readonly seconds?: number
   readonly transactions: ReadonlyArray<Hex>
 }
 
@@ -35,15 +37,18 @@ export const recordBlocks = async (node: Anvil): Promise<Array<RecordedBlock>> =
   const numbers = Array.from({ length: await headOf(node) }, (_, index) => BigInt(index + 1))
   return Promise.all(
     numbers.map(async (blockNumber) => {
-      const { hash, transactions } = await node.client.getBlock({ blockNumber })
-      return { hash, transactions: (await Promise.all(transactions.map(raw))) as Array<Hex> }
+      const { hash, timestamp, transactions } = await node.client.getBlock({ blockNumber })
+      const parent = await node.client.getBlock({ blockNumber: blockNumber - 1n })
+      const seconds = Number(timestamp - parent.timestamp)
+      return { hash, seconds, transactions: (await Promise.all(transactions.map(raw))) as Array<Hex> }
     }),
   )
 }
 
 const replay = async ({ client }: Anvil, blocks: ReadonlyArray<RecordedBlock>) => {
   await client.setAutomine(false)
-  for (const { hash, transactions } of blocks) {
+  for (const { hash, seconds = BLOCK_SECONDS, transactions } of blocks) {
+    await client.setBlockTimestampInterval({ interval: seconds })
     for (const serializedTransaction of transactions) await client.sendRawTransaction({ serializedTransaction })
     await client.mine({ blocks: 1 })
     assert.equal((await client.getBlock()).hash, hash, "this version of anvil mines other blocks than the recorded")
@@ -55,8 +60,8 @@ const replay = async ({ client }: Anvil, blocks: ReadonlyArray<RecordedBlock>) =
 export const startChain = Effect.fnUntraced(function* (blocks: ReadonlyArray<RecordedBlock>) {
   const chain = yield* anvil(["--hardfork", "prague", "--timestamp", `${GENESIS_TIME}`])
   yield* Effect.promise(async () => {
-    await chain.client.setBlockTimestampInterval({ interval: BLOCK_SECONDS })
     await replay(chain, blocks)
+    await chain.client.setBlockTimestampInterval({ interval: BLOCK_SECONDS })
   })
 
   let pruned: number | null = null

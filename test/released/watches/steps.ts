@@ -1,123 +1,24 @@
-import pagerduty from "blockwatcher/plugins/pagerduty"
 import { Effect } from "effect"
-import type { Address, Hex } from "viem"
-import { respond, startReceiver } from "../../support/receiver.ts"
-import { callData, StandardContracts } from "../../support/standard-contracts.ts"
+import type { Address } from "viem"
+import { callData } from "../../support/standard-contracts.ts"
 import { PATIENCE_MS, waitFor } from "../../support/wait.ts"
 import { RECIPIENT, SENDER } from "../chain.ts"
 import type { Program } from "../program.ts"
-import { type RecordedBlock, recordBlocks, startChain } from "./chain.ts"
+import { recordBlocks } from "./chain.ts"
+import { questionsTo, type StoredMatch } from "./questions.ts"
 import { type Contracts, NETWORK, resourcesFor, SILENCE_STARTS } from "./resources.ts"
+import { startServices } from "./services.ts"
 
 const DAY_SECONDS = 86_400
 
-export interface StoredMatch {
-  readonly id: string
-  readonly monitor: string
-  readonly block: number
-  readonly severity: string
-  readonly alert: { readonly id: string; readonly status: string } | null
-  /** The state of its delivery to the pager, if it has one. */
-  readonly delivery: string | null
-}
-
-const startServices = Effect.fnUntraced(function* (blocks: ReadonlyArray<RecordedBlock>) {
-  const chain = yield* startChain(blocks)
-  const contracts = new StandardContracts(chain.anvil)
-  const pager = yield* startReceiver()
-  pager.always(respond(202, { body: `{ "status": "success" }` }))
-  return {
-    chain,
-    contracts,
-    /** Lets a Safe run a transaction, and returns its block. */
-    execute: (safe: Address, to: Address, data: Hex) =>
-      Effect.promise(async () => Number((await contracts.execute(safe, to, data)).blockNumber)),
-    /** What the pager was asked to do, and to which incident. */
-    paged: Effect.sync(() =>
-      pager.requests.map(({ body }): string => {
-        const { event_action, dedup_key } = JSON.parse(body.toString())
-        return `${event_action} ${dedup_key}`
-      }),
-    ),
-    // The plugin of this name is answered by a mock of the folder on-call.
-    plugins: [{ ...pagerduty, name: "guard" }],
-    secrets: { watched_node: chain.url, guard: pager.origin },
-  }
-})
-
-type Services = Effect.Success<ReturnType<typeof startServices>>
-
 const payout = (tokens: number) => callData("transfer(address,uint256)", RECIPIENT, BigInt(tokens * 1e6))
-
-/** What the steps ask of a program, and what they wait for. */
-const questionsTo = ({ ask }: Program, { chain }: Services) => {
-  const matches = Effect.map(
-    ask(`{ matches(network: "${NETWORK}", first: 200) { edges { node {
-      id monitor cursor { primary } message { severity } alert { id status } deliveries { state } } } } }`),
-    ({ matches }): Array<StoredMatch> =>
-      matches.edges.map(({ node: { id, monitor, cursor, message, alert, deliveries } }: any) => ({
-        id,
-        monitor,
-        block: Number(cursor.primary),
-        severity: message.severity,
-        alert,
-        delivery: deliveries[0]?.state ?? null,
-      })),
-  )
-  /** Mines a block, and waits until the network has read it. */
-  const nextBlock = Effect.fnUntraced(function* (seconds?: number) {
-    yield* chain.mineAfter(seconds)
-    const head = yield* chain.head
-    yield* waitFor(
-      `block ${head} is read`,
-      ask(`{ network(id: "${NETWORK}") { state error checkpoint { cursor { primary } } } }`),
-      ({ network }) => Number(network.checkpoint?.cursor.primary) >= head,
-    )
-  })
-  const monitors = ask(`{ monitors(network: "${NETWORK}") { id severity effectiveFrom { primary } } }`).pipe(
-    Effect.map(({ monitors }): Array<{ id: string; severity: string; effectiveFrom: unknown }> => monitors),
-  )
-  return {
-    matches,
-    nextBlock,
-    /** The severity of each monitor, by its id. */
-    levels: Effect.map(monitors, (all) => Object.fromEntries(all.map(({ id, severity }) => [id, severity]))),
-    /** Waits until each address was inspected after this date, and each monitor has had a sample since. */
-    untilInspected: Effect.fnUntraced(function* (date: string) {
-      yield* waitFor(
-        `all are inspected after ${date}`,
-        ask("{ watches { addresses { inspectedAt error } } }"),
-        (data) =>
-          data.watches.flatMap(({ addresses }: any) => addresses).every(({ inspectedAt }: any) => inspectedAt > date),
-      )
-      yield* waitFor("all monitors are in effect", Effect.andThen(nextBlock(), monitors), (all) =>
-        all.every(({ effectiveFrom }) => effectiveFrom !== null),
-      )
-      yield* nextBlock()
-    }),
-    untilGaps: (count: number) =>
-      waitFor(
-        `there are ${count} gaps`,
-        Effect.map(ask("{ faults { cause resource } }"), ({ faults }): Array<{ cause: string; resource: string }> =>
-          faults.filter(({ cause }: any) => cause === "network_gap"),
-        ),
-        ({ length }) => length === count,
-      ),
-    /** Waits for a match, and returns it. */
-    untilMatch: (what: string, isRight: (match: StoredMatch) => boolean) =>
-      Effect.map(
-        waitFor(what, matches, (all) => all.some(isRight)),
-        (all) => all.find(isRight)!,
-      ),
-  }
-}
 
 const isPagedLoss = (since: number) => (match: StoredMatch) =>
   match.block >= since && match.monitor.includes("funds-leaving") && match.delivery === "DELIVERED"
 
 /** Two Safes hold 1,000 tokens each. The token is no major one, and a stranger has sent it. */
 export const startBeforeUpgrade = Effect.gen(function* () {
-  const services = yield* startServices([])
+  const services = yield* startServices(NETWORK, "guard", [])
   const { chain, contracts, execute } = services
   const addresses = yield* Effect.promise(async (): Promise<Contracts> => {
     const token = await contracts.token()
@@ -171,12 +72,12 @@ export const read = Effect.fnUntraced(function* ({ ask }: Program) {
 
 /** The node still lacks the logs of the gap. */
 export const startAfterUpgrade = Effect.fnUntraced(function* ({ addresses, blocks, gap, loss }: Filled) {
-  const services = yield* startServices(blocks)
+  const services = yield* startServices(NETWORK, "guard", blocks)
   const { chain, execute, paged } = services
   const { token, treasury, reserve } = addresses
   chain.prune(gap)
 
-  /** Continues from the recorded database, and returns what each step showed. It skips days, so it comes last. */
+  /** Continues from the recorded database, and returns what each step showed. It skips days, so it comes after the steps that depend on the time. */
   const resume = Effect.fnUntraced(function* (program: Program, isRecording: boolean) {
     const { matches, levels, nextBlock, untilGaps, untilInspected, untilMatch } = questionsTo(program, services)
     yield* nextBlock()
@@ -204,10 +105,7 @@ export const startAfterUpgrade = Effect.fnUntraced(function* ({ addresses, block
     const newOwners = { reserve: yield* takeOver(reserve), treasury: yield* takeOver(treasury) }
 
     for (const seconds of [DAY_SECONDS, DAY_SECONDS]) yield* nextBlock(seconds)
-    yield* untilMatch(
-      "the loss resolves",
-      ({ monitor, alert }) => monitor === loss.monitor && alert?.status === "RESOLVED",
-    )
+    yield* untilMatch("the loss resolves", ({ alert }) => alert?.id === loss.alert!.id && alert.status === "RESOLVED")
     yield* program.ask(`mutation { acknowledge(match: "${loss.id}") }`)
     const ended = yield* waitFor("the pager closes an incident", paged, (all) =>
       all.some((request) => request.startsWith("resolve")),
