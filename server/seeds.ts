@@ -93,7 +93,7 @@ const applyAll = Effect.fnUntraced(function* (content: Effect.Success<ReturnType
   yield* Effect.flatMap(filesOf(content), (files) => apply(files, { ignored })).pipe(
     Effect.tapErrorTag("SeedsRefused", ({ problems }) => report(problems)),
   )
-  // The releases up to commit c8cbbf5 started with such a directory, so it is only reported.
+  // The releases up to c8cbbf5 started with such a directory, so it is only reported.
   for (const { message } of content.overlooked) yield* Effect.logWarning(message)
   yield* report(content.overlooked)
   yield* Effect.logInfo(`applied ${content.files.length} seed files of ${origin}`)

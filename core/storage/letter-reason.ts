@@ -65,7 +65,7 @@ export const isUnjudged = ({ attempts, reason }: { readonly attempts: number; re
   attempts === 0 && (isUnjudgedReason(reason) || codeOfReason(reason) === "permanent")
 
 /**
- * The cause of a dead letter. Releases before migration 0008 stored none, and decided by the reason. These are their
+ * The cause of a dead letter. Releases up to b9a265bb stored none, and decided by the reason. These are their
  * texts, so they stay whatever today's reasons say.
  */
 export const causeOfLetter = (stored: DeadCause | null, reason: string): DeadCause => {

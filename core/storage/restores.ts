@@ -1,5 +1,5 @@
 /*
- * What restores did to a network's feed. Each is the value of a source record that every release since b9a265b hides
+ * What restores did to a network's feed. Each is the value of a source record that every release since b9a265bb hides
  * from sources.
  */
 import { type Cursor, minCursor } from "../model/cursor.ts"

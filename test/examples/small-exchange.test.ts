@@ -21,11 +21,11 @@ const topics = [toEventSelector("Transfer(address,address,uint256)"), pad(ACCOUN
 /** More than a 64-bit column holds. */
 const UNIT = 10n ** 30n + 1n
 
-/** c8cbbf5 has the same programs as b9a265b, and db2deb18 and 2a89d0ca the same as c7e196f. */
+/** c8cbbf5 has the same programs as b9a265bb, and 0.5.0 and 0.6.0 the same as 0.4.0. */
 const FOLDERS = {
   today: join(import.meta.dirname, "../../examples"),
-  b9a265b: recorded("b9a265b", "examples"),
-  c7e196f: recorded("c7e196f", "examples"),
+  b9a265bb: recorded("b9a265bb", "examples"),
+  "0.4.0": recorded("0.4.0", "examples"),
 }
 
 const programs = {
@@ -63,7 +63,7 @@ describe.each(["small-exchange", "small-exchange-async"] as const)("examples/%s.
     assert.strictEqual(/effect/i.test(source), name === "small-exchange")
   })
 
-  it.live.each(["today", "b9a265b", "c7e196f"] as const)(
+  it.live.each(["today", "b9a265bb", "0.4.0"] as const)(
     "credits deposits, reverts an orphaned one, pays withdrawals once and refunds a refused one (%s)",
     (version) =>
       Effect.gen(function* () {

@@ -7,7 +7,7 @@ import { Effect } from "effect"
 import { API } from "typescript/unstable/async"
 import { type Address, pad, toEventSelector, toHex } from "viem"
 import { assert, beforeAll, describe, vi } from "vitest"
-import { RELEASES } from "../released/releases.ts"
+import { COMMITS, RELEASES } from "../released/releases.ts"
 import { Anvil } from "../support/anvil.ts"
 import { codeBlocks } from "../support/code-blocks.ts"
 import { assertServesConsole } from "../support/console-files.ts"
@@ -177,7 +177,7 @@ describe("the package's declarations", () => {
   it("compile the examples of every release, and have every name that it exported", async () => {
     for (const release of RELEASES)
       for (const folder of ["examples", "exports"])
-        tarball.copy(`test/released/recorded/${release}/${folder}`, `released/${release}/${folder}`)
+        tarball.copy(`test/released/recorded/${COMMITS[release]}/${folder}`, `released/${release}/${folder}`)
     tarball.write("released.json", tsconfigOf(["released"]))
     assert.strictEqual(await tarball.run([TSC, "-p", "released.json"]), "")
   })

@@ -95,14 +95,14 @@ export const afterUpgrade = Effect.fnUntraced(function* (
   before: BeforeUpgrade,
   releasedRules?: RulesDeliveries,
 ) {
-  const services = isSince(release, "b9a265b") ? yield* servicesAfterUpgrade : undefined
+  const services = isSince(release, "b9a265bb") ? yield* servicesAfterUpgrade : undefined
   const onCall = yield* startOnCall(release, "servicesAfterUpgrade")
   const triage = yield* startTriage(release, "servicesAfterUpgrade")
   const watchSteps = yield* loadWatches(release)
   const watches = watchSteps && (yield* watchSteps.startAfterUpgrade(before.watches!))
   const governedSteps = yield* loadGoverned(release)
   const governed = governedSteps && (yield* governedSteps.startAfterUpgrade(before.governed!))
-  const confirmations = isSince(release, "2a89d0ca") ? yield* startConfirmations : undefined
+  const confirmations = isSince(release, "0.6.0") ? yield* startConfirmations : undefined
   const start = yield* Deferred.make<void>()
   const program = yield* startProgram({
     release,

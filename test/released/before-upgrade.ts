@@ -18,14 +18,14 @@ const merged = (sets: ReadonlyArray<Record<string, ReadonlyArray<object>>>) =>
 
 /** Fills an empty database, and returns what receivers and clients hold afterwards. Only the release runs this. */
 export const beforeUpgrade = Effect.fnUntraced(function* (release: Release, storage: Database) {
-  const services = isSince(release, "b9a265b") ? yield* servicesBeforeUpgrade : undefined
+  const services = isSince(release, "b9a265bb") ? yield* servicesBeforeUpgrade : undefined
   const onCall = yield* startOnCall(release, "servicesBeforeUpgrade")
   const triage = yield* startTriage(release, "servicesBeforeUpgrade")
   const watchSteps = yield* loadWatches(release)
   const watches = watchSteps && (yield* watchSteps.startBeforeUpgrade)
   const governedSteps = yield* loadGoverned(release)
   const governed = governedSteps && (yield* governedSteps.startBeforeUpgrade)
-  const confirmations = isSince(release, "2a89d0ca") ? yield* startConfirmations : undefined
+  const confirmations = isSince(release, "0.6.0") ? yield* startConfirmations : undefined
   const program = yield* startProgram({
     release,
     storage,

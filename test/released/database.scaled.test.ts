@@ -63,7 +63,7 @@ const withReceived = (delivery: string): string => delivery.replace(/"value":("\
 const cases = RELEASES.flatMap((release) => [
   ["sqlite database", release] as const,
   ["postgres database", release] as const,
-  ...(isSince(release, "b9a265b") ? [["sqlite backup", release] as const] : []),
+  ...(isSince(release, "b9a265bb") ? [["sqlite backup", release] as const] : []),
 ])
 
 /**
@@ -71,7 +71,7 @@ const cases = RELEASES.flatMap((release) => [
  * and `guarantees` open the other SQLite files.
  */
 const isFirst = ([name, release]: (typeof cases)[number]) =>
-  name === "postgres database" || (name === "sqlite database" && release === "db2deb18")
+  name === "postgres database" || (name === "sqlite database" && release === "0.5.0")
 const further = cases.filter((one) => !isFirst(one))
 
 const describeEachCase = (declare: (name: keyof typeof OPEN, release: Release) => void) => {
@@ -143,7 +143,7 @@ describeEachCase((name, release) => {
     assert.deepStrictEqual(missing(released.metrics.filter(isLasting), today.metrics), [])
   })
 
-  if (!isSince(release, "b9a265b")) return
+  if (!isSince(release, "b9a265bb")) return
 
   it("shows the same lists, gates, sums and alerts", () => {
     assert.deepStrictEqual(today.storedRules, released.storedRules)
@@ -198,7 +198,7 @@ describeEachCase((name, release) => {
     )
   })
 
-  if (!isSince(release, "c7e196f")) return
+  if (!isSince(release, "0.4.0")) return
 
   it("shows the same acknowledgements and values", () => {
     assert.deepStrictEqual(today.storedTriage, released.storedTriage)
@@ -225,7 +225,7 @@ describeEachCase((name, release) => {
     )
   })
 
-  if (!isSince(release, "db2deb18")) return
+  if (!isSince(release, "0.5.0")) return
 
   // A later release may derive more monitors for a stored watch, so these checks let additions pass.
   const { loss, gap, levels, matches, paged } = before.watches!
@@ -272,7 +272,7 @@ describeEachCase((name, release) => {
     assert.deepStrictEqual(today.watches!.newOwners, { reserve: "SILENCED", treasury: "DELIVERED" })
   })
 
-  if (!isSince(release, "2a89d0ca")) return
+  if (!isSince(release, "0.6.0")) return
 
   it("sends a sink each waiting match once, after its three confirmations, and nothing about an orphaned one", () => {
     const steps = [before.confirmations!, ...today.confirmations!]

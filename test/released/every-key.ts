@@ -113,7 +113,7 @@ const fields = Object.fromEntries(
   ["int", "double", "bool", "string", "bytes", "address", "list"].map((type) => [`a_${type}`, type]),
 )
 
-/** Seed files with the keys and formats that b9a265b added. */
+/** Seed files with the keys and formats that b9a265bb added. */
 const laterSeeds = (url: string) => ({
   "lists/addresses.json": { id: "addresses", values: [SENDER] },
   "lists/lines.txt": `# a comment\n${SENDER}\n\n`,
@@ -158,9 +158,9 @@ export const seedsWithEveryKey = (release: Release, url: string): Record<string,
       all.map((definition, i) => [`${kind}/${i}.json`, { id: `${kind}-${i}`, ...definition }]),
     ),
   ),
-  ...(isSince(release, "b9a265b") && laterSeeds(url)),
+  ...(isSince(release, "b9a265bb") && laterSeeds(url)),
   ...(isSince(release, "c8cbbf5") && onCallSeeds(url)),
-  ...(isSince(release, "c7e196f") && triageSeeds(url)),
-  ...(isSince(release, "db2deb18") && watchSeeds),
-  ...(isSince(release, "2a89d0ca") && { ...confirmationSeeds, ...governedSeeds(url) }),
+  ...(isSince(release, "0.4.0") && triageSeeds(url)),
+  ...(isSince(release, "0.5.0") && watchSeeds),
+  ...(isSince(release, "0.6.0") && { ...confirmationSeeds, ...governedSeeds(url) }),
 })

@@ -8,10 +8,10 @@ import { temporaryFolder } from "../support/process.ts"
 import { resourcesOf, startRuntime } from "../support/runtime.ts"
 import { recorded } from "./releases.ts"
 
-it.live("shows the holdings, control and blind spots of db2deb18's watches before any network starts", () =>
+it.live("shows the holdings, control and blind spots of 0.5.0's watches before any network starts", () =>
   Effect.gen(function* () {
     const path = join(yield* temporaryFolder, "released.db")
-    writeFileSync(path, gunzipSync(readFileSync(recorded("db2deb18", "sqlite.db.gz"))))
+    writeFileSync(path, gunzipSync(readFileSync(recorded("0.5.0", "sqlite.db.gz"))))
     const resources = resourcesOf(yield* startRuntime({ path, plugins: [evmRpc], startAfter: Effect.never }))
 
     const largest = yield* resources.largestHoldings(10)

@@ -12,16 +12,16 @@ export const startOnCall = Effect.fnUntraced(function* (release: Release, when: 
 })
 
 export const startTriage = Effect.fnUntraced(function* (release: Release, when: When) {
-  if (!isSince(release, "c7e196f")) return undefined
+  if (!isSince(release, "0.4.0")) return undefined
   const steps = yield* Effect.promise(() => import("./triage/steps.ts"))
   return { ...steps, services: yield* steps[when] }
 })
 
 export const loadWatches = (release: Release) =>
-  isSince(release, "db2deb18") ? Effect.promise(() => import("./watches/steps.ts")) : Effect.undefined
+  isSince(release, "0.5.0") ? Effect.promise(() => import("./watches/steps.ts")) : Effect.undefined
 
 export const loadGoverned = (release: Release) =>
-  isSince(release, "2a89d0ca") ? Effect.promise(() => import("./governed/steps.ts")) : Effect.undefined
+  isSince(release, "0.6.0") ? Effect.promise(() => import("./governed/steps.ts")) : Effect.undefined
 
 interface Needs {
   readonly secrets: Options["secrets"]

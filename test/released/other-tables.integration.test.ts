@@ -11,10 +11,10 @@ const RENEW_LEASES = `UPDATE pipelines SET lease_owner = 'old-host boot namespac
   lease_until = extract(epoch FROM clock_timestamp()) * 1000 + 600000`
 
 it("only 0.6.0 has today's tables", () => {
-  assert.deepStrictEqual(RELEASES.filter(hasTodaysTables), ["2a89d0ca"])
+  assert.deepStrictEqual(RELEASES.filter(hasTodaysTables), ["0.6.0"])
 })
 
-it.live.each(RELEASES.filter((release) => isSince(release, "b9a265b") && !hasTodaysTables(release)))(
+it.live.each(RELEASES.filter((release) => isSince(release, "b9a265bb") && !hasTodaysTables(release)))(
   "a server does not start while one of %s renews its leases",
   (release) =>
     Effect.gen(function* () {

@@ -36,7 +36,7 @@ export const startChains = Effect.fnUntraced(function* (release: Release) {
   const node = yield* anvil()
   const contracts = yield* Effect.promise(() => deployAll(new StandardContracts(node)))
   const pool = yield* Effect.promise(() => new StandardContracts(node).deploy(compiled.Settings))
-  const laterKeys = isSince(release, "2a89d0ca") && { safe_service: { url: (yield* startSafeService()).url } }
+  const laterKeys = isSince(release, "0.6.0") && { safe_service: { url: (yield* startSafeService()).url } }
   const bitcoin = yield* startBitcoinNode(extended())
   // The wallet has no older coins.
   bitcoin.state.fault = (method, _, honest) => {
@@ -96,7 +96,7 @@ export const generateAll = Effect.fnUntraced(function* (release: Release) {
     ["solana", SOLANA_ADDRESS, "deposits", { amount: "5", token: mint }],
     ["solana", mint, "deposits", { list: "solana" }],
   ]
-  if (isSince(release, "2a89d0ca"))
+  if (isSince(release, "0.6.0"))
     cases.push(["evm", pool, "setting-changed", {}], ["evm", pool, "setting-changed", { page: "FeeSet,oracle" }])
   const subjects = { evm: [ACCOUNT, ...contracts], bitcoin: [BITCOIN_ADDRESS], solana: [SOLANA_ADDRESS, mint] }
   for (const [network, addresses] of Object.entries(subjects))

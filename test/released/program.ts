@@ -89,7 +89,7 @@ export interface Options extends Pick<RuntimeOptions<unknown>, "storage" | "plug
 export const startProgram = Effect.fnUntraced(function* (given: Options) {
   const { release, chain, date, actionsFail, secrets, plugins = [], actions, ...options } = given
   const example: ActionsExample = yield* Effect.promise(() => import(recorded(release, "examples/actions.ts")))
-  const laterPlugins = isSince(release, "b9a265b")
+  const laterPlugins = isSince(release, "b9a265bb")
     ? [(yield* Effect.promise(() => import("blockwatcher/plugins/http-json"))).default]
     : []
   const node = yield* startNode(chain)
@@ -134,9 +134,9 @@ export const startProgram = Effect.fnUntraced(function* (given: Options) {
       Effect.map((rows) => rows.map(({ amount }) => Number(amount)).toSorted((a, b) => a - b)),
     ),
     untilCheckpoint,
-    /** Waits until a network has come to a block, with this many events that wait for reads. Since db2deb18, its checkpoint stays before them. */
+    /** Waits until a network has come to a block, with this many events that wait for reads. Since 0.5.0, its checkpoint stays before them. */
     untilDeferred: (id: string, block: number, count: number) =>
-      isSince(release, "db2deb18")
+      isSince(release, "0.5.0")
         ? until(`{ network(id: "${id}") { inFlightEvents } }`, ({ network }) => network.inFlightEvents === count)
         : untilCheckpoint(id, block),
     untilActionsDone: (waiting: number) =>

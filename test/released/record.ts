@@ -7,13 +7,13 @@ import { gzipSync } from "node:zlib"
 import type { Effect as Effects } from "effect"
 import { API } from "typescript/unstable/sync"
 import type { Database } from "./program.ts"
-import { isSince, recorded, RELEASES } from "./releases.ts"
+import { COMMITS, isSince, recorded, RELEASES } from "./releases.ts"
 
 const [path] = process.argv.slice(2)
 if (path === undefined) throw new Error("expected the path of a checkout of the release; see README.md")
 const checkout = resolve(path)
 const commit = execFileSync("git", ["-C", checkout, "rev-parse", "HEAD"], { encoding: "utf8" })
-const release = RELEASES.find((one) => commit.startsWith(one))
+const release = RELEASES.find((name) => commit.startsWith(COMMITS[name]))
 if (release === undefined) throw new Error(`${checkout} is at ${commit.trim()}; add that commit to releases.ts first`)
 const folder = recorded(release)
 const write = (name: string, content: string | Buffer) => writeFileSync(join(folder, name), content)
@@ -22,7 +22,7 @@ const COPIED = {
   "schema.graphql": "schema.graphql",
   examples: "examples",
   seeds: "seeds",
-  "seeds-simulated": isSince(release, "b9a265b") ? "server/devnet/simulated/seeds" : "seeds-simulated",
+  "seeds-simulated": isSince(release, "b9a265bb") ? "server/devnet/simulated/seeds" : "seeds-simulated",
 }
 
 rmSync(folder, { recursive: true, force: true })
@@ -81,7 +81,7 @@ const recordDatabase = Effect.fnUntraced(function* (name: string, storage: Datab
 
 const saveSqlite = Effect.fnUntraced(function* (file: string) {
   write("sqlite.db.gz", gzipSync(readFileSync(file)))
-  if (!isSince(release, "b9a265b")) return
+  if (!isSince(release, "b9a265bb")) return
   yield* runCommand(checkout, ["backup", `${file}.backup`], { BLOCKWATCHER_DATABASE_URL: `sqlite:${file}` }, 0)
   write("sqlite.backup.gz", gzipSync(readFileSync(`${file}.backup`)))
 }, Effect.scoped)
@@ -111,6 +111,6 @@ await Effect.gen(function* () {
   }
 }).pipe(Effect.scoped, Effect.runPromise)
 recordExports()
-if (isSince(release, "db2deb18")) write("cluster-messages.txt", `${(await clusterMessages(checkout)).join("\n")}\n`)
+if (isSince(release, "0.5.0")) write("cluster-messages.txt", `${(await clusterMessages(checkout)).join("\n")}\n`)
 write("commit", commit)
 execFileSync("npx", ["oxfmt", folder])

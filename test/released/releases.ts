@@ -1,13 +1,27 @@
 import { join } from "node:path"
 
-/** The released commits, oldest first. */
-export const RELEASES = ["7fd116e", "b9a265b", "c8cbbf5", "c7e196f", "db2deb18", "2a89d0ca"] as const
+/**
+ * The commit of each release by its name, oldest first. The name is the version, except for the three releases that
+ * share the version 0.1.0. A commit is abbreviated as in the name of its folder in `recorded/`, whose file `commit`
+ * has the full hash for git.
+ */
+export const COMMITS = {
+  "7fd116e": "7fd116e",
+  b9a265bb: "b9a265b",
+  c8cbbf5: "c8cbbf5",
+  "0.4.0": "c7e196f",
+  "0.5.0": "db2deb18",
+  "0.6.0": "2a89d0ca",
+} as const
 
-export type Release = (typeof RELEASES)[number]
+export type Release = keyof typeof COMMITS
+
+export const RELEASES = Object.keys(COMMITS) as ReadonlyArray<Release>
 
 /** Whether a release has what `first` introduced. */
 export const isSince = (release: Release, first: Release): boolean =>
   RELEASES.indexOf(release) >= RELEASES.indexOf(first)
 
 /** The path of a file or folder in the recording of a release. */
-export const recorded = (release: Release, path = ""): string => join(import.meta.dirname, "recorded", release, path)
+export const recorded = (release: Release, path = ""): string =>
+  join(import.meta.dirname, "recorded", COMMITS[release], path)

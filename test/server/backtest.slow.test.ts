@@ -112,7 +112,7 @@ describe("blockwatcher backtest", () => {
     }),
   )
 
-  it.live("asks only for what a server of the previous release has", () =>
+  it.live("asks only for what a server of c8cbbf5 has", () =>
     Effect.gen(function* () {
       const server = yield* startReceiver()
       yield* run(yield* temporaryFolder, "m", "--last", "1", "--url", server.origin)

@@ -41,7 +41,7 @@ const state: StateOf = ({ kind, data }, { number }) => {
 
 /** The monitors of every preset that needs no value, for a token, a vault and a Safe. */
 const generateMonitors = Effect.gen(function* () {
-  const { resources, contracts } = yield* startChains("db2deb18")
+  const { resources, contracts } = yield* startChains("0.5.0")
   const [token, , vault, safe] = contracts
   const generated = yield* Effect.forEach([token!, vault!, safe!], (address) =>
     Effect.flatMap(resources.inspectAddress("evm", address), (found) =>

@@ -1,6 +1,6 @@
 /*
  * Converts between the outcome of a call and its record. A failure is stored as `KIND JSON`. That is not valid JSON, so
- * a process of commit 7fd116e cannot mistake it for a result.
+ * a process of release 7fd116e cannot mistake it for a result.
  */
 import { Cause, Effect, Result, Schema } from "effect"
 import { problemsText } from "../../model/problem.ts"

@@ -42,7 +42,7 @@ export const nextStep = (
     if (!isSameCall(known, request)) return isBinding ? diverged(difference(known, request)) : "send"
     return isBinding || known.state !== "key_spent" ? "replay" : "send"
   }
-  // Commit 7fd116e did not record failures, so its records have gaps.
+  // Release 7fd116e did not record failures, so its records have gaps.
   const fallback = later.find((call) => !isSafe(call))
   if (fallback === undefined || operation.repeat === "safe") return "send"
   return diverged(

@@ -10,7 +10,7 @@ export interface Subscriber {
 /** The type of a subscriber that gets only the retractions among the events of a type. */
 export const retractionsOf = (type: string): string => `retracted ${type}`
 
-/** Every monitor that an action has subscribed to. The first release announced none, so there its deliveries tell. */
+/** Every monitor that an action has subscribed to. Release 7fd116e announced none, so there its deliveries tell. */
 export const readPastSubscribers = async (
   session: Session,
 ): Promise<ReadonlyArray<{ readonly action: string; readonly monitor: string }>> => {

@@ -53,7 +53,7 @@ export const isLinesSeed = ({ kind, path }: Omit<SeedFile, "text">): boolean =>
 
 /**
  * The keys by which a file is recognised as a seed in the folders that were added later: those of routes and silences
- * after commit b9a265b, and that of watches after 0.4.0.
+ * after b9a265bb, and that of watches after 0.4.0.
  */
 const RULE_KEYS = ["id", "match", "sinks", "until"]
 const OWN_KEYS: Readonly<Partial<Record<ResourceKind, ReadonlyArray<string>>>> = {

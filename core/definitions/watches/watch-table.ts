@@ -36,7 +36,7 @@ export class WatchTable {
   /** The addresses of all watches, by their `addressKey`. */
   readonly addresses: ReadonlyMap<string, WatchEntry> = this.#addresses
   /**
-   * The derivations, by the `addressKey` of their address. An address that the release db2deb18 stored has none until
+   * The derivations, by the `addressKey` of their address. An address that release 0.5.0 stored has none until
    * it is inspected.
    */
   readonly derivations: ReadonlyMap<string, Derivation> = this.#derivations

@@ -56,7 +56,7 @@ export const outcomeOf = (seq: number, attempts: number, end: Death | Delivered 
 }
 
 /**
- * The dead-letter reason for an error, prefixed with its class. After a downgrade, the releases up to commit b9a265b
+ * The dead-letter reason for an error, prefixed with its class. After a downgrade, the releases up to b9a265bb
  * decide by that prefix, because they store no cause.
  */
 export const reasonOf = (error: DeliveryError): string => {

@@ -27,7 +27,7 @@ const OF_EARLIER_RELEASE =
 
 const earlierProfiles = new WeakMap<Derivation, Profile | null>()
 
-/** The profile of an address that the release db2deb18 inspected last. Null if that inspection cannot be read. */
+/** The profile of an address that release 0.5.0 inspected last. Null if that inspection cannot be read. */
 const earlierProfileOf = (derivation: Derivation): Profile | null => {
   if (!earlierProfiles.has(derivation)) {
     // The fingerprint does not matter here, because it is only about the facts that presets read.

@@ -35,7 +35,7 @@ export type Marks = {
    * The time of the last sample that was read. Unlike its primary, a time does not come again after a reorganisation.
    */
   readonly fellAt: number
-  /** The primary up to which the source was asked for arrivals. The release db2deb18 did not store it. */
+  /** The primary up to which the source was asked for arrivals. Release 0.5.0 did not store it. */
   readonly arrivalsTo?: number
   /** The revision of the `abi` that the watch gave for the address, if it gave one. */
   readonly abi?: string
@@ -86,7 +86,7 @@ export type State = {
   readonly leftOut: Readonly<Record<string, LeftOut>>
   /** The stored inspections, as `packInspections` writes them. */
   readonly findings: string | null
-  /** Null until the address is inspected, and while its last inspection is one of the release db2deb18. */
+  /** Null until the address is inspected, and while its last inspection is one of release 0.5.0. */
   readonly profile: Profile | null
   /** The `memory` of the last inspection, which the next one is given. */
   readonly memory: Json

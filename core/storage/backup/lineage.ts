@@ -18,7 +18,7 @@ export const reachedSql = sql`SELECT
   }}) reached`
 
 /**
- * The condition that both databases are the same one. Commit 7fd116e stored no id, so a delivery that was created in
+ * The condition that both databases are the same one. Release 7fd116e stored no id, so a delivery that was created in
  * the same millisecond identifies its databases.
  */
 const IS_SAME_DATABASE = `coalesce(${counter("main", DATABASE_ID)} = ${counter("replaced", DATABASE_ID)},

@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import { attempt } from "./error.ts"
 import { column, columnsOf, useFile } from "./sqlite-file.ts"
 
-/** The columns that hold the server's time of a write. Backups up to commit b9a265b have no audit log. */
+/** The columns that hold the server's time of a write. Backups up to b9a265bb have no audit log. */
 const WRITTEN_AT = [
   ["pipelines", "checkpoint_at"],
   ["blockwatcher_audit", "created_at"],

@@ -85,7 +85,7 @@ const inNetwork = ({ module, config }: NetworkDefinition): ReadonlyArray<string>
   return unknownKeys("config", config, CONFIG_KEYS[module])
 }
 
-/** The keys of each kind of selector that the release with migration 0018-resource-changes added to `SELECTOR_KEYS`. */
+/** The keys of each kind of selector that release c8cbbf5 added to `SELECTOR_KEYS`. */
 const SELECTOR_KEYS_0018: typeof SELECTOR_KEYS = {
   event: ["logs"],
   call: ["logs"],
@@ -133,7 +133,7 @@ const inNetworkAt0018: typeof inNetwork = (network) =>
     ? ["the chain bitcoin-signet"]
     : inNetworkAt0023(network)
 
-/** By sink module, the key of its config that the releases before migration 0023-acknowledged do not know. */
+/** By sink module, the key of its config that the releases before 0.4.0 do not know. */
 const LATER_SINK_KEYS: Readonly<Record<string, string>> = {
   slack: "mention",
   discord: "mention",
@@ -145,7 +145,7 @@ const LATER_SINK_KEYS: Readonly<Record<string, string>> = {
 const inSink = ({ module, config }: SinkDefinition): ReadonlyArray<string> =>
   entriesOf(config).flatMap(([key]) => (key === LATER_SINK_KEYS[module] ? [`config.${key}`] : []))
 
-/** The keys of a monitor's gate that no release up to migration 0023-acknowledged knows. */
+/** The keys of a monitor's gate that no release up to 0.4.0 knows. */
 const inGate = ({ gate }: MonitorDefinition): ReadonlyArray<string> =>
   Object.entries({ criticalWhen: "gate.critical_when", incident: "gate.incident" }).flatMap(([key, path]) =>
     gate != null && key in gate ? [path] : [],

@@ -20,7 +20,7 @@ export class Routes extends Migration {
   }
 
   /**
-   * Gives each monitor the sinks that it reaches now, and drops routes and silences. The releases up to commit b9a265b
+   * Gives each monitor the sinks that it reaches now, and drops routes and silences. The releases up to b9a265bb
    * require `sinks` and know no routes.
    */
   override async down(): Promise<void> {

@@ -15,7 +15,7 @@ export class Silenced extends Migration {
   }
 
   override down(): void {
-    // Commit b9a265b would retract a silenced delivery, and never prune it.
+    // Release b9a265bb would retract a silenced delivery, and never prune it.
     this.addSql(`update deliveries set state = 'cancelled' where state = 'silenced'`)
     for (const statement of undo(statements(dialectOf(this.driver)))) this.addSql(statement)
   }

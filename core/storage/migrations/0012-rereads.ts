@@ -34,7 +34,7 @@ export const statements: Statements = ({ text }) => [
 ]
 
 /**
- * Records what the releases up to commit b9a265b may have pruned: the deliveries of old matches, and anything of a
+ * Records what the releases up to b9a265bb may have pruned: the deliveries of old matches, and anything of a
  * monitor whose feed was trimmed.
  */
 const PRUNED_BEFORE = [

@@ -41,7 +41,7 @@ export class Reminders extends Migration {
   }
 
   /**
-   * Also writes each gate in its normal form, because commit b9a265b does not start with a gate that it cannot read.
+   * Also writes each gate in its normal form, because release b9a265bb does not start with a gate that it cannot read.
    * The match revisions stay, and so do alerts and hits.
    */
   override async down(): Promise<void> {

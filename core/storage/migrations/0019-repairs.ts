@@ -19,7 +19,7 @@ export const statements: Statements = ({ text }) => [
   `alter table rereads add column withheld ${text}`,
 ]
 
-/** Selects the networks that have not reached an addition after the head. Commit c8cbbf5 would let it count at once. */
+/** Selects the networks that have not reached an addition after the head. Release c8cbbf5 would let it count at once. */
 const BEFORE_BOUNDARY = `select m.network, max(m.adds_from) - 1 as head from list_marks m
   join list_entries e on e.seq = m.seq left join pipelines p on p.network = m.network
   where e.kind = 'add' and m.adds_from > m.removes_from and (
@@ -46,7 +46,7 @@ export class Repairs extends Migration {
     for (const statement of statements(dialectOf(this.driver))) this.addSql(statement)
   }
 
-  /** Writes a record for each deferral of a page, because commit c8cbbf5 knows no pages. */
+  /** Writes a record for each deferral of a page, because release c8cbbf5 knows no pages. */
   async #unpackDeferrals(): Promise<void> {
     for (const { network, value, minted_primary, minted_secondary } of await this.execute(PAGES)) {
       const key = `deferred ${JSON.parse(value)[1]}`
@@ -54,7 +54,7 @@ export class Repairs extends Migration {
         network,
         key,
       ])
-      // Its record stays, so that commit c8cbbf5 reports a skipped block.
+      // Its record stays, so that release c8cbbf5 reports a skipped block.
       if (page === undefined) continue
       // A page keeps what a rollback has orphaned until the source runs again.
       const minted = { primary: Number(minted_primary), secondary: Number(minted_secondary) }
@@ -89,7 +89,7 @@ export class Repairs extends Migration {
     await this.#unpackDeferrals()
     const dialect = dialectOf(this.driver)
     const [least, greatest] = dialect.database === "sqlite" ? ["min", "max"] : ["least", "greatest"]
-    // Commit c8cbbf5 refuses a backfill in these ranges, but only before the backfill has begun.
+    // Release c8cbbf5 refuses a backfill in these ranges, but only before the backfill has begun.
     this.addSql(`insert into pruned_ranges as r (network, monitor, period, from_primary, to_primary)
       select network, monitor, period, from_primary, to_primary from pruned_matches where from_primary <= to_primary
       on conflict (network, monitor, period) do update set from_primary = ${least}(r.from_primary, excluded.from_primary),

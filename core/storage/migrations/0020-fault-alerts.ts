@@ -27,7 +27,7 @@ export class FaultAlerts extends Migration {
     for (const statement of statements(dialectOf(this.driver))) this.addSql(statement)
   }
 
-  /** Also removes the keys for faults from definitions, because commit c8cbbf5 refuses an unknown key. */
+  /** Also removes the keys for faults from definitions, because release c8cbbf5 refuses an unknown key. */
   override async down(): Promise<void> {
     await rewriteDefinitions((sql, values) => this.execute(sql, values), {
       routes: withoutFaults,

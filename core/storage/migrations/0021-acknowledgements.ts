@@ -23,7 +23,7 @@ export class Acknowledgements extends Migration {
   }
 
   /**
-   * Also deletes each silence with `keys`. Commit c8cbbf5 refuses that key, and without it the silence would hold for
+   * Also deletes each silence with `keys`. Release c8cbbf5 refuses that key, and without it the silence would hold for
    * whole monitors.
    */
   override async down(): Promise<void> {

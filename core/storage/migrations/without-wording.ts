@@ -9,7 +9,7 @@ const without = (definition: Definition, keys: object): Definition =>
   Object.fromEntries(Object.entries(definition).filter(([key]) => !Object.hasOwn(keys, key)))
 
 /**
- * Removes `format` from a `log` sink. The releases up to commit b9a265b would fail on it, and hold up the sink's
+ * Removes `format` from a `log` sink. The releases up to b9a265bb would fail on it, and hold up the sink's
  * networks.
  */
 const withoutFormat = (sink: Definition): Definition => {
@@ -38,5 +38,5 @@ export const rewriteDefinitions = async (execute: Execute, byTable: typeof EARLI
   }
 }
 
-/** Removes the keys for messages, because the releases up to commit b9a265b refuse a definition with an unknown key. */
+/** Removes the keys for messages, because the releases up to b9a265bb refuse a definition with an unknown key. */
 export const removeWording = (execute: Execute): Promise<void> => rewriteDefinitions(execute, EARLIER)

@@ -21,7 +21,7 @@ const TO_ADVICE = "correct or remove that address in to"
 
 const giveUp = ({ reason }: Refusal) => Effect.logError(`${reason}; ${TO_ADVICE}`)
 
-/** A sent mail, as its receipt holds it. Only the release c8cbbf5 uses `subject`, and needs it after a downgrade. */
+/** A sent mail, as its receipt holds it. Only release c8cbbf5 uses `subject`, and needs it after a downgrade. */
 const Thread = Schema.Struct({ id: Schema.String, subject: Schema.String })
 type Thread = typeof Thread.Type
 

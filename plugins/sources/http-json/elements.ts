@@ -44,7 +44,7 @@ export interface Element {
   readonly json: unknown
   /** The number of the element's page, counted from 1. */
   readonly page: number
-  /** The id under which the release b9a265b remembered the element, if that rounded a number in its id. */
+  /** The id under which release b9a265bb remembered the element, if that rounded a number in its id. */
   roundedId?: string | undefined
 }
 

@@ -93,7 +93,7 @@ export const makeEventReader = ({ id: monitor, selector }: Interest<Selector>, m
   const element = ({ id, json, roundedId }: Element, cursor: Cursor): SourceEvent | null => {
     const key = keyOf(id)
     const values = read(json)
-    // A mark begins with the rounded one, which the release b9a265b looks for after a downgrade.
+    // A mark begins with the rounded one, which release b9a265bb looks for after a downgrade.
     const marks = values.map(({ tag, text, roundedText }) => {
       const mark = `${tag}:${digest(roundedText, 16)}`
       return { rounded: mark, exact: `${mark}${text === roundedText ? "" : digest(text, 16)},` }

@@ -53,7 +53,7 @@ export const formatJson = (value: unknown): string => {
   return `{${members.toSorted().join()}}`
 }
 
-/** A value as the release b9a265b read and remembered it: its numbers are doubles, except integers beyond 2^53. */
+/** A value as release b9a265bb read and remembered it: its numbers are doubles, except integers beyond 2^53. */
 export const rounded = (value: unknown): unknown => {
   if (value instanceof Digits) {
     const double = Number(value.text)

@@ -22,7 +22,7 @@ import { statements as unconfirmed } from "../../../core/storage/migrations/0028
 import { type Dialect, dialects } from "../../../core/storage/migrations/dialect.ts"
 import { undo } from "../../../core/storage/migrations/undo.ts"
 
-/** The statements that turn a current database into one with the tables of the last release. */
+/** The statements that turn a current database into one with the tables of release 0.5.0. */
 export const downgradeOnce = (database: Dialect["database"]): Array<string> => [
   ...undo(unconfirmed(dialects[database])),
   "delete from mikro_orm_migrations where name > '0026-seed-bases'",
@@ -61,7 +61,7 @@ const toRules = (database: Dialect["database"]): Array<string> => [
   "delete from mikro_orm_migrations where name > '0007-rules'",
 ]
 
-/** The same for the tables of the first release. */
+/** The same for the tables of release 7fd116e. */
 export const downgrade = (database: Dialect["database"]): Array<string> => [
   ...downgradeToAcknowledged(database),
   ...toChangeLog(database),

@@ -32,7 +32,7 @@ export const loadDestinations = Effect.fnUntraced(function* (firstId: number) {
     let next = firstId
     const request = ({ url, body = "[]" }: HttpRequest) =>
       Effect.sync(() => {
-        // No release up to db2deb18 lists what a silence has held back. That list comes in its own time, so it is left out.
+        // No release up to 0.5.0 lists what a silence has held back. That list comes in its own time, so it is left out.
         const isList = String(body).includes("A silence held back")
         if (!isList) seen.get(name)!.push(...EFFECTS[name](JSON.parse(String(body)), new URL(url)))
         const id = isList ? 1_000_000 : next++

@@ -77,7 +77,7 @@ const monitors = [
   monitor("supply", "web-price", { fields: { supply: "string" } }, { predicate: isChanged }),
 ]
 
-/** The definitions that the recorded databases hold since b9a265b. */
+/** The definitions that the recorded databases hold since b9a265bb. */
 export const resources = {
   networks: [
     { id: "state", ...chain("STATE_NODE", CONFIRMATIONS) },

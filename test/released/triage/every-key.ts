@@ -41,7 +41,7 @@ const sinks = (url: string) => {
   ]
 }
 
-/** Seed files with the keys that c7e196f added. */
+/** Seed files with the keys that 0.4.0 added. */
 export const triageSeeds = (url: string) => ({
   "networks/signet.json": { id: "signet", module: "bitcoin-rpc", config: { url: "env:URL", chain: "bitcoin-signet" } },
   "monitors/triage.json": monitors,

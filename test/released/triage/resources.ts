@@ -16,7 +16,7 @@ const transfers = { kind: "event", address: TOKEN, event: TRANSFER }
 const reads = { assets: { address: TOKEN, function: TOTAL_ASSETS } }
 const ofTreasury = { network: "treasury", severity: "critical", sinks: ["treasury"] }
 
-/** The definitions that the recorded databases hold since c7e196f. */
+/** The definitions that the recorded databases hold since 0.4.0. */
 export const resources = {
   networks: [
     evm("treasury"),

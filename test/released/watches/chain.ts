@@ -18,7 +18,7 @@ const BLOCK_SECONDS = 30
 
 export interface RecordedBlock {
   readonly hash: Hex
-  /** The time since the block before. The recording of db2deb18 lacks it, and has only `BLOCK_SECONDS`. */
+  /** The time since the block before. The recording of 0.5.0 lacks it, and has only `BLOCK_SECONDS`. */
   readonly seconds?: number
   readonly transactions: ReadonlyArray<Hex>
 }

@@ -24,7 +24,7 @@ const monitors = [
   { network: "sol", selector: { kind: "funds", owner: SOLANA_ADDRESS, ...windows } },
 ].map((monitor, i) => Object.assign({ id: `watches-${i}`, network: "alerts" }, monitor))
 
-/** Seed files with the keys that db2deb18 added. */
+/** Seed files with the keys that 0.5.0 added. */
 export const watchSeeds = {
   "networks/alerts.json": {
     id: "alerts",

@@ -13,7 +13,7 @@ export interface Contracts {
   readonly reserve: Address
 }
 
-/** The definitions that the recorded databases hold since db2deb18. */
+/** The definitions that the recorded databases hold since 0.5.0. */
 export const resourcesFor = ({ token, treasury, reserve }: Contracts) => ({
   networks: [
     {

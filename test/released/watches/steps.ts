@@ -88,7 +88,7 @@ export const startAfterUpgrade = Effect.fnUntraced(function* ({ addresses, block
     yield* program.skipTo("2026-01-03T12:00:00Z")
     yield* untilMatch("the event of the gap is read", ({ block }) => block === gap)
     yield* untilGaps(0)
-    // db2deb18 inspects nothing on a network that starts after its watches were read, as this one does.
+    // 0.5.0 inspects nothing on a network that starts after its watches were read, as this one does.
     if (!isRecording) yield* untilInspected("2026-01-03T12")
     const inspected = { levels: yield* levels, matches: yield* matches, paged: yield* paged }
 

@@ -26,7 +26,7 @@ export const revise = (
   [now, { isPartial = false, undoneFrom = Infinity }]: readonly [number, Inspection],
 ): DerivedMonitor | null => {
   if (fresh !== undefined) {
-    // The build db2deb18 of 0.5.0 did not mark the monitor of a watched timelock or governor as one of plans.
+    // Release 0.5.0 did not mark the monitor of a watched timelock or governor as one of plans.
     const isReplaced =
       isOfControl(made) || fresh.monitor.upkeep?.reveals === "plan"
         ? !matchesAlike(stored, fresh.monitor.definition) && (!isPartial || selectsAllOf(stored, fresh))

@@ -42,7 +42,7 @@ export interface Facts extends OwnFacts {
   /** The contracts whose code it needs, or needed within the last week. */
   readonly neededCode: ReadonlyArray<string>
   readonly holdings: Holdings
-  /** Absent if it can have no settings of its own, and in what the release db2deb18 stored. */
+  /** Absent if it can have no settings of its own, and in what release 0.5.0 stored. */
   readonly settings?: Settings | undefined
 }
 

@@ -18,7 +18,7 @@ const Memory = Schema.Struct({
   /** The last block whose transfers need no further search. */
   searchedTo: Schema.Finite,
   /**
-   * The block after which the watch answers for losses. The release db2deb18 stored neither this nor the next two keys.
+   * The block after which the watch answers for losses. Release 0.5.0 stored neither this nor the next two keys.
    */
   coveredFrom: Schema.optionalKey(Schema.Finite),
   /** What the address was recognised as. */
@@ -40,7 +40,7 @@ const Memory = Schema.Struct({
     }),
   ),
   /**
-   * What the contract's past has shown about its settings: see `SettingsPast`. The release db2deb18 did not store it.
+   * What the contract's past has shown about its settings: see `SettingsPast`. Release 0.5.0 did not store it.
    */
   settings: Schema.optionalKey(
     Schema.Struct({ traffic: Schema.Record(Schema.String, Schema.Finite), administrators: Addresses }),
@@ -99,7 +99,7 @@ export const recall = Effect.fnUntraced(function* (
 })
 
 /**
- * Returns the block after which a watch answers for the losses of an address. For a memory of db2deb18, that is the
+ * Returns the block after which a watch answers for the losses of an address. For a memory of 0.5.0, that is the
  * end of its last search, so that nothing earlier is reported.
  */
 export const coverageStart = (memory: Memory | undefined, since: number | undefined, head: Header): number => {
@@ -148,7 +148,7 @@ export const remember = (
   return {
     heads: [{ number, hash }, ...(before?.heads ?? [])].slice(0, KEPT_HEADS),
     searchedTo: holdings.isUnsearched ? (before?.searchedTo ?? -1) : number,
-    // A watch that the release db2deb18 stored searches its past until that has succeeded once.
+    // A watch that release 0.5.0 stored searches its past until that has succeeded once.
     ...((before === undefined || before.coveredFrom !== undefined || !holdings.isUnsearched) && {
       coveredFrom: found.coveredFrom,
     }),

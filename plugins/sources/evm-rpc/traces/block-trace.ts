@@ -133,7 +133,7 @@ export const toTracedTransaction = (
 }
 
 /**
- * Checks a transaction that commit b9a265b stored unchecked, as far as its kept frames allow. Those of ZKsync are
+ * Checks a transaction that release b9a265bb stored unchecked, as far as its kept frames allow. Those of ZKsync are
  * all doubtful, because they include reverted calls.
  */
 export const checkedLater = (

@@ -21,7 +21,7 @@ const Memory = Schema.Struct({
   first: Schema.Array(Schema.String),
   /** The other mints that are watched. */
   later: Schema.Array(Schema.String),
-  /** Whether the address can get further tokens. The release db2deb18 did not store it. */
+  /** Whether the address can get further tokens. Release 0.5.0 did not store it. */
   isWallet: Schema.optionalKey(Schema.Boolean),
 })
 

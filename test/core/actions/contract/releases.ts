@@ -45,7 +45,7 @@ export const releases = (test: Test): void => {
           const older = yield* start(databases, [Action.make({ name: "books", on: Transfers, run })])
           yield* writeMatch(older, ["books"], { id: "a", value: "7" })
           yield* older.until("succeeded", "books")
-          // The first release did not announce its actions.
+          // Release 7fd116e did not announce its actions.
           yield* older.runtimeSql("delete from blockwatcher_known_actions")
         }),
       )

@@ -308,7 +308,7 @@ describe("a repair", () => {
     }),
   )
 
-  it.live("and a rewind are safe where the last release has pruned the deliveries of stored matches", () =>
+  it.live("and a rewind are safe where a release before 0.4.0 has pruned the deliveries of stored matches", () =>
     Effect.gen(function* () {
       const [live, path] = [receiver("live"), yield* newPath]
       const backfiller = yield* makeBackfiller(onSqlite(path), {

@@ -51,7 +51,7 @@ export const sql = (path: string, ...statements: ReadonlyArray<string>): Array<R
   }
 }
 
-/** Writes the first release's SQLite database, which has rows of every kind and a program's table `deposits`. */
+/** Writes release 7fd116e's SQLite database, which has rows of every kind and a program's table `deposits`. */
 export const writeReleased = (path: string): void =>
   writeFileSync(path, gunzipSync(readFileSync(recorded("7fd116e", "sqlite.db.gz"))))
 

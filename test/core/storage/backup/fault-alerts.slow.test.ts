@@ -8,7 +8,7 @@ import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { backUp, downgradeTo, newPath, onNewPostgres, onSqlite, released, sql } from "./databases.ts"
 
 describeEachDatabase("on %s", (name) => {
-  it.live("a backup holds the alerts about faults, and a downgrade leaves rules that the last release reads", () =>
+  it.live("a backup holds the alerts about faults, and a downgrade leaves rules that c8cbbf5 reads", () =>
     Effect.gen(function* () {
       const database = yield* name === "SQLite" ? Effect.map(newPath, onSqlite) : onNewPostgres
       const route = { id: "all", match: {}, sinks: ["log"] }

@@ -269,11 +269,11 @@ describeEachDatabase("on %s", (name) => {
     }),
   )
 
-  it.live("a backup of the last release gets causes, and a downgrade returns to that release's tables and rows", () =>
+  it.live("a backup of b9a265bb gets causes, and a downgrade returns to that release's tables and rows", () =>
     Effect.gen(function* () {
       const database = yield* DATABASES[name]
       const source = yield* newPath
-      writeFileSync(source, gunzipSync(readFileSync(recorded("b9a265b", "sqlite.backup.gz"))))
+      writeFileSync(source, gunzipSync(readFileSync(recorded("b9a265bb", "sqlite.backup.gz"))))
       yield* restore(database, source, "move")
       const letters = Storage.use((storage) => storage.deadLetters({ network: "main" }, { after: 0, limit: 100 })).pipe(
         Effect.provide(database.storage),

@@ -36,7 +36,7 @@ describeEachDatabase("gates on %s", (name) => {
   )
 
   it.live(
-    "refuse a downgrade that the last release could not start with, and otherwise keep their hits in the last release's spelling",
+    "refuse a downgrade that b9a265bb could not start with, and otherwise keep their hits in b9a265bb's spelling",
     () =>
       Effect.gen(function* () {
         const database = yield* name === "SQLite" ? Effect.map(newPath, onSqlite) : onNewPostgres

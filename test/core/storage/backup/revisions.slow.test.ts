@@ -57,7 +57,7 @@ describeEachDatabase("former revisions on %s", (name) => {
     }),
   )
 
-  it.live.each([false, true])("are recovered from the audit log of the last release (deleted: %s)", (isDeleted) =>
+  it.live.each([false, true])("are recovered from the audit log of 0.4.0 (deleted: %s)", (isDeleted) =>
     Effect.gen(function* () {
       const [database, chain] = [yield* newDatabase, new ScriptedFeed()]
       assert.deepStrictEqual(yield* run(database, chain, [first, second, first], isDeleted), SHOWN)

@@ -89,7 +89,7 @@ describeEachDatabase("routes and silences on %s", (name) => {
     }),
   )
 
-  it.live("leave no key for messages at a downgrade, which the last release would refuse", () =>
+  it.live("leave no key for messages at a downgrade, which b9a265bb would refuse", () =>
     Effect.gen(function* () {
       const database = yield* newDatabase
       yield* rulesIn(database)

@@ -77,7 +77,7 @@ it.live("a downgrade to 0026-seed-bases names what users have declared and 0.5.0
   }),
 )
 
-it.live("a downgrade names what the last release cannot run, and nothing else", () =>
+it.live("a downgrade names what b9a265bb cannot run, and nothing else", () =>
   Effect.gen(function* () {
     assert.isEmpty(yield* unsupportedAt("0007-rules", yield* released))
     const networks = [

@@ -104,7 +104,7 @@ it.live("a monitor of an earlier release does not call the change gone", () =>
   Effect.gen(function* () {
     const { resources, node } = yield* start([pay(OTHER, 2), pay(FRESH, 27.999)])
     const released: ReadonlyArray<{ readonly title?: string }> = JSON.parse(
-      readFileSync(recorded("c7e196f", "presets.json"), "utf8"),
+      readFileSync(recorded("0.4.0", "presets.json"), "utf8"),
     )
     const stored = released.find(({ title }) => title?.startsWith("BTC is leaving"))
     const monitor = { ...stored, network: "btc", selector: { kind: "spend", from: ADDRESS }, predicate: null }

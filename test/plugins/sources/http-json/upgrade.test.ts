@@ -19,7 +19,7 @@ const element = (id: string, n = LONG) => `{"id":${id},"a":{"n":${n}},"list":[1.
 
 const ELEMENTS = `[${[element("1.0"), element("2.50"), element(FIRST, "7"), element(LAST)]}]`
 
-/** The records that commit b9a265b stored for `ELEMENTS`, and for the sample `element("1")`. */
+/** The records that release b9a265bb stored for `ELEMENTS`, and for the sample `element("1")`. */
 const STORED: Record<"elements" | "sample", Record<string, string>> = {
   elements: {
     Dbu1LHbjjTY6m1Y_qJ28Oz:

@@ -192,7 +192,7 @@ export const findHoldings = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Holdings, SourceError> {
   const { memory, clues = [], undoneFrom = Infinity } = earlier ?? {}
   const hasSearched = memory !== undefined && memory.searchedTo >= 0
-  // A memory of db2deb18 has no `coveredFrom`. Its past is searched again, because it was judged by other rules.
+  // A memory of 0.5.0 has no `coveredFrom`. Its past is searched again, because it was judged by other rules.
   const isRefresh = hasSearched && memory.coveredFrom !== undefined
   const extent = isRefresh ? { first: memory.searchedTo + 1, maxRanges: REFRESH_RANGES } : "past"
   const { coin: coinBalance, named } = yield* askHolder(reader, holder.address)

@@ -16,7 +16,7 @@ import type { LostReason } from "./tracer.ts"
 const KEY = "checked-trace"
 
 /**
- * The key under which commit b9a265b stored frames as the node showed them. These are used only if no node traces their
+ * The key under which release b9a265bb stored frames as the node showed them. These are used only if no node traces their
  * block again.
  */
 const UNCHECKED_KEY = "trace"

@@ -33,7 +33,7 @@ const TOTAL_SUPPLY = "0x18160ddd"
 interface Cause {
   readonly transaction: Pick<Transaction, "hash" | "from" | "to"> & { readonly certain: boolean }
   readonly outflow: { readonly to: string; readonly value: string } | null
-  /** The block of the transaction. It is missing in causes that the release c7e196f stored. */
+  /** The block of the transaction. It is missing in causes that release 0.4.0 stored. */
   readonly block?: number
 }
 

@@ -162,7 +162,7 @@ it.live(
       assert.deepStrictEqual(yield* repeatFaults(first.runtime), [])
 
       const forkBlock = yield* forking.fork
-      const outdated = wallets.filter(({ origin }) => origin === "c8cbbf5" || origin === "c7e196f")
+      const outdated = wallets.filter(({ origin }) => origin === "c8cbbf5" || origin === "0.4.0")
       // Their monitors of tokens repeat what their monitors of the coin report, and the receiver counts it once.
       for (const { address } of [...outdated, ...outdated.filter((one) => seeContracts.includes(one))])
         expectedMatches.push(address)

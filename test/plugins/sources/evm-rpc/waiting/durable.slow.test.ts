@@ -131,7 +131,7 @@ it.live("a stored watch judges the calls of its timelock from its next inspectio
   Effect.gen(function* () {
     const { queue, ...harness } = yield* startDurableQueue
     const { generate } = timelockScheduled
-    // The build db2deb18 gave a watch the monitor that `add` writes.
+    // Release 0.5.0 gave a watch the monitor that `add` writes.
     const older = vi
       .spyOn(timelockScheduled, "generate")
       .mockImplementation((subject, ...rest) =>
