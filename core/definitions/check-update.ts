@@ -43,7 +43,7 @@ export const checkUpdate = Effect.fnUntraced(function* <E, R>(
   const merged = mergeDefinition(stored, update)
   const checked = yield* check(merged)
   if (Result.isFailure(checked)) {
-    const kept = yield* keptKeyProblems({ stored, update, merged, problems: checked.failure }, (definition) =>
+    const kept = yield* keptKeyProblems({ update, merged, problems: checked.failure }, (definition) =>
       Effect.map(check(definition), (result) => (Result.isFailure(result) ? result.failure : [])),
     )
     return yield* new Refused({ resource, problems: [...checked.failure, ...kept] })

@@ -29,7 +29,6 @@ const sharedLength = (path: Path, other: Path): number => {
 const removalOf = ([key, ...rest]: Path): PlainObject => ({ [key!]: rest.length === 0 ? null : removalOf(rest) })
 
 interface RefusedUpdate {
-  readonly stored: PlainObject
   readonly update: PlainObject
   readonly merged: PlainObject
   readonly problems: ReadonlyArray<Problem>
@@ -37,7 +36,7 @@ interface RefusedUpdate {
 
 /** Returns a problem for each kept key without which a refused update has fewer problems, and no new one. */
 export const keptKeyProblems = Effect.fnUntraced(function* <E, R>(
-  { stored, update, merged, problems }: RefusedUpdate,
+  { update, merged, problems }: RefusedUpdate,
   problemsOf: (definition: PlainObject) => Effect.Effect<ReadonlyArray<Problem>, E, R>,
 ): Effect.fn.Return<ReadonlyArray<Problem>, E, R> {
   const wrongPaths = problems.map(({ path }) => path.split("."))
@@ -47,8 +46,6 @@ export const keptKeyProblems = Effect.fnUntraced(function* <E, R>(
     .filter(({ path, nearness }) => nearness > 0 || path.join(".") === "match.keys")
     .toSorted((a, b) => b.nearness - a.nearness || a.path.length - b.path.length)
     .slice(0, MAX_TRIES)
-  // If the stored definition is refused too, as when a secret's variable is gone, removing a key is no remedy.
-  if (nearest.length === 0 || (yield* problemsOf(stored)).length > 0) return []
   const found: Array<Problem> = []
   let definition = merged
   let left = new Set(problems.map(problemText))
@@ -57,7 +54,7 @@ export const keptKeyProblems = Effect.fnUntraced(function* <E, R>(
     const remaining = new Set((yield* problemsOf(without)).map(problemText))
     if (remaining.size === left.size || !remaining.isSubsetOf(left)) continue
     const key = path.join(".")
-    found.push({ path: key, message: `is stored, and does not fit this update; change it too, or set ${key} to null` })
+    found.push({ path: key, message: `stays as it is stored; change it too, or set ${key} to null` })
     if (remaining.size === 0) break
     definition = without
     left = remaining

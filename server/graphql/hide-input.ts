@@ -14,16 +14,22 @@ const QUOTING = [
   String.raw`^(Syntax Error: .*?\b(?:Name|Int|Float|String|BlockString) )".*"(\.)$`,
   // A password of digits is easily written without its quotes.
   String.raw`^(String cannot represent [\w -]*value: ).*()$`,
-  String.raw`^((?:\w+|Enum "\w+") cannot represent [\w -]*value: )${VALUE}(\. Did you mean the enum value [\w", ]+\?|)$`,
+  String.raw`^((?:\w+|Enum "\w+") cannot represent [\w -]*value: )${VALUE}(\. Did you mean the enum value [\w", ]+\?(?: Write it without quotes\.)?|)$`,
   String.raw`^(Expected value of type "[^"]+", found |Argument "\w+" has invalid value |BigInt: .*? and got )${VALUE}(\.?)$`,
   String.raw`^(Value )".*"( does not exist in "\w+" enum\..*)$`,
 ].map((source) => new RegExp(source, "s"))
+
+/** The error for an enum's value in quotes. Its suggestion is what the user wrote, and the mask hides the mistake. */
+const QUOTED_ENUM = /^Enum "\w+" cannot represent non-enum value: ".*\?$/s
 
 const INVALID_VARIABLE = /^Variable "\$\w+" got invalid value/
 
 const hideIn = ({ message, originalError }: GraphQLError): string => {
   const variable = INVALID_VARIABLE.exec(message)?.[0]
-  if (variable === undefined) return QUOTING.reduce((text, pattern) => text.replace(pattern, `$1${MASK}$2`), message)
+  if (variable === undefined) {
+    const hidden = QUOTING.reduce((text, pattern) => text.replace(pattern, `$1${MASK}$2`), message)
+    return QUOTED_ENUM.test(message) ? `${hidden} Write it without quotes.` : hidden
+  }
   if (!(originalError instanceof GraphQLError)) return `${variable} ${MASK}`
   const [place = ""] = / at "[\w.[\]]+"$/.exec(message.slice(0, -`; ${originalError.message}`.length)) ?? []
   return `${variable} ${MASK}${place}; ${hideIn(originalError)}`

@@ -63,7 +63,8 @@ const literal = (node: ValueNode, variables: Readonly<Record<string, unknown>> |
 }
 
 builder.scalarType("JSON", {
-  description: "Any JSON value.",
+  description:
+    "Any JSON value. If a key is no GraphQL name, such as `X-Api-Key` or an address, pass the value as a variable.",
   serialize: (value) => value,
   parseValue: (value) => value as Json,
   parseLiteral: (node, variables) => literal(node, variables),

@@ -36,6 +36,7 @@ const CASES: ReadonlyArray<readonly [query: string, input: unknown, says: string
   [put(`config: {}, module: { key: "${KEY}" }`), null, "String cannot represent"],
   [put(`config: {}, module: ${KEY}`), null, "String cannot represent"],
   [put(`config: {}, module: "m", buffer: "${KEY}"`), null, "BufferType"],
+  [put(`config: {}, module: "m", buffer: "MEMORY"`), null, '"MEMORY"? Write it without quotes.'],
   [put(`config: {}, module: "m", retry: ["${KEY}"]`), null, "RetryInput"],
   [put(`config: { key "${KEY}" }`), null, 'Expected ":", found String ***'],
   [put(`config: { key """\n${KEY}\n""" }`), null, "BlockString ***"],

@@ -2,7 +2,7 @@ import type { SchemaAST } from "effect"
 
 /** Describes what a schema accepts: `an integer between 1 and 100`, `"safe" or "finalized"`. */
 export const expected = (ast: SchemaAST.AST): string => {
-  const own = ast.annotations?.["expected"] ?? ast.annotations?.["description"]
+  const own = ast.annotations?.["expected"]
   const noun = typeof own === "string" ? own : nounOf(ast)
   return (ast.checks ?? []).flatMap(flatten).reduce(narrow, noun)
 }

@@ -21,7 +21,7 @@ const Login = Schema.String.check(
  */
 export const nodeFields = {
   url: Schema.optionalKey(urlOrReference(HTTP)).annotateKey({
-    description: "The HTTP URL of a node, or a secret reference to it. Give this or urls.",
+    description: "The HTTP URL of a node, or a secret reference to it. If urls is set too, all those nodes are used.",
   }),
   urls: Schema.optionalKey(Schema.NonEmptyArray(urlOrReference(HTTP))).annotateKey({
     description: "The URLs of several nodes, in order of preference.",

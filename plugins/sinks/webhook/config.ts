@@ -62,7 +62,10 @@ export const WebhookConfig = Schema.Struct({
   }),
   signing_secrets: Schema.Array(SecretReference)
     .pipe(Schema.withDecodingDefault(Effect.succeed([])))
-    .annotateKey({ description: "References to Standard Webhooks secrets. Each adds a signature." }),
+    .annotateKey({
+      description:
+        "References to Standard Webhooks secrets: whsec_ and 32 random bytes in base64. Each adds a signature.",
+    }),
 }).check(
   Schema.makeFilter(({ url, url_secret }) => {
     if (url === undefined && url_secret === undefined) {

@@ -95,7 +95,7 @@ const withOwnField = (plugins: ReadonlyArray<DescribedPlugin>): ReadonlyArray<De
   )
 
 const PLUGIN =
-  "The plugin with its config. Secrets are references: `env:NAME`, `file:PATH`. Results and errors call the two `module` and `config`."
+  "The plugin with its config. Secrets are references: `env:NAME`, `file:PATH`. Results and errors call the two `module` and `config`. To see a new plugin in GraphiQL, re-fetch the schema."
 const SELECT = "What to look for, under the name of the network's plugin. Results and errors call it `selector`."
 
 const FIELDS = [

@@ -8,6 +8,7 @@ import { builtInDirectories } from "../../../core/plugin/loader/builtin.ts"
 import evmRpc from "../../../plugins/sources/evm-rpc/index.ts"
 import { subscribe } from "../../support/graphql.ts"
 import { temporaryFolder, writeFiles } from "../../support/process.ts"
+import { databaseFile } from "../../support/runtime.ts"
 import { waitFor } from "../../support/wait.ts"
 import { transports } from "../access/support.ts"
 import { type Api, NOWHERE, PAUSED, startApi, VAULT } from "./api.ts"
@@ -144,6 +145,20 @@ describe("the typed keys of plugins", () => {
       yield* api.resources.deleteSink("csv")
       rmSync(`${folder}/csv.ts`)
       yield* hasKeys()
+    }),
+  )
+
+  it.live("say how to drop a stored key that the plugin has renamed", () =>
+    Effect.gen(function* () {
+      const path = yield* databaseFile
+      const text = Schema.String.annotate({ description: "Starts each line." })
+      const startWith = (key: string) =>
+        startApi({ path, plugins: [sinkPlugin("own", Schema.Struct({ [key]: text }))] })
+      yield* (yield* startWith("old")).put("sink", { id: "own", plugin: { own: { old: "a" } } })
+      const api = yield* startWith("new")
+      assert.include(yield* api.refusal("update", "sink", { id: "own" }), "config.new: is missing; it must be a string")
+      const typed = { id: "own", plugin: { own: { new: "a" } } }
+      assert.include(yield* api.refusal("update", "sink", typed), "set config.old to null")
     }),
   )
 

@@ -193,6 +193,14 @@ describe("an update", () => {
     }),
   )
 
+  it.live("refuses a masked URL that was edited", () =>
+    Effect.gen(function* () {
+      const api = yield* startApi()
+      for (const path of ["/***/v2", "/v2/***", "/***?a=1"])
+        assert.include(yield* api.refusal("update", "sink", { config: { url: NOWHERE + path } }), "write the whole URL")
+    }),
+  )
+
   it.live("keeps a key whose variable has no value", () =>
     Effect.gen(function* () {
       const api = yield* startApi()
@@ -300,6 +308,6 @@ describe("updates of different keys through two servers", () => {
         const serveOne = Effect.flatMap(start(), ({ runtime }) => apiOf(runtime))
         yield* assertAllLast([yield* serveOne, yield* serveOne], "net-0")
       }),
-    { tags: ["integration"] },
+    { tags: ["PostgreSQL"] },
   )
 })
