@@ -5,7 +5,7 @@ import { decodeConfig } from "../plugin/config/decode-config.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { PluginRefused } from "../plugin/contract/error.ts"
 import { makeSink, makeSource } from "../plugin/build.ts"
-import { unmaskConfig } from "../plugin/secrets/mask.ts"
+import { editedMaskProblems, unmaskConfig } from "../plugin/secrets/mask.ts"
 import { isSecretReference, Secrets, SkipsSecrets } from "../plugin/secrets.ts"
 import type { Sink, SinkPlugin } from "../plugin/contract/sink.ts"
 import type { SourcePlugin } from "../plugin/contract/source.ts"
@@ -54,6 +54,7 @@ export const checkConfig = Effect.fnUntraced(function* (
       unsupported.push({ path: "resets", message: `is true, but "${plugin.name}" has no reset function; remove it` })
     }
   }
+  if (isStrict) problems.push(...firstProblems(editedMaskProblems(config, stored, plugin.sensitive)))
   const all = [...under("config", problems), ...unsupported]
   return all.length > 0 ? Result.fail(all) : Result.succeed(config)
 })

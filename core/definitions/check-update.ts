@@ -21,6 +21,22 @@ const confirmationsProblems = ({ catalog }: CurrentDefinitions, { sinks }: Check
       message: `would have no value for the network "${network}", so the sink would get no match from there; give one for each network that feeds it`,
     }))
 
+/**
+ * Refuses an update that gives a config its first `urls` beside a stored `url`, or the reverse. Sources take both, so
+ * the node that was to be replaced would stay in use.
+ */
+const keptUrlProblems = (
+  { config: stored }: PlainObject,
+  { config: given }: PlainObject,
+  { config }: PlainObject,
+): ReadonlyArray<Problem> => {
+  if (!isPlainObject(stored) || !isPlainObject(given) || !isPlainObject(config)) return []
+  const [kept, added] = "url" in stored ? ["url", "urls"] : ["urls", "url"]
+  if (added in stored || given[kept] !== undefined || !(kept in config && added in config)) return []
+  const path = `config.${kept}`
+  return [{ path, message: `would stay in use beside ${added}; give it too, or set ${path} to null` }]
+}
+
 /** Merges an update into the stored definition, and passes the result to the check of a put. */
 export const checkUpdate = Effect.fnUntraced(function* <E, R>(
   current: CurrentDefinitions,
@@ -48,6 +64,9 @@ export const checkUpdate = Effect.fnUntraced(function* <E, R>(
     )
     return yield* new Refused({ resource, problems: [...checked.failure, ...kept] })
   }
-  const problems = update["confirmations"] === undefined ? [] : confirmationsProblems(current, checked.success)
+  const problems = [
+    ...keptUrlProblems(stored, update, merged),
+    ...(update["confirmations"] === undefined ? [] : confirmationsProblems(current, checked.success)),
+  ]
   return problems.length === 0 ? checked.success : yield* new Refused({ resource, problems })
 })

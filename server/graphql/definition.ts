@@ -7,6 +7,7 @@ import { Resources } from "../../core/services/resources.ts"
 import type { GraphqlContext } from "./builder.ts"
 import { defined } from "./input.ts"
 import type { Verb } from "./plugin-inputs/input-types.ts"
+import { withoutUnsetKeys } from "./scalars.ts"
 
 /** The input of a put or an update. */
 export interface ResourceInput extends PlainObject {
@@ -32,12 +33,13 @@ const respell = Effect.fnUntraced(function* (
 ) {
   const { ifRevision: _revision, validateOnly: _only, plugin, select, ...given } = input
   const keys: PlainObject = Record.map(given, (value) => (value instanceof Date ? value.toISOString() : value))
-  const typed = plugin ?? select
-  if (!isPlainObject(typed)) return keys
-  const path = kind === "monitor" ? "select" : "plugin"
+  const isGiven = (value: unknown) => value !== undefined && (value !== null || verb === "update")
+  const [path, typed] = kind === "monitor" ? ["select", select] : ["plugin", plugin]
+  if (!isGiven(typed)) return keys
   const refuse = (message: string) => new Refused({ resource: `${kind} "${input.id}"`, problems: [{ path, message }] })
-  const other = ["module", "config", "selector"].filter((key) => keys[key] != null)
+  const other = ["module", "config", "selector"].filter((key) => isGiven(keys[key]))
   if (other.length > 0) return yield* refuse(`is another spelling of ${other.join(" and ")}; give only one of them`)
+  if (!isPlainObject(typed)) return yield* refuse("cannot be reset as a whole; set its keys to null")
   const read = pluginInputs[kind]!(typed, verb)
   if (Result.isFailure(read)) return yield* refuse(read.failure)
   const { name: module, value } = read.success
@@ -59,4 +61,4 @@ export const toDefinition = (context: GraphqlContext, kind: DefinedKind, input: 
 
 /** Converts the input of an update, and keeps its nulls. */
 export const toUpdate = (context: GraphqlContext, kind: DefinedKind, input: ResourceInput) =>
-  respell(context, "update", kind, input)
+  respell(context, "update", kind, { ...input, ...withoutUnsetKeys(input) })

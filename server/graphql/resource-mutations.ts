@@ -10,6 +10,7 @@ import { type ResourceInput, toDefinition, toUpdate } from "./definition.ts"
 import type { EngineError } from "./errors.ts"
 import { defined, type InputFields } from "./input.ts"
 import { arg, mutation, type Types } from "./mutation.ts"
+import type { Verb } from "./plugin-inputs/input-types.ts"
 
 type FieldType = InputType<Types> | [InputType<Types>]
 
@@ -101,7 +102,7 @@ export const resourceMutations = <Definition>(resource: Resource<Definition>) =>
   const inputs = inputTypes(name, whole, all, `${part} ${MERGING}`)
   const sentences = (...texts: ReadonlyArray<string | undefined>) =>
     [...texts, note, "Invalid input returns INVALID with its problems."].filter(Boolean).join(" ")
-  const save = (verb: "put" | "update", { ifRevision, validateOnly }: ResourceInput) =>
+  const save = (verb: Verb, { ifRevision, validateOnly }: ResourceInput) =>
     Effect.flatMap((definition: PlainObject) =>
       Resources.use((resources) => {
         const method: Save = resources[`${verb}${name}`]

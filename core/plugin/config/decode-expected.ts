@@ -2,7 +2,8 @@ import type { SchemaAST } from "effect"
 
 /** Describes what a schema accepts: `an integer between 1 and 100`, `"safe" or "finalized"`. */
 export const expected = (ast: SchemaAST.AST): string => {
-  const own = ast.annotations?.["expected"]
+  // A description often says what a key is for, which does not fit after "must be". Only a declaration has no better noun.
+  const own = ast.annotations?.["expected"] ?? (ast._tag === "Declaration" && ast.annotations?.["description"])
   const noun = typeof own === "string" ? own : nounOf(ast)
   return (ast.checks ?? []).flatMap(flatten).reduce(narrow, noun)
 }

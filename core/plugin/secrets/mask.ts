@@ -29,10 +29,6 @@ export const maskMisplaced = (value: string): string =>
 const isMask = (value: unknown): boolean =>
   typeof value === "string" && (value === MASK || /^[a-z][a-z0-9+.-]*:\/\/[^/?#@]+\/\*\*\*$/i.test(value))
 
-/** Whether a text is a masked URL that somebody added to. Stored, it would look the same as the URL that it replaced. */
-const isEditedMask = (value: unknown): boolean =>
-  typeof value === "string" && URL.parse(value)?.pathname.split("/").includes(MASK) === true
-
 const maskValue = (value: unknown): unknown => {
   if (value === null || value === undefined) return value
   return typeof value === "string" ? maskString(value) : MASK
@@ -79,6 +75,21 @@ export const sensitiveStrings = (
     )
   }
   return find(config, "", segments(sensitive))
+}
+
+/** Refuses each new masked URL that somebody has added to. Stored, it would look the same as the URL that it replaced. */
+export const editedMaskProblems = (
+  config: unknown,
+  stored: unknown,
+  sensitive: ReadonlyArray<string>,
+): ReadonlyArray<Problem> => {
+  const known = new Set(sensitiveStrings(stored, sensitive).map(([, text]) => text))
+  return sensitiveStrings(config, sensitive)
+    .filter(([, text]) => !known.has(text) && !isMask(text) && URL.parse(text)?.pathname.split("/").includes(MASK))
+    .map(([, text]) => ({
+      path: "",
+      message: `${maskString(text)} is a mask, which cannot be edited; write the whole URL`,
+    }))
 }
 
 /** Copies a config, masking the values at the sensitive paths. */
@@ -168,8 +179,6 @@ const unmaskValue = (input: unknown, stored: unknown, path: Path, problems: Arra
       path: path.join("."),
       message: `${JSON.stringify(input)} is a mask for a stored value, and none is stored here; write the value itself`,
     })
-  else if (input !== stored && isEditedMask(input))
-    problems.push({ path: path.join("."), message: `has the mask ${MASK} in its path; write the whole URL` })
   return input
 }
 

@@ -22,10 +22,10 @@ import { differenceOf } from "../../definitions/resource-sync.ts"
 import { apply, type EngineParts, failedSinks, reopenedBy, retry } from "./apply.ts"
 
 /**
- * A change that loses a race with another process is retried this often, and in any case for this long. A process with
- * a queue of 50 changes may win all 50 races, because the loser must reload first.
+ * How often a change is retried after losing a race with another process: `least` times, and up to `most` within `ms`.
+ * A process with a queue of 50 changes may win all 50 races, because the loser must reload first.
  */
-const STALE_RETRIES = { count: 5, ms: 30_000 }
+const STALE_RETRIES = { least: 5, most: 500, ms: 30_000 }
 
 const THE_SERVER: Requester = { actor: ACTORS.server, operation: null }
 
@@ -124,7 +124,7 @@ export const makeWriter = Effect.fnUntraced(function* (parts: EngineParts) {
       if (Result.isSuccess(result)) return result.success
       const error = result.failure
       if (!(error instanceof StaleResources)) return yield* Effect.fail(error as Exclude<E, StaleResources>)
-      if (retries >= STALE_RETRIES.count && (yield* Clock.currentTimeMillis) >= deadline)
+      if (retries >= ((yield* Clock.currentTimeMillis) < deadline ? STALE_RETRIES.most : STALE_RETRIES.least))
         return yield* new Conflict({ reason: error.message, cause: error })
     }
   })

@@ -1,5 +1,6 @@
 /* The fields `plugin` and `select`, in which a user chooses one plugin, and then one kind of selector. */
 import { Result, Struct } from "effect"
+import { type DefinitionNode, parse } from "graphql"
 import type { DefinedKind } from "../../../core/definitions/stored-definitions.ts"
 import { isPlainObject, type PlainObject } from "../../../core/model/input.ts"
 import type { Shape } from "../../../core/plugin/config/json-schema.ts"
@@ -111,18 +112,19 @@ const FIELDS = [
 const MAX_COST = { plugin: 600_000, field: 4_000_000 }
 const FIELD_COST = 1_000
 
-/** Generates the typed inputs of plugins: the SDL that extends a schema with these names of types, and their readers. */
+/** Generates the typed inputs of plugins: what extends a schema with these names of types, and their readers. */
 export const pluginInputsOf = (plugins: ReadonlyArray<DescribedPlugin>, typeNames: ReadonlyArray<string>) => {
   const taken = new Set(typeNames)
-  const definitions: Array<string> = []
+  const definitions: Array<DefinitionNode> = []
   const pluginInputs: PluginInputs = {}
+  const add = (sdl: string) => definitions.push(...parse(sdl, { noLocation: true }).definitions)
   let cost = 0
   const define: Define = (keyword, wanted, text, members) => {
     let name = wanted
     for (let count = 2; taken.has(name); count++) name = `${wanted}${count}`
     taken.add(name)
     const definition = `${quoted(text)} ${keyword} ${name} { ${members.join("\n")} }`
-    definitions.push(definition)
+    add(definition)
     cost += definition.length + FIELD_COST * (members.length + 1)
     return name
   }
@@ -147,7 +149,7 @@ export const pluginInputsOf = (plugins: ReadonlyArray<DescribedPlugin>, typeName
     const { type, read } = choiceOf(define, `${typeNameOf(`${kind}_${field}`)}Input`, "plugin", options)
     pluginInputs[kind] = read
     for (const input of ["Input", "UpdateInput"])
-      definitions.push(`extend input ${typeNameOf(kind)}${input} { ${quoted(text)} ${field}: ${type} }`)
+      add(`extend input ${typeNameOf(kind)}${input} { ${quoted(text)} ${field}: ${type} }`)
   }
-  return { sdl: definitions.join("\n"), pluginInputs }
+  return { definitions, pluginInputs }
 }

@@ -1,5 +1,5 @@
 import { Array as Arrays, Context, Effect } from "effect"
-import { extendSchema, parse } from "graphql"
+import { extendSchema, Kind } from "graphql"
 import type { Plugin } from "graphql-yoga"
 import type { PluginReport } from "../../../core/plugin/registry.ts"
 import { Resources } from "../../../core/services/resources.ts"
@@ -16,9 +16,8 @@ export const schemaFor = Effect.fnUntraced(function* (
   const plugins = yield* Effect.forEach(distinct, (report) =>
     Effect.map(describe(report), (description) => (description === null ? [] : [{ ...report, ...description }])),
   )
-  const { sdl, pluginInputs } = pluginInputsOf(plugins.flat(), Object.keys(schema.getTypeMap()))
-  if (sdl === "") return { schema, pluginInputs }
-  return { schema: extendSchema(schema, parse(sdl, { noLocation: true }), { assumeValid: true }), pluginInputs }
+  const { definitions, pluginInputs } = pluginInputsOf(plugins.flat(), Object.keys(schema.getTypeMap()))
+  return { schema: extendSchema(schema, { kind: Kind.DOCUMENT, definitions }, { assumeValid: true }), pluginInputs }
 })
 
 /** The schemas by the reports of their plugins, which are the same array until a plugin changes. */

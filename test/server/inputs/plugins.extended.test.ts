@@ -75,6 +75,11 @@ describe("the typed keys of plugins", () => {
         url: `${NOWHERE}/***`,
         rate_limit: { max_requests: 1, window_ms: 9 },
       })
+      assert.include(yield* api.refusal("update", "sink", { plugin: null }), "cannot be reset")
+      assert.include(
+        yield* api.refusal("update", "sink", { plugin: { webhook: {} }, config: null }),
+        "another spelling",
+      )
       const monitor = yield* api.update("monitor", { select: { evm_rpc: { event: { address: null } } } })
       assert.deepStrictEqual(monitor.input.selector, { kind: "event", event: PAUSED })
     }),
@@ -189,6 +194,7 @@ describe("the typed keys of plugins", () => {
       const nullable = Schema.Struct({ a: Schema.NullOr(Schema.String) })
       const plugins = [
         ...leftOut,
+        { ...evmRpc, name: "no-kinds", selector: Schema.Any.annotate({ jsonSchema: { anyOf: [] } }) },
         sinkPlugin("odd", odd),
         sinkPlugin("update", nullable),
         sinkPlugin("plugin", Schema.Struct({})),

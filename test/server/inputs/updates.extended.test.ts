@@ -201,7 +201,7 @@ describe("an update", () => {
     }),
   )
 
-  it.live("keeps a key whose variable has no value", () =>
+  it.live("keeps a key whose variable has no value, which a put refuses", () =>
     Effect.gen(function* () {
       const api = yield* startApi()
       const before = yield* api.update("network", { config: { confirmations: 64 } })
@@ -211,6 +211,11 @@ describe("an update", () => {
         )
         assert.deepStrictEqual(data.updateNetwork, before)
       }
+      const selector = `{ kind: "event", address: $token, event: "${PAUSED}" }`
+      const { errors } = yield* api.send(
+        `mutation ($token: JSON) { putMonitor(input: { id: "x", network: "x", selector: ${selector} }) { id } }`,
+      )
+      assert.include(errors[0]?.message, "selector.address")
     }),
   )
 
@@ -228,6 +233,7 @@ describe("an update", () => {
         ],
         ["monitor", { gate: { window: "1h" } }, ["gate.windowMs"]],
         ["monitor", { selector: { abi: [PAUSED] } }, ["selector.event"]],
+        ["network", { config: { url: NOWHERE } }, ["config.urls"]],
         ["silence", { faults: true }, ["match.keys"]],
         ["sink", { config: { timeout_ms: -1 } }, []],
         ["monitor", { selector: { event: "event (" } }, []],
