@@ -1,4 +1,5 @@
 import { Lists } from "../flow/lists/lists.ts"
+import type { DeclaredConfirmations } from "../model/confirmations.ts"
 import { MatchIndex, type ServedBy } from "../model/match-index.ts"
 import { atLevel, escalates, levelsOf, type MonitorDefinition, type NetworkDefinition } from "../model/resource.ts"
 import { endOf, type SilenceDefinition, startOf } from "../model/routing.ts"
@@ -24,6 +25,8 @@ const NONE: ReadonlyArray<string> = []
  */
 export class Catalog {
   readonly networks = new Map<string, Stored<NetworkDefinition>>()
+  /** The confirmations of each sink. They change at one moment with the networks, because a wait may move between the two. */
+  readonly sinkWaits = new Map<string, DeclaredConfirmations>()
   readonly monitors: MonitorTable = new MonitorTable(
     (id) => this.watches.isDerived(id),
     (entry, fields) => this.overlaps.repetitionIn(entry, fields),

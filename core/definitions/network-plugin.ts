@@ -1,4 +1,5 @@
 import { Result } from "effect"
+import type { Confirmations } from "../model/confirmations.ts"
 import type { NetworkDefinition } from "../model/resource.ts"
 import { decodeConfig } from "../plugin/config/decode-config.ts"
 import type { SourcePlugin } from "../plugin/contract/source.ts"
@@ -39,4 +40,11 @@ export const decodedConfigOf = (plugin: SourcePlugin, network: NetworkDefinition
     configs.set(network, { plugin, config: decodeConfig(plugin.config, network.config, plugin.sensitive) })
   }
   return configs.get(network)!.config
+}
+
+/** The confirmations that a network itself waits for. It is 0 if its source does not say. */
+export const networkWaitOf = (plugins: Plugins["Service"], network: NetworkDefinition): Confirmations => {
+  const plugin = plugins.source(network.module)
+  if (plugin?.networkWait === undefined) return 0
+  return Result.match(decodedConfigOf(plugin, network), { onSuccess: plugin.networkWait, onFailure: () => 0 })
 }

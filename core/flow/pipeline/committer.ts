@@ -70,7 +70,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
   pending: PendingProgress,
   activity: ActivityCounter,
   onHeld: (holds: ReadonlyArray<Hold>) => void,
-  { mustWait, noteChange }: Confirmer,
+  { mustWait, mustAlertWait, noteChange }: Confirmer,
 ): Effect.fn.Return<Committer, never, OwnedNetwork | NetworkMonitors> {
   const { tracker, checkpoints, values } = options
   const { network, owner, metrics, storage, status, sinkHandle, onShown } = yield* OwnedNetwork
@@ -183,7 +183,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
           ...input,
           matches,
           isCritical,
-          mustWait,
+          mustWait: input.alerts === undefined ? mustWait : mustAlertWait,
           traceparent: traceparentOf(span),
         })
         noteChange()

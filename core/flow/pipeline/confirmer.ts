@@ -8,16 +8,25 @@
  *   those with the chain. A rollback closes the pipeline, and so forgets the depth.
  * - If the confirmations of a recipient are unknown, its deliveries stay unconfirmed.
  * - After the confirmations of a sink are removed, its new deliveries do not overtake those that still wait.
+ * - The network's own confirmations hold for every recipient, also in blocks that were read before they were raised. If a
+ *   wait of 12 moves from a sink to the network at head 105, a match of block 100 still waits for block 112.
  */
 import { Effect } from "effect"
-import { type ChainDepth, newestConfirmed } from "../../model/confirmations.ts"
+import { type ChainDepth, type Confirmations, newestConfirmed } from "../../model/confirmations.ts"
 import { type Cursor, nextOf } from "../../model/cursor.ts"
+import { actionOf } from "../../storage/events.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
 import { NetworkMonitors } from "./monitors.ts"
 
 /** Deliveries that one transaction releases, which keeps it to a few ms. */
 const PAGE = 500
+
+/** The newest primary that has the network's own confirmations, and the wait with which the source was built. */
+export interface NetworkDepth {
+  readonly wait: Confirmations
+  readonly confirmed: number
+}
 
 /** Whether a sink has confirmations on this network. A deleted sink has none, so that its deliveries become dead letters. */
 export const hasWait = ({ hasSink, confirmationsOf }: NetworkMonitors["Service"], sink: string): boolean =>
@@ -34,14 +43,25 @@ export const makeConfirmer = Effect.fnUntraced(function* (
 ) {
   const { network, owner, storage, status } = yield* OwnedNetwork
   const monitors = yield* NetworkMonitors
-  const { confirmationsOf = () => 0 } = monitors
+  const { confirmationsOf = () => 0, networkWait = () => 0 } = monitors
   /** The source's last report, and the last whole primary that was committed then. */
-  let known: { readonly depth: ChainDepth; readonly committed: number } | null = null
+  let known: { readonly depth: ChainDepth; readonly ofNetwork: NetworkDepth; readonly committed: number } | null = null
   /** The recipients that may have unconfirmed deliveries. */
   let waiting = new Set<string>()
   let isDue = true
+  /** The wait of the network that every block read so far has passed. */
+  let passedWait: Confirmations = 0
 
-  /** The newest primary whose deliveries a recipient may get now. */
+  /** Whether the network may have read blocks that its current wait does not confirm yet. */
+  const isAhead = (): boolean => networkWait() !== 0 && networkWait() !== passedWait
+
+  /** The newest primary whose deliveries the network's own confirmations allow. */
+  const limitOfNetwork = (): number => {
+    if (networkWait() === 0) return Number.MAX_SAFE_INTEGER
+    return known?.ofNetwork.wait === networkWait() ? Math.min(known.committed, known.ofNetwork.confirmed) : -Infinity
+  }
+
+  /** The newest primary whose deliveries a recipient's own confirmations allow. */
   const limitOf = (recipient: string): number => {
     const confirmations = confirmationsOf(recipient)
     if (confirmations === 0) return Number.MAX_SAFE_INTEGER
@@ -57,9 +77,9 @@ export const makeConfirmer = Effect.fnUntraced(function* (
       waiting = new Set(status.unconfirmed.map(({ recipient }) => recipient))
       let hasReleased = false
       for (const { recipient, primary } of status.unconfirmed) {
-        const upTo = limitOf(recipient)
+        const upTo = Math.min(limitOf(recipient), limitOfNetwork())
         if (primary > upTo) continue
-        if (confirmationsOf(recipient) === 0 && !warned.has(recipient)) {
+        if (confirmationsOf(recipient) === 0 && networkWait() === 0 && !warned.has(recipient)) {
           warned.add(recipient)
           yield* warnOfRemoval(recipient, primary)
         }
@@ -72,19 +92,28 @@ export const makeConfirmer = Effect.fnUntraced(function* (
     }
   })
 
+  const mustWait = (recipient: string, waitsForNetwork: boolean): boolean => {
+    if (waiting.has(recipient)) return true
+    const isHeld = waitsForNetwork && (actionOf(recipient) !== null || monitors.hasSink(recipient))
+    if (!isHeld && !hasWait(monitors, recipient)) return false
+    // No monitor may reach this sink any more, as with an alert's resolution. Only `release` then makes its wait known.
+    isDue = true
+    waiting.add(recipient)
+    return true
+  }
+
   return {
-    /** Whether a commit must store the deliveries for a sink as unconfirmed. */
-    mustWait: (sink: string): boolean => {
-      if (waiting.has(sink)) return true
-      if (!hasWait(monitors, sink)) return false
-      // No monitor may reach this sink any more, as with an alert's resolution. Only `release` then makes its wait known.
-      isDue = true
-      waiting.add(sink)
-      return true
+    /** Whether a commit must store the deliveries for a recipient as unconfirmed. */
+    mustWait: (recipient: string): boolean => mustWait(recipient, isAhead()),
+    /** Like `mustWait`, for what alerts commit between batches. That must also go out while no node has answered. */
+    mustAlertWait: (recipient: string): boolean => mustWait(recipient, false),
+    /** Takes a poll of the source, before the batches that follow from it. Those of earlier runs are committed by then. */
+    notePoll: ({ wait, confirmed }: NetworkDepth, committed: Cursor): void => {
+      if (wait !== passedWait) passedWait = confirmed >= committed.primary ? wait : 0
     },
     /** Takes a report of the source, after all batches before it are committed. */
-    noteDepth: (depth: ChainDepth, committed: Cursor): void => {
-      known = { depth, committed: nextOf(committed) - 1 }
+    noteDepth: (depth: ChainDepth, ofNetwork: NetworkDepth, committed: Cursor): void => {
+      known = { depth, ofNetwork, committed: nextOf(committed) - 1 }
       isDue = true
     },
     /**

@@ -25,6 +25,8 @@ export class NetworkMonitors extends Context.Service<
     }
     /** The confirmations that a sink or an action waits for, or null if they are unknown. Without it, none waits. */
     readonly confirmationsOf?: (recipient: string) => Confirmations | null
+    /** The confirmations that the network itself waits for, by its current definition. */
+    readonly networkWait?: () => Confirmations
     /** For a new monitor of a watch, until it takes effect: the primary after which it must judge. */
     readonly sinceOf?: (monitor: string) => number | undefined
     readonly isDerived?: (monitor: string) => boolean

@@ -21,7 +21,10 @@ import { makeValueWriter } from "./values/writer.ts"
 import type { Reevaluation } from "./reevaluation.ts"
 
 /** A network's pipeline: everything between its source and its sinks, in one scope. */
-export interface Pipeline extends Pick<Processor, "useSource" | "resolveEndedAlerts" | "confirm" | "wakeConfirmer"> {
+export interface Pipeline extends Pick<
+  Processor,
+  "useSource" | "resolveEndedAlerts" | "notePoll" | "confirm" | "wakeConfirmer"
+> {
   readonly emit: (batch: SourceBatch) => Effect.Effect<void>
   readonly late: Processor["late"]
   readonly storeDecoding: Processor["storeDecoding"]
@@ -202,6 +205,7 @@ export const makePipeline = Effect.fnUntraced(function* (
     judge: (reevaluation) => Effect.raceFirst(processor.judge(reevaluation), Effect.as(closed.await, null)),
     useSource: processor.useSource,
     resolveEndedAlerts: processor.resolveEndedAlerts,
+    notePoll: processor.notePoll,
     confirm: processor.confirm,
     wakeConfirmer: processor.wakeConfirmer,
     committed: () => committed,

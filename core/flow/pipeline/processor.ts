@@ -16,7 +16,7 @@ import { makeAlerts } from "./alerts/alerts.ts"
 import { BlockTimes } from "./alerts/block-times.ts"
 import { LARGE_BATCH } from "./chunks.ts"
 import { type CommitterOptions, makeCommitter, type OnFound } from "./committer.ts"
-import { makeConfirmer } from "./confirmer.ts"
+import { makeConfirmer, type NetworkDepth } from "./confirmer.ts"
 import { makeFailureReporter } from "./failures.ts"
 import { noteDecoding } from "./findings.ts"
 import { makeHeld } from "./held/held.ts"
@@ -44,8 +44,10 @@ export interface Processor {
   readonly storeDecoding: (monitor: TrackedMonitor, decoding: Decoding, primary: number) => Effect.Effect<void>
   /** Sets the source that is asked for the times of blocks. */
   readonly useSource: (source: BlockTimes["source"]) => void
+  /** Notes which blocks the source's poll has found to be confirmed for the network. */
+  readonly notePoll: (ofNetwork: NetworkDepth) => void
   /** Enqueues a report of how deep the batches so far are, which releases the deliveries that wait for that. */
-  readonly confirm: (depth: ChainDepth) => Effect.Effect<void>
+  readonly confirm: (depth: ChainDepth, ofNetwork: NetworkDepth) => Effect.Effect<void>
   /** Releases the deliveries that the edit of a sink has confirmed, without waiting for the next block. */
   readonly wakeConfirmer: () => void
   /** Resolves the alerts of changed monitors and removed keys, without waiting for the next batch. */
@@ -85,7 +87,7 @@ type Message =
       readonly isStored: Deferred.Deferred<boolean>
     }
   | { readonly _tag: "Resolve" }
-  | { readonly _tag: "Confirm"; readonly depth: ChainDepth }
+  | { readonly _tag: "Confirm"; readonly depth: ChainDepth; readonly ofNetwork: NetworkDepth }
   | { readonly _tag: "Wake" }
   | { readonly _tag: "AwaitCommitted"; readonly done: Deferred.Deferred<void> }
 
@@ -143,7 +145,7 @@ export const makeProcessor = Effect.fnUntraced(function* (
     // It may have taken the place of a `Resolve` in the queue.
     if (message._tag === "Wake") return alerts.isUsed() ? alerts.resolveEnded : Effect.void
     if (message._tag === "Confirm")
-      return Effect.map(flush, () => confirmer.noteDepth(message.depth, options.committed()!))
+      return Effect.map(flush, () => confirmer.noteDepth(message.depth, message.ofNetwork, options.committed()!))
     if (message._tag === "Commit")
       return Effect.flatMap(message.commit, (isStored) => Effect.asVoid(Deferred.succeed(message.isStored, isStored)))
     if (message._tag === "AwaitCommitted")
@@ -212,7 +214,8 @@ export const makeProcessor = Effect.fnUntraced(function* (
     useSource: (source) => {
       blocks.source = source
     },
-    confirm: (depth) => accept({ _tag: "Confirm", depth }),
+    notePoll: (ofNetwork) => confirmer.notePoll(ofNetwork, options.committed()!),
+    confirm: (depth, ofNetwork) => accept({ _tag: "Confirm", depth, ofNetwork }),
     wakeConfirmer: () => {
       // The message only ends the wait for the next one. If the queue is full, there is no such wait.
       if (confirmer.noteChange()) Queue.offerUnsafe(queue, { _tag: "Wake" })

@@ -1,6 +1,7 @@
 /* What a source or its plugin may add to the base in ../source.ts. The members of each capability are optional. */
 import { Context, Effect, type Stream } from "effect"
 import type { BlockTime } from "../../model/block-time.ts"
+import type { Confirmations } from "../../model/confirmations.ts"
 import type { Cursor } from "../../model/cursor.ts"
 import type { Problem } from "../../model/problem.ts"
 import type { Answers } from "./answers.ts"
@@ -260,6 +261,8 @@ export interface Guidance<Config, Selector> {
    * explorer. Undefined for a name that it does not know. Must be pure.
    */
   readonly readsChain?: (config: Config, name: string) => "yes" | "no" | "maybe" | undefined
+  /** @internal What a network with this config waits for before it reads a block. Its runs must call `polled` and `confirm`. */
+  readonly networkWait?: (config: Config) => Confirmations
   /**
    * Checks the `abi` that a user gives for a watched address. The path of each problem begins with `abi`. Without this
    * hook, the key is refused. Must be pure.

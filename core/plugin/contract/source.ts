@@ -218,6 +218,7 @@ export const SourcePlugin = {
           | "watchedIn"
           | "subjectsIn"
           | "readsChain"
+          | "networkWait"
           | "abiProblems"
           | "presetKeys"
           | "wording"

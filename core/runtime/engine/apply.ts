@@ -3,7 +3,7 @@
  * other processes and the reload of plugins each build an `Update`, and pass it to `apply`. Its steps are:
  *
  * 1. Sinks are built and swapped in, one by one. This can be slow, and batches still see the old catalog.
- * 2. The pauses of sinks, and the networks, routes, silences, watches and monitors change.
+ * 2. The pauses and confirmations of sinks, and the networks, routes, silences, watches and monitors change.
  * 3. Deleted sinks are closed.
  *
  * Invariants:
@@ -90,6 +90,7 @@ export const apply = Effect.fnUntraced(function* (
     if (sinks.handle(definition.id).paused !== paused) changedSinks.add(definition.id)
     pauses.sync(definition.id, paused)
   }
+  for (const { definition } of update.sinks ?? []) catalog.sinkWaits.set(definition.id, definition.confirmations ?? 0)
   const affected = new Set(update.networks?.map(({ definition }) => definition.id))
   for (const network of update.networks ?? []) catalog.networks.set(network.definition.id, network)
   const routes = catalog.routes.change(update.routes ?? [], [...(deleted.route ?? [])])
@@ -113,7 +114,10 @@ export const apply = Effect.fnUntraced(function* (
   }
   for (const id of deleted.network ?? []) catalog.networks.delete(id)
 
-  for (const id of deleted.sink ?? []) yield* sinks.remove(id)
+  for (const id of deleted.sink ?? []) {
+    catalog.sinkWaits.delete(id)
+    yield* sinks.remove(id)
+  }
   const ofSinks = [...changedSinks].flatMap((id) => catalog.networksOfSink(id))
   return [...affected, ...ofSinks, ...catalog.networksOfRules([...routes, ...silences])]
 })

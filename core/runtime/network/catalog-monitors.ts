@@ -38,6 +38,7 @@ export const catalogMonitors = ({ catalog, sinks, network, interests, waits }: S
     ownSinksOf: (monitor) =>
       catalog.sinksOf(network, monitor) === null ? [] : (catalog.monitors.get(monitor)!.stored.definition.sinks ?? []),
     confirmationsOf: (recipient) => waits.of(recipient),
+    networkWait: () => waits.ofNetwork,
     sinceOf: (monitor) => sinceOf(catalog, monitor),
     isDerived: (monitor) => catalog.watches.isDerived(monitor),
     repeatOf: (monitor) => repeatOf(catalog.monitors.get(monitor)?.stored.definition.gate),

@@ -12,8 +12,10 @@
 import { Clock, Effect, Latch, Metric, Result, Schedule } from "effect"
 import { backoffSchedule } from "../../base/backoff.ts"
 import { backgroundJob } from "../../plugin/background-job.ts"
+import { networkWaitOf } from "../../definitions/network-plugin.ts"
 import { CHECK_SECRETS_EVERY, trackSecretFiles } from "../../definitions/secret-files.ts"
 import { ledgerKeepersOf } from "../../definitions/warnings.ts"
+import type { Confirmations } from "../../model/confirmations.ts"
 import { compareCursors, type Cursor, isAfter, nextOf, startOf } from "../../model/cursor.ts"
 import { problemsText, under } from "../../model/problem.ts"
 import { type NetworkDefinition, sourceRevisionOf } from "../../model/resource.ts"
@@ -123,12 +125,13 @@ export const runSource = Effect.fnUntraced(function* (pipeline: Pipeline) {
   const { definition } = catalog.networks.get(network)!
   // A pause and a resume rebuild the source, and so reload its secrets, even if both happen during one rollback.
   const key = `${sourceRevisionOf(definition)} ${condition.pauseChanges} ${(yield* Plugins).version} ${condition.secretChanges}`
+  const wait = networkWaitOf(yield* Plugins, definition)
   condition.status.reading = false
   const build = Effect.tapError(buildTrackedSource(definition), () =>
     pipeline.committed() === null ? noteDue(condition) : Effect.void,
   )
   return yield* cache
-    .run(key, build, (source) => Effect.scoped(runOnce(pipeline, source)))
+    .run(key, build, (source) => Effect.scoped(runOnce(pipeline, source, wait)))
     .pipe(
       Effect.provideService(Metric.CurrentMetricAttributes, { network }),
       Effect.annotateSpans("blockwatcher.network", network),
@@ -247,7 +250,8 @@ const publish = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
 
 const withTime = (note: (now: number) => void) => Effect.map(Clock.currentTimeMillis, note)
 
-const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<unknown>) {
+/** @param wait the network's confirmations with which the source was built */
+const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<unknown>, wait: Confirmations) {
   const { owner, storage, status } = yield* OwnedNetwork
   const { network, catalog, sinks, condition, interests, waits } = yield* SupervisedNetwork
   pipeline.useSource(source)
@@ -314,15 +318,18 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
         }),
       ),
     polled: (poll) =>
-      withTime((now) => reports.onPoll(poll, now)).pipe(
-        Effect.andThen(checkTimes([poll])),
-        Effect.andThen(standstill.polled(poll, running.waitingFor)),
-      ),
+      withTime((now) => {
+        reports.onPoll(poll, now)
+        pipeline.notePoll({ wait, confirmed: poll.confirmed })
+      }).pipe(Effect.andThen(checkTimes([poll])), Effect.andThen(standstill.polled(poll, running.waitingFor))),
     waits: () => {
       running.knowsDepth = true
       return waits.wanted
     },
-    confirm: (depth) => Effect.suspend(() => pipeline.confirm((condition.depth = depth))),
+    confirm: (depth) =>
+      Effect.suspend(() =>
+        pipeline.confirm((condition.depth = depth), { wait, confirmed: reports.poll?.confirmed ?? -1 }),
+      ),
     pollDueAt: standstill.dueAt,
     waiting: (reason) =>
       Effect.sync(() => {

@@ -9,7 +9,7 @@ import { sinceOf } from "../../definitions/watches/coverage.ts"
 import { custodyOf } from "../../definitions/watches/custody.ts"
 import { InterestVersions } from "../../flow/pipeline/interest-versions.ts"
 import type { Egress } from "../../plugin/egress.ts"
-import type { Plugins } from "../../plugin/registry.ts"
+import { Plugins } from "../../plugin/registry.ts"
 import type { Secrets } from "../../plugin/secrets.ts"
 import { NotOwner, type StorageError } from "../../storage/error.ts"
 import { type NewInvalidation, Storage } from "../../storage/storage.ts"
@@ -100,7 +100,7 @@ export const makeSupervisor = Effect.fnUntraced(function* (
       catalog.enabledMonitorsOf(network).flatMap(({ active }) => (active._tag === "Success" ? [active.success] : [])),
     )
 
-  const waits = new NetworkWaits(options, condition, storage.outbox)
+  const waits = new NetworkWaits({ network, catalog, plugins: yield* Plugins }, condition, storage.outbox)
   const journalDepth = () => options.journalDepth() + waits.longest
   const retention = Effect.map(options.retention, (kept) => ({
     ...kept,

@@ -1,9 +1,16 @@
 /* The confirmations that the sinks and actions of a network wait for, and the fault that one cannot get them. */
 import { Effect } from "effect"
 import type { Catalog } from "../../definitions/catalog.ts"
-import type { SinkRegistry } from "../../definitions/sink-registry.ts"
-import { type Confirmations, confirmationsOn, newestConfirmed, type WaitsView } from "../../model/confirmations.ts"
+import { networkWaitOf } from "../../definitions/network-plugin.ts"
+import {
+  type Confirmations,
+  confirmationsOn,
+  longerWait,
+  newestConfirmed,
+  type WaitsView,
+} from "../../model/confirmations.ts"
 import { backgroundJob } from "../../plugin/background-job.ts"
+import type { Plugins } from "../../plugin/registry.ts"
 import { makeTrouble } from "../../plugin/trouble.ts"
 import { actionOf, OUTBOX_SINK, recipientOfAction } from "../../storage/events.ts"
 import type { Outbox } from "../../storage/storage.ts"
@@ -13,7 +20,7 @@ import type { NetworkCondition } from "./network-condition.ts"
 interface Definitions {
   readonly network: string
   readonly catalog: Catalog
-  readonly sinks: SinkRegistry
+  readonly plugins: Plugins["Service"]
 }
 
 /** Tells how long the sinks and actions of one network wait. It reads their current definitions for each answer. */
@@ -30,34 +37,42 @@ export class NetworkWaits {
 
   /** The confirmations of a sink or an action. Null if its map lacks the network, or if this process does not know it. */
   of(recipient: string): Confirmations | null {
-    const declaring = this.#declaring(recipient)
-    return declaring === undefined ? null : confirmationsOn(declaring.confirmations, this.#options.network)
+    const declared = this.#declared(recipient)
+    return declared === undefined ? null : confirmationsOn(declared, this.#options.network)
   }
 
-  #declaring(recipient: string) {
+  /** The confirmations that the network itself waits for. */
+  get ofNetwork(): Confirmations {
+    const { network, catalog, plugins } = this.#options
+    const stored = catalog.networks.get(network)
+    return stored === undefined ? 0 : networkWaitOf(plugins, stored.definition)
+  }
+
+  #declared(recipient: string) {
     const action = actionOf(recipient)
-    return action === null ? this.#options.sinks.get(recipient)?.definition : this.#actions.get(action)
+    if (action === null) return this.#options.catalog.sinkWaits.get(recipient)
+    return this.#actions.has(action) ? (this.#actions.get(action)!.confirmations ?? 0) : undefined
   }
 
-  /** The recipients that get the network's matches or have unconfirmed ones, and that wait for more than 0 confirmations. */
+  /** The recipients that get the network's matches after confirmations of their own, or that have unconfirmed ones. */
   get #recipients(): ReadonlyArray<string> {
     const { network, catalog } = this.#options
     const reached = catalog.totals.get(network)?.sinks
-    const sinks = [...(reached?.keys() ?? [])].filter((sink) => this.#declaring(sink) !== undefined)
+    const sinks = [...(reached?.keys() ?? [])].filter((sink) => this.#declared(sink) !== undefined)
     const actions = [...this.#actions].flatMap(([name, { monitors }]) =>
       monitors.some((monitor) => catalog.sinksOf(network, monitor)?.includes(OUTBOX_SINK))
         ? recipientOfAction(name)
         : [],
     )
-    const others = this.#condition.status.unconfirmed.map(({ recipient }) => recipient)
-    return [...new Set([...sinks, ...actions, ...others])].filter((recipient) => this.of(recipient) !== 0)
+    const withWait = [...sinks, ...actions].filter((recipient) => this.of(recipient) !== 0)
+    return [...new Set([...withWait, ...this.#condition.status.unconfirmed.map(({ recipient }) => recipient)])]
   }
 
   /** What views need to say how long a match still waits. Undefined if no recipient waits. */
   get view(): WaitsView | undefined {
     const known = this.#recipients.flatMap((recipient) => {
       const confirmations = this.of(recipient)
-      return confirmations === null ? [] : [[recipient, confirmations] as const]
+      return confirmations === null ? [] : [[recipient, longerWait(confirmations, this.ofNetwork)] as const]
     })
     return known.length === 0 ? undefined : { confirmations: Object.fromEntries(known), depth: this.#condition.depth }
   }
@@ -92,9 +107,9 @@ export class NetworkWaits {
     const action = actionOf(recipient)
     const name = action === null ? `sink ${recipient}` : `action ${action}`
     const confirmations = this.of(recipient)
-    if (this.#declaring(recipient) === undefined) return `matches wait for ${name}, which this program does not have`
+    if (this.#declared(recipient) === undefined) return `matches wait for ${name}, which this program does not have`
     if (confirmations === null) return `the confirmations of ${name} have no value for ${this.#options.network}`
-    if (source?.knowsDepth === false && status.reading)
+    if (confirmations !== 0 && source?.knowsDepth === false && status.reading)
       return `${name} has confirmations, but the network's source cannot tell how deep a block is`
     if (typeof confirmations === "string" && depth?.[confirmations] === null)
       return `${name} waits for ${confirmations} blocks, but no node reports which those are`

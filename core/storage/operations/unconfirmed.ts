@@ -19,6 +19,7 @@ import { actionOf, type EventTerms, type NewEvent, OUTBOX_SINK, recipientOfActio
 import type { Owner } from "../network-row.ts"
 import { all, type Database, ONCE, type Queries, type Read, run, type Write, type Writes } from "../queries.ts"
 import { indexedBy, JOIN, MATCH_OF, sql } from "../sql.ts"
+import type { MintInput } from "./committing.ts"
 import { type DeliveryRow, readUndelivered } from "./deliveries.ts"
 import type { Unconfirmed } from "./lookups.ts"
 import { matchRemovalSql } from "./match-removal.ts"
@@ -118,11 +119,24 @@ export function* readOldestUnconfirmed(network: string): Queries<ReadonlyArray<O
  * Writes the events of matches, with a delivery for each subscribed action. An action that waits for confirmations gets an
  * unconfirmed row in `deliveries` instead.
  */
-export function* addEvents(events: ReadonlyArray<NewEvent>, terms: Partial<EventTerms>, now: number): Writes<void> {
-  yield* bulk("addEvents", events, terms, now)
-  const waiting = events.flatMap((event) =>
-    (terms.waitingActions?.get(event.monitor) ?? []).map((action) => ({ ...event, action })),
-  )
+export function* addEvents(
+  events: ReadonlyArray<NewEvent>,
+  terms: Partial<EventTerms> & Pick<MintInput, "mustWait">,
+  now: number,
+): Writes<void> {
+  const prompt = new Map<string, ReadonlyArray<string>>()
+  const delayed = new Map<string, ReadonlyArray<string>>()
+  for (const monitor of new Set(events.map((event) => event.monitor))) {
+    const withoutWait = terms.actions?.get(monitor) ?? []
+    const held = withoutWait.filter((action) => terms.mustWait?.(recipientOfAction(action)))
+    prompt.set(
+      monitor,
+      withoutWait.filter((action) => !held.includes(action)),
+    )
+    delayed.set(monitor, [...held, ...(terms.waitingActions?.get(monitor) ?? [])])
+  }
+  yield* bulk("addEvents", events, { ...terms, actions: prompt }, now)
+  const waiting = events.flatMap((event) => delayed.get(event.monitor)!.map((action) => ({ ...event, action })))
   if (waiting.length === 0) return
   const nextSeq = yield* bulk("takeNumbers", "delivery", waiting.length)
   const deliveries = waiting.map(({ action, pk, primary }): NewDelivery => ({

@@ -3,7 +3,7 @@ import { type Input, SourcePlugin } from "../../../core/plugin/index.ts"
 import { NODE_SECRETS } from "../../shared/json-rpc/config.ts"
 import { lazyTestEvents } from "../../shared/test-events.ts"
 import { addressFormatOf, anyAddress } from "./address.ts"
-import { CHAINS } from "./chains.ts"
+import { CHAINS, usualConfirmations } from "./chains.ts"
 import { Config } from "./config.ts"
 import { describeWith, Selector } from "./selector.ts"
 import { wording } from "./wording.ts"
@@ -27,6 +27,7 @@ export default SourcePlugin.make({
     return { address, describe: describeWith(address) }
   },
   blockTimes: true,
+  networkWait: ({ chain, confirmations }) => confirmations ?? usualConfirmations(CHAINS[chain]),
   // The median time past trails by about five blocks.
   sinceMargin: 12,
   wording,

@@ -68,6 +68,7 @@ export default SourcePlugin.make({
   fixed: ["chain_id"],
   address: evmAddress,
   blockTimes: true,
+  networkWait: ({ confirmations }) => confirmations,
   deferralKey: DEFERRED,
   deferredIn: deferralOf,
   describe: describeSelector,

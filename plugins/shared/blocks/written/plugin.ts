@@ -79,6 +79,7 @@ export const BlocksPlugin = {
       sensitive: Rpc.NODE_SECRETS,
       fixed: ["chain"],
       blockTimes: true,
+      networkWait: ({ confirmations }) => confirmations,
       address,
       selector,
       describe,

@@ -24,7 +24,7 @@ export class DepthReports {
   #isWanted = false
   /** For each wanted tag: its block in the last poll, and how many polls in a row have lacked one. */
   #tags = new Map<Tag, { readonly block: Header | null; readonly omissions: number }>()
-  /** The last report with the newest emitted block at that time, as JSON. */
+  /** The last report with the newest emitted block at that time, and the newest of those that was confirmed, as JSON. */
   #reported = ""
 
   constructor(chain: Chain, run: Pick<SourceRun<unknown>, "waits" | "confirm">, known: Emitted) {
@@ -71,7 +71,7 @@ export class DepthReports {
       return [tag, isOurs ? block.number : omissions >= OMISSIONS ? null : undefined] as const
     })
     const depth = { latest, ...Object.fromEntries(tags.filter(([, block]) => block !== undefined)) }
-    const report = JSON.stringify([depth, last])
+    const report = JSON.stringify([depth, last, Math.min(last, poll.last)])
     if (report === this.#reported || !(isLinked || (yield* this.#isOnChainOf(poll)))) return
     this.#reported = report
     yield* this.#run.confirm?.(depth) ?? Effect.void

@@ -1,8 +1,9 @@
 /* A runtime on anvil that reads each block at once, with sinks and actions that note what they get and at which head. */
 import { Context, Effect, Exit, Layer, Scope } from "effect"
 import { Action, Blockwatcher, DeadLetters, Resources } from "../../../../core/index.ts"
-import type { DeclaredConfirmations } from "../../../../core/model/confirmations.ts"
+import type { Confirmations, DeclaredConfirmations } from "../../../../core/model/confirmations.ts"
 import type { SinkEvent } from "../../../../core/model/sink-event.ts"
+import type { SinkPlugin } from "../../../../core/plugin/index.ts"
 import evmRpc, { evmNativeTransfer } from "../../../../plugins/sources/evm-rpc/index.ts"
 import type { Anvil } from "../../../support/anvil.ts"
 import { waitFor } from "../../../support/wait.ts"
@@ -63,26 +64,42 @@ export class Recipient {
   }
 }
 
-interface Parts {
+/** The network `net` on a node. */
+export const networkOn = (node: Anvil, confirmations: Confirmations) => ({
+  id: "net",
+  module: "evm-rpc",
+  config: { chain_id: 31337, urls: [node.url], start: 0, poll_interval_ms: 20, confirmations },
+})
+
+export const seedOf = <Definition extends { readonly id: string }>(
+  kind: "network" | "sink",
+  definition: Definition,
+) => ({
+  kind,
+  path: `${kind}s/${definition.id}.json`,
+  text: JSON.stringify(definition),
+})
+
+export interface Parts {
+  readonly plugins?: ReadonlyArray<typeof evmRpc | SinkPlugin<any>>
   readonly sinks: ReadonlyArray<ReturnType<Recipient["sink"]>>
   readonly actions?: ReadonlyArray<ReturnType<Recipient["action"]>>
   /** The id of the monitor, if it is not `deposits`. */
   readonly monitor?: string
-  readonly network?: { readonly confirmations?: number; readonly journalDepth?: number }
+  readonly network?: { readonly confirmations?: Confirmations; readonly journalDepth?: number }
 }
 
 /** Starts a runtime whose monitor `deposits` sends to all these sinks and actions. */
 export const start = Effect.fnUntraced(function* (node: Anvil, database: TestDatabase, parts: Parts) {
   const { sinks, actions = [], monitor = "deposits", network: { confirmations = 0, journalDepth = null } = {} } = parts
-  const config = { chain_id: 31337, urls: [node.url], start: 0, poll_interval_ms: 20, confirmations }
   const scope = yield* Scope.fork(yield* Effect.scope)
   const layer = Blockwatcher.layer({
     storage: database.storage,
-    plugins: [evmRpc],
+    plugins: parts.plugins ?? [evmRpc],
     actions,
     prune: true,
     resources: {
-      networks: [{ id: "net", module: "evm-rpc", config, journalDepth }],
+      networks: [{ ...networkOn(node, confirmations), journalDepth }],
       sinks,
       monitors: [
         { ...depositsAs(monitor), sinks: [...sinks.map(({ id }) => id), ...(actions.length > 0 ? ["actions"] : [])] },

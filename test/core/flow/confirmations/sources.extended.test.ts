@@ -1,5 +1,5 @@
 import { assert, it } from "@effect/vitest"
-import { Effect, Metric } from "effect"
+import { Effect, Metric, Record } from "effect"
 import { TestClock } from "effect/testing"
 import { faults, type SinkEvent } from "../../../../core/index.ts"
 import type { DeclaredConfirmations } from "../../../../core/model/confirmations.ts"
@@ -12,7 +12,7 @@ import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, transfer, TRANSFER } from "../../../../server/devnet/simulated/transfer.ts"
 import { payAlice, toAlice } from "../../../plugins/sources/solana-rpc/watch.ts"
 import { extended, startBitcoinNode } from "../../../support/bitcoin-node.ts"
-import { startRuntime } from "../../../support/runtime.ts"
+import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
 import { SolanaLedger } from "../../../support/solana-ledger.ts"
 import { solanaNode } from "../../../support/solana-node.ts"
@@ -26,7 +26,7 @@ const ownMetrics = <A, E, R>(test: Effect.Effect<A, E, R>) =>
 /** Runs one network on the test clock. Its matches go to `seen` at once, and to `ledger` after these confirmations. */
 const watching = Effect.fnUntraced(function* (
   plugin: SourcePlugin<any, any>,
-  config: {},
+  config: Record<string, unknown>,
   selector: {},
   confirmations: DeclaredConfirmations,
 ) {
@@ -50,6 +50,16 @@ const watching = Effect.fnUntraced(function* (
   )
   return {
     got,
+    /** Gives the network this wait, and then removes the ledger's. */
+    moveWait: (keys: { readonly confirmations?: string }) =>
+      Effect.andThen(
+        resourcesOf(runtime).putNetwork({
+          id: "net",
+          module: plugin.name,
+          config: { ...Record.remove(config, "confirmations"), ...keys },
+        }),
+        resourcesOf(runtime).putSink({ id: "ledger", module: "host:ledger", config: {} }),
+      ),
     untilGot: (sink: keyof typeof got, count: number) =>
       tickUntil(`${sink} has ${count} events`, () => got[sink].length >= count),
     untilFault: (pattern: RegExp) =>
@@ -101,6 +111,19 @@ it.effect("a tag that no node reports is a fault, and no number of blocks replac
   }).pipe(ownMetrics),
 )
 
+it.effect("a match that now waits for its network's tag is released when that moves without a block", () =>
+  Effect.gen(function* () {
+    const { chain, got, untilGot, moveWait } = yield* ethereum(2000)
+    chain.mine(1, [transfer(1, 2, 3, 5)])
+    yield* Effect.andThen(untilGot("seen", 2), moveWait({ confirmations: "finalized" }))
+    for (const count of [1, 2]) {
+      chain.finalized = 2000 + count
+      yield* untilGot("ledger", count)
+      assert.lengthOf(got.ledger, count)
+    }
+  }).pipe(ownMetrics),
+)
+
 const bitcoin = Effect.fnUntraced(function* (confirmations: DeclaredConfirmations) {
   const base = extended([{ ...extended()[0]!, timestamp: NOW - 3000 }], [], [])
   const node = yield* startBitcoinNode(extended(base, [], []))
@@ -116,6 +139,18 @@ it.effect("on Bitcoin, a sink gets the blocks that are deep enough, and nothing 
     yield* Effect.andThen(untilGot("seen", 9), untilGot("ledger", 3))
     // Blocks 3 and 4 were retracted at `seen`, and then came blocks 3 to 5 of the fork.
     assert.deepStrictEqual(got.ledger, [got.seen[0], got.seen[1], got.seen[6]])
+  }).pipe(ownMetrics),
+)
+
+it.effect("on Bitcoin, a wait that returns to the network's default holds", () =>
+  Effect.gen(function* () {
+    const { node, got, untilGot, moveWait } = yield* bitcoin(5)
+    yield* Effect.andThen(untilGot("seen", 4), moveWait({}))
+    for (const count of [1, 3]) {
+      node.state.chain = extended(node.state.chain, [], [])
+      yield* untilGot("ledger", count)
+      assert.deepStrictEqual(got.ledger, got.seen.slice(0, count))
+    }
   }).pipe(ownMetrics),
 )
 

@@ -1,0 +1,151 @@
+/* A wait moves between a network and its ledgers. Both configurations are safe, so no payment may come early. */
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Schema } from "effect"
+import { type LateBatch, SinkPlugin, type SourceRun } from "../../../../core/plugin/index.ts"
+import { restore } from "../../../../core/storage/backup/restore.ts"
+import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
+import { anvil } from "../../../support/anvil.ts"
+import { describeEachDatabase } from "../../../support/suites/databases.ts"
+import { waitFor } from "../../../support/wait.ts"
+import { backUp, newPath, onNewPostgres, onSqlite, type TestDatabase } from "../../storage/backup/databases.ts"
+import { fork, mine, networkOn, type Parts, pay, Recipient, seedOf, start } from "./recipients.ts"
+
+/** The wait in blocks, which is also how far the finalized block trails the head. */
+const WAIT = 4
+const LEDGER = { id: "ledger", module: "host:ledger", config: {} }
+
+const setUp = Effect.fnUntraced(function* (given?: TestDatabase) {
+  const database = given ?? onSqlite(yield* newPath)
+  const node = yield* anvil(["--slots-in-an-epoch", `${WAIT / 2}`])
+  const [seen, ledger, credit] = [new Recipient(node), new Recipient(node), new Recipient(node)]
+  const startWith = (network: number | "finalized", own?: Parameters<Recipient["sink"]>[1], more?: Partial<Parts>) =>
+    start(node, database, {
+      network: { confirmations: network },
+      sinks: [seen.sink("seen"), ledger.sink("ledger", own)],
+      actions: [credit.action("credit", own)],
+      ...more,
+    })
+  /** Mines blocks, after which the sink and the action must get exactly these payments, none of them early. */
+  const expectAfter = Effect.fnUntraced(function* (blocks: number, ...expected: ReadonlyArray<string>) {
+    yield* mine(node, blocks)
+    for (const { words, depths } of [ledger, credit]) {
+      yield* waitFor("the payments are credited", Effect.succeed(words), ({ length }) => length >= expected.length)
+      assert.deepStrictEqual(words, [...expected])
+      assert.isAtLeast(Math.min(...depths), WAIT)
+    }
+  })
+  const payTwice = Effect.all([pay(node, 1), pay(node, 2), seen.has("+1", "+2")])
+  const expectBoth = Effect.andThen(expectAfter(WAIT - 1, "+1"), expectAfter(1, "+1", "+2"))
+  return { node, database, seen, ledger, credit, startWith, expectAfter, payTwice, expectBoth }
+})
+
+describeEachDatabase("a wait that returns to the network on %s", (name) => {
+  it.live("holds after the restore of an older backup", () =>
+    Effect.gen(function* () {
+      const { database, startWith, payTwice, expectBoth } = yield* setUp(
+        name === "SQLite" ? undefined : yield* onNewPostgres,
+      )
+      yield* (yield* startWith(WAIT)).stop
+      const backup = yield* backUp(database)
+      const moved = yield* startWith(0, WAIT)
+      yield* Effect.andThen(payTwice, moved.stop)
+      yield* restore(database, backup, "auto")
+      yield* Effect.andThen(startWith(WAIT), expectBoth)
+    }),
+  )
+})
+
+describe("a wait that returns to the network", () => {
+  it.live.each([
+    { before: WAIT, network: WAIT, own: undefined },
+    { before: "finalized", network: "finalized", own: undefined },
+    { before: { net: WAIT }, network: WAIT, own: { net: 1 } },
+  ] as const)("holds across restarts: %j", ({ before, network, own }) =>
+    Effect.gen(function* () {
+      const { startWith, payTwice, expectBoth } = yield* setUp()
+      const moved = yield* startWith(0, before)
+      yield* Effect.andThen(payTwice, moved.stop)
+      yield* (yield* startWith(network, own)).stop
+      yield* Effect.andThen(startWith(network, own), expectBoth)
+    }),
+  )
+
+  it.live("credits no payment that is orphaned meanwhile", () =>
+    Effect.gen(function* () {
+      const { node, startWith, payTwice, expectAfter } = yield* setUp()
+      const moved = yield* startWith(0, WAIT)
+      yield* Effect.all([payTwice, moved.stop, startWith(WAIT), expectAfter(WAIT - 1, "+1")])
+      yield* Effect.all([fork(node, WAIT), pay(node, 3), expectAfter(WAIT, "+1", "+3")])
+    }),
+  )
+
+  it.live("holds when the network is put just before the sink", () =>
+    Effect.gen(function* () {
+      const { node, startWith, payTwice, expectBoth } = yield* setUp()
+      const { resources } = yield* startWith(0, WAIT)
+      yield* Effect.all([payTwice, resources.putNetwork(networkOn(node, WAIT)), resources.putSink(LEDGER), expectBoth])
+    }),
+  )
+
+  it.live("holds when the sink is put first, while the network is paused", () =>
+    Effect.gen(function* () {
+      const { node, startWith, payTwice, expectBoth } = yield* setUp()
+      const { resources } = yield* startWith(0, WAIT)
+      yield* Effect.all([payTwice, resources.pauseNetwork("net"), resources.putSink(LEDGER)])
+      yield* Effect.all([resources.putNetwork(networkOn(node, WAIT)), resources.resumeNetwork("net"), expectBoth])
+    }),
+  )
+
+  it.live("holds for the payments that come while the seeds are being applied", () =>
+    Effect.gen(function* () {
+      const { node, seen, startWith, expectAfter } = yield* setUp()
+      const paid: Array<string> = []
+      const slow = SinkPlugin.make({
+        name: "slow",
+        config: Schema.Struct({}),
+        make: Effect.fnUntraced(function* () {
+          yield* pay(node, paid.push(`+${paid.length + 1}`))
+          yield* seen.has(...paid)
+          return { timeoutMs: 1000, deliver: () => Effect.void }
+        }),
+      })
+      const { resources } = yield* startWith(0, WAIT, { plugins: [evmRpc, slow] })
+      yield* resources.applySeeds([
+        seedOf("network", networkOn(node, WAIT)),
+        seedOf("sink", LEDGER),
+        seedOf("sink", { id: "slow", module: "slow", config: {} }),
+      ])
+      assert.isNotEmpty(paid)
+      yield* expectAfter(WAIT, ...paid)
+    }),
+  )
+
+  it.live("holds for a payment that is found late, in a block that was read before", () =>
+    Effect.gen(function* () {
+      const { node, startWith, expectBoth } = yield* setUp()
+      const missed: Array<Omit<LateBatch, "interests">> = []
+      /** Keeps back the events of a run, and emits those of the run before late, as an audit does. */
+      const withLateEvents = Effect.fnUntraced(function* <Selector>(run: SourceRun<Selector>) {
+        for (const batch of missed.splice(0)) yield* run.late({ ...batch, interests: (yield* run.interests).version })
+        const emit: typeof run.emit = (batch) =>
+          Effect.map(
+            run.emit({ ...batch, events: [] }),
+            () => void missed.push({ events: batch.events, resume: batch.resume }),
+          )
+        return { ...run, emit }
+      })
+      const late: typeof evmRpc = {
+        ...evmRpc,
+        make: (config) =>
+          Effect.map(evmRpc.make(config), (source) => ({
+            ...source,
+            run: (run) => Effect.flatMap(withLateEvents(run), source.run),
+          })),
+      }
+      const moved = yield* startWith(0, WAIT, { plugins: [late] })
+      yield* Effect.andThen(pay(node, 1), pay(node, 2))
+      yield* waitFor("both are read", Effect.succeed(missed), (all) => all.flatMap(({ events }) => events).length === 2)
+      yield* Effect.all([moved.stop, startWith(WAIT, undefined, { plugins: [late] }), expectBoth])
+    }),
+  )
+})
