@@ -1,10 +1,8 @@
 /* The blind spots that follow from what an address is. Those of its control and its holdings are found with them. */
+import { hasTrait } from "../standards/index.ts"
+import { validatorSignatures } from "../standards/smart-account.ts"
 import type { Contract, Examined } from "./contract.ts"
 import { hasFunction } from "./proxies.ts"
-import { type Kind, validatorSignatures } from "./recognise.ts"
-
-/** The kinds whose settings the presets know without an ABI. */
-const KNOWN_SETTINGS: ReadonlyArray<Kind> = ["account", "safe", "proxy-admin", "beacon", "timelock"]
 
 const NO_ABI =
   "Changes of its settings, such as a fee, a limit or an oracle, are not seen, because no ABI of its code was found. Give one, such as Foundry's artifact, with: blockwatcher watch ADDRESS --abi out/Vault.sol/Vault.json"
@@ -33,8 +31,6 @@ const usesEntryPoint = (own: Contract, controllers: ReadonlyArray<Contract>): bo
 
 /** Lists what stays unseen of an address's settings, of the contracts that it relies on, and of its funds at the EntryPoint. */
 export const blindSpotsOf = (own: Examined, controllers: ReadonlyArray<Contract>): ReadonlyArray<string> => [
-  ...(KNOWN_SETTINGS.some((kind) => own.facts.kinds.includes(kind))
-    ? []
-    : [own.hasAbiOfCode ? SILENT_SETTINGS : NO_ABI, RELIED_ON]),
+  ...(hasTrait(own.facts, "knownSettings") ? [] : [own.hasAbiOfCode ? SILENT_SETTINGS : NO_ABI, RELIED_ON]),
   ...(usesEntryPoint(own, controllers) ? [ENTRY_POINT] : []),
 ]

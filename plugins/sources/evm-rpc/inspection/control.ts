@@ -1,14 +1,9 @@
 import { Effect } from "effect"
-import {
-  type Egress,
-  firstFew,
-  formatDuration,
-  shortHex,
-  type SourceError,
-  inWords,
-} from "../../../../core/plugin/index.ts"
+import { type Egress, firstFew, shortHex, type SourceError, inWords } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
+import { hasTrait, KINDS, STANDARDS, standardsOf } from "../standards/index.ts"
 import { delegateIn } from "../wire/code.ts"
+import { ZERO_ADDRESS } from "../wire/values.ts"
 import type { Contract } from "./contract.ts"
 import { nounOf } from "./names.ts"
 import type { Reader } from "./reader.ts"
@@ -49,11 +44,7 @@ const ruleOf = ({ facts: { kinds, answers, signers } }: Contract): string | null
   const threshold = answers.getThreshold ?? answers.required
   if (signers.length > 0 && threshold !== undefined)
     return `needs ${threshold as bigint} of ${signers.length} owner${signers.length === 1 ? "" : "s"}`
-  if (kinds.includes("account")) return "obeys a single key"
-  if (kinds.includes("governor")) return "acts on votes"
-  if (!kinds.includes("timelock")) return null
-  const seconds = Number(answers.getMinDelay ?? answers.delay)
-  return seconds === 0 ? "has no delay" : `delays calls by ${formatDuration(Math.min(seconds, 1e12) * 1000)}`
+  return standardsOf({ kinds }).flatMap(({ control }) => control?.rule?.(answers) ?? [])[0] ?? null
 }
 
 const inShort = (one: Contract): string => `the ${nounOf(one)} ${shortHex(one.address)}`
@@ -90,9 +81,7 @@ const outlineOf = (subject: Contract, controllers: ReadonlyArray<Contract>): str
 
 /** Whether nobody was found who can change a contract. The key of an account, the owners of a multisig and voters count. */
 const lacksController = ({ facts }: Contract, controllers: ReadonlyArray<Contract>): boolean =>
-  controllers.length + facts.signers.length === 0 &&
-  !facts.kinds.includes("account") &&
-  !facts.kinds.includes("governor")
+  controllers.length + facts.signers.length === 0 && !hasTrait(facts, "selfGoverned")
 
 const NO_CONTROLLER =
   "No controller was found. If another contract decides who may change it, a change of control is seen only if that contract is watched too."
@@ -106,8 +95,7 @@ export const followControl = Effect.fnUntraced(function* (
   const found = new Map([[subject.address.toLowerCase(), subject]])
   const rule = ruleOf(subject)
   const steps = rule === null ? [] : [`It ${rule}`]
-  if (subject.facts.answers.owner !== undefined && !subject.facts.powers.some(({ role }) => role === "owner"))
-    steps.push("Its owner is the zero address")
+  if (subject.facts.answers.owner === ZERO_ADDRESS) steps.push("Its owner is the zero address")
   const blindSpots: Array<string> = []
   const beyond = new Set<string>()
 
@@ -164,37 +152,32 @@ export const followControl = Effect.fnUntraced(function* (
   }
 })
 
-/** The changes of control that no monitor sees, each with a test for the contracts that it concerns. */
-const UNSEEN: ReadonlyArray<readonly [holds: (facts: Contract["facts"]) => boolean, text: (which: string) => string]> =
+/** A change of control that no monitor sees, with a test for the contracts that it concerns. */
+type Unseen = readonly [holds: (facts: Contract["facts"]) => boolean, text: (which: string) => string]
+
+const UNSEEN: ReadonlyArray<Unseen> = [
   [
-    [
-      ({ unexplained }) => unexplained,
-      (which) =>
-        `Other code may run for ${which} in a way that was not understood, so its replacement may not be seen.`,
-    ],
-    [
-      ({ hidesRoles }) => hidesRoles,
-      (which) => `The admins of ${which} could not all be listed; add those that you know.`,
-    ],
-    [
-      ({ kinds }) => kinds.includes("access-control") || kinds.includes("access-manager"),
-      (which) =>
-        `Of the roles of ${which}, only the holders of the default admin role, ADMIN_ROLE, PROPOSER_ROLE and UPGRADER_ROLE are followed and shown. If a Safe with another role, such as that of a risk admin, gets new owners, that is not seen unless you watch the Safe. Nor is a role that is granted without an event.`,
-    ],
-    [
-      ({ kinds }) => kinds.includes("safe"),
-      (which) =>
-        `An owner or module that is written into ${which} without an event, and kept out of its lists, is not seen.`,
-    ],
-    [
-      ({ kinds, answers }) => kinds.includes("smart-account") && answers.owner === undefined,
-      (which) => `Other keys or modules of ${which} are not seen.`,
-    ],
-    [
-      ({ proxies }) => proxies.some(({ kind }) => kind === "diamond"),
-      (which) => `A facet that ${which} neither logs nor lists is not seen.`,
-    ],
-  ]
+    ({ unexplained }) => unexplained,
+    (which) => `Other code may run for ${which} in a way that was not understood, so its replacement may not be seen.`,
+  ],
+  [
+    ({ hidesRoles }) => hidesRoles,
+    (which) => `The admins of ${which} could not all be listed; add those that you know.`,
+  ],
+  [
+    (facts) => standardsOf(facts).some(({ roles }) => roles !== undefined),
+    (which) =>
+      `Of the roles of ${which}, only the holders of the default admin role, ADMIN_ROLE, PROPOSER_ROLE and UPGRADER_ROLE are followed and shown. If a Safe with another role, such as that of a risk admin, gets new owners, that is not seen unless you watch the Safe. Nor is a role that is granted without an event.`,
+  ],
+  ...KINDS.flatMap((kind): ReadonlyArray<Unseen> => {
+    const { text, unless } = STANDARDS[kind].control?.blindSpot ?? {}
+    return text ? [[({ kinds, answers }) => kinds.includes(kind) && !(unless && unless in answers), text]] : []
+  }),
+  [
+    ({ proxies }) => proxies.some(({ kind }) => kind === "diamond"),
+    (which) => `A facet that ${which} neither logs nor lists is not seen.`,
+  ],
+]
 
 export const LATER_CONTROL =
   "A new owner, admin or implementation is reported. Unless the address is in a watch, it is itself watched only after you add this address again."

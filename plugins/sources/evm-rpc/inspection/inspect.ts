@@ -13,6 +13,7 @@ import type { Config } from "../config.ts"
 import { fetchLatestHeader } from "../reading/block-reads.ts"
 import { unavailable } from "../rpc/errors.ts"
 import type { Nodes } from "../rpc/nodes.ts"
+import { describingStandardsOf, hasTrait } from "../standards/index.ts"
 import { unseenInQueues } from "../waiting/safe/quota.ts"
 import { blindSpotsOf } from "./blind-spots.ts"
 import { type Contract, examine, neededCodeOf, type OwnFacts } from "./contract.ts"
@@ -23,7 +24,6 @@ import { coverageStart, isPartial, recall, remember } from "./memory.ts"
 import { nameless, namesOf } from "./names.ts"
 import type { Proxy } from "./proxies.ts"
 import { makeReader } from "./reader.ts"
-import type { Kind } from "./recognise.ts"
 import { makeLookUp } from "./services.ts"
 import { findSettings, mayHaveSettings, type Settings, trafficBlindSpots } from "./settings/settings.ts"
 import { vocabulariesOf } from "./vocabulary.ts"
@@ -48,29 +48,6 @@ export interface Facts extends OwnFacts {
 
 export type Inspected = Inspection<Facts>
 
-const KINDS: Record<Kind, string> = {
-  account: "an account",
-  erc20: "an ERC-20 token",
-  erc721: "an ERC-721 collection",
-  erc4626: "an ERC-4626 vault",
-  safe: "a Safe",
-  "smart-account": "an ERC-4337 account",
-  "proxy-admin": "a ProxyAdmin",
-  beacon: "a beacon",
-  "access-manager": "an AccessManager",
-  timelock: "a timelock",
-  governor: "a governor",
-  "zodiac-delay": "a Zodiac Delay module",
-  "price-feed": "a price feed",
-  ownable: "an owner",
-  "access-control": "roles",
-  pausable: "a pause switch",
-}
-
-const FEATURES = new Set<Kind>(["ownable", "access-control", "pausable"])
-
-const WALLETS = new Set<Kind>(["account", "safe", "smart-account"])
-
 const PROXIES: Record<Proxy["kind"], string> = {
   "eip-1967": "an EIP-1967 proxy",
   beacon: "a beacon proxy",
@@ -86,13 +63,13 @@ const PROXIES: Record<Proxy["kind"], string> = {
 
 /** Says what an address is: `an ERC-20 token named "USDC" with 6 decimals, behind an EIP-1967 proxy`. */
 const whatItIs = ({ kinds, name, version, decimals, proxies }: Facts): string => {
-  const main = kinds.filter((kind) => !FEATURES.has(kind) && !(kind === "erc20" && kinds.includes("erc4626")))
-  const features = [
-    ...(decimals === null ? [] : [`${decimals} decimals`]),
-    ...kinds.filter((kind) => FEATURES.has(kind)).map((kind) => KINDS[kind]),
-  ]
+  const described = (areFeatures: boolean) =>
+    describingStandardsOf({ kinds }).flatMap(({ traits, description }) =>
+      traits.includes("feature") === areFeatures ? description : [],
+    )
+  const features = [...(decimals === null ? [] : [`${decimals} decimals`]), ...described(true)]
   return [
-    inWords(main.map((kind) => KINDS[kind])) || "a contract",
+    inWords(described(false)) || "a contract",
     version === null ? "" : ` ${version}`,
     name === null ? "" : ` named ${JSON.stringify(name)}`,
     features.length === 0 ? "" : ` with ${inWords(features)}`,
@@ -170,7 +147,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     summary: `${address} is ${whatItIs(facts)}.`,
     outline: [whatItIs(facts), holdings.outline, control.outline].join("; "),
     kinds: facts.kinds,
-    isWallet: facts.kinds.some((kind) => WALLETS.has(kind)) && !facts.hasBalances,
+    isWallet: hasTrait(facts, "wallet") && !facts.hasBalances,
     proxies: facts.proxies.map(({ kind, implementations }) => ({
       kind,
       implementations: implementations.map(evmAddress.format),

@@ -1,50 +1,27 @@
 import { Effect } from "effect"
-import { keccak256, stringToBytes, toEventSelector, toHex } from "viem/utils"
+import { toEventSelector } from "viem/utils"
 import type { FieldValue, SourceError } from "../../../../core/plugin/index.ts"
-import { holdsHash } from "../wire/code.ts"
+import { HOLDERS } from "../standards/holders.ts"
+import { changesOf, standardsOf } from "../standards/index.ts"
+import { MODULES, safe } from "../standards/safe.ts"
+import { type Answers, type Getter, getter, type Standard } from "../standards/standard.ts"
+import { timelock } from "../standards/timelock.ts"
 import { ADMIN_SLOTS, hasFunction, type Route } from "./proxies.ts"
-import { inSlot, isSet, type Question, type Reader, view } from "./reader.ts"
+import { inSlot, isSet, type Question, questionOf, type Reader, view } from "./reader.ts"
 import type { Recognised } from "./recognise.ts"
 
 /* Finds who has power over one contract. */
 
-/** The getters that return an address with power over a contract, each with the name of that role. */
-export const HOLDERS = {
-  owner: "owner",
-  admin: "admin",
-  getAdmin: "admin",
-  proxyOwner: "proxy owner",
-  authority: "authority",
-  governance: "governance",
-  governor: "governor",
-  gov: "governance",
-  timelock: "timelock",
-  guardian: "guardian",
-  masterMinter: "master minter",
-  kernel: "kernel",
-} as const
-export type Holder = keyof typeof HOLDERS
-
-/** The arguments that list the first modules of a Safe. A new one always comes first. */
-export const MODULES_PAGE = [toHex(1, { size: 20 }), 50] as const
-
-export const GUARD_SLOT = keccak256(stringToBytes("guard_manager.guard.address"))
-
-const questionsTo = (address: string) => ({
-  ...(Object.fromEntries(Object.keys(HOLDERS).map((name) => [name, view(address, `${name}()`, "address")])) as Record<
-    Holder,
-    Question
-  >),
-  getOwners: view(address, "getOwners()", "address[]"),
-  getThreshold: view(address, "getThreshold()", "uint256"),
-  required: view(address, "required()", "uint256"),
-  getModulesPaginated: view(address, "getModulesPaginated(address,uint256)", "address[]", MODULES_PAGE),
-  getModules: view(address, "getModules()", "address[]"),
-  getMinDelay: view(address, "getMinDelay()", "uint256"),
-  delay: view(address, "delay()", "uint256"),
-  facets: view(address, "facets()", "(address facet, bytes4[] selectors)[]"),
-})
-export type Getter = keyof ReturnType<typeof questionsTo>
+/** The getters of control that every contract is asked, besides those that its standards declare. */
+const GETTERS = [
+  ...Object.keys(HOLDERS).map((name) => getter(`${name}()`, "address")),
+  safe.probes.getOwners,
+  safe.probes.getThreshold,
+  getter("required()", "uint256"),
+  ...MODULES,
+  timelock.probes.getMinDelay,
+  getter("facets()", "(address facet, bytes4[] selectors)[]"),
+]
 
 export interface Power {
   /** The name of the role, such as `owner`. */
@@ -53,8 +30,7 @@ export interface Power {
 }
 
 export interface Powers {
-  /** The getters that gave a value. */
-  readonly answers: Readonly<Partial<Record<Getter, FieldValue>>>
+  readonly answers: Answers
   readonly powers: ReadonlyArray<Power>
   /** The owners of a multisig, none of whom need have power alone. */
   readonly signers: ReadonlyArray<string>
@@ -62,14 +38,7 @@ export interface Powers {
   readonly hidesRoles: boolean
 }
 
-const ADMIN_ROLE = toHex(0, { size: 32 })
-const ROLES = new Map<string, string>([
-  [ADMIN_ROLE, "role admin"],
-  [keccak256(stringToBytes("TIMELOCK_ADMIN_ROLE")), "role admin"],
-  [keccak256(stringToBytes("ADMIN_ROLE")), "admin"],
-  [keccak256(stringToBytes("PROPOSER_ROLE")), "proposer"],
-  [keccak256(stringToBytes("UPGRADER_ROLE")), "upgrader"],
-])
+type Roles = NonNullable<Standard["roles"]>
 
 /** The most grants of roles that are checked for one contract. */
 const MAX_GRANTS = 50
@@ -79,19 +48,16 @@ const askEach = <A>(reader: Reader, items: ReadonlyArray<A>, question: (item: A)
     Object.values(found),
   )
 
-/** Finds the addresses that may have one of `ROLES`, in the contract's own lists or else in its logs. */
-const grantsOf = Effect.fnUntraced(function* (reader: Reader, address: string, isManager: boolean) {
-  const roles = [...ROLES.keys()]
+/** Finds the addresses that may have a followed role, in the contract's own lists or else in its logs. */
+const grantsOf = Effect.fnUntraced(function* (reader: Reader, address: string, { granted, followed }: Roles) {
+  const roles = [...followed.keys()]
   const counts = yield* askEach(reader, roles, (role) =>
     view(address, "getRoleMemberCount(bytes32)", "uint256", [role]),
   )
   if (counts.includes(null)) {
-    const granted = toEventSelector(
-      isManager ? "RoleGranted(uint64,address,uint32,uint48,bool)" : "RoleGranted(bytes32,address,address)",
-    )
-    const logs = (yield* reader.allLogs(address, [[granted], isManager ? [ADMIN_ROLE] : roles])) ?? []
+    const logs = (yield* reader.allLogs(address, [[toEventSelector(granted)], roles])) ?? []
     return logs.flatMap(({ topics: [, role = "", holder] }) =>
-      ROLES.has(role) && holder !== undefined ? [{ role, holder: `0x${holder.slice(-40).toLowerCase()}` }] : [],
+      followed.has(role) && holder !== undefined ? [{ role, holder: `0x${holder.slice(-40).toLowerCase()}` }] : [],
     )
   }
   const places = roles.flatMap((role, i) =>
@@ -103,21 +69,23 @@ const grantsOf = Effect.fnUntraced(function* (reader: Reader, address: string, i
   return members.flatMap((holder, i) => (isSet(holder) ? [{ role: places[i]![0], holder }] : []))
 })
 
-const roleHolders = Effect.fnUntraced(function* (reader: Reader, address: string, isManager: boolean) {
-  const all: ReadonlyArray<Power> = yield* grantsOf(reader, address, isManager)
+const roleHolders = Effect.fnUntraced(function* (reader: Reader, address: string, roles: Roles) {
+  const all: ReadonlyArray<Power> = yield* grantsOf(reader, address, roles)
   const grants = all.slice(-MAX_GRANTS)
-  const held = yield* askEach(reader, grants, ({ role, holder }) =>
-    isManager
-      ? view(address, "hasRole(uint64,address)", "bool", [0n, holder])
-      : view(address, "hasRole(bytes32,address)", "bool", [role, holder]),
-  )
+  const held = yield* askEach(reader, grants, ({ role, holder }) => questionOf(address, roles.check(role, holder)))
   return {
-    holders: grants.filter((_, i) => held[i] === true).map(({ role, holder }) => ({ role: ROLES.get(role)!, holder })),
+    holders: grants
+      .filter((_, i) => held[i] === true)
+      .map(({ role, holder }) => ({ role: roles.followed.get(role)!, holder })),
     hidesRoles: all.length === 0 || all.length > MAX_GRANTS,
   }
 })
 
 const addressesOf = (value: FieldValue | undefined): ReadonlyArray<string> => [value].flat().filter(isSet)
+
+/** Returns the first of a value's getters that a contract has answered, or else the last. */
+export const getterAmong = (getters: ReadonlyArray<Getter>, answers: Answers): Getter =>
+  getters.find(({ name }) => name in answers) ?? getters.at(-1)!
 
 /** Returns the storage slot in which a contract's proxies may keep their admin. */
 export const adminSlotOf = ({ proxies }: Pick<Route, "proxies">): string | undefined => {
@@ -135,33 +103,36 @@ export const powersOver = Effect.fnUntraced(function* (
   const code = route.codes.get(address)!
   if (code.length === 0) return { answers: {}, powers: [], signers: [], hidesRoles: false }
   const adminSlot = adminSlotOf(route)
-  const questions = Object.entries(questionsTo(address)).filter(
-    ([, { request }]) =>
-      !answersEverything || route.codes.values().some((one) => holdsHash(one, request.data.slice(0, 10))),
-  )
+  const values = changesOf({ kinds }).flatMap(({ value }) => value ?? [])
+  const questions = [...GETTERS, ...values.flatMap(({ from }) => (typeof from === "string" ? [] : from))]
+    .filter(({ signature }) => !answersEverything || route.codes.values().some((part) => hasFunction(part, signature)))
+    .map((asked): [string, Question] => [asked.name, questionOf(address, asked)])
   if (adminSlot !== undefined) questions.push(["proxyAdmin", inSlot(address, adminSlot)])
-  if (kinds.includes("safe")) questions.push(["guard", inSlot(address, GUARD_SLOT)])
-  const { proxyAdmin, guard, ...found } = yield* reader.ask(Object.fromEntries(questions))
-  const answers: Powers["answers"] = Object.fromEntries(
+  for (const { from, role } of values)
+    if (typeof from === "string" && role !== undefined) questions.push([from, inSlot(address, from)])
+  const { proxyAdmin, ...found } = yield* reader.ask(Object.fromEntries(questions))
+  const answers: Answers = Object.fromEntries(
     // A proxy's own getter only repeats its slot.
     Object.entries(found).filter(
       ([name, value]) => value !== null && !(value === proxyAdmin && hasFunction(code, `${name}()`)),
     ),
   )
-  const { holders, hidesRoles } =
-    kinds.includes("access-control") || kinds.includes("access-manager")
-      ? yield* roleHolders(reader, address, kinds.includes("access-manager"))
-      : { holders: [], hidesRoles: false }
+  const [roles] = standardsOf({ kinds }).flatMap((standard) => standard.roles ?? [])
+  const { holders, hidesRoles } = roles
+    ? yield* roleHolders(reader, address, roles)
+    : { holders: [], hidesRoles: false }
   const held = (role: string, value: FieldValue | undefined) => addressesOf(value).map((holder) => ({ role, holder }))
   const powers = [
     ...held("proxy admin", proxyAdmin),
     ...route.proxies.flatMap(({ beacon, pointer }) =>
       pointer !== undefined && "manager" in pointer ? held("address manager", pointer.manager) : held("beacon", beacon),
     ),
-    ...Object.entries(HOLDERS).flatMap(([name, role]) => held(role, answers[name as Holder])),
+    ...Object.entries(HOLDERS).flatMap(([name, { role }]) => held(role, answers[name])),
     ...holders,
     ...held("module", answers.getModulesPaginated ?? answers.getModules),
-    ...held("guard", guard),
+    ...values.flatMap(({ from, role }) =>
+      role === undefined ? [] : held(role, answers[typeof from === "string" ? from : getterAmong(from, answers).name]),
+    ),
   ]
   return { answers, powers, signers: addressesOf(answers.getOwners), hidesRoles }
 })

@@ -10,6 +10,7 @@ import { unavailable } from "../rpc/errors.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import { type StateRequest, stateRequest } from "../selectors/reads/request.ts"
 import { exactFit, outputDecoder, slotDecoder } from "../selectors/reads/values.ts"
+import type { Getter } from "../standards/standard.ts"
 import { nameParameters } from "../wire/abi.ts"
 import { type Log, readLogs } from "../wire/logs.ts"
 import { areDigits, MalformedAnswer, show, ZERO_ADDRESS } from "../wire/values.ts"
@@ -40,6 +41,9 @@ export const view = (
     },
   }
 }
+
+export const questionOf = (address: string, { signature, returns, args }: Getter): Question =>
+  view(address, signature, returns, args)
 
 export const inSlot = (address: string, slot: string, type = "address"): Question => ({
   request: stateRequest("storage", address, slot),

@@ -1,27 +1,12 @@
 import { Effect } from "effect"
 import { type FieldValue, harmless, type SourceError } from "../../../../core/plugin/index.ts"
-import { holdsHash } from "../wire/code.ts"
-import { ZERO_ADDRESS } from "../wire/values.ts"
+import { erc4626 } from "../standards/erc4626.ts"
+import { type Kind, KINDS, STANDARDS } from "../standards/index.ts"
+import { priceFeed } from "../standards/price-feed.ts"
+import { safe } from "../standards/safe.ts"
+import { type Getter, getter } from "../standards/standard.ts"
 import { hasFunction, type Route } from "./proxies.ts"
-import { isSet, type Reader, view } from "./reader.ts"
-
-export type Kind =
-  | "account"
-  | "erc20"
-  | "erc721"
-  | "erc4626"
-  | "safe"
-  | "smart-account"
-  | "proxy-admin"
-  | "beacon"
-  | "access-manager"
-  | "timelock"
-  | "governor"
-  | "zodiac-delay"
-  | "price-feed"
-  | "ownable"
-  | "access-control"
-  | "pausable"
+import { isSet, questionOf, type Reader, view } from "./reader.ts"
 
 /** What a token says of itself. */
 export interface Unit {
@@ -59,70 +44,45 @@ export interface Recognised extends Unit {
   readonly answersEverything: boolean
 }
 
-const SOMEBODY = `0x${"1".repeat(40)}`
-const ZERO_WORD = `0x${"0".repeat(64)}`
 const MAX_NAME_LENGTH = 40
 
-/** The signatures of a function that validates a user operation of ERC-4337, up to version 0.6 and since. */
-export const validatorSignatures = (name: "validateUserOp" | "validatePaymasterUserOp"): ReadonlyArray<string> =>
-  ["uint256,uint256,uint256,uint256,uint256", "bytes32,uint256,bytes32"].map(
-    (gas) => `${name}((address,uint256,bytes,bytes,${gas},bytes,bytes),bytes32,uint256)`,
-  )
+/** The getters that tell a contract's name and what it holds. */
+const DETAILS = {
+  ...erc4626.probes,
+  ...priceFeed.probes,
+  version: safe.probes.version,
+  symbol: getter("symbol()", "string"),
+  name: getter("name()", "string"),
+  getPricePerFullShare: getter("getPricePerFullShare()", "uint256"),
+  pricePerShare: getter("pricePerShare()", "uint256"),
+  exchangeRateStored: getter("exchangeRateStored()", "uint256"),
+  totalAssets: getter("totalAssets()", "uint256"),
+  token: getter("token()", "address"),
+  aaveAsset: getter("UNDERLYING_ASSET_ADDRESS()", "address"),
+  underlying: getter("underlying()", "address"),
+  totalBorrows: getter("totalBorrows()", "uint256"),
+  baseToken: getter("baseToken()", "address"),
+  totalBorrow: getter("totalBorrow()", "uint256"),
+  token0: getter("token0()", "address"),
+  token1: getter("token1()", "address"),
+}
+type Name = keyof typeof DETAILS
 
-/** The function that marks an ERC-4337 account. */
-const VALIDATE_USER_OP = validatorSignatures("validateUserOp")
+const PROBES = [DETAILS, ...KINDS.map((kind) => STANDARDS[kind].probes)].flatMap((probes) => Object.values(probes))
 
-const questionsTo = (address: string) => ({
-  nonsense: {
-    ...view(address, "noContractHasThis(uint256)", "bytes32", [0n]),
-    decode: (answer: string | null) => answer !== null && answer !== "0x",
-  },
-  symbol: view(address, "symbol()", "string"),
-  name: view(address, "name()", "string"),
-  decimals: view(address, "decimals()", "uint8"),
-  totalSupply: view(address, "totalSupply()", "uint256"),
-  balanceOf: view(address, "balanceOf(address)", "uint256", [SOMEBODY]),
-  allowance: view(address, "allowance(address,address)", "uint256", [SOMEBODY, SOMEBODY]),
-  isErc721: view(address, "supportsInterface(bytes4)", "bool", ["0x80ac58cd"]),
-  isAnything: view(address, "supportsInterface(bytes4)", "bool", ["0xffffffff"]),
-  asset: view(address, "asset()", "address"),
-  convertToAssets: view(address, "convertToAssets(uint256)", "uint256", [1n]),
-  getPricePerFullShare: view(address, "getPricePerFullShare()", "uint256"),
-  pricePerShare: view(address, "pricePerShare()", "uint256"),
-  exchangeRateStored: view(address, "exchangeRateStored()", "uint256"),
-  totalAssets: view(address, "totalAssets()", "uint256"),
-  token: view(address, "token()", "address"),
-  aaveAsset: view(address, "UNDERLYING_ASSET_ADDRESS()", "address"),
-  underlying: view(address, "underlying()", "address"),
-  totalBorrows: view(address, "totalBorrows()", "uint256"),
-  baseToken: view(address, "baseToken()", "address"),
-  totalBorrow: view(address, "totalBorrow()", "uint256"),
-  token0: view(address, "token0()", "address"),
-  token1: view(address, "token1()", "address"),
-  getThreshold: view(address, "getThreshold()", "uint256"),
-  getOwners: view(address, "getOwners()", "address[]"),
-  version: view(address, "VERSION()", "string"),
-  getMinDelay: view(address, "getMinDelay()", "uint256"),
-  isOperation: view(address, "isOperation(bytes32)", "bool", [ZERO_WORD]),
-  delay: view(address, "delay()", "uint256"),
-  queuedTransactions: view(address, "queuedTransactions(bytes32)", "bool", [ZERO_WORD]),
-  votingDelay: view(address, "votingDelay()", "uint256"),
-  votingPeriod: view(address, "votingPeriod()", "uint256"),
-  txCooldown: view(address, "txCooldown()", "uint256"),
-  queueNonce: view(address, "queueNonce()", "uint256"),
-  latestRoundData: view(address, "latestRoundData()", "uint80, int256, uint256, uint256, uint80"),
-  description: view(address, "description()", "string"),
-  owner: view(address, "owner()", "address"),
-  hasRole: view(address, "hasRole(bytes32,address)", "bool", [ZERO_WORD, SOMEBODY]),
-  getRoleAdmin: view(address, "getRoleAdmin(bytes32)", "bytes32", [ZERO_WORD]),
-  // Some contracts have a switch in each bit.
-  paused: view(address, "paused()", "uint256"),
-  entryPoint: view(address, "entryPoint()", "address"),
-  implementation: view(address, "implementation()", "address"),
-  isTargetClosed: view(address, "isTargetClosed(address)", "bool", [SOMEBODY]),
-  getRoleGuardian: view(address, "getRoleGuardian(uint64)", "uint64", [0n]),
+const keyOf = ({ signature, returns, args }: Getter): string => [signature, returns, ...args].join()
+
+/** Asks a contract each of these getters once, and whether it also answers a function that no contract has. */
+const probe = Effect.fnUntraced(function* (reader: Reader, address: string, getters: ReadonlyArray<Getter>) {
+  const answers = yield* reader.ask<string>({
+    nonsense: {
+      ...view(address, "noContractHasThis(uint256)", "bytes32", [0n]),
+      decode: (answer) => answer !== null && answer !== "0x",
+    },
+    ...Object.fromEntries(getters.map((asked) => [keyOf(asked), questionOf(address, asked)])),
+  })
+  return { answersEverything: answers["nonsense"] === true, answerTo: (asked: Getter) => answers[keyOf(asked)] ?? null }
 })
-type Name = keyof ReturnType<typeof questionsTo>
 
 const textOf = (value: FieldValue): string | null =>
   (typeof value === "string" && harmless(value, MAX_NAME_LENGTH)) || null
@@ -139,9 +99,9 @@ const POOLS: ReadonlyArray<readonly [asset: Name | null, total: Pooled["getter"]
 ]
 
 const unitAt = Effect.fnUntraced(function* (reader: Reader, address: string) {
-  const { nonsense, symbol, decimals } = questionsTo(address)
-  const found = yield* reader.ask({ nonsense, symbol, decimals })
-  return found.nonsense === true ? null : { symbol: textOf(found.symbol), decimals: decimalsOf(found.decimals) }
+  const { symbol, decimals } = DETAILS
+  const { answersEverything, answerTo } = yield* probe(reader, address, [symbol, decimals])
+  return answersEverything ? null : { symbol: textOf(answerTo(symbol)), decimals: decimalsOf(answerTo(decimals)) }
 })
 
 /** Recognises a contract by its answers. If its fallback answers too, only functions that its code holds count. */
@@ -151,47 +111,32 @@ export const recognise = Effect.fnUntraced(function* (
   { codes, proxies }: Route,
 ): Effect.fn.Return<Recognised, SourceError> {
   const hasCode = codes.get(address)!.length > 0
-  const questions = questionsTo(address)
-  const answers = hasCode ? yield* reader.ask(questions) : null
-  const answersEverything = answers?.nonsense === true
-  const isInCode = (name: Name) =>
-    codes.values().some((code) => holdsHash(code, questions[name].request.data.slice(0, 10)))
-  const value = (name: Name) => (answers === null || (answersEverything && !isInCode(name)) ? null : answers[name])
-  const has = (...names: ReadonlyArray<Name>) => names.every((name) => value(name) !== null)
+  const probed = hasCode ? yield* probe(reader, address, PROBES) : null
+  const answersEverything = probed?.answersEverything === true
   const holds = (signature: string) => codes.values().some((code) => hasFunction(code, signature))
-
-  const erc721 = value("isErc721") === true && value("isAnything") !== true
-  const erc20 = !erc721 && has("totalSupply", "balanceOf", "allowance")
-  const is: Record<Kind, boolean> = {
-    account: !hasCode || proxies[0]?.kind === "eip-7702",
-    erc20,
-    erc721,
-    erc4626: erc20 && has("asset", "convertToAssets") && value("asset") !== ZERO_ADDRESS,
-    safe: has("getThreshold", "getOwners", "version"),
-    // The EntryPoint holds these selectors too, because it calls them.
-    "smart-account": VALIDATE_USER_OP.some(holds) && (has("entryPoint") || proxies.length > 0),
-    "proxy-admin": has("owner") && holds("upgradeAndCall(address,address,bytes)"),
-    beacon: proxies.length === 0 && has("implementation") && holds("upgradeTo(address)"),
-    "access-manager": has("isTargetClosed", "getRoleGuardian"),
-    timelock: has("getMinDelay", "isOperation") || has("delay", "queuedTransactions"),
-    governor: has("votingDelay", "votingPeriod"),
-    "zodiac-delay": has("txCooldown", "queueNonce"),
-    // A feed without an answer reverts.
-    "price-feed": has("decimals") && (has("latestRoundData") || (has("description") && isInCode("latestRoundData"))),
-    ownable: has("owner"),
-    "access-control": has("hasRole", "getRoleAdmin"),
-    pausable: has("paused"),
+  const evidenceOf = <Probe extends string>(probes: Readonly<Record<Probe, Getter>>) => {
+    const value = (name: Probe) =>
+      probed === null || (answersEverything && !holds(probes[name].signature)) ? null : probed.answerTo(probes[name])
+    const has = (...names: ReadonlyArray<Probe>) => names.every((name) => value(name) !== null)
+    return { hasCode, proxies, value, has, holds }
   }
+  const kinds = KINDS.filter((kind) => {
+    const { probes, matches } = STANDARDS[kind]
+    const evidence = evidenceOf(probes)
+    return matches?.(evidence) ?? evidence.has(...Object.keys(probes))
+  })
+  const is = (kind: Kind) => kinds.includes(kind)
+  const { value, has } = evidenceOf(DETAILS)
   const symbol = textOf(value("symbol"))
   const pool = POOLS.find(([asset, ...getters]) => has(...getters) && (asset === null || isSet(value(asset))))
   return {
-    kinds: (Object.keys(is) as Array<Kind>).filter((kind) => is[kind]),
-    name: symbol ?? textOf(value(is["price-feed"] ? "description" : "name")),
+    kinds,
+    name: symbol ?? textOf(value(is("price-feed") ? "description" : "name")),
     symbol,
     decimals: decimalsOf(value("decimals")),
-    version: is.safe ? textOf(value("version")) : null,
-    asset: is.erc4626 ? yield* unitAt(reader, value("asset") as string) : null,
-    priceGetter: erc20 && !is.erc4626 ? (PRICE_GETTERS.find((name) => has(name)) ?? null) : null,
+    version: is("safe") ? textOf(value("version")) : null,
+    asset: is("erc4626") ? yield* unitAt(reader, value("asset") as string) : null,
+    priceGetter: is("erc20") && !is("erc4626") ? (PRICE_GETTERS.find((name) => has(name)) ?? null) : null,
     pooled: pool ? { asset: pool[0] && (value(pool[0]) as string), getter: pool[1] } : null,
     isReceipt: pool !== undefined || has("token0", "token1"),
     hasBalances: has("balanceOf"),

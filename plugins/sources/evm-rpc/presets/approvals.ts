@@ -1,8 +1,8 @@
 import type { Inspected } from "../inspection/inspect.ts"
+import { EXECUTIONS } from "../standards/safe.ts"
 import { PERMIT2, UNLIMITED } from "../wire/approvals.ts"
 import { eventSelector } from "./events.ts"
-import { EXECUTIONS } from "./governance.ts"
-import { DEFAULT_SENTENCE, type Draft, is, labelOf, preset, unless } from "./preset.ts"
+import { DEFAULT_SENTENCE, type Draft, is, isWallet, labelOf, preset, unless } from "./preset.ts"
 import { TRANSFER } from "./tokens.ts"
 
 const APPROVAL = "Approval(address indexed owner, address indexed spender, uint256 value)"
@@ -53,7 +53,9 @@ const byWallet = (wallet: Inspected): ReadonlyArray<Draft> => {
     include: ["token", "transaction"],
     logs: {
       _transfers: { address: "$address", event: events(TRANSFER, NFT_TRANSFER), optional: true },
-      ...(is(wallet, "safe") && { _executions: { address, event: events(...EXECUTIONS), optional: true } }),
+      ...(is(wallet, "safe") && {
+        _executions: { address, event: events(...Object.keys(EXECUTIONS)), optional: true },
+      }),
     },
   }
   const { tokens, major } = facts.holdings
@@ -91,8 +93,6 @@ const byWallet = (wallet: Inspected): ReadonlyArray<Draft> => {
     },
   ]
 }
-
-const isWallet = (subject: Inspected) => is(subject, "account", "safe", "smart-account")
 
 export const unlimitedApproval = preset({
   name: "unlimited-approval",

@@ -152,9 +152,6 @@ export const lackOf = (subject: Contract, { kind, address, event }: JsonObject):
   return `no code that was found for ${address} has the event ${firstFew([...new Set(forms.map(signatureOf))], 3)}`
 }
 
-/** Returns an event's signature, and the same without `indexed`, as older contracts have it. */
-export const orUnindexed = (form: string): ReadonlyArray<string> => [form, form.replaceAll(" indexed", "")]
-
 export const eventSelector = (subject: Contract, forms: ReadonlyArray<string>) => ({
   kind: "event",
   address: subject.address,

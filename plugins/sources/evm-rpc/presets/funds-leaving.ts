@@ -11,7 +11,7 @@ import type { Sample } from "../wording/event.ts"
 import { cashLevels, type Holding, holdingLevels, type Levels } from "./fall-levels.ts"
 import { holdingOf } from "./guarded-holding.ts"
 import { GATE_COMMENT, OFTEN, watchingWindow } from "./moves.ts"
-import { COIN_DECIMALS, type Draft, idPart, is, labelOf, preset, unitOf } from "./preset.ts"
+import { COIN_DECIMALS, type Draft, idPart, isWallet, labelOf, preset, unitOf } from "./preset.ts"
 import { totalAssetsMonitors } from "./total-assets.ts"
 
 /** The amount of coin that counts as dust. A hundredth of a coin covers the fees of a wallet that is nearly empty. */
@@ -56,8 +56,6 @@ const assetsOf = (holder: Inspected, tokens: ReadonlyArray<Token>): ReadonlyArra
       token,
     }
   })
-
-const isWallet = (one: Inspected): boolean => is(one, "account", "safe", "smart-account")
 
 const advise: Preset<Facts>["advise"] = ({ facts }, fired, inspected) => {
   const alarms = (fired as ReadonlyArray<Sample>).map(({ outflow, block }) => ({

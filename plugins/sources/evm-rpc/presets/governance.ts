@@ -1,6 +1,8 @@
 import type { Inspected } from "../inspection/inspect.ts"
 import type { QueueName } from "../selectors/queue.ts"
-import { alarmSelector, declares, eventSelector, mayEmit, orUnindexed } from "./events.ts"
+import { STANDARDS } from "../standards/index.ts"
+import { EXECUTIONS } from "../standards/safe.ts"
+import { alarmSelector, declares, eventSelector, mayEmit } from "./events.ts"
 import { DEFAULT_SENTENCE, is, labelOf, preset, unless } from "./preset.ts"
 import { waitingCalls } from "./waiting.ts"
 
@@ -8,13 +10,6 @@ const needsSafe = (subject: Inspected) => unless(is(subject, "safe"), subject, "
 
 const BOTH_VERSIONS =
   "Safe 1.4.1 indexes arguments that 1.3.0 does not. Both forms are listed, because a Safe can migrate."
-
-export const EXECUTIONS = [
-  ...orUnindexed("ExecutionSuccess(bytes32 indexed txHash, uint256 payment)"),
-  ...orUnindexed("ExecutionFailure(bytes32 indexed txHash, uint256 payment)"),
-  "ExecutionFromModuleSuccess(address indexed module)",
-  "ExecutionFromModuleFailure(address indexed module)",
-]
 
 export const safeExecuted = preset({
   name: "safe-executed",
@@ -25,7 +20,7 @@ export const safeExecuted = preset({
     {
       title: `${labelOf(safe)} ran a transaction`,
       severity: "info",
-      selector: { ...eventSelector(safe, EXECUTIONS), include: ["transaction", "calls"] },
+      selector: { ...eventSelector(safe, Object.keys(EXECUTIONS)), include: ["transaction", "calls"] },
       message: `${DEFAULT_SENTENCE}{% if event.args.module is defined %}. A module needs no signatures.{% endif %}`,
       comments: { selector: BOTH_VERSIONS },
     },
@@ -33,10 +28,7 @@ export const safeExecuted = preset({
 })
 
 /** The events with which the timelocks of OpenZeppelin and Compound schedule a call. */
-const SCHEDULED = [
-  "CallScheduled(bytes32 indexed id, uint256 indexed index, address target, uint256 value, bytes data, bytes32 predecessor, uint256 delay)",
-  "QueueTransaction(bytes32 indexed txHash, address indexed target, uint256 value, string signature, bytes data, uint256 eta)",
-]
+const SCHEDULED = STANDARDS.timelock.queues!.map(({ added }) => added)
 
 /**
  * Whether a contract's calls can be followed while they wait. It must log them in the usual form, and be in a watch, whose
@@ -48,11 +40,8 @@ const isFollowable = (subject: Inspected, form: string): boolean =>
 /** The kind of queue that a timelock or a Delay is, if its calls are to be followed. */
 const queueOf = (subject: Inspected): QueueName | null => {
   if (is(subject, "zodiac-delay")) return "zodiac-delay"
-  const [queue, form] =
-    "getMinDelay" in subject.facts.answers
-      ? (["timelock", SCHEDULED[0]!] as const)
-      : (["compound-timelock", SCHEDULED[1]!] as const)
-  return is(subject, "timelock") && isFollowable(subject, form) ? queue : null
+  const { name, added } = STANDARDS.timelock.queues!["getMinDelay" in subject.facts.answers ? 0 : 1]!
+  return is(subject, "timelock") && isFollowable(subject, added) ? name : null
 }
 
 export const timelockScheduled = preset({
@@ -68,9 +57,7 @@ export const timelockScheduled = preset({
   },
 })
 
-const PROPOSED = [
-  "ProposalCreated(uint256 proposalId, address proposer, address[] targets, uint256[] values, string[] signatures, bytes[] calldatas, uint256 voteStart, uint256 voteEnd, string description)",
-]
+const PROPOSED = STANDARDS.governor.queues!.map(({ added }) => added)
 
 export const proposalCreated = preset({
   name: "proposal-created",

@@ -8,9 +8,10 @@ import {
 import type { Contract } from "../inspection/contract.ts"
 import type { Facts, Inspected } from "../inspection/inspect.ts"
 import { namesOf } from "../inspection/names.ts"
-import type { Kind, Unit } from "../inspection/recognise.ts"
+import type { Unit } from "../inspection/recognise.ts"
 import { draftsFrom, type Values } from "../../../shared/preset-values.ts"
 import { idPartOf } from "../selectors/watched-in.ts"
+import { hasTrait, type Kind } from "../standards/index.ts"
 import { lackOf } from "./events.ts"
 
 /* What the presets have in common. */
@@ -51,6 +52,8 @@ export const preset = ({ generate, parameters = [], reveals, ...rest }: Definiti
 
 export const is = ({ facts }: Contract, ...kinds: ReadonlyArray<Kind>): boolean =>
   kinds.some((kind) => facts.kinds.includes(kind))
+
+export const isWallet = ({ facts }: Contract): boolean => hasTrait(facts, "wallet")
 
 export const unless = (fits: boolean, { address }: Inspected, what: string): string | null =>
   fits ? null : `${address} was not recognised as ${what}`

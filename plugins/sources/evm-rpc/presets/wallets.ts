@@ -10,6 +10,7 @@ import {
   EVERY,
   idPart,
   is,
+  isWallet,
   labelOf,
   preset,
   unitOf,
@@ -20,7 +21,7 @@ import type { Values } from "../../../shared/preset-values.ts"
 
 const TOKEN: PresetParameter = { name: "token", description: "the address of an ERC-20 token", type: "address" }
 
-const needsWallet = (subject: Inspected) => unless(is(subject, "account", "safe", "smart-account"), subject, "a wallet")
+const needsWallet = (subject: Inspected) => unless(isWallet(subject), subject, "a wallet")
 
 export const balanceBelow = preset({
   name: "balance-below",

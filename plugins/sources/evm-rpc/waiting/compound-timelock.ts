@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { addedTo } from "../standards/index.ts"
 import { inputOf, plainCall } from "../wire/calls/announced.ts"
 import { hashOfText } from "../wire/calls/arguments.ts"
 import type { Log } from "../wire/logs.ts"
@@ -20,7 +21,7 @@ import {
 } from "./logged-queue.ts"
 import type { WaitingCall } from "./waiting-call.ts"
 
-const QUEUED = "QueueTransaction(bytes32,address,uint256,string,bytes,uint256)"
+const QUEUED = addedTo("compound-timelock")
 const EXECUTED = "ExecuteTransaction(bytes32,address,uint256,string,bytes,uint256)"
 const IS_QUEUED = "queuedTransactions(bytes32)"
 

@@ -1,5 +1,6 @@
 import { Effect } from "effect"
 import { headersOrNull } from "../reading/gaps.ts"
+import { addedTo } from "../standards/index.ts"
 import { inputOf, plainCall } from "../wire/calls/announced.ts"
 import type { Log } from "../wire/logs.ts"
 import {
@@ -93,7 +94,7 @@ const abandonedAmong = (
 
 /** The proposals of OpenZeppelin's and Compound's governors. Strangers can propose, so one pages only once it has passed. */
 export const governor: LoggedQueue = {
-  events: ["ProposalCreated(uint256,address,address[],uint256[],string[],bytes[],uint256,uint256,string)"],
+  events: [addedTo("governor")],
   usualWait,
   list: Effect.fnUntraced(function* (request) {
     const { chain, address, block, previous, logs, warn } = request

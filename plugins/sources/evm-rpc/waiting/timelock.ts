@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { addedTo } from "../standards/index.ts"
 import { plainCall } from "../wire/calls/announced.ts"
 import type { Log } from "../wire/logs.ts"
 import {
@@ -45,7 +46,7 @@ const operationsIn = (address: string, logs: ReadonlyArray<Log>): ReadonlyArray<
 
 /** The operations of OpenZeppelin's `TimelockController`. They never expire. */
 export const timelock: LoggedQueue = {
-  events: ["CallScheduled(bytes32,uint256,address,uint256,bytes,bytes32,uint256)"],
+  events: [addedTo("timelock")],
   usualWait: waitBy("getMinDelay()"),
   list: Effect.fnUntraced(function* (request) {
     const { chain, address, block, logs, warn } = request

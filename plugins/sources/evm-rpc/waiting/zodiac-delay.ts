@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { addedTo } from "../standards/index.ts"
 import { hashOfText } from "../wire/calls/arguments.ts"
 import { type Log, transactionOf } from "../wire/logs.ts"
 import {
@@ -83,7 +84,7 @@ const runAmong = Effect.fnUntraced(function* (
 
 /** The transactions of Zodiac's Delay modifier, which is also the account recovery of Safe{Wallet}. They run in order. */
 export const zodiacDelay: LoggedQueue = {
-  events: ["TransactionAdded(uint256,bytes32,address,uint256,bytes,uint8)"],
+  events: [addedTo("zodiac-delay")],
   usualWait: waitBy("txCooldown()"),
   list: Effect.fnUntraced(function* (request) {
     const { chain, address, block, logs, warn } = request

@@ -1,18 +1,17 @@
 import type { WordedEvent } from "../../../../core/plugin/index.ts"
 import { addressValue } from "../../../shared/worded-values.ts"
+import { CONTROL_EVENTS, TERMS } from "../standards/index.ts"
 import type { Context } from "./context.ts"
 import type { Log } from "./event.ts"
 
 /* Completes the sentence of an event that changes who controls a contract, or what code it runs. */
 
-/**
- * Matches the names of events that change a contract's owners, roles or code, or pause it. The name decides, because
- * contracts differ in the arguments.
- */
-const CONTROL =
-  /^(?:(?:Proxy|Added|Removed)?Owner\w*|LogSet(?:Owner|Authority)|AuthorityUpdated|UpdateGovernance|MasterMinterChanged|(?:Timelock|Requirement|MinDelay)Change|New(?:Pending)?(?:Admin|Implementation|Delay)|DefaultAdmin\w+|Role\w+|(?:Minter|Pauser)(?:Added|Removed)|Target(?:Closed|FunctionRoleUpdated|AdminDelayUpdated)|(?:Beacon)?Upgraded|AdminChanged|DiamondCut|AddressSet|SetApp|(?:P|Unp)aused?|(?:En|Dis)abledModule|Changed(?:Threshold|(?:Module)?Guard|FallbackHandler|MasterCopy))$/
+const NAMES = new Set(CONTROL_EVENTS.map(([form]) => form.split("(")[0]))
+const PREFIXES = TERMS.flatMap(({ controlPrefixes = [] }) => controlPrefixes)
 
-export const isControl = ({ name }: Log): boolean => CONTROL.test(name)
+/** Whether a log is an event of control. The name decides, because contracts differ in the arguments. */
+export const isControl = ({ name }: Log): boolean =>
+  NAMES.has(name) || PREFIXES.some((prefix) => name.startsWith(prefix))
 
 /**
  * Whether a name is that of the read which gives the implementation before an upgrade. Other events have no use for it.

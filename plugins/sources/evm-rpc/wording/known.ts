@@ -1,6 +1,8 @@
-import { decodeAbiParameters, keccak256, stringToBytes, toFunctionSelector } from "viem/utils"
-import { firstFew, formatAmount, formatDuration, type Json } from "../../../../core/plugin/index.ts"
-import { plainValue, type Value, valuesOf, ZERO_ADDRESS } from "../../../shared/worded-values.ts"
+import { decodeAbiParameters, keccak256, stringToBytes, toEventSignature, toFunctionSelector } from "viem/utils"
+import { formatAmount, formatDuration, type Json } from "../../../../core/plugin/index.ts"
+import { plainValue, type Value, valuesOf } from "../../../shared/worded-values.ts"
+import { CONTROL_EVENTS, TERMS } from "../standards/index.ts"
+import type { Sentence } from "../standards/standard.ts"
 import { isWord } from "../wire/abi.ts"
 import { coinValue, type Context } from "./context.ts"
 import type { Decoded } from "./event.ts"
@@ -53,17 +55,20 @@ interface Meaning {
  */
 type Explain = (args: ReadonlyArray<Value>, context: Context, written: ReadonlyArray<Json>) => Meaning | undefined
 
-/** Makes the meaning of an event from a template, in which `{0}` stands for the first argument. */
-const saying =
-  (text: string) =>
-  (args: ReadonlyArray<Value>): Meaning => ({
-    text: text.replaceAll(/\{(\d)\}/g, (_, i: string) => args[Number(i)]!.short),
-  })
-
 const secondsValue = (value: Value): Value =>
   value.quantity === undefined || value.quantity > 1e12
     ? value
     : plainValue(value.name, formatDuration(Number(value.quantity) * 1000))
+
+/** Makes the meaning of an event from the sentence that its standard declares. */
+const saying =
+  (sentence: Sentence): Explain =>
+  (args) => {
+    const text = typeof sentence === "function" ? sentence(args) : sentence
+    if (text === null) return undefined
+    const values = args.map((value, i) => (text.includes(`{${i}:seconds}`) ? secondsValue(value) : value))
+    return { text: text.replaceAll(/\{(\d)(?::seconds)?\}/g, (_, i: string) => values[Number(i)]!.short), values }
+  }
 
 const timelockCall: Explain = ([id, index, target, wei, data, predecessor, seconds], context, written) => {
   if (wei!.quantity === undefined) return undefined
@@ -94,67 +99,14 @@ const swap = (amounts: ReadonlyArray<bigint | undefined>, to: Value): Meaning | 
 
 const net = (into: Value | undefined, out: Value | undefined): bigint => (into?.quantity ?? 0n) - (out?.quantity ?? 0n)
 
-/** Names the bits that are set in a mask of pause switches, as EigenLayer has them. */
-const switchesIn = (bits: bigint): string => {
-  const on = [...bits.toString(2)].toReversed().flatMap((bit, i) => (bit === "1" ? [`${i}`] : []))
-  return on.length === 256 ? "everything" : `the switch${on.length === 1 ? "" : "es"} ${firstFew(on, 8)}`
-}
-
-/**
- * Words a pause event that logs a mask of switches. Other contracts log a time in that place, so here the argument's
- * name counts.
- */
-const pauseOf =
-  (some: (switches: string) => string, none: string): Explain =>
-  ([account, status]) =>
-    /^(?:switches|newPausedStatus)$/.test(status!.name)
-      ? { text: `${account!.short} ${status!.quantity ? some(switchesIn(status!.quantity)) : none}` }
-      : undefined
+const DECLARED = [...CONTROL_EVENTS, ...TERMS.flatMap(({ otherEvents = {} }) => Object.entries(otherEvents))]
 
 const EVENTS: Readonly<Record<string, Explain>> = {
-  "OwnershipTransferred(address,address)": (args) =>
-    saying(
-      args[1]!.value.includes(ZERO_ADDRESS)
-        ? "{0} gave up ownership, and nobody has it now"
-        : "the owner is now {1}, was {0}",
-    )(args),
-  "OwnershipTransferStarted(address,address)": saying("{0} offers ownership to {1}"),
-  "OwnershipTransferRequested(address,address)": saying("{0} offers ownership to {1}"),
-  "LogSetOwner(address)": saying("the owner is now {0}"),
-  "NewAdmin(address)": saying("the admin is now {0}"),
-  "NewAdmin(address,address)": saying("the admin is now {1}, was {0}"),
-  "NewImplementation(address,address)": saying("the implementation is now {1}, was {0}"),
-  "AddressSet(string,address,address)": saying("the address is now {1}, was {2}"),
-  "RoleGranted(uint64,address,uint32,uint48,bool)": saying("{1} got the role {0}"),
-  "RoleRevoked(uint64,address)": saying("{1} lost the role {0}"),
-  "ChangedMasterCopy(address)": saying("its code was replaced by {0}"),
-  "RoleGranted(bytes32,address,address)": saying("{1} got the role {0} from {2}"),
-  "RoleRevoked(bytes32,address,address)": saying("{2} took the role {0} from {1}"),
-  "RoleAdminChanged(bytes32,bytes32,bytes32)": saying("the role {0} is now managed by {2}, was {1}"),
-  "MinterAdded(address)": saying("{0} is now a minter"),
-  "MinterRemoved(address)": saying("{0} is no longer a minter"),
-  "PauserAdded(address)": saying("{0} is now a pauser"),
-  "PauserRemoved(address)": saying("{0} is no longer a pauser"),
-  "Upgraded(address)": saying("the implementation is now {0}"),
-  "BeaconUpgraded(address)": saying("the beacon is now {0}"),
-  "AdminChanged(address,address)": saying("the admin is now {1}, was {0}"),
-  "Paused(address)": saying("{0} paused it"),
-  "Unpaused(address)": saying("{0} ended the pause"),
-  "Paused(address,uint256)": pauseOf((switches) => `paused ${switches}`, "paused nothing"),
-  "Unpaused(address,uint256)": pauseOf((switches) => `left ${switches} paused`, "ended the pause"),
-  "ApprovalForAll(address,address,bool)": (args) =>
-    saying(`{0} ${args[2]!.value === "true" ? "lets" : "no longer lets"} {1} move all its tokens`)(args),
-  "AddedOwner(address)": saying("{0} is now an owner"),
-  "RemovedOwner(address)": saying("{0} is no longer an owner"),
-  "ChangedThreshold(uint256)": saying("the threshold is now {0}"),
-  "ExecutionSuccess(bytes32,uint256)": saying("Safe transaction {0} was executed"),
-  "ExecutionFailure(bytes32,uint256)": saying("Safe transaction {0} failed"),
+  ...Object.fromEntries(
+    DECLARED.flatMap(([form, sentence]) => (sentence === null ? [] : [[toEventSignature(form), saying(sentence)]])),
+  ),
   "CallScheduled(bytes32,uint256,address,uint256,bytes,bytes32,uint256)": timelockCall,
   "CallExecuted(bytes32,uint256,address,uint256,bytes)": timelockCall,
-  "MinDelayChange(uint256,uint256)": (args) => {
-    const values = args.map(secondsValue)
-    return { text: `the delay is now ${values[1]!.short}, was ${values[0]!.short}`, values }
-  },
   "Swap(address,address,int256,int256,uint160,uint128,int24)": ([, to, first, second]) =>
     swap([first!.quantity, second!.quantity], to!),
   "Swap(address,uint256,uint256,uint256,uint256,address)": ([, in0, in1, out0, out1, to]) =>

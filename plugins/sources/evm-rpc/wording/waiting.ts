@@ -3,7 +3,7 @@ import { formatCount, formatTime, harmless, type JsonObject, type WordedEvent } 
 import { addressValue, plainValue } from "../../../shared/worded-values.ts"
 import type { QueueName } from "../selectors/queue.ts"
 import type { CallVerdict } from "../selectors/verdict.ts"
-import { effectOf } from "../wire/calls/effects.ts"
+import { effectOf } from "../standards/effects.ts"
 import { secondsText, wordCalls } from "./calls.ts"
 import type { Context } from "./context.ts"
 import type { Block, MadeCall } from "./event.ts"

@@ -1,11 +1,11 @@
 import { Effect } from "effect"
 import { toEventSelector } from "viem/utils"
 import type { Nodes } from "../../rpc/nodes.ts"
+import { hasTrait, STANDARDS, standardsOf } from "../../standards/index.ts"
 import { type Log, readLogs } from "../../wire/logs.ts"
 import { transactionReceipt } from "../../wire/receipt.ts"
 import { addressTopic } from "../../wire/token-transfer.ts"
 import { optionalAddress, readObject } from "../../wire/values.ts"
-import type { Kind } from "../recognise.ts"
 
 /* Tells what an address has done itself from what others have done to it. */
 
@@ -16,22 +16,17 @@ export interface Holder {
   readonly kinds: ReadonlyArray<string>
 }
 
-const isAny = ({ kinds }: Holder, ...wanted: ReadonlyArray<Kind>) => wanted.some((kind) => kinds.includes(kind))
-
 /** Whether an address executes transactions of its owners. A vault, a bridge or an escrow does not. */
-export const executesTransactions = (holder: Holder): boolean =>
-  isAny(holder, "account", "safe", "smart-account", "timelock")
+export const executesTransactions = (holder: Holder): boolean => hasTrait(holder, "executes")
 
 /** Whether an address logs one of `OWN_CALLS` for each transaction that it executes. */
-export const logsOwnCalls = (holder: Holder): boolean => isAny(holder, "safe", "timelock")
+export const logsOwnCalls = (holder: Holder): boolean =>
+  standardsOf(holder).some(({ ownCalls }) => ownCalls !== undefined)
 
 /** The events that a Safe or a timelock logs after a call that it has made. Only its own logs count. */
-export const OWN_CALLS: ReadonlyArray<string> = [
-  "ExecutionSuccess(bytes32,uint256)",
-  "ExecutionFromModuleSuccess(address)",
-  "CallExecuted(bytes32,uint256,address,uint256,bytes)",
-  "ExecuteTransaction(bytes32,address,uint256,string,bytes,uint256)",
-].map((signature) => toEventSelector(signature))
+export const OWN_CALLS: ReadonlyArray<string> = Object.values(STANDARDS)
+  .flatMap(({ ownCalls = [] }) => ownCalls)
+  .map((signature) => toEventSelector(signature))
 
 export const isOwnCall = (holder: Holder, { address, topics }: Log): boolean =>
   address === holder.address && OWN_CALLS.includes(topics[0] ?? "")
@@ -69,9 +64,7 @@ export const readReceiptLogs = (nodes: Nodes, holder: Holder, hash: string) =>
         if (answer === null) return null
         const { logs, from, to } = readObject(answer, "a receipt")
         const all = readLogs(logs, 0, Infinity).logs
-        const isDirect = [from, isAny(holder, "safe", "smart-account") && to]
-          .map(optionalAddress)
-          .includes(holder.address)
+        const isDirect = [from, hasTrait(holder, "actsWhenCalled") && to].map(optionalAddress).includes(holder.address)
         return { all, own: isDirect ? all : relayedLogs(holder, all) }
       }),
     ),

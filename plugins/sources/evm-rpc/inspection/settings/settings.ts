@@ -2,6 +2,7 @@
 import { Clock, Effect, Predicate } from "effect"
 import { firstFew, type SourceError } from "../../../../../core/plugin/index.ts"
 import type { Nodes } from "../../rpc/nodes.ts"
+import { hasTrait } from "../../standards/index.ts"
 import type { Contract } from "../contract.ts"
 import { isSet, type Reader, view } from "../reader.ts"
 import { NO_PAST, readSettingsPast, type SettingsPast } from "./past.ts"
@@ -48,7 +49,7 @@ export const powerfulOf = (own: Contract, controllers: ReadonlyArray<Contract>):
 
 /** Whether an address can have settings that no other preset reports. Those of a Safe are all watched by `safe-changed`. */
 export const mayHaveSettings = ({ facts: { abi, kinds } }: Contract): boolean =>
-  abi.length > 0 && !kinds.includes("safe") && !kinds.includes("account")
+  abi.length > 0 && !hasTrait({ kinds }, "noOtherSettings")
 
 /**
  * Whether a getter can change only with the contract's code: it repeats a slot of its proxy, or its value is in the code

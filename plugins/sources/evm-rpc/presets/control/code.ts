@@ -4,27 +4,20 @@ import type { Contract } from "../../inspection/contract.ts"
 import type { Inspected } from "../../inspection/inspect.ts"
 import { adminSlotOf } from "../../inspection/powers.ts"
 import { type Pointer, SLOTS } from "../../inspection/proxies.ts"
+import {
+  ADDRESS_SET,
+  ADMIN_CHANGED,
+  BEACON_UPGRADED,
+  DIAMOND_CUT,
+  RARER,
+  UPGRADED,
+  ZKSYNC_CUT,
+} from "../../standards/proxies.ts"
 import { ZERO_ADDRESS } from "../../wire/values.ts"
-import { orUnindexed } from "../events.ts"
 import { DEFAULT_SENTENCE, type Draft, is, labelOf, preset, unless } from "../preset.ts"
 import { changed, CODE_REPLACED, critical, getter, type Guarded, ifPresent, SAMPLED, slotOf, watch } from "./watch.ts"
 
 /* Presets about the code that runs for an address. */
-
-const UPGRADED = orUnindexed("Upgraded(address indexed implementation)")
-const BEACON_UPGRADED = "BeaconUpgraded(address indexed beacon)"
-const ADMIN_CHANGED = "AdminChanged(address previousAdmin, address newAdmin)"
-const DIAMOND_CUT = "DiamondCut((address facet,uint8 action,bytes4[] selectors)[] cuts, address init, bytes data)"
-const ZKSYNC_CUT =
-  "DiamondCut((address facet,uint8 action,bool isFreezable,bytes4[] selectors)[] cuts, address init, bytes data)"
-const ADDRESS_SET = "AddressSet(string indexed name, address newAddress, address oldAddress)"
-
-/** The events with which the proxies of Compound and Aragon announce an upgrade. */
-const RARER = [
-  "NewImplementation(address oldImplementation, address newImplementation)",
-  "NewPendingImplementation(address oldPendingImplementation, address newPendingImplementation)",
-  "SetApp(bytes32 indexed namespace, bytes32 indexed appId, address app)",
-]
 
 const readOf = (address: string, pointer: Pointer): JsonObject => {
   if ("slot" in pointer) return slotOf(address, pointer.slot)
@@ -59,7 +52,8 @@ const upgradesOf = (subject: Contract, beacon?: string): ReadonlyArray<Draft> =>
     ...pointers.map((pointer) => readOf(address, pointer)),
     ...(asked === undefined ? [] : [getter(asked, "implementation", "address")]),
   ]
-  const upgraded = managed === undefined ? [...UPGRADED, ...ifPresent(subject, RARER)] : [ADDRESS_SET]
+  const upgraded =
+    managed === undefined ? [...Object.keys(UPGRADED), ...ifPresent(subject, Object.keys(RARER))] : [ADDRESS_SET]
   const adminSlot = adminSlotOf(facts)
   const has = (wanted: string) => facts.proxies.some(({ kind }) => kind === wanted)
   return watch(subject, {

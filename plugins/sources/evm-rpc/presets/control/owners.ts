@@ -1,65 +1,38 @@
 import type { Contract } from "../../inspection/contract.ts"
-import { type Holder, HOLDERS } from "../../inspection/powers.ts"
-import { declares, mayEmit, orUnindexed } from "../events.ts"
+import { ROLE_CHANGED } from "../../standards/access-control.ts"
+import { HOLDER_PROPOSED, HOLDERS, MULTISIG, NAMED_ROLES } from "../../standards/holders.ts"
+import { changesOf } from "../../standards/index.ts"
+import { OWNER_CHANGED, OWNER_PROPOSED } from "../../standards/ownable.ts"
+import { type ControlPreset, type Events, orUnindexed } from "../../standards/standard.ts"
+import { declares, mayEmit } from "../events.ts"
 import { is, labelOf, preset, unless } from "../preset.ts"
-import { getter, type Guarded, ifPresent, watch } from "./watch.ts"
+import { declaredFor, getter, type Guarded, ifPresent, watch } from "./watch.ts"
 
-const OWNER_CHANGED = orUnindexed("OwnershipTransferred(address indexed previousOwner, address indexed newOwner)")
-const OWNER_PROPOSED = "OwnershipTransferStarted(address indexed previousOwner, address indexed newOwner)"
+const NEW_OWNER = Object.keys(OWNER_CHANGED)
+const NEW_ROLE = Object.keys(ROLE_CHANGED)
 
-const ADMIN_CHANGED = [
-  "NewAdmin(address indexed newAdmin)",
-  "NewAdmin(address indexed oldAdmin, address indexed newAdmin)",
-]
+const rare = (subject: Contract, events: Events) => ifPresent(subject, Object.keys(events).flatMap(orUnindexed))
 
-/** For each role, the events with which other libraries than OpenZeppelin's Ownable announce a new holder. */
-const RARER: Readonly<Partial<Record<Holder, ReadonlyArray<string>>>> = {
-  owner: [
-    "OwnerChanged(address indexed previousOwner, address indexed newOwner)",
-    "OwnerUpdated(address indexed user, address indexed newOwner)",
-    "LogSetOwner(address indexed newOwner)",
-  ],
-  admin: ADMIN_CHANGED,
-  getAdmin: ADMIN_CHANGED,
-  proxyOwner: ["ProxyOwnershipTransferred(address indexed previousOwner, address indexed newOwner)"],
-  authority: [
-    "AuthorityUpdated(address indexed authority)",
-    "AuthorityUpdated(address indexed user, address indexed authority)",
-    "LogSetAuthority(address indexed authority)",
-  ],
-  governance: ["UpdateGovernance(address indexed governance)"],
-  timelock: ["TimelockChange(address oldTimelock, address newTimelock)"],
-  masterMinter: ["MasterMinterChanged(address indexed newMasterMinter)"],
-}
-
-const RARER_PROPOSALS = [
-  "OwnershipTransferRequested(address indexed from, address indexed to)",
-  "OwnerNominated(address indexed newOwner)",
-  "NewPendingAdmin(address indexed newPendingAdmin)",
-  "NewPendingAdmin(address indexed oldPendingAdmin, address indexed newPendingAdmin)",
-  "DefaultAdminTransferScheduled(address indexed newAdmin, uint48 acceptSchedule)",
-]
-
-const rare = (subject: Contract, forms: ReadonlyArray<string> = []) => ifPresent(subject, forms.flatMap(orUnindexed))
+const hasChanges = ({ facts }: Contract, name: ControlPreset): boolean => changesOf(facts, name).length > 0
 
 const holdersOf = (subject: Contract): Record<string, Guarded> => {
   const { address, facts } = subject
   const values: Record<string, Guarded> = {}
-  for (const name of Object.keys(HOLDERS) as Array<Holder>) {
+  for (const [name, { events }] of Object.entries(HOLDERS)) {
     if (facts.answers[name] === undefined) continue
-    const forms = [...(name === "owner" ? OWNER_CHANGED : []), ...rare(subject, RARER[name])]
+    const forms = [...(name === "owner" ? NEW_OWNER : []), ...rare(subject, events)]
     values[name] = { read: getter(address, name, "address"), forms }
   }
   // Multisigs from before the Safe.
   if (facts.signers.length === 0 || is(subject, "safe")) return values
   values["owners"] = {
     read: getter(address, "getOwners", "address[]"),
-    forms: rare(subject, ["OwnerAddition(address indexed owner)", "OwnerRemoval(address indexed owner)"]),
+    forms: rare(subject, MULTISIG.owners),
   }
   if (facts.answers.required !== undefined)
     values["threshold"] = {
       read: getter(address, "required", "uint256"),
-      forms: rare(subject, ["RequirementChange(uint256 required)"]),
+      forms: rare(subject, MULTISIG.threshold),
     }
   return values
 }
@@ -70,32 +43,22 @@ export const ownerChanged = preset({
   essential: true,
   reveals: "control",
   misfit: (subject) =>
-    unless(Object.keys(holdersOf(subject)).length > 0 || declares(subject, OWNER_CHANGED), subject, "having an owner"),
-  generate: (subject) =>
-    watch(subject, {
+    unless(
+      Object.keys(holdersOf(subject)).length > 0 ||
+        declares(subject, NEW_OWNER) ||
+        hasChanges(subject, "owner-changed"),
+      subject,
+      "having an owner",
+    ),
+  generate: (subject) => {
+    const { forms, values } = declaredFor("owner-changed", subject)
+    return watch(subject, {
       title: `Owner of ${labelOf(subject)} changed`,
-      forms: [...OWNER_CHANGED, OWNER_PROPOSED, ...rare(subject, RARER_PROPOSALS)],
-      values: holdersOf(subject),
-    }),
+      forms: [...NEW_OWNER, ...Object.keys(OWNER_PROPOSED), ...rare(subject, HOLDER_PROPOSED), ...forms],
+      values: { ...holdersOf(subject), ...values },
+    })
+  },
 })
-
-const ROLE_CHANGED = [
-  "RoleGranted(bytes32 indexed role, address indexed account, address indexed sender)",
-  "RoleRevoked(bytes32 indexed role, address indexed account, address indexed sender)",
-  "RoleAdminChanged(bytes32 indexed role, bytes32 indexed previousAdminRole, bytes32 indexed newAdminRole)",
-]
-
-/** The events with which OpenZeppelin's AccessManager announces a change of access. */
-const ACCESS_CHANGED = [
-  "RoleGranted(uint64 indexed roleId, address indexed account, uint32 delay, uint48 since, bool newMember)",
-  "RoleRevoked(uint64 indexed roleId, address indexed account)",
-  "RoleAdminChanged(uint64 indexed roleId, uint64 indexed admin)",
-  "RoleGuardianChanged(uint64 indexed roleId, uint64 indexed guardian)",
-  "RoleGrantDelayChanged(uint64 indexed roleId, uint32 delay, uint48 since)",
-  "TargetClosed(address indexed target, bool closed)",
-  "TargetFunctionRoleUpdated(address indexed target, bytes4 selector, uint64 indexed roleId)",
-  "TargetAdminDelayUpdated(address indexed target, uint32 delay, uint48 since)",
-]
 
 /**
  * Returns a contract's events for adding and removing minters and pausers, as in OpenZeppelin 2. A factory's code holds
@@ -103,10 +66,9 @@ const ACCESS_CHANGED = [
  */
 const namedRolesOf = (subject: Contract): ReadonlyArray<string> => {
   const has = is(subject, "erc20", "erc721") ? mayEmit : declares
-  return ["Minter", "Pauser"].flatMap((role) => {
-    const added = orUnindexed(`${role}Added(address indexed account)`)
-    return has(subject, added) ? [...added, ...orUnindexed(`${role}Removed(address indexed account)`)] : []
-  })
+  return NAMED_ROLES.flatMap(({ added, removed }) =>
+    has(subject, Object.keys(added)) ? Object.keys({ ...added, ...removed }) : [],
+  )
 }
 
 export const roleChanged = preset({
@@ -116,18 +78,19 @@ export const roleChanged = preset({
   reveals: "control",
   misfit: (subject) =>
     unless(
-      is(subject, "access-control", "access-manager") ||
-        declares(subject, ROLE_CHANGED) ||
-        namedRolesOf(subject).length > 0,
+      hasChanges(subject, "role-changed") || declares(subject, NEW_ROLE) || namedRolesOf(subject).length > 0,
       subject,
       "having roles",
     ),
-  generate: (subject) =>
-    watch(subject, {
+  generate: (subject) => {
+    const { forms, values } = declaredFor("role-changed", subject)
+    const usual = !hasChanges(subject, "role-changed") || declares(subject, NEW_ROLE) ? NEW_ROLE : []
+    return watch(subject, {
       title: `Role changed on ${labelOf(subject)}`,
-      forms: is(subject, "access-manager") ? ACCESS_CHANGED : [...ROLE_CHANGED, ...namedRolesOf(subject)],
-      values: {},
-    }),
+      forms: [...forms, ...usual, ...namedRolesOf(subject)],
+      values,
+    })
+  },
 })
 
 export const delayChanged = preset({
@@ -135,21 +98,11 @@ export const delayChanged = preset({
   description: "A timelock gets another delay.",
   essential: true,
   reveals: "control",
-  misfit: (subject) => unless(is(subject, "timelock"), subject, "a timelock"),
+  misfit: (subject) => unless(hasChanges(subject, "delay-changed"), subject, "a timelock"),
   generate: (timelock) =>
     watch(timelock, {
       title: `Delay of ${labelOf(timelock)} changed`,
-      values: {
-        delay: {
-          read: {
-            ...getter(timelock.address, "getMinDelay" in timelock.facts.answers ? "getMinDelay" : "delay", "uint256"),
-            unit: "s",
-          },
-          forms: [
-            "MinDelayChange(uint256 oldDuration, uint256 newDuration)",
-            ...orUnindexed("NewDelay(uint256 indexed newDelay)"),
-          ],
-        },
-      },
+      // A user can ask for this preset where it does not fit.
+      ...declaredFor("delay-changed", timelock, hasChanges(timelock, "delay-changed") ? undefined : ["timelock"]),
     }),
 })

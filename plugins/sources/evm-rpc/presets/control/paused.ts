@@ -1,23 +1,14 @@
 import type { Contract } from "../../inspection/contract.ts"
 import { hasFunction } from "../../inspection/proxies.ts"
+import { PAUSE_EVENTS } from "../../standards/pausable.ts"
 import { SILENTLY } from "../../state/gap-changes.ts"
-import { alarmsOf, declares, FORMS_COMMENT, mayEmit, nameOf, orUnindexed, signatureOf } from "../events.ts"
+import { alarmsOf, declares, FORMS_COMMENT, mayEmit, nameOf, signatureOf } from "../events.ts"
 import { DEFAULT_SENTENCE, type Draft, is, labelOf, preset, unless } from "../preset.ts"
 import { ALSO_READ, changed, critical, getter, ifPresent, ONLY_READ, SAMPLED } from "./watch.ts"
 
-const USUAL = [
-  ...orUnindexed("Paused(address indexed account)"),
-  ...orUnindexed("Unpaused(address indexed account)"),
-  "Pause()",
-  "Unpause()",
-]
-
-/** EigenLayer's events for pausing and unpausing, which give the switches that are on afterwards. */
-const SWITCHES = ["Paused", "Unpaused"].flatMap((name) =>
-  orUnindexed(`${name}(address indexed account, uint256 switches)`),
-)
-
-const RARER = ["Paused()", "Unpaused()"]
+const USUAL = Object.keys(PAUSE_EVENTS.usual)
+const SWITCHES = Object.keys(PAUSE_EVENTS.switches)
+const RARER = Object.keys(PAUSE_EVENTS.rarer)
 
 const KNOWN = new Set([...USUAL, ...RARER, ...SWITCHES].map(signatureOf))
 

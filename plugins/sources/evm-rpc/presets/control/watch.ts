@@ -1,5 +1,8 @@
 import type { JsonObject } from "../../../../../core/plugin/index.ts"
 import type { Contract } from "../../inspection/contract.ts"
+import { getterAmong } from "../../inspection/powers.ts"
+import { changesOf } from "../../standards/index.ts"
+import type { ControlPreset, ControlValue } from "../../standards/standard.ts"
 import { SILENTLY } from "../../state/gap-changes.ts"
 import { alarmsOf, FORMS_COMMENT, mayEmit, nameOf } from "../events.ts"
 import { DEFAULT_SENTENCE, type Draft } from "../preset.ts"
@@ -30,6 +33,31 @@ export const slotOf = (storage: string, slot: string): JsonObject => ({ storage,
  */
 export const ifPresent = (subject: Contract, forms: ReadonlyArray<string>): ReadonlyArray<string> =>
   forms.filter((form) => mayEmit(subject, [form]))
+
+const readOf = ({ address, facts }: Contract, { from, unit }: ControlValue): JsonObject => {
+  if (typeof from === "string") return slotOf(address, from)
+  const { signature, returns, args } = getterAmong(from, facts.answers)
+  return {
+    address,
+    function: `function ${signature} view returns (${returns})`,
+    ...(args.length > 0 && { args }),
+    ...(unit && { unit }),
+  }
+}
+
+/** Returns the values and the further events that a contract's standards, or those of `kinds`, declare for a preset. */
+export const declaredFor = (preset: ControlPreset, subject: Contract, kinds = subject.facts.kinds) => {
+  const values: Record<string, Guarded> = {}
+  const forms: Array<string> = []
+  for (const { value, events } of changesOf({ kinds }, preset)) {
+    const own = Object.keys(events)
+    if (value === undefined) forms.push(...own)
+    // An upgrade can add the value, so the newest form of its event stays.
+    else if (value.isOptional && !mayEmit(subject, own)) forms.push(own[0]!)
+    else values[value.name] = { read: readOf(subject, value), forms: own }
+  }
+  return { values, forms }
+}
 
 /**
  * The part of a selector that all monitors of guarded values share. With it, an alarm comes within a minute, and names

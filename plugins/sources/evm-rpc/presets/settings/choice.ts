@@ -8,12 +8,12 @@ import { isSetterOf, type Likeness, likenessOf, likenessOfGetter } from "../../i
 import { type Getter, gettersOf } from "../../inspection/settings/settings.ts"
 import type { QueueName } from "../../selectors/queue.ts"
 import { MAX_SIGNATURE } from "../../selectors/signatures.ts"
+import { QUEUE_TERMS } from "../../standards/index.ts"
 import { proxyUpgraded } from "../control/code.ts"
 import { delayChanged, ownerChanged, roleChanged } from "../control/owners.ts"
 import { paused } from "../control/paused.ts"
-import { declaredEvents, formOf, signatureOf } from "../events.ts"
+import { declaredEvents, formOf, nameOf, signatureOf } from "../events.ts"
 import { proposalCreated, timelockScheduled } from "../governance.ts"
-import { STEPS_OF_CALLS } from "../waiting.ts"
 
 interface Setting {
   readonly name: string
@@ -64,8 +64,12 @@ const watchedByOthers = (subject: Inspected) => {
     .flatMap(({ kind, reads }) => (kind === "state" ? Object.values((reads ?? {}) as Record<string, JsonObject>) : []))
     .filter(isOwn)
     .flatMap((read) => /^function (\w+)\(\)/.exec(String(read["function"]))?.[1] ?? [])
-  const queues = selectors.flatMap(({ each }) => (each as { readonly queue?: QueueName } | undefined)?.queue ?? [])
-  const steps = new Set(queues.flatMap((queue) => STEPS_OF_CALLS[queue]))
+  const queues = new Set(
+    selectors.flatMap(({ each }) => (each as { readonly queue?: QueueName } | undefined)?.queue ?? []),
+  )
+  const steps = new Set(
+    QUEUE_TERMS.flatMap((queue) => (queues.has(queue.name) ? [nameOf(queue.added), ...queue.steps] : [])),
+  )
   const ofQueues = declaredEvents(subject.facts).flatMap(({ item, signature }) =>
     steps.has(item.name) ? signature : [],
   )

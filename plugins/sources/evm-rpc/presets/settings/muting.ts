@@ -14,6 +14,7 @@
 import { evmAddress } from "../../../../shared/evm-address.ts"
 import type { Inspected } from "../../inspection/inspect.ts"
 import { powerfulOf } from "../../inspection/settings/settings.ts"
+import { hasTrait } from "../../standards/index.ts"
 
 /** The slots of a day, by the sender and by whether one of the settings is clearly named or was named by the user. */
 const SLOTS = {
@@ -44,7 +45,7 @@ export const controllerNumber = (subject: Inspected): string | null => {
   const { controllers, powers, settings } = subject.facts
   const { administrators = [], officers = [] } = settings ?? {}
   const executors = controllers
-    .filter(({ facts }) => facts.kinds.some((kind) => kind === "safe" || kind === "timelock" || kind === "governor"))
+    .filter(({ facts }) => hasTrait(facts, "relaysControl"))
     .map(({ address }) => address.toLowerCase())
   const holders = powers.map(({ holder }) => holder.toLowerCase())
   const senders = new Set([...officers, ...holders, ...administrators, ...powerfulOf(subject, controllers)])

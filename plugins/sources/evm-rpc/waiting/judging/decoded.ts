@@ -3,9 +3,10 @@
  * well only while it is run ahead of time cannot lower it.
  */
 import { COIN, keyOf } from "../../routing/holdings.ts"
+import { effectOf } from "../../standards/effects.ts"
+import { proxyAdmin } from "../../standards/proxy-admin.ts"
 import type { ContractCall } from "../../wire/calls/announced.ts"
 import { type Arguments, byFunction, readArguments } from "../../wire/calls/arguments.ts"
-import { effectOf } from "../../wire/calls/effects.ts"
 import { ZERO_ADDRESS } from "../../wire/values.ts"
 import type { FundsGuard, Guarded } from "./guarded.ts"
 import {
@@ -27,11 +28,7 @@ const senderOf = ({ through, to }: ContractCall, executor: string): string =>
   through === null || through === to ? executor : through
 
 /** The functions with which a proxy's admin changes the proxy that is their first argument. */
-const byProxyAdmin = byFunction({
-  "upgrade(address,address)": true,
-  "upgradeAndCall(address,address,bytes)": true,
-  "changeProxyAdmin(address,address)": true,
-})
+const byProxyAdmin = byFunction({ ...proxyAdmin.functions?.upgrade, ...proxyAdmin.functions?.control })
 
 /** Finds the calls that change control or code, and the delegate calls whose code could. */
 export const changesIn = (

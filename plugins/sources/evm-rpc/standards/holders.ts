@@ -1,0 +1,79 @@
+import { type Events, type Terms, withUnindexed } from "./standard.ts"
+
+/* How contracts without a common standard name those who have power over them. Every contract is checked for these. */
+
+const ADMIN_CHANGED = {
+  "NewAdmin(address indexed newAdmin)": "the admin is now {0}",
+  "NewAdmin(address indexed oldAdmin, address indexed newAdmin)": "the admin is now {1}, was {0}",
+}
+
+/** The getters that return an address with power over a contract, each with its role and the events of a new holder. */
+export const HOLDERS: Readonly<Record<string, { readonly role: string; readonly events: Events }>> = {
+  owner: {
+    role: "owner",
+    events: {
+      "OwnerChanged(address indexed previousOwner, address indexed newOwner)": null,
+      "OwnerUpdated(address indexed user, address indexed newOwner)": null,
+      "LogSetOwner(address indexed newOwner)": "the owner is now {0}",
+    },
+  },
+  admin: { role: "admin", events: ADMIN_CHANGED },
+  getAdmin: { role: "admin", events: ADMIN_CHANGED },
+  proxyOwner: {
+    role: "proxy owner",
+    events: { "ProxyOwnershipTransferred(address indexed previousOwner, address indexed newOwner)": null },
+  },
+  authority: {
+    role: "authority",
+    events: {
+      "AuthorityUpdated(address indexed authority)": null,
+      "AuthorityUpdated(address indexed user, address indexed authority)": null,
+      "LogSetAuthority(address indexed authority)": null,
+    },
+  },
+  governance: { role: "governance", events: { "UpdateGovernance(address indexed governance)": null } },
+  governor: { role: "governor", events: {} },
+  gov: { role: "governance", events: {} },
+  timelock: { role: "timelock", events: { "TimelockChange(address oldTimelock, address newTimelock)": null } },
+  guardian: { role: "guardian", events: {} },
+  masterMinter: { role: "master minter", events: { "MasterMinterChanged(address indexed newMasterMinter)": null } },
+  kernel: { role: "kernel", events: {} },
+}
+
+export const HOLDER_PROPOSED = {
+  "OwnershipTransferRequested(address indexed from, address indexed to)": "{0} offers ownership to {1}",
+  "OwnerNominated(address indexed newOwner)": null,
+  "NewPendingAdmin(address indexed newPendingAdmin)": null,
+  "NewPendingAdmin(address indexed oldPendingAdmin, address indexed newPendingAdmin)": null,
+  "DefaultAdminTransferScheduled(address indexed newAdmin, uint48 acceptSchedule)": null,
+}
+
+/** The events of multisigs from before the Safe. */
+export const MULTISIG = {
+  owners: { "OwnerAddition(address indexed owner)": null, "OwnerRemoval(address indexed owner)": null },
+  threshold: { "RequirementChange(uint256 required)": null },
+}
+
+/** The events of the roles of OpenZeppelin 2. */
+export const NAMED_ROLES = ["Minter", "Pauser"].map((role) => ({
+  added: withUnindexed({ [`${role}Added(address indexed account)`]: `{0} is now a ${role.toLowerCase()}` }),
+  removed: withUnindexed({ [`${role}Removed(address indexed account)`]: `{0} is no longer a ${role.toLowerCase()}` }),
+}))
+
+export const holders: Terms = {
+  controlEvents: Object.assign(
+    { ...HOLDER_PROPOSED, ...MULTISIG.owners, ...MULTISIG.threshold },
+    ...Object.values(HOLDERS).map(({ events }) => events),
+    ...NAMED_ROLES.flatMap(({ added, removed }) => [added, removed]),
+  ),
+  controlPrefixes: ["Owner", "ProxyOwner", "AddedOwner", "RemovedOwner"],
+  functions: {
+    control: {
+      "setOwner(address)": "hands the ownership of {to} to {0}",
+      "setAdmin(address)": "makes {0} the admin of {to}",
+      "setPendingAdmin(address)": "lets {0} become the admin of {to}",
+      "_setPendingAdmin(address)": "lets {0} become the admin of {to}",
+      "beginDefaultAdminTransfer(address)": "lets {0} become the admin of {to}",
+    },
+  },
+}
