@@ -81,7 +81,11 @@ export const makeHoldings = Effect.gen(function* () {
       if (guarded === null) return []
       // A monitor that the watch leaves alone may have been edited in any way, so its limits are not known.
       const limits = derivation!.monitors.includes(monitor) ? {} : { warnsAt: undefined, pagesAt: undefined }
-      return [{ ...guarded, ...limits, monitor, isUnverified: (derived.isUnverified ?? derived.warnsOnly) === true }]
+      // A token that a stranger may have sent can claim any symbol, so its worth is not guessed.
+      const worth = derived.warnsOnly ? undefined : guarded.worth
+      return [
+        { ...guarded, ...limits, worth, monitor, isUnverified: (derived.isUnverified ?? derived.warnsOnly) === true },
+      ]
     })
   }
 

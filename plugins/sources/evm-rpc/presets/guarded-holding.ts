@@ -6,9 +6,9 @@ import { worthOf } from "../inspection/holdings/worth.ts"
 /** The critical losses of a vault's or a market's cash, as `cashLevels` judges them. */
 const OF_CASH = "a loss of 20 % of the total assets, of 80 % of this cash unless it is a trifle, or a slow drain"
 
-/** The middle of the bounds for a symbol's worth, in dollars. A token that a stranger may have sent gets none. */
+/** The middle of the bounds for a symbol's worth, in dollars. */
 const guessWorth = (unit: string): number | undefined => {
-  const worth = unit.startsWith("unverified ") ? null : worthOf(unit)
+  const worth = worthOf(unit)
   return worth === null ? undefined : Math.sqrt(Number(worth.least * worth.most)) / 100
 }
 
