@@ -1,7 +1,8 @@
 import { hash } from "node:crypto"
-import { BigInt as BigInts, Effect, Schema } from "effect"
+import { BigInt as BigInts, Effect } from "effect"
 import type { Answers, BlockTime, Fields, Interest, SourceEvent, StoredAnswer } from "../../../core/plugin/index.ts"
 import { firstBlockAfter, noAnswers } from "../../../core/plugin/index.ts"
+import { jsonFormat } from "../stored.ts"
 import {
   afterStep,
   changeOf,
@@ -29,21 +30,22 @@ const KEPT_PRIMARIES = 1000
 
 const UNSTORED = -Infinity
 
-const Stored = Schema.fromJsonString(History)
-const [decode, encode] = [Schema.decodeSync(Stored), Schema.encodeSync(Stored)]
+/** The format of a stored history. The checksum is that of its monitor's id and selector. */
+export const BALANCE = jsonFormat("balance {checksum}", History)
 
 interface Progress {
   readonly history: History
   readonly storedAt: number
 }
 
-const keyOf = ({ id, selector }: Interest<unknown>) => `balance ${hash("sha256", JSON.stringify([id, selector]))}`
+const keyOf = ({ id, selector }: Interest<unknown>) =>
+  BALANCE.key({ checksum: hash("sha256", JSON.stringify([id, selector])) })
 
 const load = (answers: Answers, key: string, from: number): Effect.Effect<Progress> =>
   Effect.map(answers.before(key, from), ([last]) =>
     last === undefined
       ? { history: NO_HISTORY, storedAt: from }
-      : { history: decode(last.value), storedAt: last.primary },
+      : { history: BALANCE.decode(last.value), storedAt: last.primary },
   )
 
 const secondsOf = (time: number | null) => (time === null ? null : Math.floor(time / 1000))
@@ -128,7 +130,7 @@ const advance = Effect.fnUntraced(function* (
     from = Math.max(from, primary + 1)
   }
   const answers = Array.from(changed, ([primary, { hash, history }]): StoredAnswer => {
-    return { primary, hash, key, value: encode(history), keptUntil: primary + KEPT_PRIMARIES }
+    return { primary, hash, key, value: BALANCE.encode(history), keptUntil: primary + KEPT_PRIMARIES }
   })
   return { key, progress: { history, storedAt }, events, answers }
 })

@@ -1,4 +1,5 @@
 import { compareCursors, type Cursor, type RecordId, type SourceRecord } from "../../../core/plugin/index.ts"
+import { RECORDS } from "./stored.ts"
 
 const DAY_MS = 86_400_000
 
@@ -12,7 +13,6 @@ const MAX_ENTRIES = 200_000
 
 /** The length of the numbered parts in which a text is stored, because a record holds up to 1,000 characters. */
 const PART = 990
-const DIGITS = 6
 
 export interface Entry {
   /** What is remembered. It is ASCII, so that it can be split anywhere. */
@@ -22,8 +22,8 @@ export interface Entry {
 
 const recordsOf = (key: string, { text, cursor }: Entry): Array<SourceRecord> =>
   Array.from({ length: Math.floor(text.length / PART) + 1 }, (_, i) => ({
-    key,
-    value: `${i}`.padStart(DIGITS, "0") + text.slice(i * PART, (i + 1) * PART),
+    key: RECORDS.part.key({ entry: key }),
+    value: RECORDS.part.encode({ index: i, text: text.slice(i * PART, (i + 1) * PART) }),
     cursor,
   }))
 
@@ -44,7 +44,7 @@ export class Memory {
       const before = this.#entries.get(key)
       const start = before !== undefined && compareCursors(before.cursor, cursor) === 0 ? before.text : ""
       this.#entries.delete(key)
-      this.#entries.set(key, { text: start + value.slice(DIGITS), cursor })
+      this.#entries.set(key, { text: start + RECORDS.part.decode(value).text, cursor })
     }
     for (const record of records) {
       if (compareCursors(record.cursor, this.#entries.get(record.key)!.cursor) < 0) this.#obsolete.push(record)
@@ -92,9 +92,10 @@ export class Memory {
 
   takeObsolete(): ReadonlyArray<RecordId> {
     return this.#obsolete.splice(0).filter(({ key, value }) => {
-      const from = Number(value.slice(0, DIGITS)) * PART
+      const part = RECORDS.part.decode(value)
+      const from = part.index * PART
       const text = this.#entries.get(key)?.text
-      return text === undefined || from > text.length || text.slice(from, from + PART) !== value.slice(DIGITS)
+      return text === undefined || from > text.length || text.slice(from, from + PART) !== part.text
     })
   }
 }

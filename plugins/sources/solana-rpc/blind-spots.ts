@@ -1,7 +1,8 @@
-import { Clock, Effect, Schema } from "effect"
+import { Clock, Effect } from "effect"
 import type { Answers, Finding, Interest } from "../../../core/plugin/index.ts"
 import type { TokenChange } from "./block.ts"
 import { listedBy, type Selector, walletsOf } from "./selector.ts"
+import { ANSWERS, type StoredBlindSpot } from "./stored.ts"
 import { type Gap, keptAnswer, STORED_EVERY, type WatchedAddress } from "./trail.ts"
 
 /* Signs that a monitor has missed a payment. Each can be harmless, so they are warnings. */
@@ -33,18 +34,9 @@ export const untraced = (
   problem: `${amount} lamports reached ${account} as plain SOL up to slot ${slot}, and are not credited, because their payer was not found. Recheck that slot. If that finds nothing, and an explorer shows that someone else sent them, credit them by hand`,
 })
 
-const KEY = "blind spots"
+const KEY = ANSWERS.blindSpots.key()
 const SHOWN_MS = 7 * 86_400_000
 const MAX_KEPT = 200
-
-const StoredBlindSpot = Schema.Struct({
-  interest: Schema.Struct({ id: Schema.String, revision: Schema.String }),
-  problem: Schema.String,
-  until: Schema.Number,
-})
-type StoredBlindSpot = typeof StoredBlindSpot.Type
-const Stored = Schema.fromJsonString(Schema.Array(StoredBlindSpot))
-const [decode, encode] = [Schema.decodeSync(Stored), Schema.encodeSync(Stored)]
 
 /** Reports the blind spots of a run and those of earlier runs. Call it after each read, with the slot that it reached. */
 export const makeWarn = (answers: Answers, report: (finding: Finding) => Effect.Effect<void>) => {
@@ -52,7 +44,7 @@ export const makeWarn = (answers: Answers, report: (finding: Finding) => Effect.
   let shownTo: Interests | undefined
 
   const load = Effect.map(answers.before(KEY, Number.MAX_SAFE_INTEGER), ([last]) =>
-    last === undefined ? { slot: 0, all: [] } : { slot: last.primary, all: decode(last.value) },
+    last === undefined ? { slot: 0, all: [] } : { slot: last.primary, all: ANSWERS.blindSpots.decode(last.value) },
   )
   const show = ({ interest, problem: subject }: StoredBlindSpot, problem: string | null) =>
     report({ interest, subject, level: "warning", problem })
@@ -71,7 +63,7 @@ export const makeWarn = (answers: Answers, report: (finding: Finding) => Effect.
     const all = both.filter(({ until }) => until > now).slice(-MAX_KEPT)
     if (added.length > 0 || all.length < old.length || (all.length > 0 && reached >= slot + STORED_EVERY)) {
       stored = { slot: Math.max(slot, reached), all }
-      yield* answers.put([keptAnswer(KEY, stored.slot, encode(all))])
+      yield* answers.put([keptAnswer(KEY, stored.slot, ANSWERS.blindSpots.encode(all))])
     }
     for (const one of shownTo === interests ? added : [...all, ...added]) yield* show(one, one.problem)
     for (const one of both) if (!all.includes(one)) yield* show(one, null)

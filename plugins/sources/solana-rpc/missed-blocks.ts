@@ -1,4 +1,4 @@
-import { Clock, Effect, Schema } from "effect"
+import { Clock, Effect } from "effect"
 import type { Answers, SourceError } from "../../../core/plugin/index.ts"
 import { failureOf } from "../../shared/blocks/chain.ts"
 import { isTransient } from "../../shared/json-rpc/index.ts"
@@ -6,8 +6,9 @@ import { type BlindSpot, unlisted, unsearched } from "./blind-spots.ts"
 import type { Block, Header } from "./block.ts"
 import { ownedIn, type Wallets } from "./owned-accounts.ts"
 import type { SignatureQuery, Listing } from "./signatures.ts"
-import { advance, gapsIn, GRACE_SLOTS, keptAnswer, missedIn, newTrail, STORED_EVERY, Trail, unreadOf } from "./trail.ts"
-import type { ListedBalance, WatchedAddress } from "./trail.ts"
+import { ANSWERS } from "./stored.ts"
+import { advance, gapsIn, GRACE_SLOTS, keptAnswer, missedIn, newTrail, STORED_EVERY, unreadOf } from "./trail.ts"
+import type { ListedBalance, Trail, WatchedAddress } from "./trail.ts"
 import { BLOCKS_AT_ONCE, type Range } from "./whole-blocks.ts"
 
 /*
@@ -20,12 +21,11 @@ const SEARCHED_SLOTS = 512
 /** How often an index is asked that does not choose the blocks, or while the head stands still. */
 const ASKED_EVERY_MS = 2000
 
-const KEY = "signatures"
-const Stored = Schema.fromJsonString(Schema.Array(Trail))
-const [decode, encode] = [Schema.decodeSync(Stored), Schema.encodeSync(Stored)]
+const KEY = ANSWERS.trails.key()
 
 /** Trails as a text that tells whether they have changed. It leaves out `trusted`, which changes with every poll. */
-const stateOf = (trails: ReadonlyArray<Trail>) => encode(trails.map((trail) => ({ ...trail, trusted: 0 })))
+const stateOf = (trails: ReadonlyArray<Trail>) =>
+  ANSWERS.trails.encode(trails.map((trail) => ({ ...trail, trusted: 0 })))
 
 export type Blocks = ReadonlyArray<Block | Header>
 
@@ -113,7 +113,7 @@ export const makeReadWithMissed = (answers: Answers) => {
   const load = Effect.fnUntraced(function* (from: number) {
     const [last] = yield* answers.before(KEY, from)
     if (last === undefined) return []
-    const trails = decode(last.value)
+    const trails = ANSWERS.trails.decode(last.value)
     stored = { slot: last.primary, state: stateOf(trails) }
     return trails.map((trail) => ({ ...trail, trusted: from - 1 }))
   })

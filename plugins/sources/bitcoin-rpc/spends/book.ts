@@ -1,17 +1,11 @@
 /*
  * The coins of the tracked addresses, as the network's records. A run builds the book from them, so a rollback of the
  * records is one of the book.
- *
- *   key      value             at                                     says
- *   coin     a coin            its block, or −1 if it was looked up
- *   spent    an outpoint       the block that spends it               the coin is kept only for forks
- *   scanned  an address        the block at which a node was scanned  all its coins are known after that block
- *   dropped  a block's height  −1                                     coins that were spent up to there are gone
  */
 import { type RecordId, type SourceRecord, startOf } from "../../../../core/plugin/index.ts"
-import { type Coin, coinText, readCoin } from "./coin.ts"
-
-type Key = "coin" | "spent" | "scanned" | "dropped"
+import type { Format } from "../../../shared/stored.ts"
+import { RECORDS } from "../stored.ts"
+import type { Coin } from "./coin.ts"
 
 /** The height of a record that no rollback deletes. */
 const FOR_GOOD = -1
@@ -41,15 +35,16 @@ export class CoinBook {
   /** @param next the first block that is still to be read */
   constructor(records: ReadonlyArray<SourceRecord>, next: number) {
     for (const { key, value, cursor } of records) {
-      if (key === "coin") {
-        const coin = readCoin(value)
+      if (key === RECORDS.coin.key()) {
+        const coin = RECORDS.coin.decode(value)
         this.#coins.set(coin.outpoint, coin)
         this.#trackedFrom.set(coin.address, next)
-      } else if (key === "scanned") {
+      } else if (key === RECORDS.scanned.key()) {
         this.#scannedAt.set(value, cursor.primary)
         this.#trackedFrom.set(value, next)
-      } else if (key === "spent") this.#spentAt.set(value, cursor.primary)
-      else if (key === "dropped") this.#droppedUpTo = Math.max(this.#droppedUpTo, Number(value))
+      } else if (key === RECORDS.spent.key()) this.#spentAt.set(value, cursor.primary)
+      else if (key === RECORDS.dropped.key())
+        this.#droppedUpTo = Math.max(this.#droppedUpTo, RECORDS.dropped.decode(value))
     }
   }
 
@@ -94,13 +89,13 @@ export class CoinBook {
   add(coin: Coin, height = FOR_GOOD): void {
     if (this.#coins.has(coin.outpoint)) return
     this.#coins.set(coin.outpoint, coin)
-    this.#change("coin", coinText(coin), height)
+    this.#change(RECORDS.coin, coin, height)
   }
 
   spend(coin: Coin, height: number): void {
     this.add(coin)
     this.#spentAt.set(coin.outpoint, height)
-    this.#change("spent", coin.outpoint, height)
+    this.#change(RECORDS.spent, coin.outpoint, height)
   }
 
   /**
@@ -110,7 +105,7 @@ export class CoinBook {
   noteScan(address: string, height: number): void {
     if ((this.#trackedFrom.get(address) ?? Infinity) > height + 1) return
     this.#scannedAt.set(address, height)
-    this.#change("scanned", address, height)
+    this.#change(RECORDS.scanned, address, height)
   }
 
   /** Drops the coins that were spent, and the addresses that were last watched, before a block. */
@@ -119,7 +114,7 @@ export class CoinBook {
     for (const [address] of left) {
       this.#unwatchedFrom.delete(address)
       this.#trackedFrom.delete(address)
-      if (this.#scannedAt.delete(address)) this.#change("scanned", address)
+      if (this.#scannedAt.delete(address)) this.#change(RECORDS.scanned, address)
     }
     const spent = [...this.#spentAt].filter(([, height]) => height < before)
     const upTo = spent.reduce((newest, [, height]) => Math.max(newest, height), this.#droppedUpTo)
@@ -142,19 +137,21 @@ export class CoinBook {
 
   #setDropped(upTo: number): void {
     if (upTo === this.#droppedUpTo) return
-    if (upTo >= 0) this.#change("dropped", `${upTo}`, FOR_GOOD)
-    this.#change("dropped", `${this.#droppedUpTo}`)
+    if (upTo >= 0) this.#change(RECORDS.dropped, upTo, FOR_GOOD)
+    this.#change(RECORDS.dropped, this.#droppedUpTo)
     this.#droppedUpTo = upTo
   }
 
   #drop(outpoint: string): void {
     const coin = this.#coins.get(outpoint)
-    if (coin !== undefined) this.#change("coin", coinText(coin))
+    if (coin !== undefined) this.#change(RECORDS.coin, coin)
     this.#coins.delete(outpoint)
-    if (this.#spentAt.delete(outpoint)) this.#change("spent", outpoint)
+    if (this.#spentAt.delete(outpoint)) this.#change(RECORDS.spent, outpoint)
   }
 
-  #change(key: Key, value: string, height?: number): void {
+  #change<Value>(format: Format<Value>, content: Value, height?: number): void {
+    const key = format.key()
+    const value = format.encode(content)
     this.#unstored.delete(`${key} ${value}`)
     this.#unstored.set(`${key} ${value}`, { key, value, height })
   }

@@ -1,21 +1,16 @@
+import { Schema } from "effect"
 import { DECIMALS } from "../chains.ts"
 
 /** An output to an address. Its txid covers all of this, so it is the same on every fork. */
-export interface Coin {
+export const Coin = Schema.Struct({
   /** `txid:index` */
-  readonly outpoint: string
-  readonly address: string
-  readonly value: bigint
-}
+  outpoint: Schema.String,
+  address: Schema.String,
+  value: Schema.BigInt,
+})
+export type Coin = typeof Coin.Type
 
 export const txidOfOutpoint = (outpoint: string): string => outpoint.slice(0, 64)
-
-export const coinText = ({ outpoint, address, value }: Coin): string => `${outpoint} ${address} ${value}`
-
-export const readCoin = (text: string): Coin => {
-  const [outpoint, address, value] = text.split(" ")
-  return { outpoint: outpoint!, address: address!, value: BigInt(value!) }
-}
 
 /** From this many coins on, a JSON number no longer tells the smallest units apart. */
 const INEXACT = 2 ** 26

@@ -14,15 +14,15 @@ import { orUnavailable, retryBriefly } from "../../../shared/json-rpc/index.ts"
 import { type Input, inputsOf } from "../raw-block.ts"
 import type { WholeBlock } from "../reader.ts"
 import type { Selector } from "../selector.ts"
+import { ANSWERS } from "../stored.ts"
 import type { CoinBook } from "./book.ts"
-import { type Coin, coinText, readCoin, txidOfOutpoint } from "./coin.ts"
+import { type Coin, txidOfOutpoint } from "./coin.ts"
 import { type Spend, type SpendEvent, spendEvents } from "./events.ts"
 import type { Lookups } from "./lookups.ts"
 import { revealedBy } from "./revealed.ts"
 import type { Spender } from "./watched.ts"
 
-/** The key of the answer that has the coins which a block spends. Backtests and rewinds have no other record of them. */
-const ANSWER = "spent"
+const ANSWER = ANSWERS.spentCoins.key()
 const ANSWER_KEPT_MS = 90 * 86_400_000
 
 const LOOK_BACK = { blocks: 288, bytes: 64 * 2 ** 20, step: 8 }
@@ -87,7 +87,7 @@ export class SpendFinder {
       if (spenders.length === 0 || blocks.length === 0)
         return blocks.map((block) => ({ ...block, created: [], spends: [], spendEvents: [] }))
       const stored = yield* this.#answers.get([ANSWER], from, blocks.at(-1)!.primary)
-      const coins = stored.flatMap(({ value }) => value.split(",").map(readCoin))
+      const coins = stored.flatMap(({ value }) => ANSWERS.spentCoins.decode(value))
       const known = new Map<string, Coin | null>(coins.map((coin) => [coin.outpoint, coin]))
       const found = yield* Effect.forEach(blocks, (block) => this.#withSpends(block, spenders, known))
       yield* this.#answers.put(found.flatMap((block) => this.#answerOf(block)))
@@ -96,9 +96,10 @@ export class SpendFinder {
   }
 
   #answerOf({ primary, hash, spends }: SpendingBlock): ReadonlyArray<StoredAnswer> {
-    const value = spends.map(({ coin }) => coinText(coin)).join(",")
+    if (spends.length === 0) return []
+    const value = ANSWERS.spentCoins.encode(spends.map(({ coin }) => coin))
     const keptUntil = primary + Math.ceil(ANSWER_KEPT_MS / this.#lookups.reader.chain.blockMs)
-    return spends.length === 0 ? [] : [{ primary, hash, key: ANSWER, value, keptUntil }]
+    return [{ primary, hash, key: ANSWER, value, keptUntil }]
   }
 
   /**

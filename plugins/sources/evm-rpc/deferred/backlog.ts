@@ -2,7 +2,8 @@ import { hash } from "node:crypto"
 import { Effect } from "effect"
 import type { Answers, SourceBatch, SourceRecord } from "../../../../core/plugin/index.ts"
 import { compareCursors, type Cursor, isAfter } from "../../../../core/plugin/index.ts"
-import { type Deferral, DEFERRED, recordOf } from "./stored.ts"
+import { ANSWERS, type Deferral } from "../stored.ts"
+import { recordOf } from "./stored.ts"
 
 const PAGE_LENGTH = 500
 
@@ -18,7 +19,7 @@ export const isPage = ({ revision }: Deferral): boolean => PAGE.test(revision ??
 export const lastBlockOf = ({ revision, cursor }: Deferral): number =>
   Number(PAGE.exec(revision ?? "")?.[1] ?? cursor.primary)
 
-const keyOf = (page: Deferral): string => `${DEFERRED} ${page.revision}`
+const keyOf = (page: Deferral): string => ANSWERS.deferralPage.key({ revision: page.revision! })
 
 export const sizeOf = (deferrals: ReadonlyArray<Deferral>): number => deferrals.reduce((sum, { size }) => sum + size, 0)
 
@@ -89,7 +90,7 @@ export class Backlog {
     const first = this.#items.findLastIndex(isPage) + 1 || PAGE_LENGTH
     for (let at = first; at + PAGE_LENGTH <= this.#items.length; at++) {
       const deferrals = this.#items.slice(at, at + PAGE_LENGTH)
-      const value = JSON.stringify(deferrals)
+      const value = ANSWERS.deferralPage.encode(deferrals)
       const revision = `page ${deferrals.at(-1)!.cursor.primary} ${hash("sha256", value)}`
       const page = { ...deferrals[0]!, revision, size: sizeOf(deferrals) }
       yield* this.#answers.put([{ primary: page.cursor.primary, hash: page.hash, key: keyOf(page), value }])
@@ -102,7 +103,7 @@ export class Backlog {
   readonly #load = Effect.fnUntraced(function* (this: Backlog, page: Deferral, upTo?: Cursor) {
     const [row] = yield* this.#answers.get([keyOf(page)], page.cursor.primary, page.cursor.primary)
     if (row === undefined) return false
-    const stored: ReadonlyArray<Deferral> = JSON.parse(row.value)
+    const stored = ANSWERS.deferralPage.decode(row.value)
     const deferrals = stored.filter(({ cursor }) => upTo === undefined || !isAfter(cursor, upTo))
     this.#items.splice(this.#items.indexOf(page), 1)
     this.add(deferrals)

@@ -37,13 +37,14 @@ import { PeerWait } from "../reading/state/peers.ts"
 import type { Routing } from "../routing/routing.ts"
 import type { Selector } from "../selectors/selector.ts"
 import { sampleCursor } from "../state/due-sample.ts"
+import type { Deferral } from "../stored.ts"
 import { fingerprint } from "../wire/log-identity.ts"
 import { Backlog, RecordChanges, sizeOf } from "./backlog.ts"
 import { type LagFinding, lagFinding, NO_LAG } from "./lag.ts"
 import { PeerWaits } from "./peer-waits.ts"
 import { DeferralQueue, type Entry } from "./queue.ts"
 import { type DeferralReader, EDITED, isSample } from "./reader.ts"
-import { AUDITED, blockOf, type Deferral, deferralOf, DEFERRED, encodeEvents, recordOf } from "./stored.ts"
+import { AUDITED, blockOf, deferralOf, DEFERRED, encodeEvents, recordOf } from "./stored.ts"
 
 /**
  * How many deferred events and samples are read at a time. Beyond that, each monitor still gets one block. A started sample

@@ -1,9 +1,9 @@
 import { Effect, Latch } from "effect"
 import type { Interest } from "../../../../core/plugin/index.ts"
 import type { Selector } from "../selectors/selector.ts"
+import type { Deferral } from "../stored.ts"
 import { type Backlog, sizeOf } from "./backlog.ts"
 import { NO_LAG, OverdueBlock, WaitingTimes } from "./lag.ts"
-import type { Deferral } from "./stored.ts"
 
 /** Of the deferrals that wait to be started, this many are read ahead. Nodes have dropped the state of older ones. */
 const READ_AHEAD = 256

@@ -15,8 +15,9 @@ import type { Selector } from "../selectors/selector.ts"
 import { sampleCursor } from "../state/due-sample.ts"
 import type { Sampler } from "../state/sampler.ts"
 import { type SharedSample, SharedSamples } from "../state/shared-samples.ts"
+import type { Deferral } from "../stored.ts"
 import { isPage, lastBlockOf } from "./backlog.ts"
-import { blockOf, checksumOf, decodeEvents, type Deferral, eventsKey } from "./stored.ts"
+import { blockOf, checksumOf, decodeEvents, eventsKey } from "./stored.ts"
 
 export const EDITED =
   "the monitor was edited while they waited for their reads, and no longer applies to all that waited; if you need those matches, undo the edit and run a backfill"

@@ -1,31 +1,14 @@
 import { createHash } from "node:crypto"
 import { Result } from "effect"
 import { stringify } from "viem/utils"
-import type {
-  Cursor,
-  Fields,
-  FieldValue,
-  SourceEvent,
-  SourceRecord,
-  StoredAnswer,
-} from "../../../../core/plugin/index.ts"
+import type { Fields, FieldValue, SourceEvent, SourceRecord, StoredAnswer } from "../../../../core/plugin/index.ts"
 import { endOf, FORM, oncePerObject } from "../../../../core/plugin/index.ts"
 import type { BlockId } from "../reading/state/block-proof.ts"
 import type { Selector } from "../selectors/selector.ts"
+import { ANSWERS, type Deferral, RECORDS, type StoredField } from "../stored.ts"
 
 /** The key of the records of deferrals. */
-export const DEFERRED = "deferred"
-
-/** The events, or the sample, of one monitor in one block, whose reads are put off and which are emitted late. */
-export interface Deferral {
-  readonly interest: string
-  readonly revision: string | null
-  /** The cursor of the first event, so that the record commits with the part of the batch that passes it. */
-  readonly cursor: Cursor
-  readonly hash: string
-  /** The number of events. */
-  readonly size: number
-}
+export const DEFERRED = RECORDS.deferral.key()
 
 /**
  * The positions in their block of what the audit defers: logs that were omitted, and all logs of a block that an earlier
@@ -41,11 +24,11 @@ export const checksumOf = oncePerObject((selector: Selector) =>
 
 export const recordOf = (deferral: Deferral): SourceRecord => {
   const { interest, revision, cursor, hash, size } = deferral
-  return { key: DEFERRED, value: JSON.stringify([interest, revision, hash, cursor.secondary, size]), cursor }
+  return { key: DEFERRED, value: RECORDS.deferral.encode([interest, revision, hash, cursor.secondary, size]), cursor }
 }
 
 export const deferralOf = ({ value, cursor }: SourceRecord): Deferral => {
-  const [interest, revision, hash, , size] = JSON.parse(value)
+  const [interest, revision, hash, , size] = RECORDS.deferral.decode(value)
   return { interest, revision, cursor, hash, size }
 }
 
@@ -53,29 +36,21 @@ export const deferralOf = ({ value, cursor }: SourceRecord): Deferral => {
  * The key under which a deferral's events are stored. It includes their position, because a run that resumes inside a
  * block defers the remaining events again, which must not replace the first ones.
  */
-export const eventsKey = ({ interest, cursor }: Deferral): string => `${DEFERRED}:${interest}:${cursor.secondary}`
+export const eventsKey = ({ interest, cursor }: Deferral): string =>
+  ANSWERS.deferredEvents.key({ interest, position: cursor.secondary })
 
-type Encoded =
-  | null
-  | boolean
-  | number
-  | string
-  | ReadonlyArray<Encoded>
-  | { readonly int: string }
-  | { readonly form: string | undefined; readonly fields: ReadonlyArray<readonly [string, Encoded]> }
-
-const encode = (value: FieldValue): Encoded => {
+const encode = (value: FieldValue): StoredField => {
   if (typeof value === "bigint") return { int: String(value) }
   if (typeof value !== "object" || value === null) return value
   if (Array.isArray(value)) return value.map(encode)
   const record = value as Fields & { readonly [FORM]?: string }
-  const fields: Array<readonly [string, Encoded]> = []
+  const fields: Array<readonly [string, StoredField]> = []
   // Arguments are getters of their prototype.
   for (const name in record) fields.push([name, encode(record[name]!)])
   return { form: record[FORM], fields }
 }
 
-const decode = (value: Encoded): FieldValue => {
+const decode = (value: StoredField): FieldValue => {
   if (typeof value !== "object" || value === null) return value
   if ("int" in value) return BigInt(value.int)
   if (!("fields" in value)) return value.map(decode)
@@ -86,12 +61,6 @@ const decode = (value: Encoded): FieldValue => {
 }
 
 /**
- * A deferred event as it is stored. `fields` is null if they do not decode. The first event has the checksum of its
- * selector.
- */
-type StoredEvent = readonly [secondary: number, index: number, time: number | null, fields: Encoded, checksum?: string]
-
-/**
  * Encodes a deferral's events for the database. They are stored whole, because a second read could miss one or give it
  * another id.
  */
@@ -100,16 +69,16 @@ export const encodeEvents = (
   selector: Selector,
   events: ReadonlyArray<SourceEvent>,
 ): StoredAnswer => {
-  const stored = events.map(({ cursor, index, time, fields }, i): StoredEvent => {
+  const stored = events.map(({ cursor, index, time, fields }, i) => {
     const event = [cursor.secondary, index, time, Result.getOrNull(Result.try(() => encode(fields())))] as const
-    return i === 0 ? [...event, checksumOf(selector)] : event
+    return i === 0 ? ([...event, checksumOf(selector)] as const) : event
   })
   const { cursor, hash } = deferral
-  return { primary: cursor.primary, hash, key: eventsKey(deferral), value: JSON.stringify(stored) }
+  return { primary: cursor.primary, hash, key: eventsKey(deferral), value: ANSWERS.deferredEvents.encode(stored) }
 }
 
 export const decodeEvents = ({ interest }: Deferral, { primary, value }: StoredAnswer) => {
-  const stored: ReadonlyArray<StoredEvent> = JSON.parse(value)
+  const stored = ANSWERS.deferredEvents.decode(value)
   const events = stored.map(([secondary, index, time, encoded]): SourceEvent => ({
     cursor: { primary, secondary },
     index,

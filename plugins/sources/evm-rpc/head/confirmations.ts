@@ -8,6 +8,7 @@ import type { Chain } from "../reading/chain.ts"
 import type { Head } from "../reading/head-read.ts"
 import { unavailable } from "../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../rpc/nodes.ts"
+import { RECORDS } from "../stored.ts"
 import { proveHead } from "./proven-head.ts"
 
 /** The depth that replaces a tag on chains that do not have it, in blocks. */
@@ -20,7 +21,7 @@ export const OMISSIONS = 10
 const EMPTY_ANSWERS = 240
 
 /** The key of the records that say which tags the chain is known to have. */
-export const KNOWN_TAGS = "known tags"
+const KNOWN_TAGS = RECORDS.knownTag.key()
 
 const provenHeadOf = Effect.fnUntraced(function* (chain: Chain, node: RpcNode) {
   const latest = yield* fetchLatestHeader(node)

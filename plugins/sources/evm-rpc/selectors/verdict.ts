@@ -1,8 +1,9 @@
 /* What the judge finds about a waiting call. It is stored with a sample, and is the field `verdict` of its event. */
+import { Schema } from "effect"
 import type { FieldType } from "../../../../core/plugin/index.ts"
 
 /** One thing that a call would do. Addresses are in lower case, and integers are decimal text. */
-export type Finding = {
+export const Finding = Schema.Struct({
   /**
    * - `control`, `upgrade`: a well-known function changes who controls `address`, or its code.
    * - `delegate`: `address` lets the code at `to` act in its name.
@@ -12,21 +13,22 @@ export type Finding = {
    * - `total`: like `loss`, but together with the other calls that wait in the same queue.
    * - `approval`: `to` could take `amount` of `token` from `address` later, and that loss would page.
    */
-  readonly kind: "control" | "upgrade" | "delegate" | "value" | "event" | "loss" | "total" | "approval"
-  readonly found_by: "decoding" | "running"
+  kind: Schema.Literals(["control", "upgrade", "delegate", "value", "event", "loss", "total", "approval"]),
+  found_by: Schema.Literals(["decoding", "running"]),
   /** Whether it would page. */
-  readonly harmful: boolean
-  readonly address: string
-  readonly name: string | null
-  readonly to: string | null
-  readonly token: string | null
-  readonly amount: string | null
+  harmful: Schema.Boolean,
+  address: Schema.String,
+  name: Schema.NullOr(Schema.String),
+  to: Schema.NullOr(Schema.String),
+  token: Schema.NullOr(Schema.String),
+  amount: Schema.NullOr(Schema.String),
   /** The share of the holding, rounded down. Null if the balance could not be read. */
-  readonly percent: number | null
+  percent: Schema.NullOr(Schema.Number),
   /** The decimals of the holding's monitor, from which `unit` comes too. */
-  readonly decimals: number | null
-  readonly unit: string | null
-}
+  decimals: Schema.NullOr(Schema.Number),
+  unit: Schema.NullOr(Schema.String),
+})
+export type Finding = typeof Finding.Type
 
 /** Makes a finding, which is harmful unless it says otherwise. */
 export const finding = (known: Pick<Finding, "kind" | "found_by" | "address"> & Partial<Finding>): Finding => ({
@@ -45,21 +47,23 @@ export const finding = (known: Pick<Finding, "kind" | "found_by" | "address"> & 
  * Why a call was not run ahead of time: it would revert today, its content is unknown, no node offers the method, none
  * answered in time, or their answers were errors or malformed.
  */
-export type NotRun = "reverts" | "unknown" | "unsupported" | "timeout" | "failed" | "too_many"
+export const NotRun = Schema.Literals(["reverts", "unknown", "unsupported", "timeout", "failed", "too_many"])
+export type NotRun = typeof NotRun.Type
 
 /** The judgement of a waiting call: what it would do if it ran, and whether that is harmful. */
-export type CallVerdict = {
+export const CallVerdict = Schema.Struct({
   /** Whether running the call would page. */
-  readonly harmful: boolean
+  harmful: Schema.Boolean,
   /** The most important findings, with the harmful ones first. */
-  readonly findings: ReadonlyArray<Finding>
+  findings: Schema.Array(Finding),
   /** Why the call was not run; null if it was. */
-  readonly not_run: NotRun | null
+  not_run: Schema.NullOr(NotRun),
   /** How many of the watches' readings the run did not compare. */
-  readonly not_compared: number
+  not_compared: Schema.Number,
   /** How many balances and codes the decoding needed and could not read. Each has counted against the call. */
-  readonly not_read: number
-}
+  not_read: Schema.Number,
+})
+export type CallVerdict = typeof CallVerdict.Type
 
 const TEXT = { kind: "string", optional: true } as const
 const ADDRESS = { kind: "address", optional: true } as const

@@ -6,10 +6,11 @@ import { Effect } from "effect"
 import type { Answers, StoredAnswer } from "../../../../core/plugin/index.ts"
 import { isBlock } from "../reading/gaps.ts"
 import type { Range } from "../reading/range-reads.ts"
+import { ANSWERS } from "../stored.ts"
 import type { Header } from "../wire/header.ts"
 import type { Fork } from "./fork.ts"
 
-const KEY = "gap"
+const KEY = ANSWERS.gap.key()
 
 /**
  * A gap is remembered for this many times its length. A gap of eight hours is remembered for a week, which is as long
@@ -22,11 +23,11 @@ export const encodeGap = (from: number, { number, hash }: Header): StoredAnswer 
   key: KEY,
   primary: from,
   hash,
-  value: `${number}`,
+  value: ANSWERS.gap.encode(number),
   keptUntil: number + RETENTION_FACTOR * (number - from),
 })
 
-const endOf = ({ value }: StoredAnswer): number => Number(value)
+const endOf = ({ value }: StoredAnswer): number => ANSWERS.gap.decode(value)
 
 /**
  * Returns a view of the stored answers that hides those inside the gaps before a block. Samples there were read ahead
@@ -85,5 +86,5 @@ export const sampledDespiteGaps = Effect.fnUntraced(function* (
 export const cutGaps = Effect.fnUntraced(function* (answers: Answers, next: number) {
   const undone = (yield* answers.get([KEY], 0, Number.MAX_SAFE_INTEGER)).filter((gap) => endOf(gap) >= next)
   if (undone.length > 0)
-    yield* answers.put(undone.map((gap) => ({ ...gap, value: `${gap.primary < next ? next : -1}` })))
+    yield* answers.put(undone.map((gap) => ({ ...gap, value: ANSWERS.gap.encode(gap.primary < next ? next : -1) })))
 })

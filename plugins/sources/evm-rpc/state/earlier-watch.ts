@@ -5,9 +5,10 @@
 import { Effect } from "effect"
 import type { Answers, StoredAnswer } from "../../../../core/plugin/index.ts"
 import type { StateRoute } from "../routing/state-route.ts"
+import { ANSWERS } from "../stored.ts"
 import { sampleKey } from "./sample.ts"
 
-const keyOf = (interest: string): string => `state begins:${interest}`
+const keyOf = (interest: string): string => ANSWERS.watchStart.key({ interest })
 
 /** Marks a monitor's samples before a block as those of an earlier watch. The mark is kept as long as they are. */
 export const disownSamples = Effect.fnUntraced(function* (answers: Answers, interest: string, block: number) {

@@ -11,26 +11,14 @@
 import { Effect, Result } from "effect"
 import type { Answers, Fields, RecheckedPiece, SourceEvent, StoredAnswer } from "../../../../core/plugin/index.ts"
 import type { LogList } from "../selectors/other-logs.ts"
+import { ANSWERS, type GapChange } from "../stored.ts"
 import { leavesOf } from "../wire/leaves.ts"
 import { type Step, valueIn } from "./step.ts"
 
 /** The part of a monitor's id that marks it as the one that reads the values. The presets add it to the other's id. */
 export const SILENTLY = "silently"
 
-/** A change of one read that a sample after a gap has reported, as it is stored. */
-interface GapChange {
-  /** The block of the sample before the gap. */
-  readonly after: number
-  /** The contract in lower case, and the names of the events with which it announces such a change. */
-  readonly address: string
-  readonly events: ReadonlyArray<string>
-  readonly isList: boolean
-  /** The single values that the read had before and after, in lower case. */
-  readonly from: ReadonlyArray<string>
-  readonly to: ReadonlyArray<string>
-}
-
-const keyOf = (monitorOfEvents: string): string => `gap-changes:${monitorOfEvents}`
+const keyOf = (monitorOfEvents: string): string => ANSWERS.gapChanges.key({ monitorOfEvents })
 
 const textsOf = (value: unknown): ReadonlyArray<string> => leavesOf(value).map((leaf) => `${leaf}`.toLowerCase())
 
@@ -59,7 +47,7 @@ export const encodeGapChanges = (
     }
   })
   const { number: primary, hash } = changes[0]!.step.after.block
-  return [{ key: keyOf(partner), primary, hash, keptUntil, value: JSON.stringify(stored) }]
+  return [{ key: keyOf(partner), primary, hash, keptUntil, value: ANSWERS.gapChanges.encode(stored) }]
 }
 
 /** Whether a log says nothing beyond a change that was reported. */
@@ -77,9 +65,7 @@ const repeats = ({ name, address, args }: Fields, change: GapChange): boolean =>
 /** Whether an event repeats one of the changes in a stored record. */
 const isRepeated = (event: SourceEvent, { primary, value }: StoredAnswer) => {
   const block = event.cursor.primary
-  const changes = (JSON.parse(value) as ReadonlyArray<GapChange>).filter(
-    ({ after }) => after < block && block <= primary,
-  )
+  const changes = ANSWERS.gapChanges.decode(value).filter(({ after }) => after < block && block <= primary)
   // The runtime reports an event that does not decode.
   return changes.some((change) => Result.getOrNull(Result.try(() => repeats(event.fields(), change))) === true)
 }

@@ -22,10 +22,11 @@ import {
   type Unread,
 } from "../selectors/reads/request.ts"
 import { allReadsOf } from "../selectors/state.ts"
+import type { SampleBlock } from "../stored.ts"
 import { ZERO_ADDRESS } from "../wire/values.ts"
 import { DueSample } from "./due-sample.ts"
 import type { Fork } from "./fork.ts"
-import { encodeSample, type SampleBlock, sampleKey } from "./sample.ts"
+import { encodeSample, sampleKey } from "./sample.ts"
 
 /** How many blocks are read at the same time. */
 const CONCURRENCY = 4

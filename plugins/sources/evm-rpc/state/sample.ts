@@ -1,12 +1,10 @@
 import type { StoredAnswer } from "../../../../core/plugin/index.ts"
-import type { Header } from "../wire/header.ts"
-
-export type SampleBlock = Pick<Header, "number" | "hash" | "timestamp">
+import { ANSWERS, type SampleBlock } from "../stored.ts"
 
 /** A member's answers at one block, by the key of each request. Raw answers stay usable when a monitor is edited. */
 export interface MemberAnswers {
   readonly block: SampleBlock
-  /** The answers by the key of each request. `Step` adds what it finds out about a change, under further keys. */
+  /** The answers by the key of each request, and the `NOTES` about them. */
   readonly answers: Record<string, string | null>
 }
 
@@ -23,28 +21,20 @@ export interface Sample {
 
 export type Listing = readonly [request: string, answer: string | null]
 
-type Stored = readonly [
-  timestamp: number | null,
-  members: ReadonlyArray<readonly [key: string, answers: MemberAnswers["answers"], older: SampleBlock | null]>,
-  listing?: Listing,
-]
-
-const PREFIX = "state:"
-
-export const sampleKey = (interest: string): string => PREFIX + interest
+export const sampleKey = (interest: string): string => ANSWERS.sample.key({ interest })
 
 export const encodeSample = ({ interest, block, members, listing, keptUntil }: Sample): StoredAnswer => {
-  const stored: Stored = [
+  const value = ANSWERS.sample.encode([
     block.timestamp,
     Array.from(members, ([key, one]) => [key, one.answers, one.block.hash === block.hash ? null : one.block]),
     ...(listing === undefined ? ([] as const) : ([listing] as const)),
-  ]
-  return { key: sampleKey(interest), primary: block.number, hash: block.hash, keptUntil, value: JSON.stringify(stored) }
+  ])
+  return { key: sampleKey(interest), primary: block.number, hash: block.hash, keptUntil, value }
 }
 
 export const decodeSample = ({ key, primary, hash, value, keptUntil = primary }: StoredAnswer): Sample => {
-  const [timestamp, stored, listing] = JSON.parse(value) as Stored
+  const [timestamp, stored, listing] = ANSWERS.sample.decode(value)
   const block = { number: primary, hash, timestamp }
   const members = new Map(stored.map(([member, answers, older]) => [member, { answers, block: older ?? block }]))
-  return { interest: key.slice(PREFIX.length), block, members, listing, keptUntil }
+  return { interest: key.slice(ANSWERS.sample.prefix.length), block, members, listing, keptUntil }
 }

@@ -3,8 +3,10 @@ import { highestOf, lowestOf, type Point } from "../../../shared/extremes.ts"
 import type { Member } from "../reading/state/read-check.ts"
 import { hasIntegers } from "../selectors/state-window.ts"
 import type { WatchedState } from "../selectors/state.ts"
+import type { SampleBlock } from "../stored.ts"
 import { internalTransfersIn, lossBesideFall, totalLost, withInternalTransfers } from "./internal-transfers/stored.ts"
-import type { MemberAnswers, Sample, SampleBlock } from "./sample.ts"
+import { NOTES } from "./notes.ts"
+import type { MemberAnswers, Sample } from "./sample.ts"
 import { readingsIn, Step, valueIn } from "./step.ts"
 
 /** The value of a read in one sample of a window. */
@@ -61,9 +63,9 @@ export const extremesOf = (watched: WatchedState, member: Member, window: Readon
     const readings = readingsIn(window, member.key, read, request)
     const points = readings.map(({ reading }, i): Sampled<FieldValue> => {
       const before = watched.trusted.get(name)?.size ? readings[i - 1]?.reading : undefined
-      const sent = before && new Step(watched, member, index, before, reading).finding("trusted")
+      const sent = before && new Step(watched, member, index, before, reading).finding(NOTES.trusted)
       const value = valueIn(reading, read, request)
-      return { value, block: reading.block, trusted: BigInt(sent ?? 0), unchecked: sent === null }
+      return { value, block: reading.block, trusted: sent ?? 0n, unchecked: sent === null }
     })
     const hasValue = readings.at(-1)?.sample === window.at(-1)
     const transfers = hasValue ? internalTransfersIn(readings.at(-1)!.reading, request, watched.trusted.get(name)) : []

@@ -1,77 +1,61 @@
 /* What a monitor knows of its queue at one block, as it is stored with its sample. */
-import { Effect } from "effect"
+import { Effect, Schema } from "effect"
 import type { Chain } from "../reading/chain.ts"
 import type { WatchedQueue } from "../selectors/queue.ts"
-import type { CallVerdict } from "../selectors/verdict.ts"
+import { CallVerdict } from "../selectors/verdict.ts"
+import { Digits, SampleBlock } from "../stored.ts"
+import { ContractCall } from "../wire/calls/announced.ts"
 import { hashOfText } from "../wire/calls/arguments.ts"
-import type { MadeCall } from "../wording/event.ts"
 import { recentLogs } from "./logs.ts"
 import { QUEUES } from "./queues.ts"
-import { addSearch, continueSearches, type Search } from "./search.ts"
-import type { QueueBlock, QueueRequest, WaitingCall } from "./waiting-call.ts"
+import { addSearch, continueSearches, Search } from "./search.ts"
+import { type QueueBlock, type QueueRequest, WaitingCall } from "./waiting-call.ts"
 
 /** A verdict, and what it was based on. */
-export interface Judgement {
-  readonly verdict: CallVerdict
+export const Judgement = Schema.Struct({
+  verdict: CallVerdict,
   /** The time of the block at which the call was judged, in seconds since 1970. */
-  readonly time: number | null
+  time: Schema.NullOr(Schema.Number),
   /** The checksum of what the watch guarded then. */
-  readonly guarded: string
-}
+  guarded: Schema.String,
+})
+export type Judgement = typeof Judgement.Type
+
+const Text = Schema.NullOr(Schema.String)
+const Token = Schema.Struct({ symbol: Text, name: Text, decimals: Schema.NullOr(Schema.Number) })
+const ShownCall = Schema.Struct({ ...ContractCall.fields, value: Digits, token: Token })
 
 /** One call of a listing. */
-export interface Entry {
-  readonly call: WaitingCall
+export const Entry = Schema.Struct({
+  call: WaitingCall,
   /** Its calls as a message shows them: unpacked, and with their tokens. */
-  readonly shown: ReadonlyArray<MadeCall> | null
+  shown: Schema.NullOr(Schema.Array(ShownCall)),
   /** The verdict on the call; null if it was not judged, as when it had ended before it was seen. */
-  readonly judgement: Judgement | null
+  judgement: Schema.NullOr(Judgement),
   /** Whether the call pages. Once it does, it does so until it ends. */
-  readonly pages: boolean
+  pages: Schema.Boolean,
   /** Whether this is its first event. */
-  readonly isNew: boolean
+  isNew: Schema.Boolean,
   /** Whether something about it is worth telling again. */
-  readonly isChanged: boolean
+  isChanged: Schema.Boolean,
   /** Whether it has no events, because the monitor of a governor tells it as a proposal, or it is one proposal too many. */
-  readonly isSilent: boolean
-}
+  isSilent: Schema.Boolean,
+})
+export type Entry = typeof Entry.Type
 
-export interface Listing {
-  readonly block: QueueBlock
+export const Listing = Schema.Struct({
+  block: SampleBlock,
   /** The hash of the block whose listing this one continues; null for the first. */
-  readonly after: string | null
+  after: Schema.NullOr(Schema.String),
   /**
    * The calls that are listed; null if the first sample could not be read. The listing then only marks where the
    * monitor began.
    */
-  readonly entries: ReadonlyArray<Entry> | null
+  entries: Schema.NullOr(Schema.Array(Entry)),
   /** The searches of the blocks whose logs have not been read. */
-  readonly searches: ReadonlyArray<Search>
-}
-
-/** The key under which a sample stores a listing. After an edit of `each`, the old listings are not those of the monitor. */
-const keyOf = ({ name, address }: WatchedQueue): string => `queue ${name} ${address}`
-
-type Stored = readonly [key: string, value: string | null]
-
-export const encodeListing = (queue: WatchedQueue, listing: Listing): Stored => [
-  keyOf(queue),
-  JSON.stringify(listing, (_, value: unknown) => (typeof value === "bigint" ? `${value}` : value)),
-]
-
-const withAmounts = (call: WaitingCall): WaitingCall => ({
-  ...call,
-  calls: call.calls && call.calls.map((one) => ({ ...one, value: BigInt(one.value) })),
+  searches: Schema.Array(Search),
 })
-
-export const decodeListing = (queue: WatchedQueue, stored: Stored | undefined): Listing | null => {
-  if (stored?.[0] !== keyOf(queue)) return null
-  const listing: Listing = JSON.parse(stored[1]!)
-  return {
-    ...listing,
-    entries: listing.entries && listing.entries.map((one) => ({ ...one, call: withAmounts(one.call) })),
-  }
-}
+export type Listing = typeof Listing.Type
 
 /** A call that has been ready for this long when it is first seen is taken to be abandoned. */
 const ABANDONED_SECONDS = 30 * 86_400

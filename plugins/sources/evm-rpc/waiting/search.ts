@@ -2,7 +2,7 @@
  * Searches the blocks whose logs a queue's monitor has not read: those before it began, and those that it has missed, as in
  * an outage or a gap. A search goes backwards, a little at each sample, and is stored with the listing.
  */
-import { Effect, Result } from "effect"
+import { Effect, Result, Schema } from "effect"
 import { formatCount } from "../../../../core/plugin/index.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
 import { headersOrNull } from "../reading/gaps.ts"
@@ -34,19 +34,20 @@ const TRIAL_REQUESTS = 200
 const MAX_MISSED = 8
 
 /** Where a search stands. */
-export interface Search {
-  readonly of: "past" | "missed"
+export const Search = Schema.Struct({
+  of: Schema.Literals(["past", "missed"]),
   /** The blocks that are still to be searched. */
-  readonly from: number
-  readonly to: number
+  from: Schema.Number,
+  to: Schema.Number,
   /** How many blocks the next request asks for. */
-  readonly blocks: number
-  readonly requests: number
+  blocks: Schema.Number,
+  requests: Schema.Number,
   /** A search whose next block was `refused` asks again at each sample. One that was `given_up` only keeps its warning. */
-  readonly state: "going" | "refused" | "given_up"
+  state: Schema.Literals(["going", "refused", "given_up"]),
   /** The time at which it is forgotten, in seconds since 1970. */
-  readonly until: number
-}
+  until: Schema.Number,
+})
+export type Search = typeof Search.Type
 
 /** Begins a search of some blocks at a sample, and returns it together with the open ones. The newest blocks come first. */
 export const addSearch = (

@@ -6,10 +6,9 @@
  * with the sample. So a restart or a recheck gives the same events without asking again, and a fork continues from the last
  * sample that it shares.
  */
-import type { Effect } from "effect"
-import type { JsonObject } from "../../../../core/plugin/index.ts"
+import { type Effect, Schema } from "effect"
 import type { Chain, Reading } from "../reading/chain.ts"
-import type { ContractCall } from "../wire/calls/announced.ts"
+import { ContractCall } from "../wire/calls/announced.ts"
 import type { Header } from "../wire/header.ts"
 
 /** The sampled block at which a queue is read. */
@@ -23,60 +22,66 @@ export type QueueBlock = Pick<Header, "number" | "hash" | "timestamp">
  * - `scheduled`: it only waits for its time.
  * - `ready`: its time has come.
  */
-export type Stage = "proposed" | "approved" | "scheduled" | "ready"
+export const Stage = Schema.Literals(["proposed", "approved", "scheduled", "ready"])
+export type Stage = typeof Stage.Type
 
 /** Why a call waits no more. */
-export type Ending = "cancelled" | "defeated" | "expired" | "replaced" | "run"
+export const Ending = Schema.Literals(["cancelled", "defeated", "expired", "replaced", "run"])
+export type Ending = typeof Ending.Type
 
 /** A Safe's transaction as its owners sign it, without its `to`, `value`, `data` and `operation`. Amounts are decimal. */
-export type SafeTerms = {
-  readonly safeTxGas: string
-  readonly baseGas: string
-  readonly gasPrice: string
-  readonly gasToken: string
-  readonly refundReceiver: string
-  readonly nonce: string
-}
+export const SafeTerms = Schema.Struct({
+  safeTxGas: Schema.String,
+  baseGas: Schema.String,
+  gasPrice: Schema.String,
+  gasToken: Schema.String,
+  refundReceiver: Schema.String,
+  nonce: Schema.String,
+})
+export type SafeTerms = typeof SafeTerms.Type
 
 /** How the executor comes to make the calls. The judge needs this to run them ahead of time. */
-export type Execution =
+export const Execution = Schema.Union([
   /** The executor makes them one after the other, as a timelock does. */
-  | { readonly by: "itself" }
+  Schema.Struct({ by: Schema.Literal("itself") }),
   /** `module` asks the executor for the one call with `execTransactionFromModule`. */
-  | { readonly by: "module"; readonly module: string }
+  Schema.Struct({ by: Schema.Literal("module"), module: Schema.String }),
   /** The executor is a Safe, whose owners sign the first call. A second one is the refund. */
-  | { readonly by: "owners"; readonly terms: SafeTerms }
+  Schema.Struct({ by: Schema.Literal("owners"), terms: SafeTerms }),
+])
+export type Execution = typeof Execution.Type
 
 /** One operation of a timelock, one proposal, or one transaction of a Safe. A batch is one. Addresses are in lower case. */
-export interface WaitingCall {
+export const WaitingCall = Schema.Struct({
   /** The call's id, which is unique in its queue. It is the `key` of the call's samples and of its alert. */
-  readonly id: string
+  id: Schema.String,
   /** The contract that would make the calls: a timelock, also for the proposals of its governor, or a Safe. */
-  readonly executor: string
-  readonly execution: Execution
+  executor: Schema.String,
+  execution: Execution,
   /** The calls as they were scheduled, with batches still packed. Null if they cannot be decoded. */
-  readonly calls: ReadonlyArray<ContractCall> | null
+  calls: Schema.NullOr(Schema.Array(ContractCall)),
   /** Who scheduled or proposed it, if that is known. */
-  readonly sender: string | null
+  sender: Schema.NullOr(Schema.String),
   /** Who sent the transaction that scheduled it, if that is not `sender`. */
-  readonly relayer?: string | null
+  relayer: Schema.optionalKey(Schema.NullOr(Schema.String)),
   /** The hash of the transaction that scheduled it, if there is one. */
-  readonly transaction: string | null
-  readonly stage: Stage
+  transaction: Schema.NullOr(Schema.String),
+  stage: Stage,
   /** Why the call waits no more. It is set only in the last listing that has the call. */
-  readonly ended: Ending | null
+  ended: Schema.NullOr(Ending),
   /** From when it can run, in seconds since 1970. Null if no time is set yet. */
-  readonly runsFrom: number | null
+  runsFrom: Schema.NullOr(Schema.Number),
   /** Until when it can run. Null if it never expires. */
-  readonly runsUntil: number | null
+  runsUntil: Schema.NullOr(Schema.Number),
   /**
    * When the call pages. It is `never` while a stranger could have made the call wait, or if it was abandoned, whatever
    * it would do. It is `always` if the queue has a reason of its own. Otherwise the judge decides.
    */
-  readonly pages: "never" | "if_harmful" | "always"
+  pages: Schema.Literals(["never", "if_harmful", "always"]),
   /** What only this kind of queue knows. It becomes the event's `waiting.details`, as typed in `QUEUE_DETAILS`. */
-  readonly details: JsonObject
-}
+  details: Schema.Record(Schema.String, Schema.Json),
+})
+export type WaitingCall = typeof WaitingCall.Type
 
 /** What a queue is asked at a sampled block. */
 export interface QueueRequest {

@@ -1,12 +1,9 @@
 import { Effect } from "effect"
+import { ANSWERS } from "../../stored.ts"
 import type { Chain } from "../chain.ts"
 import type { BlockId } from "./block-proof.ts"
 
-/**
- * The key of the one stored answer per block that holds the reads of all its events, as a list of request keys with
- * their answers.
- */
-const KEY = "event-reads"
+const KEY = ANSWERS.eventReads.key()
 
 /** The answers at one block, by the key of each request. */
 export interface BlockReads {
@@ -14,7 +11,7 @@ export interface BlockReads {
   readonly known: Map<string, string | null>
 }
 
-const parse = (row: string): BlockReads["known"] => new Map(JSON.parse(row))
+const parse = (row: string): BlockReads["known"] => new Map(ANSWERS.eventReads.decode(row))
 
 /** The stored answers of some blocks, by block hash. */
 export const loadReads = Effect.fnUntraced(function* ({ answers }: Chain, from: number, to: number) {
@@ -29,7 +26,8 @@ export const storeReads = (chain: Chain, blocks: ReadonlyArray<BlockReads>): Eff
   return Effect.flatMap(loadReads(chain, numbers[0]!, numbers.at(-1)!), (current) =>
     chain.answers.put(
       blocks.map(({ block: { number, hash }, known }) => {
-        return { primary: number, hash, key: KEY, value: JSON.stringify([...new Map([...current(hash), ...known])]) }
+        const value = ANSWERS.eventReads.encode([...new Map([...current(hash), ...known])])
+        return { primary: number, hash, key: KEY, value }
       }),
     ),
   ).pipe(chain.storing.withPermits(1))

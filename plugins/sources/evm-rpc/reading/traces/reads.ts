@@ -1,10 +1,11 @@
-import { Clock, Effect, Option, Result, Schema } from "effect"
+import { Clock, Effect, Option, Result } from "effect"
 import type { Skipped } from "../../../../../core/plugin/index.ts"
 import { waitAfter } from "../../../../shared/json-rpc/index.ts"
 import type { Routing } from "../../routing/routing.ts"
 import { ALL_CALLS, type TraceRouting } from "../../routing/trace-routing.ts"
 import { isTransient, type RpcFailure } from "../../rpc/errors.ts"
-import { BlockTrace, checkedLater, isComplete, mergeTraces } from "../../traces/block-trace.ts"
+import { ANSWERS } from "../../stored.ts"
+import { type BlockTrace, checkedLater, isComplete, mergeTraces } from "../../traces/block-trace.ts"
 import { wantingOmitted, withoutUnwantedCalls } from "../../traces/omitted-calls.ts"
 import type { Header } from "../../wire/header.ts"
 import type { Chain } from "../chain.ts"
@@ -13,15 +14,7 @@ import { hasWantedDoubts, withProofs } from "./proofs.ts"
 import type { ListedHeader } from "./shared-blocks.ts"
 import type { LostReason } from "./tracer.ts"
 
-const KEY = "checked-trace"
-
-/**
- * The key under which release b9a265bb stored frames as the node showed them. These are used only if no node traces their
- * block again.
- */
-const UNCHECKED_KEY = "trace"
-
-const Stored = Schema.fromJsonString(BlockTrace)
+const KEY = ANSWERS.trace.key()
 
 /** Blocks that are traced concurrently. Each answer can take several megabytes. */
 const AT_ONCE = 4
@@ -55,16 +48,16 @@ const hasTransactions = (header: Header): boolean => isBlock(header) && header.n
 
 const storedTraces = Effect.fnUntraced(function* ({ answers }: Chain, headers: ReadonlyArray<Header>) {
   const traces: Traces = { checked: new Map(), unchecked: new Map() }
-  const stored = yield* answers.get([KEY, UNCHECKED_KEY], headers[0]!.number, headers.at(-1)!.number)
+  const stored = yield* answers.get([KEY, ANSWERS.uncheckedTrace.key()], headers[0]!.number, headers.at(-1)!.number)
   for (const { hash, key, value } of stored) {
-    const trace = Schema.decodeOption(Stored)(value)
+    const trace = Option.liftThrowable(ANSWERS.trace.decode)(value)
     if (Option.isSome(trace)) (key === KEY ? traces.checked : traces.unchecked).set(hash, trace.value)
   }
   return traces
 })
 
 const store = ({ answers }: Chain, { number: primary, hash }: Header, trace: BlockTrace) =>
-  answers.put([{ primary, hash, key: KEY, value: Schema.encodeSync(Stored)(trace) }])
+  answers.put([{ primary, hash, key: KEY, value: ANSWERS.trace.encode(trace) }])
 
 const functionsOf = ({ needs }: TraceRouting): ReadonlyArray<string> => [...new Set([...needs.values()].flat())]
 

@@ -7,11 +7,12 @@ import type { Transaction } from "../../wire/transactions.ts"
 import { ZERO_ADDRESS } from "../../wire/values.ts"
 import type { Fork } from "../fork.ts"
 import { totalHeld, internalTransfersIn } from "../internal-transfers/stored.ts"
+import { type Cause, NOTES } from "../notes.ts"
 import type { Step } from "../step.ts"
 import { AT_ONCE, changedBlocks, succeeded, transactionsIn } from "./changed-blocks.ts"
 import { findMinted, mintedOf } from "./minted.ts"
 import { logsIn, type Outflow, outflowsOf, tokensSentBy, totalOf } from "./outflows.ts"
-import { returnedIn, returnedOf } from "./returned.ts"
+import { returnedIn } from "./returned.ts"
 import { type ChangedSample, runSearches } from "./searches.ts"
 
 /*
@@ -28,14 +29,6 @@ const TIMEOUT = "5 seconds"
 const RETURNED_TIMEOUT = "2 seconds"
 
 const TOTAL_SUPPLY = "0x18160ddd"
-
-/** The transaction that caused a change, as it is stored. */
-interface Cause {
-  readonly transaction: Pick<Transaction, "hash" | "from" | "to"> & { readonly certain: boolean }
-  readonly outflow: { readonly to: string; readonly value: string } | null
-  /** The block of the transaction. It is missing in causes that release 0.4.0 stored. */
-  readonly block?: number
-}
 
 const causeFrom = (
   { number: block }: Header,
@@ -77,7 +70,7 @@ const byTransfers = Effect.fnUntraced(function* (chain: Chain, fork: Fork, step:
   if (largest === undefined) return null
   const [header] = yield* fork.headers([largest.block])
   const transaction = (yield* transactionsIn(chain, header!)).find(({ hash }) => hash === largest.transaction)
-  return transaction ? causeFrom(header!, transaction, true, { to: largest.to, value: `${largest.value}` }) : null
+  return transaction ? causeFrom(header!, transaction, true, { to: largest.to, value: largest.value }) : null
 })
 
 /**
@@ -106,8 +99,7 @@ const causeOf = Effect.fnUntraced(function* (chain: Chain, fork: Fork, step: Ste
   // A small transfer beside a change that logged nothing is not its cause.
   const change = step.fall < 0n ? (mintedOf(step)?.burns ?? 0n) - step.fall : step.fall
   const isExplained = totalOf(transfers) * 2n > change
-  const cause = isExplained ? yield* byTransfers(chain, fork, step, transfers) : yield* byElimination(chain, fork, step)
-  return cause && JSON.stringify(cause)
+  return isExplained ? yield* byTransfers(chain, fork, step, transfers) : yield* byElimination(chain, fork, step)
 })
 
 /** Notes and stores the causes that the events of these samples need. */
@@ -118,15 +110,13 @@ export const findCauses = (chain: Chain, fork: Fork, due: ReadonlyArray<ChangedS
       .flatMap(({ sample, unexplained }) =>
         unexplained
           .filter(({ step, isWanted }) => step.isChange && isWanted())
-          .map(({ step }) => ({ sample, step, what: "cause" as const, find: causeOf(chain, fork, step) })),
+          .map(({ step }) => ({ sample, step, what: NOTES.cause, find: causeOf(chain, fork, step) })),
       )
   const returns = () =>
     searches().flatMap(({ sample, step }) => {
-      const { block, transaction } = JSON.parse(step.finding("cause") ?? "{}") as Partial<Cause>
+      const { block, transaction } = step.finding(NOTES.cause) ?? {}
       if (block === undefined || step.holder === null || step.fall <= 0n) return []
-      return [
-        { sample, step, what: "returned" as const, find: returnedIn(chain, fork, step, block, transaction!.hash) },
-      ]
+      return [{ sample, step, what: NOTES.returned, find: returnedIn(chain, fork, step, block, transaction!.hash) }]
     })
   return findMinted(chain, due).pipe(
     Effect.andThen(() => runSearches(chain, TIMEOUT, searches())),
@@ -136,12 +126,12 @@ export const findCauses = (chain: Chain, fork: Fork, due: ReadonlyArray<ChangedS
 
 /** The fields `transaction`, `outflow` and `returned` of a sample. */
 export const causeFields = (step: Step | undefined): Fields => {
-  const stored = step?.finding("cause")
-  if (step === undefined || stored == null) return { transaction: null, outflow: null, returned: null }
-  const { transaction, outflow } = JSON.parse(stored) as Cause
+  const cause = step?.finding(NOTES.cause)
+  if (step === undefined || cause == null) return { transaction: null, outflow: null, returned: null }
+  const { transaction, outflow } = cause
   return {
     transaction,
-    outflow: outflow && { read: step.read.name, to: outflow.to, value: BigInt(outflow.value) },
-    returned: returnedOf(step),
+    outflow: outflow && { read: step.read.name, ...outflow },
+    returned: step.finding(NOTES.returned) ?? null,
   }
 }

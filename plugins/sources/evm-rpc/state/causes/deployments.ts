@@ -5,7 +5,7 @@ import { blockOfHeight, isBlock } from "../../reading/gaps.ts"
 import { readState } from "../../reading/state/reader.ts"
 import { type StateRequest, stateRequest } from "../../selectors/reads/request.ts"
 import type { Fork } from "../fork.ts"
-import type { MemberAnswers } from "../sample.ts"
+import { NOTES } from "../notes.ts"
 import type { Step } from "../step.ts"
 import { type ChangedSample, runSearches } from "./searches.ts"
 
@@ -36,8 +36,7 @@ const search = Effect.fnUntraced(function* (chain: Chain, fork: Fork, step: Step
   const answer = yield* readAt(chain, fork, first, step.request)
   if (answer === undefined) return null
   const { number, hash, timestamp } = (yield* fork.headers([first]))[0]!
-  const reading: MemberAnswers = { block: { number, hash, timestamp }, answers: { [step.request.key]: answer } }
-  return JSON.stringify(reading)
+  return { block: { number, hash, timestamp }, answers: { [step.request.key]: answer } }
 })
 
 /** Whether the earlier answer is what an address without code gives. */
@@ -55,7 +54,7 @@ export const findDeployments = (chain: Chain, fork: Fork, due: ReadonlyArray<Cha
     .flatMap(({ sample, steps }) =>
       steps
         .filter((step) => step.isChange && wasBlank(step))
-        .map((step) => ({ sample, step, what: "deployed" as const, find: search(chain, fork, step) })),
+        .map((step) => ({ sample, step, what: NOTES.deployment, find: search(chain, fork, step) })),
     )
   return runSearches(chain, TIMEOUT, searches)
 }

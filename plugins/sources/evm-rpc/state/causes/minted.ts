@@ -6,6 +6,7 @@ import { hashOfText } from "../../wire/calls/arguments.ts"
 import { transactionOf } from "../../wire/logs.ts"
 import { addressTopic, TRANSFER_TOPIC, transferIn } from "../../wire/token-transfer.ts"
 import { isWordHex, ZERO_ADDRESS } from "../../wire/values.ts"
+import { NOTES } from "../notes.ts"
 import type { Step } from "../step.ts"
 import { logsIn, type Outflow, tokensSentBy, totalOf } from "./outflows.ts"
 import { type ChangedSample, runSearches, withRetries } from "./searches.ts"
@@ -51,7 +52,11 @@ const mintedIn = Effect.fnUntraced(function* (chain: Chain, step: Step) {
     return BigInts.sumAll(logs.map(({ data }) => BigInt(data)))
   }
   const burned = toZero.length === 0 ? 0n : BigInts.max(0n, totalOf(toZero) - (yield* gainOfZeroAddress(chain, step)))
-  return [totalOf(fromZero), totalBeside(fromZero, issue), burned + totalBeside(toZero, redeem)].join()
+  return {
+    transfers: totalOf(fromZero),
+    issues: totalBeside(fromZero, issue),
+    burns: burned + totalBeside(toZero, redeem),
+  }
 })
 
 /** Notes and stores what the events of these samples need for `minted`. */
@@ -62,7 +67,7 @@ export const findMinted = (chain: Chain, due: ReadonlyArray<ChangedSample>): Eff
       unexplained.map(({ step }) => ({
         sample,
         step,
-        what: "minted" as const,
+        what: NOTES.minted,
         find: withRetries(mintedIn(chain, step)),
       })),
     )
@@ -70,9 +75,4 @@ export const findMinted = (chain: Chain, due: ReadonlyArray<ChangedSample>): Eff
 }
 
 /** The field `minted` of a sample. */
-export const mintedOf = (step: Step | undefined): Record<"transfers" | "issues" | "burns", bigint> | null => {
-  const stored = step?.finding("minted")
-  if (stored == null) return null
-  const [transfers, issues, burns] = stored.split(",").map(BigInt)
-  return { transfers: transfers!, issues: issues!, burns: burns ?? 0n }
-}
+export const mintedOf = (step: Step | undefined) => step?.finding(NOTES.minted) ?? null

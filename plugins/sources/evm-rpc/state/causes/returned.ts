@@ -1,5 +1,5 @@
 import { BigInt as BigInts, Effect, Result } from "effect"
-import type { Fields } from "../../../../../core/plugin/index.ts"
+import type { Token } from "../../wording/event.ts"
 import { majorTokensOf, wrappedCoinOf } from "../../wording/major-tokens.ts"
 import type { Chain } from "../../reading/chain.ts"
 import { NO_TOKEN } from "../../reading/details/tokens.ts"
@@ -16,16 +16,6 @@ import { paymentIn, SAFE_RECEIVED } from "./payment-logs.ts"
 /* Finds what the holder of a balance got in the transaction that made it fall. That never excuses the fall. */
 
 const MAX_TOKENS = 3
-
-/** One asset that the holder got in return, as it is stored. */
-interface Returned {
-  /** The token's address, or null for the chain's coin. */
-  readonly token: string | null
-  readonly value: string
-  readonly symbol: string | null
-  readonly decimals: number | null
-  readonly verified: boolean
-}
 
 /**
  * Returns the coin that a holder gained in a transaction, by the logs of EIP-7708. Without those, it returns what a Safe
@@ -44,7 +34,7 @@ const coinIn = Effect.fnUntraced(function* (chain: Chain, header: Header, holder
 })
 
 /**
- * Finds what the holder got in one transaction, in its stored form. Major tokens come first, so that forged ones cannot
+ * Finds what the holder got in one transaction. Major tokens come first, so that forged ones cannot
  * displace them.
  */
 export const returnedIn = Effect.fnUntraced(function* (
@@ -70,23 +60,16 @@ export const returnedIn = Effect.fnUntraced(function* (
     }
     // Some wrappers log a transfer beside each deposit.
     const value = gainBy(false) || (token === wrappedCoinOf(chainId) ? gainBy(true) : 0n)
-    return value > 0n ? [{ token, value: `${value}`, verified: majorTokensOf(chainId).includes(token) }] : []
+    return value > 0n ? [{ token, value, verified: majorTokensOf(chainId).includes(token) }] : []
   })
   const shown = gains.toSorted((a, b) => Number(b.verified) - Number(a.verified)).slice(0, MAX_TOKENS)
   const { tokens } = yield* chain.tokens.read(new Set(shown.map(({ token }) => token)), header!)
   const coin = request.kind === "balance" ? 0n : yield* coinIn(chain, header!, holder!, logs)
-  return JSON.stringify([
-    ...(coin > 0n ? [{ token: null, value: `${coin}`, symbol: null, decimals: null, verified: true }] : []),
+  return [
+    ...(coin > 0n ? [{ token: null, value: coin, symbol: null, decimals: null, verified: true }] : []),
     ...shown.map((one) => {
-      const { symbol, decimals } = (tokens.get(one.token) ?? NO_TOKEN) as Pick<Returned, "symbol" | "decimals">
+      const { symbol, decimals } = (tokens.get(one.token) ?? NO_TOKEN) as Token
       return { ...one, symbol, decimals }
     }),
-  ] satisfies ReadonlyArray<Returned>)
+  ]
 })
-
-/** The field `returned` of a sample. */
-export const returnedOf = (step: Step | undefined): ReadonlyArray<Fields> | null => {
-  const stored = step?.finding("returned")
-  if (stored == null) return null
-  return (JSON.parse(stored) as ReadonlyArray<Returned>).map((one) => ({ ...one, value: BigInt(one.value) }))
-}

@@ -21,11 +21,12 @@ export interface ChangedSample {
   readonly steps: ReadonlyArray<Step>
 }
 
-interface Search {
+interface Search<Value> {
   readonly sample: Sample
   readonly step: Step
-  readonly what: Finding
-  readonly find: Reading<string | null>
+  readonly what: Finding<Value>
+  readonly events?: string
+  readonly find: Reading<NoInfer<Value> | null>
 }
 
 const giveUp = (reason: string) =>
@@ -57,18 +58,18 @@ export const makeSearchRunner = (duration: Duration.Input) => {
  *
  * @param ifUnknown runs first if any result is null. If it fails, nothing is stored
  */
-export const runSearches = Effect.fnUntraced(function* <E = never>(
+export const runSearches = Effect.fnUntraced(function* <Value, E = never>(
   chain: Chain,
   timeout: Duration.Input,
-  searches: ReadonlyArray<Search>,
+  searches: ReadonlyArray<Search<Value>>,
   ifUnknown: Effect.Effect<void, E> = Effect.void,
 ) {
-  const open = searches.filter(({ step, what }) => step.finding(what) === undefined)
+  const open = searches.filter(({ step, what, events }) => step.finding(what, events) === undefined)
   if (open.length === 0) return
   const attempt = makeSearchRunner(timeout)
   const found = yield* Effect.forEach(open, ({ find }) => attempt(find), AT_ONCE)
   if (found.includes(null)) yield* ifUnknown
-  for (const [i, { step, what }] of open.entries()) step.note(what, found[i] ?? null)
+  for (const [i, { step, what, events }] of open.entries()) step.note(what, found[i] ?? null, events)
   yield* chain.answers.put(Array.from(new Set(open.map(({ sample }) => sample)), encodeSample))
 })
 

@@ -3,6 +3,7 @@ import type { Chain, Reading } from "../../reading/chain.ts"
 import type { DueSample } from "../due-sample.ts"
 import type { Fork } from "../fork.ts"
 import type { History } from "../history.ts"
+import { NOTES } from "../notes.ts"
 import { readingsIn, Step } from "../step.ts"
 import { type Outflow, outflowsOf, totalOf } from "./outflows.ts"
 import { runSearches, withRetries } from "./searches.ts"
@@ -33,7 +34,7 @@ const uncheckedFalls = ({ history, due }: Series) => {
           sample,
           step: new Step(watched, member, index, readings[i]!.reading, reading),
         }))
-        .filter(({ step }) => step.fall > 0n && step.finding("trusted") === undefined)
+        .filter(({ step }) => step.fall > 0n && step.finding(NOTES.trusted) === undefined)
     }),
   )
 }
@@ -54,11 +55,8 @@ const trustedPartOf = ({ fall, trusted }: Step, outflows: ReadonlyArray<Outflow>
  */
 export const findTrusted = (chain: Chain, fork: Fork, all: ReadonlyArray<Series>): Reading<void> => {
   const searches = all.flatMap(uncheckedFalls).map(({ sample, step }) => {
-    const find = Effect.map(
-      withRetries(outflowsOf(chain, fork, step)),
-      (sent) => sent && `${trustedPartOf(step, sent)}`,
-    )
-    return { sample, step, what: "trusted" as const, find }
+    const find = Effect.map(withRetries(outflowsOf(chain, fork, step)), (sent) => sent && trustedPartOf(step, sent))
+    return { sample, step, what: NOTES.trusted, find }
   })
   return runSearches(chain, TIMEOUT, searches, fork.verify)
 }

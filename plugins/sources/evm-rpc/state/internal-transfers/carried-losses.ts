@@ -20,17 +20,12 @@ import type { StoredAnswer } from "../../../../../core/plugin/index.ts"
 import { carryPeaks } from "../../../../shared/extremes.ts"
 import type { Chain } from "../../reading/chain.ts"
 import type { StateRoute } from "../../routing/state-route.ts"
+import { ANSWERS, type Loss, type Share } from "../../stored.ts"
 import type { Fork } from "../fork.ts"
+import { type CarriedLosses, NOTES, writeNote } from "../notes.ts"
 import { encodeSample, type Sample } from "../sample.ts"
 import { type Step, valueIn } from "../step.ts"
-import {
-  type CarriedLosses,
-  carriedLossesIn,
-  internalTransfersIn,
-  type Loss,
-  noteCarriedLosses,
-  totalHeld,
-} from "./stored.ts"
+import { carriedLossesIn, internalTransfersIn, totalHeld } from "./stored.ts"
 import { type Holding, keyOf } from "../../routing/holdings.ts"
 import type { WatchWallets } from "./wallets.ts"
 
@@ -44,25 +39,7 @@ export interface WalletStep {
   readonly windowFrom: number
 }
 
-/** Losses that one wallet passes to another. Amounts are decimal integers. */
-interface Share {
-  /** The keys of the two holdings. */
-  readonly from: string
-  readonly into: string
-  /** The funds that went with the losses. It is zero for losses that are handed back. */
-  readonly amount: string
-  /** The balance that the sender has kept. */
-  readonly kept: string
-  readonly losses: ReadonlyArray<Loss>
-}
-
-/** The losses that one wallet passed on in a step, as they are stored for the receivers. */
-interface Handover {
-  readonly time: number
-  readonly shares: ReadonlyArray<Share>
-}
-
-const handoverKey = (sender: string): string => `handover:${sender}`
+const handoverKey = (sender: string): string => ANSWERS.handover.key({ sender })
 
 const idOf = ({ key, hash }: StoredAnswer): string => `${key} ${hash}`
 
@@ -134,7 +111,7 @@ const takeShares = Effect.fnUntraced(function* (
   const received: Array<Share> = []
   for (const row of handovers) {
     if (row.primary > after.block.number || idOf(row) in taken) continue
-    const { time, shares } = JSON.parse(row.value) as Handover
+    const { time, shares } = ANSWERS.handover.decode(row.value)
     const ownShares = shares.filter(({ into }) => into === keyOf(own))
     if (ownShares.length === 0 || time < start!) continue
     taken[idOf(row)] = time
@@ -154,7 +131,7 @@ const carryThrough = Effect.fnUntraced(function* (fork: Fork, one: WalletStep, h
   const transfers = transfersOf(step)
   const balance = valueIn(after, read, request) as bigint
   const balanceBefore = balance + step.fall
-  const sent = totalHeld(transfers) + BigInt(step.finding("trusted") ?? 0)
+  const sent = totalHeld(transfers) + (step.finding(NOTES.trusted) ?? 0n)
   const fall = step.fall - sent
   const arrived = BigInts.sumAll(received.map(({ amount }) => BigInt(amount)))
   const ownLosses = shareOf(previous.losses, balanceBefore, balanceBefore + BigInt(previous.sent))
@@ -176,9 +153,9 @@ const carryThrough = Effect.fnUntraced(function* (fork: Fork, one: WalletStep, h
   if (losses.length + Record.size(taken) + shares.length === 0) return []
   const time = after.block.timestamp ?? 0
   const movedAt = shares.length + received.length > 0 ? time : previous.movedAt
-  noteCarriedLosses(after, request, { losses, sent: `${sent}`, taken, movedAt })
+  writeNote(after, NOTES.losses, { request: request.key }, { losses, sent: `${sent}`, taken, movedAt })
   if (shares.length === 0) return [encodeSample(sample)]
-  const value = JSON.stringify({ time, shares } satisfies Handover)
+  const value = ANSWERS.handover.encode({ time, shares })
   const { number: primary, hash } = after.block
   return [encodeSample(sample), { key: handoverKey(route.id), primary, hash, value, keptUntil: sample.keptUntil }]
 })

@@ -10,14 +10,8 @@ import { BigInt as BigInts, Effect } from "effect"
 import type { Chain, Reading } from "../../reading/chain.ts"
 import type { StateRoute } from "../../routing/state-route.ts"
 import type { Fork } from "../fork.ts"
-import {
-  hasInternalTransfers,
-  totalHeld,
-  totalLost,
-  type InternalTransfer,
-  internalTransfersIn,
-  noteInternalTransfers,
-} from "./stored.ts"
+import { hasNote, type InternalTransfer, NOTES, writeNote } from "../notes.ts"
+import { totalHeld, totalLost, internalTransfersIn } from "./stored.ts"
 import { encodeSample } from "../sample.ts"
 import { readingsIn, Step, valueIn } from "../step.ts"
 import { AT_ONCE } from "../causes/changed-blocks.ts"
@@ -129,7 +123,7 @@ const newTransfers = Effect.fnUntraced(function* (wallets: WatchWallets, own: Ho
     transfers.push(transfer)
   }
   const toOthers = totalOf(sent.filter(({ to }) => !step.trusted.has(to))) - totalOf(inside) + totalLost(transfers)
-  let unexplainedFall = BigInts.max(0n, step.fall - toOthers - BigInt(step.finding("trusted") ?? 0))
+  let unexplainedFall = BigInts.max(0n, step.fall - toOthers - (step.finding(NOTES.trusted) ?? 0n))
   for (const transfer of transfers) {
     for (const [key, value] of takeOut(transfer)) {
       if (unexplainedFall > 0n && value > 0n) transfer.held[key] = BigInts.min(unexplainedFall, value)
@@ -196,9 +190,10 @@ export const followInternalTransfers = (
   const followAll = Effect.fnUntraced(function* (steps: ReadonlyArray<WalletStep>) {
     for (const { route, own, sample, step } of steps) {
       const hasEarlier = internalTransfersIn(step.before, own.request, step.trusted).length > 0
-      if (hasInternalTransfers(step.after, own.request) || !(hasEarlier || (step.fall > 0n && route.custody?.())))
+      const subject = { request: own.request.key }
+      if (hasNote(step.after, NOTES.transfers, subject) || !(hasEarlier || (step.fall > 0n && route.custody?.())))
         continue
-      noteInternalTransfers(step.after, own.request, yield* follow(route, own, step))
+      writeNote(step.after, NOTES.transfers, subject, yield* follow(route, own, step))
       yield* chain.answers.put([encodeSample(sample)])
     }
   })

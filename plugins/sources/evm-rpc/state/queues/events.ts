@@ -1,6 +1,7 @@
 import type { Fields, FieldType, FieldValue, Json, JsonObject } from "../../../../../core/plugin/index.ts"
 import { describeQueue, type WatchedQueue } from "../../selectors/queue.ts"
-import { decodeListing, type Entry } from "../../waiting/listing.ts"
+import type { Entry } from "../../waiting/listing.ts"
+import { decodeListing } from "../notes.ts"
 import type { Sample } from "../sample.ts"
 
 /** Turns stored JSON into the value of a field. The two differ in their large integers, and in what is absent. */

@@ -6,8 +6,9 @@ import { Effect } from "effect"
 import type { Chain } from "../../reading/chain.ts"
 import type { StateRoute } from "../../routing/state-route.ts"
 import { contentOf } from "../../waiting/entries.ts"
-import { decodeListing, type Entry, listCalls } from "../../waiting/listing.ts"
+import { type Entry, listCalls } from "../../waiting/listing.ts"
 import type { QueueBlock, WaitingCall } from "../../waiting/waiting-call.ts"
+import { decodeListing } from "../notes.ts"
 import { decodeSample, sampleKey } from "../sample.ts"
 
 const IN_PASSING = { isLive: false, warn: () => Effect.void }

@@ -1,3 +1,4 @@
+import { Schema } from "effect"
 import type { Hex } from "viem"
 import { keccak256 } from "viem/utils"
 import type { FieldValue } from "../../../../../core/plugin/index.ts"
@@ -6,15 +7,16 @@ import { selectorOf } from "./arguments.ts"
 /* The calls that the events of timelocks and governors hold. */
 
 /** A call that a Safe, timelock or governor makes. */
-export type ContractCall = {
+export const ContractCall = Schema.Struct({
   /** A `refund` is what a Safe pays for the gas of its transaction. Its signers choose the price and the receiver. */
-  readonly via: "call" | "delegatecall" | "refund"
-  readonly to: string
-  readonly value: bigint
-  readonly input: string
+  via: Schema.Literals(["call", "delegatecall", "refund"]),
+  to: Schema.String,
+  value: Schema.BigIntFromString,
+  input: Schema.String,
   /** The contract that an earlier call asks to make this one. */
-  readonly through: string | null
-}
+  through: Schema.NullOr(Schema.String),
+})
+export type ContractCall = typeof ContractCall.Type
 
 export const plainCall = (to: string, value: bigint, input: string): ContractCall => ({
   via: "call",
