@@ -12,3 +12,28 @@ export const parseTime = (text: string): Date | null => {
   const year = date.getUTCFullYear()
   return isDay && year >= 0 && year <= 9999 ? date : null
 }
+
+const MONTHS = "JANUARY FEBRUARY MARCH APRIL MAY JUNE JULY AUGUST SEPTEMBER OCTOBER NOVEMBER DECEMBER".split(" ")
+
+const twoDigits = (value: number | string): string => String(value).padStart(2, "0")
+
+/**
+ * Rewrites a pasted day or time for `parseTime`, and adds no zone. PostgreSQL prints `2026-01-31 14:30:11+00`, and
+ * Etherscan `3 days ago (Jan-31-2026 02:30:11 PM +UTC)`.
+ */
+export const normaliseTime = (text: string): string =>
+  text
+    .trim()
+    .toUpperCase()
+    .replace(/^[\w ]+ AGO \((.*)\)$/, "$1")
+    .replace(/^([A-Z]{3,})[- ](\d\d?)(?:-|,? )(\d{4})(?:,| AT)?/, (_, name: string, day: string, year: string) =>
+      [year, MONTHS.findIndex((month) => month.startsWith(name)) + 1, day].map(twoDigits).join("-"),
+    )
+    .replace(/ (\d:)/, " 0$1")
+    .replace(
+      / (0[1-9]|1[0-2])(:[\d:.]+) ?([AP])M/,
+      (_, hour: string, rest: string, half: string) =>
+        ` ${twoDigits((Number(hour) % 12) + (half === "P" ? 12 : 0))}${rest}`,
+    )
+    .replace(/(:\d\d(?:\.\d+)? ?[+-]\d\d)$/, "$1:00")
+    .replace(/ ?\+?UTC$/, "Z")

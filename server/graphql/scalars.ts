@@ -1,7 +1,7 @@
 import { GraphQLError, Kind, type ValueNode } from "graphql"
 import type { Json } from "../../core/model/fields.ts"
 import { isPlainObject, type PlainObject } from "../../core/model/input.ts"
-import { parseTime } from "../../core/model/time.ts"
+import { normaliseTime, parseTime } from "../../core/model/time.ts"
 import { builder } from "./builder.ts"
 
 const INTEGER = /^[+-]?\d+$/
@@ -93,7 +93,7 @@ builder.scalarType("DateTime", {
   description: "An RFC 3339 timestamp in UTC, with milliseconds: 2026-01-31T12:00:00.000Z. Inputs may have any offset.",
   serialize: (milliseconds) => new Date(milliseconds).toISOString(),
   parseValue: (value) => {
-    const date = typeof value === "string" ? parseTime(value) : null
+    const date = typeof value === "string" ? parseTime(normaliseTime(value)) : null
     if (date !== null) return date
     throw new GraphQLError("expected a time with its offset, such as 2026-01-31T12:00:00Z")
   },

@@ -1,7 +1,7 @@
 import { oneLine } from "../../base/defang.ts"
 import { pastedId } from "../../base/explorer-link.ts"
 import { formatDuration } from "../../base/format.ts"
-import { periodMs } from "../../model/duration.ts"
+import { shortPeriodMs } from "../../model/duration.ts"
 import type { Problem } from "../../model/problem.ts"
 import { DEPOSITS, type PresetChoices } from "../../model/watch.ts"
 import type { PresetParameter } from "../../plugin/contract/preset.ts"
@@ -11,7 +11,7 @@ const listed = (names: ReadonlyArray<string>): string => [...new Set(names)].joi
 
 const NUMBERS = {
   number: { read: (text: string) => Number(text.replaceAll(/[,_]|\s*%$/g, "")), show: String },
-  duration: { read: periodMs, show: (ms: number) => formatDuration(ms) },
+  duration: { read: shortPeriodMs, show: (ms: number) => formatDuration(ms) },
 }
 
 const rangeFault = (text: string, { type, range }: PresetParameter): string | null => {

@@ -1,16 +1,19 @@
 import { Effect, Option } from "effect"
 import type { BacktestRange } from "../../../core/history/backtest/range.ts"
-import { parseTime } from "../../../core/model/time.ts"
+import { normaliseTime, parseTime } from "../../../core/model/time.ts"
 import { blockOf } from "../block-flag.ts"
 import { CommandFailed } from "../client/command-failed.ts"
 
 /** Reads `--from` or `--to`: a block, a whole day, or a time. Without a zone it is UTC, in which commands print times. */
 export const readBound = (flag: "from" | "to", written: string): Effect.Effect<BacktestRange, CommandFailed> => {
-  const text = written.trim().replace(/\s*UTC$/i, "")
-  const block = blockOf(text)
+  const text = normaliseTime(written).replace(/\s*Z$/, "")
+  if (flag === "to" && ["LATEST", "NOW"].includes(text)) return Effect.succeed({})
+  const block = blockOf(written)
   if (Option.isSome(block)) return Effect.succeed({ [flag]: block.value })
   const [key, ofDay] = flag === "from" ? ["since", "00:00"] : ["until", "23:59:59.999"]
   const time = parseTime(text) ?? parseTime(`${text}Z`) ?? parseTime(`${text}T${ofDay}Z`)
+  // Block times are whole seconds, so a payment at 14:30:11.8 can be in a block of 14:30:11.
+  if (flag === "from") time?.setUTCMilliseconds(0)
   if (time !== null) return Effect.succeed({ [key]: time.getTime() })
   const expected = "a block's number, a day such as 2026-01-31, or a time such as 2026-01-31T14:30"
   return Effect.fail(new CommandFailed({ reason: `--${flag} is ${JSON.stringify(written)}; expected ${expected}` }))

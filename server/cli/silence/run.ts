@@ -3,7 +3,7 @@ import { Clock, Effect, Option, Record } from "effect"
 import { isLink, pastedId, readExplorerLink, readPrefixed, unwrapped } from "../../../core/base/explorer-link.ts"
 import { formatTime } from "../../../core/base/format.ts"
 import { periodMs } from "../../../core/model/duration.ts"
-import { parseTime } from "../../../core/model/time.ts"
+import { normaliseTime, parseTime } from "../../../core/model/time.ts"
 import { chainIdOf } from "../../../plugins/sources/evm-rpc/chain-names.ts"
 import { failed } from "../client/command-failed.ts"
 import { each, print, send } from "../client/command.ts"
@@ -41,7 +41,7 @@ const startText = ({ from }: Silence): string => (from === null ? "" : ` from ${
 
 const A_TIME = "a time with its zone, such as 2030-01-31T18:00Z"
 
-const timeIn = (text: string): Date | null => parseTime(text.replace(/ ?UTC$/i, "Z"))
+const timeIn = (text: string): Date | null => parseTime(normaliseTime(text))
 
 /** The time that is a written duration, such as `2h`, after `start`. Null unless the text is a duration. */
 const after = (start: Date, text: string): Date | null => {
