@@ -4,6 +4,7 @@ import { readRange } from "./backtest/bound.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { common } from "./client/command.ts"
 import { withHelp } from "./help.ts"
+import { onDisk } from "./output-path.ts"
 
 const optional = <A>(flag: Flag.Flag<A>, description: string) =>
   flag.pipe(Flag.withDescription(description), Flag.optional)
@@ -17,7 +18,7 @@ export const backtest = Command.make(
     to: optional(Flag.String("to"), "With --from: the last block, day or time. By default the newest confirmed block."),
     seeds: optional(Flag.String("seeds"), "Needs no server: takes the networks and lists from this seeds directory."),
     saveTest: optional(
-      Flag.String("save-test"),
+      onDisk(Flag.String("save-test")),
       "Writes what it saw to this new file, as a test for the command test.",
     ),
     url: common.url,

@@ -2,10 +2,11 @@ import { Effect } from "effect"
 import { Argument, Command } from "effect/cli"
 import { common } from "./client/command.ts"
 import { withHelp } from "./help.ts"
+import { onDisk } from "./output-path.ts"
 
 export const exportCommand = Command.make(
   "export",
-  { directory: Argument.String("DIR").pipe(Argument.withDescription("A directory without seeds.")), ...common },
+  { directory: onDisk(Argument.String("DIR")).pipe(Argument.withDescription("A directory without seeds.")), ...common },
   (options) =>
     Effect.flatMap(
       Effect.promise(() => import("./export/run.ts")),

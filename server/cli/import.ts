@@ -1,12 +1,15 @@
 import { Effect } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { withHelp } from "./help.ts"
+import { onDisk } from "./output-path.ts"
 
 const openZeppelinMonitor = Command.make(
   "openzeppelin-monitor",
   {
     dir: Argument.String("DIR").pipe(Argument.withDescription("Its project, or the config folder in it.")),
-    out: Flag.String("out").pipe(Flag.withDescription("The seeds directory to write. No file in it is replaced.")),
+    out: onDisk(Flag.String("out")).pipe(
+      Flag.withDescription("The seeds directory to write. No file in it is replaced."),
+    ),
   },
   ({ dir, out }) =>
     Effect.flatMap(

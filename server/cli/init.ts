@@ -4,11 +4,12 @@ import { NETWORK_PURPOSES } from "../../core/plugin/contract/recognised-node.ts"
 import { withHelp } from "./help.ts"
 import { DESTINATION_NAMES } from "./init/destinations.ts"
 import { setFlag, yesFlag } from "./questions.ts"
+import { onDisk } from "./output-path.ts"
 
 export const init = Command.make(
   "init",
   {
-    dir: Argument.String("DIR").pipe(
+    dir: onDisk(Argument.String("DIR")).pipe(
       Argument.withDescription("The seeds directory. By default BLOCKWATCHER_SEEDS_DIR, or else my-seeds."),
       Argument.optional,
     ),

@@ -1,16 +1,24 @@
-import { Console, Effect } from "effect"
+import { Console, Effect, Logger } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
+import { createReadStream } from "node:fs"
 import { constants, setPriority } from "node:os"
+import { pipeline } from "node:stream/promises"
 import { builtInDirectories } from "../../core/plugin/loader/builtin.ts"
+import { attempt } from "../../core/storage/backup/error.ts"
+import { isStandardInput, temporaryPlace, workFile } from "../../core/storage/backup/file.ts"
 import { readEnvironment } from "../environment.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { withHelp } from "./help.ts"
+import { isStandardOutput, onDisk } from "./output-path.ts"
 import { describeRestore, describeTime } from "./restore-report.ts"
 
 const flag = (name: string, description: string) =>
   Flag.Boolean(name).pipe(Flag.withDescription(description), Flag.withDefault(false))
 
-const file = Argument.String("FILE").pipe(Argument.withDescription("The backup file."))
+const fileArgument = (description: string) => Argument.String("FILE").pipe(Argument.withDescription(description))
+
+/** Logs to standard error. A warning on standard output would damage the backup that is written there. */
+const logsToStderr = Logger.layer([Logger.withConsoleError(Logger.formatLogFmt)])
 
 /** The database of BLOCKWATCHER_DATABASE_URL. Its driver is loaded lazily to keep --help fast. */
 const loadDatabase = Effect.gen(function* () {
@@ -41,18 +49,33 @@ const loadFixedFields = Effect.gen(function* () {
 
 export const backup = Command.make(
   "backup",
-  { file, beforeUpgrade: flag("before-upgrade", "Writes the backup that the last upgrade kept.") },
-  Effect.fnUntraced(function* ({ file, beforeUpgrade }) {
-    const database = yield* loadDatabase
-    // So that a server on this machine is not slowed down. This fails harmlessly if the priority is already lower.
-    yield* Effect.ignore(Effect.try(() => setPriority(constants.priority.PRIORITY_BELOW_NORMAL)))
-    const leftOut = yield* database.backUp(file, { beforeUpgrade })
-    yield* Console.log(`Backed up ${database.name} to ${file}.`)
-    const { timeOfBackup } = yield* Effect.promise(() => import("../../core/storage/backup/time.ts"))
-    const time = yield* timeOfBackup(file)
-    if (time !== null) yield* Console.log(describeTime(time))
-    if (leftOut.length > 0) yield* Console.log(`Tables of other programs are not included: ${leftOut.join(", ")}.`)
-  }),
+  {
+    file: fileArgument("The backup file, or - for standard output."),
+    beforeUpgrade: flag("before-upgrade", "Writes the backup that the last upgrade kept."),
+  },
+  Effect.fnUntraced(
+    function* ({ file, beforeUpgrade }) {
+      const isPiped = isStandardOutput(file)
+      if (isPiped && process.stdout.isTTY)
+        return yield* new CommandFailed({
+          reason: "standard output is a terminal. Redirect it to a file, and give a container no TTY",
+        })
+      const database = yield* loadDatabase
+      // So that a server on this machine is not slowed down. This fails harmlessly if the priority is already lower.
+      yield* Effect.ignore(Effect.try(() => setPriority(constants.priority.PRIORITY_BELOW_NORMAL)))
+      const path = isPiped ? yield* workFile(temporaryPlace()) : file
+      const leftOut = yield* database.backUp(path, { beforeUpgrade })
+      if (isPiped) yield* attempt("write the backup", () => pipeline(createReadStream(path), process.stdout))
+      const report = isPiped ? Console.error : Console.log
+      yield* report(`Backed up ${database.name} to ${isPiped ? "standard output" : file}.`)
+      const { timeOfBackup } = yield* Effect.promise(() => import("../../core/storage/backup/time.ts"))
+      const time = yield* timeOfBackup(path)
+      if (time !== null) yield* report(describeTime(time))
+      if (leftOut.length > 0) yield* report(`Tables of other programs are not included: ${leftOut.join(", ")}.`)
+    },
+    Effect.scoped,
+    (backUp, { file }) => (isStandardOutput(file) ? Effect.provide(backUp, logsToStderr) : backUp),
+  ),
 ).pipe(
   withHelp({
     summary: "Writes a backup of the database.",
@@ -64,17 +87,21 @@ export const backup = Command.make(
 export const restore = Command.make(
   "restore",
   {
-    file,
+    file: fileArgument("The backup file, or - for standard input."),
     move: flag("move", "Confirms that no server has run since the backup, so that ids and feed positions stay valid."),
     newGeneration: flag("new-generation", "Takes over nothing from the database that is replaced."),
   },
   Effect.fnUntraced(function* ({ file, move, newGeneration }) {
     if (move && newGeneration) return yield* new CommandFailed({ reason: "use --move or --new-generation, not both" })
+    if (isStandardInput(file) && process.stdin.isTTY)
+      return yield* new CommandFailed({ reason: "standard input is a terminal. Redirect the backup into it" })
     const database = yield* loadDatabase
-    const { restore } = yield* Effect.promise(() => import("../../core/storage/backup/restore.ts"))
+    const { nameOfBackup, restore } = yield* Effect.promise(() => import("../../core/storage/backup/restore.ts"))
     const mode = move ? "move" : newGeneration ? "new-generation" : "auto"
     const restored = yield* restore(database, file, mode, yield* loadFixedFields)
-    yield* Console.log([`Restored ${file} into ${database.name}.`, ...describeRestore(restored)].join("\n"))
+    yield* Console.log(
+      [`Restored ${nameOfBackup(file)} into ${database.name}.`, ...describeRestore(restored)].join("\n"),
+    )
   }),
 ).pipe(
   withHelp({
@@ -86,7 +113,7 @@ export const restore = Command.make(
 
 export const downgrade = Command.make(
   "downgrade",
-  { file },
+  { file: onDisk(fileArgument("The backup file.")) },
   Effect.fnUntraced(function* ({ file }) {
     const database = yield* loadDatabase
     const migration = yield* database.downgrade(file)

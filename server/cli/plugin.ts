@@ -7,13 +7,14 @@ import { RESERVED_NAMES } from "../../core/plugin/loader/builtin.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { withHelp } from "./help.ts"
 import { filesOf, type Kind, KINDS, usageOf } from "./plugin/templates.ts"
+import { onDisk } from "./output-path.ts"
 
 const create = Command.make(
   "new",
   {
     kind: Argument.Literals("KIND", KINDS).pipe(Argument.withDescription("sink, source or function.")),
     name: Argument.String("NAME").pipe(Argument.withDescription("The name that resources use for it.")),
-    dir: Flag.String("dir").pipe(
+    dir: onDisk(Flag.String("dir")).pipe(
       Flag.withDescription("The plugin directory. By default BLOCKWATCHER_PLUGINS_DIR, or else my-plugins."),
       Flag.optional,
     ),

@@ -1,3 +1,5 @@
+import { tmpdir } from "node:os"
+import { dirname } from "node:path"
 import { formatTime } from "../../core/base/format.ts"
 import { nextOf } from "../../core/model/cursor.ts"
 import { endOf } from "../../core/model/routing.ts"
@@ -49,7 +51,10 @@ export const describeTime = (time: string): string =>
 export function* describeRestore(restored: Restored): Iterable<string> {
   const { time, networks, isNewGeneration, takenOver, keptAs, leftOut, forgotten, isUnsafeMove } = restored
   if (time !== null) yield describeTime(time)
-  if (keptAs !== null) yield `The replaced database is kept as ${keptAs}.`
+  if (keptAs !== null) {
+    const caveat = dirname(keptAs) === tmpdir() ? " That folder is temporary, so move the file if you need it." : ""
+    yield `The replaced database is kept as ${keptAs}.${caveat}`
+  }
   for (const network of networks) yield `Network ${network.id} ${describeNetwork(network, restored)}`
   if (takenOver !== null && takenOver.added.length > 0) {
     yield `Resources that were created after the backup are kept: ${takenOver.added.join(", ")}.`

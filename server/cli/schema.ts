@@ -1,11 +1,12 @@
 import { Effect } from "effect"
 import { Command, Flag } from "effect/cli"
 import { withHelp } from "./help.ts"
+import { onDisk } from "./output-path.ts"
 
 export const schema = Command.make(
   "schema",
   {
-    out: Flag.String("out").pipe(
+    out: onDisk(Flag.String("out")).pipe(
       Flag.withDescription("The directory to write to. Earlier schemas there are replaced."),
     ),
   },

@@ -26,7 +26,8 @@ const stepsOf = (guide: string) =>
 
 const readSteps = () =>
   new Map([
-    ...stepsOf("backups.md"),
+    // container-backups.integration.test.ts runs the steps for containers.
+    ...stepsOf("backups.md").filter(([heading]) => !["Compose", "Kubernetes"].includes(heading)),
     ...stepsOf("upgrading.md"),
     ...stepsOf("../reference/formats.md"),
     ...stepsOf("deployment.md").filter(([heading]) => ["Start", "Stop", "Rotate a secret"].includes(heading)),

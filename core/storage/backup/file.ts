@@ -2,11 +2,13 @@
  * A backup is an SQLite database, whichever database it was made from, followed by a line with its SHA-256. SQLite
  * ignores bytes after the last page, so any SQLite tool can read it.
  */
-import { Effect } from "effect"
+import { Effect, Result } from "effect"
 import { createHash } from "node:crypto"
-import { createReadStream, existsSync } from "node:fs"
+import { accessSync, constants, createReadStream, createWriteStream, existsSync, realpathSync, statSync } from "node:fs"
 import { appendFile, chmod, mkdtemp, open, readdir, readFile, rename, rm, stat, writeFile } from "node:fs/promises"
+import { tmpdir } from "node:os"
 import { basename, dirname, join, resolve } from "node:path"
+import { pipeline } from "node:stream/promises"
 import { isGone, makeHolder } from "../holder.ts"
 import { attempt, MaintenanceFailed } from "./error.ts"
 
@@ -63,6 +65,34 @@ export const workFile = Effect.fnUntraced(function* (path: string, { isLocked }:
   )
   yield* attempt(what, () => writeFile(join(folder, "holder"), makeHolder()))
   return join(folder, "copy.db")
+})
+
+const isWritable = (folder: string): boolean => Result.isSuccess(Result.try(() => accessSync(folder, constants.W_OK)))
+
+/** The place for work files that have no other. In some containers, only the working directory is writable. */
+export const temporaryPlace = (): string => resolve([tmpdir(), "."].find(isWritable) ?? tmpdir(), "blockwatcher")
+
+export const isStandardInput = (path: string): boolean => path === "-" || path === "/dev/stdin"
+
+/** Whether a path is a regular file, beside which other files can be written. */
+export const isInWritableFolder = (path: string): boolean =>
+  !isStandardInput(path) && existsSync(path) && statSync(path).isFile() && isWritable(dirname(path))
+
+/**
+ * Returns a path at which SQLite can open a backup. It opens no pipe, and no file in WAL mode in a read-only folder, so
+ * such a backup is copied to a work file next to `place`.
+ */
+export const openablePath = Effect.fnUntraced(function* (file: string, place: string) {
+  if (isInWritableFolder(file)) return file
+  const work = yield* workFile(place)
+  yield* attempt(`read ${file}`, async () => {
+    if (isStandardInput(file)) return pipeline(process.stdin, createWriteStream(work))
+    // The logs lie beside the target of a link.
+    const path = statSync(file).isFile() ? realpathSync(file) : file
+    for (const suffix of ["", ...["-wal", "-journal"].filter((log) => existsSync(path + log))])
+      await pipeline(createReadStream(path + suffix), createWriteStream(work + suffix))
+  })
+  return work
 })
 
 /** Moves a finished work file into place, atomically and durably. Only its owner can read it. */

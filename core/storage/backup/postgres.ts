@@ -9,7 +9,7 @@ import { unusable } from "../postgres/unusable.ts"
 import type { Database, MaintenanceError, RestoreTarget } from "./database.ts"
 import { downgradeTarget } from "./downgrade.ts"
 import { attempt, inUse, MaintenanceFailed, missing, neverUpgraded } from "./error.ts"
-import { writeBackup } from "./file.ts"
+import { isInWritableFolder, temporaryPlace, writeBackup } from "./file.ts"
 import { paceWrites } from "./pace.ts"
 import { column, migrationsOf, query, SEE_ALL_ROWS, tablesOf } from "./postgres-client.ts"
 import { checkPrivileges } from "./postgres-privileges.ts"
@@ -134,7 +134,7 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
       return to
     }, Effect.scoped),
     vacuum,
-    workPlace: Effect.succeed,
+    workPlace: (file) => Effect.sync(() => (isInWritableFolder(file) ? file : temporaryPlace())),
     lockForRestore,
   }
 }

@@ -8,7 +8,7 @@ import { makeRunner } from "../sqlite/queries/runner.ts"
 import { auditRestore, type Consequences, readConsequences, rereadingIn } from "./consequences.ts"
 import type { Database } from "./database.ts"
 import { attempt, isDamage, MaintenanceFailed } from "./error.ts"
-import { checksumHolds, workFile } from "./file.ts"
+import { checksumHolds, isStandardInput, openablePath, workFile } from "./file.ts"
 import { continuesBackup, forgottenAfter, wasRestoredSince } from "./lineage.ts"
 import { markRestored, resumeCursor, setCounter, startGeneration } from "./new-generation.ts"
 import { column, counterOf, isIntact, migrationsOf, raiseLastKey, snapshot, useFile } from "./sqlite-file.ts"
@@ -47,13 +47,17 @@ export interface Restored extends Consequences {
   readonly leftOut: ReadonlyArray<string>
 }
 
-/** Checks a backup, and copies it to a work file with the current migrations. */
-const unpack = Effect.fnUntraced(function* (file: string, place: string) {
+export const nameOfBackup = (file: string): string => (isStandardInput(file) ? "standard input" : file)
+
+/** Checks a backup, reads its time, and copies it to a work file with the current migrations. */
+const unpack = Effect.fnUntraced(function* (given: string, place: string) {
+  const file = nameOfBackup(given)
   const damaged = new MaintenanceFailed({ reason: `${file} is damaged or is not a backup. Restore another backup` })
-  if (!(yield* checksumHolds(file))) return yield* damaged
   const work = yield* workFile(place)
-  yield* Effect.gen(function* () {
-    const { native } = yield* useFile(file)
+  return yield* Effect.gen(function* () {
+    const path = yield* openablePath(given, place)
+    if (!(yield* checksumHolds(path))) return yield* damaged
+    const { native } = yield* useFile(path)
     const executed = yield* attempt(`read ${file}`, () => (isIntact(native) ? migrationsOf(native) : []))
     if (executed.length === 0) return yield* damaged
     const newer = unknownMigration(executed)
@@ -64,11 +68,11 @@ const unpack = Effect.fnUntraced(function* (file: string, place: string) {
     yield* snapshot(native, file, work)
     const { orm } = yield* useFile(work)
     yield* attempt(`migrate the copy of ${file}`, () => orm.migrator.up())
+    return { work, time: yield* timeOfBackup(path) }
   }).pipe(
     Effect.mapError((error) => (isDamage(error) ? damaged : error)),
     Effect.scoped,
   )
-  return work
 })
 
 interface Request {
@@ -139,14 +143,13 @@ export const restore = Effect.fnUntraced(function* (
   fixed: FixedFields = {},
 ) {
   const place = yield* database.workPlace(file)
-  const work = yield* unpack(file, place)
-  const time = yield* timeOfBackup(file)
+  const { work, time } = yield* unpack(file, place)
   const now = yield* Clock.currentTimeMillis
   const keepAs = `${place}.replaced-${new Date(now).toISOString().replaceAll(/[-:.]/g, "")}`
   const target = yield* database.lockForRestore(keepAs)
   const generation = generationAt(now)
   const prepared = yield* Effect.gen(function* () {
-    const replaced = target.state === "readable" ? yield* unpack(keepAs, place) : null
+    const replaced = target.state === "readable" ? (yield* unpack(keepAs, place)).work : null
     const { native } = yield* useFile(work)
     return yield* attempt(`restore ${file}`, () => prepare(native, replaced, { file, mode, fixed, now }))
   }).pipe(Effect.scoped)

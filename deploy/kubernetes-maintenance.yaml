@@ -1,0 +1,30 @@
+# A pod without a server, for restore, downgrade and vacuum. See docs/guides/backups.md.
+apiVersion: v1
+kind: Pod
+metadata:
+  name: blockwatcher-maintenance
+spec:
+  restartPolicy: Never
+  terminationGracePeriodSeconds: 1
+  enableServiceLinks: false
+  automountServiceAccountToken: false
+  securityContext:
+    runAsNonRoot: true
+    seccompProfile: { type: RuntimeDefault }
+  containers:
+    - name: blockwatcher
+      image: registry.example.com/blockwatcher:0.6.0
+      command: [sleep, infinity]
+      envFrom:
+        - secretRef: { name: blockwatcher }
+      resources:
+        requests: { cpu: 250m, memory: 512Mi }
+        limits: { memory: 1Gi }
+      securityContext:
+        allowPrivilegeEscalation: false
+        readOnlyRootFilesystem: true
+        capabilities: { drop: [ALL] }
+      volumeMounts:
+        - { name: tmp, mountPath: /tmp }
+  volumes:
+    - { name: tmp, emptyDir: {} }
