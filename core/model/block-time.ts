@@ -7,6 +7,8 @@ export interface BlockTime {
   readonly hash: string
   /** The block's time in ms since 1970, or null if the source cannot tell. */
   readonly time: number | null
+  /** The block's own timestamp, if `time` trails it as a median does. It may decrease. Only `blockAt` need give it. */
+  readonly minedAt?: number
 }
 
 /**

@@ -1,6 +1,6 @@
 import { Console, Effect, Option } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
-import { counted, formatCount } from "../../core/base/format.ts"
+import { counted, formatCount, formatTime } from "../../core/base/format.ts"
 import { boundVariables, readRange } from "./backtest/bound.ts"
 import { makeProgressLine } from "./backtest/progress.ts"
 import { CommandFailed } from "./client/command-failed.ts"
@@ -10,7 +10,7 @@ import { oneLine, table } from "./client/table.ts"
 import { withHelp } from "./help.ts"
 
 const FIELDS = `network { state }
-  backfill { state sinks from to next matches again retractions waitingFor error skipped { from to reason } problems
+  backfill { state sinks from to fromTime toTime next matches again retractions waitingFor error skipped { from to reason } problems
     unknown { id block sink reason } unknownCount notes }`
 
 const START = operation(`mutation (
@@ -56,6 +56,11 @@ const summaryOf = (job: Backfill): string => {
     ...(remarks.length === 0 ? [] : [remarks.map(oneLine).join("\n")]),
     ...(rows.length === 0 ? [] : [table(["NOT READ", "REASON"], rows)]),
   ].join("\n\n")
+}
+
+const periodOf = ({ from, fromTime, toTime }: Backfill): string => {
+  const times = [fromTime, toTime].map((time) => (time === null ? "an unknown time" : formatTime(Date.parse(time))))
+  return `The period begins at block ${from}. The times of its blocks go from ${times.join(" to ")}.`
 }
 
 const failureOf = ({ error, state, problems }: Backfill): string | null => {
@@ -152,8 +157,8 @@ export const backfill = Command.make(
         })
       : send(url, cancel ? CANCEL : SHOW, { id: Option.some(id) })
     // A backfill can take hours, and its summary names the blocks only at the end.
-    if (range !== null && range.from === undefined)
-      yield* Console.error(`The period begins at block ${first.monitor?.backfill?.from}.`)
+    if (range !== null && range.from === undefined && first.monitor?.backfill)
+      yield* Console.error(periodOf(first.monitor.backfill))
     const ended = yield* follow(url, id, first)
     yield* print(json, ended, summaryOf(ended))
     const reason = failureOf(ended)

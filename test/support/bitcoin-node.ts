@@ -92,7 +92,7 @@ export const startBitcoinNode = Effect.fnUntraced(function* (chain: MadeChain) {
     const times = own.slice(Math.max(0, height - 10), height + 1).map(({ timestamp }) => timestamp)
     const confirmations = state.chain[height]?.hash === hash ? blocks - height + 1 : -1
     const mediantime = times[Math.floor(times.length / 2)]
-    const header = { hash, height, confirmations, mediantime, chainwork: workUpTo(height) }
+    const header = { hash, height, confirmations, time: times.at(-1), mediantime, chainwork: workUpTo(height) }
     return { result: { ...header, ...(height > 0 && { previousblockhash: parent }) } }
   }
 

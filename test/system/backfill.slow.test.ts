@@ -1,5 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { formatTime } from "../../core/base/format.ts"
 import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { pruned } from "../../server/devnet/simulated/faults/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
@@ -122,10 +123,15 @@ describe.concurrent("blockwatcher backfill", { timeout: 120_000 }, () => {
       const dated = yield* command(url, "m", "--from", from!, "--to", to!)
       assert.strictEqual(dated.stdout, "blocks 100 to 109: 10 matches for the feed\n")
       assert.include(dated.stderr, "The period begins at block 100.")
+      assert.include(dated.stderr, `from ${formatTime(timeOf(chain, 100))} to ${formatTime(timeOf(chain, 109))}.`)
+      assert.match((yield* recheck("36 seconds")).stdout, /^blocks 203 to 205: 3 checked/)
+      const pasted = from!.replace("T", " ").replace("Z", "+00")
+      assert.match((yield* command(url, "m", "--from", pasted, "--to", "latest")).stdout, /^blocks 100 to 205/)
       for (const [args, message] of [
         [["--from", "yesterday"], "expected a block's number, a day such as"],
         [["--last", "soon"], "expected a number of blocks, such as 5000, or a duration"],
         [["--last", "1d", "--from", "1"], "give either --last"],
+        [["--last", "2", "days"], "days"],
         [["--again"], "--again needs --from or --last"],
       ] as const) {
         const { code, stderr } = yield* command(url, "m", ...args)

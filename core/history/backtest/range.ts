@@ -80,6 +80,16 @@ export const blockOrNull = (source: Source<unknown>, primary: number): Effect.Ef
     : Effect.map(Effect.option(retried(source.blockAt(primary), 1)), Option.getOrNull)
 
 /**
+ * Steps back from `first` by up to `margin` primaries, to the earliest that may have been mined after `time`. On Bitcoin, a
+ * block of 00:05 has a median time of about 23:15, and its day would otherwise begin without it.
+ */
+const stepBack = Effect.fnUntraced(function* (source: Source<unknown>, first: number, time: number, margin: number) {
+  let from = Math.max(0, first - margin)
+  while (from < first && ((yield* retried(source.blockAt!(from), 3)).minedAt ?? Infinity) <= time) from++
+  return { from, problem: null }
+})
+
+/**
  * The first primary after a time, or `to + 1` if there is none. The search goes backwards, because nodes may lack old blocks.
  *
  * @param timeFor gets the time of `to`
@@ -89,6 +99,7 @@ const firstAfter = Effect.fnUntraced(function* (
   to: number,
   path: keyof BacktestRange,
   timeFor: (end: number) => number,
+  margin = 0,
 ) {
   const end = source.blockAt === undefined ? null : (yield* retried(source.blockAt(to), 3)).time
   if (end === null) {
@@ -98,7 +109,7 @@ const firstAfter = Effect.fnUntraced(function* (
     })
   }
   const time = timeFor(end)
-  if (end <= time) return { from: to + 1, problem: null }
+  if (end <= time) return yield* stepBack(source, to + 1, time, margin)
   const missing = new Set<number>()
   const read = (primary: number) =>
     Effect.map(blockOrNull(source, primary), (block) => {
@@ -114,14 +125,15 @@ const firstAfter = Effect.fnUntraced(function* (
   }
   const from = (yield* firstBlockAfter(blockAt, time, { from: low, to: high }))?.primary ?? high
   const isCut = from > 1 && missing.has(from - 1)
-  return { from, problem: isCut ? `the range starts at block ${from}, because no node served the one before` : null }
+  if (isCut) return { from, problem: `the range starts at block ${from}, because no node served the one before` }
+  return yield* stepBack(source, from, time, margin)
 })
 
-const startOfRange = (source: Source<unknown>, { last, from, since }: BacktestRange, to: number) => {
-  if (since !== undefined) return firstAfter(source, to, "since", () => since - 1)
+const startOfRange = (source: Source<unknown>, { last, from, since }: BacktestRange, to: number, margin: number) => {
+  if (since !== undefined) return firstAfter(source, to, "since", () => since - 1, margin)
   const count = last === undefined ? to - from! + 1 : countOf(last)
   return Number.isNaN(count)
-    ? firstAfter(source, to, "last", (end) => end - periodMs(String(last)))
+    ? firstAfter(source, to, "last", (end) => end - periodMs(String(last)), margin)
     : Effect.succeed({ from: Math.max(0, to - count + 1), problem: null })
 }
 
@@ -129,11 +141,13 @@ const startOfRange = (source: Source<unknown>, { last, from, since }: BacktestRa
  * Turns a requested range into confirmed primaries with their times.
  *
  * @param lastRead the last primary that the network has read, which stands in for a source without `head`
+ * @param margin the `sinceMargin` of the source's plugin
  */
 export const resolveRange = Effect.fnUntraced(function* (
   source: Source<unknown>,
   range: BacktestRange,
   lastRead: number | null,
+  margin = 0,
 ): Effect.fn.Return<ResolvedRange, Refused | SourceError> {
   const head = source.head === undefined ? null : yield* retried(source.head, 3)
   let to = range.to ?? head?.confirmed ?? lastRead
@@ -157,7 +171,7 @@ export const resolveRange = Effect.fnUntraced(function* (
     }
     to = after.from - 1
   }
-  const { from, problem } = to < 0 ? { from: 0, problem: null } : yield* startOfRange(source, range, to)
+  const { from, problem } = to < 0 ? { from: 0, problem: null } : yield* startOfRange(source, range, to, margin)
   if (from > to) return yield* refuse({ path: "", message: "no confirmed block is in this period; check its dates" })
   const timeOf = (primary: number) => Effect.map(blockOrNull(source, primary), (block) => block?.time ?? null)
   const [fromTime, toTime] = yield* Effect.all([timeOf(from), timeOf(to)], { concurrency: 2 })

@@ -37,7 +37,7 @@ export interface Backtest {
   readonly network: NetworkDefinition
   readonly monitors: ReadonlyArray<TestedMonitor>
   readonly messages: Messages
-  /** The source's plugin. If it is given, the last item has the values of the samples, with their units. */
+  /** The source's plugin, which a range of times needs. With it, the last item has the values of the samples, with their units. */
   readonly plugin?: SourcePlugin
   readonly range: BacktestRange
   /** The first primary of an earlier backtest that this one continues. */
@@ -79,7 +79,7 @@ const run = Effect.fnUntraced(function* (
   const source = yield* backtest.source
   const row = yield* (yield* Storage).pipeline(network.id)
   const lastRead = row?.minted == null ? null : nextOf(row.minted) - 1
-  const { problem, ...range } = yield* resolveRange(source, backtest.range, lastRead)
+  const { problem, ...range } = yield* resolveRange(source, backtest.range, lastRead, plugin?.sinceMargin)
   const { from, to } = range
   const byId = new Map(monitors.map(({ definition }) => [definition.id, definition]))
   const compiled = monitors.map(({ active }) => active.compiled)

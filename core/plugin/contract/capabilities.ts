@@ -170,7 +170,8 @@ export interface TimedBlocks {
   /** Whether the plugin's batches have `times` and its sources `blockAt`, which the gate `absence` requires. */
   readonly blockTimes?: boolean
   /**
-   * By how many primaries the times of the plugin's blocks can trail the clock. A list's `since` steps back that far.
+   * By how many primaries the times of the plugin's blocks can trail the clock. A list's `since` steps back that far,
+   * and so does a backtest, backfill or recheck that begins at a time, unless `minedAt` rules those blocks out.
    */
   readonly sinceMargin?: number
 }

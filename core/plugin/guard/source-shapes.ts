@@ -30,7 +30,7 @@ export const identifier = shape("a string", (value) => storable(value) === null 
 export const maybeIdentifier = optional(identifier)
 
 export const cursor = struct({ primary: integer, secondary: integer })
-export const blockTime = struct({ primary: integer, hash: storable, time: optional(finite) })
+export const blockTime = struct({ primary: integer, hash: storable, time: optional(finite), minedAt: optional(finite) })
 
 export const boolean = shape("true or false", (value) => typeof value === "boolean")
 

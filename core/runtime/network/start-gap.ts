@@ -42,6 +42,7 @@ const monitorsWithGap = Effect.fnUntraced(function* ({ from, first }: StartGap) 
     (yield* storage.rereads([network]))
       .filter((job) => job.recheck === null && job.state === "done" && job.findings.skipped.length === 0)
       .filter((job) => job.from <= (from ?? first - 1) && job.next >= first)
+      .filter((job) => job.withheld.obstacles.beforeStart === undefined)
       .map(({ monitor }) => monitor),
   )
   return catalog

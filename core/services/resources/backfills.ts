@@ -1,4 +1,4 @@
-import { Effect, Result } from "effect"
+import { Effect, Result, Struct } from "effect"
 import { formatTime } from "../../base/format.ts"
 import type { MonitorEntry } from "../../definitions/catalog.ts"
 import { Conflict, NotFound, Refused } from "../../definitions/error.ts"
@@ -6,6 +6,7 @@ import { type Problem, problemsText } from "../../model/problem.ts"
 import type { StorageError } from "../../storage/error.ts"
 import { OUTBOX_SINK } from "../../storage/events.ts"
 import { generationsOf, restoredAt } from "../../storage/generation.ts"
+import type { BackfillRequest } from "../../storage/operations/rereads.ts"
 import { type Backfill, Storage } from "../../storage/storage.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import { blocksOfPeriod } from "./periods.ts"
@@ -26,7 +27,8 @@ export interface BackfillOptions {
   readonly sinks?: ReadonlyArray<string>
   /**
    * Also sends the standing matches that the sinks have already got, under their own delivery ids, and the retractions
-   * of the range. It is for a receiver that has lost them, and ignores what it has.
+   * of the range. It is for a receiver that has lost them, and ignores what it has. Without `from`, it sends nothing new
+   * from before the network's start.
    */
   readonly again?: boolean | undefined
   /** Also sends the matches that a sink may have under the same id. Only for receivers that recognise a match by its `id`. */
@@ -36,7 +38,8 @@ export interface BackfillOptions {
 }
 
 /** The options of a backfill whose first block is known. */
-type ResolvedOptions = BackfillOptions & { readonly from: number }
+type ResolvedOptions = BackfillOptions &
+  Pick<BackfillRequest, "times" | "onlyRepeatsBeforeStart"> & { readonly from: number }
 
 export interface BackfillCommands {
   readonly backfills: Effect.Effect<ReadonlyArray<RereadView>, StorageError>
@@ -155,7 +158,12 @@ export const makeBackfillCommands = Effect.gen(function* () {
     if (from !== undefined && (since ?? until ?? last) === undefined) return { ...options, from }
     const { network } = (yield* known(id)).stored.definition
     const lastRead = (yield* storage.pipeline(network))?.minted?.primary ?? null
-    return { ...options, ...(yield* blocksOfPeriod(engine, network, options, lastRead)) }
+    const blocks = yield* blocksOfPeriod(engine, network, options, lastRead)
+    return {
+      ...options,
+      ...blocks,
+      ...(options.again && from === undefined && { onlyRepeatsBeforeStart: true as const }),
+    }
   })
 
   const start = Effect.fnUntraced(function* (id: string, options: ResolvedOptions) {
@@ -177,7 +185,15 @@ export const makeBackfillCommands = Effect.gen(function* () {
     const { from, to = null, sendUnknown = false, sendMatches = [] } = options
     const sinks = [...new Set(options.sinks)]
     const leftOver = catalog.seeds.left.flatMap((one) => (one.kind === "monitor" && one.id !== id ? [one.id] : []))
-    const request = { to, position, sendUnknown, sendMatches, leftOver, ...(options.again && { again: true as const }) }
+    const request = {
+      to,
+      position,
+      sendUnknown,
+      sendMatches,
+      leftOver,
+      ...(options.again && { again: true as const }),
+      ...Struct.pick(options, ["times", "onlyRepeatsBeforeStart"]),
+    }
     const job = { network, monitor: id, revision: monitor.matchRevision, sinks, from, to: null, recheck: null, request }
     yield* engine.changeRereads(network, { startRereads: [job] })
     const receivers = sinks.length === 0 ? "the feed only" : sinks.join(", ")

@@ -1,7 +1,8 @@
 import { Effect } from "effect"
+import { formatTime } from "../../base/format.ts"
 import { Conflict, NotFound, Refused } from "../../definitions/error.ts"
 import { RANGE } from "../../history/backtest/items.ts"
-import { type BacktestRange, checkRange, resolveRange } from "../../history/backtest/range.ts"
+import { type BacktestRange, blockOrNull, checkRange, resolveRange } from "../../history/backtest/range.ts"
 import type { Engine } from "../../runtime/engine/engine.ts"
 
 /**
@@ -10,7 +11,7 @@ import type { Engine } from "../../runtime/engine/engine.ts"
  */
 export const blocksOfPeriod = Effect.fnUntraced(
   function* (
-    { catalog, secondarySources }: Engine["Service"],
+    { catalog, plugins, secondarySources }: Engine["Service"],
     id: string,
     range: BacktestRange,
     lastRead: number | null,
@@ -18,12 +19,20 @@ export const blocksOfPeriod = Effect.fnUntraced(
     yield* checkRange(range)
     const network = catalog.networks.get(id)?.definition
     if (network === undefined) return yield* new NotFound({ resource: `network "${id}"` })
-    const { from, to, problem } = yield* resolveRange(yield* secondarySources.build(network), range, lastRead)
+    const source = yield* secondarySources.build(network)
+    const margin = plugins.source(network.module)?.sinceMargin
+    const { from, to, fromTime, problem } = yield* resolveRange(source, range, lastRead, margin)
     if (problem !== null) {
-      const message = `${problem}; add a node that has the earlier blocks, or give block ${from} as from`
+      // The advice names no block, from which `again` would send new matches from before the network's start.
+      const later = fromTime === null ? "later" : `after ${formatTime(fromTime)}`
+      const message = `${problem}; add a node that has the earlier blocks, or begin the period ${later}`
       return yield* new Refused({ resource: RANGE, problems: [{ path: "", message }] })
     }
-    return { from, to: range.until === undefined ? range.to : Math.max(from, Math.min(to, lastRead ?? to)) }
+    const end = Math.max(from, Math.min(to, lastRead ?? to))
+    const timeOf = (primary: number) =>
+      Effect.map(blockOrNull(source, primary), (block) => block?.minedAt ?? block?.time ?? null)
+    const times = { fromTime: yield* timeOf(from), toTime: yield* timeOf(end) }
+    return { from, to: range.until === undefined ? range.to : end, times }
   },
   Effect.scoped,
   Effect.catchTag(

@@ -12,6 +12,9 @@ export interface RereadView extends RereadFindings {
   readonly from: number
   /** The last primary; null until a backfill has begun. */
   readonly to: number | null
+  /** The times of the first and the last primary when a backfill of a period was asked for, in ms since 1970. */
+  readonly fromTime?: number | null
+  readonly toTime?: number | null
   /** The next primary to read. All matches before it are stored. */
   readonly next: number
   /** How many matches it has added to the feed, given to a sink that lacked them, or sent again. */
@@ -26,7 +29,7 @@ export interface RereadView extends RereadFindings {
   readonly unknown: ReadonlyArray<UnknownMatch>
   /** The number of all such matches. A match counts once for each sink. */
   readonly unknownCount: number
-  /** What it left out on purpose. */
+  /** What it left out on purpose, and what a backfill with `again` sent for the first time. */
   readonly notes: ReadonlyArray<string>
 }
 
@@ -93,7 +96,21 @@ const repeatProblemsOf = ({ withheld: { obstacles }, request }: Reread): Readonl
   ),
 ]
 
+const firstSentNotes = ({ repeats }: Reread): ReadonlyArray<string> => {
+  const { listed = [], count = 0, to } = repeats?.firstSent ?? {}
+  const more = count - listed.length
+  return [
+    ...listed.map(({ id, block, sink }) => `sent to ${sink} for the first time: match ${id} of block ${block}`),
+    ...(more === 0 ? [] : [`sent for the first time: ${formatCount(more)} more, up to block ${to}`]),
+  ]
+}
+
 const notesOf = ({ obstacles }: Withheld): ReadonlyArray<string> => [
+  ...inBlock(
+    obstacles.beforeStart,
+    "matches from before the network's start were not sent where the sink is not known to have had them",
+    "if no former system has handled them, backfill with that block's number as --from",
+  ),
   ...inBlock(
     obstacles.earlierRevision,
     "matches of an earlier definition that the monitor no longer finds were not sent",
@@ -112,6 +129,7 @@ export const viewOfReread = (job: Reread): RereadView => ({
   sinks: job.sinks,
   from: job.from,
   to: job.to?.primary ?? null,
+  ...job.request?.times,
   next: job.next,
   matches: job.matches,
   again: job.request?.again === true,
@@ -121,6 +139,6 @@ export const viewOfReread = (job: Reread): RereadView => ({
   problems: [...problemsOf(job.withheld), ...repeatProblemsOf(job), ...job.findings.problems],
   unknown: job.withheld.unknown,
   unknownCount: job.withheld.unknownCount,
-  notes: notesOf(job.withheld),
+  notes: [...notesOf(job.withheld), ...firstSentNotes(job)],
   waitingFor: job.state === "running" ? job.findings.waitingFor : null,
 })

@@ -1,7 +1,7 @@
 /* Decides which sinks of a backfill provably lack a match. */
 import { Struct } from "effect"
 import { type Emission, emissionOf, type NewMatch, type OpenedMatch } from "../../rules/gates/emission.ts"
-import { type Cursor, formatCursor } from "../../model/cursor.ts"
+import { type Cursor, formatCursor, isAfter } from "../../model/cursor.ts"
 import type { Match } from "../../model/sink-event.ts"
 import { columnsOf, computed, rowOf } from "../columns.ts"
 import { MatchEntity } from "../entities/rows.ts"
@@ -15,7 +15,14 @@ import { matchRemovalSql } from "./match-removal.ts"
 import { covers, type PrunedHistory, readPrunedHistory } from "./pruned-ranges.ts"
 import { hasFailed, isDeadLetter, isServed, isUnseen, type Recipient, recipientsOf } from "./recipients.ts"
 import type { Backfill } from "./rereads.ts"
-import { type Doubt, isDoubt, mayHaveOtherId, type Obstacle, type WithheldMatch } from "./withheld-matches.ts"
+import {
+  type Doubt,
+  isDoubt,
+  type MatchForSink,
+  mayHaveOtherId,
+  type Obstacle,
+  type WithheldMatch,
+} from "./withheld-matches.ts"
 
 type MatchKey = Pick<NewMatch, "id" | "cursor">
 
@@ -181,9 +188,13 @@ export function* addressMatches(
   network: NetworkRow,
   { monitor, revision, sinks, request }: Backfill,
   found: ReadonlyArray<ReadonlyArray<BackfilledMatch>>,
-): Queries<{ readonly emissions: ReadonlyArray<Emission>; readonly withheld: ReadonlyArray<WithheldMatch> }> {
+): Queries<{
+  readonly emissions: ReadonlyArray<Emission>
+  readonly withheld: ReadonlyArray<WithheldMatch>
+  readonly firstSent: ReadonlyArray<MatchForSink>
+}> {
   const matches = found.flat()
-  if (matches.length === 0) return { emissions: [], withheld: [] }
+  if (matches.length === 0) return { emissions: [], withheld: [], firstSent: [] }
   const pruned = yield* readPrunedHistory(network.id, monitor)
   const cursors = matches.map(({ cursor }) => cursor)
   const former = yield* readFormerMonitors(network.id, cursors, request?.leftOver ?? [])
@@ -194,6 +205,7 @@ export function* addressMatches(
   ])
   const replaced = yield* replaceUnseen(matches, lives)
   const withheld: Array<WithheldMatch> = []
+  const firstSent: Array<MatchForSink> = []
 
   const mayHaveFromFormer = (sink: string, cursor: Cursor): boolean =>
     former.some((one) => {
@@ -209,15 +221,24 @@ export function* addressMatches(
     // A discarded delivery still has its row, and so its delivery id.
     (request?.again === true && doubt === "DISCARDED")
 
+  // A former system may have credited these payments. `RESTORED` covers every block, so it is no sign that the sink had one.
+  const isNewBeforeStart = ({ id, cursor }: MatchKey, verdict: RecipientStatus): boolean =>
+    request?.onlyRepeatsBeforeStart === true &&
+    network.start !== null &&
+    !isAfter(cursor, network.start) &&
+    (verdict === "lacks" || (verdict === "RESTORED" && !chosen.has(id)))
+
   const goesTo = (match: BackfilledMatch, sink: string): boolean => {
     const judge = ({ id, cursor }: MatchKey) => verdictOf(sink, cursor, lives.get(id), pruned)
     let verdict = judge(match)
     if (verdict === "has") return false
     if (verdict !== "deadLetter" && match.lookalikes?.some((other) => judge(other) !== "lacks")) verdict = "EDITED"
     if (verdict !== "deadLetter" && mayHaveFromFormer(sink, match.cursor)) verdict = "RENAMED"
-    const reason = match.obstacle ?? verdict
+    const reason = match.obstacle ?? (isNewBeforeStart(match, verdict) ? "beforeStart" : verdict)
+    const delivery = { id: match.id, block: match.cursor.primary, sink }
+    if (reason === "lacks") firstSent.push(delivery)
     if (reason === "lacks" || (isDoubt(reason) && isRequested(match.id, reason))) return true
-    withheld.push({ id: match.id, block: match.cursor.primary, sink, reason })
+    withheld.push({ ...delivery, reason })
     return false
   }
 
@@ -236,7 +257,7 @@ export function* addressMatches(
     return match.sinks.length === 0 && sinks.length > 0 ? [] : [{ match, life: newLife(one, stored) }]
   }
 
-  return { emissions: found.flatMap((members) => toEmissions(members.flatMap(address))), withheld }
+  return { emissions: found.flatMap((members) => toEmissions(members.flatMap(address))), withheld, firstSent }
 }
 
 /**

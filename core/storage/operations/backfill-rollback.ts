@@ -14,7 +14,9 @@ function* sinksLeftWithoutMatches(
   const live = yield* liveSinksOf(job.network, job.monitor)
   const readsAgain = job.state === "running" || (job.state === "done" && job.reason === null)
   const reached = readsAgain || job.next > nextOf(from) ? job.sinks : []
-  const lacksBeforeStart = (sink: string) => isAfter(target, from) && !(readsAgain && job.sinks.includes(sink))
+  const lacksBeforeStart = (sink: string) =>
+    isAfter(target, from) &&
+    (job.request?.onlyRepeatsBeforeStart ? job.earlierSinks.includes(sink) : !(readsAgain && job.sinks.includes(sink)))
   const lacksAfterStart = (sink: string) => isAfter(end, target) && !live.includes(sink)
   return [...new Set([...reached, ...job.earlierSinks])].filter(
     (sink) => lacksBeforeStart(sink) || lacksAfterStart(sink),

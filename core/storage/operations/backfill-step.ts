@@ -9,8 +9,8 @@ import type { KeyState } from "../../rules/gates/alert-state.ts"
 import { addressMatches, type BackfilledMatch } from "./backfill-recipients.ts"
 import { repeatPage } from "./backfill-repeats.ts"
 import type { DeliveryRow } from "./deliveries.ts"
-import { type Backfill, type RereadFindings, runningBackfills, updateReread } from "./rereads.ts"
-import { addWithheld } from "./withheld-matches.ts"
+import { type Backfill, type RepeatProgress, type RereadFindings, runningBackfills, updateReread } from "./rereads.ts"
+import { addWithheld, type MatchForSink } from "./withheld-matches.ts"
 
 /** What a backfill stores in one transaction. Storing it again doubles nothing. */
 export interface BackfillStep extends Pick<Backfill, "monitor" | "run" | "next" | "reason"> {
@@ -95,6 +95,14 @@ function* trackAlerts(
 const countMatches = (emissions: ReadonlyArray<Emission>): number =>
   emissions.reduce((sum, { members }) => sum + members.length, 0)
 
+const MAX_FIRST_SENT = 20
+
+const addFirstSent = (progress: RepeatProgress, added: ReadonlyArray<MatchForSink>): RepeatProgress => {
+  const { listed = [], count = 0, to = 0 } = progress.firstSent ?? {}
+  const first = [...listed, ...added].slice(0, MAX_FIRST_SENT)
+  return { ...progress, firstSent: { listed: first, count: count + added.length, to: added.at(-1)?.block ?? to } }
+}
+
 /** Stores a step, except for the emissions, which it returns. Null if the step is outdated or of another fork. */
 export function* advanceBackfill(network: NetworkRow, step: BackfillStep, now: number): Writes<BackfillSends | null> {
   const job = (yield* runningBackfills(network.id)).find(({ monitor }) => monitor === step.monitor)
@@ -113,7 +121,7 @@ export function* advanceBackfill(network: NetworkRow, step: BackfillStep, now: n
   yield* run(backfillStepSql.addHashes, network.id, primaries, hashes)
   // The rows before `next` may be pruned. Those from it on are kept, and show what is committed.
   const found = step.emissions.filter((members) => newestOf(members).primary >= job.next)
-  const { emissions, withheld: unsent } = yield* addressMatches(network, job, found)
+  const { emissions, withheld: unsent, firstSent } = yield* addressMatches(network, job, found)
   // An alert whose resolution is withheld stays open, so that the end of the backfill resolves it.
   const told = found
     .flat()
@@ -122,6 +130,7 @@ export function* advanceBackfill(network: NetworkRow, step: BackfillStep, now: n
   const withheld = addWithheld(job.withheld, unsent)
   const next = Math.max(job.next, step.next)
   const matches = job.matches + countMatches(emissions)
-  yield* updateReread({ ...job, state, reason, to, next, matches, series, findings, withheld })
+  const repeats = job.repeats && addFirstSent(job.repeats, firstSent)
+  yield* updateReread({ ...job, state, reason, to, next, matches, series, findings, withheld, repeats })
   return { emissions, retractions: [] }
 }

@@ -13,7 +13,7 @@ import { type Database, type Queries, type Read, run, type Write } from "../quer
 import { amongJson, sql } from "../sql.ts"
 import type { MatchPlace } from "./lookups.ts"
 import { type PrimaryRange, type PrunedHistory, readPrunedHistory } from "./pruned-ranges.ts"
-import { NOTHING_WITHHELD, type Withheld } from "./withheld-matches.ts"
+import { type MatchForSink, NOTHING_WITHHELD, type Withheld } from "./withheld-matches.ts"
 
 export interface RereadId {
   readonly network: string
@@ -71,6 +71,10 @@ export interface BackfillRequest {
   readonly sendMatches?: ReadonlyArray<string>
   /** Set if the backfill first repeats what its sinks have already got. */
   readonly again?: true
+  /** Set if a match from before the network's start goes only to the sinks that have had it. */
+  readonly onlyRepeatsBeforeStart?: true
+  /** The times of the first and the last primary, if the range was given as a period. */
+  readonly times?: { readonly fromTime: number | null; readonly toTime: number | null }
   /** The other monitors that their seeds or program no longer defined. */
   readonly leftOver?: ReadonlyArray<string>
 }
@@ -82,6 +86,8 @@ export interface RepeatProgress {
   readonly after: MatchPlace
   /** How many retractions it has repeated. One counts once for each sink. */
   readonly retractions: number
+  /** What it has sent for the first time after the repeats: the first few deliveries, their total, and the last primary. */
+  readonly firstSent?: { readonly listed: ReadonlyArray<MatchForSink>; readonly count: number; readonly to: number }
 }
 
 export interface NewReread extends RereadId {

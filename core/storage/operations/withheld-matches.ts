@@ -9,7 +9,7 @@ export type Doubt = (typeof DOUBTS)[number]
 type RepeatObstacle = "prunedMatch" | "prunedRetraction" | "deadRetraction" | "returnedMatch" | "returningMatch"
 
 /** Why a match is not sent even on request. */
-export type Obstacle = "deadLetter" | "openAlert" | "earlierRevision" | RepeatObstacle
+export type Obstacle = "deadLetter" | "openAlert" | "earlierRevision" | "beforeStart" | RepeatObstacle
 
 export const isDoubt = (reason: string): reason is Doubt => DOUBTS.some((doubt) => doubt === reason)
 
@@ -20,6 +20,8 @@ export interface WithheldMatch<Reason = Doubt | Obstacle> {
   readonly sink: string
   readonly reason: Reason
 }
+
+export type MatchForSink = Omit<WithheldMatch, "reason">
 
 export type UnknownMatch = WithheldMatch<Doubt>
 

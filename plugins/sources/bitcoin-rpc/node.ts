@@ -48,6 +48,7 @@ export const Header = Schema.Struct({
   confirmations: Schema.Int,
   /** The median of its timestamp and the ten before, in seconds. It never decreases. */
   mediantime: Count,
+  time: Schema.optionalKey(Count),
   chainwork: Schema.optionalKey(Work),
   previousblockhash: Schema.optionalKey(Hash),
 })

@@ -34,6 +34,11 @@ export const heightsOf = (from: number, to: number): ReadonlyArray<number> =>
 
 const timeOf = ({ height, hash, mediantime }: Header): BlockTime => ({ primary: height, hash, time: mediantime * 1000 })
 
+const bothTimesOf = (header: Header): BlockTime => ({
+  ...timeOf(header),
+  ...(header.time !== undefined && { minedAt: header.time * 1000 }),
+})
+
 const headersOn = Effect.fnUntraced(function* (node: RpcNode, heights: ReadonlyArray<number>, end: Anchor) {
   const { client } = node
   const hashes = yield* hashesOn(node, heights, end)
@@ -151,8 +156,8 @@ export class ChainReader implements BlockChain<Selector> {
   readonly blockAt: BlockChain<Selector>["blockAt"] = (height, end) =>
     orUnavailable(
       end === undefined
-        ? Effect.map(this.header(height), timeOf)
-        : this.nodes.use((node) => Effect.map(headersOn(node, [height], end), ([header]) => timeOf(header!))),
+        ? Effect.map(this.header(height), bothTimesOf)
+        : this.nodes.use((node) => Effect.map(headersOn(node, [height], end), ([header]) => bothTimesOf(header!))),
     )
 
   /**

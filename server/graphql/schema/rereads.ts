@@ -64,6 +64,16 @@ const RereadType = builder.objectRef<RereadView>("Reread").implement({
       nullable: true,
       description: "The last block; null until a backfill has begun.",
     }),
+    fromTime: t.expose("fromTime", {
+      type: "DateTime",
+      nullable: true,
+      description: "For the backfill of a period: the time of the first block.",
+    }),
+    toTime: t.expose("toTime", {
+      type: "DateTime",
+      nullable: true,
+      description: "For the backfill of a period: the time of the last block, when it was asked for.",
+    }),
     next: t.expose("next", { type: "BigInt", description: "All matches before this block are stored." }),
     matches: t.exposeInt("matches", {
       description: "How many matches it has added to the feed, given to a sink that lacked them, or sent again.",
@@ -94,7 +104,10 @@ const RereadType = builder.objectRef<RereadView>("Reread").implement({
     unknownCount: t.exposeInt("unknownCount", {
       description: "How many there are. A match counts once for each sink.",
     }),
-    notes: t.stringList({ description: "What it left out on purpose.", resolve: ({ notes }) => [...notes] }),
+    notes: t.stringList({
+      description: "What it left out on purpose, and what `again` sent for the first time.",
+      resolve: ({ notes }) => [...notes],
+    }),
   }),
 })
 
@@ -157,7 +170,7 @@ mutation("backfillMonitor", {
     again: arg.boolean({
       required: false,
       description:
-        "Also sends the standing matches that the sinks have already got, under their own delivery ids, and the retractions up to the range's end. For a receiver that has lost them.",
+        "Also sends the standing matches that the sinks have already got, under their own delivery ids, and the retractions up to the range's end. For a receiver that has lost them. Without `from`, nothing new is sent from before the network's start.",
     }),
     sendUnknown: arg.boolean({
       required: false,

@@ -133,6 +133,9 @@ describe("solana-rpc", () => {
       const definition = { id: "b", network: "sol", selector: toAlice, sinks: ["out"] }
       const items = yield* Stream.runCollect(resources.backtest(definition, { last: "16s" }))
       assert.deepInclude(items.at(-1), { from: 5, matches: 16 })
+      const [since, until] = [5, 19].map((slot) => ledger.blocks.get(slot)!.blockTime * 1000)
+      const dated = yield* Stream.runCollect(resources.backtest(definition, { since, until }))
+      assert.deepInclude(dated.at(-1), { from: 5, to: 19, matches: 15 })
       yield* resources.changeList("deposits", { add: [alice], since: new Date(ledger.blocks.get(5)!.blockTime * 1000) })
       yield* waitUntil("the earlier deposits arrive", () => sol().length >= 16)
       assert.strictEqual(Math.min(...sol()), 5)

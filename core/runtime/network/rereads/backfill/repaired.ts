@@ -20,6 +20,7 @@ export const forgetBackfilled = Effect.fnUntraced(function* (monitor: string) {
     return
   const { from, to, sinks, findings, withheld } = job
   if (findings.problems.length + findings.skipped.length + withheld.unknownCount > 0) return
+  if (withheld.obstacles.beforeStart !== undefined) return
   if (ledgersOf({ catalog, sinks: registry }, entry.stored.definition).some((sink) => !sinks.includes(sink))) return
   const isRead = (range: SkippedRange) =>
     (needsBackfill(range) || (!isStateful && isRecheckable(range))) && range.from >= from && range.to <= to.primary
