@@ -4,7 +4,7 @@ import { assertScalarType } from "graphql"
 import { afterEach, vi } from "vitest"
 import { type Transport, transports } from "../../bench/readers/clients.ts"
 import { Blockwatcher, layerSqlite } from "../../core/index.ts"
-import { schema } from "../../server/graphql/schema.ts"
+import { currentSchema } from "../../server/graphql/plugin-inputs/schema.ts"
 import { GraphqlServer } from "../../server/http.ts"
 import { recorder } from "../support/host-sinks.ts"
 import { definitions, transfer } from "../support/scripted-network.ts"
@@ -18,7 +18,7 @@ chain.append([transfer(0), transfer(1)])
 let matches = 2
 
 const server = GraphqlServer.layer({ host: "127.0.0.1", port: 0, token: null, closeTimeoutMs: 2_000 }).pipe(
-  Layer.provide(
+  Layer.provideMerge(
     Blockwatcher.layer({
       storage: layerSqlite({ path: ":memory:" }),
       plugins: [scriptedSource(chain)],
@@ -54,7 +54,9 @@ const resultOf = (message: string) => {
   return parsed.payload ?? parsed
 }
 
-const spyOnEvents = () => vi.spyOn(assertScalarType(schema.getType("JSON")), "serialize")
+const spyOnEvents = Effect.map(currentSchema, ({ schema }) =>
+  vi.spyOn(assertScalarType(schema.getType("JSON")), "serialize"),
+)
 afterEach(() => vi.restoreAllMocks())
 
 layer(server, { excludeTestServices: true })("subscribers", (it) => {
@@ -65,7 +67,7 @@ layer(server, { excludeTestServices: true })("subscribers", (it) => {
       const { position } = resultOf(readers[0]![0]!).data.matches
       for (const transport of TRANSPORTS) readers.push(yield* follow(transport, query(position), {}, 1))
       const toJSON = vi.fn(() => "event")
-      const executed = spyOnEvents().mockReturnValue({ toJSON })
+      const executed = (yield* spyOnEvents).mockReturnValue({ toJSON })
 
       const received = yield* publish(readers, 3)
       assert.deepStrictEqual([executed.mock.calls.length, toJSON.mock.calls.length], [3, 3])
@@ -86,7 +88,7 @@ layer(server, { excludeTestServices: true })("subscribers", (it) => {
         (variables) => follow("websocket", query, { operationName: "A", variables }),
       )
       readers.push(yield* follow("websocket", query, { operationName: "B" }))
-      const executed = spyOnEvents()
+      const executed = yield* spyOnEvents
 
       const received = yield* publish(readers, 1)
       const [plain, ofMonitor, withoutLife, ofNetwork, other] = received.map(([text]) => resultOf(text!).data.matches)
@@ -104,7 +106,8 @@ layer(server, { excludeTestServices: true })("subscribers", (it) => {
       const query = `subscription { matches(after: "0") { match { event } } }`
       const readers = yield* Effect.forEach(TRANSPORTS, (transport) => follow(transport, query))
       const first = matches
-      spyOnEvents().mockImplementation((event) => {
+      const serialize = yield* spyOnEvents
+      serialize.mockImplementation((event) => {
         const value = Number((event as { args: { value: string } }).args.value)
         if (value === first + 1) throw new Error("broken")
         return value

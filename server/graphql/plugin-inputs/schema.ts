@@ -1,4 +1,4 @@
-import { Array as Arrays, Context, Effect } from "effect"
+import { Array as Arrays, type Context, Effect } from "effect"
 import { extendSchema, Kind } from "graphql"
 import type { Plugin } from "graphql-yoga"
 import type { PluginReport } from "../../../core/plugin/registry.ts"
@@ -23,13 +23,19 @@ export const schemaFor = Effect.fnUntraced(function* (
 /** The schemas by the reports of their plugins, which are the same array until a plugin changes. */
 const built = new WeakMap<object, Effect.Success<ReturnType<typeof schemaFor>>>()
 
-/** Gives each new operation the schema for the plugins that are loaded now. An open subscription keeps its own. */
+/** The schema for the plugins that are loaded now. It is built for the first operation that needs it. */
+export const currentSchema = Effect.gen(function* () {
+  const { plugins, describePlugin } = yield* Resources
+  const reports = yield* plugins
+  const current = built.get(reports) ?? (yield* schemaFor(reports, describePlugin))
+  built.set(reports, current)
+  return current
+})
+
+/** Gives each new operation the current schema. An open subscription keeps its own. */
 export const followPlugins = (services: Context.Context<Resources>): Plugin<GraphqlContext> => ({
   onEnveloped: ({ setSchema, extendContext }) => {
-    const { plugins, describePlugin } = Context.get(services, Resources)
-    const reports = Effect.runSync(plugins)
-    const current = built.get(reports) ?? Effect.runSync(schemaFor(reports, describePlugin))
-    built.set(reports, current)
+    const current = Effect.runSyncWith(services)(currentSchema)
     setSchema(current.schema)
     extendContext({ pluginInputs: current.pluginInputs })
   },
