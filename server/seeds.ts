@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from "node:util"
 import { Effect, References, Schedule, Schema } from "effect"
 import { backgroundJob } from "../core/plugin/background-job.ts"
-import type { Conflict, Refused } from "../core/definitions/error.ts"
+import { Conflict, type Refused } from "../core/definitions/error.ts"
 import { mayHoldSeeds } from "../core/definitions/seeds/prune.ts"
 import { isJsonSeed, readSeedFiles } from "../core/definitions/seeds/read.ts"
 import { firstProblems, Problem, problemText } from "../core/model/problem.ts"
@@ -11,7 +11,7 @@ import { Resources } from "../core/services/resources.ts"
 import { type SeedFile, Seeds, type SeedsOptions } from "../core/services/seeds.ts"
 import type { StorageError } from "../core/storage/error.ts"
 import { originOf } from "./cli/add/stamp.ts"
-import { jsonPart, readDirectory, type SeedsDirectory, snapshotOf } from "./seeds/directory.ts"
+import { FOLDERS, jsonPart, readDirectory, type SeedsDirectory, snapshotOf } from "./seeds/directory.ts"
 import { overlookedIn } from "./seeds/overlooked.ts"
 import { SeedStatus } from "./seeds/status.ts"
 
@@ -109,10 +109,16 @@ const startWithJson = Effect.fnUntraced(function* (content: SeedsDirectory, refu
   const hasOthers = json.files.length < content.files.length + content.problems.length
   if (!hasOthers || json.files.length === 0 || json.problems.length > 0) return yield* refused
   // Without its routes, a monitor's matches would miss their sinks for good.
-  const omitted = yield* readSeedFiles(content.files.filter((file) => file.kind === "route" && !isJsonSeed(file)))
+  const routes = yield* readSeedFiles(content.files.filter((file) => file.kind === "route" && !isJsonSeed(file)))
   const hasUnread = content.problems.some(({ path }) => path.startsWith("routes/"))
-  if (hasUnread || omitted.seeds.length + omitted.problems.length > 0) return yield* refused
-  yield* Effect.catchTag(apply(json.files, { isPartial: true }), "SeedsRefused", () => refused)
+  if (hasUnread || routes.seeds.length + routes.problems.length > 0) return yield* refused
+  const unread = content.problems.map(({ path }) => ({ kind: FOLDERS.get(path.split("/")[0]!)!, path, text: "" }))
+  const omitted = [...content.files.filter((file) => !isJsonSeed(file)), ...unread]
+  yield* Effect.catchTag(apply(json.files, { isPartial: true, omitted }), "SeedsRefused", ({ cause }) => {
+    if (!(cause instanceof Conflict)) return refused
+    const message = `the .json files are not applied alone, because ${cause.reason}`
+    return new SeedsRefused({ problems: [...refused.problems, { path: "", message }], cause })
+  })
   yield* Effect.logError(
     listed("only the .json seed files were applied; fix these problems to apply the others:", refused.problems),
   )

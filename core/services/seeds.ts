@@ -13,6 +13,8 @@ export type { SeedFile } from "../definitions/seeds/read.ts"
 export interface SeedsOptions {
   /** Set if some files are left out. A resource without a seed is then not reported as left over. */
   readonly isPartial?: boolean
+  /** @internal The files that are left out, with an empty text if unreadable. A change that may depend on one is refused. */
+  readonly omitted?: ReadonlyArray<SeedFile>
   /** The paths in the directory that were not read. No watch leaves while one of them may hold it. */
   readonly ignored?: ReadonlyArray<string>
 }

@@ -6,6 +6,7 @@ import { checkSeeds, idOf } from "../../definitions/seeds/check.ts"
 import { baseOf, hasBase, withKeptEdits } from "../../definitions/seeds/kept-edits.ts"
 import { reportLeftovers } from "../../definitions/seeds/leftovers.ts"
 import { fileOf, isFile, recordsOf } from "../../definitions/seeds/origins.ts"
+import { requireIndependent } from "../../definitions/seeds/partial.ts"
 import { mayHoldSeeds, NOTHING_DELETED } from "../../definitions/seeds/prune.ts"
 import { readSeedFiles, type Seed, type SeedFile } from "../../definitions/seeds/read.ts"
 import { changedKeys, DEFINED_KINDS, type DefinedKind, storedOf } from "../../definitions/stored-definitions.ts"
@@ -78,6 +79,7 @@ const make = Effect.gen(function* () {
     const checking = checkSeeds(engine, merged, problems, { deletedWatches: left })
     const { set, ofKind } = yield* Effect.provideContext(checking, context)
     yield* Effect.provideContext(checkConflicts(engine, set), context)
+    if (options?.omitted) yield* Effect.provideContext(requireIndependent(engine, set, options.omitted), context)
     if (!store) return changed.length
     const stored = { ...set, monitors: set.monitors.map((monitor) => monitor.stored) }
     const now = yield* Clock.currentTimeMillis

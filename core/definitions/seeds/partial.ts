@@ -1,0 +1,79 @@
+/* Keeps a start with only some seed files from making one half of a change, where that half alone harms a ledger. */
+import { isDeepStrictEqual } from "node:util"
+import { Effect, Result } from "effect"
+import { confirmationsOn, covers } from "../../model/confirmations.ts"
+import { NetworkDefinition } from "../../model/resource.ts"
+import { decodeConfig } from "../../plugin/config/decode-config.ts"
+import { Plugins } from "../../plugin/registry.ts"
+import type { Catalog } from "../catalog.ts"
+import type { CheckedSet, CurrentDefinitions } from "../check-definitions.ts"
+import { Conflict } from "../error.ts"
+import { networkWaitOf } from "../network-plugin.ts"
+import { storedOf } from "../stored-definitions.ts"
+import { idOf } from "./check.ts"
+import { fileOf } from "./origins.ts"
+import { readSeedFiles, type Seed, type SeedFile } from "./read.ts"
+
+/** Whether a set may shorten the wait of a stored network or sink. */
+const shortensWait = (catalog: Catalog, plugins: Plugins["Service"], set: CheckedSet): boolean =>
+  set.networks.some(({ definition }) => {
+    const before = catalog.networks.get(definition.id)?.definition ?? definition
+    return !covers(networkWaitOf(plugins, definition), networkWaitOf(plugins, before))
+  }) ||
+  set.sinks.some(({ definition: { id, confirmations } }) =>
+    catalog.networks
+      .keys()
+      .some(
+        (network) =>
+          !covers(
+            confirmationsOn(confirmations, network) ?? 0,
+            confirmationsOn(catalog.sinkWaits.get(id), network) ?? 0,
+          ),
+      ),
+  )
+
+/** Whether a seed gives its stored sink another wait, or its stored network a longer one. */
+const changesWait = (catalog: Catalog, plugins: Plugins["Service"], seed: Seed): boolean => {
+  if (seed.kind === "sink")
+    return !isDeepStrictEqual(seed.input["confirmations"] ?? 0, catalog.sinkWaits.get(idOf(seed)))
+  if (seed.kind !== "network") return false
+  const before = catalog.networks.get(idOf(seed))!.definition
+  const after = Result.getOrElse(decodeConfig(NetworkDefinition, seed.input), () => before)
+  return !covers(networkWaitOf(plugins, before), networkWaitOf(plugins, after))
+}
+
+/**
+ * Fails if a set may depend on a file that is left out. For example, the set lowers a network's confirmations to 0, and
+ * the file gives the ledger's sink its 12. A draft that concerns no stored resource is no reason.
+ */
+export const requireIndependent = Effect.fnUntraced(function* (
+  current: CurrentDefinitions,
+  set: CheckedSet,
+  omitted: ReadonlyArray<SeedFile>,
+) {
+  const { catalog } = current
+  const plugins = yield* Plugins
+  const isShorter = shortensWait(catalog, plugins, set)
+  const mayFeedSink = set.monitors.length + set.routes.length + set.watches.length > 0
+  const disablesMonitor = set.monitors.some(
+    ({ stored: { definition } }) =>
+      !definition.enabled && catalog.monitors.get(definition.id)?.stored.definition.enabled,
+  )
+  for (const file of omitted) {
+    const { kind, path, text } = file
+    if (kind === "list" || kind === "silence") continue
+    const { seeds, problems } = yield* readSeedFiles([file])
+    const changed = seeds.filter((seed) => catalog.seeds.recordOf(kind, idOf(seed))?.hash !== seed.hash)
+    const edits = changed.filter((seed) => storedOf(current, kind, idOf(seed)) !== undefined)
+    const isBroken = problems.length > 0 || text === ""
+    const mayEdit =
+      isBroken &&
+      (catalog.seeds.records.some((record) => fileOf(record.path) === path) ||
+        text.split(/[\s"'[\]{},:]+/).some((word) => storedOf(current, kind, word) !== undefined))
+    const mayAddWait =
+      (mayEdit && text.includes("confirmations")) || edits.some((seed) => changesWait(catalog, plugins, seed))
+    const mayReplace = kind === "monitor" && (mayEdit || changed.length > 0)
+    if ((isShorter && (mayEdit || edits.length > 0)) || (mayFeedSink && mayAddWait) || (disablesMonitor && mayReplace))
+      return yield* new Conflict({ reason: `without ${path}, their changes could send matches early or lose them` })
+  }
+})
