@@ -1,5 +1,5 @@
 import { Lists } from "../flow/lists/lists.ts"
-import type { DeclaredConfirmations } from "../model/confirmations.ts"
+import type { Confirmations, DeclaredConfirmations } from "../model/confirmations.ts"
 import { MatchIndex, type ServedBy } from "../model/match-index.ts"
 import { atLevel, escalates, levelsOf, type MonitorDefinition, type NetworkDefinition } from "../model/resource.ts"
 import { endOf, type SilenceDefinition, startOf } from "../model/routing.ts"
@@ -27,6 +27,8 @@ export class Catalog {
   readonly networks = new Map<string, Stored<NetworkDefinition>>()
   /** The confirmations of each sink. They change at one moment with the networks, because a wait may move between the two. */
   readonly sinkWaits = new Map<string, DeclaredConfirmations>()
+  /** For each network whose confirmations another process has lowered: those that this program's actions still wait for. */
+  readonly keptWaits = new Map<string, Confirmations>()
   readonly monitors: MonitorTable = new MonitorTable(
     (id) => this.watches.isDerived(id),
     (entry, fields) => this.overlaps.repetitionIn(entry, fields),
@@ -39,8 +41,8 @@ export class Catalog {
   readonly seeds = new SeedOrigins()
   /** The program's actions and function sinks, by monitor. They are set once, when the program starts. */
   subscribers: MonitorSubscribers = new Map()
-  /** Rises when the end of a silence may have stored notices, so that the job that sends them reads the database. */
-  silenceNotices = 0
+  /** Rises when the end of a silence or a change of waits may have stored notices, so that their job reads the database. */
+  noticeChanges = 0
   /** Networks that drain before they are removed. */
   readonly deleting = new Set<string>()
   /** Whether a sink is a destination. It is asked each time, because a sink's module or its plugin may change. */

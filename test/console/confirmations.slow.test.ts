@@ -26,7 +26,7 @@ describe("the console's view of confirmations", () => {
     }),
   )
 
-  it("says what waits at a sink and at an action, and for what", async () => {
+  it("says what waits at a sink and at an action, for what, and what an edit would release", async () => {
     await node.send([{ to: CUSTOMER, value: 1n }])
     await node.mine(1)
     const [ofSink, ofAction] = ["4 more blocks, for 5 confirmations", "2 more blocks, for 3 confirmations"]
@@ -44,5 +44,19 @@ describe("the console's view of confirmations", () => {
     await match.getByRole("row", { name: new RegExp(`ledger Unconfirmed It waits for ${ofSink}`) }).waitFor()
     const link = match.getByRole("row", { name: new RegExp(ofAction) }).getByRole("link", { name: "actions/credit" })
     assert.strictEqual(await link.getAttribute("href"), "#/sinks/actions")
+
+    await app.api('mutation { updateSink(input: { id: "ledger", confirmations: 5 }) { id } }')
+    const form = await app.open("/sinks/ledger/edit")
+    await form.getByText("Buffer, retry").click()
+    const warning = form.getByText("1 match of local")
+    for (const [value, state] of [
+      ["", "visible"],
+      ["6", "hidden"],
+      ["2", "visible"],
+      ["5", "hidden"],
+    ] as const) {
+      await form.getByRole("textbox", { name: /^Confirmations/ }).fill(value)
+      await warning.waitFor({ state })
+    }
   })
 })

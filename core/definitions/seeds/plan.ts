@@ -25,6 +25,7 @@ import { checkConflicts } from "../check-conflicts.ts"
 import type { CheckedSet, CurrentDefinitions } from "../check-definitions.ts"
 import { confirmationsWarnings } from "../confirmations.ts"
 import { lostSinks } from "../lost-sinks.ts"
+import { shortenedWaits } from "../shortened-waits.ts"
 import { droppedEvents } from "../waiting-events.ts"
 import { DEFINED_KINDS, type DefinedKind, type Definition, storedOf } from "../stored-definitions.ts"
 import { consequencesOf } from "../watches/consequences.ts"
@@ -289,7 +290,9 @@ export const planSeeds = Effect.fnUntraced(function* (
   const steps = yield* stepsOf(current, set, deleted)
   const changes = steps.map(([change]) => change)
   const lost = lostSinks(catalog, set, deleted)
-  const dropped = yield* droppedEvents({ catalog, storage: yield* Storage, plugins: yield* Plugins }, set)
+  const parts = { catalog, storage: yield* Storage, plugins: yield* Plugins }
+  const dropped = yield* droppedEvents(parts, set)
+  const shortened = yield* shortenedWaits(parts, set)
   const renames = findRenames(catalog, set, seeds, deleted.monitor)
   const sinks = new Map([...current.sinks.all(), ...set.sinks].map(({ definition }) => [definition.id, definition]))
   for (const sink of sinks.values().filter(({ id }) => !deleted.sink.has(id)))
@@ -300,7 +303,7 @@ export const planSeeds = Effect.fnUntraced(function* (
     unchanged: seeds.length - changes.filter(({ action }) => action !== "DELETE").length,
     warnings: [
       ...warnings,
-      ...[...lost, ...dropped].map((text) => `after this change, ${text}`),
+      ...[...lost, ...dropped, ...shortened].map((text) => `after this change, ${text}`),
       ...renames.map(({ warning }) => warning),
       ...followedWarnings(current, seeds, changes),
     ],

@@ -28,9 +28,13 @@ export interface NetworkDepth {
   readonly confirmed: number
 }
 
-/** Whether a sink has confirmations on this network. A deleted sink has none, so that its deliveries become dead letters. */
-export const hasWait = ({ hasSink, confirmationsOf }: NetworkMonitors["Service"], sink: string): boolean =>
-  confirmationsOf !== undefined && hasSink(sink) && confirmationsOf(sink) !== 0
+/** Whether a recipient's deliveries can wait. Those of a deleted sink cannot, so that they become dead letters. */
+const canWait = ({ hasSink }: NetworkMonitors["Service"], recipient: string): boolean =>
+  actionOf(recipient) !== null || hasSink(recipient)
+
+/** Whether a recipient has confirmations on this network. */
+export const hasWait = (monitors: NetworkMonitors["Service"], recipient: string): boolean =>
+  monitors.confirmationsOf !== undefined && canWait(monitors, recipient) && monitors.confirmationsOf(recipient) !== 0
 
 const warnOfRemoval = (recipient: string, primary: number) =>
   Effect.logWarning(
@@ -94,7 +98,7 @@ export const makeConfirmer = Effect.fnUntraced(function* (
 
   const mustWait = (recipient: string, waitsForNetwork: boolean): boolean => {
     if (waiting.has(recipient)) return true
-    const isHeld = waitsForNetwork && (actionOf(recipient) !== null || monitors.hasSink(recipient))
+    const isHeld = waitsForNetwork && canWait(monitors, recipient)
     if (!isHeld && !hasWait(monitors, recipient)) return false
     // No monitor may reach this sink any more, as with an alert's resolution. Only `release` then makes its wait known.
     isDue = true

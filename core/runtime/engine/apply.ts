@@ -93,6 +93,7 @@ export const apply = Effect.fnUntraced(function* (
   for (const { definition } of update.sinks ?? []) catalog.sinkWaits.set(definition.id, definition.confirmations ?? 0)
   const affected = new Set(update.networks?.map(({ definition }) => definition.id))
   for (const network of update.networks ?? []) catalog.networks.set(network.definition.id, network)
+  if (affected.size + changedSinks.size > 0) catalog.noticeChanges++
   const routes = catalog.routes.change(update.routes ?? [], [...(deleted.route ?? [])])
   const silences = catalog.silences.change(update.silences ?? [], [...(deleted.silence ?? [])])
   catalog.watches.change({ ...update, deleteWatches: deleted.watch })
@@ -112,7 +113,10 @@ export const apply = Effect.fnUntraced(function* (
       before?.active === entry.active ? { ...entry, effectiveFrom: before.effectiveFrom } : entry,
     )
   }
-  for (const id of deleted.network ?? []) catalog.networks.delete(id)
+  for (const id of deleted.network ?? []) {
+    catalog.networks.delete(id)
+    catalog.keptWaits.delete(id)
+  }
 
   for (const id of deleted.sink ?? []) {
     catalog.sinkWaits.delete(id)

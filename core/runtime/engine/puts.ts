@@ -3,6 +3,7 @@ import type { CheckedSet } from "../../definitions/check-definitions.ts"
 import { lostSinks } from "../../definitions/lost-sinks.ts"
 import { owedNotices } from "../../definitions/notices.ts"
 import type { Deleted } from "../../definitions/seeds/prune.ts"
+import { shortenedWaitNotice, shortenedWaits } from "../../definitions/shortened-waits.ts"
 import { logWarnings } from "../../definitions/warnings.ts"
 import { consequencesOf } from "../../definitions/watches/consequences.ts"
 import { silencesEndedBy } from "../../definitions/watches/ended-silences.ts"
@@ -36,7 +37,11 @@ export const put = Effect.fnUntraced(function* <E>(
     named.watch,
     seeds,
   )
-  const notices = [...(given.notices ?? []), ...(unwatched.length > 0 ? [unwatchedNotice(unwatched, named.watch)] : [])]
+  const notices = [
+    ...(given.notices ?? []),
+    ...(unwatched.length > 0 ? [unwatchedNotice(unwatched, named.watch)] : []),
+    ...(yield* shortenedWaits(parts, given)).map(shortenedWaitNotice),
+  ]
   const set = {
     ...given,
     derivations,

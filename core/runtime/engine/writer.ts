@@ -20,6 +20,7 @@ import { logWarnings } from "../../definitions/warnings.ts"
 import { Conflict } from "../../definitions/error.ts"
 import { differenceOf } from "../../definitions/resource-sync.ts"
 import { apply, type EngineParts, failedSinks, reopenedBy, retry } from "./apply.ts"
+import { keepWaits } from "./kept-waits.ts"
 
 /**
  * How often a change is retried after losing a race with another process: `least` times, and up to `most` within `ms`.
@@ -90,6 +91,7 @@ export const makeWriter = Effect.fnUntraced(function* (parts: EngineParts) {
     const failed = failedSinks(parts)
     const { deleted, ...changed } = yield* differenceOf(parts, update)
     const reopened = yield* reopenedBy(parts, changed.sinks)
+    yield* keepWaits(parts, changed.networks)
     const usedGoneSinks = [...deleted.sink].flatMap((id) => catalog.networksOfSink(id))
     // The deleted networks and sinks still run here, so they are removed only after their drains.
     const affected = yield* apply(parts, { ...changed, reopened, deleted: { ...deleted, network: [], sink: [] } })

@@ -47,7 +47,7 @@ export const catalogMonitors = ({ catalog, sinks, network, interests, waits }: S
     destinations: {
       all: () => Array.from(sinks.all(), ({ definition }) => definition.id).filter(catalog.isDestination),
       ofNotices: () => noticeDestinations(catalog),
-      onNotices: () => void catalog.silenceNotices++,
+      onNotices: () => void catalog.noticeChanges++,
     },
     silencesAt: (now) => (catalog.silences.all.size === 0 ? null : silencedAt(now)),
     hasSink: (sink) => sinks.get(sink) !== undefined,

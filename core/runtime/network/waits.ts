@@ -38,7 +38,9 @@ export class NetworkWaits {
   /** The confirmations of a sink or an action. Null if its map lacks the network, or if this process does not know it. */
   of(recipient: string): Confirmations | null {
     const declared = this.#declared(recipient)
-    return declared === undefined ? null : confirmationsOn(declared, this.#options.network)
+    const { network, catalog } = this.#options
+    const own = declared === undefined ? null : confirmationsOn(declared, network)
+    return own === null || actionOf(recipient) === null ? own : longerWait(own, catalog.keptWaits.get(network) ?? 0)
   }
 
   /** The confirmations that the network itself waits for. */

@@ -216,7 +216,7 @@ export const sendFaults = Effect.fnUntraced(function* (conditions: Effect.Effect
 
   const step = Effect.gen(function* () {
     // Without any route for faults, alerts may still be open, and a watch or a silence may have left a notice.
-    const changes = catalog.watches.changes + catalog.silenceNotices
+    const changes = catalog.watches.changes + catalog.noticeChanges
     if (readAt !== changes && (yield* tryStorage(Effect.flatMap(Clock.currentTimeMillis, store.read)))) readAt = changes
     if (faultDestinations(catalog).length + store.held.size + store.others().length === 0) {
       timeline.clear()

@@ -64,3 +64,16 @@ it.effect(
       )
     }),
 )
+
+it.effect("a put that releases waiting matches is told in the chat", () =>
+  Effect.gen(function* () {
+    const { resources, mine, time, chat } = yield* start({})
+    yield* mine(["a", 4], ["b", 4])
+    yield* time.run(resources().putSink({ id: "chat", module: "slack", config: chat.config }))
+    const told = "sink chat gets 2 waiting matches of network net at once"
+    yield* time.until(
+      "the notice arrives",
+      Effect.sync(() => chat.messages.some(({ text }) => text.includes(told))),
+    )
+  }),
+)

@@ -1,6 +1,6 @@
 /* A wait moves between a network and its ledgers. Both configurations are safe, so no payment may come early. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Schema } from "effect"
+import { Effect, Logger, References, Schema } from "effect"
 import { type LateBatch, SinkPlugin, type SourceRun } from "../../../../core/plugin/index.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
@@ -87,12 +87,20 @@ describe("a wait that returns to the network", () => {
     }),
   )
 
-  it.live("holds when the sink is put first, while the network is paused", () =>
+  it.live("holds when the sink is updated first, while the network is paused", () =>
     Effect.gen(function* () {
-      const { node, startWith, payTwice, expectBoth } = yield* setUp()
+      const { startWith, payTwice, expectBoth } = yield* setUp()
       const { resources } = yield* startWith(0, WAIT)
-      yield* Effect.all([payTwice, resources.pauseNetwork("net"), resources.putSink(LEDGER)])
-      yield* Effect.all([resources.putNetwork(networkOn(node, WAIT)), resources.resumeNetwork("net"), expectBoth])
+      yield* Effect.all([
+        payTwice,
+        resources.pauseNetwork("net"),
+        resources.updateSink({ id: "ledger", confirmations: null }),
+      ])
+      yield* Effect.all([
+        resources.updateNetwork({ id: "net", config: { confirmations: WAIT } }),
+        resources.resumeNetwork("net"),
+        expectBoth,
+      ])
     }),
   )
 
@@ -117,6 +125,20 @@ describe("a wait that returns to the network", () => {
       ])
       assert.isNotEmpty(paid)
       yield* expectAfter(WAIT, ...paid)
+    }),
+  )
+
+  it.live("holds for a backfill, which waits until its range is confirmed", () =>
+    Effect.gen(function* () {
+      const { node, seen, startWith, payTwice, expectAfter } = yield* setUp()
+      const first = yield* startWith(0, WAIT, { sinks: [seen.sink("seen")], actions: [] })
+      yield* Effect.all([payTwice, first.stop, mine(node, WAIT - 1)])
+      const { resources } = yield* startWith(WAIT)
+      yield* resources.backfillMonitor("deposits", { from: 1, sinks: ["ledger", "actions"] })
+      yield* waitFor("the backfill waits", resources.backfills, (jobs) =>
+        jobs.some((job) => /block 2 is not confirmed yet/.test(`${job.waitingFor}`)),
+      )
+      yield* expectAfter(1, "+1", "+2")
     }),
   )
 
@@ -146,6 +168,70 @@ describe("a wait that returns to the network", () => {
       yield* Effect.andThen(pay(node, 1), pay(node, 2))
       yield* waitFor("both are read", Effect.succeed(missed), (all) => all.flatMap(({ events }) => events).length === 2)
       yield* Effect.all([moved.stop, startWith(WAIT, undefined, { plugins: [late] }), expectBoth])
+    }),
+  )
+})
+
+describe("a wait that a second process moves", { tags: ["PostgreSQL"] }, () => {
+  it.live("to the network holds at the first, which owns that", () =>
+    Effect.gen(function* () {
+      const { startWith, payTwice, expectBoth } = yield* setUp(yield* onNewPostgres)
+      const { resources } = yield* startWith(0, WAIT)
+      yield* Effect.andThen(payTwice, startWith(WAIT))
+      yield* waitFor("the first has the change", resources.sinks, (sinks) => sinks.every((sink) => !sink.confirmations))
+      yield* expectBoth
+    }),
+  )
+
+  it.live("to an action holds at the first, whose version of that action has none", () =>
+    Effect.gen(function* () {
+      const { startWith, payTwice, expectAfter } = yield* setUp(yield* onNewPostgres)
+      const first = yield* startWith(WAIT)
+      yield* waitFor("the first runs the network", first.resources.networks, ([net]) => net?.state === "RUNNING")
+      yield* Effect.all([
+        startWith(0, WAIT),
+        payTwice,
+        expectAfter(WAIT - 1, "+1"),
+        first.stop,
+        expectAfter(1, "+1", "+2"),
+      ])
+    }),
+  )
+})
+
+describe("a change that releases waiting matches", () => {
+  it.live("is counted in the plan, unless the wait only moves or grows", () =>
+    Effect.gen(function* () {
+      const { node, startWith, payTwice } = yield* setUp()
+      const { resources } = yield* startWith(0, WAIT)
+      yield* payTwice
+      for (const [network, confirmations, when] of [
+        [0, undefined, "at once"],
+        [0, { net: 1 }, "after 1 confirmation"],
+        [2, 1, "after 2 confirmations"],
+        [0, "safe", "when their blocks are safe"],
+        [WAIT, undefined, null],
+        [0, WAIT + 1, null],
+      ] as const) {
+        const seeds = [seedOf("network", networkOn(node, network)), seedOf("sink", { ...LEDGER, confirmations })]
+        const { warnings } = yield* resources.applySeeds(seeds, { dryRun: true })
+        const told = `after this change, sink ledger gets 2 waiting matches of network net ${when}, instead of after 4 confirmations`
+        assert.deepStrictEqual(warnings, when === null ? [] : [told])
+      }
+    }),
+  )
+
+  it.live("is told when an action has lost its confirmations", () =>
+    Effect.gen(function* () {
+      const { startWith, payTwice, credit } = yield* setUp()
+      const first = yield* startWith(0, WAIT)
+      yield* Effect.andThen(payTwice, first.stop)
+      const lines: Array<unknown> = []
+      yield* startWith(0, WAIT, { actions: [credit.action("credit")] }).pipe(
+        Effect.provide(Logger.layer([Logger.make(({ message }) => lines.push(message))])),
+        Effect.provideService(References.MinimumLogLevel, "Info"),
+      )
+      assert.include(lines.join("\n"), "action credit gets 2 waiting matches of network net at once.")
     }),
   )
 })

@@ -14,6 +14,7 @@ import type { JsonObject } from "../../ui/schema-form/schema.ts"
 import { trimmed } from "../../ui/schema-form/text.ts"
 import { toast } from "../../ui/toast.tsx"
 import { POLICIES, policiesSchema } from "./policies.ts"
+import { ReleaseWarning } from "./unconfirmed.tsx"
 
 const PUT = graphql(`
   mutation PutSink($input: SinkInput!) {
@@ -85,6 +86,7 @@ export const SinkForm = ({ module, plugin, stored, onReload }: Props) => {
           problems={ofPolicies}
         />
       </Fold>
+      {stored && <ReleaseWarning id={stored.id} before={start["confirmations"]} after={policies["confirmations"]} />}
       <Refusal error={put.error} fields={["id", "config", ...POLICIES]} onReload={onReload} />
       <div className="row">
         <Button type="submit" variant="primary" isPending={put.isPending}>

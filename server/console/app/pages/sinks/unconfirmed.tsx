@@ -3,6 +3,7 @@ import { graphql } from "../../api/graphql.ts"
 import { useApi } from "../../api/queries.ts"
 import { paths } from "../../shell/paths.ts"
 import { Loaded } from "../../ui/loaded.tsx"
+import { Notice } from "../../ui/notice.tsx"
 import { Section } from "../../ui/page.tsx"
 import { Table } from "../../ui/table.tsx"
 import { Age, formatInteger } from "../../ui/values.tsx"
@@ -47,4 +48,35 @@ export const Unconfirmed = ({ id }: { readonly id?: string }) => {
       </Loaded>
     </Section>
   )
+}
+
+/** A sink's `confirmations` on one network. Undefined if they are a map that lacks the network. */
+const waitOn = (declared: unknown, network: string): unknown =>
+  typeof declared === "object" && declared !== null ? Reflect.get(declared, network) : (declared ?? 0)
+
+interface Edit {
+  readonly id: string
+  readonly before: unknown
+  readonly after: unknown
+}
+
+/** Says how many waiting matches an edit of a sink's `confirmations` may release sooner. */
+export const ReleaseWarning = ({ id, before, after }: Edit) => {
+  const query = useApi(UNCONFIRMED, {}, { everyMs: 5_000 })
+  return query.data?.unconfirmed.map(({ sink, network, count }) => {
+    const was = waitOn(before, network)
+    const wait = waitOn(after, network)
+    const isKept =
+      [was, undefined].includes(wait) ||
+      was === 0 ||
+      Number(wait) >= Number(was) ||
+      (was === "safe" && wait === "finalized")
+    if (sink !== id || isKept) return null
+    return (
+      <Notice key={network} tone="warning" title="Saving releases matches that wait for confirmations">
+        This sink will get {formatInteger(count)} {count === 1 ? "match" : "matches"} of {network}{" "}
+        {wait === 0 ? "at once" : "after the new wait"}, unless the network itself waits longer.
+      </Notice>
+    )
+  })
 }

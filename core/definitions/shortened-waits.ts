@@ -1,0 +1,62 @@
+/* Finds the matches that wait for confirmations and that a change releases sooner, so that people hear of it. */
+import { Effect } from "effect"
+import { counted } from "../base/format.ts"
+import { type Confirmations, confirmationsOn, covers, longerWait } from "../model/confirmations.ts"
+import type { Notice } from "../model/notice.ts"
+import type { Plugins } from "../plugin/registry.ts"
+import { actionOf, OUTBOX_SINK } from "../storage/events.ts"
+import type { Storage } from "../storage/storage.ts"
+import type { Catalog } from "./catalog.ts"
+import type { CheckedSet } from "./check-definitions.ts"
+import { networkWaitOf } from "./network-plugin.ts"
+
+interface Parts {
+  readonly catalog: Catalog
+  readonly storage: Storage["Service"]
+  readonly plugins: Plugins["Service"]
+}
+
+const whenText = (wait: Confirmations): string => {
+  if (typeof wait === "string") return `when their blocks are ${wait}`
+  return wait === 0 ? "at once" : `after ${counted(wait, "confirmation")}`
+}
+
+/**
+ * Says for each recipient and network how many waiting matches may come sooner once a set is stored. A wait of 12 that
+ * only moves from a sink to its network releases none.
+ */
+export const shortenedWaits = Effect.fnUntraced(function* ({ catalog, storage, plugins }: Parts, set: CheckedSet) {
+  const texts: Array<string> = []
+  const sinks = new Map(set.sinks.map(({ definition }) => [definition.id, definition.confirmations ?? 0]))
+  for (const [network, stored] of catalog.networks) {
+    const changed = set.networks.find(({ definition }) => definition.id === network)
+    if (changed === undefined && sinks.size === 0) continue
+    const networkBefore = networkWaitOf(plugins, stored.definition)
+    const networkAfter = networkWaitOf(plugins, (changed ?? stored).definition)
+    for (const { sink: recipient, count } of yield* storage.countUnconfirmed(network)) {
+      const action = actionOf(recipient)
+      if (changed === undefined && !sinks.has(action === null ? recipient : OUTBOX_SINK)) continue
+      const declared =
+        action === null ? catalog.sinkWaits.get(recipient) : storage.outbox?.actions.get(action)?.confirmations
+      const ownAfter = confirmationsOn(sinks.get(recipient) ?? declared, network)
+      if (declared === undefined || ownAfter === null) continue
+      const before = [confirmationsOn(declared, network) ?? 0, networkBefore]
+      const lost = before.find((wait) => !covers(ownAfter, wait) && !covers(networkAfter, wait))
+      const after = longerWait(ownAfter, networkAfter)
+      // An action's former wait is not stored, but it had one if its matches wait.
+      if (lost === undefined && after !== 0) continue
+      const name = action === null ? `sink ${recipient}` : `action ${action}`
+      const matches = counted(count, "waiting match", "waiting matches")
+      const instead = lost === undefined ? "" : `, instead of ${whenText(lost)}`
+      texts.push(`${name} gets ${matches} of network ${network} ${whenText(after)}${instead}`)
+    }
+  }
+  return texts
+})
+
+/** The notice for a text of `shortenedWaits`. */
+export const shortenedWaitNotice = (text: string): Notice => ({
+  title: "Waiting matches are released sooner",
+  text: `After a change of confirmations, ${text}. If that is a mistake, put them back, and check what it has credited.`,
+  severity: "warning",
+})
