@@ -103,10 +103,11 @@ export class Findings {
    * Records whether a subject decodes, and returns the finding if it is new. Once a subject has decoded, its later
    * problems are warnings, because a contract may emit two forms of one event.
    */
-  noteDecoding({ subject, problem, ifDerived }: Decoding, primary: number, now: number | null = null): Known | null {
+  noteDecoding(decoding: Decoding, primary: number, now: number | null = null): Known | null {
+    const { subject, problem, ifDerived } = decoding
     if (problem === null && this.#decoded.size < KEPT_SUBJECTS) this.#decoded.add(subject)
-    const level = this.#decoded.has(subject) ? "warning" : "error"
     const at = this.#undecodable.findIndex((one) => one.subject === subject)
+    const level = this.#decoded.has(subject) || (decoding.level === "warning" && at === -1) ? "warning" : "error"
     if (problem === null) {
       if (at !== -1) this.#undecodable = this.#undecodable.toSpliced(at, 1)
     } else if (level === "error" && at === -1 && this.#undecodable.length < STORED_SUBJECTS) {

@@ -165,6 +165,8 @@ export interface Decoding {
    * nobody can edit.
    */
   readonly ifDerived?: string | undefined
+  /** @internal A warning is not stored, and leaves a stored error as it is. */
+  readonly level?: "error" | "warning"
 }
 
 /**

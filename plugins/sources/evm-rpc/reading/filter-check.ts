@@ -1,7 +1,8 @@
-import { Array as Arr, Effect, Latch, Result } from "effect"
+import { Array as Arr, Clock, Effect, Latch, Result } from "effect"
 import type { Interest, SourceRun } from "../../../../core/plugin/index.ts"
 import type { Routing } from "../routing/routing.ts"
 import { isTokenStandard } from "../routing/signature-check.ts"
+import { isTransient } from "../rpc/errors.ts"
 import type { Selector } from "../selectors/selector.ts"
 import { type Log, readLogs } from "../wire/logs.ts"
 import { toQuantity } from "../wire/values.ts"
@@ -17,8 +18,8 @@ const MAX_ADDRESSES = 100
 /** The most requests in a second. */
 const PER_SECOND = 10
 
-/** The wait after the first look that no node has answered. It doubles with each further one. */
-const AFTER_FAILURE_MS = 10_000
+/** The wait after the first look that has settled nothing. It doubles with each further one. */
+const RETRY_MS = 10_000
 
 /** An event that a monitor wants of one contract, or of any if `address` is null. */
 interface Target {
@@ -52,7 +53,7 @@ const groupsOf = (targets: ReadonlyArray<Target>): ReadonlyArray<ReadonlyArray<T
     .map((chunk) => chunk.flat())
 
 /**
- * Checks the signatures of monitors with `args`, by one look at their contracts' recent logs without that filter. With a
+ * Checks the signatures of monitors with `args`, by a look at their contracts' recent logs without that filter. With a
  * misplaced `indexed`, the node filters out the very logs that would show the mistake. Like `CodeCheck`, it runs next to
  * the network, and its failed requests count against no node.
  */
@@ -60,7 +61,8 @@ export class FilterCheck {
   readonly #chain: Chain
   readonly #sizes: ReadonlySet<number>
   readonly #due = Latch.makeUnsafe(false)
-  readonly #checked = new WeakMap<Interest<Selector>, Set<string>>()
+  /** How often each target was looked at, and when it is next. That is never once it is settled. */
+  readonly #looks = new WeakMap<Interest<Selector>, Map<string, { readonly count: number; readonly dueAt: number }>>()
   #routing: Routing | undefined
   #head = 0
 
@@ -79,41 +81,48 @@ export class FilterCheck {
 
   readonly follow = Effect.fnUntraced(function* (this: FilterCheck, { report }: SourceRun<Selector>) {
     if (report === undefined) return yield* Effect.never
-    for (let failures = 0; ;) {
-      yield* this.#due.await
+    const lookOf = (target: Target) => this.#looks.get(target.interest)?.get(keyOf(target)) ?? { count: 0, dueAt: 0 }
+    yield* this.#due.await
+    for (;;) {
       this.#due.closeUnsafe()
       const routing = this.#routing!
-      const isDue = (target: Target) => this.#checked.get(target.interest)?.has(keyOf(target)) !== true
-      const targets = targetsOf(routing).filter(isDue)
-      for (const group of groupsOf(targets)) {
-        const logs = yield* this.#recentLogs(group)
-        if (logs === null) continue
+      const targets = targetsOf(routing)
+      const began = yield* Clock.currentTimeMillis
+      for (const group of groupsOf(targets.filter((target) => lookOf(target).dueAt <= began))) {
+        const { logs, unread } = yield* this.#recentLogs(group)
         const ids = new Set(group.map(({ interest }) => interest.id))
-        for (const found of routing.signatures.checkEarlier(logs, group[0]!.topic, ids, this.#head))
-          yield* report({
-            ...found,
-            interest: routing.interests.get(found.interest)!,
-            level: "error",
-            decodedAt: this.#head,
-          })
-        for (const target of group)
-          this.#checked.set(
-            target.interest,
-            (this.#checked.get(target.interest) ?? new Set<string>()).add(keyOf(target)),
-          )
+        const verdicts = routing.signatures.checkEarlier(logs, group[0]!.topic, ids, this.#head)
+        for (const verdict of verdicts)
+          yield* report({ ...verdict, interest: routing.interests.get(verdict.interest)!, decodedAt: this.#head })
+        const warned = verdicts.filter(({ level, problem }) => level === "warning" && problem !== null)
+        const now = yield* Clock.currentTimeMillis
+        for (const target of group) {
+          const { interest, address } = target
+          // Any log that decodes ends the warning about a stranger's, but the monitor's own filter hides most of them.
+          const isOpen =
+            unread.has(address) || (address === null && warned.some((verdict) => verdict.interest === interest.id))
+          const { count } = lookOf(target)
+          const look = { count: count + 1, dueAt: isOpen ? now + RETRY_MS * 2 ** count : Infinity }
+          this.#looks.set(interest, (this.#looks.get(interest) ?? new Map()).set(keyOf(target), look))
+        }
       }
-      if (!targets.some(isDue)) continue
-      yield* Effect.timeoutOption(this.#due.await, AFTER_FAILURE_MS * 2 ** failures++)
-      this.#due.openUnsafe()
+      const dueAt = targets.reduce((soonest, target) => Math.min(soonest, lookOf(target).dueAt), Infinity)
+      yield* dueAt === Infinity
+        ? this.#due.await
+        : Effect.timeoutOption(this.#due.await, dueAt - (yield* Clock.currentTimeMillis))
     }
   })
 
-  /** Reads the recent logs of a group, as far back as a node serves them at once. Null if no node answers at all. */
+  /**
+   * Reads the recent logs of a group, as far back as a node serves them at once. `unread` has the addresses whose logs a
+   * failure may have hidden.
+   */
   readonly #recentLogs = Effect.fnUntraced(function* (this: FilterCheck, group: ReadonlyArray<Target>) {
     const silent = new Set(group.map(({ address }) => address))
     const answers: Array<ReadonlyArray<Log>> = []
     for (const { client } of this.#chain.nodes.ready({})) {
       for (const blocks of this.#sizes) {
+        if (silent.size === 0) break
         yield* Effect.sleep(1000 / this.#chain.spareRate(PER_SECOND))
         const to = this.#head
         const from = Math.max(0, to - blocks + 1)
@@ -128,14 +137,15 @@ export class FilterCheck {
         )
         if (Result.isFailure(answer)) {
           yield* Effect.logDebug(`could not read recent logs to check a signature: ${answer.failure.reason}`)
+          const isRefused = !isTransient(answer.failure) && answer.failure.kind !== "malformed"
+          if (isRefused && blocks > BLOCKS[0]!) silent.clear()
           break
         }
         answers.push(answer.success)
         for (const log of answer.success) silent.delete(address === null ? null : log.address)
-        if (silent.size === 0 || from === 0) break
+        if (from === 0 || blocks === Math.max(...this.#sizes)) silent.clear()
       }
-      if (answers.length > 0) return answers.flat().filter(({ topics }) => topics[0]?.toLowerCase() === group[0]!.topic)
     }
-    return null
+    return { logs: answers.flat().filter(({ topics }) => topics[0]?.toLowerCase() === group[0]!.topic), unread: silent }
   })
 }

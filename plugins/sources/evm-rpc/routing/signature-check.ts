@@ -137,7 +137,7 @@ const KEPT_PROOFS = 20_000
  * that watch all. The former are judged per address.
  */
 class TopicCheck {
-  readonly #isPerAddress: boolean
+  readonly isPerAddress: boolean
   readonly #lists: ReadonlyMap<string, Wanted["list"]>
   readonly #bucket: Bucket
   readonly #forms = new Map<LogShape, Form>()
@@ -149,7 +149,7 @@ class TopicCheck {
   constructor(wanted: ReadonlyArray<Wanted>) {
     const shapeOf = makeShapes()
     const listed = wanted.map((one) => ({ ...one, shape: shapeOf(one.event) }))
-    this.#isPerAddress = namesContracts(wanted[0]!)
+    this.isPerAddress = namesContracts(wanted[0]!)
     this.#lists = new Map(wanted.map(({ id, list }) => [id, list]))
     this.#bucket = new Bucket(listed, AFTER_ALL_TOPICS)
     for (const { shape, event } of listed) if (!this.#forms.has(shape)) this.#forms.set(shape, new Form(event, shape))
@@ -162,7 +162,7 @@ class TopicCheck {
 
   /** Returns whether an interest gets no event for the log, because it has another count of topics. */
   check(log: Log, results: DecodingResults): boolean {
-    const address = this.#isPerAddress ? log.address : ""
+    const address = this.isPerAddress ? log.address : ""
     const proofs = (this.#proofs[log.topics.length] ??= new Map())
     const proof = proofs.get(address)
     // The proof itself is reported again, in case its batch was not emitted.
@@ -202,6 +202,8 @@ class TopicCheck {
     return verdicts
   }
 }
+
+type EarlierDecoding = Decoding & Required<Pick<Decoding, "level">>
 
 /** Finds logs that have the first topic of a watched event but do not decode, since `indexed` is not part of that topic. */
 export class SignatureCheck {
@@ -256,24 +258,38 @@ export class SignatureCheck {
 
   /**
    * Judges earlier logs of one first topic for some interests, by the lists as they are after `head`, and remembers nothing.
-   * A contract has a problem only if none of its logs decodes.
+   * A contract has a problem if no log of its newest block decodes. That is only a warning if an older log does, or if the
+   * interest names no contracts, so that the log may be a stranger's.
    */
   checkEarlier(
     logs: ReadonlyArray<Log>,
     topic: string,
     ids: Pick<ReadonlySet<string>, "has">,
     head: number,
-  ): ReadonlyArray<Decoding> {
+  ): ReadonlyArray<EarlierDecoding> {
     const wanted = (this.#wanted.get(topic) ?? [])
       .filter(({ id }) => ids.has(id))
       .map(({ list, ...rest }) => ({
         ...rest,
         list: list ? { has: (value: string) => list.has(value, head + 1) } : null,
       }))
-    const results = new DecodingResults()
-    for (const check of checksFor(wanted)) for (const log of logs) check.check(log, results)
-    const bySubject = Map.groupBy(results.decoding, ({ interest, subject }) => `${interest} ${subject}`)
-    return Array.from(bySubject.values(), (all) => all.find(({ problem }) => problem === null) ?? all[0]!)
+    const blocks = Map.groupBy(
+      logs.toSorted((a, b) => b.block - a.block),
+      ({ block }) => block,
+    )
+    const found = checksFor(wanted).flatMap((check) =>
+      [...blocks].flatMap(([block, ofBlock]) => {
+        const results = new DecodingResults()
+        for (const log of ofBlock) check.check(log, results)
+        return results.decoding.map((decoding) => ({ decoding, block, isNamed: check.isPerAddress }))
+      }),
+    )
+    const bySubject = Map.groupBy(found, ({ decoding }) => `${decoding.interest} ${decoding.subject}`)
+    return Array.from(bySubject.values(), (all): EarlierDecoding => {
+      const decoded = all.find(({ decoding }) => decoding.problem === null)
+      const { decoding, isNamed } = decoded?.block === all[0]!.block ? decoded : all[0]!
+      return { ...decoding, level: isNamed && decoded === undefined ? "error" : "warning" }
+    })
   }
 
   #checksOf(topic: string): ReadonlyArray<TopicCheck> {
