@@ -240,7 +240,8 @@ export class Follower {
     const rest = Effect.sync(() => ({ ...idle, error: this.#confirmations.error }))
     const read: Reading<Step> =
       deepEnd !== null ? this.#readDeep(deepEnd) : this.#next > to ? rest : this.#readNear(poll, to, prove)
-    const blocks = { latest, next: this.#next, target, isPrompt }
+    const maySkip = this.#config.head_first === true && target - this.#next >= NEAR_BLOCKS
+    const blocks = { latest, next: this.#next, target, isPrompt, maySkip }
     const taken = yield* this.#firstSeen.around(blocks, routing, read).pipe(
       Effect.tapError((failure) => (failure._tag === "RpcFailure" && failure.kind === "missing" ? prove : Effect.void)),
       Effect.mapError((failure) =>

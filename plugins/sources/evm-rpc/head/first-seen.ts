@@ -31,6 +31,8 @@ interface StepBlocks {
   readonly target: number
   /** Whether the confirmed blocks are read at once, so that they need no early read. */
   readonly isPrompt: boolean
+  /** Whether a failure soon leads to a gap. An early read would delay that, while the node drops the blocks after it. */
+  readonly maySkip: boolean
 }
 
 /**
@@ -64,7 +66,7 @@ export class FirstSeen {
   }
 
   /** Reads the blocks that `emit` will not reach, then runs it. Keeps polling while it catches up or waits for a sink. */
-  around<A>({ latest, next, target, isPrompt }: StepBlocks, routing: Routing, emit: Reading<A>): Reading<A> {
+  around<A>({ latest, next, target, isPrompt, maySkip }: StepBlocks, routing: Routing, emit: Reading<A>): Reading<A> {
     if (!this.wants(routing)) return emit
     const from = isPrompt ? Math.max(next, target + 1) : next
     const keepPolling = this.#chain.tagged([]).pipe(
@@ -77,7 +79,7 @@ export class FirstSeen {
       Effect.andThen(Effect.raceFirst(emit, keepPolling)),
       // A node that refuses for the rate of calls must not get more of them.
       Effect.tapErrorTag("RpcFailure", ({ kind }) =>
-        kind === "quota" ? Effect.void : orLater(this.#read(next, latest, routing)),
+        kind === "quota" || maySkip ? Effect.void : orLater(this.#read(next, latest, routing)),
       ),
     )
   }

@@ -47,5 +47,5 @@ export const chooseGapEnd = Effect.fnUntraced(function* (
   for (const end of new Set([awake, awake / 2, 0].map((blocks) => unread.to - Math.floor(blocks)))) {
     if (end >= unread.from && (yield* isServed(chain, Math.max(0, end - SPARE_BLOCKS), routing))) return end
   }
-  return null
+  return (yield* isServed(chain, unread.to, routing)) ? unread.to : null
 })

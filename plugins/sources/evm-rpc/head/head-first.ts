@@ -2,8 +2,8 @@
  * Decides when a network with `head_first` gives up catching up, and goes on at the head.
  *
  * An attempt begins with a poll that finds unread blocks, and ends when they are read. Once it is overdue, its read is
- * interrupted, and the next poll skips blocks. The first gap ends where gap-end.ts says. If the network cannot catch up from
- * there either, the next gap ends with the newest confirmed block.
+ * interrupted, and the next poll skips blocks. The first gap ends where gap-end.ts says, and so does the next if the nodes have
+ * dropped more blocks meanwhile. If the network is too slow to catch up from there, the next gap ends with the newest confirmed block.
  *
  * Invariants:
  * - Without `head_first`, no attempt begins, so nothing is skipped.
@@ -58,6 +58,8 @@ interface Attempt extends Range {
   readonly followsPause: boolean
   /** How many reads in a row have failed because no node serves their blocks. */
   refusals: number
+  /** The newest confirmed block after the head's last jump during the attempt, or else `to`. */
+  jumpedTo: number
 }
 
 /** Whether a read failed because the nodes answer, but do not serve blocks that lie far below the head. */
@@ -79,9 +81,11 @@ export class HeadFirst {
   #attempt: Attempt | null = null
   /** When the last read ended, or should have. */
   #readAt = 0
+  /** The newest confirmed block of the last poll. */
+  #target = 0
   #emitting = Semaphore.makeUnsafe(1)
-  /** Whether blocks were skipped since the network last reached the head. */
-  #hasSkipped = false
+  /** The block by which the gaps should end; null if nothing was skipped since the network last reached the head. */
+  #gapsEndBy: number | null = null
 
   /** `next` gives the first block that is not emitted. */
   constructor({ head_first = false }: Config, next: () => number) {
@@ -94,18 +98,21 @@ export class HeadFirst {
     const [from, last] = [this.#next(), this.#attempt]
     const isOpen = last !== null && from <= last.to
     const hasPaused = now - this.#readAt > PAUSE_MS
-    const followsPause = hasPaused || this.#hasSkipped
+    const followsPause = hasPaused || this.#gapsEndBy !== null
     if (!this.#isOn || from > target) this.#attempt = null
     else if (!isOpen || (!last.isRepeated && hasPaused))
-      this.#attempt = { from, to: target, since: now, isRepeated: isOpen, followsPause, refusals: 0 }
+      this.#attempt = { from, to: target, since: now, isRepeated: isOpen, followsPause, refusals: 0, jumpedTo: target }
+    else if (target - this.#target >= NEAR_BLOCKS) last.jumpedTo = target
+    this.#target = target
     return this.#attempt !== null && isOverdue(this.#attempt, from, now)
   }
 
   /** Gives up the overdue attempt. Returns the blocks that it has left, or null if the gap must reach the head. */
   giveUp(): Range | null {
-    const unread = this.#hasSkipped ? null : { from: this.#next(), to: this.#attempt!.to }
-    this.#hasSkipped = true
-    return unread
+    const { to, jumpedTo, refusals } = this.#attempt!
+    const isTooSlowAgain = this.#gapsEndBy !== null && refusals === 0
+    this.#gapsEndBy ??= refusals === 0 ? to : jumpedTo
+    return isTooSlowAgain || this.#next() > this.#gapsEndBy ? null : { from: this.#next(), to: this.#gapsEndBy }
   }
 
   /** Notes that a gap was emitted. The blocks after it get an attempt of their own. */
@@ -116,7 +123,7 @@ export class HeadFirst {
   /** Notes that the follower has nothing more to read before its next poll. */
   rest(): void {
     this.#attempt = null
-    this.#hasSkipped = false
+    this.#gapsEndBy = null
   }
 
   /**
@@ -135,7 +142,7 @@ export class HeadFirst {
       Effect.sync(() => {
         const isRefused = Option.exists(
           Exit.findErrorOption(exit),
-          (failure) => failure._tag === "RpcFailure" && lacksOldBlocks(failure, this.#next(), attempt.to),
+          (failure) => failure._tag === "RpcFailure" && lacksOldBlocks(failure, this.#next(), this.#target),
         )
         attempt.refusals = isRefused ? attempt.refusals + 1 : 0
       }),

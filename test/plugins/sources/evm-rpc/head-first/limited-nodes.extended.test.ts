@@ -31,6 +31,48 @@ describe("an event soon after the process has woken up arrives", () => {
     )
 })
 
+describe("an event 10 s after the head has jumped arrives, although the node soon drops its block", () => {
+  const jumping = Effect.fnUntraced(function* (keys: object, sincePoll: number) {
+    const config = { ...FOR_ALERTS, ...keys }
+    const monitors = [transfers, funds, owner]
+    const follower = yield* startFollower({ plan: "publicnode", blockSeconds: 0.25, config, monitors })
+    yield* follower.pass(15 + sincePoll)
+    follower.sleep(60)
+    const expectEvent = Effect.gen(function* () {
+      yield* follower.pass(10)
+      follower.rob()
+      follower.chain.mine(1, watched(1))
+      yield* follower.until("the event", () => follower.receiver.of("transfers").length === 1, 45)
+    })
+    return { ...follower, expectEvent }
+  })
+
+  it.effect.each([
+    [10, 0],
+    [10, 12],
+    [30, 8],
+  ] as const)("at %i calls a second, %i s into a wait", ([requests_per_second, sincePoll]) =>
+    Effect.flatMap(jumping({ requests_per_second }, sincePoll), ({ expectEvent }) => expectEvent).pipe(ownMetrics),
+  )
+
+  it.effect("if the blocks after the first gap are dropped before they are read", () =>
+    Effect.gen(function* () {
+      const { node, chain, expectEvent } = yield* jumping({}, 8)
+      const jumpedTo = chain.head.number
+      // The first gap ends some 50 blocks before the jump's end. The node then stalls for 15 s, and drops those.
+      let hasStalled = false
+      node.fault = (method, [filter]: ReadonlyArray<any>) => {
+        if (method !== "eth_getLogs" || filter.fromBlock >= jumpedTo || filter.toBlock < jumpedTo) return undefined
+        if (hasStalled) return { error: { code: -32_602, message: "Archive requests require a personal token" } }
+        hasStalled = true
+        return { http: { status: 429, body: "", headers: { "retry-after": "15" } } }
+      }
+      yield* expectEvent
+      assert.isTrue(hasStalled)
+    }).pipe(ownMetrics),
+  )
+})
+
 it.effect("the blocks of one poll of a fast chain are no gap, although the node takes 15 s for them", () =>
   Effect.gen(function* () {
     const config = { ...FOR_ALERTS, poll_interval_ms: 17_000 }
