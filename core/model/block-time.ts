@@ -58,3 +58,13 @@ export const withTime = Effect.fnUntraced(function* <E>(
     time = (yield* blockAt(primary)).time
   return { ...block, time }
 })
+
+/** @internal What the age of a chain's newest block means. */
+export const HEAD_AGE = {
+  /** The age that the head of a chain with a correct clock often has. */
+  usualMs: 30_000,
+  /** How old a current head may be. This leaves room for a wrong clock. */
+  oldestMs: 600_000,
+  /** The greatest age that is believed without evidence. An older time is usually made up. */
+  credibleMs: 365 * 86_400_000,
+}

@@ -42,7 +42,13 @@ export const rpcError = (code: number, message: string): Reply => ({ error: { co
 export interface NodeState {
   chain: MadeChain
   /** Added to the answer of `getblockchaininfo`. With `pruneheight`, it lacks the bodies before that. */
-  info: { pruneheight?: number; headers?: number; chainwork?: string; initialblockdownload?: boolean }
+  info: {
+    pruneheight?: number
+    headers?: number
+    mediantime?: number
+    chainwork?: string
+    initialblockdownload?: boolean
+  }
   /** Chains whose last block it holds invalid. */
   invalid?: ReadonlyArray<MadeChain>
   /** Replaces the reply to a call. */

@@ -172,6 +172,8 @@ export type SourceOutcome =
 export interface SourceHead {
   readonly latest: number
   readonly confirmed: number
+  /** @internal Says how old `latest` is if its node is behind a public chain, and otherwise gives null. It may ask the node. */
+  readonly staleness?: Effect.Effect<string | null> | undefined
 }
 
 /** What a poll has found. Times are in ms. */

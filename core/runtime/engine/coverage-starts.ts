@@ -1,6 +1,7 @@
 import { Clock, Effect } from "effect"
 import type { CheckedSet } from "../../definitions/check-definitions.ts"
 import { type ChainPosition, coverageChangesOf, withCoverageStart } from "../../definitions/watches/coverage.ts"
+import { currentPrimary } from "../../plugin/current-primary.ts"
 import type { EngineParts } from "./apply.ts"
 
 /** How long a change of watches waits for the heads of their networks. Other changes wait meanwhile. */
@@ -8,8 +9,8 @@ const HEAD_TIMEOUT = "2 seconds"
 
 /**
  * The derivations that record where the coverage of some watches begins. The nodes are asked before the watches are stored,
- * so whatever their author did before is not reported, and whatever happens after the answer is. A node that fails refuses
- * nothing: the deriver then finds the primary by its time.
+ * so whatever their author did before is not reported, and whatever happens after the answer is. A node that fails or is
+ * behind refuses nothing: the deriver then finds the primary by its time.
  */
 export const coverageStartsOf = Effect.fnUntraced(function* (
   { catalog, storage, secondarySources }: EngineParts,
@@ -22,7 +23,7 @@ export const coverageStartsOf = Effect.fnUntraced(function* (
     const head = yield* secondarySources.build(definition).pipe(
       Effect.flatMap((source) => Effect.fromNullishOr(source.head)),
       Effect.flatten,
-      Effect.map(({ latest }) => latest),
+      Effect.flatMap(currentPrimary),
       Effect.scoped,
       Effect.timeout(HEAD_TIMEOUT),
       Effect.catchCause(() => Effect.succeed(null)),

@@ -5,12 +5,11 @@
 import { Clock, Effect, Result } from "effect"
 import { backoffSchedule } from "../../base/backoff.ts"
 import { OwnedNetwork } from "../../flow/ownership/owned-network.ts"
-import { firstRecentBlock, withTime } from "../../model/block-time.ts"
+import { firstRecentBlock, HEAD_AGE, withTime } from "../../model/block-time.ts"
 import { type Cursor, nextOf, startOf } from "../../model/cursor.ts"
 import type { SourceRefused } from "../../plugin/contract/error.ts"
 import type { Source, SourceRecord } from "../../plugin/contract/source.ts"
 import { Plugins } from "../../plugin/registry.ts"
-import { CREDIBLE_MS } from "./lag/head-age.ts"
 import type { NetworkCondition } from "./network-condition.ts"
 import { gapRecord, gapText, isGapRecord } from "./start-gap.ts"
 import { SupervisedNetwork } from "./supervised-network.ts"
@@ -23,12 +22,6 @@ export const PROMPT_START_MS = 5000
  * ones.
  */
 const AHEAD_MS = 5000
-
-/**
- * The age that the head of a chain with a correct clock often has. If the head is no older, a late start goes back by
- * the head's age too, and so reads the blocks in doubt.
- */
-const USUAL_AGE_MS = 30_000
 
 const KEY = "blockwatcher:due"
 
@@ -60,7 +53,7 @@ const firstBlockSince = Effect.fnUntraced(function* ({ blockAt, head }: Source<u
   const timed = (primary: number) => Effect.flatMap(blockAt(primary), (block) => withTime(blockAt, block, latest))
   const { time } = yield* timed(latest)
   const now = yield* Clock.currentTimeMillis
-  if (time === null || time > now + AHEAD_MS || time < since - CREDIBLE_MS) return null
+  if (time === null || time > now + AHEAD_MS || time < since - HEAD_AGE.credibleMs) return null
   const firstFrom = (ms: number) =>
     Effect.map(firstRecentBlock(timed, ms, { from: 0, to: Math.min(to, latest) }), (block) => block?.primary ?? to)
   const ageMs = Math.max(0, now - time)
@@ -93,7 +86,8 @@ export const startWhenDue = Effect.fnUntraced(function* (
     Effect.result,
   )
   const blocks = Result.getOrNull(found)
-  const first = blocks === null ? to : blocks.ageMs > USUAL_AGE_MS ? blocks.first : blocks.earliest
+  // If the head has a usual age, the start goes back by that age too, and so reads the blocks in doubt.
+  const first = blocks === null ? to : blocks.ageMs > HEAD_AGE.usualMs ? blocks.first : blocks.earliest
   const late = `the network could not start at ${new Date(since).toISOString()}`
   if (first < to) yield* Effect.logInfo(`${late}; it catches up from block ${first}`)
   const margin = plugin?.sinceMargin ?? 0

@@ -21,6 +21,7 @@ import type {
   PresetValues,
   Refresh,
 } from "../../plugin/contract/preset.ts"
+import { makeStallTimeout } from "../../plugin/progress.ts"
 import { Plugins } from "../../plugin/registry.ts"
 import type { Backtests } from "../trials/backtests.ts"
 
@@ -129,8 +130,10 @@ const missingIn = ({ parameters }: Preset, values: PresetValues) =>
 
 const tooSlow = () =>
   new SourceUnavailable({
-    reason: `the address could not be read within ${TIMEOUT_S} s: the nodes are slow, or the network needs all of its requests to catch up`,
+    reason: `the address could not be read, because no answer came for ${TIMEOUT_S} s: the nodes are slow, or the network needs all of its requests to catch up`,
   })
+
+const unlessStalled = <A>(asking: Effect.Effect<A, SourceError>) => makeStallTimeout(TIMEOUT_S * 1000, tooSlow)(asking)
 
 /** Asks a network's source what a pasted address is. `path` names the address in a refusal. */
 export const inspect = Effect.fnUntraced(function* (
@@ -154,10 +157,7 @@ export const inspect = Effect.fnUntraced(function* (
   const doubt = chainDoubt(plugins, network, written)
   // Releases before 0.5.0 took any explorer's link.
   if (doubt?.isOther && !doubt.isLink) return yield* refuse(doubt.text)
-  const inspection = yield* Effect.timeoutOrElse(source.inspect(address, { brief: false, ...options }), {
-    duration: TIMEOUT_S * 1000,
-    orElse: tooSlow,
-  })
+  const inspection = yield* unlessStalled(source.inspect(address, { brief: false, ...options }))
   return doubt === null ? inspection : { ...inspection, notes: [doubt.text, ...inspection.notes] }
 }, Effect.scoped)
 
@@ -169,7 +169,7 @@ export const hasAcquired = Effect.fnUntraced(function* (
   refresh: Refresh,
 ) {
   const asking = (yield* sourceBeside(network)).hasAcquired?.(address, refresh) ?? Effect.succeed(false)
-  return yield* Effect.timeoutOrElse(asking, { duration: TIMEOUT_S * 1000, orElse: tooSlow })
+  return yield* unlessStalled(asking)
 }, Effect.scoped)
 
 /** Adds to an inspection the presets that fit it. */

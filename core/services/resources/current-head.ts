@@ -3,6 +3,7 @@ import { errorText } from "../../base/error-text.ts"
 import { Conflict } from "../../definitions/error.ts"
 import type { NetworkView } from "../../definitions/views.ts"
 import { SourceUnavailable } from "../../plugin/contract/error.ts"
+import { currentPrimary } from "../../plugin/current-primary.ts"
 import type { Engine } from "../../runtime/engine/engine.ts"
 
 /** How long to wait for the head, which is enough to pass over a node that hangs. */
@@ -18,7 +19,7 @@ export const currentHead = Effect.fnUntraced(
     if (network === undefined || plugins.source(network.module)?.resumable === false) return null
     const source = yield* secondarySources.build(network)
     // Behind a load balancer, this answer may come from a node that trails the last one.
-    if (source.head !== undefined) return Math.max((yield* source.head).latest, head?.primary ?? -1)
+    if (source.head !== undefined) return Math.max(yield* currentPrimary(yield* source.head), head?.primary ?? -1)
     if (head !== null && state === "RUNNING" && error === null) return head.primary
     return yield* new SourceUnavailable({ reason: "its source tells it only while the network runs without an error" })
   },

@@ -4,6 +4,11 @@ import { backoff } from "../../base/backoff.ts"
 /** After this time an attempt is slow, and the next may start beside it. Until then only one runs, which spares a limited node. */
 const SLOW_AFTER_MS = 15_000
 const MAX_RUNNING = 4
+/**
+ * An attempt that outlasts the timeout of 90 s is being answered, and may take any time. No retry waits for it, and if only
+ * such attempts run, one more may start.
+ */
+const LONG = { afterMs: 100_000, maxRunning: 12 }
 
 const RETRY = { firstMs: 2_000, longestMs: 300_000 }
 /** The pause of all attempts after failures in a row, so that a dead node is not asked once for each address. */
@@ -47,17 +52,18 @@ export const makeAttempts = Effect.fnUntraced(function* (onEnd: () => void) {
   }
 
   const retryAtOf = (key: string): number => failures.get(key)?.retryAt ?? 0
-  const isIdle = (rank: ReadonlyMap<string, unknown>): boolean => !started.keys().some((key) => rank.has(key))
 
   /**
    * Chooses the attempt to start, from the first rank that has one due: an attempt that has not failed, or else the retry
    * that has been due longest.
    *
    * A retry after a crowded failure starts when its rank and the lower ones are idle, and those lower ranks wait for it.
-   * Otherwise, on a limited node, four inspections of 40 s would take 160 s together, and all exceed their timeout of 90 s
-   * again and again. A retry after a slow failure may hang for good, so it waits for its rank, and no lower rank waits for it.
+   * Otherwise, on a limited node, four inspections of 40 s would take 160 s together, and time out again and again if their
+   * source reports no progress. A retry after a slow failure may hang for good, so it waits for its rank, and no lower rank waits for it.
    */
   const chooseNext = (ranks: ReadonlyArray<ReadonlyMap<string, unknown>>, now: number): string | undefined => {
+    const isIdle = (rank: ReadonlyMap<string, unknown>) =>
+      !started.entries().some(([key, { at }]) => rank.has(key) && now - at < LONG.afterMs)
     for (const [i, rank] of ranks.entries()) {
       const dueOrRunning = [...rank.keys()].filter((key) => retryAtOf(key) <= now)
       const hasCrowded = dueOrRunning.some((key) => failures.get(key)?.kind === "crowded")
@@ -80,7 +86,8 @@ export const makeAttempts = Effect.fnUntraced(function* (onEnd: () => void) {
     for (const key of failures.keys()) if (!wanted.has(key)) failures.delete(key)
     for (const key of started.keys()) if (!wanted.has(key)) yield* FiberMap.remove(fibers, key)
     const now = yield* Clock.currentTimeMillis
-    const isBusy = started.size >= MAX_RUNNING || started.values().some(({ at }) => now - at < SLOW_AFTER_MS)
+    const headStartMs = started.size < MAX_RUNNING ? SLOW_AFTER_MS : LONG.afterMs
+    const isBusy = started.size >= LONG.maxRunning || started.values().some(({ at }) => now - at < headStartMs)
     if (isBusy || now < streak.pausedUntil) return
     const key = chooseNext(ranks, now)
     if (key === undefined) return

@@ -4,6 +4,7 @@ import { backoffSchedule } from "../../base/backoff.ts"
 import { type BlockTime, firstRecentBlock, withTime } from "../../model/block-time.ts"
 import type { Derivation } from "../../model/watch.ts"
 import type { Source } from "../../plugin/contract/source.ts"
+import { currentPrimary } from "../../plugin/current-primary.ts"
 import { stateOf } from "./state.ts"
 
 /**
@@ -13,7 +14,7 @@ import { stateOf } from "./state.ts"
  */
 export const headAtTime = Effect.fnUntraced(function* ({ head, blockAt }: Source<unknown>, at: number, margin: number) {
   if (head === undefined || blockAt === undefined) return undefined
-  const { latest } = yield* head
+  const latest = yield* currentPrimary(yield* head)
   const timed = (primary: number) => Effect.flatMap(blockAt(primary), (block) => withTime(blockAt, block, latest))
   const aheadMs = Math.max(0, ((yield* timed(latest)).time ?? 0) - (yield* Clock.currentTimeMillis))
   // A block that a working node keeps refusing is pruned. It counts as old, and the monitors report it as unserved.

@@ -124,6 +124,7 @@ const ERROR_PATTERNS = {
     /no backend is currently healthy|overload|temporar|unavailable|server (?:is )?busy|time.?d? ?out|try again|internal (?:server )?error/i,
   unsupported:
     /method .*(?:not (?:found|supported|available|allowed|exist)|does not exist|unsupported)|unsupported method/i,
+  refusedHost: /invalid host specified|host not authorized/i,
   refusedKey: /unauthori[sz]ed|authenticat|forbidden|access denied|\bapi[ -]?key\b|project id/i,
 }
 
@@ -159,8 +160,14 @@ export const mayBeOutage = ({ kind }: RpcFailure): boolean =>
 export const hasStatus = (failure: RpcFailure, status: number): boolean =>
   (failure.said ?? failure).status === status || failure.said?.message.includes(`HTTP ${status}`) === true
 
+/** The remedy for a node that refuses the host name in its URL; undefined for any other failure. */
+export const hostRemedyFor = (failure: RpcFailure): string | undefined =>
+  says(failure, "refusedHost")
+    ? "Allow the URL's host name with the node's --http.vhosts, or with --host-allowlist on Besu"
+    : undefined
+
 export const refusesKey = (failure: RpcFailure): boolean =>
-  hasStatus(failure, 401) || hasStatus(failure, 403) || says(failure, "refusedKey")
+  !says(failure, "refusedHost") && (hasStatus(failure, 401) || hasStatus(failure, 403) || says(failure, "refusedKey"))
 
 export const INVALID_PARAMS = -32602
 

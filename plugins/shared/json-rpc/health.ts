@@ -1,6 +1,6 @@
 import { backoff, type SetTrouble, type TroubleCause } from "../../../core/plugin/index.ts"
 import { LONGEST_RETRY_AFTER_MS } from "./backoff.ts"
-import { type FailureKind, refusesKey, type RpcFailure } from "./errors.ts"
+import { type FailureKind, hostRemedyFor, refusesKey, type RpcFailure } from "./errors.ts"
 
 /** A node's recent failures and successes. Times are in ms since 1970. */
 export interface Health {
@@ -68,8 +68,8 @@ const causeOf = (failure: RpcFailure): TroubleCause | null => {
 export class NodeTrouble {
   readonly #set: SetTrouble
   #failure: TroubleCause | null = null
-  /** Words that name the other chain which the node serves, if it serves one. */
-  #mismatch: string | undefined
+  /** What no waiting will repair: the node serves another chain, or refuses its host name. */
+  #detail: string | undefined
   #lags = false
 
   constructor(set: SetTrouble) {
@@ -79,14 +79,14 @@ export class NodeTrouble {
   /** Records how a request ended; null if it succeeded. */
   answered(failure: RpcFailure | null): void {
     this.#failure = failure === null ? null : causeOf(failure)
-    if (failure?.kind !== "wrong-chain") this.#mismatch = undefined
+    if (failure?.kind !== "wrong-chain") this.#detail = failure === null ? undefined : hostRemedyFor(failure)
     this.#report()
   }
 
   /** Records that the node serves another chain. Its fault then says which, because no waiting will repair that. */
   servesOtherChain(mismatch: string): void {
     this.#failure = "node_down"
-    this.#mismatch = mismatch
+    this.#detail = mismatch
     this.#report()
   }
 
@@ -96,6 +96,6 @@ export class NodeTrouble {
   }
 
   #report(): void {
-    this.#set(this.#failure ?? (this.#lags ? "node_behind" : null), this.#mismatch)
+    this.#set(this.#failure ?? (this.#lags ? "node_behind" : null), this.#detail)
   }
 }

@@ -1,7 +1,7 @@
 import { Effect, Redacted } from "effect"
 import { Egress, isSecretReference, PluginRefused, Secrets, secretsOf } from "../../../core/plugin/index.ts"
 import { makeClients, type RpcClient } from "./client.ts"
-import type { RpcFailure } from "./errors.ts"
+import { hostRemedyFor, type RpcFailure } from "./errors.ts"
 import type { Dialect } from "./transport.ts"
 
 /* The parts of a plugin's `recognise`. */
@@ -37,7 +37,10 @@ export const readNodeUrl = Effect.fnUntraced(function* (written: string, usualPo
   return url
 })
 
-const adviceFor = ({ kind, status }: RpcFailure): string | null => {
+const adviceFor = ({ kind, status, said }: RpcFailure): string | null => {
+  // Bitcoin Core answers 401 to a wrong password, and 403 without a text to an address or method that it does not allow.
+  if (status === 403 && said?.message === "")
+    return "Check the key or password in the URL, or a Bitcoin node's rpcallowip and rpcwhitelist"
   if (status === 401 || status === 403) return "Check the key or password in the URL"
   if (status === 429) return "Try again later, or use another node"
   if (kind === "unreachable" && (status === undefined || status >= 500))
@@ -49,7 +52,11 @@ const adviceFor = ({ kind, status }: RpcFailure): string | null => {
  * Makes the refusal for a node that cannot be used, with advice.
  * @param expected such as `an EVM node`
  */
-export const unusableNode = (cause: RpcFailure, expected: string, advice = adviceFor(cause)): PluginRefused =>
+export const unusableNode = (
+  cause: RpcFailure,
+  expected: string,
+  advice = hostRemedyFor(cause) ?? adviceFor(cause),
+): PluginRefused =>
   new PluginRefused({
     cause,
     reason: `the node cannot be used: ${cause.reason}. ${advice ?? `This does not seem to be ${expected}; give the URL of its JSON-RPC API`}`,

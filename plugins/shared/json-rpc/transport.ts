@@ -4,6 +4,7 @@ import {
   excerpt,
   type HttpResponse,
   immediate,
+  NoteProgress,
   retryAfterMs,
   shortened,
   tooDeep,
@@ -132,6 +133,7 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint, dia
         }),
       )
     if (allowance !== null) allowance.received += response.body.length
+    if (response.status < 300) yield* yield* NoteProgress
     return response
   })
 

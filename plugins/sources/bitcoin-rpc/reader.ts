@@ -10,13 +10,14 @@ import {
   RpcFailure,
   type RpcNode,
 } from "../../shared/json-rpc/index.ts"
+import { stalenessOf } from "../../shared/json-rpc/old-head.ts"
 import { anchorOfTip } from "./branches.ts"
 import { type Chain, standstillMs } from "./chains.ts"
 import { Matcher } from "./events.ts"
 import { hashesOn, Header, headerOf, orNull, rawBlockOf, workOf } from "./node.ts"
 import { parseBlock, type RawBlock } from "./raw-block.ts"
 import type { Selector } from "./selector.ts"
-import { type BestTip, type Reading, Tips } from "./tips.ts"
+import { type BestTip, type Reading, nodeHeadOf, Tips } from "./tips.ts"
 
 /** A batch has about this many bytes of blocks, and at most this many blocks. */
 const BATCH = { bytes: 8 * 2 ** 20, blocks: 32 }
@@ -97,9 +98,17 @@ export class ChainReader implements BlockChain<Selector> {
     const trouble = tip.disagreement ?? this.tips.syncing(tip)
     const confirmed = Math.max(-1, tip.blocks - this.#confirmations)
     const time = tip.mediantime === undefined ? null : tip.mediantime * 1000
-    // A block's time is the median of the last eleven, so it is old from the start.
-    const clock = this.chain.network === "main" ? { maxAgeMs: 2 * standstillMs(this.chain) } : undefined
-    const head = { latest: tip.blocks, confirmed, hash: tip.bestblockhash, trouble, time, clock }
+    const newest = nodeHeadOf(this.chain, tip)
+    const clock = this.chain.network === "main" ? { maxAgeMs: newest.maxAgeMs } : undefined
+    const head = {
+      latest: tip.blocks,
+      confirmed,
+      hash: tip.bestblockhash,
+      trouble,
+      time,
+      clock,
+      staleness: stalenessOf(newest),
+    }
     // A node that is syncing knows of blocks that it does not have yet.
     const mined = Math.max(tip.blocks, tip.headers ?? 0)
     return { ...head, standstillMs: standstillMs(this.chain), orphanedFrom: tip.orphanedFrom, mined }

@@ -1,9 +1,11 @@
 import { Effect } from "effect"
 import { type NetworkPurpose, PluginRefused, type RecognisedNode } from "../../../core/plugin/index.ts"
+import { oldHeadLimits } from "../../shared/json-rpc/old-head.ts"
 import { askNode, type NodeKind } from "../../shared/json-rpc/recognise.ts"
 import { CHAINS, usualConfirmations } from "./chains.ts"
 import { adviceOnSplit, identify, isChainName } from "./identify.ts"
 import { CHAIN_INFO, ChainInfo, dialect, isStarting, NO_WORK } from "./node.ts"
+import { nodeHeadOf } from "./tips.ts"
 
 const KIND: NodeKind = {
   words: "a node of Bitcoin, Litecoin or Dogecoin",
@@ -39,6 +41,7 @@ export const recogniseBitcoin = Effect.fnUntraced(function* (written: string, pu
   return {
     id: name,
     summary: sentences.join(" "),
+    limits: yield* oldHeadLimits(nodeHeadOf(chain, info)),
     config: { chain: name, urls: [url], confirmations, start: "latest", poll_interval_ms: isLocal ? 250 : 5000 },
     comments: {
       urls: "Add more nodes, and the network outlasts the failure of one.",

@@ -9,6 +9,7 @@ import {
   urgently,
 } from "../../shared/json-rpc/index.ts"
 import { RpcFailure, type RpcNode } from "../../shared/json-rpc/index.ts"
+import { makeStartCheck, type StartCheck } from "../../shared/json-rpc/old-head.ts"
 import { CHAINS, usualConfirmations } from "./chains.ts"
 import type { Config } from "./config.ts"
 import { chainCheck } from "./identify.ts"
@@ -18,6 +19,7 @@ import { inspect } from "./presets.ts"
 import { ChainReader } from "./reader.ts"
 import type { Selector } from "./selector.ts"
 import { readsWithSpends } from "./spends/index.ts"
+import { nodeHeadOf } from "./tips.ts"
 import { describeTransaction } from "./transaction.ts"
 
 const DAY = 86_400_000
@@ -26,10 +28,10 @@ const DAY = 86_400_000
 const CALLS_PER_BLOCK = 10
 
 /** Finds the block for `start: latest`. It fails while the node is syncing, because the start is stored permanently. */
-const findLatest = Effect.fnUntraced(function* ({ tips }: ChainReader) {
+const findLatest = Effect.fnUntraced(function* ({ tips, chain }: ChainReader, check: StartCheck) {
   const tip = yield* tips.poll
   const syncing = tips.syncing(tip)
-  if (syncing === null) return tip.blocks
+  if (syncing === null) return yield* check(tip.node.client.label, nodeHeadOf(chain, tip))
   return yield* new RpcFailure({ kind: "missing", reason: `${syncing}; the network starts when it has caught up` })
 })
 
@@ -46,13 +48,15 @@ export const makeSource = Effect.fn("bitcoin-rpc.make")(function* (
   return {
     start: findStart(nodes, config.start, {
       earliest: findEarliest(nodes, oldestAt),
-      latest: findLatest(reader),
+      latest: findLatest(reader, yield* makeStartCheck),
       hashAt: (height) => Effect.map(reader.header(height), ({ hash }) => hash),
     }),
     configuredStart: configuredStart(config),
     reusable: true,
     ...readsWithSpends(reader, config.poll_interval_ms),
-    head: urgently(Effect.map(reader.head, ({ mined, confirmed }) => ({ latest: mined, confirmed }))),
+    head: urgently(
+      Effect.map(reader.head, ({ mined, confirmed, staleness }) => ({ latest: mined, confirmed, staleness })),
+    ),
     blockAt: reader.blockAt,
     locate: (subject, interest) => locate(reader, subject, interest),
     transaction: (hash) => describeTransaction(reader, hash),

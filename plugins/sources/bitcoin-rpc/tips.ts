@@ -2,8 +2,9 @@ import { Effect } from "effect"
 import type { SourceRefused } from "../../../core/plugin/index.ts"
 import { askOthers } from "../../shared/blocks/heads.ts"
 import { type Nodes, noteHead, type RpcFailure, type RpcNode } from "../../shared/json-rpc/index.ts"
+import type { NodeHead } from "../../shared/json-rpc/old-head.ts"
 import type { Tip } from "./branches.ts"
-import type { Chain } from "./chains.ts"
+import { type Chain, standstillMs } from "./chains.ts"
 import { CHAIN_INFO, ChainInfo, NO_WORK, workOf } from "./node.ts"
 import { type TipVoteResult, Vote } from "./vote.ts"
 
@@ -14,6 +15,15 @@ export interface BestTip extends Tip, Omit<TipVoteResult, "standing"> {
   /** Whether other nodes answered, and none of them with this tip. */
   readonly isContested: boolean
 }
+
+/** Describes a node's tip for the check of its age. Its time is the median of eleven blocks, so it is old from the start. */
+export const nodeHeadOf = (chain: Chain, { blocks, mediantime, initialblockdownload }: ChainInfo) =>
+  ({
+    number: blocks,
+    timestamp: mediantime ?? null,
+    maxAgeMs: 2 * standstillMs(chain),
+    isPublic: (isCredible) => Effect.succeed(isCredible || initialblockdownload === true),
+  }) satisfies NodeHead
 
 /** Finds the chain to follow among the nodes. */
 export class Tips {

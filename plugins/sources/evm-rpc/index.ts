@@ -15,6 +15,7 @@ import {
 } from "../../../core/plugin/index.ts"
 import { evmAddress } from "../../shared/evm-address.ts"
 import { configuredStart, spareRequestsOf, urgently } from "../../shared/json-rpc/index.ts"
+import { makeStartCheck } from "../../shared/json-rpc/old-head.ts"
 import { lazyTestEvents } from "../../shared/test-events.ts"
 import { recheckChain } from "./audit/recheck.ts"
 import { spareRecheck } from "./audit/spare-recheck.ts"
@@ -122,7 +123,7 @@ export default SourcePlugin.make({
     const inspecting = Effect.promise(() => import("./inspection/inspect.ts"))
     const arrivals = Effect.promise(() => import("./inspection/holdings/arrivals.ts"))
     return {
-      start: resolveStart(chain, config),
+      start: resolveStart(chain, config, yield* makeStartCheck),
       configuredStart: configuredStart(config),
       reusable: true,
       run: Effect.fnUntraced(function* (run: SourceRun<Selector>) {

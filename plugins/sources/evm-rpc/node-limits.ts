@@ -1,6 +1,7 @@
 /* Tries what a new network's node serves, and says what that rules out. The running source learns all this anew. */
 import { Effect, Option, Predicate, Result, Schedule } from "effect"
 import { evmWord, RETURN_WORD } from "./reading/state/calls.ts"
+import { says } from "./rpc/error-patterns.ts"
 import { isStatedQuota, mayBeOutage, type RpcFailure } from "./rpc/errors.ts"
 import { toQuantity } from "./wire/values.ts"
 
@@ -19,6 +20,8 @@ export interface Intent {
   readonly headFirst: boolean
   readonly trustsLogs: boolean
   readonly audits: boolean
+  /** The name that the node gives its program; empty if it gives none. */
+  readonly client: string
 }
 
 /** An address for trial requests. It has no logs and no code, so that answers are small. */
@@ -69,9 +72,15 @@ const findRange = Effect.fnUntraced(function* (ask: Ask, to: number, hasOldLogs:
 
 const TRACER = { tracer: "callTracer", tracerConfig: { onlyTopCall: true } }
 
+const isReplaced = (failure: RpcFailure): boolean => failure.kind !== "unsupported" && says(failure, "noBlock")
+
 /** Whether the node traces the head block, or at least single transactions, as Hardhat does. Null if that is unclear. */
 const servesTraces = Effect.fnUntraced(function* (ask: Ask, { number, hash, transaction }: Intent["head"]) {
-  const byHash = yield* serves(ask("debug_traceBlockByHash", hash, TRACER))
+  const byHash = yield* serves(
+    Effect.catchIf(ask("debug_traceBlockByHash", hash, TRACER), isReplaced, () =>
+      ask("debug_traceBlockByNumber", "latest", TRACER),
+    ),
+  )
   if (byHash !== false) return byHash
   const byNumber = yield* serves(ask("trace_block", toQuantity(number)))
   if (byNumber !== false) return byNumber
@@ -135,7 +144,7 @@ const keepsUp = (ask: Ask, { blockMs, trustsLogs, audits }: Intent, { recent, ra
   )
 }
 
-const describe = ({ headFirst, audits }: Intent, { range, served }: NodeTrial, isFastEnough: boolean) => {
+const describe = ({ headFirst, audits, client }: Intent, { range, served }: NodeTrial, isFastEnough: boolean) => {
   const lacks = (what: keyof typeof served) => served[what] === false
   const unclear = Object.entries(served).flatMap(([what, isServed]) => (isServed === null ? [what] : []))
   const withoutLogs = lacks("block receipts") ? "cannot run" : "read the receipts of every block"
@@ -153,7 +162,8 @@ const describe = ({ headFirst, audits }: Intent, { range, served }: NodeTrial, i
         : "It has no old logs, so the network cannot go on after a long stop. Add an archive node."),
     lacks("old state") && "It has no old state, so a change that is undone during a long stop is not seen.",
     lacks("block receipts") && audits && "It serves no block receipts, so its logs cannot be audited.",
-    lacks("traces") && "It serves no traces, so calls and coin transfers that contracts make are not seen as events.",
+    lacks("traces") &&
+      `It serves no traces, so calls and coin transfers that contracts make are not seen as events.${/^(geth|reth|erigon)\b/i.test(client) ? " If the node is yours, add debug to its --http.api." : ""}`,
     lacks("state overrides") && "It takes no state overrides, so each storage slot costs a call of its own.",
     unclear.length > 0 && `It gave no clear answer when it was asked for ${unclear.join(", ")}.`,
   ].filter(Predicate.isString)

@@ -9,8 +9,10 @@ import {
   secretsOf,
 } from "../../../core/plugin/index.ts"
 import { makeTransport } from "../../shared/json-rpc/index.ts"
+import { oldHeadLimits } from "../../shared/json-rpc/old-head.ts"
 import { ANSWER_SECONDS, readNodeUrl, unusableNode } from "../../shared/json-rpc/recognise.ts"
 import { isLocalChain, LOCAL_CHAINS } from "./config.ts"
+import { nodeHeadOf } from "./head/known-chains.ts"
 import { findLimits } from "./node-limits.ts"
 import { evmDialect } from "./rpc/client.ts"
 
@@ -178,12 +180,15 @@ export const recogniseEvm = Effect.fnUntraced(function* (written: string, purpos
       headFirst,
       trustsLogs,
       audits,
+      client,
     },
   )
+  const ask = (method: string) => Effect.orElseSucceed(call(Schema.Unknown, method), () => null)
+  const oldHead = yield* oldHeadLimits(nodeHeadOf(chainId, ask, { number: height, timestamp: Number(head.timestamp) }))
   return {
     id: idOf(name ?? "") || `chain-${chainId}`,
     summary: `chain ${chainId}${name === null || name === "local" ? "" : ` (${name})`}, at block ${height}. ${[wait.summary, ...trades].join(" ")}`,
-    limits,
+    limits: [...oldHead, ...limits],
     config: {
       chain_id: chainId,
       urls: [isReference ? written : url.href],

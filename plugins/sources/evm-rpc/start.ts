@@ -2,7 +2,9 @@ import { Effect } from "effect"
 import { bisectEffect } from "../../../core/base/bisect.ts"
 import type { Cursor, SourceError, SourceRefused } from "../../../core/plugin/index.ts"
 import { findEarliest, findStart } from "../../shared/json-rpc/index.ts"
+import type { StartCheck } from "../../shared/json-rpc/old-head.ts"
 import type { Config } from "./config.ts"
+import { nodeHeadOf } from "./head/known-chains.ts"
 import { proveHead } from "./head/proven-head.ts"
 import { blockByHash, blockByNumber, fetchLatestHeader, headerOrNull, lacks } from "./reading/block-reads.ts"
 import type { Chain } from "./reading/chain.ts"
@@ -72,7 +74,7 @@ const isMissing = (error: RpcFailure | SourceRefused): boolean =>
   error._tag === "RpcFailure" && error.kind === "missing"
 
 /** Checks the chain id, and resolves `start` to the cursor before the first block that is watched. */
-export const resolveStart = (chain: Chain, config: Config): Effect.Effect<Cursor, SourceError> =>
+export const resolveStart = (chain: Chain, config: Config, check: StartCheck): Effect.Effect<Cursor, SourceError> =>
   findStart(chain.nodes, config.start, {
     earliest: findEarliest(chain.nodes, (node) =>
       Effect.map(oldestAt(node), (oldest) => ({ number: oldest.number, beginsChain: beginsChain(oldest) })),
@@ -80,8 +82,12 @@ export const resolveStart = (chain: Chain, config: Config): Effect.Effect<Cursor
     // The start is stored permanently, and a false head would skip every block up to it.
     latest: Effect.suspend(() => chain.tagged([])).pipe(
       Effect.tap(({ latest, by }) => proveHead(chain, by, latest)),
+      Effect.flatMap(({ latest, by }) =>
+        Effect.tapError(check(by.client.label, nodeHeadOf(chain.chainId, by, latest)), () =>
+          chain.nodes.list.length === 1 ? Effect.void : chain.nodes.bench(by, "its newest block is old"),
+        ),
+      ),
       Effect.retry({ times: chain.nodes.list.length - 1, while: isMissing }),
-      Effect.map(({ latest }) => latest.number),
     ),
     hashAt: (number) => Effect.map(chain.headers(number, number), ([header]) => header!.hash),
   })

@@ -2,8 +2,10 @@ import { Effect } from "effect"
 import type { SourceError, SourceHead } from "../../../core/plugin/index.ts"
 import type { ChainHead } from "../../shared/blocks/chain.ts"
 import { askOthers, highestHead } from "../../shared/blocks/heads.ts"
-import { type Nodes, noteHead, orUnavailable, type RpcNode } from "../../shared/json-rpc/index.ts"
-import { getHeader, getSlot, LAG_SLOTS } from "./rpc.ts"
+import { type Nodes, noteHead, orUnavailable, type RpcClient, type RpcNode } from "../../shared/json-rpc/index.ts"
+import { type NodeHead, stalenessOf } from "../../shared/json-rpc/old-head.ts"
+import { GENESIS_HASHES } from "./config.ts"
+import { getChain, getHeader, getSlot, headerUpTo, LAG_SLOTS } from "./rpc.ts"
 
 /** While the preferred node advances, the others are asked only once in so many polls. */
 const COMPARED_EVERY = 30
@@ -34,6 +36,27 @@ export const makeHead = (nodes: Nodes): Effect.Effect<ChainHead, SourceError> =>
   }).pipe(orUnavailable)
 }
 
+/** Reads a node's newest finalized block, for the check of its age. */
+export const nodeHeadAt = (client: RpcClient, slot: number) =>
+  Effect.map(headerUpTo(client, slot), ({ timestamp }): NodeHead => ({
+    number: slot,
+    timestamp,
+    isPublic: (isCredible) =>
+      Effect.match(getChain(client), {
+        onSuccess: (name) => isCredible && GENESIS_HASHES.has(name),
+        onFailure: () => isCredible,
+      }),
+  }))
+
+const stalenessAt = (nodes: Nodes, slot: number): Effect.Effect<string | null> =>
+  Effect.matchEffect(
+    nodes.use(({ client }) => nodeHeadAt(client, slot)),
+    {
+      onSuccess: (head) => stalenessOf(head),
+      onFailure: ({ reason }) => Effect.succeed(reason),
+    },
+  )
+
 const INVALID_PARAMS = -32_602
 
 /** Adds the slots that are not finalized yet, unless the nodes serve only finalized ones. */
@@ -43,6 +66,6 @@ export const withProcessed = (nodes: Nodes, { confirmed }: ChainHead): Effect.Ef
       Effect.catch((failure) => (failure.code === INVALID_PARAMS ? Effect.succeed(confirmed) : Effect.fail(failure))),
     ),
   ).pipe(
-    Effect.map((slot) => ({ latest: Math.max(slot, confirmed), confirmed })),
+    Effect.map((slot) => ({ latest: Math.max(slot, confirmed), confirmed, staleness: stalenessAt(nodes, confirmed) })),
     orUnavailable,
   )

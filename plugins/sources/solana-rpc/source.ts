@@ -13,12 +13,13 @@ import {
   spareRequestsOf,
   urgently,
 } from "../../shared/json-rpc/index.ts"
+import { makeStartCheck } from "../../shared/json-rpc/old-head.ts"
 import { makeChains } from "./chain.ts"
 import { chainCheck } from "./chain-check.ts"
 import { type Config, GENESIS_HASHES } from "./config.ts"
 import { forecast } from "./forecast.ts"
 import { watchedFunds } from "./funds/steps.ts"
-import { withProcessed } from "./head.ts"
+import { nodeHeadAt, withProcessed } from "./head.ts"
 import { findArrivals } from "./funds/new-tokens.ts"
 import { inspect } from "./inspect.ts"
 import { locate } from "./locate.ts"
@@ -33,8 +34,14 @@ export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config
   const nodes = yield* connectNodes(config, dialect, chainCheck(config))
   const { once, keeping, following } = makeChains(nodes, config.whole_blocks !== true)
 
+  const check = yield* makeStartCheck
   /** The newest finalized slot. A block must confirm it, because a false head would skip every slot up to it. */
-  const latest = nodes.use(({ client }) => Effect.tap(getSlot(client), (slot) => headerUpTo(client, slot)))
+  const latest = nodes.use(({ client }) =>
+    getSlot(client).pipe(
+      Effect.flatMap((slot) => nodeHeadAt(client, slot)),
+      Effect.flatMap((head) => check(client.label, head)),
+    ),
+  )
 
   const measureSlotMs = nodes
     .use(({ client }) => Effect.all([getFirstSlot(client), getSlot(client)]))

@@ -1,6 +1,7 @@
-import { Clock, Effect, Result } from "effect"
+import { Effect, Result } from "effect"
 import { counted } from "../../../core/base/format.ts"
 import type { WatchedAddress } from "../../../core/model/watch.ts"
+import { makeStallTimeout } from "../../../core/plugin/progress.ts"
 
 /* Looks at many addresses side by side, so that none holds up the others. */
 
@@ -35,24 +36,17 @@ export const survey = Effect.fnUntraced(function* <One extends { readonly entry:
   const results = new Map<One, Result.Result<A, string>>()
   const onNetwork = (own: ReadonlyArray<One>) => {
     const failures: Array<string> = []
-    let answeredAt: number | null = null
-    // The addresses share the node's rate, so an address's time starts again whenever another is done.
-    const stall = Effect.gen(function* () {
-      for (let leftMs = TIMEOUT_S * 1000; leftMs > 0;) {
-        yield* Effect.sleep(leftMs)
-        leftMs = (answeredAt ?? -Infinity) + TIMEOUT_S * 1000 - (yield* Clock.currentTimeMillis)
-      }
-      return yield* Effect.fail(`the node did not answer within ${TIMEOUT_S} s`)
-    })
+    let hasSucceeded = false
+    const unlessStalled = makeStallTimeout(TIMEOUT_S * 1000, () => `the node did not answer within ${TIMEOUT_S} s`)
     const lookAt = Effect.fnUntraced(function* (one: One) {
       // A node that has failed so often and never answered is down.
-      if (answeredAt === null && failures.length > AT_ONCE) return Result.fail(failures[0]!)
+      if (!hasSucceeded && failures.length > AT_ONCE) return Result.fail(failures[0]!)
       const result = yield* look(one).pipe(
         Effect.mapError(({ message }) => message),
-        Effect.raceFirst(stall),
+        unlessStalled,
         Effect.result,
       )
-      if (Result.isSuccess(result)) answeredAt = yield* Clock.currentTimeMillis
+      if (Result.isSuccess(result)) hasSucceeded = true
       else failures.push(result.failure)
       return result
     })

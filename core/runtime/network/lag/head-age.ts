@@ -1,8 +1,6 @@
+import { HEAD_AGE } from "../../../model/block-time.ts"
 import { keepSince } from "./reading-pace.ts"
 import type { SourceReports } from "./reports.ts"
-
-/** How old a block may be when it arrives as the head. This leaves room for a wrong clock. */
-const OLDEST_MS = 600_000
 
 /**
  * How much older than the youngest recent head a new one may be, which shows a slow node early. If heads have lately
@@ -14,10 +12,7 @@ const GROWTH = { ms: 60_000, withinMs: 600_000 }
  * How long heads must keep arriving late before that is a fault. Nodes that make up for half of this time meanwhile are
  * catching up, which is none.
  */
-const LASTS_MS = 40_000
-
-/** The greatest age of a head that is believed. No node follows from further behind, so an older time is made up. */
-export const CREDIBLE_MS = 365 * 86_400_000
+export const LASTS_MS = 40_000
 
 interface Arrival {
   readonly at: number
@@ -29,7 +24,7 @@ export class HeadAge {
   readonly #lately: Array<Arrival> = []
   /** The recent arrivals of heads that were late, since the last head that was in time. */
   #late: Array<Arrival> = []
-  #limitMs = OLDEST_MS
+  #limitMs = HEAD_AGE.oldestMs
   #isBehind = false
 
   /** Whether the nodes seem to be behind, so that `isLocal` must be looked up for the verdict. */
@@ -56,12 +51,12 @@ export class HeadAge {
   #noteExact(arrival: Arrival): void {
     keepSince(this.#lately, arrival, GROWTH.withinMs)
     const leastMs = Math.max(0, Math.min(...this.#lately.map(({ ageMs }) => ageMs)))
-    if (!this.#isBehind) this.#limitMs = Math.min(OLDEST_MS, leastMs + GROWTH.ms)
+    if (!this.#isBehind) this.#limitMs = Math.min(HEAD_AGE.oldestMs, leastMs + GROWTH.ms)
     this.#note(arrival, this.#limitMs)
   }
 
   #note(arrival: Arrival, limitMs: number): void {
-    if (arrival.ageMs <= limitMs - (this.#isBehind ? GROWTH.ms / 2 : 0) || arrival.ageMs > CREDIBLE_MS) {
+    if (arrival.ageMs <= limitMs - (this.#isBehind ? GROWTH.ms / 2 : 0) || arrival.ageMs > HEAD_AGE.credibleMs) {
       this.#late = []
       this.#isBehind = false
       return

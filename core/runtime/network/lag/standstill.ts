@@ -8,6 +8,7 @@ import { Clock, Effect } from "effect"
 import type { PastBlocks, Rhythm, SourcePoll } from "../../../plugin/contract/run.ts"
 import type { Source } from "../../../plugin/contract/source.ts"
 import { makeTrouble } from "../../../plugin/trouble.ts"
+import { LASTS_MS } from "./head-age.ts"
 import { askIsLocal } from "./look-up.ts"
 
 /**
@@ -44,6 +45,7 @@ interface Arrival {
   isLocal?: boolean | null
   isOnDemand?: boolean
   past?: PastBlocks | null
+  staleness?: string | null
 }
 
 const madeAtOf = ({ time, rhythm }: SourcePoll, now: number): number =>
@@ -58,7 +60,7 @@ const silenceText = ({ poll: { latest, rhythm }, madeAt, past }: Arrival, measur
   return `no node has had a new block since ${new Date(madeAt).toISOString()}${usual}; ${newest}; ${ADD_NODE}`
 }
 
-/** Judges one run until the scope closes. It sets the trouble `chain_silent`, and gives `show` the network's error. */
+/** Judges one run until the scope closes. It sets `chain_silent` or `head_old`, and gives `show` the network's error. */
 export const watchStandstill = Effect.fnUntraced(function* (
   source: Pick<Source<unknown>, "isLocal">,
   show: (error: string | null) => void,
@@ -126,11 +128,14 @@ export const watchStandstill = Effect.fnUntraced(function* (
       if (standstillMs === undefined) return
       const now = clock.currentTimeMillisUnsafe()
       const head = note(poll, now)
+      // `HeadAge` judges only blocks that arrive, and a node may stay at its first head for all of its sync.
+      if (heads.length === 1 && rhythm?.isNeverIdle && now - head.seenAt >= LASTS_MS && head.staleness === undefined)
+        head.staleness = yield* poll.staleness ?? Effect.succeed(null)
       const isHalted = yield* hasHalted(head, rhythm, now)
       const advice = rhythm === undefined || waitingFor === null ? null : yield* adviceIfStuck(head, rhythm, now)
       const stuck = advice && `the chain stands still at block ${head.poll.latest}: ${waitingFor}; ${advice}`
-      const error = stuck ?? (isHalted ? silenceText(head, rhythm?.blockMs) : null)
-      setTrouble(isHalted ? "chain_silent" : null)
+      const error = head.staleness ?? stuck ?? (isHalted ? silenceText(head, rhythm?.blockMs) : null)
+      setTrouble(head.staleness ? "head_old" : isHalted ? "chain_silent" : null)
       if (error === shown) return
       show((shown = error))
       if (error !== null) yield* Effect.logWarning(error)

@@ -1,11 +1,12 @@
 import { Effect } from "effect"
 import type { Arrival, WatchedHolder } from "../../../plugin/contract/preset.ts"
+import { makeStallTimeout } from "../../../plugin/progress.ts"
 import { Engine } from "../../../runtime/engine/engine.ts"
 
 /** How often the source is asked for arrivals. A deposit is thus guarded after about a minute. */
 export const ARRIVALS_EVERY_MS = 60_000
 
-const TIMEOUT = "90 seconds"
+const TIMEOUT_S = 90
 
 /**
  * Makes the function that asks a network's source what has come to some addresses. It gives null if the source has
@@ -18,7 +19,7 @@ export const makeArrivalFinder = Effect.fnUntraced(function* (network: string) {
     secondarySources
       .useLasting(network, (source) => source.findArrivals?.(holders, head) ?? Effect.succeed([]))
       .pipe(
-        Effect.timeout(TIMEOUT),
+        makeStallTimeout(TIMEOUT_S * 1000, () => ({ message: `no answer came for ${TIMEOUT_S} s` })),
         Effect.tap(() => Effect.sync(() => (isFailing = false))),
         Effect.catch(
           Effect.fnUntraced(function* ({ message }) {

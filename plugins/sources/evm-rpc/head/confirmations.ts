@@ -1,6 +1,7 @@
 import { Effect } from "effect"
 import type { RecordId, SourceError, SourceHead } from "../../../../core/plugin/index.ts"
 import { highestHead } from "../../../shared/blocks/heads.ts"
+import { stalenessOf } from "../../../shared/json-rpc/old-head.ts"
 import type { Config } from "../config.ts"
 import { fetchLatestHeader } from "../reading/block-reads.ts"
 import { blockTimeOf } from "../reading/block-times.ts"
@@ -9,6 +10,7 @@ import type { Head } from "../reading/head-read.ts"
 import { unavailable } from "../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../rpc/nodes.ts"
 import { RECORDS } from "../stored.ts"
+import { nodeHeadOf } from "./known-chains.ts"
 import { proveHead } from "./proven-head.ts"
 
 /** The depth that replaces a tag on chains that do not have it, in blocks. */
@@ -45,7 +47,12 @@ export const readConfirmedHead = (
       typeof wanted === "number"
         ? served - wanted
         : Math.min(served, head.others[0]?.number ?? served - DEPTH_OF[wanted])
-    return { latest, confirmed }
+    const headerOfLatest = latest === head.latest.number ? Effect.succeed([head.latest]) : chain.headers(latest, latest)
+    const staleness = headerOfLatest.pipe(
+      Effect.orElseSucceed(() => [head.latest]),
+      Effect.flatMap(([header]) => stalenessOf(nodeHeadOf(chain.chainId, head.by, header!))),
+    )
+    return { latest, confirmed, staleness }
   }).pipe(Effect.catchTag("RpcFailure", unavailable))
 
 /**

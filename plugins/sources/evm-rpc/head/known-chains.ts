@@ -1,6 +1,9 @@
-import { Effect } from "effect"
+import { Effect, Predicate } from "effect"
+import type { NodeHead } from "../../../shared/json-rpc/old-head.ts"
 import { isLocalChain, LOCAL_CHAINS } from "../config.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
+import type { Header } from "../wire/header.ts"
+import { CHAINS } from "../wording/chains.ts"
 
 const MINUTE = 60_000
 const HOUR = 60 * MINUTE
@@ -43,3 +46,28 @@ export const minesOnDemand = (chainId: number, node: RpcNode): Effect.Effect<boo
   LOCAL_CHAINS.has(chainId)
     ? Effect.map(answerOf(node, "hardhat_getAutomine"), (answer) => answer === true)
     : Effect.succeed(false)
+
+/**
+ * Describes a node's head for the check of its age. Simulations and recordings also have a public chain's id and very old
+ * times. So such a time counts only if the node names its client, syncs, or has only a block 0 without a time, as Ethereum's is.
+ *
+ * @param from the node, or a function that calls one of its methods and gives null for a failure
+ */
+export const nodeHeadOf = (
+  chainId: number,
+  from: RpcNode | ((method: string) => Effect.Effect<unknown>),
+  { number, timestamp }: Pick<Header, "number" | "timestamp">,
+): NodeHead => ({
+  number,
+  timestamp,
+  isPublic: Effect.fnUntraced(function* (isCredible) {
+    if (!CHAINS.has(chainId) || LOCAL_CHAINS.has(chainId)) return false
+    const ask = Predicate.isFunction(from) ? from : (method: string) => answerOf(from, method)
+    const client = yield* ask("web3_clientVersion")
+    if (isLocalChain(chainId, client)) return false
+    const isReal = isCredible || Predicate.isString(client) || (number === 0 && timestamp === 0)
+    return isReal
+      ? !Predicate.isBoolean(yield* ask("hardhat_getAutomine"))
+      : Predicate.isObject(yield* ask("eth_syncing"))
+  }),
+})

@@ -1,5 +1,6 @@
 import { Clock, Effect } from "effect"
 import type { SourcePoll, SourceRefused } from "../../../../core/plugin/index.ts"
+import { stalenessOf } from "../../../shared/json-rpc/old-head.ts"
 import { type Config, NEAR_BATCH } from "../config.ts"
 import { blockTimeOf } from "../reading/block-times.ts"
 import type { Chain } from "../reading/chain.ts"
@@ -11,7 +12,7 @@ import type { Header } from "../wire/header.ts"
 import type { HeadAnnouncements } from "./announcements.ts"
 import type { Confirmations } from "./confirmations.ts"
 import type { DepthReports } from "./depth-reports.ts"
-import { usualFinalityMs } from "./known-chains.ts"
+import { nodeHeadOf, usualFinalityMs } from "./known-chains.ts"
 import { LONGEST, PollSchedule } from "./poll-schedule.ts"
 import { RECENT_BLOCKS, type RecentHeaders } from "./recent-headers.ts"
 import { HALT_MS } from "./regular-blocks.ts"
@@ -94,7 +95,7 @@ export class HeadPoller {
   })
 
   /** What the runtime is told about a poll. Blocks that wait for the next one are no backlog. */
-  factsOf({ latest, last }: Poll, rhythm: SourcePoll["rhythm"]): SourcePoll {
+  factsOf({ latest, last, by }: Poll, rhythm: SourcePoll["rhythm"]): SourcePoll {
     // Finality is judged by the tag that lags most, whether the network waits for it or a sink.
     const { lowestTagged } = this.#depths
     const ofSink = lowestTagged !== null && lowestTagged.number < last ? lowestTagged : undefined
@@ -106,6 +107,7 @@ export class HeadPoller {
       time: blockTimeOf(latest).time,
       intervalMs: LONGEST * this.#config.poll_interval_ms,
       clock: "exact",
+      staleness: stalenessOf(nodeHeadOf(this.#config.chain_id, by, latest)),
       finality: time === null ? undefined : { time, usualMs, primary: ofSink?.number },
       standstillMs: HALT_MS,
       rhythm,

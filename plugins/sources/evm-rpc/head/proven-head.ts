@@ -18,10 +18,11 @@ export const proveHead = Effect.fnUntraced(function* (
 ): Effect.fn.Return<void, RpcFailure> {
   if (by.health.benched) return // a successful answer would end its benching
   const { nodes } = chain
-  const { headers } = yield* nodes.on(by, () => chain.headersOn(by, [latest.number, ...below]))
+  const { headers, latest: newest } = yield* nodes.on(by, () => chain.headersOn(by, [latest.number, ...below]))
   const isAlone = nodes.list.length === 1
   const says = `the node says that its newest block is ${latest.number} (${latest.hash}), and does not have`
-  if (headers[0]?.hash !== latest.hash) {
+  const isReplaced = headers[0] !== null && newest.hash !== latest.hash
+  if (headers[0]?.hash !== latest.hash && !isReplaced) {
     if (!isAlone) yield* nodes.bench(by, `${says} it`)
     return yield* by.client.failure("missing", `${says} it`)
   }

@@ -6,10 +6,13 @@ import {
   type Secrets,
   shortHex,
   type SourceError,
+  SourceUnavailable,
   inWords,
 } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
+import { stalenessOf } from "../../../shared/json-rpc/old-head.ts"
 import type { Config } from "../config.ts"
+import { nodeHeadOf } from "../head/known-chains.ts"
 import { fetchLatestHeader } from "../reading/block-reads.ts"
 import { unavailable } from "../rpc/errors.ts"
 import type { Nodes } from "../rpc/nodes.ts"
@@ -89,6 +92,10 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
   const lookUp = yield* makeLookUp(config, abis)
   const head = brief ? null : yield* headOf(nodes)
   const earlier = head && (yield* recall(nodes, head, refresh))
+  const staleness = head && (yield* stalenessOf(nodeHeadOf(config.chain_id, yield* nodes.preferred, head)))
+  // A node that syncs anew would bring back former owners, and retire the monitors of the present ones.
+  if (staleness !== null && earlier?.memory.heads.some(({ number }) => number > head!.number))
+    return yield* new SourceUnavailable({ reason: staleness })
   const reverts = { earlier: new Set(earlier?.memory.reverted), now: new Set<string>() }
   const reader = makeReader(nodes, reverts)
   const own = yield* examine(reader, lookUp, canonical)
@@ -155,7 +162,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     ...(facts.codes[0]!.length === 0 &&
       holdings.isEmpty && { doubt: `it has no code on chain ${config.chain_id}, and holds nothing` }),
     abi: own.hasAbi ? facts.abi.map(({ json }) => json) : null,
-    notes: facts.codes[0]!.length === 0 ? [noCode] : own.notes,
+    notes: [...(staleness === null ? [] : [staleness]), ...(facts.codes[0]!.length === 0 ? [noCode] : own.notes)],
     control: control.steps,
     signers: control.signers,
     holdings: holdings.shown,

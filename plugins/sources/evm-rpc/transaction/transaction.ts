@@ -52,7 +52,7 @@ const readTokens = Effect.fnUntraced(function* ({ chain, context }: Reading, all
   const isKnown = (token: string) => Number(context.isVerified(token))
   const wanted = new Set([...new Set(all)].toSorted((a, b) => isKnown(b) - isKnown(a)).slice(0, MAX_TOKENS))
   const read = chain.nodes.use(fetchLatestHeader).pipe(
-    Effect.flatMap((head) => chain.tokens.read(wanted, head)),
+    Effect.flatMap((head) => chain.tokens.read(wanted, { ...head, orLater: true })),
     Effect.timeout("10 seconds"),
     Effect.orElseSucceed(() => null),
   )

@@ -85,6 +85,18 @@ describe("the attempts of a watch", () => {
     }),
   )
 
+  it.effect("inspect an address, and repeat that, although four inspections go on for an hour", () =>
+    Effect.gen(function* () {
+      const run = yield* makeRunner
+      let tries = 0
+      const hangingOnce = limited(Effect.suspend(() => (tries++ === 0 ? Effect.never : Effect.void)))
+      const long = rankOf("long", 4, Effect.sleep("1 hour"))
+      const added = rankOf("inspect", 1, hangingOnce)
+      for (let i = 0; i < 300; i++) yield* run(1, new Map([...long, ...added]))
+      assert.isEmpty([...added.keys()])
+    }),
+  )
+
   it.effect("run backtests although some addresses always hang", () =>
     Effect.gen(function* () {
       const run = yield* makeRunner

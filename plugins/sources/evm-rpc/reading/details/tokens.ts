@@ -9,7 +9,6 @@ import { nameParameters } from "../../wire/abi.ts"
 import { SYSTEM_ADDRESS } from "../../wire/coin-logs.ts"
 import { CHAINS } from "../../wording/chains.ts"
 import { fetchLatestHeader } from "../block-reads.ts"
-import type { BlockId } from "../state/block-proof.ts"
 import type { ReadBlock } from "../state/node-reader.ts"
 import { readState } from "../state/reader.ts"
 
@@ -65,7 +64,7 @@ export class Tokens {
   readonly read = Effect.fnUntraced(function* (
     this: Tokens,
     addresses: ReadonlySet<string>,
-    block: BlockId,
+    block: ReadBlock,
   ): Effect.fn.Return<TokenAnswers, RpcFailure | SourceRefused> {
     const found: TokenAnswers = { tokens: new Map(), unread: new Map() }
     for (const address of addresses) {

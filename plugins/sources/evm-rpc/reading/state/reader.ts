@@ -1,5 +1,6 @@
 import { Effect, Result } from "effect"
 import type { SourceRefused } from "../../../../../core/plugin/index.ts"
+import { NEAR_BLOCKS } from "../../config.ts"
 import { isTransient, RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
 import {
@@ -12,13 +13,16 @@ import {
   type Unread,
 } from "../../selectors/reads/request.ts"
 import type { Header } from "../../wire/header.ts"
-import { blockByNumber, headerAt, lacks } from "../block-reads.ts"
+import { blockByNumber, fetchLatestHeader, headerAt, headerOrNull, lacks } from "../block-reads.ts"
 import { blockOfHeight, heightReader } from "../gaps.ts"
 import type { BlockId } from "./block-proof.ts"
 import { type ReadBlock, readOnNode } from "./node-reader.ts"
 import { exceedsLimit, hasDropped, hidesMissingState, lacksState } from "./refusals.ts"
 
 const BLOCKS_AT_ONCE = 4
+
+/** How often a read with `orLater` moves on to a new head, because its block was replaced. */
+const NEW_HEADS = 3
 
 /** Reads the state after a block, or after an earlier one of its fork. There is no value before the first block. */
 export const readState = (
@@ -65,6 +69,7 @@ const readAfter = Effect.fnUntraced(function* (
   nodes: Nodes,
   block: ReadBlock,
   requests: ReadonlyArray<StateRequest>,
+  newHeads: number = block.orLater === true ? NEW_HEADS : 0,
 ): Effect.fn.Return<StateAnswers, SourceRefused> {
   const open = new Map(requests.map((request) => [request.key, request]))
   const answers = new Map<string, string | null>()
@@ -73,6 +78,7 @@ const readAfter = Effect.fnUntraced(function* (
   const dropped = new Set<RpcNode>()
   const refusing = new Set<RpcNode>()
   const limiting = new Set<RpcNode>()
+  let mayBeReplaced = false
 
   const ask = Effect.fnUntraced(function* (node: RpcNode) {
     const failures: Array<RpcFailure> = []
@@ -84,6 +90,7 @@ const readAfter = Effect.fnUntraced(function* (
       }
     const [failure] = failures
     if (failure === undefined) return
+    mayBeReplaced ||= failures.some(lacksState)
     if (failures.every(lacksState) || (yield* hidesMissingState(node, block.number, failures))) {
       if (yield* hasDropped(node, block.number, failure)) dropped.add(node)
     } else if (failure.kind === "unreachable" || failure.kind === "quota") return yield* failure
@@ -97,6 +104,13 @@ const readAfter = Effect.fnUntraced(function* (
     Effect.as(null),
     Effect.catchTag("RpcFailure", (failure) => Effect.succeed(failure.reason)),
   )
+  if (reason !== null && mayBeReplaced && newHeads > 0) {
+    const head = yield* Effect.orElseSucceed(
+      nodes.use((node) => headInPlaceOf(node, block)),
+      () => null,
+    )
+    if (head !== null) return yield* readAfter(nodes, { ...block, ...head }, requests, newHeads - 1)
+  }
   if (reason !== null) {
     const remaining = nodes.list.filter((node) => !node.isForked && !dropped.has(node))
     const isGone = dropped.size > 0 && remaining.length === 0
@@ -105,6 +119,13 @@ const readAfter = Effect.fnUntraced(function* (
     for (const key of open.keys()) unread.set(key, { isGone, isTemporary, exceedsLimits, reason })
   }
   return { answers, unread }
+})
+
+/** Returns a node's head if a reorganisation has removed a block, and otherwise null. A node that is far behind has not. */
+const headInPlaceOf = Effect.fnUntraced(function* (node: RpcNode, { number, hash }: BlockId) {
+  const head = yield* fetchLatestHeader(node)
+  const present = head.number <= number ? head : yield* headerOrNull(node, blockByNumber(number), lacksState)
+  return present?.hash === hash || head.number < number - NEAR_BLOCKS ? null : head
 })
 
 /**

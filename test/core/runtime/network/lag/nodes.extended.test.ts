@@ -130,7 +130,7 @@ it.effect("so is a Solana node that serves half the chain's pace", () =>
 
 it.effect("the only node of a public chain is a fault if it follows a day behind", () =>
   Effect.gen(function* () {
-    const { after, network } = yield* ethereum({}, { late: 86_400 })
+    const { after, network } = yield* ethereum({ start: TOP }, { late: 86_400 })
     assert.match(yield* after(100), /^critical head_old: .* was 2[34] h.* old when it came$/)
     assert.isNull((yield* network).lag)
     assert.closeTo((yield* network).lagSeconds!, 86_400, 60)
