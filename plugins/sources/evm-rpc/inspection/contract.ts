@@ -71,7 +71,7 @@ export const examine = Effect.fnUntraced(function* (
     address: evmAddress.format(address),
     facts: {
       ...recognised,
-      ...(yield* powersOver(reader, address, route, recognised)),
+      ...(yield* powersOver(reader, address, route, recognised, verified?.abi ?? [])),
       proxies,
       codes: [...codes.values()],
       fragile: yield* fragileIn(reader, route),

@@ -1,4 +1,4 @@
-import { Effect } from "effect"
+import { Effect, Predicate } from "effect"
 import { toEventSelector } from "viem/utils"
 import type { FieldValue, SourceError } from "../../../../core/plugin/index.ts"
 import { HOLDERS } from "../standards/holders.ts"
@@ -6,6 +6,7 @@ import { changesOf, standardsOf } from "../standards/index.ts"
 import { MODULES, safe } from "../standards/safe.ts"
 import { type Answers, type Getter, getter, type Standard } from "../standards/standard.ts"
 import { timelock } from "../standards/timelock.ts"
+import type { AbiEntry } from "./abi.ts"
 import { ADMIN_SLOTS, hasFunction, type Route } from "./proxies.ts"
 import { inSlot, isSet, type Question, questionOf, type Reader, view } from "./reader.ts"
 import type { Recognised } from "./recognise.ts"
@@ -94,11 +95,32 @@ export const adminSlotOf = ({ proxies }: Pick<Route, "proxies">): string | undef
   return kinds.has("eip-1967") || kinds.has("beacon") ? ADMIN_SLOTS["eip-1967"] : undefined
 }
 
+/** The bound below which an answer may be a number. Nobody can find the key or the salt of so small an address. */
+const SMALL = 2n ** 96n
+
+/**
+ * Whether a holder's getter has returned a number or a flag. A small value alone is no proof, because 0xdead and system
+ * contracts are small too, so the ABI decides. Without one, only `timelock()` is doubted: MetaMorpho's is 259,200 for
+ * three days. Its setter then decides, or else any value but zero is a number.
+ */
+const isNumber = (name: string, value: FieldValue, { codes }: Route, abi: ReadonlyArray<AbiEntry>): boolean => {
+  if (!(name in HOLDERS) || typeof value !== "string" || BigInt(value) >= SMALL) return false
+  const outputs = abi.find(({ signature }) => signature === `${name}()`)?.json["outputs"]
+  if (Array.isArray(outputs) && Predicate.hasProperty(outputs[0], "type"))
+    return /^(?:u?int\d*|bool)$/.test(String(outputs[0].type))
+  const isSetTo = (type: string) =>
+    ["set", "update", "submit"].some((verb) =>
+      codes.values().some((code) => hasFunction(code, `${verb}Timelock(${type})`)),
+    )
+  return name === "timelock" && !isSetTo("address") && (isSet(value) || isSetTo("uint256"))
+}
+
 export const powersOver = Effect.fnUntraced(function* (
   reader: Reader,
   address: string,
   route: Route,
   { kinds, answersEverything }: Recognised,
+  abi: ReadonlyArray<AbiEntry>,
 ): Effect.fn.Return<Powers, SourceError> {
   const code = route.codes.get(address)!
   if (code.length === 0) return { answers: {}, powers: [], signers: [], hidesRoles: false }
@@ -114,7 +136,10 @@ export const powersOver = Effect.fnUntraced(function* (
   const answers: Answers = Object.fromEntries(
     // A proxy's own getter only repeats its slot.
     Object.entries(found).filter(
-      ([name, value]) => value !== null && !(value === proxyAdmin && hasFunction(code, `${name}()`)),
+      ([name, value]) =>
+        value !== null &&
+        !isNumber(name, value, route, abi) &&
+        !(value === proxyAdmin && hasFunction(code, `${name}()`)),
     ),
   )
   const [roles] = standardsOf({ kinds }).flatMap((standard) => standard.roles ?? [])
