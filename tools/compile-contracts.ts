@@ -5,6 +5,7 @@ import { createRequire } from "node:module"
 export const SOURCES = [
   "../plugins/sources/evm-rpc/reading/state/shared-call.yul",
   "../test/support/contracts/Control.sol",
+  "../test/support/contracts/Controllers.sol",
   "../test/support/contracts/Custody.sol",
   "../test/support/contracts/Governance.sol",
   "../test/support/contracts/Incidents.sol",

@@ -46,6 +46,7 @@ export interface Watched {
   readonly address: Address
   readonly name?: string | undefined
   readonly presets?: object
+  readonly abi?: ReadonlyArray<unknown>
 }
 
 /**
@@ -135,7 +136,10 @@ export const startWatchHarness = Effect.fnUntraced(function* ({
 
   /** Puts the watch `w` with exactly these presets, and waits until all its addresses are inspected. */
   const putWatch = Effect.fnUntraced(function* (watched: ReadonlyArray<Watched>, presets: object = {}) {
-    const addresses = watched.map((entry) => ({ network: "n", ...Struct.pick(entry, ["address", "name", "presets"]) }))
+    const addresses = watched.map((entry) => ({
+      network: "n",
+      ...Struct.pick(entry, ["address", "name", "presets", "abi"]),
+    }))
     yield* resources().putWatch({ id: "w", addresses, presets: { ...presets } })
     yield* waitFor("all are inspected", resources().watches, (watches) =>
       watches.every((watch) => watch.addresses.every(({ summary }) => summary !== null)),

@@ -37,6 +37,11 @@ export interface Powers {
   readonly signers: ReadonlyArray<string>
   /** Whether some holders of its admin roles may not have been found. */
   readonly hidesRoles: boolean
+  /**
+   * The names of the values that it tells as a Safe does, although it is none, such as a Zodiac modifier's `modules`.
+   * Inspections up to 0.6.0 lack this, so the monitor of those values begins with all its reads at the next one.
+   */
+  readonly safeLikeValues?: ReadonlyArray<string>
 }
 
 type Roles = NonNullable<Standard["roles"]>
@@ -123,7 +128,7 @@ export const powersOver = Effect.fnUntraced(function* (
   abi: ReadonlyArray<AbiEntry>,
 ): Effect.fn.Return<Powers, SourceError> {
   const code = route.codes.get(address)!
-  if (code.length === 0) return { answers: {}, powers: [], signers: [], hidesRoles: false }
+  if (code.length === 0) return { answers: {}, powers: [], signers: [], hidesRoles: false, safeLikeValues: [] }
   const adminSlot = adminSlotOf(route)
   const values = changesOf({ kinds }).flatMap(({ value }) => value ?? [])
   const questions = [...GETTERS, ...values.flatMap(({ from }) => (typeof from === "string" ? [] : from))]
@@ -159,5 +164,10 @@ export const powersOver = Effect.fnUntraced(function* (
       role === undefined ? [] : held(role, answers[typeof from === "string" ? from : getterAmong(from, answers).name]),
     ),
   ]
-  return { answers, powers, signers: addressesOf(answers.getOwners), hidesRoles }
+  const signers = addressesOf(answers.getOwners)
+  const told = [
+    ...(MODULES.some(({ name }) => name in answers) ? ["modules"] : []),
+    ...(signers.length > 0 && "getThreshold" in answers ? ["threshold"] : []),
+  ]
+  return { answers, powers, signers, hidesRoles, safeLikeValues: kinds.includes("safe") ? [] : told }
 })

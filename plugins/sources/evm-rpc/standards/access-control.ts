@@ -36,6 +36,7 @@ export const accessControl = standard({
     control: {
       "grantRole(bytes32,address)": "gives {1} the role {0:role} on {to}",
       "revokeRole(bytes32,address)": "takes the role {0:role} on {to} from {1}",
+      "setRoleAdmin(bytes32,bytes32)": "lets the role {1:role} manage the role {0:role} on {to}",
       "renounceRole(bytes32,address)": "gives up the role {0:role} on {to}",
     },
   },

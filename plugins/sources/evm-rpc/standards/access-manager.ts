@@ -23,7 +23,10 @@ export const accessManager = standard({
     getRoleGuardian: getter("getRoleGuardian(uint64)", "uint64", 0),
   },
   traits: [],
-  control: { changes: { "role-changed": [{ events: ACCESS_CHANGED }] }, blindSpot: null },
+  control: {
+    changes: { "role-changed": [{ events: ACCESS_CHANGED }] },
+    blindSpot: { text: (managers) => `A call that is scheduled in ${managers} is not judged while it waits.` },
+  },
   roles: {
     granted: GRANTED,
     followed: new Map([[ZERO_WORD, "role admin"]]),
@@ -33,6 +36,13 @@ export const accessManager = standard({
     control: {
       "grantRole(uint64,address,uint32)": "gives {1} the role {0:number} on {to}",
       "revokeRole(uint64,address)": "takes the role {0:number} on {to} from {1}",
+      "setRoleAdmin(uint64,uint64)": "lets the role {1:number} manage the role {0:number} on {to}",
+      "setRoleGuardian(uint64,uint64)": "makes the role {1:number} the guardian of the role {0:number} on {to}",
+      "setGrantDelay(uint64,uint32)": "delays grants of the role {0:number} on {to} by {1:seconds}",
+      "setTargetClosed(address,bool)": "{1:lets} {to} refuse all restricted calls of {0}",
+      "setTargetFunctionRole(address,bytes4[],uint64)": "gives functions of {0} to the role {2:number} on {to}",
+      "setTargetAdminDelay(address,uint32)": "delays changes of the access to {0} on {to} by {1:seconds}",
+      "updateAuthority(address,address)": "makes {1} the authority of {0} in place of {to}",
     },
   },
 })

@@ -6,7 +6,14 @@ export const governor = standard({
   noun: "governor",
   probes: { votingDelay: getter("votingDelay()", "uint256"), votingPeriod: getter("votingPeriod()", "uint256") },
   traits: ["relaysControl", "selfGoverned"],
-  control: { rule: () => "acts on votes", changes: {}, blindSpot: null },
+  control: {
+    rule: () => "acts on votes",
+    changes: {},
+    blindSpot: {
+      text: (governors) =>
+        `Who holds the votes of ${governors} is not watched, and a new quorum or voting period does not page.`,
+    },
+  },
   queues: [
     {
       name: "governor",

@@ -73,6 +73,7 @@ export const holders: Terms = {
       "setAdmin(address)": "makes {0} the admin of {to}",
       "setPendingAdmin(address)": "lets {0} become the admin of {to}",
       "_setPendingAdmin(address)": "lets {0} become the admin of {to}",
+      "acceptAdmin()": "becomes the admin of {to}",
       "beginDefaultAdminTransfer(address)": "lets {0} become the admin of {to}",
     },
   },

@@ -16,9 +16,10 @@ import { proxies } from "./proxies.ts"
 import { proxyAdmin } from "./proxy-admin.ts"
 import { safe } from "./safe.ts"
 import { smartAccount } from "./smart-account.ts"
+import type { Change, ControlPreset, Standard, Terms, Trait } from "./standard.ts"
 import { timelock } from "./timelock.ts"
 import { zodiacDelay } from "./zodiac-delay.ts"
-import type { Change, ControlPreset, Standard, Terms, Trait } from "./standard.ts"
+import { zodiacModule } from "./zodiac-module.ts"
 
 const TABLE = {
   account,
@@ -30,6 +31,7 @@ const TABLE = {
   timelock,
   governor,
   "zodiac-delay": zodiacDelay,
+  "zodiac-module": zodiacModule,
   "proxy-admin": proxyAdmin,
   beacon,
   "access-manager": accessManager,

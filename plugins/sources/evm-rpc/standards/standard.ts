@@ -76,7 +76,7 @@ export type ControlPreset = "owner-changed" | "role-changed" | "delay-changed" |
 interface Control {
   /** Says what it takes to make the contract act, such as `acts on votes`. */
   readonly rule?: (answers: Answers) => string
-  /** Its changes, by the preset that pages for them. The getters of holders.ts, such as `owner()`, and upgrades are always watched. */
+  /** Its changes, by the preset that pages for them. The getters of holders.ts, such as `owner()`, modules and upgrades are always watched. */
   readonly changes: Readonly<Partial<Record<ControlPreset, ReadonlyArray<Change>>>>
   /** The change of control that no monitor sees; null if there is none. It is not named if the getter `unless` answers. */
   readonly blindSpot: { readonly text: (contracts: string) => string; readonly unless?: string } | null

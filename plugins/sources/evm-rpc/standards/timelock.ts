@@ -4,7 +4,7 @@ import { getter, standard, withUnindexed, ZERO_WORD } from "./standard.ts"
 const MIN_DELAY = getter("getMinDelay()", "uint256")
 const DELAY = getter("delay()", "uint256")
 
-const delayRule = (seconds: number): string =>
+export const delayRule = (seconds: number): string =>
   seconds === 0 ? "has no delay" : `delays calls by ${formatDuration(Math.min(seconds, 1e12) * 1000)}`
 
 /** OpenZeppelin's TimelockController and Compound's Timelock. Each list has them in that order. */
@@ -27,7 +27,7 @@ export const timelock = standard({
           value: { name: "delay", from: [MIN_DELAY, DELAY], unit: "s" },
           events: {
             "MinDelayChange(uint256 oldDuration, uint256 newDuration)": "the delay is now {1:seconds}, was {0:seconds}",
-            ...withUnindexed({ "NewDelay(uint256 indexed newDelay)": null }),
+            ...withUnindexed({ "NewDelay(uint256 indexed newDelay)": "the delay is now {0:seconds}" }),
           },
         },
       ],

@@ -1,12 +1,41 @@
 import { getter, standard } from "./standard.ts"
+import { delayRule } from "./timelock.ts"
 
-/** Zodiac's Delay modifier, which is also the account recovery of Safe{Wallet}. */
+const COOLDOWN = getter("txCooldown()", "uint256")
+
+/** Zodiac's Delay modifier, which is also the account recovery of Safe{Wallet}. Its modules are its proposers. */
 export const zodiacDelay = standard({
   description: "a Zodiac Delay module",
   noun: "Delay module",
-  probes: { txCooldown: getter("txCooldown()", "uint256"), queueNonce: getter("queueNonce()", "uint256") },
+  refines: "zodiac-module",
+  probes: { txCooldown: COOLDOWN, queueNonce: getter("queueNonce()", "uint256") },
   traits: [],
-  control: { changes: {}, blindSpot: null },
+  control: {
+    rule: ({ txCooldown }) => delayRule(Number(txCooldown)),
+    changes: {
+      "delay-changed": [
+        {
+          value: { name: "cooldown", from: [COOLDOWN], unit: "s" },
+          events: { "TxCooldownSet(uint256 cooldown)": "the cooldown is now {0:seconds}" },
+        },
+        // A longer expiration, or none, lets calls run that had expired.
+        {
+          value: { name: "expiration", from: [getter("txExpiration()", "uint256")], unit: "s" },
+          events: { "TxExpirationSet(uint256 expiration)": "the expiration is now {0:seconds}" },
+        },
+      ],
+    },
+    blindSpot: {
+      text: (delays) =>
+        `Before Delay 1.1, a cooldown of ${delays} that is lowered and restored between two readings is not seen.`,
+    },
+  },
+  functions: {
+    control: {
+      "setTxCooldown(uint256)": "sets the cooldown of {to} to {0:seconds}",
+      "setTxExpiration(uint256)": "sets the expiration of {to} to {0:seconds}",
+    },
+  },
   queues: [
     {
       name: "zodiac-delay",

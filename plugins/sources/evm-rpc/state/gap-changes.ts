@@ -15,7 +15,10 @@ import { ANSWERS, type GapChange } from "../stored.ts"
 import { leavesOf } from "../wire/leaves.ts"
 import { type Step, valueIn } from "./step.ts"
 
-/** The part of a monitor's id that marks it as the one that reads the values. The presets add it to the other's id. */
+/**
+ * The part of a monitor's id that marks it as the one that reads the values. The presets add it to the other's id. Nothing
+ * else links the two in the monitors that releases up to 0.6.0 have stored, or written into users' files.
+ */
 export const SILENTLY = "silently"
 
 const keyOf = (monitorOfEvents: string): string => ANSWERS.gapChanges.key({ monitorOfEvents })

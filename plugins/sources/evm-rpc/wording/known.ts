@@ -1,6 +1,7 @@
 import { decodeAbiParameters, keccak256, stringToBytes, toEventSignature, toFunctionSelector } from "viem/utils"
 import { formatAmount, formatDuration, type Json } from "../../../../core/plugin/index.ts"
 import { plainValue, type Value, valuesOf } from "../../../shared/worded-values.ts"
+import { EFFECT_SIGNATURES } from "../standards/effects.ts"
 import { CONTROL_EVENTS, TERMS } from "../standards/index.ts"
 import type { Sentence } from "../standards/standard.ts"
 import { isWord } from "../wire/abi.ts"
@@ -11,19 +12,17 @@ import { declaredCall, roleNamer } from "./vocabulary.ts"
 
 /* What the events and functions of widely used contracts mean. */
 
-const FUNCTIONS = `acceptOwnership() addOwnerWithThreshold(address,uint256) approve(address,uint256) changeAdmin(address)
-  changeThreshold(uint256) disableModule(address,address) enableModule(address)
-  execTransaction(address,uint256,bytes,uint8,uint256,uint256,uint256,address,address,bytes) grantRole(bytes32,address)
-  mint(address,uint256) multicall(bytes[]) pause() removeOwner(address,address,uint256) renounceOwnership()
-  revokeRole(bytes32,address) setGuard(address) swapOwner(address,address,address)
-  transfer(address,uint256) transferFrom(address,address,uint256) transferOwnership(address) unpause() updateDelay(uint256)
-  upgrade(address,address) upgradeAndCall(address,address,bytes) upgradeTo(address) upgradeToAndCall(address,bytes)`
+const FUNCTIONS = [
+  ...EFFECT_SIGNATURES,
+  "execTransaction(address,uint256,bytes,uint8,uint256,uint256,uint256,address,address,bytes)",
+  "multicall(bytes[])",
+]
 
 let functions: ReadonlyMap<string, string> | undefined
 
 /** The signature of the well-known function that a lower-case input calls. */
 export const functionOfInput = (input: string): string | undefined => {
-  functions ??= new Map(FUNCTIONS.split(/\s+/).map((signature) => [toFunctionSelector(signature), signature]))
+  functions ??= new Map(FUNCTIONS.map((signature) => [toFunctionSelector(signature), signature]))
   return functions.get(input.slice(0, 10))
 }
 

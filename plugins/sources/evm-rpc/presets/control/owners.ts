@@ -1,3 +1,4 @@
+import { Struct } from "effect"
 import type { Contract } from "../../inspection/contract.ts"
 import { ROLE_CHANGED } from "../../standards/access-control.ts"
 import { HOLDER_PROPOSED, HOLDERS, MULTISIG, NAMED_ROLES } from "../../standards/holders.ts"
@@ -71,14 +72,21 @@ const namedRolesOf = (subject: Contract): ReadonlyArray<string> => {
   )
 }
 
+const safeLikeValuesOf = (subject: Contract): Record<string, Guarded> =>
+  Struct.pick(declaredFor("safe-changed", subject, ["safe"]).values, subject.facts.safeLikeValues ?? [])
+
 export const roleChanged = preset({
   name: "role-changed",
-  description: "A role is granted or revoked, or comes under another admin role.",
+  description:
+    "A role is granted or revoked, or comes under another admin role, or a contract other than a Safe gets other modules.",
   essential: true,
   reveals: "control",
   misfit: (subject) =>
     unless(
-      hasChanges(subject, "role-changed") || declares(subject, NEW_ROLE) || namedRolesOf(subject).length > 0,
+      hasChanges(subject, "role-changed") ||
+        declares(subject, NEW_ROLE) ||
+        namedRolesOf(subject).length > 0 ||
+        (subject.facts.safeLikeValues ?? []).length > 0,
       subject,
       "having roles",
     ),
@@ -88,14 +96,14 @@ export const roleChanged = preset({
     return watch(subject, {
       title: `Role changed on ${labelOf(subject)}`,
       forms: [...forms, ...usual, ...namedRolesOf(subject)],
-      values,
+      values: { ...safeLikeValuesOf(subject), ...values },
     })
   },
 })
 
 export const delayChanged = preset({
   name: "delay-changed",
-  description: "A timelock gets another delay.",
+  description: "A timelock or a Zodiac Delay gets another delay.",
   essential: true,
   reveals: "control",
   misfit: (subject) => unless(hasChanges(subject, "delay-changed"), subject, "a timelock"),

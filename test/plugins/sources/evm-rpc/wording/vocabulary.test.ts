@@ -111,7 +111,7 @@ describe("a call of a function in the contract's ABI", () => {
 
 it("a role has the name of its getter on that contract, unless its hash is well known", () => {
   const [risk, twice] = [keccak256(toHex("RISK_ADMIN")), pad("0x07")]
-  const setAdmin = "setRoleAdmin(bytes32 role, bytes32 admin)"
+  const setAdmin = "delegateRole(bytes32 role, bytes32 admin)"
   const word = wordingWith([setAdmin], {
     RISK_ADMIN_ROLE: risk,
     VIEWER_ROLE: zeroHash,
@@ -126,6 +126,6 @@ it("a role has the name of its getter on that contract, unless its hash is well 
   assert.include(grant(risk, { to: OTHER }), `the role ${risk.slice(0, 6)}`)
   assert.strictEqual(
     word([callData(setAdmin, risk, twice)]).text,
-    "calls setRoleAdmin(role RISK_ADMIN_ROLE, admin GUEST or treasurerRole) on Vault",
+    "calls delegateRole(role RISK_ADMIN_ROLE, admin GUEST or treasurerRole) on Vault",
   )
 })
