@@ -197,6 +197,13 @@ groups:
           summary: "The database of {{ $labels.instance }} has lost commits, as after a failover."
           description: "Repeat the last changes of definitions and lists. `blockwatcher status` says since when."
 
+      - alert: BlockwatcherStoredValueUnreadable
+        expr: blockwatcher_trouble_start_time_seconds{cause="stored_unreadable"}
+        labels: { severity: warning }
+        annotations:
+          summary: "A value that network {{ $labels.network }} had stored is damaged."
+          description: "Its monitors go on from a new baseline, and may have missed a change. The log names the value."
+
       - alert: BlockwatcherDatabaseDiskFull
         expr: blockwatcher_trouble_start_time_seconds{cause="database_disk_full"}
         for: 1m

@@ -221,6 +221,12 @@ export const TROUBLES = {
     remedy:
       "Repeat those changes: give changeList that time as `since`, and backfill the monitors that you put again. Networks read their lost blocks again by themselves. A receiver without `resets` must check the matches that it got since that time. Only synchronous replication loses nothing.",
   },
+  stored_unreadable: {
+    ...warning,
+    text: "a value that it had stored is damaged, so it goes on from a new baseline",
+    remedy:
+      "A change or loss up to then may have gone unreported, so look at the addresses in a block explorer. The log names each such value. Check the database and its disk, and report a bug if they are sound. This ends after a day.",
+  },
   log_disk_full: {
     ...warning,
     fails: "log",

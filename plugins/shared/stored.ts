@@ -1,4 +1,4 @@
-import { Schema, SchemaTransformation } from "effect"
+import { Result, Schema, SchemaTransformation } from "effect"
 
 /** The names in braces in the template of a key. */
 type PartsOf<Template> = Template extends `${string}{${infer Part}}${infer Rest}` ? Part | PartsOf<Rest> : never
@@ -27,7 +27,10 @@ export const format = <Template extends string, Value>(
   const [prefix = "", ...pieces] = template.split(/[{}]/)
   const key = (parts: Readonly<Record<string, string | number>> | void) =>
     pieces.reduce((text, piece, i) => text + (i % 2 === 0 ? parts![piece] : piece), prefix)
-  return { prefix, key, encode, decode: Schema.decodeSync(schema) }
+  const parse = Schema.decodeResult(schema)
+  const damaged = (cause: Error) =>
+    new Error(`a stored value of the format "${template}" is damaged: ${cause.message.slice(0, 200)}`, { cause })
+  return { prefix, key, encode, decode: (text) => Result.getOrThrowWith(parse(text), damaged) }
 }
 
 /** Declares a format whose value is stored as JSON. */

@@ -10,6 +10,7 @@ import {
 } from "../../shared/json-rpc/index.ts"
 import { RpcFailure, type RpcNode } from "../../shared/json-rpc/index.ts"
 import { makeStartCheck, type StartCheck } from "../../shared/json-rpc/old-head.ts"
+import { withReadableAnswers } from "../../shared/unreadable.ts"
 import { CHAINS, usualConfirmations } from "./chains.ts"
 import type { Config } from "./config.ts"
 import { chainCheck } from "./identify.ts"
@@ -20,6 +21,7 @@ import { ChainReader } from "./reader.ts"
 import type { Selector } from "./selector.ts"
 import { readsWithSpends } from "./spends/index.ts"
 import { nodeHeadOf } from "./tips.ts"
+import { ANSWERS } from "./stored.ts"
 import { describeTransaction } from "./transaction.ts"
 
 const DAY = 86_400_000
@@ -45,7 +47,7 @@ export const makeSource = Effect.fn("bitcoin-rpc.make")(function* (
   const nodes = yield* connectNodes(config, dialect, chainCheck(config.chain))
   const confirmations = config.confirmations ?? usualConfirmations(chain)
   const reader = new ChainReader(nodes, chain, confirmations)
-  return {
+  const source: Source<Selector> = {
     start: findStart(nodes, config.start, {
       earliest: findEarliest(nodes, oldestAt),
       latest: findLatest(reader, yield* makeStartCheck),
@@ -70,4 +72,5 @@ export const makeSource = Effect.fn("bitcoin-rpc.make")(function* (
       }),
     spareRequests: spareRequestsOf(nodes),
   }
+  return yield* withReadableAnswers(source, ANSWERS)
 })

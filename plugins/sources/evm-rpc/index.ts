@@ -1,4 +1,4 @@
-import { Context, Effect, Fiber, Stream } from "effect"
+import { Context, Effect, Fiber, Stream, Struct } from "effect"
 import {
   type Answers,
   backgroundJob,
@@ -6,6 +6,7 @@ import {
   type Input,
   type Interest,
   Secrets,
+  type Source,
   SourcePlugin,
   type SourceRun,
   SpareRequests,
@@ -17,6 +18,7 @@ import { evmAddress } from "../../shared/evm-address.ts"
 import { configuredStart, spareRequestsOf, urgently } from "../../shared/json-rpc/index.ts"
 import { makeStartCheck } from "../../shared/json-rpc/old-head.ts"
 import { lazyTestEvents } from "../../shared/test-events.ts"
+import { withReadableAnswers } from "../../shared/unreadable.ts"
 import { recheckChain } from "./audit/recheck.ts"
 import { spareRecheck } from "./audit/spare-recheck.ts"
 import { chainIdOf } from "./chain-names.ts"
@@ -48,6 +50,8 @@ import { describeSelector, Selector } from "./selectors/selector.ts"
 import { subjectsIn, watchedIn } from "./selectors/watched-in.ts"
 import { resolveStart } from "./start.ts"
 import { withoutRepeatedChanges } from "./state/gap-changes.ts"
+import { checkSample } from "./state/notes.ts"
+import { ANSWERS } from "./stored.ts"
 import { makeSafeService, SafeService } from "./waiting/safe/service.ts"
 import { fingerprint } from "./wire/log-identity.ts"
 import { evmWording } from "./wording/wording.ts"
@@ -122,7 +126,7 @@ export default SourcePlugin.make({
     const subscribe = yield* Effect.cached(Effect.forkIn(listen, yield* Effect.scope))
     const inspecting = Effect.promise(() => import("./inspection/inspect.ts"))
     const arrivals = Effect.promise(() => import("./inspection/holdings/arrivals.ts"))
-    return {
+    const source: Source<Selector> = {
       start: resolveStart(chain, config, yield* makeStartCheck),
       configuredStart: configuredStart(config),
       reusable: true,
@@ -171,5 +175,11 @@ export default SourcePlugin.make({
           return Stream.mapEffect(pieces, (piece) => withoutRepeatedChanges(reading.answers, piece))
         }),
     }
+    // Traces are large, and one that does not decode is simply read again.
+    const checked = {
+      ...Struct.omit(ANSWERS, ["trace", "uncheckedTrace"]),
+      sample: { ...ANSWERS.sample, decode: checkSample },
+    }
+    return yield* withReadableAnswers(source, checked)
   }),
 })

@@ -121,8 +121,7 @@ export const makeEventReader = ({ id: monitor, selector }: Interest<Selector>, m
   const sample = (json: unknown, cursor: Cursor): SourceEvent => {
     const key = keyOf()
     const values = read(json)
-    const before = memory.get(key)
-    const previous = before === undefined ? null : storedSample(before, values)
+    const previous = memory.decode(key, (entry) => storedSample(entry, values))
     // An error message with status 200 has none of the fields. It must not become `previous`.
     if (values.some(({ value }) => value !== null) && !values.some(({ isInvalid }) => isInvalid)) {
       const stored = formatJson(Object.fromEntries([[EXACT, true], ...values.map(({ tag, value }) => [tag, value])]))

@@ -1,4 +1,5 @@
 import { compareCursors, type Cursor, type RecordId, type SourceRecord } from "../../../core/plugin/index.ts"
+import type { TryDecode } from "../../shared/unreadable.ts"
 import { RECORDS } from "./stored.ts"
 
 const DAY_MS = 86_400_000
@@ -37,22 +38,38 @@ export class Memory {
   readonly #unsaved: Array<SourceRecord> = []
   readonly #obsolete: Array<RecordId> = []
   readonly #listed = new Set<string>()
+  readonly #unreadable: Array<RecordId> = []
+  readonly #tryDecode: TryDecode
 
-  constructor(records: ReadonlyArray<SourceRecord>) {
+  constructor(records: ReadonlyArray<SourceRecord>, tryDecode: TryDecode) {
+    this.#tryDecode = tryDecode
     const sorted = records.toSorted((a, b) => compareCursors(a.cursor, b.cursor) || (a.value < b.value ? -1 : 1))
+    const readable: Array<SourceRecord> = []
     for (const { key, value, cursor } of sorted) {
+      const part = tryDecode(key, cursor.primary, () => RECORDS.part.decode(value))
+      if (part === null) {
+        this.#unreadable.push({ key, value })
+        continue
+      }
+      readable.push({ key, value, cursor })
       const before = this.#entries.get(key)
       const start = before !== undefined && compareCursors(before.cursor, cursor) === 0 ? before.text : ""
       this.#entries.delete(key)
-      this.#entries.set(key, { text: start + RECORDS.part.decode(value).text, cursor })
+      this.#entries.set(key, { text: start + part.text, cursor })
     }
-    for (const record of records) {
+    for (const record of readable) {
       if (compareCursors(record.cursor, this.#entries.get(record.key)!.cursor) < 0) this.#obsolete.push(record)
     }
   }
 
   get(key: string): Entry | undefined {
     return this.#entries.get(key)
+  }
+
+  /** Decodes an entry. The result is null if there is none, or if it is damaged. */
+  decode<Value>(key: string, decode: (entry: Entry) => Value): Value | null {
+    const entry = this.#entries.get(key)
+    return entry === undefined ? null : this.#tryDecode(key, entry.cursor.primary, () => decode(entry))
   }
 
   set(key: string, entry: Entry): void {
@@ -91,11 +108,12 @@ export class Memory {
   }
 
   takeObsolete(): ReadonlyArray<RecordId> {
-    return this.#obsolete.splice(0).filter(({ key, value }) => {
+    const replaced = this.#obsolete.splice(0).filter(({ key, value }) => {
       const part = RECORDS.part.decode(value)
       const from = part.index * PART
       const text = this.#entries.get(key)?.text
       return text === undefined || from > text.length || text.slice(from, from + PART) !== part.text
     })
+    return [...this.#unreadable.splice(0), ...replaced]
   }
 }

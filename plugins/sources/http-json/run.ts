@@ -1,5 +1,6 @@
 import { Array as Arrays, Clock, Effect } from "effect"
 import { type BlockTime, type Cursor, endOf, type SourceBatch, type SourceRun } from "../../../core/plugin/index.ts"
+import { makeTryDecode } from "../../shared/unreadable.ts"
 import { type Answer, readAnswer } from "./answer.ts"
 import type { Settings } from "./config.ts"
 import { makeEventReader } from "./events.ts"
@@ -60,7 +61,7 @@ const emitAnswer = Effect.fnUntraced(function* (
 
 /** Polls the service until interrupted. */
 export const runPolls = Effect.fnUntraced(function* (settings: Settings, times: AnswerTimes, run: SourceRun<Selector>) {
-  const memory = new Memory(run.resume.records)
+  const memory = new Memory(run.resume.records, yield* makeTryDecode)
   let time = run.resume.cursor.primary
   times.add(time)
   let cache: Answer["pages"] = new Map()

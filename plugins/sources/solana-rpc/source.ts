@@ -14,6 +14,7 @@ import {
   urgently,
 } from "../../shared/json-rpc/index.ts"
 import { makeStartCheck } from "../../shared/json-rpc/old-head.ts"
+import { withReadableAnswers } from "../../shared/unreadable.ts"
 import { makeChains } from "./chain.ts"
 import { chainCheck } from "./chain-check.ts"
 import { type Config, GENESIS_HASHES } from "./config.ts"
@@ -25,6 +26,7 @@ import { inspect } from "./inspect.ts"
 import { locate } from "./locate.ts"
 import { dialect, getChain, getFirstSlot, getSlot, headerUpTo } from "./rpc.ts"
 import type { Selector } from "./selector.ts"
+import { ANSWERS } from "./stored.ts"
 import { describeTransaction } from "./transaction.ts"
 
 const EXPERIMENTAL =
@@ -82,5 +84,5 @@ export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config
     inspect: (address, options) => inspect(nodes, address, options),
     findArrivals: (holders) => findArrivals(nodes, holders),
   }
-  return source
+  return yield* withReadableAnswers(source, ANSWERS)
 })

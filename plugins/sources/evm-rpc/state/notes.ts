@@ -1,9 +1,9 @@
 /* What a sample stores besides the answers of nodes: the notes of each reading, and the listing of a queue. */
 import { Schema } from "effect"
 import { stringify } from "viem/utils"
-import { type Format, format, jsonFormat, textSchema } from "../../../shared/stored.ts"
+import { type Format, format, formatFinder, jsonFormat, textSchema } from "../../../shared/stored.ts"
 import type { WatchedQueue } from "../selectors/queue.ts"
-import { AnswersByKey, Digits, Loss, SampleBlock } from "../stored.ts"
+import { ANSWERS, AnswersByKey, Digits, Loss, SampleBlock } from "../stored.ts"
 import { Listing } from "../waiting/listing.ts"
 import type { MemberAnswers, Sample } from "./sample.ts"
 
@@ -143,3 +143,17 @@ export const encodeListing = (queue: WatchedQueue, listing: Listing) =>
 /** Returns a sample's listing, or null if that is of another queue, as after an edit of `each`. */
 export const decodeListing = (queue: WatchedQueue, stored: Sample["listing"]): Listing | null =>
   stored?.[0] === NOTES.listing.key(queue) ? NOTES.listing.decode(stored[1]!) : null
+
+const noteOf = formatFinder(NOTES)
+
+const checkEntry = (key: string, text: string | null) => {
+  if (text === null || noteOf(key)?.decode(text) !== undefined) return
+  if (!/^0x[\da-f]*$/i.test(text)) throw new Error(`the stored answer to "${key}" is not hex`)
+}
+
+/** Decodes all that a stored sample holds, and throws if any of it is damaged. */
+export const checkSample = (stored: string): void => {
+  const [, members, listing] = ANSWERS.sample.decode(stored)
+  for (const [, answers] of members) for (const key in answers) checkEntry(key, answers[key]!)
+  if (listing !== undefined) checkEntry(...listing)
+}

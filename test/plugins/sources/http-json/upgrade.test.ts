@@ -80,3 +80,14 @@ it.effect("a sample that was remembered with rounded numbers equals the same ans
     assert.deepStrictEqual(other.changed, ["text", "object", "double"])
   }),
 )
+
+it.effect.each(["damaged", "000000damaged"])(
+  "a sample that is remembered as %j is replaced by a new baseline",
+  (value) =>
+    Effect.gen(function* () {
+      const { poll, records } = yield* upgraded({}, { [Object.keys(STORED.sample)[0]!]: value })
+      assert.isNull((yield* poll(element("1")))[0].previous)
+      assert.deepStrictEqual((yield* poll(element("1", "5")))[0].changed, ["text", "object", "double"])
+      assert.strictEqual(records.size, 1)
+    }),
+)
