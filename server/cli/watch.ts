@@ -25,7 +25,7 @@ export const watch = Command.make(
     ),
     abi: optional(
       "abi",
-      "The ABI of these addresses: a bare one, or the JSON of Foundry, Hardhat or Etherscan. The watch names the file, so keep it.",
+      "The ABI of these addresses: a bare one, the JSON of Foundry, Hardhat or Etherscan, or a Solidity interface. The watch names the file, so keep it.",
     ).pipe(Flag.withMetavar("FILE")),
     ...places,
     yes: yesFlag("Asks nothing, and takes over the files of add that nobody edited."),

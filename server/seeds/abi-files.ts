@@ -4,8 +4,47 @@ import { positionsIn } from "../../core/definitions/seeds/document.ts"
 import { readSeedFiles, type SeedFile } from "../../core/definitions/seeds/read.ts"
 import { tooLarge } from "../../core/model/resource.ts"
 import { decodeText } from "../../core/base/decode-text.ts"
+import { splitDeclarations } from "../../plugins/sources/evm-rpc/selectors/solidity.ts"
 
-const FORMS = "expected an ABI, an artifact of Foundry or Hardhat, or an answer of Etherscan"
+const FORMS =
+  "expected an ABI in JSON, an artifact of Foundry or Hardhat, an answer of Etherscan, a Solidity interface, or signatures"
+
+const DECLARATION =
+  /^(?:(?:event|function|error|struct|enum|type|interface|pragma)\s+[\w$]|(?:constructor|fallback|receive)\s*\()/
+
+/** Whether a text is one declaration. A further signature without its keyword would pass for its modifier. */
+const isDeclaration = (entry: string) => DECLARATION.test(entry) && !/\n(?!returns|override|tuple)[\w$]+\(/.test(entry)
+
+/** The forms that are not read, each with what to do. The first that matches a file counts. */
+const OTHER_FORMS: ReadonlyArray<readonly [RegExp, string]> = [
+  [/^\s*</, "a web page; download the raw file"],
+  [
+    /^(?:export|const|let|var|module\.exports)\b|\] as const\b/m,
+    "TypeScript or JavaScript, which is not run; save JSON.stringify(abi) to a file, or give the compiler's artifact",
+  ],
+  [
+    /^(?:abstract contract|contract|library|def) \w/m,
+    "the source code of a contract; compile it, and give its artifact, such as out/Vault.sol/Vault.json",
+  ],
+  [/^\| Type +\| Signature/m, "a table of forge inspect; run that with --json"],
+  [/^\s*(?:0x)?60[\da-f]{8}/i, `bytecode; ${FORMS}`],
+  [
+    /^ *- +(?:type:|name:|inputs:|anonymous:|"?event |"?function )/m,
+    "YAML; convert it to JSON, or write it under abi in the seed file",
+  ],
+  [
+    /^[ \t]*[\w$]+\(/m,
+    'a signature without "event" or "function"; write one on each line, such as: event FeeSet(uint256 fee)',
+  ],
+]
+
+/** Reads a file that is no valid JSON as Solidity declarations, or else says what it holds. */
+const readOtherForm = (text: string, jsonProblem: string): { abi: ReadonlyArray<string> } | { problem: string } => {
+  const abi = splitDeclarations(text.replaceAll(/^import\b[^;]{0,1000};/gm, ""))
+  if (abi.length > 0 && abi.every(isDeclaration)) return { abi }
+  const form = OTHER_FORMS.find(([pattern]) => pattern.test(text))?.[1]
+  return { problem: `holds ${form ?? (/^["[{]/.test(abi[0] ?? "[") ? jsonProblem : `no ABI; ${FORMS}`)}` }
+}
 
 /**
  * Reads an ABI file. Its problems quote nothing of the file, which may be a secret that was named by mistake.
@@ -24,7 +63,7 @@ export const readAbiFile = Effect.fnUntraced(
     const text = decodeText(yield* fileSystem.readFile(location))
     const { parse } = yield* Effect.promise(() => import("../../core/definitions/seeds/json.ts"))
     const { documents, errors } = parse(text)
-    if (errors[0] !== undefined) return { problem: `holds ${positionsIn(text)(errors[0])}` }
+    if (errors[0] !== undefined) return readOtherForm(text, positionsIn(text)(errors[0]))
     const abi = documents.length === 0 ? "" : entriesOf(documents[0]!.value)
     if (typeof abi === "string" || !abi.every(isEntry)) return { problem: `holds no ABI; ${FORMS}` }
     // A selector would skip such an item, and so miss its events.

@@ -79,7 +79,7 @@ describe("an ABI file", () => {
     ["out/Missing.json", {}, /"out\/Missing.json" does not exist: looked for .*relative to the seeds directory/],
     ["monitors/v.yaml", {}, /holds no ABI/],
     ["out", { "out/Vault.json": ABI }, /"out" is not a file/],
-    [".env", { ".env": "KEY=hunter2hunter2" }, /".env" holds invalid JSON/],
+    [".env", { ".env": "KEY=hunter2hunter2" }, /".env" holds no ABI/],
     ["empty.json", { "empty.json": "" }, /"empty.json" holds invalid JSON/],
     ["Vault.dbg.json", { "Vault.dbg.json": { buildInfo: "hunter2hunter2" } }, /holds no ABI/],
     ["no.json", { "no.json": { status: "0", result: "Contract source code not verified" } }, /holds no ABI/],

@@ -15,6 +15,8 @@ export interface GivenAbi {
 /** Reads the file of `--abi`. Its path is relative to the working directory, and that in a seed to the seeds. */
 export const readAbiFlag = Effect.fnUntraced(function* (path: string, seedsDirectory: string) {
   const read = yield* readAbiFile(resolve(path), "the working directory")
+  if ("problem" in read && /^\s*(?:[[{]|event |function |https?:)/.test(path))
+    return yield* failed("nothing was written: --abi takes the path of a file, so save the ABI to one first")
   if ("problem" in read) return yield* failed(`nothing was written: --abi ${JSON.stringify(path)} ${read.problem}`)
   const file = relative(seedsDirectory, path).replaceAll("\\", "/")
   return { content: read.abi, reference: { file } } satisfies GivenAbi
