@@ -15,6 +15,13 @@ const RELIED_ON =
 
 const ENTRY_POINT = "Its deposit and stake at the ERC-4337 EntryPoint are not watched, so their withdrawal is not seen."
 
+const unseenSettings = ({ hasAbiOfCode, abiMisfit, facts }: Examined): string => {
+  if (abiMisfit === null) return hasAbiOfCode ? SILENT_SETTINGS : NO_ABI
+  const wanted =
+    facts.proxies.length > 0 ? "its current implementation, and not that of the proxy" : "the deployed version"
+  return `Changes of its settings, such as a fee, a limit or an oracle, can go unseen, because the given ABI does not fit the code: ${abiMisfit}. Give the whole ABI of ${wanted}.`
+}
+
 const validates = ({ facts: { codes } }: Contract, name: Parameters<typeof validatorSignatures>[0]): boolean => {
   const has = (signature: string) => codes.some((code) => hasFunction(code, signature))
   // The EntryPoint holds these selectors too, because it calls them.
@@ -31,6 +38,6 @@ const usesEntryPoint = (own: Contract, controllers: ReadonlyArray<Contract>): bo
 
 /** Lists what stays unseen of an address's settings, of the contracts that it relies on, and of its funds at the EntryPoint. */
 export const blindSpotsOf = (own: Examined, controllers: ReadonlyArray<Contract>): ReadonlyArray<string> => [
-  ...(hasTrait(own.facts, "knownSettings") ? [] : [own.hasAbiOfCode ? SILENT_SETTINGS : NO_ABI, RELIED_ON]),
+  ...(hasTrait(own.facts, "knownSettings") ? [] : [unseenSettings(own), RELIED_ON]),
   ...(usesEntryPoint(own, controllers) ? [ENTRY_POINT] : []),
 ]

@@ -3,6 +3,7 @@ import type { Egress, SourceError } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { addressesIn, canVanish } from "../wire/code.ts"
 import type { AbiEntry } from "./abi.ts"
+import { misfitOf } from "./given-abi.ts"
 import { type Powers, powersOver } from "./powers.ts"
 import { followProxies, type Route } from "./proxies.ts"
 import type { Reader } from "./reader.ts"
@@ -33,6 +34,8 @@ export interface Examined extends Contract {
   readonly hasAbi: boolean
   /** Whether the ABI describes the code that runs, and not only a proxy before it. */
   readonly hasAbiOfCode: boolean
+  /** Why the ABI that the user gave does not describe that code; null if it does, or if none is needed or given. */
+  readonly abiMisfit: string | null
   readonly notes: ReadonlyArray<string>
 }
 
@@ -67,6 +70,11 @@ export const examine = Effect.fnUntraced(function* (
   const { proxies, codes, unexplained = false } = route
   const recognised = yield* recognise(reader, address, route)
   const verified = codes.get(address)!.length === 0 ? undefined : yield* lookUp.abiOf([...codes.keys()])
+  const unverified = (proxies.at(-1)?.implementations ?? [address]).filter(
+    (running) => verified?.unverified.includes(running) ?? true,
+  )
+  const unverifiedCodes = unverified.flatMap((running) => codes.get(running) ?? [])
+  const abiMisfit = verified?.isGiven && unverified.length > 0 ? misfitOf(verified.abi!, unverifiedCodes) : null
   return {
     address: evmAddress.format(address),
     facts: {
@@ -80,7 +88,8 @@ export const examine = Effect.fnUntraced(function* (
       sourceName: verified?.name ?? null,
     },
     hasAbi: verified?.abi != null,
-    hasAbiOfCode: verified?.isOfCode === true,
+    hasAbiOfCode: verified?.abi != null && (verified.isGiven ? abiMisfit === null : unverified.length === 0),
+    abiMisfit,
     notes: [
       ...route.notes,
       ...(unexplained ? [UNEXPLAINED] : []),

@@ -5,6 +5,8 @@ import { declaredTypes, readItems, type Signatures } from "../selectors/items.ts
 import { entriesOf, ITEM_TYPES } from "../selectors/json-abi.ts"
 import { returnsOfText } from "../selectors/reads/signature.ts"
 import { Tokens } from "../selectors/solidity.ts"
+import { hashOfText } from "../wire/calls/arguments.ts"
+import { holdsHash, outlineOf } from "../wire/code.ts"
 import { type AbiEntry, mergeAbis, readAbi } from "./abi.ts"
 
 /** The most items of an ABI. The largest diamonds have about a thousand. */
@@ -53,3 +55,22 @@ export const abiProblems = (written: unknown): ReadonlyArray<Problem> => {
 /** Reads the events and functions of a given ABI. Its `json` is an item in JSON, also where a signature was written. */
 export const readGivenAbi = (written: unknown): ReadonlyArray<AbiEntry> =>
   mergeAbis([readAbi(jsonItemsOf(written, [])) ?? []])
+
+/** Says why an ABI does not describe some bytecodes, or returns null if it does. */
+export const misfitOf = (abi: ReadonlyArray<AbiEntry>, codes: ReadonlyArray<Buffer>): string | null => {
+  const hashesOf = (kind: (typeof KINDS)[number]) =>
+    abi.flatMap(({ item, signature }) => (item.type === kind ? [hashOfText(signature)] : []))
+  const isInCode = (hash: string) => codes.some((code) => holdsHash(code, hash))
+  const outlines = codes.map(outlineOf)
+  const declared = hashesOf("function").map((hash) => hash.slice(0, 10))
+  const dispatched = new Set(outlines.flatMap(({ selectors }) => [...selectors]))
+  const lacking = [...dispatched.difference(new Set(declared))]
+  if (lacking.length > 0)
+    return `it lacks ${lacking.length} of the ${dispatched.size} functions there, such as ${lacking[0]}`
+  // Some compilers dispatch through a table, which shows no selector.
+  if (dispatched.size === 0 && 2 * declared.filter(isInCode).length <= declared.length)
+    return "most of its functions were not found there"
+  return outlines.some(({ hasEvents }) => hasEvents) && !hashesOf("event").some(isInCode)
+    ? "it has none of the events there"
+    : null
+}

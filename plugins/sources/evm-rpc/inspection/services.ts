@@ -199,8 +199,10 @@ const sessionWith = ({ name, abiOf, pauseMs }: Service) => {
 interface MergedAbi extends Pick<Verified, "name" | "errors"> {
   /** The merged ABI; null if none was found. */
   readonly abi: Abi | null
-  /** Whether `abi` describes the code that runs. The ABI of a proxy without that of its implementation does not. */
-  readonly isOfCode: boolean
+  /** The addresses whose ABI no service has. */
+  readonly unverified: ReadonlyArray<string>
+  /** Whether the user gave a part of `abi`. */
+  readonly isGiven: boolean
   readonly notes: ReadonlyArray<string>
 }
 
@@ -242,8 +244,8 @@ export const makeLookUp = Effect.fnUntraced(function* (
     const all = addresses.toReversed().flatMap((address) => found.get(address) ?? [])
     const errors = all.flatMap((one) => one.errors)
     const abis = [...own.map((address) => readGivenAbi(given[address])), ...all.map(({ abi }) => abi)]
-    const isOfCode = own.length > 0 || addresses.slice(addresses.length > 1 ? 1 : 0).every((one) => found.has(one))
-    return { name: all[0]?.name, abi: abis.length === 0 ? null : mergeAbis(abis), isOfCode, errors, notes }
+    const abi = abis.length === 0 ? null : mergeAbis(abis)
+    return { name: all[0]?.name, abi, unverified: open(), isGiven: own.length > 0, errors, notes }
   })
   const implementationOf = (proxy: string) =>
     Effect.map(

@@ -8,7 +8,14 @@ const LOG1 = 0xa1
 const LOG4 = 0xa4
 const CALLCODE = 0xf2
 const DELEGATECALL = 0xf4
+const INVALID = 0xfe
 const SELFDESTRUCT = 0xff
+
+/** What follows a selector in a dispatcher: perhaps DUP2, then EQ or XOR, the push of a label, and JUMPI. */
+const DISPATCH = /^(?:81)?(?:14|18)(?:60.{2}|61.{4}|62.{6})57/
+
+/** Constants that code compares like selectors: those of `Error` and `Panic` in a `catch`, and the largest `uint32`. */
+const NO_FUNCTIONS = new Set(["0x08c379a0", "0x4e487b71", "0xffffffff"])
 
 /**
  * Cuts off the metadata that compilers append to code, in CBOR and followed by its length. Its bytes would be taken for
@@ -26,18 +33,24 @@ const scan = (code: Buffer) => {
     destructs: false,
     addressEnds: [] as Array<number>,
     comparesSelectors: false,
+    selectors: new Set<string>(),
+    /** Whether the dispatcher has ended. A factory holds those of its children after an INVALID. */
+    isPastDispatcher: false,
     hasHashes: false,
     logs: false,
   }
   for (let i = 0; i < code.length; i++) {
     const opcode = code[i]!
     if (opcode === DELEGATECALL || opcode === CALLCODE) found.delegates = true
+    if (opcode === INVALID) found.isPastDispatcher = true
     if (opcode === SELFDESTRUCT) found.destructs = true
     if (opcode >= LOG1 && opcode <= LOG4) found.logs = true
     if (opcode < PUSH1 || opcode > PUSH32) continue
     const end = i + 2 + opcode - PUSH1
     if (opcode === PUSH4)
       found.comparesSelectors ||= code.subarray(end, end + 2).some((next) => next === EQ || next === XOR)
+    if (opcode === PUSH4 && !found.isPastDispatcher && DISPATCH.test(code.toString("hex", end, end + 7)))
+      found.selectors.add(`0x${code.toString("hex", i + 1, end)}`)
     if (opcode === PUSH20 || (opcode === PUSH32 && code.subarray(i + 1, i + 13).every((byte) => byte === 0)))
       found.addressEnds.push(end)
     // Masks and texts repeat their bytes.
@@ -45,6 +58,12 @@ const scan = (code: Buffer) => {
     i = end - 1
   }
   return found
+}
+
+/** Returns the function selectors that a contract's dispatcher shows, and whether the contract seems to log events. */
+export const outlineOf = (code: Buffer) => {
+  const { selectors, logs, hasHashes } = scan(withoutMetadata(code))
+  return { selectors: selectors.difference(NO_FUNCTIONS), hasEvents: logs && hasHashes }
 }
 
 export const canDelegate = (code: Buffer): boolean => scan(withoutMetadata(code)).delegates

@@ -1,7 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { misfitOf, readGivenAbi } from "../../../../plugins/sources/evm-rpc/inspection/given-abi.ts"
 import type { Facts } from "../../../../plugins/sources/evm-rpc/inspection/inspect.ts"
-import { openZeppelin } from "../../../support/standard-contracts.ts"
+import { callData, openZeppelin } from "../../../support/standard-contracts.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { startMiningChain } from "./mining-chain.ts"
 
@@ -53,6 +54,41 @@ describe("the ABI of a watched address", () => {
       assert.isEmpty(yield* resources.watches)
     }),
   )
+
+  it.live("removes the blind spot only if it describes the code that runs", () =>
+    Effect.gen(function* () {
+      const { contracts, start } = yield* startMiningChain
+      const forwarder = openZeppelin("ERC2771Forwarder")
+      const own = forwarder.abi as ReadonlyArray<{ type: string; name?: string }>
+      const plain = yield* Effect.promise(() => contracts.deploy(forwarder, "string", "F"))
+      const proxy = yield* Effect.promise(() => contracts.behind("eip-1967", plain, callData("eip712Domain()")))
+      const { resources } = yield* start()
+      for (const address of [proxy, plain])
+        for (const [abi, expected] of [
+          [openZeppelin("TransparentUpgradeableProxy"), /does not fit the code.*lacks 5 of the 5 functions/],
+          [TIMELOCK, /does not fit the code.*lacks 5 of the 5 functions/],
+          [own.filter(({ name }) => name !== "execute"), /does not fit the code.*lacks 1 of the 5 functions/],
+          [own.filter(({ type }) => type !== "event"), /does not fit the code.*none of the events/],
+          [own, /^(?!.*ABI).*if its event does not look like one/],
+        ] as const) {
+          const { blindSpots } = yield* resources.inspectAddress("n", address, {
+            abis: { [address.toLowerCase()]: abi },
+          })
+          assert.match(blindSpots!.join(" "), expected)
+        }
+    }),
+  )
+
+  it("need not have the functions of the contracts that a factory deploys", () => {
+    // This one's creation code holds the whole code of a ProxyAdmin.
+    const child = openZeppelin("TransparentUpgradeableProxy").bytecode.slice(2)
+    const dispatcher = "60003560e01c8063f27a0c921461001257005b00fe"
+    assert.isNull(
+      misfitOf(readGivenAbi(["function getMinDelay()", "event Upgraded(address)"]), [
+        Buffer.from(dispatcher + child, "hex"),
+      ]),
+    )
+  })
 
   it.live("causes an inspection when it is given, changed or removed", () =>
     Effect.gen(function* () {
