@@ -380,8 +380,14 @@ const SKIPS = {
     endsBy: "recheck",
     automatic: "spare",
     remedy: (about) =>
-      "State was compared across these blocks, but their events may be missing. If no node has them, first add one that does to the network's urls. " +
+      "Balances and other values were compared across these blocks, but not judged within them, and their events may be missing. If no node has them, first add one that does to the network's urls. " +
       `If a node has them, and the automatic recheck has spent its budget, run ${recheck(about)}. This ends when they are read, or after seven days.`,
+  },
+  gap_unsampled: {
+    ...warning,
+    endsBy: "revision",
+    remedy:
+      "These blocks were a gap, whose events have been read. Values were only compared across it, so a loss that was refilled there, or a silent change that was undone, gave no alarm. Look at the addresses in a block explorer, or backtest their monitors there with an archive node. This ends a day after the gap.",
   },
 } as const satisfies Record<string, SkipRow>
 

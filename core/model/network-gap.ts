@@ -11,5 +11,8 @@ export interface NetworkGap {
   readonly recent: number
 }
 
+/** The id of the gaps whose events are read, and which only lack their samples. */
+export const UNSAMPLED = "unsampled"
+
 export const countRecent = (gaps: ReadonlyArray<NetworkGap>): number =>
   gaps.reduce((sum, { recent }) => sum + recent, 0)

@@ -43,7 +43,7 @@ export const makeCoverage = Effect.fnUntraced(function* (pending: PendingProgres
     if (pending.position === null && before !== null) yield* skipped.resume(monitors, nextOf(before))
     const unread = [
       ...(batch.skipped ?? []).map((range) => withStartCode(range, monitors.get(range.interest))),
-      ...skippedInGap(batch, monitors.keys()),
+      ...skippedInGap(batch, monitors.values()),
     ]
     if (unread.length > 0) yield* skipped.note(monitors, unread)
     for (const { interest, from, to } of unread) values?.skip(monitors.get(interest), from, to)

@@ -14,15 +14,22 @@ const REASON = "the network went on at the head, and now rechecks them with its 
 
 export const isCurrent = ({ at }: Pick<SkippedRange, "at">, now: number): boolean => now - (at ?? now) < CURRENT_MS
 
-/** One skipped range for each monitor, if a batch reports a gap of blocks that its source did not read. */
+/**
+ * One skipped range for each monitor, if a batch reports a gap of blocks that its source did not read. A monitor of samples
+ * gets a second that outlasts the recheck, because no recheck takes the samples of a gap.
+ */
 export const skippedInGap = (
   { gap }: SourceBatch,
-  monitors: Iterable<string>,
+  monitors: Iterable<CompiledMonitor>,
 ): ReadonlyArray<Skipped & SkippedRange> => {
   if (gap === undefined) return []
   const { from, to, time } = gap
   const range = { from, to, count: to - from + 1, reason: REASON, code: "gap", time: time ?? 0 } as const
-  return Array.from(monitors, (interest) => ({ interest, ...range }))
+  const unsampled = { from, to, count: range.count, reason: "they were in a gap", code: "gap_unsampled" } as const
+  return [...monitors].flatMap(({ id: interest, samples }) => [
+    { interest, ...range },
+    ...(samples === true ? [{ interest, ...unsampled }] : []),
+  ])
 }
 
 /** The chain's time, in ms, at the end of the last range that was not read for a monitor. */

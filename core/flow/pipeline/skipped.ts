@@ -58,6 +58,8 @@ export const mayBeStreak = ({ code }: SkippedRange): boolean => code === undefin
 
 const isGap = ({ code }: SkippedRange): boolean => code === "gap"
 
+const isUnsampled = ({ code }: SkippedRange): boolean => code === "gap_unsampled"
+
 export const skippedText = ({ from, to, count, reason }: SkippedRange): string =>
   `${from === to ? `block ${from} was` : `${count} blocks from ${from} to ${to} were`} skipped: ${reason}`
 
@@ -102,6 +104,7 @@ interface Streak {
 export class SkippedStatus {
   #ranges: ReadonlyArray<SkippedRange> = []
   #gaps: ReadonlyArray<SkippedRange> = []
+  #unsampled: ReadonlyArray<SkippedRange> = []
   /** The primaries before a new monitor of a watch, while their recheck is routine and so no problem. */
   #catchingUp: ReadonlyArray<SkippedRange> = []
   #streak: Streak | null = null
@@ -120,16 +123,22 @@ export class SkippedStatus {
     return this.#gaps
   }
 
+  /** The recent gaps of its network, if the monitor takes samples. The network reports these too. */
+  get unsampled(): ReadonlyArray<SkippedRange> {
+    return this.#unsampled
+  }
+
   get all(): ReadonlyArray<SkippedRange> {
-    const hasOthers = this.#gaps.length + this.#catchingUp.length > 0
-    return hasOthers ? [...this.#ranges, ...this.#gaps, ...this.#catchingUp] : this.#ranges
+    const hasOthers = this.#gaps.length + this.#unsampled.length + this.#catchingUp.length > 0
+    return hasOthers ? [...this.#ranges, ...this.#gaps, ...this.#unsampled, ...this.#catchingUp] : this.#ranges
   }
 
   set all(all: ReadonlyArray<SkippedRange>) {
     if (all.length + this.all.length > 0) this.onChange?.()
-    this.#ranges = all.filter((range) => !isGap(range) && !isCatchingUp(range))
+    this.#ranges = all.filter((range) => !isGap(range) && !isUnsampled(range) && !isCatchingUp(range))
     this.#catchingUp = all.filter(isCatchingUp)
     this.#gaps = all.filter(isGap)
+    this.#unsampled = all.filter(isUnsampled)
   }
 
   /** The ranges after which the monitor has read something. */
@@ -154,7 +163,12 @@ export class SkippedStatus {
     const range = { ...skipped, since: now, at: now }
     if (isCatchingUp(range)) {
       // It replaces the range of a batch that a crash has kept from being committed.
-      this.all = [...this.#ranges, ...this.#gaps, range]
+      this.all = [...this.#ranges, ...this.#gaps, ...this.#unsampled, range]
+      return null
+    }
+    if (isUnsampled(range)) {
+      const all = [...this.#unsampled, range]
+      this.#unsampled = all.length > KEPT_GAPS ? fewer(all) : all
       return null
     }
     if (isGap(range)) {
@@ -167,7 +181,12 @@ export class SkippedStatus {
     const before = this.ranges.findLast((old) => continues(old, range, now))
     const total = before === undefined ? range : join(before, range)
     const ranges = [...this.ranges.filter((other) => other !== before), total]
-    this.all = [...(ranges.length > KEPT_RANGES ? fewer(ranges) : ranges), ...this.#gaps, ...this.#catchingUp]
+    this.all = [
+      ...(ranges.length > KEPT_RANGES ? fewer(ranges) : ranges),
+      ...this.#gaps,
+      ...this.#unsampled,
+      ...this.#catchingUp,
+    ]
     if (mayBeStreak(range)) this.#extendStreak(range)
     return Math.clz32(total.count) < Math.clz32(before?.count ?? 0) ? skippedText(total) : null
   }
@@ -248,7 +267,7 @@ export const makeSkippedReporter = Effect.gen(function* () {
         const monitor = monitors.get(interest)
         if (monitor === undefined) continue
         changed.add(monitor)
-        if (!isCatchingUp(range)) metrics.count("skipped", range.count, { monitor: interest })
+        if (!isCatchingUp(range) && !isUnsampled(range)) metrics.count("skipped", range.count, { monitor: interest })
         const line = monitor.skipped.note(range, now)
         if (line !== null) yield* Effect.logWarning(`monitor "${interest}": ${line}`)
       }

@@ -38,10 +38,11 @@ export const asUnread = (range: SkippedRange): SkippedRange =>
 
 /**
  * Ages a range of unread blocks before a watch's new monitor. It becomes a fault after `OVERDUE_MS`, and that fault
- * ends (null) after `SHOWN_MS`.
+ * ends (null) after `SHOWN_MS`, as does that of the samples in a gap.
  */
 export const agedAt = (range: SkippedRange, now: number): SkippedRange | null => {
   const ageMs = now - (range.at ?? now)
-  if (range.code === "start_unread" || range.code === "start_unsampled") return ageMs < SHOWN_MS ? range : null
+  if (range.code === "start_unread" || range.code === "start_unsampled" || range.code === "gap_unsampled")
+    return ageMs < SHOWN_MS ? range : null
   return ageMs < OVERDUE_MS ? range : asUnread(range)
 }

@@ -1,5 +1,6 @@
 import { because, type Condition, errorFrom } from "../../model/condition.ts"
 import type { JsonObject } from "../../model/fields.ts"
+import { UNSAMPLED } from "../../model/network-gap.ts"
 import type { NetworkDefinition, SinkDefinition } from "../../model/resource.ts"
 import { unshared } from "../../model/shared-json.ts"
 import { shownConfig } from "../../plugin/secrets/mask.ts"
@@ -46,7 +47,7 @@ export const activityView = (activity: NetworkActivity) => {
   } = activity
   const { head, checkpoint } = activity
   const lag = lagInBlocks(head, checkpoint?.cursor, isHeadStale)
-  const warning = joined([activity.warning, ...gaps.map(({ text }) => text)])
+  const warning = joined([activity.warning, ...gaps.flatMap(({ id, text }) => (id === UNSAMPLED ? [] : text))])
   return { ...shownActivity, ...errorView(conditions), warning, lag, lagSeconds, isLate }
 }
 

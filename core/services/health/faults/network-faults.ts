@@ -1,7 +1,7 @@
 import { counted } from "../../../base/format.ts"
 import { type Condition, textOf } from "../../../model/condition.ts"
 import type { Trouble } from "../../../plugin/trouble.ts"
-import { countRecent } from "../../../model/network-gap.ts"
+import { countRecent, UNSAMPLED } from "../../../model/network-gap.ts"
 import type { NetworkConditions } from "../conditions.ts"
 import { type Fault, faultOf, textOfCause, troubleFault, withDetail } from "./fault.ts"
 
@@ -97,7 +97,16 @@ const ofWarning = ({ id, warning: text }: NetworkConditions): ReadonlyArray<Faul
 
 const ofGaps = ({ id: resource, gaps = [] }: NetworkConditions): ReadonlyArray<Fault> =>
   gaps.flatMap(({ id, text, since, from, to }) =>
-    id === null ? [] : faultOf("gap", { kind: "network", resource, instance: id, text, since, blocks: { from, to } }),
+    id === null
+      ? []
+      : faultOf(id === UNSAMPLED ? "gap_unsampled" : "gap", {
+          kind: "network",
+          resource,
+          instance: id,
+          text,
+          since,
+          blocks: { from, to },
+        }),
   )
 
 export const networkFaults = (network: NetworkConditions, troubles: ReadonlyArray<Trouble>): ReadonlyArray<Fault> => [
