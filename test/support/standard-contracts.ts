@@ -110,6 +110,16 @@ export class StandardContracts {
     return safe
   }
 
+  /** The transaction with which Safe's factory deploys a Safe. A call of it returns that Safe's address. */
+  async safeCreation() {
+    const singleton = await this.safeSingleton("1.4.1")
+    const to = await this.deploy(safeArtifact("1.4.1", "proxies/", "SafeProxyFactory"))
+    return {
+      to,
+      data: callData("createProxyWithNonce(address,bytes,uint256)", singleton, StandardContracts.SAFE_SETUP, 0n),
+    }
+  }
+
   /** A Safe at an address that the manual names. */
   async safeAt(address: Address): Promise<void> {
     const { client } = this.#node

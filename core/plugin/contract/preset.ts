@@ -68,6 +68,8 @@ export interface Inspection<Facts = unknown> {
   readonly hasUnreadClues?: boolean
   /** Set if a reorganisation has undone what the earlier inspections saw: the `primary` of the first of them. */
   readonly undoneFrom?: number
+  /** @internal The primary after which the monitors that this refresh adds must judge, if that is before `primary`. */
+  readonly since?: number
   /** Why the address may be a mistake, such as `it has no code and holds nothing`. A watch shows it as a fault. */
   readonly doubt?: string
   /** What the operator calls addresses, by their canonical form. The runtime adds it for the titles of a watch's monitors. */

@@ -170,6 +170,7 @@ export const inspection = struct({
   vocabularies: optional(recordOf(anything)),
   primary: optional(finite),
   undoneFrom: optional(finite),
+  since: optional(finite),
 })
 
 export const arrivals = listOf(struct({ address: text, clue: optional(struct({ from: finite, to: finite })) }))

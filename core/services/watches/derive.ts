@@ -177,7 +177,7 @@ export const deriveAddress = Effect.fnUntraced(function* (
   /** The primary after which a new monitor judges: from when the user asked for it, or else from when a refresh found it. */
   const sinceOf = ({ candidate: { preset }, monitor }: Version): number | undefined =>
     owedSince(previous, headWhenAdded, preset.name, usual.includes(preset.name)) ??
-    (isNew ? (monitor.upkeep?.since ?? newest.primary) : undefined)
+    (isNew ? (monitor.upkeep?.since ?? newest.since ?? newest.primary) : undefined)
 
   const create = Effect.fnUntraced(function* (id: string, version: Version) {
     if (!(yield* put(version, version.monitor.definition))) return

@@ -29,6 +29,7 @@ import type { Proxy } from "./proxies.ts"
 import { makeReader } from "./reader.ts"
 import { makeLookUp } from "./services.ts"
 import { findSettings, mayHaveSettings, type Settings, trafficBlindSpots } from "./settings/settings.ts"
+import { findDeployment, findUndeployed } from "./undeployed.ts"
 import { vocabulariesOf } from "./vocabulary.ts"
 
 /** What presets know of an address. */
@@ -44,6 +45,8 @@ export interface Facts extends OwnFacts {
   readonly controllers: ReadonlyArray<Contract>
   /** The contracts whose code it needs, or needed within the last week. */
   readonly neededCode: ReadonlyArray<string>
+  /** Its own address or those of its controllers, if a contract may yet be deployed there. Inspections of 0.6.0 lack this. */
+  readonly undeployed?: ReadonlyArray<string>
   readonly holdings: Holdings
   /** Absent if it can have no settings of its own, and in what release 0.5.0 stored. */
   readonly settings?: Settings | undefined
@@ -123,7 +126,11 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
       ? yield* findSettings(nodes, reader, own, control.controllers, head.number, earlier?.memory.settings)
       : undefined
   const vocabularies = vouched && (yield* vocabulariesOf(reader, [own, ...control.controllers]))
+  const examined = [own, ...control.controllers]
+  const undeployed = head === null ? [] : yield* findUndeployed(nodes, examined, earlier?.memory)
+  const deployedIn = head && refresh && (yield* findDeployment(nodes, examined, refresh, head.number))
   const found = {
+    undeployed,
     settings,
     own,
     control,
@@ -145,6 +152,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     readsSafeQueues: config.safe_service !== undefined,
     controllers: control.controllers.map((one) => (strangers.includes(one) ? nameless(one) : one)),
     neededCode: memory?.code.map((one) => one.address) ?? neededCodeOf(own),
+    undeployed,
     holdings,
     settings,
   }
@@ -181,6 +189,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     isPartial: isPartial(earlier?.memory, found),
     isWorthRepeating: refresh === undefined && (holdings.isUnsearched === true || found.haveServicesFailed),
     hasUnreadClues: holdings.hasUnreadClues === true,
+    ...(deployedIn != null && { since: deployedIn }),
     ...(earlier?.undoneFrom !== undefined && { undoneFrom: earlier.undoneFrom }),
     facts,
   }

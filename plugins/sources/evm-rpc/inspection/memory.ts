@@ -45,6 +45,8 @@ const Memory = Schema.Struct({
   settings: Schema.optionalKey(
     Schema.Struct({ traffic: Schema.Record(Schema.String, Schema.Finite), administrators: Addresses }),
   ),
+  /** The accounts that may become contracts. Release 0.6.0 did not store them. */
+  undeployed: Schema.optionalKey(Addresses),
   /** The controllers of the first inspection. */
   named: Addresses,
   /** The contracts whose holders of roles were listed once. */
@@ -112,6 +114,7 @@ interface InspectionFacts {
   readonly coveredFrom: number
   readonly own: Contract
   readonly control: Control
+  readonly undeployed: ReadonlyArray<string>
   readonly settings?: Memory["settings"]
   readonly holdings: {
     readonly tokens: ReadonlyArray<Token>
@@ -164,6 +167,7 @@ export const remember = (
       isUnverified: token.isUnverified === true,
     })),
     ...(settings && { settings: { traffic: settings.traffic, administrators: settings.administrators } }),
+    undeployed: found.undeployed,
     named: before?.named ?? controllers.map(({ address }) => address),
     withRoles: withRoles.map(({ address }) => address),
     hadServices: !found.haveServicesFailed || before?.hadServices === true,

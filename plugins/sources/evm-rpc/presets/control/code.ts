@@ -118,6 +118,19 @@ const delegationOf = (wallet: Contract): Draft => {
   }
 }
 
+/** Also pages for a deployment at an account's address, because nothing else shows who controls it from then on. */
+const delegationOrDeploymentOf = (wallet: Contract): Draft => {
+  const { predicate, message } = delegationOf(wallet)
+  const deployed =
+    "A contract was deployed at this address, and now controls its funds and rights. Check its owners, because a change in the block of its deployment gives no other alarm."
+  return {
+    ...critical(`Code of ${labelOf(wallet)} changed`),
+    selector: { ...SAMPLED, reads: { delegate: { delegate: wallet.address }, code: { code: wallet.address } } },
+    predicate: `${predicate}\n|| has(previous.reads.code) && previous.reads.code == 0 && reads.code != 0`,
+    message: `{% if event.reads.delegate == event.previous.reads.delegate %}${deployed}{% else %}${message}{% endif %}`,
+  }
+}
+
 const codeOf = (subject: Inspected): Draft => {
   const keys = new Set([subject.address, ...subject.facts.neededCode])
   const read = { code: "$key" }
@@ -138,5 +151,8 @@ export const codeChanged = preset({
   essential: true,
   reveals: "control",
   misfit: () => null,
-  generate: (subject) => [is(subject, "account") ? delegationOf(subject) : codeOf(subject)],
+  generate: (subject) => {
+    if (subject.facts.undeployed?.includes(subject.address)) return [delegationOrDeploymentOf(subject)]
+    return [is(subject, "account") ? delegationOf(subject) : codeOf(subject)]
+  },
 })
