@@ -13,6 +13,7 @@ export const SOURCES = [
   "../test/support/contracts/Manual.sol",
   "../test/support/contracts/Market.sol",
   "../test/support/contracts/Payments.sol",
+  "../test/support/contracts/Permissions.sol",
   "../test/support/contracts/Puppet.sol",
   "../test/support/contracts/Settings.sol",
   "../test/support/contracts/Standard.sol",

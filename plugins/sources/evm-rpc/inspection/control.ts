@@ -86,11 +86,12 @@ const lacksController = ({ facts }: Contract, controllers: ReadonlyArray<Contrac
 const NO_CONTROLLER =
   "No controller was found. If another contract decides who may change it, a change of control is seen only if that contract is watched too."
 
-/** Finds the controllers of `subject`, breadth first, and describes how they control it. */
+/** Finds the controllers of `subject`, breadth first, and describes how they control it. `spentMs` of the time for that are already used. */
 export const followControl = Effect.fnUntraced(function* (
   reader: Reader,
   subject: Contract,
   examine: (address: string) => Effect.Effect<Contract, SourceError, Egress>,
+  spentMs: number,
 ): Effect.fn.Return<Control, SourceError, Egress> {
   const found = new Map([[subject.address.toLowerCase(), subject]])
   const rule = ruleOf(subject)
@@ -128,7 +129,7 @@ export const followControl = Effect.fnUntraced(function* (
     // The loop also visits the controllers that are added to the map while it runs.
     for (const one of found.values()) yield* visit(one)
     return true
-  }).pipe(Effect.timeoutOrElse({ duration: WALK_S * 1000, orElse: () => Effect.succeed(false) }))
+  }).pipe(Effect.timeoutOrElse({ duration: WALK_S * 1000 - spentMs, orElse: () => Effect.succeed(false) }))
   if (!isComplete)
     blindSpots.push(
       `Control was followed for only ${WALK_S} s, so some who control it are not watched; try again with a faster node.`,

@@ -1,4 +1,4 @@
-import { Clock, Effect } from "effect"
+import { Clock, Duration, Effect } from "effect"
 import {
   type Egress,
   type Inspection,
@@ -18,6 +18,7 @@ import { unavailable } from "../rpc/errors.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import { describingStandardsOf, hasTrait } from "../standards/index.ts"
 import { unseenInQueues } from "../waiting/safe/quota.ts"
+import { makeAccessSearch, type Pointer } from "./access-controllers.ts"
 import { blindSpotsOf } from "./blind-spots.ts"
 import { type Contract, examine, neededCodeOf, type OwnFacts } from "./contract.ts"
 import { followControl, NO_CONTROL, LATER_CONTROL } from "./control.ts"
@@ -28,7 +29,7 @@ import { nameless, namesOf } from "./names.ts"
 import type { Proxy } from "./proxies.ts"
 import { makeReader } from "./reader.ts"
 import { makeLookUp } from "./services.ts"
-import { findSettings, mayHaveSettings, type Settings, trafficBlindSpots } from "./settings/settings.ts"
+import { findSettings, mayHaveSettings, type Settings, settingsBlindSpots } from "./settings/settings.ts"
 import { findDeployment, findUndeployed } from "./undeployed.ts"
 import { vocabulariesOf } from "./vocabulary.ts"
 
@@ -43,6 +44,8 @@ export interface Facts extends OwnFacts {
   readonly readsSafeQueues?: boolean
   /** Who can change it, directly or through others. */
   readonly controllers: ReadonlyArray<Contract>
+  /** Where it and they store the addresses of access controllers. Inspections of 0.6.0 lack this. */
+  readonly pointers?: ReadonlyArray<Pointer>
   /** The contracts whose code it needs, or needed within the last week. */
   readonly neededCode: ReadonlyArray<string>
   /** Its own address or those of its controllers, if a contract may yet be deployed there. Inspections of 0.6.0 lack this. */
@@ -101,7 +104,9 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     return yield* new SourceUnavailable({ reason: staleness })
   const reverts = { earlier: new Set(earlier?.memory.reverted), now: new Set<string>() }
   const reader = makeReader(nodes, reverts)
-  const own = yield* examine(reader, lookUp, canonical)
+  const access = makeAccessSearch(nodes, reader, (address) => examine(reader, lookUp, address), earlier?.memory.access)
+  const alone = yield* access.examineOnce(canonical)
+  const [spent, own] = yield* Effect.timed(brief ? Effect.succeed(alone) : access.examine(canonical))
   const { address } = own
   const coveredFrom = head && coverageStart(earlier?.memory, since, head)
   const [control, holdings] =
@@ -109,7 +114,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
       ? ([NO_CONTROL, NO_HOLDINGS] as const)
       : yield* Effect.all(
           [
-            followControl(reader, own, (one) => examine(reader, lookUp, one)),
+            followControl(reader, own, access.examine, Duration.toMillis(spent)),
             findHoldings(nodes, reader, {
               chainId: config.chain_id,
               holder: { address: canonical, kinds: own.facts.kinds },
@@ -131,6 +136,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
   const deployedIn = head && refresh && (yield* findDeployment(nodes, examined, refresh, head.number))
   const found = {
     undeployed,
+    access: access.found,
     settings,
     own,
     control,
@@ -151,6 +157,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     isWatched: vouched !== undefined,
     readsSafeQueues: config.safe_service !== undefined,
     controllers: control.controllers.map((one) => (strangers.includes(one) ? nameless(one) : one)),
+    pointers: Object.values(access.found).flatMap(({ links }) => links.flatMap(({ pointer }) => pointer ?? [])),
     neededCode: memory?.code.map((one) => one.address) ?? neededCodeOf(own),
     undeployed,
     holdings,
@@ -177,8 +184,9 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     blindSpots: [
       ...(hasSafe ? [unseenInQueues(config)] : []),
       ...control.blindSpots,
+      ...access.blindSpots,
       ...blindSpotsOf(own, control.controllers),
-      ...trafficBlindSpots(settings),
+      ...settingsBlindSpots(settings),
       ...holdings.blindSpots,
     ],
     closedByWatch: [LATER_CONTROL, LATER_TOKENS, BEFORE_MONITORS],

@@ -1,9 +1,10 @@
-import { Effect, Option, Schema } from "effect"
+import { Effect, Option, Schema, Struct } from "effect"
 import type { Clue, Json, Refresh, SourceError } from "../../../../core/plugin/index.ts"
 import { headersOrNull } from "../reading/gaps.ts"
 import { unavailable } from "../rpc/errors.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
+import { Access } from "./access-controllers.ts"
 import { type Contract, neededCodeOf } from "./contract.ts"
 import type { Control } from "./control.ts"
 import type { Token } from "./holdings/tokens.ts"
@@ -43,10 +44,18 @@ const Memory = Schema.Struct({
    * What the contract's past has shown about its settings: see `SettingsPast`. Release 0.5.0 did not store it.
    */
   settings: Schema.optionalKey(
-    Schema.Struct({ traffic: Schema.Record(Schema.String, Schema.Finite), administrators: Addresses }),
+    Schema.Struct({
+      traffic: Schema.Record(Schema.String, Schema.Finite),
+      administrators: Addresses,
+      // Release 0.6.0 did not store these two.
+      members: Schema.optionalKey(Addresses),
+      restricted: Schema.optionalKey(Schema.Array(Schema.String)),
+    }),
   ),
   /** The accounts that may become contracts. Release 0.6.0 did not store them. */
   undeployed: Schema.optionalKey(Addresses),
+  /** The access controllers of the address and of its controllers, by address. Release 0.6.0 did not store them. */
+  access: Schema.optionalKey(Schema.Record(Schema.String, Access)),
   /** The controllers of the first inspection. */
   named: Addresses,
   /** The contracts whose holders of roles were listed once. */
@@ -115,6 +124,7 @@ interface InspectionFacts {
   readonly own: Contract
   readonly control: Control
   readonly undeployed: ReadonlyArray<string>
+  readonly access: Memory["access"]
   readonly settings?: Memory["settings"]
   readonly holdings: {
     readonly tokens: ReadonlyArray<Token>
@@ -166,8 +176,9 @@ export const remember = (
       warnsOnly: token.warnsOnly === true,
       isUnverified: token.isUnverified === true,
     })),
-    ...(settings && { settings: { traffic: settings.traffic, administrators: settings.administrators } }),
     undeployed: found.undeployed,
+    ...(settings && { settings: Struct.pick(settings, ["traffic", "administrators", "members", "restricted"]) }),
+    access: { ...(isPartial(before, found) && before?.access), ...found.access },
     named: before?.named ?? controllers.map(({ address }) => address),
     withRoles: withRoles.map(({ address }) => address),
     hadServices: !found.haveServicesFailed || before?.hadServices === true,

@@ -49,23 +49,32 @@ type Roles = NonNullable<Standard["roles"]>
 /** The most grants of roles that are checked for one contract. */
 const MAX_GRANTS = 50
 
-const askEach = <A>(reader: Reader, items: ReadonlyArray<A>, question: (item: A) => Question) =>
+export const askEach = <A>(reader: Reader, items: ReadonlyArray<A>, question: (item: A) => Question) =>
   Effect.map(reader.ask(Object.fromEntries(items.map((item, i) => [i, question(item)]))), (found) =>
     Object.values(found),
   )
 
-/** Finds the addresses that may have a followed role, in the contract's own lists or else in its logs. */
-const grantsOf = Effect.fnUntraced(function* (reader: Reader, address: string, { granted, followed }: Roles) {
-  const roles = [...followed.keys()]
+/** Finds the grants of some roles, or of all, in a contract's logs. */
+const loggedGrants = Effect.fnUntraced(function* (
+  reader: Reader,
+  address: string,
+  granted: string,
+  roles?: ReadonlyArray<string>,
+) {
+  const logs = (yield* reader.allLogs(address, [[toEventSelector(granted)], ...(roles ? [roles] : [])])) ?? []
+  return logs.flatMap(({ topics: [, role = "", holder] }) =>
+    (roles?.includes(role) ?? true) && holder !== undefined
+      ? [{ role, holder: `0x${holder.slice(-40).toLowerCase()}` }]
+      : [],
+  )
+})
+
+/** Finds the holders of some roles in a contract's own lists. Returns null if it has none. */
+const listedGrants = Effect.fnUntraced(function* (reader: Reader, address: string, roles: ReadonlyArray<string>) {
   const counts = yield* askEach(reader, roles, (role) =>
     view(address, "getRoleMemberCount(bytes32)", "uint256", [role]),
   )
-  if (counts.includes(null)) {
-    const logs = (yield* reader.allLogs(address, [[toEventSelector(granted)], roles])) ?? []
-    return logs.flatMap(({ topics: [, role = "", holder] }) =>
-      followed.has(role) && holder !== undefined ? [{ role, holder: `0x${holder.slice(-40).toLowerCase()}` }] : [],
-    )
-  }
+  if (counts.includes(null)) return null
   const places = roles.flatMap((role, i) =>
     Array.from({ length: Math.min(Number(counts[i]), MAX_GRANTS + 1) }, (_, at) => [role, at] as const),
   )
@@ -76,7 +85,9 @@ const grantsOf = Effect.fnUntraced(function* (reader: Reader, address: string, {
 })
 
 const roleHolders = Effect.fnUntraced(function* (reader: Reader, address: string, roles: Roles) {
-  const all: ReadonlyArray<Power> = yield* grantsOf(reader, address, roles)
+  const followed = [...roles.followed.keys()]
+  const all =
+    (yield* listedGrants(reader, address, followed)) ?? (yield* loggedGrants(reader, address, roles.granted, followed))
   const grants = all.slice(-MAX_GRANTS)
   const held = yield* askEach(reader, grants, ({ role, holder }) => questionOf(address, roles.check(role, holder)))
   return {
@@ -85,6 +96,35 @@ const roleHolders = Effect.fnUntraced(function* (reader: Reader, address: string
       .map(({ role, holder }) => ({ role: roles.followed.get(role)!, holder })),
     hidesRoles: all.length === 0 || all.length > MAX_GRANTS,
   }
+})
+
+/** The most holders of one role that count as empowered, and the most roles that are listed. A role with more is an allowlist of users. */
+export const MAX_MEMBERS = 12
+
+const byRole = (grants: ReadonlyArray<Power>) =>
+  [...Map.groupBy(grants, ({ role }) => role).values()].toSorted((a, b) => a.length - b.length)
+
+/** Finds the holders of any of a contract's roles, those of the smallest roles first, and tells whether these are all. */
+export const membersOf = Effect.fnUntraced(function* (
+  reader: Reader,
+  address: string,
+  facts: Pick<Recognised, "kinds"> & { readonly abi: ReadonlyArray<AbiEntry> },
+) {
+  const [roles] = standardsOf(facts).flatMap((standard) => standard.roles ?? [])
+  if (roles === undefined) return { members: [], isComplete: true }
+  let all = yield* loggedGrants(reader, address, roles.granted)
+  const isLogged = all.length > 0
+  if (!isLogged) {
+    const constants = facts.abi.filter(({ signature }) => signature.endsWith("_ROLE()")).slice(0, MAX_MEMBERS)
+    const ids = yield* askEach(reader, constants, ({ signature }) => view(address, signature, "bytes32"))
+    all = (yield* listedGrants(reader, address, ids.filter(isSet))) ?? []
+  }
+  const grants = byRole(all.toReversed()).flat().slice(0, MAX_GRANTS)
+  const held = yield* askEach(reader, grants, ({ role, holder }) => questionOf(address, roles.check(role, holder)))
+  const groups = byRole(grants.filter((_, i) => held[i] === true))
+  const small = groups.filter(({ length }) => length <= MAX_MEMBERS)
+  const isComplete = isLogged && all.length <= MAX_GRANTS && small.length === groups.length
+  return { members: small.flat().map(({ holder }) => holder), isComplete }
 })
 
 const addressesOf = (value: FieldValue | undefined): ReadonlyArray<string> => [value].flat().filter(isSet)

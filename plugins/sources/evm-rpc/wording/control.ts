@@ -10,8 +10,9 @@ const NAMES = new Set(CONTROL_EVENTS.map(([form]) => form.split("(")[0]))
 const PREFIXES = TERMS.flatMap(({ controlPrefixes = [] }) => controlPrefixes)
 
 /** Whether a log is an event of control. The name decides, because contracts differ in the arguments. */
-export const isControl = ({ name }: Log): boolean =>
-  NAMES.has(name) || PREFIXES.some((prefix) => name.startsWith(prefix))
+export const isControl = ({ name, reads }: Log): boolean =>
+  // The presets about control add this read, also to an event that only one protocol has.
+  "code_before" in (reads ?? {}) || NAMES.has(name) || PREFIXES.some((prefix) => name.startsWith(prefix))
 
 /**
  * Whether a name is that of the read which gives the implementation before an upgrade. Other events have no use for it.

@@ -95,7 +95,7 @@ const wordsOf = (name: string): ReadonlyArray<string> =>
     word.toLowerCase().replace(/(?<=..[^su])s$/, ""),
   )
 
-export const likenessOf = ({ name, inputs }: AbiEvent): Likeness => {
+export const likenessOf = ({ name, inputs }: AbiEvent | AbiFunction): Likeness => {
   const words = wordsOf(name)
   const has = (set: ReadonlySet<string>) => words.some((word) => set.has(word))
   const hasInput = (names: RegExp) => inputs.some((input) => names.test(input.name ?? ""))
@@ -110,7 +110,9 @@ export const likenessOf = ({ name, inputs }: AbiEvent): Likeness => {
   if (isChange && subject === "approval" && hasInput(APPROVERS)) return "doubtful"
   const isLimit = words.some((word) => /^(?:max|maximum|min|minimum|target)$/.test(word))
   const isRecord = RECORDS.has(subject) || (!SETTINGS.has(subject) && has(TALLIES))
-  if (isRecord && !isLimit && !has(POWERS)) return "traffic"
+  // A record may be set by hand, as in `SetFeeData` and `FeeDataUpdated`.
+  const maybeSet = words.includes("set") || (subject === "data" && words.includes("fee"))
+  if (isRecord && !isLimit && !has(POWERS)) return maybeSet ? "doubtful" : "traffic"
   if (has(SETTINGS) && (isChange || (has(WEAK_CHANGES) && SETTINGS.has(subject)))) return "clear"
   // As in `ReserveBorrowing(asset, enabled)`.
   const isFlag = inputs.length <= 3 && inputs.at(-1)?.type === "bool"
@@ -122,9 +124,24 @@ export const likenessOf = ({ name, inputs }: AbiEvent): Likeness => {
   return isChange || isFlag || has(POWERS) || namesOnlyAddresses ? "likely" : "doubtful"
 }
 
+/** Whether a function is named like an act of administration, as `setRewardRate`, `addMarket` and `rescueTokens` are. */
+export const isAdministrative = (item: AbiFunction): boolean =>
+  likenessOf(item) === "clear" ||
+  /^(?:set|change|configure|upgrade|rescue|sweep|recover)$/.test(wordsOf(item.name)[0] ?? "")
+
+/** Whether an event is about its contract as a whole, as `RampA` is, and not about one user, order or position. */
+export const isImpersonal = ({ name, inputs }: AbiEvent): boolean =>
+  !inputs.some((input) => [USERS, ACCOUNTS, /^_?id$|Id$|_id$/].some((names) => names.test(input.name ?? ""))) &&
+  (wordsOf(name).some((word) => REPLACEMENTS.has(word)) ||
+    inputs.every((input) => input.type !== "address" || /token|asset|pool|market/i.test(input.name ?? "")))
+
 /** The words of a getter or an event that name its subject: `getPriceOracle` and `PriceOracleUpdated` have the same. */
 const subjectOf = (name: string): ReadonlySet<string> =>
   new Set(wordsOf(name).filter((word) => !REPLACEMENTS.has(word) && word !== "get" && word !== "address"))
+
+/** Whether two names have the same subject, as `ramp_A` and `RampA` have. */
+export const haveSameSubject = (first: string, second: string): boolean =>
+  subjectOf(first).symmetricDifference(subjectOf(second)).size === 0
 
 /** How much an address getter looks like a setting. One such as `lastDepositor` is traffic. */
 export const likenessOfGetter = (name: string): Likeness => {
@@ -143,7 +160,7 @@ export const namesPower = (getter: string): boolean =>
  */
 export const isSetterOf = (getter: string, { name, inputs }: AbiEvent): boolean =>
   wordsOf(name).some((word) => REPLACEMENTS.has(word)) &&
-  subjectOf(name).symmetricDifference(subjectOf(getter)).size === 0 &&
+  haveSameSubject(name, getter) &&
   !inputs.some(({ type }) => type.endsWith("]") || (type === "bool" && inputs.length > 1))
 
 const subjectsOf = ({ name, inputs }: AbiEvent | AbiFunction): ReadonlyArray<ReadonlySet<string>> =>

@@ -4,11 +4,23 @@ import { firstFew, type SourceError } from "../../../../../core/plugin/index.ts"
 import type { Nodes } from "../../rpc/nodes.ts"
 import { hasTrait } from "../../standards/index.ts"
 import type { Contract } from "../contract.ts"
+import { MAX_MEMBERS, membersOf } from "../powers.ts"
 import { isSet, type Reader, view } from "../reader.ts"
+import { changingFunctionsOf, makeTrials, SUCCESS } from "../trials.ts"
 import { NO_PAST, readSettingsPast, type SettingsPast } from "./past.ts"
-import { mentions, namesPower } from "./rule.ts"
+import { haveSameSubject, isImpersonal, likenessOf, mentions, namesPower } from "./rule.ts"
 
-export interface Settings extends SettingsPast {
+/** What a watch remembers of a contract's settings. Release 0.6.0 stored only the past. */
+interface Remembered extends SettingsPast {
+  /** The holders of its roles and of those of its direct controllers, in lower case. */
+  readonly members?: ReadonlyArray<string>
+  /** The names of the doubtful events whose function refuses a stranger, so that whoever causes them is empowered. */
+  readonly restricted?: ReadonlyArray<string>
+}
+
+export interface Settings extends Remembered {
+  /** Whether `members` may lack some. */
+  readonly hidesMembers?: boolean
   /** The names of the address getters that answer, and whose values are not fixed by the code. */
   readonly getters: ReadonlyArray<string>
   /** The addresses that getters such as `curator()` return, in lower case. */
@@ -67,14 +79,34 @@ const isFixed = ({ facts: { abi, codes, proxies, powers } }: Contract, name: str
   )
 }
 
-/** Reads a contract's address getters and its recent past. */
+/** The most functions of one contract that are tried to find its restricted events. */
+const MAX_TRIED = 12
+
+/** Finds the restricted events. One whose function could not be tried stays what it was. */
+const findRestricted = Effect.fnUntraced(function* (nodes: Nodes, own: Contract, before: ReadonlyArray<string> = []) {
+  const { outcomeOf } = makeTrials(nodes, MAX_TRIED)
+  // A function without arguments, such as `rebase()`, may refuse everybody until it is due.
+  const functions = changingFunctionsOf(own).filter(({ item }) => item.inputs.length > 0)
+  const restricted = new Set(before)
+  yield* Effect.gen(function* () {
+    for (const { item } of own.facts.abi) {
+      if (item.type !== "event" || likenessOf(item) !== "doubtful" || !isImpersonal(item)) continue
+      const setter = functions.find((changing) => haveSameSubject(changing.item.name, item.name))
+      if (setter === undefined || (yield* outcomeOf(setter.call)) === SUCCESS) restricted.delete(item.name)
+      else restricted.add(item.name)
+    }
+  }).pipe(Effect.timeout("5 seconds"), Effect.ignore)
+  return [...restricted]
+})
+
+/** Reads a contract's address getters, who may change its settings, and its recent past. */
 export const findSettings = Effect.fnUntraced(function* (
   nodes: Nodes,
   reader: Reader,
   own: Contract,
   controllers: ReadonlyArray<Contract>,
   head: number,
-  before: SettingsPast = NO_PAST,
+  before: Remembered = NO_PAST,
 ): Effect.fn.Return<Settings, SourceError> {
   const names = gettersOf(own)
     .filter(({ type }) => type === "address")
@@ -86,17 +118,31 @@ export const findSettings = Effect.fnUntraced(function* (
     ([name, value]) => typeof value === "string" && !isFixed(own, name, value),
   )
   const officers = changeable.flatMap(([name, value]) => (namesPower(name) && isSet(value) ? [value] : []))
-  const powerful = powerfulOf(own, controllers).union(new Set(officers))
+  const holders = new Set(own.facts.powers.map(({ holder }) => holder))
+  const granting = controllers.filter(
+    ({ address, facts }) => holders.has(address.toLowerCase()) && !hasTrait(facts, "relaysControl"),
+  )
+  const lists = yield* Effect.forEach(
+    [own, ...granting],
+    ({ address, facts }) => membersOf(reader, address.toLowerCase(), facts),
+    { concurrency: 4 },
+  )
+  const isComplete = lists.every((list) => list.isComplete)
+  const all = new Set([...lists.flatMap((list) => list.members), ...(isComplete ? [] : (before.members ?? []))])
+  const members = [...all].slice(0, MAX_MEMBERS)
+  const restricted = yield* findRestricted(nodes, own, before.restricted)
+  const powerful = powerfulOf(own, controllers).union(new Set([...officers, ...members]))
   const past = yield* readSettingsPast(nodes, own, powerful, { head, now: yield* Clock.currentTimeMillis, before })
-  return { getters: changeable.map(([name]) => name), officers, ...past }
+  const hidesMembers = !isComplete || all.size > MAX_MEMBERS
+  return { ...past, getters: changeable.map(([name]) => name), officers, members, hidesMembers, restricted }
 })
 
-/** The blind spot that names the events which were left out as traffic, if there are any. */
-export const trafficBlindSpots = (settings: Settings | undefined): ReadonlyArray<string> => {
+const HIDDEN_MEMBERS =
+  'Not all holders of its roles are known. If one of the others changes a setting whose event does not look like one, that can go unseen; list such events under "also" of setting-changed.'
+
+/** The blind spots that name the events which were left out as traffic, and unknown holders of roles. */
+export const settingsBlindSpots = (settings: Settings | undefined): ReadonlyArray<string> => {
   const names = Object.keys(settings?.traffic ?? {})
-  return names.length === 0
-    ? []
-    : [
-        `Events that were its ordinary traffic lately are not reported as settings, unless you list them under "also" of setting-changed: ${firstFew(names, 8)}.`,
-      ]
+  const traffic = `Events that were its ordinary traffic lately are not reported as settings, unless you list them under "also" of setting-changed: ${firstFew(names, 8)}.`
+  return [...(names.length > 0 ? [traffic] : []), ...(settings?.hidesMembers ? [HIDDEN_MEMBERS] : [])]
 }

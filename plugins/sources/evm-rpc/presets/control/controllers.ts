@@ -5,6 +5,7 @@ import { proposalCreated, timelockScheduled } from "../governance.ts"
 import { idPart, is } from "../preset.ts"
 import { codeChanged, proxyUpgraded } from "./code.ts"
 import { delayChanged, ownerChanged, roleChanged } from "./owners.ts"
+import { controllerReplaced } from "./pointers.ts"
 import { safeChanged } from "./safe.ts"
 
 const ALONG_THE_CHAIN = [
@@ -15,6 +16,7 @@ const ALONG_THE_CHAIN = [
   delayChanged,
   timelockScheduled,
   proposalCreated,
+  controllerReplaced,
 ]
 
 const draftsOf = (preset: Preset<Facts>, subject: Inspected): ReadonlyArray<MonitorDraft> => {
@@ -54,6 +56,7 @@ const generate = (subject: Inspected): ReadonlyArray<MonitorDraft> => {
   const byId = new Map(
     subject.facts.controllers.flatMap((one) => monitorsOf(subject, one)).map((draft) => [draft.id, draft]),
   )
+  for (const draft of draftsOf(controllerReplaced, subject)) byId.set(draft.id, draft)
   for (const { id } of draftsOf(proxyUpgraded, subject)) byId.delete(id)
   return [...byId.values()]
 }

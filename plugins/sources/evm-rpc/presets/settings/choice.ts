@@ -12,6 +12,7 @@ import { QUEUE_TERMS } from "../../standards/index.ts"
 import { proxyUpgraded } from "../control/code.ts"
 import { delayChanged, ownerChanged, roleChanged } from "../control/owners.ts"
 import { paused } from "../control/paused.ts"
+import { controllerReplaced } from "../control/pointers.ts"
 import { declaredEvents, formOf, nameOf, signatureOf } from "../events.ts"
 import { proposalCreated, timelockScheduled } from "../governance.ts"
 
@@ -48,6 +49,7 @@ const OTHER_PRESETS = [
   delayChanged,
   timelockScheduled,
   proposalCreated,
+  controllerReplaced,
 ]
 
 const MAX_NAMES_SHOWN = 60
@@ -100,7 +102,7 @@ const clearFirst = (a: Setting, b: Setting): number => RANKS.indexOf(a.likeness)
  * name among the values is added to their `problems`.
  */
 export const chooseSettings = (subject: Inspected, values: Values): Choice => {
-  const { getters: changeable = [], traffic = {} } = subject.facts.settings ?? {}
+  const { getters: changeable = [], traffic = {}, restricted = [] } = subject.facts.settings ?? {}
   const events = declaredEvents(subject.facts)
     .filter(({ item }) => /^[A-Za-z_]\w{0,99}$/.test(item.name))
     .map(({ item, signature }) => ({ name: item.name, item, signature, form: `event ${formOf(item)}` }))
@@ -134,7 +136,7 @@ export const chooseSettings = (subject: Inspected, values: Values): Choice => {
   return {
     events: choose(events, (event) => {
       if (isElsewhere(event) || Object.hasOwn(traffic, event.name)) return "traffic"
-      const likeness = likenessOf(event.item)
+      const likeness = restricted.includes(event.name) ? "clear" : likenessOf(event.item)
       const setsGetter = chosenGetters.some(({ name }) => isSetterOf(name, event.item))
       return setsGetter && likeness !== "clear" ? "likely" : likeness
     }),

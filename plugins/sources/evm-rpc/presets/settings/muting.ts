@@ -36,21 +36,42 @@ const numbered = (field: string, addresses: ReadonlyArray<string>, first: number
 }
 
 /**
+ * Lists the holders of roles, and the controlling contracts of no standard that relays control. Such a contract may run
+ * votes, but may also pass on the acts of users.
+ */
+export const empoweredBy = ({ facts: { controllers, settings } }: Inspected): ReadonlyArray<string> => {
+  // An inspection of 0.6.0 keeps the monitors that it had.
+  if (settings?.members === undefined) return []
+  const contracts = controllers.filter(
+    ({ facts }) => !hasTrait(facts, "relaysControl") && !hasTrait(facts, "selfGoverned"),
+  )
+  const nearest = contracts.slice(0, MAX_EXECUTORS).map(({ address }) => address.toLowerCase())
+  return [...new Set([...nearest, ...settings.members])]
+}
+
+/**
  * Writes the expression that numbers the controller behind a transaction, and is 0 for a stranger. A transaction is a
  * controller's if one has sent it, or if it was sent to a Safe, timelock or governor that controls the contract. Accounts
  * that have changed settings before count too, but after those with known power, because they may be strangers.
  * The result is null if no controller is known.
+ *
+ * @param targets further contracts whose transactions get a number
  */
-export const controllerNumber = (subject: Inspected): string | null => {
+export const controllerNumber = (subject: Inspected, targets: ReadonlyArray<string> = []): string | null => {
   const { controllers, powers, settings } = subject.facts
-  const { administrators = [], officers = [] } = settings ?? {}
+  const { administrators = [], officers = [], members = [] } = settings ?? {}
   const executors = controllers
     .filter(({ facts }) => hasTrait(facts, "relaysControl"))
     .map(({ address }) => address.toLowerCase())
   const holders = powers.map(({ holder }) => holder.toLowerCase())
-  const senders = new Set([...officers, ...holders, ...administrators, ...powerfulOf(subject, controllers)])
+  const senders = new Set([...officers, ...holders, ...administrators, ...powerfulOf(subject, controllers), ...members])
   const accounts = [...senders].filter((one) => !executors.includes(one)).slice(0, MAX_SENDERS)
-  const byTarget = numbered("transaction.to", executors.slice(0, MAX_EXECUTORS), accounts.length + 1, "0")
+  const byTarget = numbered(
+    "transaction.to",
+    [...new Set([...executors, ...targets])].slice(0, MAX_EXECUTORS),
+    accounts.length + 1,
+    "0",
+  )
   return senders.size === 0 ? null : `(${numbered("transaction.from", accounts, 1, byTarget)})`
 }
 

@@ -1,8 +1,9 @@
 /* The preset that reports changes of a contract's own settings, by the events and address getters of its ABI. */
 import type { PresetParameter } from "../../../../../core/plugin/index.ts"
+import { evmAddress } from "../../../../shared/evm-address.ts"
 import { Values } from "../../../../shared/preset-values.ts"
 import type { Inspected } from "../../inspection/inspect.ts"
-import { isGeneric, isSetterOf, mentions, resembles } from "../../inspection/settings/rule.ts"
+import { isGeneric, isImpersonal, isSetterOf, mentions, resembles } from "../../inspection/settings/rule.ts"
 import { mayHaveSettings } from "../../inspection/settings/settings.ts"
 import { SILENTLY } from "../../state/gap-changes.ts"
 import { ZERO_ADDRESS } from "../../wire/values.ts"
@@ -10,7 +11,7 @@ import { OTHER_SETTINGS } from "../../wording/settings.ts"
 import { getter, SAMPLED } from "../control/watch.ts"
 import { DEFAULT_SENTENCE, type Draft, labelOf, preset } from "../preset.ts"
 import { type Choice, chooseSettings, type SettingEvent, type SettingGetter } from "./choice.ts"
-import { controllerNumber, digitsOf, GATE_COMMENT, MUTING, mutingGate } from "./muting.ts"
+import { controllerNumber, digitsOf, empoweredBy, GATE_COMMENT, MUTING, mutingGate } from "./muting.ts"
 
 /** The characters of a gate's key that the tests of its settings may take. The rest is for the addresses of controllers. */
 const TESTS_LENGTH = 2_000
@@ -51,12 +52,26 @@ const gateOf = (subject: Inspected, group: Group, digits: string, counter: strin
     clear: group.filter(({ likeness }) => likeness === "clear").length,
     pages: group[0]!.pages,
     counter,
-    controller: controllerNumber(subject),
+    controller: controllerNumber(subject, empoweredBy(subject)),
   })
 
 const isLogged = ({ name }: SettingEvent): string => `'${name}' in s`
 
 const LOGGED = `has(logs.${OTHER_SETTINGS}) ? [name] + logs.${OTHER_SETTINGS}.map(l, l.name) : [name]`
+
+const isNoneOf = (events: ReadonlyArray<SettingEvent>): string =>
+  `!(name in [${events.map(({ name }) => `'${name}'`).join(", ")}])`
+
+/** Writes the test that an event needs no numbered controller: it is not doubtful, or is impersonal and comes from one of the empowered. */
+const passing = (subject: Inspected, doubtful: ReadonlyArray<SettingEvent>): string => {
+  const empowered = empoweredBy(subject).map((address) => `'${evmAddress.format(address)}'`)
+  const { impersonal, personal } = Object.groupBy(doubtful, ({ item }) =>
+    isImpersonal(item) ? "impersonal" : "personal",
+  )
+  if (empowered.length === 0 || impersonal === undefined) return isNoneOf(doubtful)
+  const isEmpowered = `has(transaction.to) && [transaction.from, transaction.to].exists(a, a in [${empowered.join(", ")}])`
+  return `${personal ? `${isNoneOf(personal)}\n&& ` : ""}(${isNoneOf(impersonal)}\n|| ${isEmpowered})`
+}
 
 const eventMonitors = (subject: Inspected, events: ReadonlyArray<SettingEvent>): ReadonlyArray<Draft> => {
   const controller = controllerNumber(subject)
@@ -64,7 +79,7 @@ const eventMonitors = (subject: Inspected, events: ReadonlyArray<SettingEvent>):
   return inGroups(watched, isLogged).map((group, index) => {
     const { address } = subject
     const event = group.map(({ form }) => form)
-    const doubtful = group.filter(({ likeness }) => likeness === "doubtful").map(({ name }) => `'${name}'`)
+    const doubtful = group.filter(({ likeness }) => likeness === "doubtful")
     const digits = `[${LOGGED}]\n.map(s, ${digitsOf(group.map(isLogged))})`
     return {
       ...draftOf(subject, group, index),
@@ -75,7 +90,7 @@ const eventMonitors = (subject: Inspected, events: ReadonlyArray<SettingEvent>):
         include: ["transaction"],
         logs: { [OTHER_SETTINGS]: { address, event, optional: true } },
       },
-      ...(doubtful.length > 0 && { predicate: `!(name in [${doubtful.join(", ")}])\n|| ${controller} > 0` }),
+      ...(doubtful.length > 0 && { predicate: `${passing(subject, doubtful)}\n|| ${controller} > 0` }),
       gate: gateOf(subject, group, digits, "(has(transaction.nonce) ? transaction.nonce : block.number)"),
       comments: {
         selector: "The list in logs has the other changes of the same transaction, so that one message tells them all.",

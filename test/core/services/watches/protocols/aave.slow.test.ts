@@ -19,12 +19,11 @@ it.live("each setting that Aave's stolen admin key changes gives one warning", (
     const { aave, watch, expectWarnings } = yield* startAave
     const { provider, configurator, oracle } = aave
     const weth = aave.weth.token.address
-    const { feed, rates, junk, otherOracle, otherManager } = yield* wait(async () => ({
+    const { feed, rates, junk, otherOracle } = yield* wait(async () => ({
       feed: (await aave.deployFeed(1_000_000)).address,
       rates: (await aave.deployRates(5)).address,
       junk: (await aave.deploy("MintableERC20", "Junk", "JUNK", 18)).address,
       otherOracle: (await aave.deploy("PriceOracle")).address,
-      otherManager: (await aave.deploy("ACLManager", provider.address)).address,
     }))
     yield* watch(aave.watched)
 
@@ -56,8 +55,25 @@ it.live("each setting that Aave's stolen admin key changes gives one warning", (
       "a freeze": [() => configurator.send("setReserveFreeze", weth, true), /ReserveFrozen/],
       "a pause of all three reserves": [() => configurator.send("setPoolPause", true), /ReservePaused/],
       "the oracle": [() => provider.send("setPriceOracle", otherOracle), /PriceOracleUpdated/],
-      "the ACL manager": [() => provider.send("setACLManager", otherManager), /ACLManagerUpdated/],
     })
+  }),
+)
+
+it.live("Aave's ACL manager and provider are found as controllers, and a new ACL manager pages once", () =>
+  Effect.gen(function* () {
+    const { aave, watch, controllersOf, messagesOf } = yield* startAave
+    const { provider, aclManager, pool, configurator, oracle, weth, usdc } = aave
+    for (const contract of [pool, configurator, oracle, weth.aToken, usdc.aToken])
+      assert.sameMembers(yield* controllersOf(contract), [provider.address, aclManager.address])
+    const other = yield* wait(() => aave.deploy("ACLManager", provider.address))
+    yield* watch(aave.watched)
+
+    const messages = yield* messagesOf(() => provider.send("setACLManager", other.address))
+    assert.sameMembers(
+      messages.map(({ severity }) => severity),
+      ["critical", "warning"],
+    )
+    for (const { text } of messages) assert.match(text, /ACLManagerUpdated.*0xf39F…2266/)
   }),
 )
 

@@ -51,6 +51,11 @@ export const startProtocolWatch = Effect.gen(function* () {
   return {
     deployer,
     messagesOf,
+    /** Returns the addresses of a contract's direct controllers. */
+    controllersOf: ({ address }: { readonly address: Address }) =>
+      Effect.map(harness.resources().inspectAddress("n", address), ({ control = [] }) =>
+        control.flatMap((step) => /^Its .*(0x\w{40})/.exec(step)?.[1] ?? []),
+      ),
     /** Watches contracts by their names, with the defaults. */
     watch: Effect.fnUntraced(function* (contracts: Readonly<Record<string, { readonly address: Address }>>) {
       yield* harness.putWatch(Object.entries(contracts).map(([name, { address }]) => ({ name, address })))

@@ -1,4 +1,4 @@
-import { it } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { maxUint128, parseEther, zeroAddress } from "viem"
 import { USERS } from "../../../../support/protocols/deployer.ts"
@@ -32,6 +32,20 @@ it.live("each setting that Uniswap's stolen admin key changes gives one warning"
         /ProtocolFeeUpdated.*protocolFee 1,000/,
       ],
     })
+  }),
+)
+
+it.live("a new owner of Uniswap's factory pages for a pool that is watched alone", () =>
+  Effect.gen(function* () {
+    const { deployer, watch, controllersOf, messagesOf } = yield* startProtocolWatch
+    const { pool, factory } = yield* wait(() => deployUniswapV3(deployer))
+    assert.deepStrictEqual(yield* controllersOf(pool), [factory.address])
+    yield* watch({ Pool: pool })
+    const messages = yield* messagesOf(() => factory.send("setOwner", THIEF))
+    assert.deepStrictEqual(
+      messages.map(({ severity }) => severity),
+      ["critical"],
+    )
   }),
 )
 
