@@ -476,6 +476,13 @@ const FINDINGS = {
     remedy:
       "Add a faster node to the network's urls, or disable monitors that read every block. State is still compared, but events are missed.",
   },
+  journal_gap: {
+    severity: "critical",
+    action: null,
+    remedy: ({ resource }) =>
+      `Find the last block that both forks share, or choose an earlier one, and run \`blockwatcher rewind --network ${resource} --to BLOCK\`. ` +
+      `That ends this fault, unless matches of those blocks are pruned. In that case, correct your receivers by hand, and ${sendResume("Network", resource)}.`,
+  },
   recheck_incomplete: {
     ...mistake,
     remedy: (about) =>

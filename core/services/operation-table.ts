@@ -107,6 +107,7 @@ const OPERATIONS = {
     checkSink: local,
     testSink: local,
     strandedIncidents: local,
+    journalGaps: local,
 
     routes: local,
     putRoute: everywhere,

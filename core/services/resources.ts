@@ -30,6 +30,7 @@ import type { WatchChanges } from "./resources/changes.ts"
 import type { DeleteCommands } from "./resources/delete-commands.ts"
 import type { Descriptions } from "./resources/descriptions.ts"
 import type { Engine } from "../runtime/engine/engine.ts"
+import type { JournalGap } from "../storage/operations/journal-gaps.ts"
 import type { StrandedIncidents } from "./health/stranded-incidents.ts"
 import type { Explain } from "./trials/explain.ts"
 import type { Transactions } from "./trials/transactions.ts"
@@ -87,6 +88,8 @@ export class Resources extends Context.Service<
       readonly leftovers: Effect.Effect<ReadonlyArray<Leftover>>
       /** The incidents that no sink can end any more. `resumeSink`, or `deleteSink` for a deleted sink, forgets them. */
       readonly strandedIncidents: Effect.Effect<ReadonlyArray<StrandedIncidents>, StorageError>
+      /** The reorganisations that went deeper than the journal. A rewind, or `resumeNetwork` while it runs, ends them. */
+      readonly journalGaps: Effect.Effect<ReadonlyArray<JournalGap>, StorageError>
       readonly checkSink: SinkTrials["checkSink"]
       readonly testSink: SinkTrials["testSink"]
       readonly backfills: BackfillCommands["backfills"]

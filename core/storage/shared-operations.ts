@@ -25,6 +25,7 @@ import { pruneOperations } from "./operations/pruning.ts"
 import { receiptOperations } from "./operations/receipts.ts"
 import { rereadOperations } from "./operations/rereads.ts"
 import { resourceOperations } from "./operations/resources.ts"
+import { journalGapOperations } from "./operations/journal-gaps.ts"
 import { rewindPreviewOperations } from "./operations/rewind-preview.ts"
 import { rollbackOperations } from "./operations/rollback.ts"
 import { sinkActivityOperations } from "./operations/sink-activity.ts"
@@ -46,6 +47,7 @@ export const sharedOperations = (database: Database) => ({
   ...deliveryOperations(database),
   ...unconfirmedOperations(database),
   ...receiptOperations(database),
+  ...journalGapOperations(database),
   ...rewindPreviewOperations(database),
   ...rollbackOperations(database),
   ...pruneOperations(database),

@@ -29,6 +29,7 @@ import type { PruneOperations } from "./operations/pruning.ts"
 import type { ReceiptOperations } from "./operations/receipts.ts"
 import type { RereadOperations } from "./operations/rereads.ts"
 import type { ResourceOperations } from "./operations/resources.ts"
+import type { JournalGapOperations } from "./operations/journal-gaps.ts"
 import type { RewindPreviewOperations } from "./operations/rewind-preview.ts"
 import type { RollbackOperations } from "./operations/rollback.ts"
 import type { SinkActivityOperations } from "./operations/sink-activity.ts"
@@ -75,6 +76,7 @@ export interface StorageOperations
     DeliveryOperations,
     UnconfirmedOperations,
     ReceiptOperations,
+    JournalGapOperations,
     RewindPreviewOperations,
     RollbackOperations,
     PruneOperations,

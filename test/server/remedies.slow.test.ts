@@ -4,7 +4,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Metric, Schema, Scope, Stream } from "effect"
 import { Action, Match, Permanent, SourcePlugin } from "../../core/index.ts"
 import { CAUSES, type FaultCode } from "../../core/model/causes.ts"
-import { SinkPlugin, type SourceBatch, SourceRefused } from "../../core/plugin/index.ts"
+import { endOf, SinkPlugin, type SourceBatch, type SourceOutcome, SourceRefused } from "../../core/plugin/index.ts"
 import { commandsIn, faultsIn, runPrinted, serveRuntime } from "../support/advice.ts"
 import { waitForLetters } from "../support/dead-letters.ts"
 import { graphqlData } from "../support/graphql.ts"
@@ -24,6 +24,7 @@ type Breakage =
   | "children"
   | "jumps"
   | "past"
+  | "journal"
   | "receiver"
   | "retractions"
   | "start"
@@ -37,6 +38,7 @@ const sourceOf = (feed: ScriptedFeed, broken: ReadonlySet<Breakage>) => {
   const asRead = (batch: SourceBatch): SourceBatch => {
     const [from, to] = [batch.resume[0]!.primary, batch.upTo.primary]
     const skipped = [{ interest: "all", from, to, count: to - from + 1, reason: "no node has them" }]
+    if (broken.has("journal")) return { ...batch, resume: batch.resume.filter(({ primary }) => primary > 1) }
     if (broken.has("jumps")) return { ...batch, events: [], gap: { from, to, time: to * 1000 } }
     if (broken.has("unserved")) return { ...batch, events: [], skipped: [{ ...skipped[0]!, code: "unserved" }] }
     if (broken.has("children")) return { ...batch, events: [], skipped: [{ ...skipped[0]!, code: "children_missed" }] }
@@ -44,6 +46,8 @@ const sourceOf = (feed: ScriptedFeed, broken: ReadonlySet<Breakage>) => {
     if (broken.has("unsent")) return { ...batch, events: [], skipped: [{ ...skipped[0]!, code: "past_unsent" }] }
     return broken.has("skips") ? { ...batch, events: [], skipped } : batch
   }
+  /** With a short journal, block 1 has no anchor, so no fork is followed there. */
+  const asFound = (outcome: SourceOutcome) => (broken.has("journal") ? { ...outcome, from: endOf(1) } : outcome)
   const past = <A>(read: () => A) =>
     Stream.suspend(() =>
       broken.has("past") ? Stream.fail(new SourceRefused({ reason: "pruned" })) : Stream.succeed(read()),
@@ -53,7 +57,7 @@ const sourceOf = (feed: ScriptedFeed, broken: ReadonlySet<Breakage>) => {
     make: (config) =>
       Effect.map(plugin.make(config), (source) => ({
         start: source.start,
-        run: (run) => source.run({ ...run, emit: (batch) => run.emit(asRead(batch)) }),
+        run: (run) => source.run({ ...run, emit: (batch) => run.emit(asRead(batch)) }).pipe(Effect.map(asFound)),
         scan: ({ from, to, interests }) => past(() => feed.batch(from, to, interests, null)),
         recheck: ({ from, to, interests }) =>
           past(() => ({ to, batch: feed.batch(from, to, interests, null), problem: null })),
@@ -80,9 +84,13 @@ const pager = SinkPlugin.make({
 })
 
 /** The monitor `all` sends each transfer to a ledger, which is a sink or an action. The first block is read. */
-const makeLedgerServer = Effect.fnUntraced(function* (through: "ledger" | "actions", maxAttempts = 1) {
+const makeLedgerServer = Effect.fnUntraced(function* (
+  through: "ledger" | "actions",
+  maxAttempts = 1,
+  breakages: ReadonlyArray<Breakage> = [],
+) {
   const feed = new ScriptedFeed()
-  const broken = new Set<Breakage>()
+  const broken = new Set(breakages)
   /** It ignores no repeat, so that a double payment shows. */
   const credits: Array<{ readonly id: string; readonly value: string }> = []
   const ledger = SinkPlugin.make({
@@ -256,6 +264,22 @@ const CASES: Record<WithCommand, ReturnType<typeof remedyAfter>> = {
       ledgerServer.resources.backfillMonitor("all", { from: 1, to: 3, sinks: ["ledger"] }),
     ),
   ),
+  // Only the operator knows where the fork began.
+  journal_gap: (code) =>
+    Effect.gen(function* () {
+      const ledgerServer = yield* makeLedgerServer("ledger", 1, ["journal"])
+      const { runtime, feed, payAndRead } = ledgerServer
+      yield* Effect.andThen(payAndRead, ledgerServer.isLevel)
+      feed.fork(0, "other", [transfer(10)], [transfer(20)])
+      const [fault] = yield* waitFor(code, faultsWith(ledgerServer, code), ({ length }) => length > 0)
+      const url = yield* serveRuntime(runtime)
+      for (const command of commandsIn(fault!.remedy)) {
+        const { code: exitCode, output } = yield* runPrinted(url, command.replace("BLOCK", "0"))
+        assert.strictEqual(exitCode, 0, output)
+        yield* ledgerServer.isLevel
+        assert.isEmpty(yield* faultsWith(ledgerServer, code))
+      }
+    }),
   network_paused: remedyAfter(({ resources, pay }) => Effect.andThen(resources.pauseNetwork("test"), pay)),
   network_failed: remedyAfter(
     Effect.fnUntraced(function* ({ feed, resources, pay }) {

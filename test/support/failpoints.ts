@@ -72,6 +72,8 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   pause: ["pause"],
   invalidate: ["invalidate"],
   invalidation: [],
+  journalGaps: [],
+  forgetJournalGaps: ["forgetJournalGaps"],
   matchesToRetract: [],
   prunedMonitors: [],
   retract: ["retract"],
@@ -158,6 +160,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
 /** Steps that only an operator, a route of faults, a sink with confirmations, a program with actions or a monitor of state, lists or alerts causes. */
 export const onRequest: ReadonlySet<string> = new Set([
   "putAuditRow",
+  "forgetJournalGaps",
   "pruneAudit",
   "trimAudit",
   "acknowledge",

@@ -33,6 +33,7 @@ import { Secrets } from "../../plugin/secrets.ts"
 import type { ConfiguredStart, Resume, Source, SourceRecord, SourceRun } from "../../plugin/contract/source.ts"
 import { type Timed, timeUnitWarning } from "../../plugin/time-unit.ts"
 import { withinNone } from "../../plugin/tracing.ts"
+import { JOURNAL_GAP_KEY } from "../../storage/operations/journal-gaps.ts"
 import { type StartChange, Storage } from "../../storage/storage.ts"
 import { SourceReports } from "./lag/reports.ts"
 import { watchStandstill } from "./lag/standstill.ts"
@@ -180,7 +181,9 @@ const readResume = Effect.fnUntraced(function* (pipeline: Pipeline) {
   const all = yield* readRecords
   const row = yield* storage.pipeline(network)
   const records = all.filter(
-    (record) => ![isStartRecord, isDueRecord, isGapRecord, isRestoreRecord].some((is) => is(record)),
+    (record) =>
+      record.key !== JOURNAL_GAP_KEY &&
+      ![isStartRecord, isDueRecord, isGapRecord, isRestoreRecord].some((is) => is(record)),
   )
   const resume: Resume = { cursor, anchors, depth, records, start: row?.start ?? null }
   return { resume, startRecord: all.find(isStartRecord), gap: all.find(isGapRecord), isResetDue: needsReset(all) }

@@ -74,7 +74,10 @@ const make = Effect.gen(function* () {
 
   const setPaused = Effect.fnUntraced(function* (id: string, paused: boolean) {
     const stored = yield* known(id)
+    // Whoever ends a pause or a failure may not have seen the fault of a journal gap.
+    const endsGaps = !paused && engine.activity(id)?.state === "RUNNING"
     yield* engine.pauseNetwork(id, paused)
+    if (endsGaps) yield* storage.forgetJournalGaps((yield* (yield* engine.supervisor(id)).ownership).owner)
     yield* Effect.logInfo(
       `network ${id} is ${paused ? "paused on request; call resumeNetwork to resume it" : "resumed on request"}`,
     )
@@ -123,6 +126,7 @@ const make = Effect.gen(function* () {
     watches: Effect.sync(() => Array.from(catalog.watches.all.values(), (watch) => watchView(catalog, watch))),
     sinks: Effect.sync(() => sinks.all().map(sinkOf)),
     strandedIncidents: stranded.list,
+    journalGaps: Effect.suspend(() => storage.journalGaps([...catalog.networks.keys()])),
     leftovers: Effect.sync(() => catalog.seeds.left.map((record) => describeLeftover(engine, record))),
     plugins: Effect.sync(() => plugins.reports),
     pauseSink: Effect.fn("Resources.pauseSink")((id: string) =>

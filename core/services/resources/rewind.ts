@@ -3,6 +3,7 @@ import { readWaitingEvents } from "../../flow/ownership/waiting-events.ts"
 import { type Cursor, formatCursor, isAfter } from "../../model/cursor.ts"
 import type { NetworkDefinition } from "../../model/resource.ts"
 import { Plugins } from "../../plugin/registry.ts"
+import { BY_OPERATOR } from "../../storage/operations/journal-gaps.ts"
 import { Storage } from "../../storage/storage.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import { Conflict } from "../../definitions/error.ts"
@@ -51,6 +52,6 @@ export const makeCheckRewind = Effect.fnUntraced(function* () {
       return yield* refuse(`it started after ${formatCursor(start)}${remedy}`)
     }
     if (moveStart && to.primary < -1) return yield* refuse("that is not a valid cursor")
-    return { from: to, cause: "rewound by an operator", moveStart }
+    return { from: to, cause: BY_OPERATOR, moveStart }
   })
 })

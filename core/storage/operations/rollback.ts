@@ -12,6 +12,7 @@ import { among, anyOf, indexedBy, sql } from "../sql.ts"
 import { rollBackBackfills } from "./backfill-rollback.ts"
 import { rollBackRecheck } from "./rereads.ts"
 import { letterSql } from "./dead-letters.ts"
+import { noteJournalGap } from "./journal-gaps.ts"
 import { subtractCounts } from "./match-counts.ts"
 import { rollBackValues } from "./monitor-values.ts"
 import { retractEvents } from "./outbox.ts"
@@ -294,6 +295,7 @@ function* finishRollback(
     return Result.fail(new StorageError({ operation: "rewind", reason, retryable: false }))
   }
   const { from } = recorded
+  yield* noteJournalGap(network, recorded, journalDepth, now)
   const { target, ...result } = network.finishRollback(from, journalDepth, now)
   yield* run(rollbackSql.deleteAnchorsAfter, network.id, from.primary)
   yield* run(rollbackSql.deleteRecordsAfter, network.id, from.primary, from.secondary)

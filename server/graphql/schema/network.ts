@@ -166,7 +166,8 @@ mutation("pauseNetwork", {
 mutation("resumeNetwork", {
   scope: "operate",
   type: NetworkType,
-  description: "Resumes a paused network. Also restarts a FAILED network and its FAILED sinks.",
+  description:
+    "Resumes a paused network. Also restarts a FAILED network and its FAILED sinks. For a RUNNING network, it ends the fault `journal_gap`.",
   args: { id: arg.id({ description: "The network's id." }) },
   resolve: ({ id }) => Resources.use((resources) => resources.resumeNetwork(id)),
 })

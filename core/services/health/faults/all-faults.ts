@@ -16,7 +16,7 @@ import { Resources } from "../../resources.ts"
 import { type Fault, faultOf, troubleFault } from "./fault.ts"
 import { incidentFault } from "./incident-faults.ts"
 import { monitorFaults } from "./monitor-faults.ts"
-import { despiteDatabase, networkFaults } from "./network-faults.ts"
+import { despiteDatabase, journalGapFault, networkFaults } from "./network-faults.ts"
 import { sinkFault } from "./sink-faults.ts"
 import { watchFaults } from "./watch-faults.ts"
 
@@ -145,6 +145,7 @@ export const faultsFrom = Effect.fnUntraced(function* (
       backfills: read(resources.backfills),
       deadLetters: read(DeadLetters.use((letters) => letters.groups({}, LETTER_GROUPS))),
       incidents: read(resources.strandedIncidents),
+      journalGaps: read(resources.journalGaps),
       rechecks: read(resources.rechecks),
       routes: read(resources.routes),
       silences: read(resources.silences),
@@ -174,6 +175,7 @@ export const faultsFrom = Effect.fnUntraced(function* (
     ...networks.flatMap((one) =>
       networkFaults(isDatabaseFaulty ? despiteDatabase(one, troubles, ofSinks) : one, troubles),
     ),
+    ...parts.journalGaps.map(journalGapFault),
     ...parts.deadLetters.map(ofDeadLetters),
     ...parts.incidents.map(incidentFault),
     ...monitorFaults(conditions, parts.backfills),

@@ -2,6 +2,7 @@ import { counted } from "../../../base/format.ts"
 import { type Condition, textOf } from "../../../model/condition.ts"
 import type { Trouble } from "../../../plugin/trouble.ts"
 import { countRecent, UNSAMPLED } from "../../../model/network-gap.ts"
+import type { JournalGap } from "../../../storage/operations/journal-gaps.ts"
 import type { NetworkConditions } from "../conditions.ts"
 import { type Fault, faultOf, textOfCause, troubleFault, withDetail } from "./fault.ts"
 
@@ -108,6 +109,11 @@ const ofGaps = ({ id: resource, gaps = [] }: NetworkConditions): ReadonlyArray<F
           blocks: { from, to },
         }),
   )
+
+export const journalGapFault = ({ network: resource, primary, since }: JournalGap): Fault => {
+  const text = `a reorganisation went deeper than its journal_depth, and only the stored matches after block ${primary} were retracted. Receivers may hold orphaned matches, and lack those of the new chain`
+  return faultOf("journal_gap", { kind: "network", resource, instance: `${since}`, text, since })
+}
 
 export const networkFaults = (network: NetworkConditions, troubles: ReadonlyArray<Trouble>): ReadonlyArray<Fault> => [
   ...readingFaults(network, troubles),

@@ -7,7 +7,7 @@ import bitcoinRpc from "../../../../plugins/sources/bitcoin-rpc/index.ts"
 import { faultsIn } from "../../../support/advice.ts"
 import { makeTransaction, SCRIPTS } from "../../../support/bitcoin-blocks.ts"
 import { type Receiver, startReceiver } from "../../../support/receiver.ts"
-import { networkNow, resourcesOf, startRuntime } from "../../../support/runtime.ts"
+import { networkNow, resourcesOf, startOver } from "../../../support/runtime.ts"
 import { waitFor } from "../../../support/wait.ts"
 
 export const addressOf = (n: number): string => addressOfScript(CHAINS.bitcoin, Buffer.from(SCRIPTS.segwit(n), "hex"))!
@@ -37,6 +37,7 @@ export const watch = Effect.fnUntraced(function* (
   nodes: ReadonlyArray<{ readonly url: string }>,
   options: {
     readonly config?: object
+    readonly network?: object
     readonly monitor?: object
     readonly lists?: ReadonlyArray<{ id: string; values: Array<string> }>
   } = {},
@@ -48,16 +49,18 @@ export const watch = Effect.fnUntraced(function* (
   const resources = {
     lists: options.lists ?? [],
     sinks: [{ id: "hook", module: "webhook", config: { url: hook.origin } }],
-    networks: [{ id: "btc", module: "bitcoin-rpc", config }],
+    networks: [{ id: "btc", module: "bitcoin-rpc", config, ...options.network }],
     monitors: [{ id: "deposits", network: "btc", selector, sinks: ["hook"], ...options.monitor }],
   }
-  const runtime = yield* startRuntime({ plugins: [bitcoinRpc, webhook], resources })
+  const { runtime, storage } = yield* startOver(() => ({}), { plugins: [bitcoinRpc, webhook], resources })
   const network = networkNow(runtime, "btc")
   const values = Effect.sync(() => heldAt(hook).map(({ event }) => event.value))
   return {
     hook,
     resources: resourcesOf(runtime),
     network,
+    storage,
+    faults: faultsIn(runtime),
     values,
     /** Waits until the webhook holds just these amounts. */
     holds: (...expected: ReadonlyArray<number>) =>
