@@ -26,6 +26,12 @@ export interface SourceRecord extends RecordId {
   readonly cursor: Cursor
 }
 
+/**
+ * @internal The key of a record after which a source will compare its batches with the chain again. The journal reaches
+ * back to it, because a pruned match would look new.
+ */
+export const UNAUDITED_KEY = "blockwatcher:unaudited"
+
 /** One thing that happened, seen through one selector shape. */
 export interface SourceEvent {
   /** The event's position, which must be the same whenever it is read. */

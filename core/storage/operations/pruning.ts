@@ -1,3 +1,4 @@
+import { UNAUDITED_KEY } from "../../plugin/contract/batch.ts"
 import { type Columns, columnsOf, computed, rowOf } from "../columns.ts"
 import { EventEntity } from "../entities/events.ts"
 import { GateHitEntity, MatchEntity } from "../entities/rows.ts"
@@ -220,8 +221,9 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
     const jobs = yield* runningRereads(id)
     const { deferralKey, keepFrom = Infinity, isCritical = () => false } = input
     const deferred = deferralKey === undefined ? [] : yield* all<[number]>(pruneSql.oldestRecord, id, deferralKey)
+    const unaudited = yield* all<[number]>(pruneSql.oldestRecord, id, UNAUDITED_KEY)
     const unconfirmed = (yield* readOldestUnconfirmed(id)).map(({ primary }) => primary)
-    const held = [keepFrom, ...jobs.map(heldFrom), ...deferred.map(([primary]) => primary), ...unconfirmed]
+    const held = [keepFrom, ...jobs.map(heldFrom), ...deferred.flat(), ...unaudited.flat(), ...unconfirmed]
     const bound = Math.min(checkpoint.primary - input.journalDepth, ...held)
     const removal = new MatchRemoval(network, jobs, bound)
     const swept = yield* sweepMatches(id, removal, bound, input.limit, now, isCritical)

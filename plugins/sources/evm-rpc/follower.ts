@@ -28,6 +28,7 @@ import type {
 } from "../../../core/plugin/index.ts"
 import { compareCursors, endOf, minCursor, nextOf, startOf, within } from "../../../core/plugin/index.ts"
 import { ReceiptAudit } from "./audit/audit.ts"
+import { AuditPosition } from "./audit/position.ts"
 import { type Config, NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "./config.ts"
 import { Deferrals } from "./deferred/deferrals.ts"
 import { DeferralReader } from "./deferred/reader.ts"
@@ -119,6 +120,7 @@ export class Follower {
   readonly #code: CodeCheck
   readonly #filters: FilterCheck
   readonly #headFirst: HeadFirst
+  readonly #auditPosition: AuditPosition
   readonly agreement: Agreement
   readonly deferrals: Deferrals
   readonly audit: ReceiptAudit | null
@@ -179,7 +181,8 @@ export class Follower {
     this.#headFirst = new HeadFirst(config, () => this.#next)
     const reader = new DeferralReader(chain, this.#sampler, this.#factories)
     this.deferrals = new Deferrals(chain, run, this.#routing, reader, background)
-    this.audit = config.audit === undefined ? null : new ReceiptAudit(chain, config, run, this.#routing, this.deferrals)
+    this.audit = config.audit === undefined ? null : new ReceiptAudit(chain, config, this.#routing, this.deferrals)
+    this.#auditPosition = new AuditPosition(run.resume)
     this.#cursor = run.resume.cursor
   }
 
@@ -200,6 +203,7 @@ export class Follower {
     if (!this.#verified || this.agreement.isDue) {
       const invalidated = yield* this.#verified ? this.#forks.check : this.#forks.verify
       if (invalidated !== null) return invalidated
+      if (!this.#verified) yield* this.#resumeAudit()
       this.#verified = true
     }
     const poll = yield* this.#poller.poll(this.#next, yield* this.#routing)
@@ -223,7 +227,7 @@ export class Follower {
     this.#past.followScanned(this.#cursor)
     yield* this.deferrals.track
     // Not while catching up: the ranges that were read ahead may have an older version of the interests.
-    if (this.deferrals.hasChanges && !this.#isDeep) yield* this.#emitRecords([])
+    if ((this.deferrals.hasChanges || this.audit?.hasProgress) && !this.#isDeep) yield* this.#emitRecords([])
     if (!this.#past.isKnown && this.#isAtStart) return yield* this.#readPast(latest, null)
     if (this.#headFirst.polled(target, yield* Clock.currentTimeMillis)) return yield* this.#skipTo(poll)
     if (this.#next > target && this.#ahead.isEmpty) {
@@ -257,6 +261,13 @@ export class Follower {
     const step = taken._tag === "Idle" ? { ...taken, error: lowerHead ?? taken.error } : taken
     return this.#past.isKnown || step._tag === "Invalidated" ? step : yield* this.#readPast(latest, step)
   })
+
+  /** Hands the audit what earlier runs have left. It needs the hash of the last emitted block, which `verify` learns. */
+  #resumeAudit(): Effect.Effect<void> {
+    const anchors = this.#known.newestFirst
+    if (this.audit === null || anchors.length === 0) return Effect.void
+    return this.audit.resume(this.#auditPosition, anchors)
+  }
 
   /** Whether nothing was emitted yet. If so, factories are scanned first, since that interrupts no monitor. */
   get #isAtStart(): boolean {
@@ -378,15 +389,19 @@ export class Follower {
     return within(read.span, emitted)
   }
 
-  /** Emits a batch together with the waiting records of factories and deferrals. */
+  /** Emits a batch together with the waiting records of factories, deferrals and the audit. */
   #emit(batch: SourceBatch, how: "all" | "some"): Effect.Effect<void> {
     const { records, forget } = this.#factories.takeRecords(how)
     const deferrals = this.deferrals.takeChanges()
+    const firstRead = batch.gap === undefined ? this.#next : nextOf(batch.upTo)
+    // A record would keep the start of a network that has read nothing from being changed.
+    const audit = this.#isAtStart && batch.resume.length === 0 ? undefined : this.audit?.takeProgress(firstRead)
+    const position = this.#auditPosition.moveTo(audit?.firstOwed)
     const whole = {
       ...batch,
-      records: [...records, ...deferrals.records, ...(batch.records ?? [])],
-      forget: [...forget, ...deferrals.forget],
-      skipped: [...deferrals.skipped, ...(batch.skipped ?? [])],
+      records: [...records, ...deferrals.records, ...position.records, ...(batch.records ?? [])],
+      forget: [...forget, ...deferrals.forget, ...position.forget],
+      skipped: [...deferrals.skipped, ...(audit?.skipped ?? []), ...(batch.skipped ?? [])],
       deferred: deferrals.deferred,
       ...(deferrals.abandoned.size > 0 && { abandoned: deferrals.abandoned }),
       pending: this.#sampler.withPending(this.#past.explain(batch.pending)),

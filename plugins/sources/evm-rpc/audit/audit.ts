@@ -6,12 +6,12 @@
  *
  * Invariants:
  * - It only adds events and records, and only of the fork that was emitted.
- * - A block that it gives up is counted in `blockwatcher_rpc_unaudited_blocks_total`.
+ * - Every emitted block is audited, also after a restart (position.ts), or is reported as skipped.
  * - A failing audit never holds up the network: if its queue is full, it gives up the oldest blocks.
  */
 import { Effect, Latch, Metric, Result } from "effect"
-import type { Anchor, Cursor, SourceRecord, SourceRefused, SourceRun } from "../../../../core/plugin/index.ts"
-import { backoff } from "../../../../core/plugin/index.ts"
+import type { Anchor, Cursor, Skipped, SourceRecord, SourceRefused } from "../../../../core/plugin/index.ts"
+import { backoff, startOf } from "../../../../core/plugin/index.ts"
 import { waitAfter } from "../../../shared/json-rpc/index.ts"
 import type { Config } from "../config.ts"
 import type { Deferrals } from "../deferred/deferrals.ts"
@@ -19,22 +19,16 @@ import type { ReadBatch } from "../reading/batches.ts"
 import type { Chain } from "../reading/chain.ts"
 import { logsOfReceipts } from "../reading/logs/from-receipts.ts"
 import { verifyBlocks } from "../reading/logs/same-fork.ts"
+import type { Range } from "../reading/range-reads.ts"
 import { withFactories } from "../routing/listed-factory.ts"
 import { toEvents } from "../routing/log-events.ts"
 import type { Routing } from "../routing/routing.ts"
 import { isTransient, type RpcFailure } from "../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../rpc/nodes.ts"
-import type { Selector } from "../selectors/selector.ts"
 import { fingerprint } from "../wire/log-identity.ts"
 import type { Log } from "../wire/logs.ts"
-import {
-  AuditQueue,
-  type DueBlocks,
-  emittedByEarlierRun,
-  emittedRange,
-  type EmittedRange,
-  unemittedLogs,
-} from "./queue.ts"
+import type { AuditPosition } from "./position.ts"
+import { AuditQueue, type DueBlocks, emittedRange, type EmittedRange, unemittedLogs } from "./queue.ts"
 
 /** How many blocks are audited at a time. The receipts of one block can take a megabyte. */
 const AT_ONCE = 8
@@ -53,6 +47,15 @@ const TRIES = 5
  * doubles, because the method is usually missing permanently.
  */
 const ASK_AGAIN_MS = { first: 200, longest: 600_000 }
+
+/** Progress of this many blocks is stored without waiting for the chain's next block. */
+const STORED_EVERY = 64
+
+const GIVEN_UP =
+  "the audit could not compare them with their receipts, so a log that a node omitted would be missing. The log says why"
+
+const EDITED =
+  "the monitor was edited or created before the audit reached them, so logs that a node omitted may be missing. If it ran then, backfill them"
 
 const omitted = Metric.counter("blockwatcher_rpc_omitted_logs_total", {
   description: "Logs that a node left out of its answer and that the audit found",
@@ -85,24 +88,50 @@ export class ReceiptAudit {
   readonly #room = Latch.makeUnsafe(true)
   /** Newly found children of factories, with the hashes of their blocks, until they are emitted. */
   #made: ReadonlyArray<{ readonly record: SourceRecord; readonly anchor: Anchor }> = []
+  /** The blocks that were given up since the last batch. */
+  readonly #skipped: Array<Skipped> = []
+  /** How many blocks were audited since the last batch. */
+  #unstored = 0
   #highest = -1
   #failures = 0
   #error: string | null = null
 
-  constructor(
-    chain: Chain,
-    config: Config,
-    run: SourceRun<Selector>,
-    routing: Effect.Effect<Routing>,
-    deferrals: Deferrals,
-  ) {
+  constructor(chain: Chain, config: Config, routing: Effect.Effect<Routing>, deferrals: Deferrals) {
     this.#chain = chain
     this.#nodes = chain.nodes
     this.#config = config
     this.#routing = routing
     this.#deferrals = deferrals
-    const before = emittedByEarlierRun(run.resume.anchors)
-    if (before !== null) this.#queue.add(before)
+  }
+
+  /** Queues the blocks that earlier runs have emitted and not audited. The anchors are theirs, newest first. */
+  readonly resume = Effect.fnUntraced(function* (
+    this: ReceiptAudit,
+    position: AuditPosition,
+    anchors: ReadonlyArray<Anchor>,
+  ) {
+    const routing = yield* this.#routing
+    if (routing.logs.filters.length === 0) return
+    const first = position.firstOwed(anchors.at(-1)!)
+    // 0.6.0 prunes without regard to the position, and the matches of blocks without anchors may be gone.
+    const from = Math.max(first, anchors.at(-1)!.primary)
+    const to = anchors[0]!.primary
+    if (first < from) yield* this.#skip({ from: first, to: from - 1 }, routing, "they have left the journal")
+    const hashes = new Map(anchors.map(({ primary, hash }) => [primary, hash]))
+    const isBacklog = position.hasBegun && to - from > STORED_EVERY + LAG
+    if (from <= to)
+      this.#queue.add({ from, to, routing: null, hashes, after: startOf(from), seen: null, by: null, isBacklog })
+  })
+
+  /** Whether `takeProgress` has something that must not wait for the next block. */
+  get hasProgress(): boolean {
+    return this.#skipped.length > 0 || this.#unstored >= STORED_EVERY
+  }
+
+  /** Takes what a batch that begins with `next` must store: the first block that is owed, and those that were given up. */
+  takeProgress(next: number): { readonly firstOwed: number; readonly skipped: ReadonlyArray<Skipped> } {
+    this.#unstored = 0
+    return { firstOwed: this.#queue.first ?? next, skipped: this.#skipped.splice(0) }
   }
 
   /** Why the audit is off; null while it runs. */
@@ -131,7 +160,8 @@ export class ReceiptAudit {
       this.#room.closeUnsafe()
       return Effect.void
     }
-    return this.#skip(this.#queue.dropOldest(), "the audit lags too far")
+    const skip = (due: DueBlocks) => this.#skip(due, due.piece.routing ?? read.routing, "the audit lags too far")
+    return Effect.forEach(this.#queue.dropOldest(), skip, { discard: true })
   }
 
   /** Runs the audit. */
@@ -151,6 +181,7 @@ export class ReceiptAudit {
         this.#error = null
         this.#failures = 0
         this.#queue.advance(due)
+        this.#unstored += due.to - due.from + 1
         if (!this.#queue.isFull) this.#room.openUnsafe()
         continue
       }
@@ -163,8 +194,8 @@ export class ReceiptAudit {
       }
       if (failure._tag === "RpcFailure" && !isTransient(failure) && this.#failures >= TRIES) {
         this.#failures = 0
+        yield* this.#skip(due, yield* this.#routingOf(due.piece), failure.reason)
         this.#queue.advance(due)
-        yield* this.#skip(due.to - due.from + 1, failure.reason)
         continue
       }
       yield* Effect.sleep(waitAfter(this.#failures, failure._tag === "RpcFailure" ? failure.retryAfterMs : 0))
@@ -193,7 +224,13 @@ export class ReceiptAudit {
     for (const node of this.#nodes.list) if (node.blockReceipts === "lacks") node.blockReceipts = "unknown"
   }
 
-  #skip(blocks: number, why: string): Effect.Effect<void> {
+  /** Gives up blocks, which becomes a fault of each monitor that depends on logs. */
+  #skip({ from, to }: Range, { interests, factories }: Routing, why: string): Effect.Effect<void> {
+    const blocks = to - from + 1
+    const withFactory = new Set(factories.map(({ id }) => id))
+    for (const [interest, { selector }] of interests)
+      if (selector.kind === "event" || withFactory.has(interest))
+        this.#skipped.push({ interest, from, to, count: blocks, reason: GIVEN_UP, code: "events_skipped" })
     return Effect.andThen(
       Metric.update(unaudited, blocks),
       this.#error === null ? Effect.logWarning(`the audit skips ${blocks} blocks: ${why}`) : Effect.void,
@@ -229,6 +266,8 @@ export class ReceiptAudit {
       interests: routing.version,
       // An earlier run may have emitted them with the indexes of another node.
       ...(piece.seen === null ? { fingerprint } : {}),
+      // After a restart, all logs of a block count as found. For the usual few blocks, each edit would raise a false fault.
+      ...((piece.seen !== null || piece.isBacklog === true) && { reasonIfIgnored: EDITED }),
       records: made.map(({ record }) => record),
     }
     yield* this.#deferrals.emitAudited(late, routing)

@@ -1,4 +1,4 @@
-import { type Anchor, type Cursor, isAfter, startOf } from "../../../../core/plugin/index.ts"
+import { type Cursor, isAfter } from "../../../../core/plugin/index.ts"
 import type { ReadBatch } from "../reading/batches.ts"
 import type { Range } from "../reading/range-reads.ts"
 import type { Routing } from "../routing/routing.ts"
@@ -18,6 +18,8 @@ export interface EmittedRange extends Range {
   readonly after: Cursor
   /** The emitted logs by block; null if an earlier run emitted them. */
   readonly seen: ReadonlyMap<number, ReadonlyArray<LogIdentity>> | null
+  /** Set if an earlier run was far behind with the audit of these blocks. */
+  readonly isBacklog?: boolean
   /** The node that returned the logs. */
   readonly by: RpcNode | null
 }
@@ -29,12 +31,6 @@ export interface DueBlocks extends Range {
 
 /** How many blocks the queue holds. A single range may exceed this. */
 const CAPACITY = 1024
-
-/**
- * How many of an earlier run's last blocks are audited again. Fewer are needed near the head, where every hash is
- * stored and the audit keeps up.
- */
-const RECHECKED = { near: 64, deep: CAPACITY } as const
 
 const positionOf = (block: number, index: number): number => block * 2 ** 22 + index
 
@@ -69,27 +65,6 @@ export const emittedRange = (
   }
 }
 
-/**
- * The blocks that an earlier run emitted and may not have audited; null if unknown. Blocks up to the oldest anchor are
- * excluded: their matches may be pruned, and would then look new.
- */
-export const emittedByEarlierRun = (anchors: ReadonlyArray<Anchor>): EmittedRange | null => {
-  const newest = anchors[0]
-  const oldest = anchors.at(-2)
-  if (newest === undefined || oldest === undefined) return null
-  const areNear = anchors.slice(0, RECHECKED.near).every(({ primary }, i) => primary === newest.primary - i)
-  const from = Math.max(oldest.primary, newest.primary - (areNear ? RECHECKED.near : RECHECKED.deep) + 1)
-  return {
-    from,
-    to: newest.primary,
-    routing: null,
-    hashes: new Map(anchors.map(({ primary, hash }) => [primary, hash])),
-    after: startOf(from),
-    seen: null,
-    by: null,
-  }
-}
-
 /** The emitted blocks that are still to be audited, in order. */
 export class AuditQueue {
   readonly #pieces: Array<EmittedRange> = []
@@ -100,6 +75,11 @@ export class AuditQueue {
   add(piece: EmittedRange): void {
     this.#pieces.push(piece)
     this.#blocks += piece.to - piece.from + 1
+  }
+
+  /** The first block that is still to be audited, if there is one. */
+  get first(): number | undefined {
+    return this.#pieces[0] && this.#pieces[0].from + this.#done
   }
 
   get isFull(): boolean {
@@ -126,14 +106,14 @@ export class AuditQueue {
     this.#done = 0
   }
 
-  /** Drops the oldest pieces until there is room. Returns the number of dropped blocks. */
-  dropOldest(): number {
-    const before = this.#blocks
+  /** Drops the oldest pieces until there is room, and returns their blocks. */
+  dropOldest(): ReadonlyArray<DueBlocks> {
+    const dropped: Array<DueBlocks> = []
     while (this.isFull) {
-      const piece = this.#pieces.shift()!
-      this.#blocks -= piece.to - piece.from + 1 - this.#done
-      this.#done = 0
+      const due = this.next(Infinity, Infinity)!
+      this.advance(due)
+      dropped.push(due)
     }
-    return before - this.#blocks
+    return dropped
   }
 }

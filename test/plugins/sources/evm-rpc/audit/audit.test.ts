@@ -139,25 +139,36 @@ describe("the audit of receipts", () => {
   )
 
   live(
-    "compares what an earlier run handed over last once more, by what is wanted now",
+    "continues where an earlier run has stopped, by what is wanted now",
     Effect.gen(function* () {
       const chain = new SimulatedChain().mine(200, three)
       const node = yield* simulatedNode(chain)
       const source = yield* makeSource({ ...audited, url: node.url })
-      const anchors = Array.from({ length: 190 }, (_, i) => 190 - i).map((primary) => ({
-        primary,
-        hash: chain.at(primary)!.hash,
-      }))
-      const { driven } = yield* drive(source, { cursor: endOf(190), anchors, interests: transferInterests(5) })
-      yield* waitUntil("it is read anew", () => found(driven.late).length >= 3 * 64)
-      assert.strictEqual(found(driven.late)[0], "127:0")
-      assert.strictEqual(found(driven.late).length, 3 * 64)
+      omit(node, 197)
+      const earlier = yield* Effect.scoped(
+        Effect.tap(drive(source), ({ driven }) =>
+          Effect.gen(function* () {
+            yield* waitUntil("the audit is at the head", () => found(driven.late).length === 1)
+            chain.mine(1, three)
+            yield* waitUntil("the next block is read", () => driven.upTo === 201)
+          }),
+        ),
+      )
+      const { anchors, batches } = earlier.driven
+      const records = [
+        ...new Map(batches.flatMap((batch) => batch.records ?? []).map((record) => [record.key, record])).values(),
+      ]
+      chain.mine(3, three)
+      const { driven } = yield* drive(source, { cursor: endOf(201), anchors, records, interests: transferInterests(5) })
+      yield* waitUntil("the last blocks are audited", () => found(driven.late).includes("201:2"))
+      // The audit of block 198 began with the last batch.
+      assert.oneOf(found(driven.late)[0], ["198:0", "199:0"])
       assert.isTrue(driven.late.every(({ interests }) => interests === 5))
     }),
   )
 
   live(
-    "compares more of that where it was read in ranges, of which not all hashes are recorded",
+    "begins with the journal if no earlier run has stored its position",
     Effect.gen(function* () {
       const chain = new SimulatedChain().mine(300, three)
       const node = yield* simulatedNode(chain)
@@ -167,9 +178,9 @@ describe("the audit of receipts", () => {
         hash: chain.at(primary)!.hash,
       }))
       const { driven } = yield* drive(source, { cursor: endOf(290), anchors })
-      yield* waitUntil("it is read anew", () => found(driven.late).length >= 3 * 189)
-      assert.strictEqual(found(driven.late)[0], "102:0")
-      assert.strictEqual(found(driven.late).length, 3 * 189)
+      yield* waitUntil("it is read anew", () => found(driven.late).length >= 3 * 191)
+      assert.strictEqual(found(driven.late)[0], "100:0")
+      assert.strictEqual(found(driven.late).length, 3 * 191)
     }),
   )
 

@@ -58,8 +58,7 @@ const setUp = Effect.fnUntraced(function* (monitors: ReadonlyArray<ReturnType<ty
       sinks: [{ id: "mine", deliver }],
     },
   })
-  const receipts = () => node.count("eth_getBlockReceipts") + other.count("eth_getBlockReceipts")
-  return { chain, node, other, told, start, receipts }
+  return { chain, node, other, told, start }
 })
 
 const valuesOf = (from: number, to: number, id = "all") =>
@@ -68,7 +67,7 @@ const valuesOf = (from: number, to: number, id = "all") =>
 describe("logs that nodes left out", () => {
   it.live("are delivered once, by the past and near the head, through forks and restarts", () =>
     Effect.gen(function* () {
-      const { chain, node, other, told, start, receipts } = yield* setUp([monitor("all")])
+      const { chain, node, other, told, start } = yield* setUp([monitor("all")])
       chain.mine(200, three)
       for (const one of [node, other]) omit(one, 20, 150, 195, 203, 206)
       yield* Effect.scoped(
@@ -90,7 +89,6 @@ describe("logs that nodes left out", () => {
 
       omit(node, 209)
       omit(other, 209)
-      const before = receipts()
       chain.mine(3, three)
       const gone = told.length
       yield* Effect.scoped(
@@ -98,7 +96,6 @@ describe("logs that nodes left out", () => {
           const runtime = yield* start
           yield* waitForCheckpoint(runtime, "net", 210)
           chain.mine(3, three)
-          yield* waitUntil("the last blocks of before are compared again", () => receipts() >= before + 60)
           yield* waitUntil("what was left out is found", () =>
             ["+all:2061", "+all:2091", "+late:2091"].every((one) => told.includes(one)),
           )
