@@ -4,6 +4,7 @@ import { checkConflicts } from "../../definitions/check-conflicts.ts"
 import { Conflict } from "../../definitions/error.ts"
 import { checkSeeds, idOf } from "../../definitions/seeds/check.ts"
 import { baseOf, hasBase, withKeptEdits } from "../../definitions/seeds/kept-edits.ts"
+import { withRestoredWaits } from "../../definitions/seeds/moved-waits.ts"
 import { reportLeftovers } from "../../definitions/seeds/leftovers.ts"
 import { fileOf, isFile, recordsOf } from "../../definitions/seeds/origins.ts"
 import { requireIndependent } from "../../definitions/seeds/partial.ts"
@@ -76,7 +77,8 @@ const make = Effect.gen(function* () {
       const before = seed.kind === "list" ? undefined : storedOf(engine, seed.kind, idOf(seed))
       return withKeptEdits(seed, applied(seed.kind, idOf(seed)), before?.definition)
     })
-    const checking = checkSeeds(engine, merged, problems, { deletedWatches: left })
+    const restored = withRestoredWaits(engine, plugins, seeds, changed)
+    const checking = checkSeeds(engine, [...merged, ...restored], problems, { deletedWatches: left })
     const { set, ofKind } = yield* Effect.provideContext(checking, context)
     yield* Effect.provideContext(checkConflicts(engine, set), context)
     if (options?.omitted) yield* Effect.provideContext(requireIndependent(engine, set, options.omitted), context)
