@@ -21,6 +21,8 @@ export class Life {
   parts: Parts | null = null
   /** It does nothing any more. */
   isOver = false
+  /** How many more calls of its `mortalStorage` it survives. */
+  callsLeft = Infinity
   readonly #died = Deferred.makeUnsafe<void>()
   #isDead = false
   readonly #thawed = Latch.makeUnsafe(true)
@@ -77,4 +79,22 @@ export class Life {
     yield* this.bury
     this.#log("has ended")
   })
+}
+
+/** Members of the storage that do not access the database. */
+const NOT_ASKED = new Set(["database", "databaseId", "generation", "earlierGenerations", "feedGrowth", "newEvents"])
+
+/** Cuts the storage off when its runtime dies. The next runtime does not wait for the dead one's lease. */
+export const mortalStorage = (real: Storage["Service"], life: Life): Storage["Service"] => {
+  const survives = Effect.suspend(() => {
+    if (!life.isOver && life.callsLeft-- <= 0) life.die()
+    return life.proceeds
+  })
+  const guarded = (effect: Effect.Effect<unknown>) => Effect.andThen(survives, Effect.tap(effect, life.proceeds))
+  const claim: typeof real.claim = (network, lease) => real.claim(network, { ...lease, isGone: () => true })
+  const members = Object.entries({ ...real, claim }).map(([name, member]: [string, any]) => {
+    if (NOT_ASKED.has(name)) return [name, member]
+    return [name, typeof member === "function" ? (...args: Array<never>) => guarded(member(...args)) : guarded(member)]
+  })
+  return Object.fromEntries(members)
 }

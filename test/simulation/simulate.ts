@@ -3,6 +3,7 @@ import { availableParallelism } from "node:os"
 import { parseArgs } from "node:util"
 import { Postgres } from "../support/postgres.ts"
 import { MUTANTS } from "./mutants.ts"
+import { playOperator } from "./operators/play.ts"
 import { allowsRouting } from "./routing/routing.ts"
 import { hasRules } from "./rules/rules.ts"
 import { runSeed } from "./run-seed.ts"
@@ -21,6 +22,7 @@ import { playWatch } from "./watches/play.ts"
  * plugin's function; --postgres uses PostgreSQL.
  *
  * --watches plays the life of a watch instead, which watches/oracle.ts judges. It takes none of the flags that add to a seed.
+ * --operators plays an operator's changes to a ledger instead, which operators/oracle.ts judges. It also takes --postgres.
  */
 
 const { values } = parseArgs({
@@ -40,6 +42,7 @@ const { values } = parseArgs({
     functions: { type: "boolean", default: false },
     postgres: { type: "boolean", default: false },
     watches: { type: "boolean", default: false },
+    operators: { type: "boolean", default: false },
     workers: { type: "string" },
   },
 })
@@ -55,6 +58,12 @@ if (needsPlainSeed && (needsRules || (values.seed !== undefined && !allowsRoutin
 
 if (values.watches && (needsRules || needsPlainSeed || values.postgres || (values.mutant ?? values.only) !== undefined))
   throw new Error("--watches can be combined only with --seed, --seeds, --from, --repeat and --workers")
+
+if (
+  values.operators &&
+  (needsRules || needsPlainSeed || values.watches || (values.mutant ?? values.only) !== undefined)
+)
+  throw new Error("--operators can be combined only with --seed, --seeds, --from, --repeat, --workers and --postgres")
 
 const options = {
   routing: values.routing,
@@ -78,7 +87,9 @@ const play = async (seed: number, trace?: (text: string) => void): Promise<Playe
   const startedAt = performance.now()
   const violations = await (values.watches
     ? playWatch(seed, trace)
-    : runSeed(seed, trace === undefined ? options : { ...options, trace }))
+    : values.operators
+      ? playOperator(seed, options.postgres, trace)
+      : runSeed(seed, trace === undefined ? options : { ...options, trace }))
   return { seed, ms: Math.round(performance.now() - startedAt), violations }
 }
 

@@ -16,7 +16,7 @@ import type { SimulatedNode } from "../../../server/devnet/simulated/node.ts"
 import { makePagerDuty, ROUTING_KEY } from "../../support/destinations/pagerduty.ts"
 import type { Runtime } from "../../support/runtime.ts"
 import type { Database } from "../database.ts"
-import { Life } from "../life.ts"
+import { Life, mortalStorage } from "../life.ts"
 import { BLOCK_SECONDS } from "./contracts.ts"
 import type { IdleClock } from "./idle-clock.ts"
 import type { ChatMessage, Page, Told } from "./records.ts"
@@ -53,9 +53,6 @@ const resourcesOf = (url: string) => ({
   ],
 })
 
-/** Members of the storage that do not access the database. */
-const NOT_ASKED = new Set(["database", "databaseId", "generation", "earlierGenerations", "feedGrowth", "newEvents"])
-
 const egressOf = (request: Egress["Service"]["request"]): Egress["Service"] => ({
   request,
   openSocket: () => Effect.fail(new HttpFailure({ kind: "denied", reason: "the simulation has no sockets" })),
@@ -87,8 +84,6 @@ export class Server implements Told {
   #runtime: Runtime | null = null
   /** Each runtime has its own metrics, as a process does. A killed one would leave its troubles in shared ones. */
   #metrics = new Map()
-  /** How many more calls of the database the runtime survives. */
-  #callsLeft = Infinity
 
   constructor(options: Options) {
     this.#options = options
@@ -98,11 +93,10 @@ export class Server implements Told {
   async start(): Promise<void> {
     const life = (this.#life = new Life((this.#life?.number ?? 0) + 1, () => {}))
     const { database, node } = this.#options
-    this.#callsLeft = Infinity
     this.#metrics = new Map()
     const opened = await this.#run(Scope.provide(Layer.build(database.open()), life.storageScope))
     const runtime = Blockwatcher.layer({
-      storage: Layer.succeed(Storage, this.#mortal(Context.get(opened, Storage), life)),
+      storage: Layer.succeed(Storage, mortalStorage(Context.get(opened, Storage), life)),
       plugins: [this.#source(life), this.#pagerPlugin(life), this.#chatPlugin(life)],
       ...(life.number === 1 && { resources: resourcesOf(node.url) }),
     })
@@ -132,7 +126,7 @@ export class Server implements Told {
   /** Kills the server in the middle of its work: after some more calls of its database, or else after a block. */
   async kill(afterCalls: number): Promise<void> {
     const life = this.#life!
-    this.#callsLeft = afterCalls
+    life.callsLeft = afterCalls
     await this.#options.clock.pass(BLOCK_SECONDS)
     life.die()
     await this.#bury(life)
@@ -164,24 +158,6 @@ export class Server implements Told {
       Random.withSeed(seed),
       Effect.runPromise,
     )
-  }
-
-  /** Cuts the storage off when its runtime dies. The next runtime does not wait for the dead one's lease. */
-  #mortal(real: Storage["Service"], life: Life): Storage["Service"] {
-    const survives = Effect.suspend(() => {
-      if (!life.isOver && this.#callsLeft-- <= 0) life.die()
-      return life.proceeds
-    })
-    const guarded = (effect: Effect.Effect<unknown>) => Effect.andThen(survives, Effect.tap(effect, life.proceeds))
-    const claim: typeof real.claim = (network, lease) => real.claim(network, { ...lease, isGone: () => true })
-    const members = Object.entries({ ...real, claim }).map(([name, member]: [string, any]) => {
-      if (NOT_ASKED.has(name)) return [name, member]
-      return [
-        name,
-        typeof member === "function" ? (...args: Array<never>) => guarded(member(...args)) : guarded(member),
-      ]
-    })
-    return Object.fromEntries(members)
   }
 
   #source(life: Life): SourcePlugin {
