@@ -131,6 +131,8 @@ export class Follower {
   /** Whether the emitted blocks must be checked again once the next range has been read. */
   #isRecheckDue = false
   #lastSeen: Header | undefined = undefined
+  /** Whether blocks were emitted that the last poll did not confirm. */
+  #wasAhead = false
   #highest = -1
   #unlinkedPolls = 0
   /** Whether every confirmed block was read, and the node has them all. */
@@ -215,7 +217,8 @@ export class Follower {
     this.#sampler.queues.noteTarget({ number: target, headTime: latest.timestamp })
     yield* this.#run.polled?.(this.#poller.factsOf(poll, this.#watch.rhythmOf(by, latest))) ?? Effect.void
     if (yield* this.#watch.polled(by, latest, this.#announcements.isOverdue)) return advanced // poll another node
-    if (this.#isSuspect(latest)) {
+    const isAhead = (this.#known.newest?.primary ?? target) > target
+    if (this.#isSuspect(latest, isAhead || this.#wasAhead)) {
       const invalidated = yield* this.#forks.check
       if (invalidated !== null) return invalidated
       if (by.isForked) return idle
@@ -223,6 +226,7 @@ export class Follower {
     // No link ties the first blocks to the chain.
     if (this.#known.newest === undefined && this.#next <= target) yield* this.#chain.nodes.confirmChain(by)
     this.#lastSeen = latest
+    this.#wasAhead = isAhead
     this.#sampler.track(yield* this.#routing)
     this.#past.followScanned(this.#cursor)
     yield* this.deferrals.track
@@ -341,13 +345,15 @@ export class Follower {
 
   /**
    * Whether a head suggests a reorganisation: it has a different hash at an emitted height, or in place of the last
-   * head. A lower head alone does not.
+   * head. A lower head alone does not. After the confirmations were raised, every new head does for a while, because no
+   * block is read whose link would show a fork.
    */
-  #isSuspect(latest: Header): boolean {
+  #isSuspect(latest: Header, isAhead: boolean): boolean {
     const ours = this.#known.hashOf(latest.number)
     if (ours !== undefined) return ours !== latest.hash
     const last = this.#lastSeen
-    return last !== undefined && latest.hash !== last.hash && latest.number <= last.number
+    if (latest.hash === last?.hash) return false
+    return latest.number <= (last?.number ?? -1) || (isAhead && latest.number >= this.#next)
   }
 
   /** Checks a head whose blocks cannot be read. If the node is deprioritised for it, that head is discarded. */
