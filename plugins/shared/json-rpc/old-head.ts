@@ -41,7 +41,9 @@ export type StartCheck = (node: string, head: NodeHead) => Effect.Effect<number,
 export const makeStartCheck = Effect.map(makeTrouble(), (setTrouble): StartCheck => {
   let notBefore: number | undefined
   return Effect.fnUntraced(function* (node, head) {
-    const staleness = yield* stalenessOf(head, notBefore)
+    // A sync takes days, and one call that fails must not make the node pass for a simulation.
+    const isPublic = (isCredible: boolean) => head.isPublic(isCredible || notBefore !== undefined)
+    const staleness = yield* stalenessOf({ ...head, isPublic }, notBefore)
     setTrouble(staleness === null ? null : "head_old")
     if (staleness === null) return head.number
     if (head.maxAgeMs === undefined) notBefore ??= (yield* Clock.currentTimeMillis) - HEAD_AGE.usualMs

@@ -3,6 +3,7 @@ import { Effect, Fiber } from "effect"
 import { TestClock } from "effect/testing"
 import { faults } from "../../../core/index.ts"
 import { nextOf } from "../../../core/model/cursor.ts"
+import { Secrets } from "../../../core/plugin/index.ts"
 import bitcoinRpc from "../../../plugins/sources/bitcoin-rpc/index.ts"
 import evmRpc from "../../../plugins/sources/evm-rpc/index.ts"
 import { GENESIS_HASHES } from "../../../plugins/sources/solana-rpc/config.ts"
@@ -10,6 +11,7 @@ import solanaRpc from "../../../plugins/sources/solana-rpc/index.ts"
 import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../server/devnet/simulated/node.ts"
 import { addressOf, transfer } from "../../../server/devnet/simulated/transfer.ts"
+import { makeSource, outside, secretsFrom } from "../../plugins/sources/evm-rpc/driver.ts"
 import { ownMetrics, transfersOf } from "../../plugins/sources/evm-rpc/head-first/follower.ts"
 import { Receiver } from "../../plugins/sources/evm-rpc/state/watch.ts"
 import { payAlice, toAlice } from "../../plugins/sources/solana-rpc/watch.ts"
@@ -116,6 +118,29 @@ describe("a node whose head is old", () => {
       yield* reach(pay(age, 1))
       assert.deepStrictEqual(valuesIn(receiver), [1])
     }).pipe(ownMetrics),
+  )
+
+  it.effect("is not taken for a simulation when it once fails to name itself", () =>
+    Effect.gen(function* () {
+      const { node, start } = yield* oldChain(900 * DAY, GETH)
+      const { faultsAfter } = yield* start()
+      yield* faultsAfter(5)
+      node.fault = () => undefined
+      assert.include(yield* faultsAfter(30), "head_old")
+    }).pipe(ownMetrics),
+  )
+
+  it.effect("does not replace a newer inspection", () =>
+    Effect.gen(function* () {
+      const { node, pay } = yield* oldChain(20 * DAY, { ...GETH, eth_getCode: "0x" })
+      yield* TestClock.setTime(NOW * 1000)
+      pay(0, 1)
+      const { inspect } = yield* makeSource({ chain_id: 1, url: node.url, abi_services: false })
+      const { memory } = yield* ticking(inspect!(addressOf(3), { brief: false }))
+      node.lag = 1
+      const again = inspect!(addressOf(3), { brief: false, refresh: { memory: memory!, clues: [] } })
+      assert.include((yield* ticking(Effect.flip(again))).message, "is 20 d")
+    }).pipe(Effect.provide(outside), Effect.provideService(Secrets, secretsFrom({})), ownMetrics),
   )
 
   it.effect("is passed over for a current one", () =>
