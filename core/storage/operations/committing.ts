@@ -38,7 +38,7 @@ export interface MintInput extends Partial<EventTerms> {
   /** @internal Whether all matches of a monitor are critical. Their silenced deliveries are then noted as held. */
   readonly isCritical?: (monitor: string) => boolean
   /** @internal Whether the deliveries for a sink or an action wait for confirmations. They are then stored as unconfirmed. */
-  readonly mustWait?: (recipient: string) => boolean
+  readonly mustWait?: ((recipient: string) => boolean) | undefined
   /** Is called just before the rows are inserted, which takes longest. The transaction may still fail. */
   readonly onInsert?: (() => void) | undefined
 }
