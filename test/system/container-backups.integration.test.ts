@@ -11,8 +11,8 @@ import { codeBlocks } from "../support/code-blocks.ts"
 import { BIN, launchNode, temporaryFolder } from "../support/process.ts"
 import { newDatabase } from "../support/shared-postgres.ts"
 
-/** Root ignores the modes of folders. */
-const AS_USER = process.getuid?.() === 0 ? "setpriv --reuid=65534 --regid=65534 --clear-groups" : ""
+/** Takes from root the capabilities with which it ignores modes. Another user might not be able to read the checkout. */
+const AS_USER = process.getuid?.() === 0 ? "setpriv --bounding-set=-all --inh-caps=-all" : ""
 
 /** Makes a folder with a mode. It holds a read-only copy of `file`, named `copy`. */
 const folderWith = Effect.fnUntraced(function* (mode: number, file?: string) {
