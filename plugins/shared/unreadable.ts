@@ -23,7 +23,10 @@ export const makeTryDecode = Effect.gen(function* () {
   return tryDecode
 })
 
-/** Hides the stored answers that do not decode from a source, which then goes on as if it had never stored them. */
+/**
+ * Hides the stored answers that do not decode from a source, which then goes on as if it had never stored them. A damaged
+ * record of a deferral or a coin is not hidden, and stops its network, because a payment may depend on it.
+ */
 export const withReadableAnswers = <Selector>(source: Source<Selector>, formats: Formats) =>
   Effect.map(makeTryDecode, (tryDecode): Source<Selector> => {
     const formatOf = formatFinder(formats)

@@ -11,6 +11,7 @@ import type { Resources } from "../resources.ts"
  * last complete one counts.
  */
 const PERIODS = [100, 1_000, 10_000, 50_000]
+/** The time for the backtests of growing periods. A slow node thus gives a short period, and not a long wait. */
 const LIMIT_MS = 8_000
 /** The time for all counting. Samples are read after the rest, in what is left of it. */
 const TOTAL_MS = 12_000

@@ -24,6 +24,9 @@ export const wrappedAt = ({ tokens }: Balances, index: number): (Holding & { rea
 const RENTED_BYTES = [293n, 298n]
 /**
  * The highest rent of a token account, in lamports. It uses the first price of a byte, which has been lowered since.
+ *
+ * Up to this much of a payment can be taken for rent and not credited: if the payer also opened the account and nobody
+ * syncs it, if SOL arrives both before and in the transaction that opens it, and rarely if the payment is smaller.
  */
 export const HIGHEST_RENT = 298n * 6960n
 

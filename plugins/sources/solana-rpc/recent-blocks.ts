@@ -2,6 +2,7 @@ import { deserialize, serialize } from "node:v8"
 import { constants, zstdCompressSync, zstdDecompressSync } from "node:zlib"
 import type { Block } from "./block.ts"
 
+/** The most bytes that are kept: about 90 seconds of mainnet, so that a `since` of a minute ago fetches nothing again. */
 const MAX_BYTES = 128 * 2 ** 20
 const MAX_BLOCKS = 4096
 

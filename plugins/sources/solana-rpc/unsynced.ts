@@ -136,7 +136,10 @@ const walkBack = ({ account, transaction, index }: TokenChange, block: Block, hi
 interface Traced {
   /** One credit for each payment by others, oldest first. */
   readonly credits: ReadonlyArray<TokenChange>
-  /** The lamports of which it is not known whether others paid them. */
+  /**
+   * The lamports of which it is not known whether others paid them. Either their block was not reached, or the wallet
+   * and someone else both spent SOL in their transaction, and a further address, which may be the wallet's, gained some.
+   */
   readonly unknown: bigint
 }
 

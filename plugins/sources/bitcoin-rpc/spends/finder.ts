@@ -23,8 +23,10 @@ import { revealedBy } from "./revealed.ts"
 import type { Spender } from "./watched.ts"
 
 const ANSWER = ANSWERS.spentCoins.key()
+/** How long the coins that a block spent are stored. Backtests, backfills and `explain` make no scan, and rely on them. */
 const ANSWER_KEPT_MS = 90 * 86_400_000
 
+/** How far earlier blocks are searched for a coin. It needs nothing of the node, since a pruned one keeps 288 blocks. */
 const LOOK_BACK = { blocks: 288, bytes: 64 * 2 ** 20, step: 8 }
 
 const REMEDY = "Look at the block in an explorer, or add a node with txindex or prevout to urls and recheck it"

@@ -23,6 +23,7 @@ import type { Routing } from "../routing/routing.ts"
 import { RpcFailure } from "../rpc/errors.ts"
 import type { Header } from "../wire/header.ts"
 
+/** How long an attempt to catch up may take. A longer one would delay the alarms of new blocks. */
 const PATIENCE_MS = 30_000
 
 /**

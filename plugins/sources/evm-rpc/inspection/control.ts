@@ -10,8 +10,10 @@ import type { Reader } from "./reader.ts"
 
 /* Follows who can change an address, and who can change those. */
 
+/** The most controllers of one address that are followed. The inspection says so if it stops there. */
 const MAX_CONTROLLERS = 16
 const MAX_SIGNERS = 50
+/** The seconds after which the search for controllers stops, so that a slow node cannot hold up an inspection. */
 const WALK_S = 35
 
 export interface Control {

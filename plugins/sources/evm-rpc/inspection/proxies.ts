@@ -54,6 +54,7 @@ const DELEGATING = [
   "execTransactionFromModule(address,uint256,bytes,uint8)",
 ]
 
+/** The most proxies in a row that are followed. */
 const MAX_PROXIES = 5
 const MAX_FACETS = 64
 

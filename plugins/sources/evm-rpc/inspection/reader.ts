@@ -63,6 +63,7 @@ export interface Reader {
   ) => Effect.Effect<Record<Name, FieldValue>, SourceError>
 }
 
+/** How long a node may take for all past logs of a contract, such as its grants of roles. */
 const ALL_LOGS_MS = 5_000
 
 const readCode = (answer: unknown): Buffer => {

@@ -22,7 +22,10 @@ const LIMIT_COMMENT =
 const IS_NEW =
   "(args.value + 1) % 0x100000000 <= 1 || !has(logs._transfers) || !logs._transfers.exists(l, l.args.from == args.owner)"
 
-/** The most known tokens that the predicate lists, which keeps it within its limit. */
+/**
+ * The most known tokens that the predicate lists, which keeps it within its limit. Permit2 comes first, then the tokens
+ * that the wallet held, and then the major ones.
+ */
 const MAX_KNOWN = 72
 
 const events = (...forms: ReadonlyArray<string>) => forms.map((form) => `event ${form}`)
@@ -63,6 +66,7 @@ const byWallet = (wallet: Inspected): ReadonlyArray<Draft> => {
     ...new Set([...PERMIT2, ...tokens.flatMap((token) => (token.warnsOnly ? [] : token.address)), ...major]),
   ]
   const isUnlimited = `(has(args.approved) ? args.approved : (${IS_UNLIMITED}) && (${IS_NEW}))`
+  // A Safe has made a transaction if it logged an execution in it, and any other wallet if it is the sender or receiver.
   const isGenuine = [
     is(wallet, "safe")
       ? "!has(logs._executions) || size(logs._executions) > 0"

@@ -26,6 +26,7 @@ import { fetchLatestHeader, fullBlockByHash, fullBlockByNumber } from "./block-r
 import { getLogs } from "./logs/get-logs.ts"
 import { isRefusal, onlyBlock } from "./logs/whole-blocks.ts"
 
+/** How long every node must have refused before blocks are skipped, because a single refusal may pass. */
 const PATIENCE_MS = 10_000
 
 /** A node that has failed so often in a row has been down for a while, and is not waited for. */

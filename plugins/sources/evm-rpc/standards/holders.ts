@@ -7,7 +7,10 @@ const ADMIN_CHANGED = {
   "NewAdmin(address indexed oldAdmin, address indexed newAdmin)": "the admin is now {1}, was {0}",
 }
 
-/** The getters that return an address with power over a contract, each with its role and the events of a new holder. */
+/**
+ * The getters that return an address with power over a contract, each with its role and the events of a new holder. One
+ * that returns a number, as MetaMorpho's `timelock()` does, names no controller, and its change is a setting.
+ */
 export const HOLDERS: Readonly<Record<string, { readonly role: string; readonly events: Events }>> = {
   owner: {
     role: "owner",

@@ -16,7 +16,11 @@ import type { Inspected } from "../../inspection/inspect.ts"
 import { powerfulOf } from "../../inspection/settings/settings.ts"
 import { hasTrait } from "../../standards/index.ts"
 
-/** The slots of a day, by the sender and by whether one of the settings is clearly named or was named by the user. */
+/**
+ * The slots of a day, by the sender and by whether one of the settings is clearly named or was named by the user.
+ * A repeat can be muted before the slots are used up: a controller's change of a fee is, if it also changed that fee
+ * exactly 31 transactions earlier on that day.
+ */
 const SLOTS = {
   controller: { clear: 31, other: 5 },
   stranger: { clear: 5, other: 1 },

@@ -18,6 +18,10 @@ const BLOCKS_AT_ONCE = 4
 
 /** The contracts that are looked up for one event. */
 const MAX_TOKENS = 100
+/**
+ * The most targets of batches whose code is compared with MultiSend's for one event. Any further batch is listed as one
+ * delegate call.
+ */
 const MAX_CODES = 4
 
 const textAt = (draft: Draft, path: string) => fieldAt(draft, path) as string | null

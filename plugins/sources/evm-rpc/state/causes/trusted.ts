@@ -8,6 +8,7 @@ import { readingsIn, Step } from "../step.ts"
 import { type Outflow, outflowsOf, totalOf } from "./outflows.ts"
 import { runSearches, withRetries } from "./searches.ts"
 
+/** How long the network waits after a fall to learn where the funds went. After that, the whole fall counts. */
 export const TIMEOUT = "20 seconds"
 
 /** The new samples of one monitor, and its earlier ones. */
