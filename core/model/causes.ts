@@ -558,10 +558,15 @@ const FINDINGS = {
       `Resolve or silence each at the service that got it. Then, to end this fault, send \`mutation { deleteSink(id: "${resource}") }\` to the API.`,
   },
 
+  /** Lasts until the definition fits the plugins. */
   monitor_invalid: blind,
+  /** Lasts until a later event is judged, or a replay has judged those that failed. */
   predicate_failing: blind,
+  /** Lasts until the read has a value, or the log decodes. */
   selector_failing: blind,
+  /** Lasts until the past of the monitor's list is read. */
   list_unread: blind,
+  /** Lasts until a block is read again, as does `blocks_unserved`. */
   blocks_skipping: {
     ...missesEvents,
     remedy:
@@ -571,6 +576,7 @@ const FINDINGS = {
   blocks_unserved: { ...missesEvents, remedy: ADD_NODE },
   /** All problems of a monitor as one, as releases before 0.5.0 report them. */
   monitor_error: blind,
+  /** Lasts until the events that wait for a read have got it, as does `events_overdue`. */
   events_waiting: { ...mistake, cause: "monitor_warning", follows: "network", remedy: SPEED_UP },
   events_overdue: { ...missesEvents, remedy: SPEED_UP },
   events_unjudged: {
@@ -594,6 +600,7 @@ const FINDINGS = {
     ifDerived: (about) =>
       `Remove the cause that the warning names. If that is the monitor itself, ${changePresets(about)}.`,
   },
+  /** Lasts until Safe's service has given the whole queue. */
   service_unread: {
     ...warning,
     cause: "monitor_warning",

@@ -24,8 +24,10 @@ export interface ValueHistory {
 /** How a history is thinned: `even` gives all times the same detail, and `recent` gives more to newer ones. */
 export type Detail = "even" | "recent"
 
+/** The most points of one number, and of a whole monitor. A history is only for plots, so older points are thinned. */
 const MAX_POINTS = { series: 1_000, monitor: 12_000 }
 
+/** How long a point is kept: 90 days. */
 const KEPT_MS = 90 * 86_400_000
 
 /**

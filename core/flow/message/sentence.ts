@@ -28,7 +28,10 @@ const WAIT_MS = 4_000
  * The processor time that an ordinary rendering stays below. Any time beyond it is added up as the template's excess.
  */
 const ORDINARY_CPU_MS = 5
-/** How long a template is left out after it was too slow or crashed. Its excess is also reset this often. */
+/**
+ * How long a template is left out after it was too slow or crashed. Its excess is also reset this often, and the fault
+ * `message_late` lasts this long after the last late message.
+ */
 const REST_MS = 5 * 60_000
 /** The most characters of the variables whose sentences are kept. */
 const KEPT_LENGTH = 65_536

@@ -39,7 +39,7 @@ export const judgesOf = (
   const interest = interestsById(current).get(deferral.interest)
   // An edited absence needs all hits, but only those that could match before the edit have waited.
   if (interest?.mustBeOnTime === true) return { monitors, effectiveFrom }
-  // An edit moves `effectiveFrom` past the events that still wait.
+  // An edit moves `effectiveFrom` past the events that still wait, yet the new definition judges them.
   const from = isOutdated(batch, interests) ? null : startOf(deferral.next ?? deferral.from)
   return {
     monitors,

@@ -10,6 +10,7 @@ const MAX_RUNNING = 4
  */
 const LONG = { afterMs: 100_000, maxRunning: 12 }
 
+/** The first and the longest wait before a failed attempt is repeated. So it is tried at least every five minutes. */
 const RETRY = { firstMs: 2_000, longestMs: 300_000 }
 /** The pause of all attempts after failures in a row, so that a dead node is not asked once for each address. */
 const PAUSE = { firstMs: 100, longestMs: 10_000 }

@@ -88,7 +88,10 @@ const WITHOUT_UNSENT: Sql = {
   postgres: `regexp_replace(firing, '^[{]"unsent":"[a-z]+",', '{')`,
 }
 
-/** Records that a network may have delivered more than the database knows. */
+/**
+ * Records that a network may have delivered more than the database knows. A delivery that waited for confirmations may
+ * have been sent since, so a reorganisation retracts it, even at a sink that never got it.
+ */
 export function* markRestored(network: string): Queries<void> {
   for (const statement of [
     // These may have been sent since, so a reorganisation must retract them.

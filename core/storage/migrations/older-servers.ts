@@ -1,6 +1,8 @@
 /*
  * Keeps an upgrade from changing the tables under a server of an older release. Such a server would not notice. It would
  * keep its networks, and run them without the monitors that it does not understand.
+ * Beside a server of b9a265bb, a dead letter on which both releases fail may also wait for an operator instead of being
+ * sent again automatically.
  */
 import { setTimeout } from "node:timers/promises"
 import { Effect } from "effect"

@@ -13,6 +13,7 @@ const CONNECT_MS = 5_000
 /** A peer that is silent for this long counts as gone. Its connection could look alive for hours. */
 const SILENCE_MS = 10_000
 const LOCK_MS = 5_000
+/** A pool closes a connection that has been idle for this long, so a quiet process holds few. */
 const IDLE_MS = 8_000
 const CONNECTIONS = 12
 

@@ -18,6 +18,10 @@ export interface Health {
 export const healthy: Health = { failures: 0, successes: 0, benchedUntil: 0, benched: false, notBefore: 0 }
 
 const FIRST_BENCH_MS = 1000
+/**
+ * The longest that a failing node is left aside, unless it asks for longer. So the trouble of a node that is no longer
+ * used can outlast its cause by this much.
+ */
 const LONGEST_BENCH_MS = 120_000
 
 /** Failures are reset only after this many successes in a row, so a flapping node is deprioritised longer each time. */

@@ -10,7 +10,8 @@ export interface ClockStart {
 
 /**
  * Where a monitor's clocks start in a batch: before it, or where the monitor takes effect in it. If the source does not
- * tell that, the clocks of a new monitor run from the last of its first samples that were skipped.
+ * tell that, the clocks of a new monitor run from the last of its first samples that were skipped. For a
+ * `state` selector, the clocks start at the block before the first sample.
  */
 export const clockStart = (
   { batch: { events, skipped = [], begins, gap }, before }: { readonly batch: SourceBatch; readonly before: Cursor },

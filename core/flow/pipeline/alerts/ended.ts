@@ -23,7 +23,8 @@ const roomFor = Effect.fnUntraced(function* (firing: ReadonlyArray<KeyState>) {
 
 /**
  * Resolves the alerts of the series that have ended. Returns them and the series that have not, and whether alerts of a
- * backfill are left for a later call.
+ * backfill are left for a later call. The resolutions are stored like any match, so they are sent after a crash, and can
+ * be replayed when their monitor is gone.
  */
 export const resolveEndedSeries = Effect.fnUntraced(function* (
   fold: Fold,

@@ -12,6 +12,10 @@ import { removeKeysDuringFold } from "./keys.ts"
  * Fires absences and reminders. An index orders the keys by time, so none is read until one is due. A reminder changes its
  * key's row in place, and stores the earlier values in `alert_reminders` for a rollback. If a rollback takes back only
  * part of a block, or only the newer of two reminders, a number can come twice. Ids never do.
+ *
+ * Reminders go by the times of blocks, so catching up, slow reads and a backtest give the same ones as following the head.
+ * A long gap between two blocks gives only one, and a new or changed `repeat` gives overdue alerts one in the next block.
+ * Reminders stay if the event that resolves their alert is found late.
  */
 
 /** The most keys that are due in one transaction. Each writes two rows besides its match. */

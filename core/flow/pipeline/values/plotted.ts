@@ -3,13 +3,17 @@ import type { AddressFormat, Fields, FieldType, FieldValue, RecordType } from ".
 
 /** Which numbers of a monitor's samples are kept. */
 export interface Plotted {
-  /** Identifies what the numbers mean. A stored history with another revision is about something else. */
+  /**
+   * Identifies what the numbers mean. A stored history with another revision is about something else. So a changed
+   * selector starts a new history, unless only `decimals` or `unit` changed.
+   */
   readonly revision: string
   readonly paths: ReadonlyArray<ReadonlyArray<string>>
   /** Writes a member's key as its events do. */
   readonly showKey: (key: string) => string
 }
 
+/** How many numbers of a sample are kept, which bounds the size of a history. Numbers in lists are never kept. */
 const MAX_NUMBERS = 16
 
 const numbersIn = (type: FieldType | undefined, path: ReadonlyArray<string>): Plotted["paths"] => {
