@@ -16,7 +16,7 @@ class HeartbeatRefused extends Schema.TaggedError<HeartbeatRefused>()("Heartbeat
  */
 const ANY_ADDRESS = { loopback: true, allow: ["0.0.0.0/0", "::/0"] }
 
-/** Requests the URL once. Errors show only its origin, because the path is a secret. */
+/** Requests the URL once, and follows no redirect. Errors show only its origin, because the path is a secret. */
 export const sendHeartbeat = Effect.fnUntraced(
   function* (secretUrl: Redacted.Redacted<URL>) {
     const egress = yield* Egress

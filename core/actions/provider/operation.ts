@@ -30,7 +30,14 @@ export interface Operation<In = any, Out = any, E = any, R = any> {
   readonly output: Schema.Codec<Out, any>
   /**
    * The errors with which the provider finally declines a call. They are recorded and replayed like results. Without
-   * this schema, the runtime guesses for a `keyed` call whether an error that the action handles is a refusal.
+   * this schema, the runtime guesses for a `keyed` call whether an error that the action handles is a refusal. That
+   * has three dangers:
+   *
+   * - An error that your own code creates counts as a refusal, unless it suggests a timeout or a 5xx. If the provider paid
+   *   anyway, a fallback pays a second time. So keep the SDK's error as the `cause` of your error.
+   * - If the action catches an error and makes no other call, its writes are committed, although the provider may have paid.
+   * - If a rerun changes the arguments of an unanswered call, the delivery is not parked, and the call is sent again with
+   *   the same key.
    */
   readonly refusal?: Schema.Codec<any, any> | undefined
   /** How long the provider remembers a key. After that, an unanswered call is parked as `outcome_unknown`. */

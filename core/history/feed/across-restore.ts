@@ -70,7 +70,10 @@ export interface Crossing {
   readonly after: Cursor | null
 }
 
-/** Works out where a subscriber continues after a restore. Null if the database cannot tell what it has seen. */
+/**
+ * Works out where a subscriber continues after a restore. Null if the database cannot tell what it has seen: its position
+ * is more than `MAX_LOST` past the backup, or it first subscribed in a generation that the restored backup does not know.
+ */
 export const crossingOf = (
   positions: Positions,
   { network, firstPosition = 0, restores = [] }: FeedState,

@@ -44,7 +44,7 @@ export interface JsonReads {
   /**
    * The items after `after`, then live ones; by default, the matches and retractions from now on. The start is fixed
    * when this effect succeeds, so nothing is missed if the stream is pulled later. The stream fails with StalePosition
-   * if items are trimmed before it reaches them.
+   * if items are trimmed before it reaches them. The position "0" is before the oldest item that is kept.
    */
   readonly open: (
     request: FeedRequest,

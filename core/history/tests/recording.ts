@@ -20,6 +20,7 @@ import { openPlayer } from "./play.ts"
 import { timelineOf } from "./steps.ts"
 import { type TestSubject, subjectOf } from "./subject.ts"
 
+/** The most events of a saved test, and the most primaries in it in which time alone caused a match. */
 const MAX_ENTRIES = 500
 /** The most characters that the events of a saved test may have as JSON. */
 const MAX_LENGTH = 4 * 2 ** 20

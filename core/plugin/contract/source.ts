@@ -190,7 +190,10 @@ const withScan = <Selector>(name: string, source: LiveSource<Selector>): Source<
   return source as Source<Selector>
 }
 
-/** Defines a source plugin. Make the result the file's default export. */
+/**
+ * Defines a source plugin. Make the result the file's default export. If TypeScript takes the selector in your hooks for
+ * `unknown`, give `make` the types of the config and the selector.
+ */
 export const SourcePlugin = {
   make: <Config, Selector>(
     definition: Pick<SourcePlugin<Config, Selector>, "name" | "config" | "selector" | "describe"> &

@@ -27,6 +27,7 @@ const backendOf = (client: Client): Effect.Effect<Backend, QueryFailed> =>
 /**
  * Detects a pooler in transaction or statement mode: it moves a client to another backend, or gives a client's backend
  * to another one. Returns null if the client has a session of its own. Sets nothing and holds no transaction open.
+ * Such a pooler is refused, because storage relies on `LISTEN`, advisory locks, prepared statements and session settings.
  */
 export const sharedBackend = Effect.fnUntraced(function* (
   client: Client,

@@ -57,6 +57,7 @@ export interface Status {
   readonly unread: string | null
 }
 
+/** How long `status` waits for the server, before it exits with 1. */
 const WAIT = "20 seconds"
 
 /** The most open alerts that are read. Further ones count as not silenced. */

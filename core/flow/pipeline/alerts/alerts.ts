@@ -1,3 +1,17 @@
+/*
+ * Keeps the alerts of a network's monitors. The row of a firing alert has two lists: `sinks` names the sinks that were given
+ * a delivery of the firing match, and `silenced` names the others that it was routed to.
+ *
+ * Invariants:
+ * - A sink moves to `sinks` only in the transaction that adds its delivery, or that finds that it needs none
+ *   (held/announcements.ts).
+ * - Reminders and the resolution go only to `sinks`, so whoever hears of an alert also hears of its end.
+ * - The end of a silence is never recorded. Instead, silenced.ts compares `silenced` with the current silences.
+ * - A retracted resolution reopens its alert only if that alert has outlived the rollback, and at a destination only if that
+ *   is in `sinks`.
+ * - The transaction that changes a monitor only records that its series has ended. The network's owner then writes the
+ *   resolutions (ended.ts), even after a crash or if the network has no monitor left.
+ */
 import { Clock, Context, Effect, Iterable } from "effect"
 import { compareCursors, type Cursor, isAfter, minCursor, nextOf } from "../../../model/cursor.ts"
 import { expectsKeys, isAlertGate, observesMisses } from "../../../model/gate.ts"

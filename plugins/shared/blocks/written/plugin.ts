@@ -64,7 +64,10 @@ const configOf = ({ blockMs, confirmations }: BlocksDefinition) =>
     poll_interval_ms: Rpc.pollIntervalField(Math.min(Math.max(Math.round(blockMs / 2), 200), 10_000)),
   }).check(Rpc.hasNodeUrl)
 
-/** Defines the source of a chain whose blocks are read over JSON-RPC. Make the result the file's default export. */
+/**
+ * Defines the source of a chain whose blocks are read over JSON-RPC. Make the result the file's default export. A network's
+ * config takes `chain`, the keys of `nodeFields`, `start`, `confirmations` and `poll_interval_ms`.
+ */
 export const BlocksPlugin = {
   make: (definition: BlocksDefinition): SourcePlugin => {
     checkDefinition(definition)

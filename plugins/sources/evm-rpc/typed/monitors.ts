@@ -16,7 +16,8 @@ const monitorOf = (kind: Selector["kind"], options: object) => {
  * A monitor of logs. `event` is a signature or several. With `abi`, it is a name or several, and may be spelt `eventName`,
  * as in viem. Unnamed parameters are called `0`, `1` and so on, or `arg0`, `arg1` and so on if others have names. An indexed
  * string, `bytes`, array or tuple is its hash. A signature with a comment or with nested arrays of tuples can give
- * `unknown` arguments, so write its ABI item instead.
+ * `unknown` arguments, so write its ABI item instead. A name selects all its overloads, and an ABI from a JSON file gives
+ * `unknown` arguments. Several signatures give a union, which you narrow by `name` or `signature`.
  */
 export const evmEvent = <const Options extends object>(
   options: Exactly<Options, EventOptions<Options>>,

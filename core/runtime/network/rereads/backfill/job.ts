@@ -1,3 +1,18 @@
+/*
+ * Runs a backfill. Any server can store one, and the network's owner runs it. A backtest finds the matches, and the pipeline
+ * commits them past the live gate.
+ *
+ * Invariants:
+ * - It resumes. All matches before its block `next` are committed. A monitor with a gate or samples is read from the
+ *   beginning again after a restart, and skips those matches.
+ * - It never passes `minted`, so the network's own batches do not meet its matches.
+ * - It sends nothing twice, unless it has `again`. A stored match gets only the deliveries that it lacks, and pruned matches
+ *   are reported as unknown. Pruning spares what a running backfill or recheck still needs.
+ * - It follows the network's fork (fork-proof.ts). A rollback into its range lowers `next`, and refuses the steps that were
+ *   read before.
+ * - It fails in a new generation if it has sinks, because no reset covers what it delivered since the backup. A downgrade
+ *   fails it too.
+ */
 import { Clock, Effect, Metric, Result, Stream } from "effect"
 import { runBacktest } from "../../../../history/backtest/run.ts"
 import { compileMonitor } from "../../../../definitions/compile-monitor.ts"

@@ -18,6 +18,8 @@ import type { Session } from "./session.ts"
 
 const MULTICALL = "0xca11bde05977b3631167028862be2a173976ca11"
 const AGGREGATE3 = "0x82ad56cb"
+
+/** The most blocks whose logs a function can ask for in one request. */
 const MAX_LOG_BLOCKS = 100_000
 
 type Json = Readonly<Record<string, unknown>>

@@ -5,6 +5,10 @@ import { RpcFailure } from "../../rpc/errors.ts"
 import type { Unread } from "../../selectors/reads/request.ts"
 import type { Retrying } from "../details/retries.ts"
 
+/**
+ * How long events wait for a service that is down, without using up attempts. Their alarms then come late instead of
+ * becoming dead letters. A service is down if it gives no answer, or the status 408, 429 or 5xx.
+ */
 const LONGEST_OUTAGE_MS = 600_000
 
 /** The web requests of one run. */

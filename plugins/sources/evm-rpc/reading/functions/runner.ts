@@ -22,6 +22,8 @@ import { orUnread, Session } from "./session.ts"
 /** The time of one run without its waits for nodes, which depend on their rate limit. */
 export const OWN_TIME_MS = 10_000
 const TICK_MS = 100
+
+/** The time of one run including its waits for nodes, and its web requests including redirects. */
 export const LIMITS = { timeoutMs: 300_000, maxRequests: 100 }
 
 /** How many runs of a function go on at once for one block. */

@@ -15,6 +15,7 @@ import type { Range } from "../range-reads.ts"
 import type { BlockId } from "../state/block-proof.ts"
 import { readState } from "../state/reader.ts"
 
+/** The most calls of `client` in one run. Each contract in a `multicall` counts. */
 const MAX_CALLS = 10_000
 
 /**
