@@ -165,8 +165,8 @@ const build = Effect.fnUntraced(function* <Built>(
     secrets = [...new Set([...secrets, ...more])]
     rememberSecrets(more)
   }
-  for (const [name, value] of sensitiveStrings(written, plugin.sensitive))
-    if (!isSecretReference(value)) add(secretsOf({ values: { [name]: value } }))
+  for (const [path, value] of sensitiveStrings(written, plugin.sensitive))
+    if (!isSecretReference(value)) add(secretsOf({ values: { [path.at(-1) ?? ""]: value } }))
   const { resolve } = yield* Secrets
   const remember = (secret: Redacted.Redacted) =>
     Effect.sync(() => add(secretsOf({ secrets: [Redacted.value(secret)] })))

@@ -58,23 +58,19 @@ export const isSensitive = (path: ReadonlyArray<string>, patterns: ReadonlyArray
     path.every((key, i) => i >= pattern.length || pattern[i] === "*" || pattern[i] === key),
   )
 
-/** The strings at and below the sensitive paths of a config, each with its key. */
+/** The strings at and below the sensitive paths of a config, each with its path. */
 export const sensitiveStrings = (
   config: unknown,
   sensitive: ReadonlyArray<string>,
-): ReadonlyArray<readonly [key: string, value: string]> => {
-  const find = (
-    value: unknown,
-    key: string,
-    patterns: ReadonlyArray<Path>,
-  ): ReadonlyArray<readonly [string, string]> => {
-    if (typeof value === "string") return endsHere(patterns) ? [[key, value]] : []
+): ReadonlyArray<readonly [path: Path, value: string]> => {
+  const find = (value: unknown, path: Path, patterns: ReadonlyArray<Path>): ReadonlyArray<readonly [Path, string]> => {
+    if (typeof value === "string") return endsHere(patterns) ? [[path, value]] : []
     if (!isRecord(value) || patterns.length === 0) return []
     return Object.entries(value).flatMap(([name, inner]) =>
-      find(inner, name, endsHere(patterns) ? patterns : below(patterns, name)),
+      find(inner, [...path, name], sensitiveBelow(patterns, name)),
     )
   }
-  return find(config, "", segments(sensitive))
+  return find(config, [], segments(sensitive))
 }
 
 /** Refuses each new masked URL that somebody has added to. Stored, it would look the same as the URL that it replaced. */
@@ -86,8 +82,8 @@ export const editedMaskProblems = (
   const known = new Set(sensitiveStrings(stored, sensitive).map(([, text]) => text))
   return sensitiveStrings(config, sensitive)
     .filter(([, text]) => !known.has(text) && !isMask(text) && URL.parse(text)?.pathname.split("/").includes(MASK))
-    .map(([, text]) => ({
-      path: "",
+    .map(([path, text]) => ({
+      path: path.map(maskKey).join("."),
       message: `${maskString(text)} is a mask, which cannot be edited; write the whole URL`,
     }))
 }

@@ -197,7 +197,13 @@ describe("an update", () => {
     Effect.gen(function* () {
       const api = yield* startApi()
       for (const path of ["/***/v2", "/v2/***", "/***?a=1"])
-        assert.include(yield* api.refusal("update", "sink", { config: { url: NOWHERE + path } }), "write the whole URL")
+        assert.match(
+          yield* api.refusal("update", "sink", { config: { url: NOWHERE + path } }),
+          /config\.url: .*write the whole URL/,
+        )
+      // The masks of two URLs of one provider are the same, so only the path tells them apart.
+      const urls = [`${NOWHERE}/***`, `${NOWHERE}/***/v2`]
+      assert.match(yield* api.refusal("update", "network", { config: { urls } }), /config\.urls\.1: .*the whole URL/)
     }),
   )
 
