@@ -13,8 +13,8 @@ const VALUE = String.raw`(?!(?:-?[\d.]{1,12}|true|false|null)\.?$).*?`
 const QUOTING = [
   String.raw`^(Syntax Error: .*?\b(?:Name|Int|Float|String|BlockString) )".*"(\.)$`,
   // A password of digits is easily written without its quotes.
-  String.raw`^(String cannot represent [\w -]*value: ).*()$`,
-  String.raw`^((?:\w+|Enum "\w+") cannot represent [\w -]*value: )${VALUE}(\. Did you mean the enum value [\w", ]+\?(?: Write it without quotes\.)?|)$`,
+  String.raw`^(String cannot represent [\w -]*value: ).*?(\. Write it in quotes\.|)$`,
+  String.raw`^((?:\w+|Enum "\w+") cannot represent [\w -]*value: )${VALUE}(\. Did you mean the enum value [\w", ]+\?(?: Write it without quotes\.)?|\. Write it in quotes\.|)$`,
   String.raw`^(Expected value of type "[^"]+", found |Argument "\w+" has invalid value |BigInt: .*? and got )${VALUE}(\.?)$`,
   String.raw`^(Value )".*"( does not exist in "\w+" enum\..*)$`,
 ].map((source) => new RegExp(source, "s"))
@@ -22,12 +22,16 @@ const QUOTING = [
 /** The error for an enum's value in quotes. Its suggestion is what the user wrote, and the mask hides the mistake. */
 const QUOTED_ENUM = /^Enum "\w+" cannot represent non-enum value: ".*\?$/s
 
+/** The error for text without its quotes, which GraphQL reads as an enum's value or a number. */
+const UNQUOTED_TEXT = /^(?:String|ID) cannot represent [\w -]*value: [\w.+-]+$/
+
 const INVALID_VARIABLE = /^Variable "\$\w+" got invalid value/
 
 const hideIn = ({ message, originalError }: GraphQLError): string => {
   const variable = INVALID_VARIABLE.exec(message)?.[0]
   if (variable === undefined) {
     const hidden = QUOTING.reduce((text, pattern) => text.replace(pattern, `$1${MASK}$2`), message)
+    if (UNQUOTED_TEXT.test(message)) return `${hidden}. Write it in quotes.`
     return QUOTED_ENUM.test(message) ? `${hidden} Write it without quotes.` : hidden
   }
   if (!(originalError instanceof GraphQLError)) return `${variable} ${MASK}`
