@@ -27,6 +27,6 @@ export const serve = Command.make("serve", {}, () =>
   withHelp({
     summary: "Runs the server.",
     details:
-      "It is configured by the BLOCKWATCHER_ variables in the environment or in .env, such as BLOCKWATCHER_SEEDS_DIR, BLOCKWATCHER_DATABASE_URL and BLOCKWATCHER_PORT.",
+      "It is configured by the BLOCKWATCHER_ variables in the environment or in .env, such as BLOCKWATCHER_SEEDS_DIR, BLOCKWATCHER_PLUGINS_DIR, BLOCKWATCHER_DATABASE_URL and BLOCKWATCHER_PORT.",
   }),
 )
