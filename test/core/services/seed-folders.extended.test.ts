@@ -67,6 +67,16 @@ describe("applying a folder", () => {
     }),
   )
 
+  it.live("undoes an update, which the same seed at a start leaves in place", () =>
+    Effect.gen(function* () {
+      const { apply, resources, seeds } = yield* start()
+      yield* seeds.apply(base)
+      yield* resources.updateMonitor({ id: "m", selector: { name: "Other" } })
+      yield* seeds.apply(base)
+      assert.deepStrictEqual(lines(yield* apply(base)), ["CHANGE monitor m selector.name"])
+    }),
+  )
+
   it.live("keeps the values that the API added to a list", () =>
     Effect.gen(function* () {
       const { apply, resources } = yield* start()

@@ -109,6 +109,7 @@ describe("a watch", () => {
       yield* derive(one, ["w", B], ["b", "owner"])
       for (const change of [
         putMonitor({ ...monitorOf("a"), enabled: false }),
+        one.resources.updateMonitor({ id: "a", enabled: false }),
         deleteMonitor("a"),
         deleteMonitor("a", { discard: true }),
       ])
