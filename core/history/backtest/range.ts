@@ -6,7 +6,7 @@ import { type BlockTime, firstBlockAfter, withTime } from "../../model/block-tim
 import { periodMs } from "../../model/duration.ts"
 import type { Problem } from "../../model/problem.ts"
 import type { SourceError } from "../../plugin/contract/error.ts"
-import type { Source } from "../../plugin/contract/source.ts"
+import type { Source, SourceHead } from "../../plugin/contract/source.ts"
 import { RANGE } from "./items.ts"
 
 /**
@@ -72,6 +72,10 @@ export const checkRange = ({ last, from, to, since, until }: BacktestRange): Eff
 /** Retries a read a few times only, because the user is waiting and should soon hear of a node that is down. */
 const retried = <A>(read: Effect.Effect<A, SourceError>, times: number) =>
   Effect.retry(read, { schedule: backoffSchedule(200, 2000), times, while: ({ _tag }) => _tag === "SourceUnavailable" })
+
+/** Reads the head of a source. Returns null if the source does not tell it. */
+export const headOrNull = (source: Source<unknown>): Effect.Effect<SourceHead | null, SourceError> =>
+  source.head === undefined ? Effect.succeed(null) : retried(source.head, 3)
 
 /** Reads the hash and time of a primary. Returns null if no node serves it. */
 export const blockOrNull = (source: Source<unknown>, primary: number): Effect.Effect<BlockTime | null> =>
@@ -149,7 +153,7 @@ export const resolveRange = Effect.fnUntraced(function* (
   lastRead: number | null,
   margin = 0,
 ): Effect.fn.Return<ResolvedRange, Refused | SourceError> {
-  const head = source.head === undefined ? null : yield* retried(source.head, 3)
+  const head = yield* headOrNull(source)
   let to = range.to ?? head?.confirmed ?? lastRead
   if (to === null) {
     return yield* refuse({ path: "", message: "the source does not tell its newest block; give from and to" })

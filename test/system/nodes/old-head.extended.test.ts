@@ -192,6 +192,56 @@ describe("a node whose head is old", () => {
     }).pipe(ownMetrics),
   )
 
+  it.effect("does not fix the blocks of a period that reaches beyond it", () =>
+    Effect.gen(function* () {
+      const { pay, start } = yield* oldChain(22 * DAY, GETH)
+      pay(21 * DAY, 1)
+      const first = pay(20 * DAY, 2)
+      const { resources, receiver, reach } = yield* start({ start: first })
+      yield* reach(first)
+      const ago = (seconds: number) => (NOW - seconds) * 1000
+      const backfill = (range: {}) => ticking(resources.backfillMonitor("paid", { ...range, sinks: ["ledger"] }))
+      for (const range of [{ last: "2d" }, { since: ago(21 * DAY), until: ago(DAY) }, { since: ago(DAY) }]) {
+        assert.match((yield* Effect.flip(backfill(range))).message, /is 20 d.*catch up/)
+        assert.match((yield* Effect.flip(ticking(resources.recheckNetwork("net", range)))).message, /is 20 d/)
+      }
+      assert.deepStrictEqual(valuesIn(receiver), [2])
+      yield* backfill({ since: ago(21 * DAY), until: ago(21 * DAY - HOUR) })
+      yield* tickUntil("the earlier payment has come", () => valuesIn(receiver).includes(1))
+    }).pipe(ownMetrics),
+  )
+
+  it.effect("is a fault, and fixes no period, during Bitcoin's initial block download", () =>
+    Effect.gen(function* () {
+      const old = extended([{ ...extended()[0]!, timestamp: NOW - 900 * DAY }], [], [], [])
+      const { url, state } = yield* startBitcoinNode(old)
+      Object.assign(state.info, { mediantime: old[1]!.timestamp, initialblockdownload: true, headers: 900_000 })
+      const config = { chain: "bitcoin", urls: [url], confirmations: 0, start: 2 }
+      const { resources, faultsAfter, reach } = yield* startNetwork("bitcoin-rpc", config, { kind: "block" })
+      yield* reach(3)
+      assert.include(yield* faultsAfter(70), "syncing")
+      const backfill = ticking(resources.backfillMonitor("paid", { last: "2d", sinks: ["ledger"] }))
+      assert.include((yield* Effect.flip(backfill)).message, "is 899 d")
+    }).pipe(ownMetrics),
+  )
+
+  it.effect("is a fault, and fixes no period, on Solana with a fixed start", () =>
+    Effect.gen(function* () {
+      const ledger = new SolanaLedger()
+      ledger.time = NOW - 3 * HOUR
+      payAlice(ledger, 1)
+      const start = payAlice(ledger, 2)
+      const node = yield* solanaNode(ledger)
+      node.genesisHash = GENESIS_HASHES.get("mainnet")!
+      const config = { chain: "mainnet", urls: [node.url], start }
+      const { resources, faultsAfter, reach } = yield* startNetwork("solana-rpc", config, toAlice)
+      yield* reach(start)
+      assert.match(yield* faultsAfter(90), /^(head_old|chain_silent): /)
+      const backfill = ticking(resources.backfillMonitor("paid", { last: "1h", sinks: ["ledger"] }))
+      assert.include((yield* Effect.flip(backfill)).message, "is 3 h")
+    }).pipe(ownMetrics),
+  )
+
   it.effect("holds up the start on Bitcoin, although it knows of no further headers", () =>
     Effect.gen(function* () {
       const empty = (length: number) => Array.from({ length }, () => [])
