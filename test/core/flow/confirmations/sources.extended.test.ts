@@ -2,7 +2,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Metric, Record } from "effect"
 import { TestClock } from "effect/testing"
 import { faults, type SinkEvent } from "../../../../core/index.ts"
-import type { DeclaredConfirmations } from "../../../../core/model/confirmations.ts"
+import type { Confirmations, DeclaredConfirmations } from "../../../../core/model/confirmations.ts"
 import type { SourcePlugin } from "../../../../core/plugin/index.ts"
 import bitcoinRpc from "../../../../plugins/sources/bitcoin-rpc/index.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
@@ -16,7 +16,7 @@ import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
 import { SolanaLedger } from "../../../support/solana-ledger.ts"
 import { solanaNode } from "../../../support/solana-node.ts"
-import { tickUntil } from "../../../support/test-clock.ts"
+import { tick, tickUntil } from "../../../support/test-clock.ts"
 
 const NOW = 1_790_000_000
 
@@ -51,7 +51,7 @@ const watching = Effect.fnUntraced(function* (
   return {
     got,
     /** Gives the network this wait, and then removes the ledger's. */
-    moveWait: (keys: { readonly confirmations?: string }) =>
+    moveWait: (keys: { readonly confirmations?: Confirmations }) =>
       Effect.andThen(
         resourcesOf(runtime).putNetwork({
           id: "net",
@@ -124,6 +124,19 @@ it.effect("a match that now waits for its network's tag is released when that mo
   }).pipe(ownMetrics),
 )
 
+it.effect("a fork right after the network's wait was raised is retracted before the next block is read", () =>
+  Effect.gen(function* () {
+    const { chain, got, untilGot, moveWait } = yield* ethereum(2000)
+    yield* Effect.andThen(untilGot("seen", 1), moveWait({ confirmations: 12 }))
+    // A new run compares its blocks with the chain once, so the fork must come after that.
+    yield* Effect.repeat(tick, { times: 30 })
+    chain.reorg(1, { length: 2 })
+    yield* untilGot("seen", 2)
+    assert.strictEqual(got.seen[1], "retracted")
+    assert.isEmpty(got.ledger)
+  }).pipe(ownMetrics),
+)
+
 const bitcoin = Effect.fnUntraced(function* (confirmations: DeclaredConfirmations) {
   const base = extended([{ ...extended()[0]!, timestamp: NOW - 3000 }], [], [])
   const node = yield* startBitcoinNode(extended(base, [], []))
@@ -151,6 +164,18 @@ it.effect("on Bitcoin, a wait that returns to the network's default holds", () =
       yield* untilGot("ledger", count)
       assert.deepStrictEqual(got.ledger, got.seen.slice(0, count))
     }
+  }).pipe(ownMetrics),
+)
+
+it.effect("on Bitcoin, a fork right after the network's wait was raised is retracted at once", () =>
+  Effect.gen(function* () {
+    const { base, node, got, untilGot, moveWait } = yield* bitcoin(5)
+    yield* Effect.andThen(untilGot("seen", 4), moveWait({}))
+    yield* Effect.repeat(tick, { times: 5 })
+    node.state.chain = extended(base, [], [], [])
+    yield* untilGot("seen", 6)
+    assert.deepStrictEqual(got.seen.slice(4), ["retracted", "retracted"])
+    assert.isEmpty(got.ledger)
   }).pipe(ownMetrics),
 )
 
