@@ -20,9 +20,12 @@ const fileArgument = (description: string) => Argument.String("FILE").pipe(Argum
 /** Logs to standard error. A warning on standard output would damage the backup that is written there. */
 const logsToStderr = Logger.layer([Logger.withConsoleError(Logger.formatLogFmt)])
 
+/** The environment without its seeds directory, which these commands do not read, and a new machine may not have yet. */
+const environmentWithoutSeeds = readEnvironment(undefined, "")
+
 /** The database of BLOCKWATCHER_DATABASE_URL. Its driver is loaded lazily to keep --help fast. */
 const loadDatabase = Effect.gen(function* () {
-  const { database } = yield* readEnvironment()
+  const { database } = yield* environmentWithoutSeeds
   if (database.kind === "memory") {
     return yield* new CommandFailed({
       reason: "BLOCKWATCHER_DATABASE_URL is memory:. Name an SQLite file or a PostgreSQL database",
@@ -40,7 +43,7 @@ const loadDatabase = Effect.gen(function* () {
 
 /** Asks each source plugin which of its settings identify a chain. */
 const loadFixedFields = Effect.gen(function* () {
-  const { pluginsDir } = yield* readEnvironment()
+  const { pluginsDir } = yield* environmentWithoutSeeds
   const { Plugins } = yield* Effect.promise(() => import("../../core/plugin/registry.ts"))
   const directories = [...builtInDirectories, ...(pluginsDir === null ? [] : [pluginsDir])]
   const { reports, source } = yield* Effect.provide(Plugins, Plugins.layer({ plugins: [], directories }))

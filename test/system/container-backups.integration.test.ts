@@ -99,6 +99,14 @@ it.live("restores a plain copy in WAL mode from a read-only folder into SQLite",
   }),
 )
 
+it.live("restores on a machine that does not have the seeds yet", () =>
+  Effect.gen(function* () {
+    const folder = yield* folderWith(0o555, yield* migrated)
+    const script = `BLOCKWATCHER_SEEDS_DIR=${folder}/seeds CONTAINER restore ${folder}/copy`
+    assert.deepInclude(yield* run(folder, "sqlite:new.db", script, "/data"), { stderr: "", code: 0, left: ["new.db"] })
+  }),
+)
+
 it.live.each([
   ["head -c 8192 copy | CONTAINER restore -", "standard input is damaged"],
   ["CONTAINER downgrade -", "standard output"],
