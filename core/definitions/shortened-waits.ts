@@ -1,17 +1,17 @@
-/* Finds the matches that wait for confirmations and that a change releases sooner, so that people hear of it. */
+/* Finds the waits for confirmations that a change shortens, so that people hear of it. */
 import { Effect } from "effect"
 import { counted } from "../base/format.ts"
 import { type Confirmations, confirmationsOn, covers, longerWait } from "../model/confirmations.ts"
 import type { Notice } from "../model/notice.ts"
 import type { Plugins } from "../plugin/registry.ts"
-import { actionOf, OUTBOX_SINK } from "../storage/events.ts"
+import { actionOf, OUTBOX_SINK, recipientOfAction } from "../storage/events.ts"
 import type { Storage } from "../storage/storage.ts"
-import type { Catalog } from "./catalog.ts"
-import type { CheckedSet } from "./check-definitions.ts"
+import type { CheckedSet, CurrentDefinitions } from "./check-definitions.ts"
 import { networkWaitOf } from "./network-plugin.ts"
+import type { Deleted } from "./seeds/prune.ts"
+import { ledgersOf } from "./warnings.ts"
 
-interface Parts {
-  readonly catalog: Catalog
+interface Parts extends Pick<CurrentDefinitions, "catalog" | "sinks"> {
   readonly storage: Storage["Service"]
   readonly plugins: Plugins["Service"]
 }
@@ -21,11 +21,26 @@ const whenText = (wait: Confirmations): string => {
   return wait === 0 ? "at once" : `after ${counted(wait, "confirmation")}`
 }
 
+/** The sinks and actions that may keep a ledger of a network's stored monitors once a set is stored. */
+const ledgersAfter = (parts: Parts, set: CheckedSet, deleted: Deleted, network: string): ReadonlyArray<string> => {
+  const edited = new Map(set.monitors.map(({ stored: { definition } }) => [definition.id, definition]))
+  const actions = [...(parts.storage.outbox?.actions ?? [])]
+  return parts.catalog.enabledMonitorsOf(network).flatMap(({ stored: { definition } }) => {
+    const monitor = edited.get(definition.id) ?? definition
+    if (deleted.monitor.has(monitor.id) || !monitor.enabled) return []
+    return ledgersOf(parts, monitor).flatMap((sink) => {
+      if (sink !== OUTBOX_SINK) return deleted.sink.has(sink) ? [] : sink
+      return actions.flatMap(([name, { monitors }]) => (monitors.includes(monitor.id) ? recipientOfAction(name) : []))
+    })
+  })
+}
+
 /**
- * Says for each recipient and network how many waiting matches may come sooner once a set is stored. A wait of 12 that
- * only moves from a sink to its network releases none.
+ * Says for each recipient and network how many waiting matches may come sooner once a set is stored. A ledger is named also
+ * while none waits, because its next payments come sooner. A wait of 12 that only moves from a sink to its network releases none.
  */
-export const shortenedWaits = Effect.fnUntraced(function* ({ catalog, storage, plugins }: Parts, set: CheckedSet) {
+export const shortenedWaits = Effect.fnUntraced(function* (parts: Parts, set: CheckedSet, deleted: Deleted) {
+  const { catalog, storage, plugins } = parts
   const texts: Array<string> = []
   const sinks = new Map(set.sinks.map(({ definition }) => [definition.id, definition.confirmations ?? 0]))
   for (const [network, stored] of catalog.networks) {
@@ -33,7 +48,12 @@ export const shortenedWaits = Effect.fnUntraced(function* ({ catalog, storage, p
     if (changed === undefined && sinks.size === 0) continue
     const networkBefore = networkWaitOf(plugins, stored.definition)
     const networkAfter = networkWaitOf(plugins, (changed ?? stored).definition)
-    for (const { sink: recipient, count } of yield* storage.countUnconfirmed(network)) {
+    const counts = new Map((yield* storage.countUnconfirmed(network)).map(({ sink, count }) => [sink, count]))
+    // Looking at thousands of monitors is slow, and most changes touch no wait.
+    const touchesWait = networkBefore !== networkAfter || sinks.keys().some((id) => catalog.sinkWaits.get(id))
+    const ledgers = touchesWait ? ledgersAfter(parts, set, deleted, network) : []
+    for (const recipient of new Set([...counts.keys(), ...ledgers])) {
+      const count = counts.get(recipient)
       const action = actionOf(recipient)
       if (changed === undefined && !sinks.has(action === null ? recipient : OUTBOX_SINK)) continue
       const declared =
@@ -44,9 +64,9 @@ export const shortenedWaits = Effect.fnUntraced(function* ({ catalog, storage, p
       const lost = before.find((wait) => !covers(ownAfter, wait) && !covers(networkAfter, wait))
       const after = longerWait(ownAfter, networkAfter)
       // An action's former wait is not stored, but it had one if its matches wait.
-      if (lost === undefined && after !== 0) continue
+      if (lost === undefined && (after !== 0 || count === undefined)) continue
       const name = action === null ? `sink ${recipient}` : `action ${action}`
-      const matches = counted(count, "waiting match", "waiting matches")
+      const matches = count === undefined ? "the matches" : counted(count, "waiting match", "waiting matches")
       const instead = lost === undefined ? "" : `, instead of ${whenText(lost)}`
       texts.push(`${name} gets ${matches} of network ${network} ${whenText(after)}${instead}`)
     }

@@ -26,6 +26,10 @@ const describeNetwork = ({ id, cursor, isLost }: RestoredNetwork, { takenOver }:
 const CONSEQUENCES = [
   ["revived", "Resources that the replaced database did not have are back"],
   ["reverted", "Resources that were changed are again as they were in the backup"],
+  [
+    "revertedWaits",
+    "Warning: the confirmations of these are again as in the backup, also for waiting matches and for later resources that are kept",
+  ],
   ["dropped", "Warning: resources that are not in the backup are gone"],
   ["interrupted", "Warning: the backfills or rechecks of these have ended unfinished"],
   ["unpaused", "No longer paused"],

@@ -292,7 +292,7 @@ export const planSeeds = Effect.fnUntraced(function* (
   const lost = lostSinks(catalog, set, deleted)
   const parts = { catalog, storage: yield* Storage, plugins: yield* Plugins }
   const dropped = yield* droppedEvents(parts, set)
-  const shortened = yield* shortenedWaits(parts, set)
+  const shortened = yield* shortenedWaits({ ...parts, sinks: current.sinks }, set, deleted)
   const renames = findRenames(catalog, set, seeds, deleted.monitor)
   const sinks = new Map([...current.sinks.all(), ...set.sinks].map(({ definition }) => [definition.id, definition]))
   for (const sink of sinks.values().filter(({ id }) => !deleted.sink.has(id)))

@@ -40,7 +40,7 @@ export const put = Effect.fnUntraced(function* <E>(
   const notices = [
     ...(given.notices ?? []),
     ...(unwatched.length > 0 ? [unwatchedNotice(unwatched, named.watch)] : []),
-    ...(yield* shortenedWaits(parts, given)).map(shortenedWaitNotice),
+    ...(yield* shortenedWaits(parts, given, named)).map(shortenedWaitNotice),
   ]
   const set = {
     ...given,

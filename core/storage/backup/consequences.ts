@@ -17,12 +17,14 @@ export interface Consequences {
   /** The monitors and networks whose running backfill or recheck the restore has ended. */
   readonly interrupted: ReadonlyArray<string>
   /**
-   * The resources that only the backup has. This list and the next three compare with the replaced database, and are
+   * The resources that only the backup has. This list and the next four compare with the replaced database, and are
    * empty without a readable one.
    */
   readonly revived: ReadonlyArray<string>
   /** The resources that get their older definition back. */
   readonly reverted: ReadonlyArray<string>
+  /** The networks and sinks among those whose confirmations change. */
+  readonly revertedWaits: ReadonlyArray<string>
   /** The resources that only the replaced database has. */
   readonly dropped: ReadonlyArray<string>
   /** The networks and sinks that were paused only in the replaced database. */
@@ -49,6 +51,17 @@ const pausedIn = (native: Native, database: DatabaseName): ReadonlyArray<string>
     native,
     `SELECT 'networks/' || network FROM ${database}.pipelines WHERE paused = 1
     UNION SELECT 'sinks/' || id FROM ${database}.sinks WHERE paused IS NOT NULL`,
+  )
+
+/** The networks and sinks whose confirmations differ between the restored database and the one before it. */
+const changedWaits = (native: Native, earlier: DatabaseName): ReadonlyArray<string> =>
+  Object.entries({ networks: "$.config.confirmations", sinks: "$.confirmations" }).flatMap(([table, path]) =>
+    column(
+      native,
+      `SELECT '${table}/' || id FROM main.${table} b JOIN ${earlier}.${table} r USING (id)
+      WHERE json_valid(b.definition) AND json_valid(r.definition)
+      AND b.definition ->> '${path}' IS NOT r.definition ->> '${path}' ORDER BY id`,
+    ),
   )
 
 /** The monitors with a running backfill, and the networks with a running recheck. */
@@ -88,6 +101,7 @@ export const readConsequences = (
     interrupted: without([...rereading, ...rereadingIn(native, earlier)], rereadingIn(native, "main")),
     revived: without(after.keys(), [...before.keys(), ...expired]),
     reverted: [...after.keys()].filter((name) => before.has(name) && before.get(name) !== after.get(name)),
+    revertedWaits: changedWaits(native, earlier),
     dropped: without(before.keys(), after.keys()),
     unpaused: without(pausedIn(native, earlier), paused).filter((name) => after.has(name)),
   }

@@ -1,14 +1,16 @@
 /* A wait moves between a network and its ledgers. Both configurations are safe, so no payment may come early. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger, References, Schema } from "effect"
-import { type LateBatch, SinkPlugin, type SourceRun } from "../../../../core/plugin/index.ts"
+import { endOf, type LateBatch, SinkPlugin, type SourceRun } from "../../../../core/plugin/index.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
+import { describeRestore } from "../../../../server/cli/restore-report.ts"
 import { anvil } from "../../../support/anvil.ts"
+import { HOUR_MS } from "../../../support/constants.ts"
 import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { backUp, newPath, onNewPostgres, onSqlite, type TestDatabase } from "../../storage/backup/databases.ts"
-import { fork, mine, networkOn, type Parts, pay, Recipient, seedOf, start } from "./recipients.ts"
+import { CUSTOMER, fork, mine, networkOn, type Parts, pay, Recipient, seedOf, start } from "./recipients.ts"
 
 /** The wait in blocks, which is also how far the finalized block trails the head. */
 const WAIT = 4
@@ -142,6 +144,33 @@ describe("a wait that returns to the network", () => {
     }),
   )
 
+  it.live("holds through a recheck and a rewind", () =>
+    Effect.gen(function* () {
+      const { startWith, payTwice, expectBoth, seen } = yield* setUp()
+      const moved = yield* startWith(0, WAIT)
+      yield* Effect.andThen(payTwice, moved.stop)
+      const { resources } = yield* startWith(WAIT)
+      yield* resources.recheckNetwork("net", { from: 1 })
+      yield* resources.rewindNetwork("net", endOf(1))
+      yield* Effect.andThen(seen.has("+1", "+2", "-2"), expectBoth)
+    }),
+  )
+
+  it.live("holds for the payments to an address that joins its list afterwards", () =>
+    Effect.gen(function* () {
+      const { node, startWith, expectBoth } = yield* setUp()
+      const { resources } = yield* startWith(0, WAIT)
+      yield* resources.putList({ id: "ours", values: [] })
+      const selector = { kind: "native_transfer", depth: "transaction", to: { list: "ours" } }
+      yield* resources.putMonitor({ id: "deposits", network: "net", selector, sinks: ["seen", "ledger", "actions"] })
+      yield* Effect.andThen(pay(node, 1), pay(node, 2))
+      yield* waitFor("both are read", resources.networks, ([net]) => net?.checkpoint?.cursor.primary === 2)
+      yield* Effect.all([resources.putNetwork(networkOn(node, WAIT)), resources.putSink(LEDGER)])
+      yield* resources.changeList("ours", { add: [CUSTOMER], since: new Date(Date.now() - HOUR_MS) })
+      yield* expectBoth
+    }),
+  )
+
   it.live("holds for a payment that is found late, in a block that was read before", () =>
     Effect.gen(function* () {
       const { node, startWith, expectBoth } = yield* setUp()
@@ -218,6 +247,39 @@ describe("a change that releases waiting matches", () => {
         const told = `after this change, sink ledger gets 2 waiting matches of network net ${when}, instead of after 4 confirmations`
         assert.deepStrictEqual(warnings, when === null ? [] : [told])
       }
+    }),
+  )
+
+  it.live("is in the plan also while no match waits, for each sink and action that stays in use", () =>
+    Effect.gen(function* () {
+      const { node, startWith, ledger } = yield* setUp()
+      const { resources } = yield* startWith(WAIT, undefined, { sinks: [ledger.sink("ledger", WAIT + 1)] })
+      const warningsOf = (...seeds: ReadonlyArray<ReturnType<typeof seedOf>>) =>
+        Effect.map(resources.applySeeds(seeds, { dryRun: true }), ({ warnings }) => warnings.join("\n"))
+      assert.strictEqual(
+        yield* warningsOf(seedOf("sink", LEDGER)),
+        "after this change, sink ledger gets the matches of network net after 4 confirmations, instead of after 5 confirmations",
+      )
+      assert.strictEqual(
+        yield* warningsOf(seedOf("network", networkOn(node, 0))),
+        "after this change, action credit gets the matches of network net at once, instead of after 4 confirmations",
+      )
+      yield* resources.updateMonitor({ id: "deposits", sinks: ["actions"] })
+      assert.notInclude(yield* warningsOf(seedOf("sink", LEDGER)), "instead of")
+    }),
+  )
+
+  it.live("is named by a restore, which keeps a later network that relied on the sink's wait", () =>
+    Effect.gen(function* () {
+      const { node, database, startWith } = yield* setUp()
+      yield* (yield* startWith(WAIT)).stop
+      const backup = yield* backUp(database)
+      const { resources, stop } = yield* startWith(WAIT)
+      yield* resources.putNetwork({ ...networkOn(node, 0), id: "later" })
+      yield* Effect.andThen(resources.putSink({ ...LEDGER, confirmations: { net: 0, later: WAIT } }), stop)
+      const report = Effect.map(restore(database, backup, "auto"), (restored) => [...describeRestore(restored)].join())
+      assert.match(yield* report, /Warning: the confirmations of these are again as in the backup.*: sinks\/ledger\./)
+      assert.notInclude(yield* report, "confirmations")
     }),
   )
 

@@ -9,7 +9,7 @@ import type { Anvil } from "../../../support/anvil.ts"
 import { waitFor } from "../../../support/wait.ts"
 import type { TestDatabase } from "../../storage/backup/databases.ts"
 
-const CUSTOMER = "0x1111111111111111111111111111111111111111"
+export const CUSTOMER = "0x1111111111111111111111111111111111111111"
 
 const depositsAs = (id: string) => evmNativeTransfer({ id, network: "net", depth: "transaction", to: CUSTOMER })
 
