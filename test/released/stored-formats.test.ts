@@ -5,6 +5,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Result } from "effect"
 import { type Format, formatFinder, type Formats } from "../../plugins/shared/stored.ts"
 import * as bitcoin from "../../plugins/sources/bitcoin-rpc/stored.ts"
+import { readMemory } from "../../plugins/sources/evm-rpc/inspection/memory.ts"
 import { stateRequest } from "../../plugins/sources/evm-rpc/selectors/reads/request.ts"
 import { NOTES } from "../../plugins/sources/evm-rpc/state/notes.ts"
 import { checksumOf, NOBODY } from "../../plugins/sources/evm-rpc/state/step.ts"
@@ -191,4 +192,11 @@ it.each(RELEASES)("every answer, note and record in the recording of %s is read"
     const entries = [...members.flatMap(([, reading]) => Object.entries(reading)), ...(listing ? [listing] : [])]
     for (const [name, text] of entries) if (text !== null && !text.startsWith("0x")) assertReads(NOTES, name, text)
   }
+})
+
+it.each(["0.5.0", "0.6.0"] as const)("all that the inspections of %s remembered is read", (release) => {
+  const dump = gunzipSync(readFileSync(recorded(release, "postgres.sql.gz"))).toString()
+  const memories = textsIn(dump, "derivations").map(([, text]) => JSON.parse(text!).state.memory)
+  assert.isNotEmpty(memories)
+  for (const memory of memories) assert.deepStrictEqual(readMemory(memory), memory)
 })
