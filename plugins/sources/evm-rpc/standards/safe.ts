@@ -25,8 +25,13 @@ export const safe = standard({
   description: "a Safe",
   noun: "Safe",
   probes: { getThreshold: THRESHOLD, getOwners: OWNERS, version: getter("VERSION()", "string") },
+  // Until it is set up, a Safe cannot list its owners.
+  matches: ({ has, value, proxies }) =>
+    has("getThreshold", "version") &&
+    (has("getOwners") || (value("getThreshold") === 0n && proxies.some(({ kind }) => kind === "safe"))),
   traits: ["wallet", "executes", "actsWhenCalled", "relaysControl", "knownSettings", "noOtherSettings"],
   control: {
+    rule: ({ getThreshold }) => (getThreshold === 0n ? "is not set up, so anybody can become its owner" : null),
     changes: {
       "safe-changed": [
         {

@@ -74,8 +74,8 @@ export interface Change {
 export type ControlPreset = "owner-changed" | "role-changed" | "delay-changed" | "safe-changed"
 
 interface Control {
-  /** Says what it takes to make the contract act, such as `acts on votes`. */
-  readonly rule?: (answers: Answers) => string
+  /** Says what it takes to make the contract act, such as `acts on votes`; null if the answers do not tell. */
+  readonly rule?: (answers: Answers) => string | null
   /** Its changes, by the preset that pages for them. The getters of holders.ts, such as `owner()`, modules and upgrades are always watched. */
   readonly changes: Readonly<Partial<Record<ControlPreset, ReadonlyArray<Change>>>>
   /** The change of control that no monitor sees; null if there is none. It is not named if the getter `unless` answers. */

@@ -1,7 +1,8 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { THIEF } from "../../../support/constants.ts"
-import { callData, openZeppelin } from "../../../support/standard-contracts.ts"
+import published from "../../../support/contracts/published.json" with { type: "json" }
+import { callData, openZeppelin, StandardContracts } from "../../../support/standard-contracts.ts"
 import { wait } from "../../../support/wait.ts"
 import { startWatchHarness } from "../../../support/watch-harness.ts"
 
@@ -36,6 +37,25 @@ it.live.each([
       harness.pages().filter(({ text }) => !text.includes("A contract was deployed")),
       1,
     )
+  }),
+)
+
+it.live.each(["Safe", "GnosisSafe"] as const)("the setup of a %s that was deployed without one pages", (singleton) =>
+  Effect.gen(function* () {
+    const { contracts, resources, watch, expectPage, sampled, pages, faults } = yield* startWatchHarness()
+    const code = yield* wait(() => contracts.deploy(published[singleton]))
+    const safe = yield* wait(() => contracts.deploy(published.GnosisSafeProxy, "address", code))
+    const { control } = yield* resources().inspectAddress("n", safe)
+    assert.deepStrictEqual(control, ["It is not set up, so anybody can become its owner"])
+    yield* watch([safe])
+
+    yield* wait(() => contracts.transact({ to: safe, data: StandardContracts.SAFE_SETUP }))
+    yield* expectPage(/threshold is 1/)
+    yield* wait(() => contracts.execute(safe, safe, callData("addOwnerWithThreshold(address,uint256)", THIEF, 1n)))
+    yield* expectPage(/0x90F7…b906 is now an owner/)
+    yield* sampled
+    assert.lengthOf(pages(), 2)
+    assert.isEmpty(yield* faults)
   }),
 )
 
