@@ -59,6 +59,11 @@ contract Asking {
         hook.beforeAct(msg.sender);
         isBusy = !isBusy;
     }
+
+    function setApprovalForAll(address, bool) external {
+        hook.beforeAct(msg.sender);
+        isBusy = !isBusy;
+    }
 }
 
 /// A contract with settings whose events sound like the acts of users.
@@ -105,5 +110,23 @@ contract Voting {
     function executeVote(address to, bytes calldata data) external {
         (bool done,) = to.call(data);
         require(done);
+    }
+}
+
+/// A contract with an owner that also obeys two lists of roles. Only the first has a getter of a known name.
+contract Shared is Ownable(msg.sender) {
+    event NewAccessControlManager(address oldAccessControlManager, address newAccessControlManager);
+
+    Roles public accessControlManager;
+    Roles public immutable RISK_COUNCIL;
+    address public keeper = address(0xbeef);
+
+    constructor(Roles manager, Roles council) {
+        (accessControlManager, RISK_COUNCIL) = (manager, council);
+    }
+
+    function setAccessControlManager(Roles to) external onlyOwner {
+        emit NewAccessControlManager(address(accessControlManager), address(to));
+        accessControlManager = to;
     }
 }

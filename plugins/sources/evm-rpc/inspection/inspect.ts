@@ -186,7 +186,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
       ...control.blindSpots,
       ...access.blindSpots,
       ...blindSpotsOf(own, control.controllers),
-      ...settingsBlindSpots(settings),
+      ...settingsBlindSpots(settings, access.found[canonical]?.possible),
       ...holdings.blindSpots,
     ],
     closedByWatch: [LATER_CONTROL, LATER_TOKENS, BEFORE_MONITORS],

@@ -28,6 +28,8 @@ export interface Power {
   /** The name of the role, such as `owner`. */
   readonly role: string
   readonly holder: string
+  /** Whether it is only the power to replace a proxy's code, which says nothing of whom that code obeys. */
+  readonly isOverProxy?: true
 }
 
 export interface Powers {
@@ -192,11 +194,14 @@ export const powersOver = Effect.fnUntraced(function* (
     ? yield* roleHolders(reader, address, roles)
     : { holders: [], hidesRoles: false }
   const held = (role: string, value: FieldValue | undefined) => addressesOf(value).map((holder) => ({ role, holder }))
-  const powers = [
+  const overProxy = [
     ...held("proxy admin", proxyAdmin),
     ...route.proxies.flatMap(({ beacon, pointer }) =>
       pointer !== undefined && "manager" in pointer ? held("address manager", pointer.manager) : held("beacon", beacon),
     ),
+  ]
+  const powers = [
+    ...overProxy.map((power): Power => ({ ...power, isOverProxy: true })),
     ...Object.entries(HOLDERS).flatMap(([name, { role }]) => held(role, answers[name])),
     ...holders,
     ...held("module", answers.getModulesPaginated ?? answers.getModules),

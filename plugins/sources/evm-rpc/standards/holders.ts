@@ -41,6 +41,10 @@ export const HOLDERS: Readonly<Record<string, { readonly role: string; readonly 
   guardian: { role: "guardian", events: {} },
   masterMinter: { role: "master minter", events: { "MasterMinterChanged(address indexed newMasterMinter)": null } },
   kernel: { role: "kernel", events: {} },
+  accessControlManager: {
+    role: "access control manager",
+    events: { "NewAccessControlManager(address oldAccessControlManager, address newAccessControlManager)": null },
+  },
 }
 
 export const HOLDER_PROPOSED = {

@@ -7,7 +7,7 @@ import { DAY, THIEF, WALLET } from "../../../support/constants.ts"
 import compiled from "../../../support/contracts/Permissions.json" with { type: "json" }
 import { type Intercept, UNKNOWN_METHOD, withoutMethods } from "../../../support/rpc-proxy.ts"
 import { openStorage } from "../../../support/runtime.ts"
-import { callData } from "../../../support/standard-contracts.ts"
+import { callData, openZeppelin } from "../../../support/standard-contracts.ts"
 import { wait } from "../../../support/wait.ts"
 import { startWatchHarness } from "../../../support/watch-harness.ts"
 
@@ -132,6 +132,70 @@ it.live("a controller is found through a function that refuses zeros", () =>
     assert.deepStrictEqual(
       control!.filter((step) => step.startsWith("Its")),
       [`Its access controller is the contract ${roles}`],
+    )
+  }),
+)
+
+it.live("a hook that refuses a user's own setting is no controller", () =>
+  Effect.gen(function* () {
+    const { ours, hook, inspect } = yield* startAsking
+    const { control, blindSpots } = yield* inspect(ours, [
+      "function setApprovalForAll(address operator, bool approved)",
+    ])
+    assert.isEmpty(control)
+    assert.include(blindSpots!.join(), hook)
+  }),
+)
+
+it.live.each(["admin", "beacon"])("the %s of a proxy does not hide whom its code asks for permission", (kind) =>
+  Effect.gen(function* () {
+    const harness = yield* startAsking
+    const { chain, contracts, ours, roles, oracle, sendAs, watch, expectPage, sampled, pages } = harness
+    const proxy = yield* wait(async () => {
+      const setUp = callData("roles()")
+      const beacon = await contracts.deploy(openZeppelin("UpgradeableBeacon"), "address, address", ours, WALLET)
+      const address = await (kind === "beacon"
+        ? contracts.deploy(openZeppelin("BeaconProxy"), "address, bytes", beacon, setUp)
+        : contracts.deploy(openZeppelin("TransparentUpgradeableProxy"), "address, address, bytes", ours, WALLET, setUp))
+      for (const index of [0, 1, 2, 3]) {
+        const value = await chain.client.getStorageAt({ address: ours, slot: toHex(index) })
+        await chain.client.setStorageAt({ address, index, value: value! })
+      }
+      await chain.mine(1)
+      return address
+    })
+    assert.include((yield* harness.inspect(proxy, WITH_GETTER)).control!.join(), roles)
+    yield* watch(proxy, WITH_GETTER)
+    yield* sendAs(ACCOUNT, oracle, "transferOwnership(address)", THIEF)
+    yield* sendAs(ACCOUNT, roles, GRANT, MANAGER_ROLE, THIEF)
+    yield* sampled
+    yield* expectPage(/0x90F7…b906 got the role/)
+    assert.lengthOf(pages(), 1)
+  }),
+)
+
+it.live("beside an owner, a contract that a getter empowers is watched, or named as unwatched", () =>
+  Effect.gen(function* () {
+    const { create, inspect, watch, sendAs, expectPage, sampled, messages } = yield* start
+    const manager = yield* create("Roles", ACCOUNT)
+    const council = yield* create("Roles", ACCOUNT)
+    const ours = yield* create("Shared", manager, council)
+    const abi = [
+      ...["accessControlManager", "RISK_COUNCIL", "keeper"].map((name) => `function ${name}() view returns (address)`),
+      "event NewAccessControlManager(address oldAccessControlManager, address newAccessControlManager)",
+    ]
+    const { blindSpots } = yield* inspect(ours, abi)
+    assert.deepStrictEqual(blindSpots!.join().match(/0x\w{40}/g), [council])
+
+    yield* watch(ours, abi)
+    yield* sendAs(ACCOUNT, manager, GRANT, MANAGER_ROLE, THIEF)
+    yield* expectPage(/0x90F7…b906 got the role/)
+    yield* sendAs(ACCOUNT, ours, "setAccessControlManager(address)", council)
+    yield* expectPage(/NewAccessControlManager on Ours/)
+    yield* sampled
+    assert.lengthOf(
+      messages.filter(({ severity }) => severity !== "info"),
+      2,
     )
   }),
 )

@@ -124,10 +124,18 @@ export const likenessOf = ({ name, inputs }: AbiEvent | AbiFunction): Likeness =
   return isChange || isFlag || has(POWERS) || namesOnlyAddresses ? "likely" : "doubtful"
 }
 
+/** The words for what users set for themselves, as in `setApprovalForAll` and `setUserEMode`. */
+const OWN_CHOICES = wordSet("approval allowance authorization operator delegate delegatee delegation user")
+
 /** Whether a function is named like an act of administration, as `setRewardRate`, `addMarket` and `rescueTokens` are. */
-export const isAdministrative = (item: AbiFunction): boolean =>
-  likenessOf(item) === "clear" ||
-  /^(?:set|change|configure|upgrade|rescue|sweep|recover)$/.test(wordsOf(item.name)[0] ?? "")
+export const isAdministrative = (item: AbiFunction): boolean => {
+  const [verb = "", ...subject] = wordsOf(item.name)
+  if (likenessOf(item) === "clear") return true
+  return (
+    /^(?:set|change|configure|upgrade|rescue|sweep|recover)$/.test(verb) &&
+    !subject.some((word) => OWN_CHOICES.has(word))
+  )
+}
 
 /** Whether an event is about its contract as a whole, as `RampA` is, and not about one user, order or position. */
 export const isImpersonal = ({ name, inputs }: AbiEvent): boolean =>

@@ -1,6 +1,7 @@
 /* Gathers what the preset `setting-changed` needs to know of a contract besides its ABI. */
 import { Clock, Effect, Predicate } from "effect"
 import { firstFew, type SourceError } from "../../../../../core/plugin/index.ts"
+import { evmAddress } from "../../../../shared/evm-address.ts"
 import type { Nodes } from "../../rpc/nodes.ts"
 import { hasTrait } from "../../standards/index.ts"
 import type { Contract } from "../contract.ts"
@@ -25,6 +26,8 @@ export interface Settings extends Remembered {
   readonly getters: ReadonlyArray<string>
   /** The addresses that getters such as `curator()` return, in lower case. */
   readonly officers: ReadonlyArray<string>
+  /** The contracts that such getters return, even fixed ones, and that are no controllers. Inspections of 0.6.0 lack this. */
+  readonly unwatchedOfficers?: ReadonlyArray<string>
 }
 
 /** The most address getters of one contract that are read. */
@@ -99,6 +102,22 @@ const findRestricted = Effect.fnUntraced(function* (nodes: Nodes, own: Contract,
   return [...restricted]
 })
 
+/** The most officers of one contract whose code is read. */
+const MAX_OFFICERS = 8
+
+/** Finds the contracts that getters seem to empower, and that are not among the watched ones. */
+const findUnwatchedOfficers = (
+  reader: Reader,
+  values: Readonly<Record<string, unknown>>,
+  watched: ReadonlyArray<Contract>,
+) => {
+  const named = Object.entries(values).flatMap(([name, value]) => (namesPower(name) && isSet(value) ? [value] : []))
+  const others = new Set(named).difference(new Set(watched.map(({ address }) => address.toLowerCase())))
+  return Effect.filter([...others].slice(0, MAX_OFFICERS), (address) =>
+    Effect.map(reader.code(address), ({ length }) => length > 0),
+  )
+}
+
 /** Reads a contract's address getters, who may change its settings, and its recent past. */
 export const findSettings = Effect.fnUntraced(function* (
   nodes: Nodes,
@@ -134,15 +153,30 @@ export const findSettings = Effect.fnUntraced(function* (
   const powerful = powerfulOf(own, controllers).union(new Set([...officers, ...members]))
   const past = yield* readSettingsPast(nodes, own, powerful, { head, now: yield* Clock.currentTimeMillis, before })
   const hidesMembers = !isComplete || all.size > MAX_MEMBERS
-  return { ...past, getters: changeable.map(([name]) => name), officers, members, hidesMembers, restricted }
+  const unwatchedOfficers = yield* findUnwatchedOfficers(reader, values, [own, ...controllers])
+  const getters = changeable.map(([name]) => name)
+  return { ...past, getters, officers, unwatchedOfficers, members, hidesMembers, restricted }
 })
 
 const HIDDEN_MEMBERS =
   'Not all holders of its roles are known. If one of the others changes a setting whose event does not look like one, that can go unseen; list such events under "also" of setting-changed.'
 
-/** The blind spots that name the events which were left out as traffic, and unknown holders of roles. */
-export const settingsBlindSpots = (settings: Settings | undefined): ReadonlyArray<string> => {
+/**
+ * The blind spots that name the events which were left out as traffic, unknown holders of roles, and unwatched officers.
+ *
+ * @param possible the possible access controllers, which have a blind spot of their own
+ */
+export const settingsBlindSpots = (
+  settings: Settings | undefined,
+  possible: ReadonlyArray<string> = [],
+): ReadonlyArray<string> => {
   const names = Object.keys(settings?.traffic ?? {})
   const traffic = `Events that were its ordinary traffic lately are not reported as settings, unless you list them under "also" of setting-changed: ${firstFew(names, 8)}.`
-  return [...(names.length > 0 ? [traffic] : []), ...(settings?.hidesMembers ? [HIDDEN_MEMBERS] : [])]
+  const officers = (settings?.unwatchedOfficers ?? []).filter((address) => !possible.includes(address))
+  const unwatched = `Its getters name contracts that may have power over it, but whose takeover is not seen. Add any that has: ${firstFew(officers, MAX_OFFICERS, evmAddress.format)}.`
+  return [
+    ...(names.length > 0 ? [traffic] : []),
+    ...(settings?.hidesMembers ? [HIDDEN_MEMBERS] : []),
+    ...(officers.length > 0 ? [unwatched] : []),
+  ]
 }
