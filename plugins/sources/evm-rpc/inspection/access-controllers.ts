@@ -22,8 +22,20 @@ import { isAdministrative, likenessOf } from "./settings/rule.ts"
 import { gettersOf } from "./settings/settings.ts"
 import { changingFunctionsOf, makeTrials, STRANGER, SUCCESS, type Touched, type Trial } from "./trials.ts"
 
-/** The limits of the search: calls and candidates for an inspection, seconds and functions for a contract, attempts for a candidate, and reads at once. */
-const MAX = { calls: 100, candidates: 8, seconds: 20, functions: 16, attempts: 4, reads: 50 }
+const MAX = {
+  /** The trials of one inspection. */
+  calls: 100,
+  /** The contracts that one inspection examines as possible controllers. */
+  candidates: 8,
+  /** The time for the search at one contract. */
+  seconds: 20,
+  /** The functions of one contract that are tried. */
+  functions: 16,
+  /** The functions with which one candidate is tried. */
+  attempts: 4,
+  /** The getters or slots that are read at once. */
+  reads: 50,
+}
 
 /** How long a complete search that found a controller is not repeated, unless the code or a pointer changes. */
 const VALID_MS = 7 * 86_400_000
@@ -62,7 +74,7 @@ const keyOf = ({ holder, pointer }: Link): string => (pointer ? pointer.contract
 const namesController = ({ facts }: Contract): boolean =>
   facts.powers.some(({ isOverProxy }) => !isOverProxy) || facts.signers.length > 0 || hasTrait(facts, "selfGoverned")
 
-/** Makes the search of one inspection. Its `examine` adds a contract's access controllers to its powers. */
+/** Makes the search of one inspection. Its `withAccess` adds a contract's access controllers to its powers. */
 export const makeAccessSearch = (
   nodes: Nodes,
   reader: Reader,
@@ -218,8 +230,8 @@ export const makeAccessSearch = (
     found,
     blindSpots,
     examineOnce,
-    examine: Effect.fnUntraced(function* (address: string) {
-      const contract = yield* examineOnce(address)
+    withAccess: Effect.fnUntraced(function* (contract: Examined) {
+      const address = contract.address.toLowerCase()
       const { facts } = contract
       const access: Access = yield* accessOf(contract, earlier[address])
       if (access.links.length + access.possible.length > 0) found[address] = access

@@ -1,10 +1,10 @@
-import { Effect } from "effect"
+import { Duration, Effect } from "effect"
 import { type Egress, firstFew, shortHex, type SourceError, inWords } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { hasTrait, KINDS, STANDARDS, standardsOf } from "../standards/index.ts"
 import { delegateIn } from "../wire/code.ts"
 import { ZERO_ADDRESS } from "../wire/values.ts"
-import type { Contract } from "./contract.ts"
+import type { Contract, Examined } from "./contract.ts"
 import { nounOf } from "./names.ts"
 import type { Reader } from "./reader.ts"
 
@@ -88,12 +88,17 @@ const lacksController = ({ facts }: Contract, controllers: ReadonlyArray<Contrac
 const NO_CONTROLLER =
   "No controller was found. If another contract decides who may change it, a change of control is seen only if that contract is watched too."
 
-/** Finds the controllers of `subject`, breadth first, and describes how they control it. `spentMs` of the time for that are already used. */
+/**
+ * Finds the controllers of `subject`, breadth first, and describes how they control it.
+ *
+ * @param withAccess adds the access controllers of a contract to its powers. It has a time limit of its own, which does
+ *   not count towards `WALK_S`, so that a slow search cannot hide the controllers that getters name
+ */
 export const followControl = Effect.fnUntraced(function* (
   reader: Reader,
   subject: Contract,
-  examine: (address: string) => Effect.Effect<Contract, SourceError, Egress>,
-  spentMs: number,
+  examine: (address: string) => Effect.Effect<Examined, SourceError, Egress>,
+  withAccess: (contract: Examined) => Effect.Effect<Contract, SourceError, Egress>,
 ): Effect.fn.Return<Control, SourceError, Egress> {
   const found = new Map([[subject.address.toLowerCase(), subject]])
   const rule = ruleOf(subject)
@@ -102,11 +107,19 @@ export const followControl = Effect.fnUntraced(function* (
   const blindSpots: Array<string> = []
   const beyond = new Set<string>()
 
+  let leftMs = WALK_S * 1000
+  /** Runs a read within what is left of the time for the walk. */
+  const inTime = <A>(read: Effect.Effect<A, SourceError, Egress>) =>
+    Effect.map(Effect.timed(Effect.timeout(read, leftMs)), ([spent, value]) => {
+      leftMs = Math.max(0, leftMs - Duration.toMillis(spent))
+      return value
+    })
+
   const visit = Effect.fnUntraced(function* (one: Contract) {
     const powers = [...one.facts.powers]
     // A signer that is a key has nothing to watch, unlike a nested Safe.
     for (const holder of one.facts.signers.slice(0, MAX_SIGNERS)) {
-      const code = yield* reader.code(holder)
+      const code = yield* inTime(reader.code(holder))
       if (code.length > 0 && delegateIn(`0x${code.toString("hex")}`) === null) powers.push({ role: "co-owner", holder })
     }
     if (one.facts.signers.length > MAX_SIGNERS)
@@ -119,7 +132,7 @@ export const followControl = Effect.fnUntraced(function* (
         beyond.add(holder)
         continue
       }
-      const next = known ?? (yield* examine(holder))
+      const next = known ?? (yield* Effect.flatMap(inTime(examine(holder)), withAccess))
       found.set(holder, next)
       const roles = inWords(new Set(held.map(({ role }) => role)))
       const who = next === one ? "itself" : known === undefined ? inFull(next) : `${inShort(next)}, as above`
@@ -131,7 +144,7 @@ export const followControl = Effect.fnUntraced(function* (
     // The loop also visits the controllers that are added to the map while it runs.
     for (const one of found.values()) yield* visit(one)
     return true
-  }).pipe(Effect.timeoutOrElse({ duration: WALK_S * 1000 - spentMs, orElse: () => Effect.succeed(false) }))
+  }).pipe(Effect.catchTag("TimeoutError", () => Effect.succeed(false)))
   if (!isComplete)
     blindSpots.push(
       `Control was followed for only ${WALK_S} s, so some who control it are not watched; try again with a faster node.`,

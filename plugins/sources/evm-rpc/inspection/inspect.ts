@@ -1,4 +1,4 @@
-import { Clock, Duration, Effect } from "effect"
+import { Clock, Effect } from "effect"
 import {
   type Egress,
   type Inspection,
@@ -106,7 +106,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
   const reader = makeReader(nodes, reverts)
   const access = makeAccessSearch(nodes, reader, (address) => examine(reader, lookUp, address), earlier?.memory.access)
   const alone = yield* access.examineOnce(canonical)
-  const [spent, own] = yield* Effect.timed(brief ? Effect.succeed(alone) : access.examine(canonical))
+  const own = brief ? alone : yield* access.withAccess(alone)
   const { address } = own
   const coveredFrom = head && coverageStart(earlier?.memory, since, head)
   const [control, holdings] =
@@ -114,7 +114,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
       ? ([NO_CONTROL, NO_HOLDINGS] as const)
       : yield* Effect.all(
           [
-            followControl(reader, own, access.examine, Duration.toMillis(spent)),
+            followControl(reader, own, access.examineOnce, access.withAccess),
             findHoldings(nodes, reader, {
               chainId: config.chain_id,
               holder: { address: canonical, kinds: own.facts.kinds },

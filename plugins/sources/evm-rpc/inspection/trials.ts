@@ -92,11 +92,19 @@ export const makeTrials = (nodes: Nodes, maxCalls: number) => {
         .slice(0, MAX_NODES)
         .map((node) => ({ way, node })),
     )
+    const proven = new Set<(typeof left)[number]>()
     return Effect.fnUntraced(function* (call: Trial, overrides?: object) {
-      for (; left[0] !== undefined; left.shift()) {
+      for (let untried = left.length; untried > 0; untried--) {
         if (++calls > maxCalls) return yield* new SourceUnavailable({ reason: `it takes over ${maxCalls} calls` })
-        const answer = yield* Effect.result(retryTransient(left[0].way(left[0].node, call, overrides)))
-        if (Result.isSuccess(answer)) return answer.success
+        const first = left[0]!
+        const answer = yield* Effect.result(retryTransient(first.way(first.node, call, overrides)))
+        if (Result.isSuccess(answer)) {
+          proven.add(first)
+          return answer.success
+        }
+        left.shift()
+        // A way that has worked stays, so that one failure does not end the search at all other contracts.
+        if (proven.has(first)) left.push(first)
       }
       return yield* new SourceUnavailable({ reason: `no node has answered ${what}` })
     })
