@@ -155,7 +155,7 @@ export const downgrade = Command.make(
   withHelp({
     summary: "Returns the database to the previous release's format.",
     details:
-      "It writes a backup before that, and refuses if that release would not start, or while a sink or an action has confirmations. Stop the server first.",
+      "It writes a backup before that, and refuses if that release would not start, or would send matches early. Stop the server first.",
     examples: ["downgrade before-downgrade.db"],
   }),
 )

@@ -2,8 +2,10 @@
 import { Effect } from "effect"
 import type { MonitorDefinition } from "../../model/resource.ts"
 import type { Derivation } from "../../model/watch.ts"
+import { UNAUDITED_KEY } from "../../plugin/contract/batch.ts"
 import { type Removal, removalsIn } from "../migrations/0027-waiting-calls.ts"
 import { attempt } from "./error.ts"
+import { doubtfulHoldsIn } from "./owed-work.ts"
 import { column, jsonIn, tablesOf, useFile } from "./sqlite-file.ts"
 
 /** A query that gives one line for each loss, and a table that a backup has if the query applies. */
@@ -34,6 +36,34 @@ const ACKNOWLEDGED = `SELECT 'acknowledgements that are dropped: ' || sum(n) FRO
 
 /** The losses of each downgrade, by the migration that it returns to. */
 const LOSSES: Readonly<Record<string, ReadonlyArray<Loss>>> = {
+  "0028-unconfirmed": [
+    [
+      "source_records",
+      `SELECT 'the audit of network "' || network || '" forgets the blocks that it still owes. Run \`blockwatcher recheck --network ' ||
+        network || ' --from ' || (primary_pos + 1) || ' --to ' || minted_primary || '\`'
+        FROM source_records JOIN pipelines USING (network)
+        WHERE record_key = '${UNAUDITED_KEY}' AND primary_pos < minted_primary ORDER BY network`,
+    ],
+    [
+      "monitors",
+      `SELECT DISTINCT 'the fault gap_unsampled of network "' || network || '" ends, although nobody judged the values of blocks ' ||
+        (r.value ->> 'from') || ' to ' || (r.value ->> 'to')
+        FROM monitors, json_each(skipped) r WHERE r.value ->> 'code' = 'gap_unsampled' ORDER BY 1`,
+    ],
+    [
+      "rereads",
+      `SELECT 'the backfill of monitor "' || monitor || '" sent nothing new from before the start of its network, but that release ' ||
+        'takes it for the repair of a late start'
+        FROM rereads JOIN source_records USING (network)
+        WHERE record_key = 'blockwatcher:gap' AND state = 'done' AND withheld ->> '$.obstacles.beforeStart' IS NOT NULL ORDER BY monitor`,
+    ],
+    [
+      "derivations",
+      `SELECT DISTINCT 'watch "' || (derivation ->> 'watch') || '" loses the monitors that only this version derives, such as ' ||
+        'those of access controllers, once that release has inspected its addresses'
+        FROM derivations WHERE derivation ->> 'inspectedAt' IS NOT NULL ORDER BY 1`,
+    ],
+  ],
   "0026-seed-bases": [
     backfills("has failed", "request ->> 'to'", "request ->> 'again'", "--again"),
     [
@@ -110,6 +140,7 @@ export const lossesAt = Effect.fnUntraced(function* (migration: string, file: st
     const losses = (LOSSES[migration] ?? []).flatMap(([table, lines]) =>
       tables.has(table) ? column<string>(native, lines) : [],
     )
+    if (migration === "0028-unconfirmed") return [...doubtfulHoldsIn(native), ...losses]
     if (migration !== "0026-seed-bases") return losses
     const monitors = jsonIn<MonitorDefinition>(native, "monitors")
     return [

@@ -8,6 +8,7 @@ import { Effect } from "effect"
 import type { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../../model/resource.ts"
 import type { Derivation, WatchDefinition } from "../../model/watch.ts"
 import { attempt, MaintenanceFailed } from "./error.ts"
+import { refuseOwedWork } from "./owed-work.ts"
 import { jsonIn, useFile } from "./sqlite-file.ts"
 import { findUnsupported, monitorsKeptAt, unsupportedFeaturesOf } from "./unsupported.ts"
 import { refuseWaits } from "./waits.ts"
@@ -55,6 +56,7 @@ const EDITS: Readonly<Record<string, Edits>> = {
  * not run a derived monitor. Nobody can edit such a monitor, and it would stop its whole network.
  */
 export const refuseUnreadable = Effect.fnUntraced(function* (database: string, migration: string, copy: string) {
+  if (migration === "0028-unconfirmed") yield* refuseOwedWork(database, copy)
   if (migration === "0026-seed-bases") yield* refuseWaits(database, copy)
   const { native } = yield* useFile(copy)
   const read = <Row>(table: string, field?: string) =>

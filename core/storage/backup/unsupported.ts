@@ -264,6 +264,6 @@ export const keyedSilencesIn = (file: string) => silencesWith(file, ["match.keys
 export const deletedSilencesAt = Effect.fnUntraced(function* (migration: string, file: string) {
   if (migration === "0018-resource-changes") return { lack: "silence single keys", ids: yield* keyedSilencesIn(file) }
   const ids =
-    migration === "0026-seed-bases" ? [] : yield* silencesWith(file, ["from", "match.watches", "match.addresses"])
+    migration >= "0026-seed-bases" ? [] : yield* silencesWith(file, ["from", "match.watches", "match.addresses"])
   return { lack: "start a silence later, or silence a watch or an address", ids }
 })

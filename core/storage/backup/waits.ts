@@ -11,7 +11,7 @@ import { column, useFile } from "./sqlite-file.ts"
 const GONE_AFTER_MS = 86_400_000
 
 /** The actions whose last announcement says that they wait. One without `confirmations` renews only its other rows. */
-const WAITING_ACTIONS = `SELECT action FROM blockwatcher_known_actions k WHERE type = '${WAITS_FOR_CONFIRMATIONS}'
+export const WAITING_ACTIONS = `SELECT action FROM blockwatcher_known_actions k WHERE type = '${WAITS_FOR_CONFIRMATIONS}'
   AND known_until = (SELECT max(known_until) FROM blockwatcher_known_actions WHERE action = k.action)
   AND known_until > (SELECT max(known_until) FROM blockwatcher_known_actions) - ${GONE_AFTER_MS} ORDER BY action`
 
@@ -19,7 +19,8 @@ const WAITING_SINKS = "SELECT id FROM sinks WHERE definition ->> 'confirmations'
 
 const RECIPIENTS = "SELECT DISTINCT sink FROM deliveries WHERE state = 'unconfirmed' ORDER BY sink"
 
-const nameOf = (recipient: string): string =>
+/** A recipient, as messages name it. */
+export const nameOf = (recipient: string): string =>
   actionOf(recipient) === null ? `sink "${recipient}"` : `action "${actionOf(recipient)}"`
 
 /** Fails if a sink or an action has confirmations in a copy of the database, or if deliveries still wait for them. */

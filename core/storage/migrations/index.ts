@@ -27,6 +27,7 @@ import { Revisions } from "./0025-revisions.ts"
 import { SeedBases } from "./0026-seed-bases.ts"
 import { WaitingCalls } from "./0027-waiting-calls.ts"
 import { Unconfirmed } from "./0028-unconfirmed.ts"
+import { OwedWork } from "./0029-owed-work.ts"
 
 /** Every migration in order, by the name that the database records. An explicit list: nothing is discovered from files. */
 export const migrations = [
@@ -58,10 +59,18 @@ export const migrations = [
   { name: "0026-seed-bases", class: SeedBases },
   { name: "0027-waiting-calls", class: WaitingCalls },
   { name: "0028-unconfirmed", class: Unconfirmed },
+  { name: "0029-owed-work", class: OwedWork },
 ]
 
 /** The last migration of each earlier release, oldest first. Every migration after the first of them needs a `down`. */
-export const RELEASED = ["0006-events", "0007-rules", "0018-resource-changes", "0023-acknowledged", "0026-seed-bases"]
+export const RELEASED = [
+  "0006-events",
+  "0007-rules",
+  "0018-resource-changes",
+  "0023-acknowledged",
+  "0026-seed-bases",
+  "0028-unconfirmed",
+]
 
 /** The last of a database's migrations that this version does not know. */
 export const unknownMigration = (executed: ReadonlyArray<string>): string | undefined =>

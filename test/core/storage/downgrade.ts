@@ -22,15 +22,17 @@ import { statements as unconfirmed } from "../../../core/storage/migrations/0028
 import { type Dialect, dialects } from "../../../core/storage/migrations/dialect.ts"
 import { undo } from "../../../core/storage/migrations/undo.ts"
 
-/** The statements that turn a current database into one with the tables of release 0.5.0. */
-export const downgradeOnce = (database: Dialect["database"]): Array<string> => [
+/** The statement that turns a current database into one with the tables of release 0.6.0. */
+export const DOWNGRADE_ONCE = "delete from mikro_orm_migrations where name > '0028-unconfirmed'"
+
+const toSeedBases = (database: Dialect["database"]): Array<string> => [
   ...undo(unconfirmed(dialects[database])),
   "delete from mikro_orm_migrations where name > '0026-seed-bases'",
 ]
 
-/** The same for the tables of release 0.4.0. */
+/** The statements for the tables of release 0.4.0. */
 export const downgradeToAcknowledged = (database: Dialect["database"]): Array<string> => [
-  ...downgradeOnce(database),
+  ...toSeedBases(database),
   ...undo(seedBases(dialects[database])),
   ...undo(revisions(dialects[database])),
   ...undo(watches(dialects[database])),

@@ -8,7 +8,7 @@ import { newDatabase, sharedPostgres } from "../../support/shared-postgres.ts"
 import { DATABASES, describeEachDatabase } from "../../support/suites/databases.ts"
 import { backUp, newPath, onPostgres, onSqlite, sql } from "./backup/databases.ts"
 import { lease } from "./builders.ts"
-import { downgradeOnce } from "./downgrade.ts"
+import { DOWNGRADE_ONCE } from "./downgrade.ts"
 
 const ELSEWHERE = "old-host boot namespace 4242 1 id"
 
@@ -16,13 +16,11 @@ const NEW_DATABASE = {
   SQLite: Effect.map(newPath, (path) => ({
     ...onSqlite(path),
     // Node's own SQLite would release the locks that the server's driver holds in this process.
-    makeOld: Effect.scoped(
-      Effect.map(useFile(path), ({ native }) => void native.exec(downgradeOnce("sqlite").join(";"))),
-    ),
+    makeOld: Effect.scoped(Effect.map(useFile(path), ({ native }) => void native.exec(DOWNGRADE_ONCE))),
   })),
   PostgreSQL: Effect.gen(function* () {
     const [server, url] = [yield* sharedPostgres, yield* newDatabase]
-    const makeOld = Effect.promise(() => server.execute(nameIn(url), downgradeOnce("postgres").join(";")))
+    const makeOld = Effect.promise(() => server.execute(nameIn(url), DOWNGRADE_ONCE))
     return { ...onPostgres(url), makeOld }
   }),
 }
@@ -51,10 +49,10 @@ describeEachDatabase("an upgrade of %s", (name) => {
         yield* Effect.forkScoped(Effect.forever(Effect.delay(older.renew(owner, 600_000), 100)))
         const { message } = yield* Effect.flip(start)
         assert.match(message, /older release.*process 4242 on old-host runs the network "net".*Stop every server/)
-        assert.deepStrictEqual(yield* format, { last: "0026-seed-bases" })
+        assert.deepStrictEqual(yield* format, { last: "0028-unconfirmed" })
       }).pipe(Effect.scoped)
       yield* start
-      assert.notDeepEqual(yield* format, { last: "0026-seed-bases" })
+      assert.notDeepEqual(yield* format, { last: "0028-unconfirmed" })
     }),
   )
 
@@ -82,7 +80,7 @@ it.live(
       yield* open
       yield* makeOld
       assert.match((yield* Effect.flip(start)).message, /older release.*is connected as the session \d+/)
-      assert.deepStrictEqual(yield* format, { last: "0026-seed-bases" })
+      assert.deepStrictEqual(yield* format, { last: "0028-unconfirmed" })
     }),
   { tags: ["PostgreSQL"] },
 )

@@ -9,7 +9,7 @@ import { startReceiver } from "../../../support/receiver.ts"
 import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { transfers } from "../../history/backtest/support.ts"
-import { newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
+import { downgradeTo, newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
 import { makeBackfiller, paying, plus, stopping, timeOf } from "./support.ts"
 
 type Backfiller = Effect.Success<ReturnType<typeof makeBackfiller>>
@@ -120,7 +120,7 @@ describeEachDatabase("a backfill with again on %s", (name) => {
     }),
   )
 
-  it.live("goes on after a restart, and a downgrade fails it", () =>
+  it.live("goes on after a restart, and a downgrade to 0.5.0 fails it", () =>
     Effect.gen(function* () {
       const live = stopping("live", 70 + 20)
       const database = yield* newDatabase
@@ -139,7 +139,7 @@ describeEachDatabase("a backfill with again on %s", (name) => {
       yield* backfiller.resources().pauseSink("live")
       yield* backfiller.resources().backfillMonitor("m", AGAIN)
       yield* backfiller.stop
-      yield* database.downgrade(yield* newPath)
+      yield* downgradeTo("0026-seed-bases", database)
       yield* backfiller.start()
       assert.deepInclude(yield* backfiller.job, { state: "FAILED", again: true })
     }),

@@ -5,12 +5,13 @@ import { anvil } from "../../../support/anvil.ts"
 import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { fork, mine, pay, Recipient, start } from "../../flow/confirmations/recipients.ts"
-import { backUp, newPath, onNewPostgres, onSqlite, sql, type TestDatabase } from "./databases.ts"
+import { backUp, downgradeTo, newPath, onNewPostgres, onSqlite, sql, type TestDatabase } from "./databases.ts"
 
 const rowsOf = (database: TestDatabase, query: string) => Effect.map(backUp(database), (copy) => sql(copy, query))
 
 /** Returns the message of a refusal, after checking that the format stays and that no file was written. */
 const refusalOf = Effect.fnUntraced(function* (database: TestDatabase) {
+  yield* downgradeTo("0028-unconfirmed", database)
   const format = rowsOf(database, "SELECT name FROM mikro_orm_migrations")
   const [before, file] = [yield* format, yield* newPath]
   const { message } = yield* Effect.flip(database.downgrade(file))
@@ -27,7 +28,7 @@ const announced = (database: TestDatabase, since: number) =>
     (rows) => rows.length > 0,
   )
 
-describeEachDatabase("a downgrade of %s", (name) => {
+describeEachDatabase("a downgrade of %s to 0.5.0", (name) => {
   const newDatabase = name === "SQLite" ? Effect.map(newPath, onSqlite) : onNewPostgres
 
   it.live("refuses while a sink or an action waits, and its steps credit nothing early", () =>
@@ -71,7 +72,7 @@ describeEachDatabase("a downgrade of %s", (name) => {
       yield* (yield* run(3, undefined, 0)).stop
       const ofActions = rowsOf(database, "SELECT state FROM deliveries WHERE sink = 'actions/credit'")
       assert.deepStrictEqual(yield* ofActions, [{ state: "cancelled" }])
-      assert.strictEqual(yield* database.downgrade(yield* newPath), "0026-seed-bases")
+      assert.strictEqual(yield* downgradeTo("0026-seed-bases", database), "0026-seed-bases")
       assert.isEmpty(yield* ofActions)
     }),
   )
@@ -87,7 +88,7 @@ describeEachDatabase("a downgrade of %s", (name) => {
       yield* configure({ safe_service: { url: node.url } })
       assert.include(yield* refusalOf(database), 'do this first: remove config.safe_service from the network "net". ')
       yield* configure({})
-      assert.strictEqual(yield* database.downgrade(yield* newPath), "0026-seed-bases")
+      assert.strictEqual(yield* downgradeTo("0026-seed-bases", database), "0026-seed-bases")
     }),
   )
 })

@@ -252,8 +252,9 @@ describeEachDatabase("on %s", (name) => {
       yield* restore(database, source, "move")
       assert.include(yield* failure(backUp(database, true)), "no backup from before an upgrade")
       const kept = yield* newPath
-      assert.strictEqual(yield* database.downgrade(kept), "0026-seed-bases")
+      assert.strictEqual(yield* database.downgrade(kept), "0028-unconfirmed")
       assert.include(yield* failure(database.downgrade(kept)), "already has the tables of an older version")
+      assert.strictEqual(yield* database.downgrade(yield* newPath), "0026-seed-bases")
       assert.strictEqual(yield* database.downgrade(yield* newPath), "0023-acknowledged")
       assert.strictEqual(yield* database.downgrade(yield* newPath), "0018-resource-changes")
       assert.strictEqual(yield* database.downgrade(yield* newPath), "0007-rules")

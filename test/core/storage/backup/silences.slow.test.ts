@@ -17,8 +17,8 @@ describeEachDatabase("on %s", (name) => {
       ].map((silence) => ({ ...silence, until: "2100-01-01T00:00:00Z" }))
       yield* Effect.scoped(Layer.build(Blockwatcher.layer({ storage: database.storage, resources: { silences } })))
       const file = yield* newPath
-      const first = yield* newPath
-      assert.isEmpty((yield* deletedSilencesAt(yield* database.downgrade(first), first)).ids)
+      for (const earlier of [yield* newPath, yield* newPath])
+        assert.isEmpty((yield* deletedSilencesAt(yield* database.downgrade(earlier), earlier)).ids)
       const migration = yield* database.downgrade(file)
       assert.deepStrictEqual((yield* deletedSilencesAt(migration, file)).ids, ["address", "later", "watch"])
       assert.deepStrictEqual(sql(yield* backUp(database), "SELECT id FROM silences"), [{ id: "key" }])

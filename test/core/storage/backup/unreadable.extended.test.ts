@@ -49,9 +49,10 @@ describeEachDatabase("a downgrade of %s", (name) => {
       const definition = { id: "w", addresses: [{ network: "test", address: A, abi: ["function poke()"] }] }
       const putWatches = [{ definition, revision: revisionOf(definition), canonical: [A] }]
       yield* Effect.scoped(Effect.flatMap(serverOf(database), ({ storage }) => storage.change({ putWatches })))
+      yield* downgradeTo("0028-unconfirmed", database)
       assert.include(yield* refusalOf(database), 'remove each abi from the addresses of the watch "w". Make each edit')
       yield* Effect.scoped(Effect.flatMap(serverOf(database), ({ resources }) => resources.putWatch(watchOf("w", A))))
-      assert.strictEqual(yield* database.downgrade(yield* newPath), "0026-seed-bases")
+      assert.strictEqual(yield* downgradeTo("0026-seed-bases", database), "0026-seed-bases")
     }),
   )
 
@@ -68,7 +69,7 @@ describeEachDatabase("a downgrade of %s", (name) => {
         yield* server.storage.change({ putMonitors: [own], putDerivations: [{ ...derivations[0]!, state }] })
       }).pipe(Effect.scoped)
       const file = yield* newPath
-      yield* database.downgrade(file)
+      yield* downgradeTo("0026-seed-bases", database, file)
       const stored = "SELECT id, coalesce(skipped, '') LIKE '%repetition%' AS repeats FROM monitors ORDER BY id"
       assert.deepInclude(sql(file, stored), { id: "own", repeats: 1 })
       const downgraded = yield* backUp(database)

@@ -11,7 +11,7 @@ import { startSafeService } from "../../../support/safe-service.ts"
 import { callData } from "../../../support/standard-contracts.ts"
 import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { wait } from "../../../support/wait.ts"
-import { backUp, newPath, onNewPostgres, onSqlite, sql } from "./databases.ts"
+import { backUp, downgradeTo, newPath, onNewPostgres, onSqlite, sql } from "./databases.ts"
 
 const monitorsIn = (file: string): ReadonlyArray<MonitorDefinition> =>
   sql(file, "SELECT definition FROM monitors ORDER BY id").map(({ definition }) => JSON.parse(definition))
@@ -30,14 +30,14 @@ describeEachDatabase("a downgrade of %s to 0.5.0", (name) => {
       yield* harness.stop
 
       const own = onSqlite(harness.path)
-      assert.include((yield* Effect.flip(own.downgrade(yield* newPath))).message, "remove config.safe_service")
+      assert.include((yield* Effect.flip(downgradeTo("0026-seed-bases", own))).message, "remove config.safe_service")
       // As if the key was removed just before the stop, so that the watch still has the monitor of the Safe's queue.
       const { definition: network } = sql(harness.path, "SELECT definition FROM networks")[0]!
       sql(harness.path, "UPDATE networks SET definition = json_remove(definition, '$.config.safe_service')")
       const database = name === "SQLite" ? own : yield* onNewPostgres
       if (database !== own) yield* restore(database, yield* backUp(own), "move")
       const file = yield* newPath
-      assert.strictEqual(yield* database.downgrade(file), "0026-seed-bases")
+      assert.strictEqual(yield* downgradeTo("0026-seed-bases", database, file), "0026-seed-bases")
       const downgraded = yield* backUp(database)
       const [before, after] = [monitorsIn(file), monitorsIn(downgraded)]
       const idOf = (preset: string) => before.find(({ id }) => id.endsWith(preset))!.id

@@ -77,6 +77,7 @@ describeEachDatabase("watches on %s", (name) => {
         ),
       )
       const file = yield* newPath
+      yield* downgradeTo("0028-unconfirmed", database)
       assert.deepStrictEqual(yield* lossesAt(yield* database.downgrade(file), file), [
         `address ${B} of watch "w" has no monitors yet, and that release judges it only from its inspection on`,
       ])
