@@ -3,7 +3,13 @@
  * network 12 confirmations, the API moves them to a sink, and then that sink's file gets a new URL. No wait would be left.
  */
 import { Result, Struct } from "effect"
-import { confirmationsOn, covers, longerWait } from "../../model/confirmations.ts"
+import {
+  type Confirmations,
+  confirmationsOn,
+  type DeclaredConfirmations,
+  covers,
+  longerWait,
+} from "../../model/confirmations.ts"
 import { NetworkDefinition, SinkDefinition } from "../../model/resource.ts"
 import { decodeConfig } from "../../plugin/config/decode-config.ts"
 import type { Plugins } from "../../plugin/registry.ts"
@@ -20,8 +26,24 @@ const withWaitOf = (seeded: WithWait, stored: WithWait) => ({
 })
 
 /**
+ * A sink's confirmations with another wait on one network. One value for all becomes a map, if other networks need it.
+ *
+ * @param networks the ids of all networks
+ */
+const withWaitOn = (
+  declared: DeclaredConfirmations | undefined,
+  networks: ReadonlySet<string>,
+  network: string,
+  wait: Confirmations,
+): DeclaredConfirmations => {
+  if (typeof declared === "object") return { ...declared, [network]: wait }
+  if (networks.size === 1) return wait
+  return Object.fromEntries(Array.from(networks, (id) => [id, id === network ? wait : (declared ?? 0)]))
+}
+
+/**
  * The unchanged seeds whose wait must be put again, because a sink would otherwise wait less than both now and by the files.
- * Each keeps its other edits.
+ * Each keeps its other edits, including a sink's waits on other networks.
  */
 export const withRestoredWaits = (
   { catalog, sinks }: CurrentDefinitions,
@@ -31,6 +53,8 @@ export const withRestoredWaits = (
 ): ReadonlyArray<Seed> => {
   const restored = new Map<Seed, Seed["input"]>()
   const { network: networkSeeds = [], sink: sinkSeeds = [] } = Object.groupBy(seeds, ({ kind }) => kind)
+  const networks = new Set([...catalog.networks.keys(), ...networkSeeds.map(idOf)])
+  const sinkWaits = new Map<Seed, DeclaredConfirmations>()
   for (const networkSeed of networkSeeds) {
     const isNetworkChanged = changed.includes(networkSeed)
     for (const sinkSeed of sinkSeeds.filter((seed) => changed.includes(seed) !== isNetworkChanged)) {
@@ -45,12 +69,15 @@ export const withRestoredWaits = (
       if (covers(mixed, waitOf(network, sink)) || covers(mixed, waitOf(seededNetwork, seededSink))) continue
       const monitors = catalog.monitorsOf(network.id)
       if (!monitors.some(({ stored }) => catalog.effectiveSinks(stored.definition).includes(sink.id))) continue
-      if (isNetworkChanged) restored.set(sinkSeed, withWaitOf(seededSink, sink))
-      else
-        restored.set(networkSeed, {
-          ...network,
-          config: withWaitOf(seededNetwork.config as WithWait, network.config as WithWait),
-        })
+      if (isNetworkChanged) {
+        const wait = confirmationsOn(seededSink.confirmations, network.id) ?? 0
+        const confirmations = withWaitOn(sinkWaits.get(sinkSeed) ?? sink.confirmations, networks, network.id, wait)
+        sinkWaits.set(sinkSeed, confirmations)
+        restored.set(sinkSeed, { ...sink, confirmations })
+      } else {
+        const config = withWaitOf(seededNetwork.config as WithWait, network.config as WithWait)
+        restored.set(networkSeed, { ...network, config })
+      }
     }
   }
   return Array.from(restored, ([seed, input]) => ({ ...seed, input }))

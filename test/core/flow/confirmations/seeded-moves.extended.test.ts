@@ -43,4 +43,38 @@ describe("a seed file that changes after the API has changed the waits", () => {
       assert.deepStrictEqual([sink.confirmations ?? 0, sink.concurrency], [after[1], 5])
     }),
   )
+
+  it.live.each([
+    { files: { a: 12, b: 0 }, api: { a: 0, b: 30 }, touched: ["a"], after: { a: 12, b: 30 } },
+    { files: 12, api: 3, touched: ["a"], after: { a: 12, b: 3 } },
+    { files: { a: 12, b: 6 }, api: 0, touched: ["a", "b"], after: { a: 12, b: 6 } },
+  ])("restores only the waits on the networks $touched", ({ files, api, touched, after }) =>
+    Effect.gen(function* () {
+      const { url } = yield* simulatedNode(new SimulatedChain().mine(20))
+      const networkOf = (id: string, confirmations: number, edit: number) => ({
+        id,
+        module: "evm-rpc",
+        config: { chain_id: 1, url, confirmations, max_block_range: edit },
+      })
+      const sink = { id: "ledger", module: "log", config: {} }
+      const seed = (kind: "network" | "sink" | "monitor", definition: { id: string; [key: string]: unknown }) => ({
+        kind,
+        path: `${kind}s/${definition.id}.json`,
+        text: JSON.stringify(definition),
+      })
+      const seeds = (edited: ReadonlyArray<string>) => [
+        seed("sink", { ...sink, confirmations: files }),
+        ...["a", "b"].flatMap((id) => [
+          seed("network", networkOf(id, 0, edited.includes(id) ? 5 : 4)),
+          seed("monitor", { id, network: id, selector: { kind: "block" }, sinks: ["ledger"] }),
+        ]),
+      ]
+      const runtime = yield* startRuntime({ plugins: [evmRpc, logSink], seeds: seeds([]) })
+      const resources = resourcesOf(runtime)
+      for (const id of touched) yield* resources.putNetwork(networkOf(id, 12, 4))
+      yield* resources.putSink({ ...sink, confirmations: api })
+      yield* Context.get(runtime, Seeds).apply(seeds(touched))
+      assert.deepStrictEqual((yield* resources.sinks).find(({ id }) => id === "ledger")!.confirmations, after)
+    }),
+  )
 })
