@@ -23,7 +23,7 @@ export interface Revision {
   readonly escalates?: boolean
 }
 
-/** A revision of a monitor that was edited or deleted. */
+/** A revision of a monitor that was edited, disabled or deleted. */
 export interface FormerRevision extends Revision {
   readonly network: string
   readonly monitor: string

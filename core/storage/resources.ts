@@ -161,8 +161,10 @@ const keepPast = async (
   { id, network, definition }: ResourceRow & { readonly network: string },
   next?: MonitorDefinition,
 ): Promise<void> => {
-  const before = Result.getOrNull(parse(definition))
-  if (next !== undefined && before !== null && shownOf(before as MonitorDefinition) === shownOf(next)) return
+  const before = Result.getOrNull(parse(definition)) as MonitorDefinition | null
+  // Once the monitor is enabled again, only the kept revision tells an audit that it ran before.
+  const isDisabled = before?.enabled === true && next?.enabled === false
+  if (next !== undefined && before !== null && shownOf(before) === shownOf(next) && !isDisabled) return
   const severity = severityIn(definition)
   await keepRevision(em, id, severity)
   await pinSeverity(em, network, id, severity, next?.network === network ? severityOf(next) : null)

@@ -109,6 +109,8 @@ describe("a format keeps its key and its value", () => {
     deferral: ["deferred", '["funds","r1","0x09",1048576,2]'],
     knownTag: ["known tags", "finalized"],
     factory: ["factory 0xcc", "followed"],
+    auditPosition: ["blockwatcher:unaudited", "receipts"],
+    auditBegun: ["audit", "begun"],
   })
 
   freeze("evm-rpc's notes", NOTES, {

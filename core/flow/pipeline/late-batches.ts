@@ -5,7 +5,7 @@
 import { Clock, Effect } from "effect"
 import { compareCursors, type Cursor } from "../../model/cursor.ts"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
-import type { DeferredEvents, LateBatch } from "../../plugin/contract/source.ts"
+import type { DeferredEvents, LateBatch, SourceEvent } from "../../plugin/contract/source.ts"
 import { chunks } from "./chunks.ts"
 import type { OnFound } from "./committer.ts"
 import { reportUndecodable } from "./failures.ts"
@@ -13,6 +13,7 @@ import {
   isOutdated,
   judgesOf,
   limitToEffective,
+  lostToEdits,
   plottedOnChain,
   skippedWithoutHash,
   withoutDuplicates,
@@ -53,8 +54,10 @@ export const makeLateBatches = Effect.fnUntraced(function* (context: BatchContex
     if (batch.deferral !== undefined) yield* runLateTimers(interests.peek(batch.interests), batch.deferral, batch)
     const { monitors, effectiveFrom: judgesFrom } = judgesOf(batch, { interests, effectiveFrom })
     const seen = limitToEffective(batch.events.filter(isCommitted), monitors, judgesFrom, batch.reasonIfIgnored)
-    yield* skipped.note({ get: currentOf }, seen.skipped)
-    const matched = matchEvents(network, monitors, sinksOf, seen.events, null, isCritical)
+    const match = (events: ReadonlyArray<SourceEvent>) =>
+      matchEvents(network, monitors, sinksOf, events, null, isCritical)
+    yield* skipped.note({ get: currentOf }, yield* lostToEdits(seen.skipped, batch, monitors, match))
+    const matched = match(seen.events)
     activity.noteLate(matched.sightings, clock.currentTimeMillisUnsafe())
     yield* report(matched)
     const hashes = new Map(batch.resume.map(({ primary, hash }) => [primary, hash]))

@@ -10,7 +10,7 @@ import { identifier } from "../../plugin/guard/source-shapes.ts"
 import type { InterestSet, LateBatch, Skipped, SourceEvent } from "../../plugin/contract/source.ts"
 import type { NewMatch } from "../../storage/storage.ts"
 import type { InterestVersions } from "./interest-versions.ts"
-import type { CompiledMonitor, Sighting } from "./matcher.ts"
+import type { CompiledMonitor, MatchReport, Sighting } from "./matcher.ts"
 import type { NetworkMonitors } from "./monitors.ts"
 
 /** The interests of a version, by id. Each deferred sample is a batch of its own, and a large watch has thousands. */
@@ -47,6 +47,13 @@ export const judgesOf = (
   }
 }
 
+const placeOf = (primary: number, monitor: string): string => `${primary} ${monitor}`
+
+const withInterests = (event: SourceEvent, isKept: (interest: string) => boolean): SourceEvent => {
+  const { cursor, index, time, sample = false, interests } = event
+  return { cursor, index, time, sample, interests: interests.filter(isKept), fields: () => event.fields() }
+}
+
 /**
  * Limits late events to the monitors that are unchanged, and were in effect at their cursor.
  *
@@ -60,17 +67,16 @@ export const limitToEffective = (
 ) => {
   const skipped = new Map<string, Skipped>()
   const events = late.map((event): SourceEvent => {
-    const { cursor, index, time, sample = false } = event
+    const { cursor } = event
     const { primary } = cursor
-    const interests = event.interests.filter((interest) => {
+    return withInterests(event, (interest) => {
       const monitor = monitors.get(interest)
       const from = monitor === undefined ? null : effectiveFrom(monitor)
       if (from !== null && isAfter(cursor, from)) return true
       if (reason !== undefined)
-        skipped.set(`${primary} ${interest}`, { interest, from: primary, to: primary, count: 1, reason })
+        skipped.set(placeOf(primary, interest), { interest, from: primary, to: primary, count: 1, reason })
       return false
     })
-    return { cursor, index, time, sample, interests, fields: () => event.fields() }
   })
   return { events, skipped: [...skipped.values()] }
 }
@@ -89,7 +95,7 @@ export const skippedWithoutHash = (
   for (const { monitor: interest, cursor } of found) {
     const { primary } = cursor
     if (!hashes.has(primary))
-      skipped.set(`${primary} ${interest}`, { interest, from: primary, to: primary, count: 1, reason: NO_HASH })
+      skipped.set(placeOf(primary, interest), { interest, from: primary, to: primary, count: 1, reason: NO_HASH })
   }
   return [...skipped.values()]
 }
@@ -109,15 +115,9 @@ export const plottedOnChain = Effect.fnUntraced(function* (
   return plotted.filter(({ cursor }) => primaries.has(cursor.primary))
 })
 
-/**
- * Leaves out the late matches that are stored under another id. Matches with one fingerprint are paired one to one, those
- * with the same id first; these stay in the list, because storage recognises them.
- */
-export const withoutDuplicates = Effect.fnUntraced(function* (
-  matches: ReadonlyArray<NewMatch>,
-  { fingerprint }: LateBatch,
-) {
-  if (fingerprint === undefined || matches.length === 0) return matches
+/** Finds the matches that are stored under another id, by their fingerprints, and those that are not stored at all. */
+const compareWithStored = Effect.fnUntraced(function* (matches: ReadonlyArray<NewMatch>, { fingerprint }: LateBatch) {
+  if (fingerprint === undefined || matches.length === 0) return { moved: new Set<NewMatch>(), unstored: matches }
   const { network, storage } = yield* OwnedNetwork
   const [from, to] = [matches[0]!.cursor.primary, matches.at(-1)!.cursor.primary]
   const payloads = yield* storage.payloads(network, from, to, [...new Set(matches.map(({ monitor }) => monitor))])
@@ -133,8 +133,44 @@ export const withoutDuplicates = Effect.fnUntraced(function* (
     else unpaired.set(match, key)
   }
   const left = Map.groupBy(stored.values(), (key) => key)
-  return matches.filter((match) => {
-    const key = unpaired.get(match)
-    return key === undefined || left.get(key)?.pop() === undefined
-  })
+  const moved = new Set(unpaired.keys().filter((match) => left.get(unpaired.get(match)!)?.pop() !== undefined))
+  return { moved, unstored: [...unpaired.keys()].filter((match) => !moved.has(match)) }
+})
+
+/**
+ * Leaves out the late matches that are stored under another id. Matches with one fingerprint are paired one to one, those
+ * with the same id first; these stay in the list, because storage recognises them.
+ */
+export const withoutDuplicates = Effect.fnUntraced(function* (matches: ReadonlyArray<NewMatch>, batch: LateBatch) {
+  const { moved } = yield* compareWithStored(matches, batch)
+  return moved.size === 0 ? matches : matches.filter((match) => !moved.has(match))
+})
+
+/**
+ * Narrows the skipped primaries of `limitToEffective` for a batch with a fingerprint, which has all events of its primaries
+ * and not only the missed ones. What is left is where a monitor that ran before, unlike a new one, matches an event of which
+ * it has no match.
+ *
+ * @param match matches events by today's monitors
+ */
+export const lostToEdits = Effect.fnUntraced(function* (
+  skipped: ReadonlyArray<Skipped>,
+  batch: LateBatch,
+  monitors: ReadonlyMap<string, CompiledMonitor>,
+  match: (events: ReadonlyArray<SourceEvent>) => MatchReport,
+) {
+  if (batch.fingerprint === undefined || skipped.length === 0) return skipped
+  const { network, storage } = yield* OwnedNetwork
+  const revisions = (yield* storage.formerRevisions()).filter((revision) => revision.network === network)
+  const edited = new Set(revisions.map(({ monitor }) => monitor))
+  const ofEdited = skipped.filter(({ interest }) => edited.has(interest))
+  const doubted = new Set(ofEdited.map(({ from, interest }) => placeOf(from, interest)))
+  const { matches, observations } = match(
+    batch.events.map((event) =>
+      withInterests(event, (interest) => doubted.has(placeOf(event.cursor.primary, interest))),
+    ),
+  )
+  const { unstored } = yield* compareWithStored(matches, batch)
+  const lost = new Set([...unstored, ...observations].map(({ cursor, monitor }) => placeOf(cursor.primary, monitor)))
+  return ofEdited.filter(({ from, interest }) => !monitors.has(interest) || lost.has(placeOf(from, interest)))
 })

@@ -193,7 +193,7 @@ export interface LateBatch {
   readonly records?: ReadonlyArray<SourceRecord>
   /**
    * For events that were held back: the reason with which they count as skipped if they are ignored because their
-   * monitor has changed.
+   * monitor has changed. With `fingerprint`, only those count that an edited monitor matches and has not stored.
    */
   readonly reasonIfIgnored?: string
   /**

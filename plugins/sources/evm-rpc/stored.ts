@@ -1,5 +1,6 @@
 /* All that `evm-rpc` stores. What a sample holds besides its answers is declared in `state/notes.ts`. */
 import { Schema } from "effect"
+import { UNAUDITED_KEY } from "../../../core/plugin/index.ts"
 import { BlockNumberText, format, jsonFormat } from "../../shared/stored.ts"
 import { FACTORY_KEY_PREFIX } from "./selectors/factory.ts"
 import { BlockTrace } from "./traces/block-trace.ts"
@@ -137,4 +138,8 @@ export const RECORDS = {
   knownTag: format("known tags", Schema.String),
   /** The name of a factory's child, or a mark of how far the factory is read. */
   factory: format(`${FACTORY_KEY_PREFIX}{checksum}`, Schema.String),
+  /** Where the audit stands. Its cursor lies just before the first block that is owed. */
+  auditPosition: format(UNAUDITED_KEY, Schema.Literal("receipts")),
+  /** Says that the audit's position is being stored. No rollback removes it. */
+  auditBegun: format("audit", Schema.Literal("begun")),
 }

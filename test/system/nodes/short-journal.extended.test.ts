@@ -22,9 +22,20 @@ const MONITOR = {
   sinks: ["ledger"],
 }
 
+type MonitorInput = Omit<typeof MONITOR, "selector"> & {
+  readonly selector: Readonly<Record<string, string>>
+  readonly enabled?: boolean
+  readonly predicate?: string
+}
+
 const AUDITED = { audit: "receipts" }
 
 const payments = (block: number) => (block % 30 === 0 ? three(block) : [])
+
+const recordsOfAudit = (storage: Storage["Service"]) =>
+  Effect.map(storage.records("net", { after: null, limit: 100 }), (records) =>
+    records.filter(({ key }) => key.includes("audit")),
+  )
 
 /** A chain of 614 blocks, and a ledger that ignores no repeat. */
 const setUp = Effect.fnUntraced(function* (feedRetention = 10_000) {
@@ -44,7 +55,12 @@ const setUp = Effect.fnUntraced(function* (feedRetention = 10_000) {
   })
 
   /** Starts a server, and waits until it is at the head. */
-  const start = Effect.fnUntraced(function* (keys: object = {}, journalDepth = 16, monitor = MONITOR) {
+  const start = Effect.fnUntraced(function* (
+    keys: object = {},
+    journalDepth = 16,
+    monitor: MonitorInput = MONITOR,
+    others: ReadonlyArray<MonitorInput> = [],
+  ) {
     const config = {
       chain_id: chain.chainId,
       url: node.url,
@@ -54,7 +70,7 @@ const setUp = Effect.fnUntraced(function* (feedRetention = 10_000) {
       ...keys,
     }
     const networks = [{ id: "net", module: "evm-rpc", journalDepth, config }]
-    const resources = { networks, monitors: [monitor], sinks: [{ id: "ledger", deliver }] }
+    const resources = { networks, monitors: [monitor, ...others], sinks: [{ id: "ledger", deliver }] }
     const server = yield* startProcess(
       path,
       { plugins: [evmRpc], resources, settings: { feedRetention } },
@@ -80,6 +96,7 @@ const setUp = Effect.fnUntraced(function* (feedRetention = 10_000) {
 
   return {
     chain,
+    node,
     start,
     stallAudit,
     fork: (depth: number) => chain.reorg(depth, { length: depth + 1, logs: payments }),
@@ -131,8 +148,9 @@ describe("a fork beyond the journal", () => {
       yield* resources.rewindNetwork("net", endOf(214))
       chain.mine(1)
       yield* atHead
-      assert.lengthOf(yield* faults("journal_gap"), 1)
       yield* resources.resumeNetwork("net")
+      assert.lengthOf(yield* faults("journal_gap"), 1)
+      yield* resources.resumeNetwork("net", { endJournalGap: true })
       assert.isEmpty(yield* faults("journal_gap"))
     }),
   )
@@ -211,6 +229,64 @@ describe("an audit that lags behind the journal", () => {
           /from 30 to 600/.test(`${fault?.text}`),
         )
       }),
+  )
+
+  it.live("keeps its position while no monitor reads logs, and then reports what it finds", () =>
+    Effect.gen(function* () {
+      const { chain, start, stallAudit } = yield* setUp()
+      const recover = stallAudit()
+      yield* (yield* start(AUDITED)).close
+      recover()
+      chain.mine(1)
+      const disabled = yield* start(AUDITED, 16, { ...MONITOR, enabled: false })
+      chain.mine(1)
+      yield* Effect.andThen(disabled.atHead, disabled.close)
+      chain.mine(1)
+      const { faults } = yield* start(AUDITED)
+      yield* waitFor("the fault shows", faults("events_skipped"), ([fault]) => /from 30 to 600/.test(`${fault?.text}`))
+    }),
+  )
+
+  it.live("owes nothing for blocks that no monitor of logs has read", () =>
+    Effect.gen(function* () {
+      const { chain, start } = yield* setUp()
+      const { storage, atHead } = yield* start(AUDITED, 16, {
+        ...MONITOR,
+        selector: { kind: "block" },
+        predicate: "false",
+      })
+      chain.mine(1)
+      yield* atHead
+      assert.isEmpty(yield* recordsOfAudit(storage))
+    }),
+  )
+
+  it.live("reports an omission in the newest blocks after an edit with a restart, and no other log", () =>
+    Effect.gen(function* () {
+      const { chain, node, start } = yield* setUp()
+      const first = yield* start(AUDITED)
+      yield* waitFor(
+        "the audit is at the head",
+        Effect.andThen(
+          Effect.sync(() => chain.mine(1)),
+          Effect.andThen(first.atHead, recordsOfAudit(first.storage)),
+        ),
+        (records) => records.some(({ cursor }) => cursor.primary > 600),
+      )
+      const omitted = chain.head.number + 2
+      omit(node, omitted)
+      chain.mine(3, three)
+      yield* Effect.andThen(first.atHead, first.close)
+      chain.mine(5)
+      const edited = { ...MONITOR, predicate: "args.value > 0" }
+      const { faults } = yield* start(AUDITED, 16, edited, [{ ...MONITOR, id: "new" }])
+      const found = yield* waitFor("the fault shows", faults("events_skipped"), ({ length }) => length > 0)
+      assert.deepStrictEqual(
+        found.map(({ resource }) => resource),
+        ["deposits"],
+      )
+      assert.include(found[0]!.text, `block ${omitted} was skipped`)
+    }),
   )
 
   it.live("no longer holds back pruning once it is turned off", () =>

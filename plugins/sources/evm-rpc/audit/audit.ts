@@ -92,6 +92,8 @@ export class ReceiptAudit {
   readonly #skipped: Array<Skipped> = []
   /** How many blocks were audited since the last batch. */
   #unstored = 0
+  /** Whether a monitor read logs when the audit last looked. If that is outdated, the next run begins with the journal. */
+  #wantsLogs = true
   #highest = -1
   #failures = 0
   #error: string | null = null
@@ -111,16 +113,14 @@ export class ReceiptAudit {
     anchors: ReadonlyArray<Anchor>,
   ) {
     const routing = yield* this.#routing
-    if (routing.logs.filters.length === 0) return
+    if (!position.hasBegun && !wantsLogs(routing)) return
     const first = position.firstOwed(anchors.at(-1)!)
-    // 0.6.0 prunes without regard to the position, and the matches of blocks without anchors may be gone.
+    // The matches of blocks without anchors may be pruned, and would then look new.
     const from = Math.max(first, anchors.at(-1)!.primary)
     const to = anchors[0]!.primary
     if (first < from) yield* this.#skip({ from: first, to: from - 1 }, routing, "they have left the journal")
     const hashes = new Map(anchors.map(({ primary, hash }) => [primary, hash]))
-    const isBacklog = position.hasBegun && to - from > STORED_EVERY + LAG
-    if (from <= to)
-      this.#queue.add({ from, to, routing: null, hashes, after: startOf(from), seen: null, by: null, isBacklog })
+    if (from <= to) this.#queue.add({ from, to, routing: null, hashes, after: startOf(from), seen: null, by: null })
   })
 
   /** Whether `takeProgress` has something that must not wait for the next block. */
@@ -128,10 +128,13 @@ export class ReceiptAudit {
     return this.#skipped.length > 0 || this.#unstored >= STORED_EVERY
   }
 
-  /** Takes what a batch that begins with `next` must store: the first block that is owed, and those that were given up. */
-  takeProgress(next: number): { readonly firstOwed: number; readonly skipped: ReadonlyArray<Skipped> } {
+  /**
+   * Takes what a batch that begins with `next` must store: the first block that is owed, and those that were given up.
+   * No block is owed if all are audited and no monitor reads logs.
+   */
+  takeProgress(next: number): { readonly firstOwed: number | undefined; readonly skipped: ReadonlyArray<Skipped> } {
     this.#unstored = 0
-    return { firstOwed: this.#queue.first ?? next, skipped: this.#skipped.splice(0) }
+    return { firstOwed: this.#queue.first ?? (this.#wantsLogs ? next : undefined), skipped: this.#skipped.splice(0) }
   }
 
   /** Why the audit is off; null while it runs. */
@@ -152,7 +155,8 @@ export class ReceiptAudit {
 
   /** Queues an emitted batch. */
   add(read: ReadBatch, from: number, after: Cursor): Effect.Effect<void> {
-    if (read.routing.logs.filters.length === 0) return Effect.void
+    this.#wantsLogs = wantsLogs(read.routing)
+    if (!this.#wantsLogs) return Effect.void
     this.#queue.add(emittedRange(read, from, after))
     this.#arrived.openUnsafe()
     if (!this.#queue.isFull) return Effect.void
@@ -167,9 +171,14 @@ export class ReceiptAudit {
   /** Runs the audit. */
   readonly compare: Effect.Effect<never> = Effect.gen({ self: this }, function* () {
     for (;;) {
+      this.#wantsLogs = wantsLogs(yield* this.#routing)
       // After a failure, go block by block to isolate the one that cannot be compared.
       const due = this.#queue.next(this.#failures === 0 ? AT_ONCE * REQUESTS : 1, this.#highest)
-      if (due === null) {
+      // The blocks of an earlier run are compared by today's monitors, so without any they would pass unseen.
+      const lacksMonitor = due?.piece.routing === null && !this.#wantsLogs
+      if (lacksMonitor)
+        this.#error = `the audit waits at block ${due.from}, because no monitor of logs runs; enable or repair one, or remove audit`
+      if (due === null || lacksMonitor) {
         this.#arrived.closeUnsafe()
         yield* this.#arrived.await
         continue
@@ -266,8 +275,7 @@ export class ReceiptAudit {
       interests: routing.version,
       // An earlier run may have emitted them with the indexes of another node.
       ...(piece.seen === null ? { fingerprint } : {}),
-      // After a restart, all logs of a block count as found. For the usual few blocks, each edit would raise a false fault.
-      ...((piece.seen !== null || piece.isBacklog === true) && { reasonIfIgnored: EDITED }),
+      reasonIfIgnored: EDITED,
       records: made.map(({ record }) => record),
     }
     yield* this.#deferrals.emitAudited(late, routing)
@@ -327,5 +335,7 @@ export class ReceiptAudit {
       : Effect.logWarning(`${label} is unreliable: ${what}`)
   })
 }
+
+const wantsLogs = ({ logs }: Routing): boolean => logs.filters.length > 0
 
 const isWanted = (log: Log, { logs }: Routing): boolean => logs.routes(log.topics[0]?.toLowerCase(), log).length > 0

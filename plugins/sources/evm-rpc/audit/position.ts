@@ -6,12 +6,12 @@
  * A rollback to before that record deletes it, and rightly so: all blocks that are left have been audited.
  */
 import type { Anchor, RecordId, Resume, SourceBatch } from "../../../../core/plugin/index.ts"
-import { nextOf, startOf, UNAUDITED_KEY } from "../../../../core/plugin/index.ts"
+import { nextOf, startOf } from "../../../../core/plugin/index.ts"
+import { RECORDS } from "../stored.ts"
 
-const POSITION: RecordId = { key: UNAUDITED_KEY, value: "receipts" }
+const POSITION: RecordId = { key: RECORDS.auditPosition.key(), value: RECORDS.auditPosition.encode("receipts") }
 
-/** The record that says that the position is being stored. No rollback removes it. */
-const BEGUN: RecordId = { key: "audit", value: "begun" }
+const BEGUN: RecordId = { key: RECORDS.auditBegun.key(), value: RECORDS.auditBegun.encode("begun") }
 
 export class AuditPosition {
   readonly #resume: Resume
@@ -27,7 +27,7 @@ export class AuditPosition {
   }
 
   /**
-   * The first block that earlier runs have not audited. Nothing is stored if the audit was off until now, or ran under
+   * The first block that earlier runs have not audited. Nothing is stored if the audit was off or idle until now, or ran under
    * 0.6.0 or an earlier release. It then begins with the journal, before which pruned matches would look new.
    */
   firstOwed(oldest: Anchor): number {
@@ -38,7 +38,7 @@ export class AuditPosition {
     return Math.max(first, nextOf(start ?? startOf(0)))
   }
 
-  /** The records that move the position before a block, or that remove it if the audit is off. */
+  /** The records that move the position before a block, or that remove it if no block is owed. */
   moveTo(block: number | undefined): Required<Pick<SourceBatch, "records" | "forget">> {
     const hadBegun = this.#hasBegun
     this.#hasBegun = block !== undefined

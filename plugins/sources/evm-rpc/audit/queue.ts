@@ -18,8 +18,6 @@ export interface EmittedRange extends Range {
   readonly after: Cursor
   /** The emitted logs by block; null if an earlier run emitted them. */
   readonly seen: ReadonlyMap<number, ReadonlyArray<LogIdentity>> | null
-  /** Set if an earlier run was far behind with the audit of these blocks. */
-  readonly isBacklog?: boolean
   /** The node that returned the logs. */
   readonly by: RpcNode | null
 }

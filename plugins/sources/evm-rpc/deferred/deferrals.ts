@@ -402,7 +402,8 @@ export class Deferrals {
         resume: [{ primary, hash: entry.hash }],
         interests: version,
         finished: recordOf(entry),
-        ...(isRepeated ? { fingerprint } : { selector, reasonIfIgnored: EDITED }),
+        ...(isRepeated ? { fingerprint } : { selector }),
+        reasonIfIgnored: EDITED,
         ...(mayReadAgain && { onOutdated: () => void outdated.add(selector) }),
         deferral: {
           interest: entry.interest,
