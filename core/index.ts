@@ -161,7 +161,7 @@ export type { PluginDescription, SelectorVocabulary } from "./services/resources
 export type { MonitorPage, MonitorSearch } from "./services/resources/monitor-queries.ts"
 export type { RewindPreview, RewindWarning } from "./services/resources/rewind-warnings.ts"
 export type { RewindOptions } from "./services/resources/rewind.ts"
-export type { PutOptions } from "./services/resources.ts"
+export type { PutOptions, ResumeOptions } from "./services/resources.ts"
 export type { ApplyOptions, ExportedSeed, SeedPlan } from "./services/resources/seed-folders.ts"
 export type { SeedFile } from "./services/seeds.ts"
 export type { DeliveryState, MatchDelivery } from "./storage/storage.ts"

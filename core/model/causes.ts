@@ -59,8 +59,8 @@ export interface CauseRow {
 /**
  * The words that tell an operator to resume a network or sink. No command does that, so they hold the whole mutation.
  */
-export const sendResume = (kind: "Network" | "Sink", id: string | null): string =>
-  `send \`mutation { resume${kind}(id: "${id}") { state } }\` to the API`
+export const sendResume = (kind: "Network" | "Sink", id: string | null, ...args: ReadonlyArray<string>): string =>
+  `send \`mutation { resume${kind}(${[`id: "${id}"`, ...args].join(", ")}) { state } }\` to the API`
 
 /** A remedy that includes resuming, in both its forms. */
 const byResuming = (kind: "Network" | "Sink", remedy: (resume: string) => string) => ({
@@ -481,7 +481,7 @@ const FINDINGS = {
     action: null,
     remedy: ({ resource }) =>
       `Find the last block that both forks share, or choose an earlier one, and run \`blockwatcher rewind --network ${resource} --to BLOCK\`. ` +
-      `That ends this fault, unless matches of those blocks are pruned. In that case, correct your receivers by hand, and ${sendResume("Network", resource)}.`,
+      `That ends this fault, unless matches of those blocks are pruned. In that case, correct your receivers by hand, and ${sendResume("Network", resource, "endJournalGap: true")}.`,
   },
   recheck_incomplete: {
     ...mistake,

@@ -72,7 +72,7 @@ const OPERATIONS = {
     updateNetwork: everywhere,
     deleteNetwork: owner,
     pauseNetwork: { ...owner, audit: ["pauseNetwork", byId] },
-    resumeNetwork: { ...owner, audit: ["resumeNetwork", byId] },
+    resumeNetwork: { ...owner, audit: ["resumeNetwork", (id, options) => ({ ...options, id })] },
     previewRewind: local,
     rewindNetwork: { ...owner, audit: ["rewindNetwork", (id, to, options) => ({ ...options, id, to })] },
     rechecks: local,

@@ -52,6 +52,11 @@ export type { PutOptions } from "./resources/put-commands.ts"
 
 type Change<A> = Effect.Effect<A, Conflict | NotFound | NotOwner | StorageError>
 
+export interface ResumeOptions {
+  /** Ends the network's fault `journal_gap` without a rewind. Set it only once the receivers are corrected by hand. */
+  readonly endJournalGap?: boolean
+}
+
 /**
  * Reads and changes resources of every kind. Inputs are JSON in camelCase. They are checked when the call runs, and all
  * their problems are reported at once. A call returns once its change is stored and queued; watch `state` to see it take effect.
@@ -88,7 +93,7 @@ export class Resources extends Context.Service<
       readonly leftovers: Effect.Effect<ReadonlyArray<Leftover>>
       /** The incidents that no sink can end any more. `resumeSink`, or `deleteSink` for a deleted sink, forgets them. */
       readonly strandedIncidents: Effect.Effect<ReadonlyArray<StrandedIncidents>, StorageError>
-      /** The reorganisations that went deeper than the journal. A rewind, or `resumeNetwork` while it runs, ends them. */
+      /** The reorganisations that went deeper than the journal. A rewind, or `resumeNetwork` with `endJournalGap`, ends them. */
       readonly journalGaps: Effect.Effect<ReadonlyArray<JournalGap>, StorageError>
       readonly checkSink: SinkTrials["checkSink"]
       readonly testSink: SinkTrials["testSink"]
@@ -98,7 +103,7 @@ export class Resources extends Context.Service<
       /** Pauses a network, also across restarts. It stops reading and delivering, and keeps its backlog. */
       readonly pauseNetwork: (id: string) => Change<NetworkView>
       /** Resumes a paused network, or restarts a FAILED one. */
-      readonly resumeNetwork: (id: string) => Change<NetworkView>
+      readonly resumeNetwork: (id: string, options?: ResumeOptions) => Change<NetworkView>
       /**
        * Rolls back everything after a cursor, like a reorganisation: retracts the stored matches, then reads
        * again from there (or stays paused). The cursor must not be after the checkpoint. It may be before the start only

@@ -228,7 +228,11 @@ const stepwise = { isAtomic: false, error: NotFound }
 
 export const pauseNetwork = { ...atomic, name: "pauseNetwork", input: Schema.Null, output: Network }
 
-export const resumeNetwork = { ...pauseNetwork, name: "resumeNetwork" }
+export const resumeNetwork = {
+  ...pauseNetwork,
+  name: "resumeNetwork",
+  input: Schema.Struct({ endJournalGap: Schema.optionalKey(Schema.Boolean) }),
+}
 
 export const rewindNetwork = {
   ...atomic,

@@ -64,7 +64,7 @@ export const forwardResources = Effect.gen(function* () {
       )
 
   const pause = owners.serve(operations.pauseNetwork, (id) => local.pauseNetwork(id))
-  const resume = owners.serve(operations.resumeNetwork, (id) => local.resumeNetwork(id))
+  const resume = owners.serve(operations.resumeNetwork, local.resumeNetwork)
   const rewind = owners.serve(operations.rewindNetwork, (id, { to, ...rest }) => local.rewindNetwork(id, to, rest))
   const deleteNetwork = owners.serve(operations.deleteNetwork, local.deleteNetwork)
   const discardMonitor = owners.serve(operations.discardMonitor, (_, id) => local.deleteMonitor(id, { discard: true }))
@@ -130,7 +130,7 @@ export const forwardResources = Effect.gen(function* () {
         }),
       ),
     pauseNetwork: (id) => pause(id, null),
-    resumeNetwork: (id) => resume(id, null),
+    resumeNetwork: (id, options) => resume(id, { endJournalGap: options?.endJournalGap === true }),
     rewindNetwork: (id, to, options) => rewind(id, { ...options, to }),
     recheckNetwork: owners.serve(operations.recheckNetwork, local.recheckNetwork),
   }

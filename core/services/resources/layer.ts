@@ -35,7 +35,7 @@ import { makeRecogniseNode } from "../presets/recognise-node.ts"
 import { makeSinkTrials } from "../trials/try-sink.ts"
 import { monitorView, networkView, ruleViews, sinkView } from "./views-of.ts"
 import { watchView } from "../watches/views.ts"
-import { Resources } from "../resources.ts"
+import { Resources, type ResumeOptions } from "../resources.ts"
 
 const make = Effect.gen(function* () {
   const engine = yield* Engine
@@ -72,12 +72,20 @@ const make = Effect.gen(function* () {
       : Effect.succeed(stored)
   }
 
-  const setPaused = Effect.fnUntraced(function* (id: string, paused: boolean) {
+  const endJournalGaps = Effect.fnUntraced(function* (id: string) {
+    const gaps = yield* storage.journalGaps([id])
+    const { owner } = yield* (yield* engine.supervisor(id)).ownership
+    yield* storage.forgetJournalGaps(owner)
+    for (const { primary } of gaps)
+      yield* Effect.logWarning(
+        `the fault journal_gap of network ${id} at block ${primary} is ended on request, without a repair`,
+      )
+  })
+
+  const setPaused = Effect.fnUntraced(function* (id: string, paused: boolean, options: ResumeOptions = {}) {
     const stored = yield* known(id)
-    // Whoever ends a pause or a failure may not have seen the fault of a journal gap.
-    const endsGaps = !paused && engine.activity(id)?.state === "RUNNING"
     yield* engine.pauseNetwork(id, paused)
-    if (endsGaps) yield* storage.forgetJournalGaps((yield* (yield* engine.supervisor(id)).ownership).owner)
+    if (options.endJournalGap === true) yield* endJournalGaps(id)
     yield* Effect.logInfo(
       `network ${id} is ${paused ? "paused on request; call resumeNetwork to resume it" : "resumed on request"}`,
     )
@@ -136,7 +144,9 @@ const make = Effect.gen(function* () {
     ),
     resumeSink: Effect.fn("Resources.resumeSink")((id: string) => setSinkPaused(id, null)),
     pauseNetwork: Effect.fn("Resources.pauseNetwork")((id: string) => setPaused(id, true)),
-    resumeNetwork: Effect.fn("Resources.resumeNetwork")((id: string) => setPaused(id, false)),
+    resumeNetwork: Effect.fn("Resources.resumeNetwork")((id: string, options?: ResumeOptions) =>
+      setPaused(id, false, options),
+    ),
     rewindNetwork: Effect.fn("Resources.rewindNetwork")(function* (id, to, options = {}) {
       const stored = yield* known(id)
       yield* engine.rewind(id, yield* checkRewind(stored.definition, to, options))

@@ -166,10 +166,18 @@ mutation("pauseNetwork", {
 mutation("resumeNetwork", {
   scope: "operate",
   type: NetworkType,
-  description:
-    "Resumes a paused network. Also restarts a FAILED network and its FAILED sinks. For a RUNNING network, it ends the fault `journal_gap`.",
-  args: { id: arg.id({ description: "The network's id." }) },
-  resolve: ({ id }) => Resources.use((resources) => resources.resumeNetwork(id)),
+  description: "Resumes a paused network. Also restarts a FAILED network and its FAILED sinks.",
+  args: {
+    id: arg.id({ description: "The network's id." }),
+    endJournalGap: arg.boolean({
+      required: false,
+      defaultValue: false,
+      description:
+        "Ends the fault `journal_gap` without a rewind. Set it only once the receivers are corrected by hand.",
+    }),
+  },
+  resolve: ({ id, endJournalGap }) =>
+    Resources.use((resources) => resources.resumeNetwork(id, { endJournalGap: endJournalGap ?? false })),
 })
 
 mutation("deleteNetwork", {
