@@ -112,7 +112,7 @@ const startWithJson = Effect.fnUntraced(function* (content: SeedsDirectory, refu
   const routes = yield* readSeedFiles(content.files.filter((file) => file.kind === "route" && !isJsonSeed(file)))
   const hasUnread = content.problems.some(({ path }) => path.startsWith("routes/"))
   if (hasUnread || routes.seeds.length + routes.problems.length > 0) return yield* refused
-  const unread = content.problems.map(({ path }) => ({ kind: FOLDERS.get(path.split("/")[0]!)!, path, text: "" }))
+  const unread = content.problems.map(({ path }) => ({ kind: FOLDERS.get(path.split("/")[0]!)!, path, text: null }))
   const omitted = [...content.files.filter((file) => !isJsonSeed(file)), ...unread]
   yield* Effect.catchTag(apply(json.files, { isPartial: true, omitted }), "SeedsRefused", ({ cause }) => {
     if (!(cause instanceof Conflict)) return refused

@@ -45,6 +45,7 @@ const ALLOWED: Readonly<Record<string, ReadonlyArray<string>>> = {
     "core/base/format.ts",
     "core/base/list-text",
     "core/model/matching-keys.ts",
+    "core/model/wait-order.ts",
     "server/schema.d.ts",
   ],
   server: ["client", "core", "plugins"],

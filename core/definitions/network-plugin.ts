@@ -1,6 +1,7 @@
 import { Result } from "effect"
 import type { Confirmations } from "../model/confirmations.ts"
 import type { NetworkDefinition } from "../model/resource.ts"
+import { covers } from "../model/wait-order.ts"
 import { decodeConfig } from "../plugin/config/decode-config.ts"
 import type { SourcePlugin } from "../plugin/contract/source.ts"
 import type { Plugins } from "../plugin/registry.ts"
@@ -48,3 +49,10 @@ export const networkWaitOf = (plugins: Plugins["Service"], network: NetworkDefin
   if (plugin?.networkWait === undefined) return 0
   return Result.match(decodedConfigOf(plugin, network), { onSuccess: plugin.networkWait, onFailure: () => 0 })
 }
+
+/** Whether a change of a network may shorten its own wait. */
+export const shortensNetworkWait = (
+  plugins: Plugins["Service"],
+  before: NetworkDefinition,
+  after: NetworkDefinition,
+): boolean => !covers(networkWaitOf(plugins, after), networkWaitOf(plugins, before))

@@ -1,8 +1,9 @@
 /* Finds the waits for confirmations that a change shortens, so that people hear of it. */
 import { Effect } from "effect"
 import { counted } from "../base/format.ts"
-import { type Confirmations, confirmationsOn, covers, longerWait } from "../model/confirmations.ts"
+import { type Confirmations, confirmationsOn } from "../model/confirmations.ts"
 import type { Notice } from "../model/notice.ts"
+import { longerWait, lostWait } from "../model/wait-order.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import { actionOf, OUTBOX_SINK, recipientOfAction } from "../storage/events.ts"
 import type { Storage } from "../storage/storage.ts"
@@ -61,7 +62,7 @@ export const shortenedWaits = Effect.fnUntraced(function* (parts: Parts, set: Ch
       const ownAfter = confirmationsOn(sinks.get(recipient) ?? declared, network)
       if (declared === undefined || ownAfter === null) continue
       const before = [confirmationsOn(declared, network) ?? 0, networkBefore]
-      const lost = before.find((wait) => !covers(ownAfter, wait) && !covers(networkAfter, wait))
+      const lost = lostWait(before, [ownAfter, networkAfter])
       const after = longerWait(ownAfter, networkAfter)
       // An action's former wait is not stored, but it had one if its matches wait.
       if (lost === undefined && (after !== 0 || count === undefined)) continue

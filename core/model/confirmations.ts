@@ -29,16 +29,6 @@ export const confirmationsOn = (declared: DeclaredConfirmations | undefined, net
   return Object.hasOwn(declared, network) ? declared[network]! : null
 }
 
-/** Whether a wait is certainly no shorter than another. A tag and a number of blocks above 0 cannot be compared. */
-export const covers = (wait: Confirmations, other: Confirmations): boolean =>
-  typeof wait === "number" && typeof other === "number"
-    ? wait >= other
-    : other === 0 || wait === other || (wait === "finalized" && other === "safe")
-
-/** The longer of a recipient's wait and its network's. It is the recipient's if they cannot be compared. */
-export const longerWait = (own: Confirmations, ofNetwork: Confirmations): Confirmations =>
-  covers(ofNetwork, own) ? ofNetwork : own
-
 /**
  * How deep the blocks are that a source has emitted. A tag has the newest primary with that tag. It is null if the source
  * cannot tell, and left out if that is not known yet.

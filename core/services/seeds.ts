@@ -1,5 +1,6 @@
 import { Context, Effect, Layer } from "effect"
 import type { Conflict, Refused } from "../definitions/error.ts"
+import type { OmittedFile } from "../definitions/seeds/partial.ts"
 import type { SeedFile } from "../definitions/seeds/read.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { Plugins } from "../plugin/registry.ts"
@@ -13,8 +14,8 @@ export type { SeedFile } from "../definitions/seeds/read.ts"
 export interface SeedsOptions {
   /** Set if some files are left out. A resource without a seed is then not reported as left over. */
   readonly isPartial?: boolean
-  /** @internal The files that are left out, with an empty text if unreadable. A change that may depend on one is refused. */
-  readonly omitted?: ReadonlyArray<SeedFile>
+  /** @internal The files that are left out. A change that may depend on one is refused. */
+  readonly omitted?: ReadonlyArray<OmittedFile>
   /** The paths in the directory that were not read. No watch leaves while one of them may hold it. */
   readonly ignored?: ReadonlyArray<string>
 }

@@ -2,6 +2,7 @@ import { rmSync } from "node:fs"
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Record } from "effect"
+import { MAX_DEFINITION_BYTES } from "../../core/model/resource.ts"
 import log from "../../plugins/sinks/log/index.ts"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
 import { followSeeds } from "../../server/seeds.ts"
@@ -17,6 +18,7 @@ const network = (confirmations?: number) =>
 const ledger = (confirmations?: number) => JSON.stringify({ id: "ledger", module: "log", config: {}, confirmations })
 const monitor = (id: string, enabled = true) =>
   JSON.stringify({ id, network: "net", selector: { kind: "block" }, sinks: ["ledger"], enabled })
+const tooLarge = (text: string) => text.padEnd(MAX_DEFINITION_BYTES + 1)
 
 const SLIP = { "monitors/draft.yaml": "id: [" }
 const AT_NETWORK = { "networks/net.json": network(12), "sinks/ledger.yaml": ledger() }
@@ -63,6 +65,14 @@ const HALVES: Readonly<Record<string, readonly [Files, Files]>> = {
     { "sinks/ledger.yaml": ledger() },
     { "networks/net.json": network(0), "monitors/m.json": monitor("m"), "sinks/ledger.yaml": ledger(12) },
   ],
+  "that sink's file cannot be read": [
+    { "sinks/ledger.yaml": ledger() },
+    { "networks/net.json": network(0), "monitors/m.json": monitor("m"), "sinks/ledger.yaml": tooLarge(ledger(12)) },
+  ],
+  "a new file that cannot be read may hold the wait": [
+    IN_JSON,
+    { "networks/net.json": network(0), "sinks/new.yaml": tooLarge(ledger(12)) },
+  ],
   "a monitor gives way to one in YAML": [
     { ...IN_JSON, "monitors/m.json": monitor("m") },
     { ...IN_JSON, "monitors/m.json": monitor("m", false), "monitors/next.yaml": monitor("next") },
@@ -80,7 +90,7 @@ describe("a start with only the .json seeds", () => {
 
   it.live("changes a wait beside unrelated drafts", () =>
     Effect.gen(function* () {
-      const drafts = { "sinks/draft.yaml": "id: other\nmodule: log\nconfirmations: 3" }
+      const drafts = { "sinks/draft.yaml": "id: other\nmodule: log\nconfirmations: 3", "sinks/empty.yaml": "" }
       const { refusal, before, after } = yield* deploy(AT_NETWORK, {
         ...AT_NETWORK,
         ...drafts,

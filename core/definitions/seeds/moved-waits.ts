@@ -3,14 +3,9 @@
  * network 12 confirmations, the API moves them to a sink, and then that sink's file gets a new URL. No wait would be left.
  */
 import { Result, Struct } from "effect"
-import {
-  type Confirmations,
-  confirmationsOn,
-  type DeclaredConfirmations,
-  covers,
-  longerWait,
-} from "../../model/confirmations.ts"
+import { type Confirmations, confirmationsOn, type DeclaredConfirmations } from "../../model/confirmations.ts"
 import { NetworkDefinition, SinkDefinition } from "../../model/resource.ts"
+import { lostWait } from "../../model/wait-order.ts"
 import { decodeConfig } from "../../plugin/config/decode-config.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import type { CurrentDefinitions } from "../check-definitions.ts"
@@ -63,10 +58,13 @@ export const withRestoredWaits = (
       if (network === undefined || sink === undefined) continue
       const seededNetwork = Result.getOrElse(decodeConfig(NetworkDefinition, networkSeed.input), () => network)
       const seededSink = Result.getOrElse(decodeConfig(SinkDefinition, sinkSeed.input), () => sink)
-      const waitOf = (definition: NetworkDefinition, { confirmations }: SinkDefinition) =>
-        longerWait(networkWaitOf(plugins, definition), confirmationsOn(confirmations, network.id) ?? 0)
-      const mixed = isNetworkChanged ? waitOf(seededNetwork, sink) : waitOf(network, seededSink)
-      if (covers(mixed, waitOf(network, sink)) || covers(mixed, waitOf(seededNetwork, seededSink))) continue
+      const waitsOf = (definition: NetworkDefinition, { confirmations }: SinkDefinition) => [
+        networkWaitOf(plugins, definition),
+        confirmationsOn(confirmations, network.id) ?? 0,
+      ]
+      const mixed = isNetworkChanged ? waitsOf(seededNetwork, sink) : waitsOf(network, seededSink)
+      const whole = [waitsOf(network, sink), waitsOf(seededNetwork, seededSink)]
+      if (whole.some((waits) => lostWait(waits, mixed) === undefined)) continue
       const monitors = catalog.monitorsOf(network.id)
       if (!monitors.some(({ stored }) => catalog.effectiveSinks(stored.definition).includes(sink.id))) continue
       if (isNetworkChanged) {

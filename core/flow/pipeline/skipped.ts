@@ -163,7 +163,7 @@ export class SkippedStatus {
     const range = { ...skipped, since: now, at: now }
     if (isCatchingUp(range)) {
       // It replaces the range of a batch that a crash has kept from being committed.
-      this.all = [...this.#ranges, ...this.#gaps, ...this.#unsampled, range]
+      this.all = [...this.all.filter((old) => !isCatchingUp(old)), range]
       return null
     }
     if (isUnsampled(range)) {
@@ -181,12 +181,8 @@ export class SkippedStatus {
     const before = this.ranges.findLast((old) => continues(old, range, now))
     const total = before === undefined ? range : join(before, range)
     const ranges = [...this.ranges.filter((other) => other !== before), total]
-    this.all = [
-      ...(ranges.length > KEPT_RANGES ? fewer(ranges) : ranges),
-      ...this.#gaps,
-      ...this.#unsampled,
-      ...this.#catchingUp,
-    ]
+    this.#ranges = ranges.length > KEPT_RANGES ? fewer(ranges) : ranges
+    this.onChange?.()
     if (mayBeStreak(range)) this.#extendStreak(range)
     return Math.clz32(total.count) < Math.clz32(before?.count ?? 0) ? skippedText(total) : null
   }

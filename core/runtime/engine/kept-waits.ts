@@ -1,8 +1,7 @@
 import { Effect } from "effect"
 import type { CheckedSet } from "../../definitions/check-definitions.ts"
-import { networkWaitOf } from "../../definitions/network-plugin.ts"
+import { networkWaitOf, shortensNetworkWait } from "../../definitions/network-plugin.ts"
 import { IN_PROGRAM } from "../../definitions/seeds/origins.ts"
-import { covers } from "../../model/confirmations.ts"
 import type { EngineParts } from "./apply.ts"
 
 /**
@@ -16,9 +15,10 @@ export const keepWaits = Effect.fnUntraced(function* (
   if (storage.outbox === undefined) return
   for (const { definition } of changed) {
     const { id } = definition
-    const wait = networkWaitOf(plugins, catalog.networks.get(id)?.definition ?? definition)
-    const isLowered = !covers(networkWaitOf(plugins, definition), wait)
+    const before = catalog.networks.get(id)?.definition ?? definition
+    const isLowered = shortensNetworkWait(plugins, before, definition)
     if (!isLowered || catalog.keptWaits.has(id) || catalog.seeds.recordOf("network", id)?.path !== IN_PROGRAM) continue
+    const wait = networkWaitOf(plugins, before)
     catalog.keptWaits.set(id, wait)
     yield* Effect.logWarning(
       `another process has lowered the confirmations of network ${id}; this program's actions keep ${wait} until it restarts`,

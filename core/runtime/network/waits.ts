@@ -2,13 +2,8 @@
 import { Effect } from "effect"
 import type { Catalog } from "../../definitions/catalog.ts"
 import { networkWaitOf } from "../../definitions/network-plugin.ts"
-import {
-  type Confirmations,
-  confirmationsOn,
-  longerWait,
-  newestConfirmed,
-  type WaitsView,
-} from "../../model/confirmations.ts"
+import { type Confirmations, confirmationsOn, newestConfirmed, type WaitsView } from "../../model/confirmations.ts"
+import { longerWait } from "../../model/wait-order.ts"
 import { backgroundJob } from "../../plugin/background-job.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import { makeTrouble } from "../../plugin/trouble.ts"

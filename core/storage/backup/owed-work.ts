@@ -1,7 +1,8 @@
 /* Keeps a downgrade from leaving 0.6.0 work that it would misread, so that it would send payments early, unasked or never. */
 import { Effect, Predicate, Schema } from "effect"
-import { Confirmations, confirmationsOn, covers } from "../../model/confirmations.ts"
+import { Confirmations, confirmationsOn } from "../../model/confirmations.ts"
 import type { NetworkDefinition, SinkDefinition } from "../../model/resource.ts"
+import { covers } from "../../model/wait-order.ts"
 import { actionOf } from "../events.ts"
 import { JOURNAL_GAP_KEY } from "../operations/journal-gaps.ts"
 import { attempt, MaintenanceFailed } from "./error.ts"

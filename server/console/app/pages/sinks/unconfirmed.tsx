@@ -1,4 +1,5 @@
 import { Link } from "wouter"
+import { covers } from "../../../../../core/model/wait-order.ts"
 import { graphql } from "../../api/graphql.ts"
 import { useApi } from "../../api/queries.ts"
 import { paths } from "../../shell/paths.ts"
@@ -50,9 +51,11 @@ export const Unconfirmed = ({ id }: { readonly id?: string }) => {
   )
 }
 
+type Wait = Parameters<typeof covers>[0]
+
 /** A sink's `confirmations` on one network. Undefined if they are a map that lacks the network. */
-const waitOn = (declared: unknown, network: string): unknown =>
-  typeof declared === "object" && declared !== null ? Reflect.get(declared, network) : (declared ?? 0)
+const waitOn = (declared: unknown, network: string): Wait | undefined =>
+  typeof declared === "object" && declared !== null ? Reflect.get(declared, network) : ((declared ?? 0) as Wait)
 
 interface Edit {
   readonly id: string
@@ -66,11 +69,7 @@ export const ReleaseWarning = ({ id, before, after }: Edit) => {
   return query.data?.unconfirmed.map(({ sink, network, count }) => {
     const was = waitOn(before, network)
     const wait = waitOn(after, network)
-    const isKept =
-      [was, undefined].includes(wait) ||
-      was === 0 ||
-      Number(wait) >= Number(was) ||
-      (was === "safe" && wait === "finalized")
+    const isKept = wait === undefined || (was !== undefined && covers(wait, was))
     if (sink !== id || isKept) return null
     return (
       <Notice key={network} tone="warning" title="Saving releases matches that wait for confirmations">
