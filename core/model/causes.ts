@@ -17,6 +17,8 @@ export interface About {
   readonly sinks?: ReadonlyArray<string>
   /** Whether a backfill also repeats what its sinks have got. */
   readonly again?: boolean
+  /** Whether a backfill was given a date or a duration. */
+  readonly isByPeriod?: boolean
   /** The watch that derives a monitor. */
   readonly watch?: string
 }
@@ -614,7 +616,10 @@ const FINDINGS = {
   },
   backfill_failed: {
     ...warning,
-    remedy: (about) => `Remove the cause, then run ${backfillRemedy(about)}.`,
+    remedy: (about) =>
+      about.again && about.isByPeriod
+        ? "Remove the cause, then repeat the backfill with its date or duration. With a block as its start, it would also send matches from before the network's start."
+        : `Remove the cause, then run ${backfillRemedy(about)}.`,
     withoutCommands: "Remove the cause, then start the backfill again.",
   },
 

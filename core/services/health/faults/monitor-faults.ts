@@ -25,14 +25,14 @@ export const monitorFaults = (
   }),
   ...backfills
     .filter(({ state }) => state === "FAILED")
-    .map(({ id, error, from, to, sinks, again }) =>
+    .map(({ id, error, from, to, sinks, again, fromTime }) =>
       faultOf("backfill_failed", {
         kind: "monitor",
         resource: id,
         text: `its backfill failed: ${error}`,
         blocks: { from, ...(to !== null && { to }) },
         sinks,
-        ...(again && { again }),
+        ...(again && { again, isByPeriod: fromTime !== undefined }),
       }),
     ),
 ]

@@ -1,5 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { monitorFaults } from "../../../../core/services/health/faults/monitor-faults.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
 import { receiver } from "../../../support/host-sinks.ts"
 import { backUp, newPath, onSqlite } from "../../storage/backup/databases.ts"
@@ -64,5 +65,15 @@ it.live("a fork before the start names the backfill that replaces what it retrac
     chain.reorg(12, { length: 13, logs: (block) => paying(100 + block) })
     yield* isCurrent
     assert.match((yield* ended).problems.join(), /may not reach live.*--from 29/)
+  }),
+)
+
+it.live("the remedy for a period that has failed names no block to start from", () =>
+  Effect.gen(function* () {
+    const { again } = yield* setUp
+    const remedyOf = ({ job }: Effect.Success<ReturnType<typeof again>>) =>
+      monitorFaults({ monitorProblems: [] } as never, [{ ...job, state: "FAILED", error: "no node" }])[0]!.remedy
+    assert.notInclude(remedyOf(yield* again({ last: "2d" })), "--from")
+    assert.include(remedyOf(yield* again({ from: 30 })), "--from 30")
   }),
 )
