@@ -80,6 +80,7 @@ export const catalogMessages = (
             ...made,
             network,
             vocabularyOf: vocabulariesOn(catalog.watches, match.network),
+            isDerived: catalog.watches.ownersOf(match.monitor).length > 0,
             controlled: catalog.watches.controlledThrough(match.monitor),
             source: network && pluginOfNetwork(plugins, network),
             // The matches of a tested monitor are not stored.

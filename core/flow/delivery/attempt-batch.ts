@@ -48,6 +48,7 @@ import {
   relatedKeyOf,
   type SinkReceipts,
   type AcceptedRow,
+  updatedKeyOf,
   withReceipt,
 } from "./receipts.ts"
 
@@ -91,12 +92,17 @@ const deliveryOf = (batch: AttemptBatch, envelope: Envelope, attempt: number, no
   return reopens === undefined ? delivery : Object.defineProperty(delivery, "reopens", { value: reopens })
 }
 
-/** Whether stored receipts matter to a row: it is a retraction, a match that has returned after one, a resolution, an escalation or part of an incident. */
+/** Whether stored receipts matter to a row: it is a retraction, a match that has returned after one, a resolution, an update or part of an incident. */
 const concernsReceipt = (row: Row): boolean =>
-  row.kind === "retracted" || row.life > 1 || isResolving(row) || (relatedKeyOf(row) ?? incidentOf(row)) !== undefined
+  row.kind === "retracted" ||
+  row.life > 1 ||
+  isResolving(row) ||
+  (relatedKeyOf(row) ?? updatedKeyOf(row) ?? incidentOf(row)) !== undefined
 
 const keysOf = (row: Row): ReadonlyArray<string> =>
-  [keyOf(row), relatedKeyOf(row), incidentOf(row), escalationKeyOf(row)].filter((key) => key !== undefined)
+  [keyOf(row), relatedKeyOf(row), updatedKeyOf(row), incidentOf(row), escalationKeyOf(row)].filter(
+    (key) => key !== undefined,
+  )
 
 const valueOf = (receipt: Receipt | undefined): Json | undefined =>
   receipt?.value == null ? undefined : (JSON.parse(receipt.value) as Json)
@@ -304,9 +310,11 @@ export class AttemptBatch {
     return (this.#reading ??= Semaphore.makeUnsafe(1)).withPermits(1)(read)
   }
 
-  #receiptsOf(rows: ReadonlyArray<Row>): Receipts {
+  #receiptsOf(rows: ReadonlyArray<Row>): Receipts & Pick<DeliveryItem, "receiptOfAlert"> {
     const receipt = () => this.receiptOf(rows)
+    const updated = updatedKeyOf(rows[0]!)
     return {
+      ...(updated !== undefined && { receiptOfAlert: () => valueOf(newestOf(this.#known?.get(updated) ?? [])) }),
       get receipt() {
         return receipt()
       },

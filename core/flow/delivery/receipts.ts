@@ -4,7 +4,7 @@ import { alertIdIn, escalationKey, INCIDENT_LASTS_MS } from "../../model/inciden
 import { isCriticalIn, type Match } from "../../model/sink-event.ts"
 import type { OwnedNetwork } from "../ownership/owned-network.ts"
 import type { Receipt } from "../../storage/storage.ts"
-import { alertOf, changedAlertOf, incidentOf, readFirings, type Row } from "./envelope.ts"
+import { alertOf, changedAlertOf, followsFiring, incidentOf, readFirings, type Row } from "./envelope.ts"
 
 /** The receipts of one key, for all its lives. */
 export type Lives = ReadonlyArray<Receipt>
@@ -22,6 +22,12 @@ export const relatedKeyOf = (row: Row): string | undefined => {
   if (row.kind !== "match" || row.event !== undefined || !isCriticalIn(row.payload)) return undefined
   const { id, status, escalation } = alertOf(row)!
   return escalation === row.matchId ? id : status === "resolved" ? escalation : undefined
+}
+
+/** The key of the alert that a row updates. */
+export const updatedKeyOf = (row: Row): string | undefined => {
+  const alert = row.kind === "match" && followsFiring(row) ? alertOf(row) : undefined
+  return alert?.update === true ? alert.id : undefined
 }
 
 /** At a pager, the key of the escalation that a row opens or ends, unless that waits for a person. */

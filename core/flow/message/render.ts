@@ -141,6 +141,13 @@ const titleOf = ({ monitor, controlled = [] }: MatchOrigin, { label }: Words, { 
     ? (monitor?.title ?? "")
     : `${monitor.title} (${isProgress ? "which" : "affects who"} controls ${firstFew(controlled, 3, label)})`
 
+/** The most characters of a headline. It leaves room for the monitor's title. */
+const HEADLINE_LENGTH = 110
+
+/** What goes before a title, so that a payroll and a theft in the same queue do not look alike. */
+const headlineOf = ({ isDerived }: MatchOrigin, words: Words, { headline }: WordedEvent): string =>
+  isDerived && headline ? `${words.defang(headline, HEADLINE_LENGTH)}: ` : ""
+
 /**
  * Whether `origin.monitor` can describe an alert. It cannot if it comes from the edit that ended the alert, because its
  * selector, gate and template are then not the alert's.
@@ -166,7 +173,7 @@ export const renderMessage = (
   const testMark = test ? "Test: " : ""
   const links = linksOf(worded, ownUrlsIn(sentence, origin.monitor))
   return {
-    title: testMark + (oneLine(titleOf(origin, words, worded), LIMITS.title) || id),
+    title: testMark + (oneLine(headlineOf(origin, words, worded) + titleOf(origin, words, worded), LIMITS.title) || id),
     severity: alert?.severity ?? severityOf(origin.monitor),
     text: testMark + marksOf(match, time, retracted, lapsed) + (sentence || words.defang(worded.text, LIMITS.text)),
     fields: fieldsOf(worded, words),

@@ -23,6 +23,8 @@ export interface MatchOrigin {
   readonly isFormer?: boolean
   /** A later revision that matches the same events. Its template stands in for one that fails. */
   readonly correction?: MonitorDefinition | undefined
+  /** Whether a watch derives the monitor, so that nobody has chosen its title. */
+  readonly isDerived?: boolean
   /** The addresses whose controller the monitor watches. */
   readonly controlled?: ReadonlyArray<string> | undefined
   readonly network?: NetworkDefinition | undefined

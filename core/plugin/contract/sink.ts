@@ -41,6 +41,8 @@ export interface DeliveryItem extends Receipts {
   readonly message: Message
   /** For a gate's digest, renders the message of each of its matches. */
   readonly members?: Effect.Effect<ReadonlyArray<Message>> | undefined
+  /** @internal For an update: what was kept for the firing match of its alert. */
+  readonly receiptOfAlert?: () => Json | undefined
   /** The message of `Delivery.reopens`. */
   readonly reopens?: Message | undefined
   /** Set for the replay of a firing match whose alert has ended since. No resolution may follow, so open nothing. */

@@ -39,6 +39,8 @@ export type WordedAmount = typeof WordedAmount.Type
 export const WordedEvent = Schema.Struct({
   /** One sentence without a full stop: what happened, where, and how much. */
   text: Schema.String.check(Schema.isPattern(/\S/)),
+  /** What the event means, in a few words. It leads the title of a monitor that a watch derives. */
+  headline: maybe(Schema.String),
   /** The details of the event. As with `links`, the most important come first. */
   fields: maybe(Schema.Array(WordedField)),
   links: maybe(Schema.Array(Schema.Struct({ name: Schema.String, url: Schema.String }))),

@@ -146,10 +146,11 @@ export const channelSink = <Id extends Json>(channel: Channel<Id>): Sink => {
     const parents = planned.map(({ original }) =>
       original !== null && (!isEditable(original) || upToDate.has(original.id)) ? original.id : null,
     )
-    // An escalation replies to its warning.
-    const threads = groups.map(
-      ([first], i) => (escalates(first) ? receipts.read(first.receipt)?.id : parents[i]) ?? null,
-    )
+    // An escalation replies to its warning, and each step of a plan to its first message.
+    const threads = groups.map(([first], i) => {
+      const started = escalates(first) ? first.receipt : first.message.isProgress && first.receiptOfAlert?.()
+      return (started ? receipts.read(started)?.id : parents[i]) ?? null
+    })
     const parent = new Set(threads.map((id) => JSON.stringify(id))).size === 1 ? threads[0]! : null
     const isSingle = groups.length === 1
     const card = isSingle ? cardOfGroup(groups[0]!) : combined(groups)

@@ -38,7 +38,8 @@ export const make = Effect.fnUntraced(function* (config: Config) {
 
   const send = Effect.fnUntraced(function* (all: ReadonlyArray<DeliveryItem>) {
     // Alertmanager repeats notifications itself. With labels that have changed since, a reminder would be a second alert.
-    const items = all.flatMap(forIncidents).filter((item) => !isReminder(item))
+    // A step of a plan is still posted, in case its alert never arrived. Nothing renews it, so it expires by itself.
+    const items = all.flatMap(forIncidents).filter((item) => !isReminder(item) || item.message.isProgress === true)
     if (items.length === 0) return
     if (all.length > ITEMS_PER_ATTEMPT) {
       return yield* new TooLarge({ reason: `${all.length} alerts take too long for one attempt` })
@@ -58,7 +59,7 @@ export const make = Effect.fnUntraced(function* (config: Config) {
       known.set(key, alert)
       const kind = message.test ? "test" : message.status === "firing" ? "firing" : "match"
       alerts.set(key, isOpen ? opened(alert, kind, now) : ended(alert, message.text, now))
-      if (isOpen) yield* item.keep(kind === "firing" ? alert : { ...opened(alert, kind, now) })
+      if (isOpen && !isReminder(item)) yield* item.keep(kind === "firing" ? alert : { ...opened(alert, kind, now) })
     }
     yield* post([...alerts.values()])
   })

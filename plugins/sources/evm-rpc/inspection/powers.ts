@@ -100,6 +100,21 @@ const roleHolders = Effect.fnUntraced(function* (reader: Reader, address: string
   }
 })
 
+/** Finds those who can cancel a call that waits at a contract, as far as its standard says who they are. */
+export const cancellersAt = Effect.fnUntraced(function* (
+  reader: Reader,
+  address: string,
+  facts: Pick<Recognised, "kinds"> & Pick<Powers, "answers">,
+) {
+  const declared = standardsOf(facts).flatMap(({ queues = [] }) => queues.flatMap(({ canceller }) => canceller ?? []))
+  const [roles] = standardsOf(facts).flatMap((standard) => standard.roles ?? [])
+  const role = declared.find((canceller) => "role" in canceller)?.role
+  if (roles === undefined || role === undefined)
+    return declared.flatMap((canceller) => ("getter" in canceller ? addressesOf(facts.answers[canceller.getter]) : []))
+  const { holders } = yield* roleHolders(reader, address, { ...roles, followed: new Map([[role, "canceller"]]) })
+  return [...new Set(holders.map(({ holder }) => holder))]
+})
+
 /** The most holders of one role that count as empowered, and the most roles that are listed. A role with more is an allowlist of users. */
 export const MAX_MEMBERS = 12
 

@@ -2,12 +2,14 @@
 import { Effect, Predicate, Record } from "effect"
 import type { AbiParameter } from "viem"
 import type { SourceError } from "../../../../core/plugin/index.ts"
+import { evmAddress } from "../../../shared/evm-address.ts"
 import { EFFECT_SIGNATURES, effectOf } from "../standards/effects.ts"
 import { selectorOf } from "../wire/calls/arguments.ts"
 import { forwarderOf } from "../wire/calls/batches.ts"
-import type { Vocabulary } from "../wording/vocabulary.ts"
+import { CANCELLERS, type Vocabulary } from "../wording/vocabulary.ts"
 import type { AbiEntry } from "./abi.ts"
 import type { Contract } from "./contract.ts"
+import { cancellersAt } from "./powers.ts"
 import { type Reader, view } from "./reader.ts"
 
 /** The most characters of functions that one address stores, together with its controllers. Aave's Pool needs 3,000. */
@@ -86,6 +88,11 @@ export const vocabulariesOf = Effect.fnUntraced(function* (
     // A getter that is not set returns zero, as does an argument that is not used.
     return typeof hash === "string" && BigInt(hash) !== 0n ? [{ ...getter, hash }] : []
   })
+  const cancellers = new Map<string, string>()
+  for (const contract of contracts) {
+    const found = yield* cancellersAt(reader, contract.address.toLowerCase(), contract.facts)
+    if (found.length > 0) cancellers.set(contract.address.toLowerCase(), found.map(evmAddress.format).join(" "))
+  }
   let length = 0
   const vocabularies = Array.from(abis, ([address, abi]) => {
     const functions = functionsIn(abi).filter(([, text]) => (length += text.length) <= MAX_FUNCTIONS_LENGTH)
@@ -101,7 +108,8 @@ export const vocabulariesOf = Effect.fnUntraced(function* (
             .join(" or "),
         ] as const,
     )
-    return [address, Object.fromEntries([...functions, ...roles])] as const
+    const ofQueue = cancellers.has(address) ? [[CANCELLERS, cancellers.get(address)!] as const] : []
+    return [address, Object.fromEntries([...functions, ...roles, ...ofQueue])] as const
   })
   return Record.filter(Object.fromEntries(vocabularies), (one) => !Record.isEmptyRecord(one))
 })

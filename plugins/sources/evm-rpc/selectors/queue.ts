@@ -28,6 +28,8 @@ export const QUEUE_DETAILS = {
     threshold: { kind: "int" },
     delegates: { kind: "list", items: { kind: "address" } },
     refund_drains: { kind: "bool" },
+    operations: { kind: "list", optional: true, items: { kind: "bytes" } },
+    runs_announced: { kind: "bool", optional: true },
     may_have_run: MAY_HAVE_RUN,
   },
 } as const satisfies Readonly<Record<string, RecordType["fields"]>>

@@ -90,6 +90,8 @@ interface Queue {
   /** The names of the events of a call's later steps. The monitor of the waiting calls tells all of these. */
   readonly steps: ReadonlyArray<string>
   readonly cancellations: Functions
+  /** Who can cancel any call: the holders of a role, or the address that a getter of controllers returns. */
+  readonly canceller?: { readonly role: string } | { readonly getter: string }
 }
 
 export type Trait =

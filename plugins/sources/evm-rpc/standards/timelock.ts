@@ -1,3 +1,4 @@
+import { keccak256, stringToBytes } from "viem/utils"
 import { formatDuration } from "../../../../core/plugin/index.ts"
 import { getter, standard, withUnindexed, ZERO_WORD } from "./standard.ts"
 
@@ -45,6 +46,7 @@ export const timelock = standard({
         "CallScheduled(bytes32 indexed id, uint256 indexed index, address target, uint256 value, bytes data, bytes32 predecessor, uint256 delay)",
       steps: ["CallSalt", "CallExecuted", "Cancelled"],
       cancellations: { "cancel(bytes32)": "cancels the operation {0:hash} of {to}" },
+      canceller: { role: keccak256(stringToBytes("CANCELLER_ROLE")) },
     },
     {
       name: "compound-timelock",
@@ -54,6 +56,7 @@ export const timelock = standard({
       cancellations: {
         "cancelTransaction(address,uint256,string,bytes,uint256)": "cancels a call to {0} that waits in {to}",
       },
+      canceller: { getter: "admin" },
     },
   ],
   controlPrefixes: ["NewPendingDelay"],

@@ -42,6 +42,7 @@ export const zodiacDelay = standard({
       added: "TransactionAdded(uint256,bytes32,address,uint256,bytes,uint8)",
       steps: [],
       cancellations: { "setTxNonce(uint256)": "cancels the calls before nonce {0:number} that wait in {to}" },
+      canceller: { getter: "owner" },
     },
   ],
 })

@@ -1,11 +1,11 @@
 import { Effect } from "effect"
 import { addedTo } from "../standards/index.ts"
 import { inputOf, plainCall } from "../wire/calls/announced.ts"
-import { hashOfText } from "../wire/calls/arguments.ts"
-import type { Log } from "../wire/logs.ts"
 import {
   announcedIn,
+  endedAsRun,
   type LoggedWaitingCall,
+  logsOfEvent,
   type Getter,
   hasExpired,
   type LoggedQueue,
@@ -28,9 +28,6 @@ const IS_QUEUED = "queuedTransactions(bytes32)"
 /** The hashes under which the timelock has the calls, in their order. */
 const hashesOf = ({ details }: WaitingCall) => details["hashes"] as ReadonlyArray<string>
 
-const ofEvent = (logs: ReadonlyArray<Log>, signature: string) =>
-  logs.filter((log) => log.topics.length === 3 && topicAt(log, 0) === hashOfText(signature))
-
 /**
  * Returns the batches that waited before, and the new ones. The timelock knows only single calls, so a batch is what one
  * transaction has queued for the same time. Its id is the hash of its first call.
@@ -38,7 +35,7 @@ const ofEvent = (logs: ReadonlyArray<Log>, signature: string) =>
 const batchesOf = ({ address, previous, logs }: LoggedRequest): ReadonlyArray<LoggedWaitingCall> => {
   const batches = new Map(previous?.calls.map((call) => [call.id, { call, block: Infinity }]))
   const known = new Set(previous?.calls.flatMap(hashesOf))
-  const newest = new Map(ofEvent(logs, QUEUED).map((log) => [topicAt(log, 1)!, log]))
+  const newest = new Map(logsOfEvent(logs, QUEUED, 3).map((log) => [topicAt(log, 1)!, log]))
   const queued = [...newest].flatMap(([hash, log]) => {
     const to = `0x${topicAt(log, 2)!.slice(-40)}`
     const one = readLog(log, (args) => ({
@@ -71,14 +68,15 @@ export const compoundTimelock: LoggedQueue = {
     const getters = batches.flatMap(({ call }) => hashesOf(call).map(isQueued))
     const answerTo = yield* readGetters(chain, block, getters.length === 0 ? [] : [grace, ...getters])
     yield* warn(getters.some((getter) => answerTo(getter) === null) ? unanswered(address, IS_QUEUED) : null)
-    const executed = new Set(ofEvent(logs, EXECUTED).map((log) => topicAt(log, 1)))
+    const executed = new Map(logsOfEvent(logs, EXECUTED, 3).map((log) => [topicAt(log, 1), log]))
     const period = answerTo(grace)
 
     const stateOf = ({ call, block: queuedIn }: LoggedWaitingCall): WaitingCall => {
       const hashes = hashesOf(call)
       const waits = (_: unknown, i: number) => answerTo(isQueued(hashes[i]!)) !== 0n
       if (!hashes.some(waits)) {
-        if (hashes.some((hash) => executed.has(hash))) return { ...call, ended: "run" }
+        const run = hashes.findLast((hash) => executed.has(hash))
+        if (run !== undefined) return endedAsRun(call, executed.get(run))
         return hasAllLogs && queuedIn > since ? { ...call, ended: "cancelled" } : runOrCancelled(call)
       }
       const runsUntil = period === null ? null : timeIn(BigInt(call.runsFrom!) + period)

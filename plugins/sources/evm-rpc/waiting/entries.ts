@@ -26,7 +26,7 @@ const MAX_OPTIONAL = 8
 const AT_ONCE = { concurrency: 16 }
 
 /** A text that is equal for equal calls. */
-export const contentOf = ({ calls }: WaitingCall): string =>
+export const contentOf = ({ calls }: Pick<WaitingCall, "calls">): string =>
   calls?.map(({ via, to, value, input }) => `${via} ${to} ${value} ${input}`).join() ?? ""
 
 /** Whether a call has changed in more than that its time has come. */
@@ -66,7 +66,7 @@ const sendersIn = ({ from, to, input }: Transaction, queue: string): Pick<Waitin
   return { sender, relayer: sender === from ? null : from }
 }
 
-/** A call, with its entry in the last listing if that was told and had not ended. */
+/** A call, with its entry in the last listing if it was told or judged there, and had not ended. */
 interface Pair {
   readonly call: WaitingCall
   readonly before: Entry | undefined
@@ -102,8 +102,10 @@ interface Listed {
   /** The address of the queue. */
   readonly address: string
   readonly calls: ReadonlyArray<WaitingCall>
-  /** The ids of the calls that get no events. */
+  /** The ids of the calls that are neither judged nor told. */
   readonly untold: ReadonlySet<string>
+  /** The ids of the calls that another monitor tells. They are judged, so that they count towards totals, but get no events. */
+  readonly toldElsewhere: ReadonlySet<string>
   /** The entries of the last listing. */
   readonly earlier: ReadonlyArray<Entry>
 }
@@ -118,7 +120,7 @@ export const entriesOf = Effect.fnUntraced(function* (
   chain: Chain,
   block: QueueBlock,
   guardedNow: () => Guarded,
-  { address, calls, untold, earlier }: Listed,
+  { address, calls, untold, toldElsewhere, earlier }: Listed,
 ) {
   const listed = new Set(calls.map(({ id }) => id))
   const closing = earlier
@@ -126,15 +128,17 @@ export const entriesOf = Effect.fnUntraced(function* (
     .map((entry): Entry => ({ ...entry, isNew: false, isChanged: false }))
   if (calls.length === 0) return closing
 
-  const told = new Map(
-    earlier.filter((one) => !one.isSilent && one.call.ended === null).map((one) => [one.call.id, one]),
+  const followed = new Map(
+    earlier
+      .filter(({ call, isSilent, judgement }) => call.ended === null && (!isSilent || judgement !== null))
+      .map((entry) => [entry.call.id, entry]),
   )
   // The alert of such a call is still open, so its return must be an update.
   const reopened = new Set(earlier.filter(({ call, isNew }) => isNew && call.ended !== null).map(({ call }) => call.id))
   const pairs = calls
     .filter(({ id }) => !untold.has(id))
     .map((call): Pair => {
-      const before = told.get(call.id)
+      const before = followed.get(call.id)
       return { call, before, isDifferent: before === undefined || differs(call, before.call) }
     })
   const guarded = guardedNow()
@@ -164,7 +168,9 @@ export const entriesOf = Effect.fnUntraced(function* (
     const pages = before?.pages === true || (call.ended === null && isCritical)
     const isChanged =
       before === undefined ? reopened.has(call.id) : call.ended === null && (isDifferent || pages !== before.pages)
-    return { call, shown, judgement, pages, isNew: before === undefined, isChanged, isSilent: false }
+    const isSilent = toldElsewhere.has(call.id)
+    const isNew = before === undefined || (before.isSilent && !isSilent)
+    return { call, shown, judgement, pages, isNew, isChanged, isSilent }
   })
   const silent = calls.filter(({ id }) => untold.has(id)).map((call): Entry => ({ call, ...SILENT }))
   const judged = yield* Effect.forEach(pairs, entryOf, AT_ONCE)

@@ -2,11 +2,14 @@ import { Effect } from "effect"
 import { headersOrNull } from "../reading/gaps.ts"
 import { addedTo } from "../standards/index.ts"
 import { inputOf, plainCall } from "../wire/calls/announced.ts"
+import { hashOfText } from "../wire/calls/arguments.ts"
 import type { Log } from "../wire/logs.ts"
 import {
   addressIn,
   announcedIn,
+  endedAsRun,
   type LoggedWaitingCall,
+  logsOfEvent,
   type Getter,
   joinCalls,
   type LoggedQueue,
@@ -14,11 +17,14 @@ import {
   readLog,
   stageAt,
   timeIn,
+  topicAt,
   unanswered,
 } from "./logged-queue.ts"
 import { TimeLimits } from "./time-limits.ts"
 import type { Ending, QueueRequest, WaitingCall } from "./waiting-call.ts"
 
+const CREATED = addedTo("governor")
+const EXECUTED = "ProposalExecuted(uint256)"
 const STATE = "state(uint256)"
 
 /** The answers of `state`, which OpenZeppelin's and Compound's governors share. Any other is taken for an open vote. */
@@ -94,11 +100,14 @@ const abandonedAmong = (
 
 /** The proposals of OpenZeppelin's and Compound's governors. Strangers can propose, so one pages only once it has passed. */
 export const governor: LoggedQueue = {
-  events: [addedTo("governor")],
+  events: [CREATED, EXECUTED],
   usualWait,
   list: Effect.fnUntraced(function* (request) {
     const { chain, address, block, previous, logs, warn } = request
-    const found = logs.flatMap((log) => proposalIn(address, log))
+    const found = logs.flatMap((log) => (topicAt(log, 0) === hashOfText(CREATED) ? proposalIn(address, log) : []))
+    const executed = new Map(
+      logsOfEvent(logs, EXECUTED, 1).map((log) => [readLog(log, (args) => `${args.integer(0)}`), log]),
+    )
     const { calls, withoutPast } = joinCalls(request, found)
     const stateOf = ({ id }: WaitingCall): Getter => [address, STATE, id]
     const ofTimelock: Getter = [address, "timelock()"]
@@ -126,6 +135,7 @@ export const governor: LoggedQueue = {
         if (state === null) return known
         const call = { ...known, executor: timelock ?? address }
         const ended = ENDINGS.get(state)
+        if (ended === "run") return endedAsRun(call, executed.get(call.id))
         if (ended !== undefined) return { ...call, ended }
         if (state === SUCCEEDED)
           return {

@@ -38,7 +38,7 @@ export const Entry = Schema.Struct({
   isNew: Schema.Boolean,
   /** Whether something about it is worth telling again. */
   isChanged: Schema.Boolean,
-  /** Whether it has no events, because the monitor of a governor tells it as a proposal, or it is one proposal too many. */
+  /** Whether it has no events, because the monitor of a governor or a Safe tells it as a proposal, or it is one proposal too many. */
   isSilent: Schema.Boolean,
 })
 export type Entry = typeof Entry.Type

@@ -4,7 +4,7 @@ import type { Chain, Reading } from "../reading/chain.ts"
 import { readState } from "../reading/state/reader.ts"
 import { RpcFailure } from "../rpc/errors.ts"
 import { type StateRequest, stateRequest } from "../selectors/reads/request.ts"
-import { type Arguments, readArguments, selectorOf } from "../wire/calls/arguments.ts"
+import { type Arguments, hashOfText, readArguments, selectorOf } from "../wire/calls/arguments.ts"
 import { type Log, transactionOf } from "../wire/logs.ts"
 import { ZERO_ADDRESS } from "../wire/values.ts"
 import type { QueueBlock, QueueRequest, WaitingCall } from "./waiting-call.ts"
@@ -131,6 +131,16 @@ export const waitBy =
       const seconds = answerTo([address, signature])
       return seconds === null ? null : timeIn(seconds)
     })
+
+/** Ends a call that has been run. `log` is the one that tells of that, if it was read. */
+export const endedAsRun = (call: WaitingCall, log: Log | undefined): WaitingCall => {
+  const runIn = log && transactionOf(log)?.hash
+  return { ...call, ended: "run", ...(runIn && { runIn }) }
+}
+
+/** Selects the logs of one event, which has this many topics. */
+export const logsOfEvent = (logs: ReadonlyArray<Log>, signature: string, topics: number): ReadonlyArray<Log> =>
+  logs.filter((log) => log.topics.length === topics && topicAt(log, 0) === hashOfText(signature))
 
 /** Ends a call that has left its queue in blocks whose logs are unread. */
 export const runOrCancelled = (call: WaitingCall): WaitingCall => ({

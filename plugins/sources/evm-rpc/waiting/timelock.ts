@@ -4,7 +4,9 @@ import { plainCall } from "../wire/calls/announced.ts"
 import type { Log } from "../wire/logs.ts"
 import {
   announcedIn,
+  endedAsRun,
   type LoggedWaitingCall,
+  logsOfEvent,
   type Getter,
   joinCalls,
   type LoggedQueue,
@@ -18,6 +20,8 @@ import {
 } from "./logged-queue.ts"
 import type { WaitingCall } from "./waiting-call.ts"
 
+const SCHEDULED = addedTo("timelock")
+const EXECUTED = "CallExecuted(bytes32,uint256,address,uint256,bytes)"
 const TIMESTAMP = "getTimestamp(bytes32)"
 
 /** What `getTimestamp` answers for an operation that was cancelled, and for one that was run. */
@@ -46,17 +50,12 @@ const operationsIn = (address: string, logs: ReadonlyArray<Log>): ReadonlyArray<
 
 /** The operations of OpenZeppelin's `TimelockController`. They never expire. */
 export const timelock: LoggedQueue = {
-  events: [addedTo("timelock")],
+  events: [SCHEDULED, EXECUTED],
   usualWait: waitBy("getMinDelay()"),
   list: Effect.fnUntraced(function* (request) {
     const { chain, address, block, logs, warn } = request
-    const { calls, withoutPast } = joinCalls(
-      request,
-      operationsIn(
-        address,
-        logs.filter(({ topics }) => topics.length === 3),
-      ),
-    )
+    const { calls, withoutPast } = joinCalls(request, operationsIn(address, logsOfEvent(logs, SCHEDULED, 3)))
+    const executed = new Map(logsOfEvent(logs, EXECUTED, 3).map((log) => [topicAt(log, 1), log]))
     const timeOf = ({ id }: WaitingCall): Getter => [address, TIMESTAMP, id]
     const answerTo = yield* readGetters(chain, block, calls.map(timeOf))
     yield* warn(calls.some((call) => answerTo(timeOf(call)) === null) ? unanswered(address, TIMESTAMP) : null)
@@ -64,7 +63,8 @@ export const timelock: LoggedQueue = {
       calls.map((call): WaitingCall => {
         const time = answerTo(timeOf(call))
         if (time === null) return call
-        if (time === UNSET || time === DONE) return { ...call, ended: time === DONE ? "run" : "cancelled" }
+        if (time === DONE) return endedAsRun(call, executed.get(call.id))
+        if (time === UNSET) return { ...call, ended: "cancelled" }
         return { ...call, pages: "if_harmful", runsFrom: timeIn(time), stage: stageAt(block, timeIn(time)) }
       }),
     )

@@ -51,8 +51,8 @@ export const Execution = Schema.Union([
 ])
 export type Execution = typeof Execution.Type
 
-/** One operation of a timelock, one proposal, or one transaction of a Safe. A batch is one. Addresses are in lower case. */
-export const WaitingCall = Schema.Struct({
+/** A call within one queue. */
+const QueuedCall = Schema.Struct({
   /** The call's id, which is unique in its queue. It is the `key` of the call's samples and of its alert. */
   id: Schema.String,
   /** The contract that would make the calls: a timelock, also for the proposals of its governor, or a Safe. */
@@ -66,6 +66,8 @@ export const WaitingCall = Schema.Struct({
   relayer: Schema.optionalKey(Schema.NullOr(Schema.String)),
   /** The hash of the transaction that scheduled it, if there is one. */
   transaction: Schema.NullOr(Schema.String),
+  /** The hash of the transaction that has run it, if that is known. */
+  runIn: Schema.optionalKey(Schema.String),
   stage: Stage,
   /** Why the call waits no more. It is set only in the last listing that has the call. */
   ended: Schema.NullOr(Ending),
@@ -81,6 +83,16 @@ export const WaitingCall = Schema.Struct({
   /** What only this kind of queue knows. It becomes the event's `waiting.details`, as typed in `QUEUE_DETAILS`. */
   details: Schema.Record(Schema.String, Schema.Json),
 })
+
+/** The operations that a Safe's proposal has scheduled in a timelock: those that wait, and those that have just ended. */
+export const InTimelock = Schema.Struct({
+  queue: Schema.Literals(["timelock", "compound-timelock"]),
+  operations: Schema.Array(QueuedCall),
+})
+export type InTimelock = typeof InTimelock.Type
+
+/** One operation of a timelock, one proposal, or one transaction of a Safe. A batch is one. Addresses are in lower case. */
+export const WaitingCall = Schema.Struct({ ...QueuedCall.fields, inTimelock: Schema.optionalKey(InTimelock) })
 export type WaitingCall = typeof WaitingCall.Type
 
 /** What a queue is asked at a sampled block. */

@@ -6,7 +6,15 @@ import { ZERO_ADDRESS } from "../wire/values.ts"
 import { wordCalls, wordSafeTransaction } from "./calls.ts"
 import type { Context } from "./context.ts"
 import { wordVerdict } from "./verdict.ts"
-import type { WaitingEvent } from "./waiting.ts"
+import {
+  announcedText,
+  dueText,
+  ENDINGS as IN_TIMELOCK,
+  headlineOf,
+  idText,
+  isOneDeed,
+  type WaitingEvent,
+} from "./waiting.ts"
 
 /** The JSON of `waiting.details`. */
 type Details = {
@@ -20,6 +28,8 @@ type Details = {
   readonly threshold: string
   readonly delegates: ReadonlyArray<string>
   readonly refund_drains: boolean
+  readonly operations?: ReadonlyArray<string> | null
+  readonly runs_announced?: boolean | null
   readonly may_have_run: boolean | null
 }
 
@@ -45,8 +55,47 @@ const stateText = (
     : `${signed}, so anybody can run it at ${turn}, once the Safe has got there from nonce ${formatAmount(BigInt(next))}`
 }
 
-export const wordSafeProposal = ({ waiting, calls, verdict }: WaitingEvent, context: Context): WordedEvent => {
+/** Words a proposal that has been run, and whose calls wait in a timelock or have ended there. */
+const wordScheduled = (event: WaitingEvent, ids: ReadonlyArray<string>, context: Context): WordedEvent => {
+  const { key, waiting, calls, verdict } = event
+  const safe = addressValue("Safe", waiting.address, context)
+  const timelock = addressValue("Timelock", waiting.executor, context)
+  const deeds = wordCalls(calls ?? [], waiting.executor, context)
+  const judged = verdict && wordVerdict(verdict, context)
+  const open = [
+    `${safe.short} has run the proposal, which now waits in ${timelock.short}. It ${judged?.effects ?? deeds.text}`,
+    dueText(event),
+    judged?.run,
+    idText(ids, waiting.executor, context),
+    judged?.effects && !isOneDeed(event) && `It ${deeds.text}`,
+  ]
+  const ending = waiting.details["may_have_run"] === true ? "was run or cancelled" : IN_TIMELOCK[waiting.ended ?? ""]
+  const ended = [
+    `The call that ${safe.short} had scheduled in ${timelock.short} ${ending}`,
+    `It was one that ${deeds.text}`,
+    ...announcedText(event),
+  ]
+  const whole = new Map(
+    [safe, timelock, ...deeds.addresses, ...(judged?.addresses ?? [])]
+      .toReversed()
+      .map((address) => [address.value, address]),
+  )
+  return {
+    text: (waiting.ended === null ? open : ended).filter(Boolean).join(". "),
+    ...headlineOf(judged?.worst, deeds.text),
+    fields: [
+      plainValue("safeTxHash", key),
+      ...ids.slice(0, MAX_SHOWN).map((id) => plainValue("Id", id)),
+      ...[...whole.values()].toReversed(),
+    ],
+    isProgress: true,
+  }
+}
+
+export const wordSafeProposal = (event: WaitingEvent, context: Context): WordedEvent => {
+  const { waiting, calls, verdict } = event
   const details = waiting.details as Details
+  if (details.operations) return wordScheduled(event, details.operations, context)
   const { safe_tx_hash: hash, claimed_hash: claimed, delegates, refund_drains: drains } = details
   const nameOf = (address: string) => addressValue("", address, context).short
   const safe = addressValue("Safe", waiting.address, context)
@@ -68,6 +117,14 @@ export const wordSafeProposal = ({ waiting, calls, verdict }: WaitingEvent, cont
   ]
     .filter(Boolean)
     .join(". It ")
+  const scheduling = made.find((call) => scheduledBy({ ...call, value: 0n }).length > 0)
+  // Without a run, the finding of a change of control does not say who would get it.
+  const isToldOnce =
+    isOneDeed(event) &&
+    verdict!.not_run === null &&
+    verdict!.findings[0]!.kind !== "control" &&
+    verdict!.findings[0]!.kind !== "upgrade"
+  const howText = isToldOnce ? scheduling && `It would first wait in ${nameOf(scheduling.to)}` : `It ${deeds.text}`
   // A message is cut at its end, so the harm and the hash come first, and the list of the calls last.
   const open = [
     claimed && "Safe's service shows another hash than that of this transaction, so do not sign it",
@@ -75,25 +132,28 @@ export const wordSafeProposal = ({ waiting, calls, verdict }: WaitingEvent, cont
     delegates.length > 0 &&
       !isJudgedDelegate &&
       `It makes a delegate call to ${firstFew(delegates, MAX_SHOWN, nameOf)}, outside Safe's own libraries`,
+    details.runs_announced && "It only runs a call that was announced, and that has its own alert",
     `Its safeTxHash is ${hash}`,
     stateText(details, waiting.stage, nameOf),
     ...sender.map(({ short }) => `Proposed by ${short}`),
     judged?.run ?? "It was not run in a simulation",
-    harm && `It ${deeds.text}`,
+    waiting.pages && "The owners can cancel it by running another transaction with its nonce",
+    harm && howText,
     refundText && !drains && `It pays a refund for gas: at most it ${refundText}`,
   ]
-  const scheduling = waiting.ended === "run" && made.find((call) => scheduledBy({ ...call, value: 0n }).length > 0)
-  const ending = scheduling
-    ? `was run, but that only scheduled its call, which now waits in ${nameOf(scheduling.to)}`
-    : details.may_have_run
-      ? "was run or replaced"
-      : ENDINGS[waiting.ended ?? ""]
+  const ending =
+    waiting.ended === "run" && scheduling
+      ? `was run, but that only scheduled its call, which now waits in ${nameOf(scheduling.to)}`
+      : details.may_have_run
+        ? "was run or replaced"
+        : ENDINGS[waiting.ended ?? ""]
   const ended = [`The proposal to ${safe.short} ${ending}`, `It was one that ${deeds.text}`]
   const addresses = [...deeds.addresses, ...(refund?.addresses ?? []), ...(judged?.addresses ?? [])]
   const whole = new Map(addresses.map((one) => [one.value, one]))
   for (const { value } of [safe, ...sender]) whole.delete(value)
   return {
     text: (waiting.ended === null ? open : ended).filter(Boolean).join(". "),
+    ...headlineOf(judged?.worst, deeds.text),
     fields: [
       safe,
       plainValue("safeTxHash", hash),

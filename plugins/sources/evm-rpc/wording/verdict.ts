@@ -68,17 +68,22 @@ const runText = ({ harmful, not_run: notRun, not_compared: notCompared }: CallVe
   if (notRun !== null)
     return `It was not run in a simulation, because ${REASONS[notRun]}, so only the decoded call was judged`
   const rest = notCompared === 0 ? "" : `. ${counted(notCompared, "reading")} of the watch could not be compared`
-  return `${harmful ? "It was only simulated, and still waits" : "A simulation showed nothing that pages, which is no proof"}${rest}`
+  return `${harmful ? "This has not happened yet" : "A simulation showed nothing that pages, which is no proof"}${rest}`
 }
 
 /**
  * Words the `verdict` of a waiting call's event, and returns the whole addresses in that text. `effects` begins with "would",
- * and is null without findings. `run` is a sentence without its full stop.
+ * and is null without findings. `worst` is only the first of them. `run` is a sentence without its full stop.
  */
 export const wordVerdict = (
   verdict: CallVerdict,
   context: Context,
-): { readonly effects: string | null; readonly run: string; readonly addresses: ReadonlyArray<Value> } => {
+): {
+  readonly effects: string | null
+  readonly worst: string | null
+  readonly run: string
+  readonly addresses: ReadonlyArray<Value>
+} => {
   const addresses = new Map<string, Value>()
   const nameOf: Name = (role, address) => {
     const value = addressValue(role, evmAddress.format(address.toLowerCase()), context)
@@ -90,6 +95,7 @@ export const wordVerdict = (
   const rest = findings.length > MAX_SHOWN ? "; and do more" : ""
   return {
     effects: findings.length === 0 ? null : `would ${texts.join("; ")}${rest}`,
+    worst: findings.length === 0 ? null : `would ${texts[0]}`,
     run: runText(verdict),
     addresses: [...addresses.values()],
   }

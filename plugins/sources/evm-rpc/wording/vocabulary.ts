@@ -17,9 +17,12 @@ import { withRoleName } from "./roles.ts"
 
 /**
  * The names of one contract. A selector gives a function with its parameters, as in `setFee(uint256 fee)`, and the
- * hash of a role gives the name of its getter.
+ * hash of a role gives the name of its getter. `CANCELLERS` gives those who can cancel a call that waits there.
  */
 export type Vocabulary = Readonly<Record<string, string>>
+
+/** The key of the addresses that can cancel a waiting call. Spaces separate them. */
+export const CANCELLERS = "cancellers"
 
 /** The longest input that is decoded, in hex digits. */
 const MAX_INPUT_LENGTH = 65_536
@@ -37,6 +40,10 @@ const entryIn = ({ vocabularyOf }: Context, contract: string, key: string): stri
   const entry = Predicate.hasProperty(vocabulary, key) ? vocabulary[key] : undefined
   return typeof entry === "string" ? entry : undefined
 }
+
+/** Returns those who could cancel a call that waits at a contract, when that was last inspected. */
+export const cancellersOf = (contract: string, context: Context): ReadonlyArray<string> =>
+  entryIn(context, contract.toLowerCase(), CANCELLERS)?.split(" ") ?? []
 
 /**
  * Returns a function that names the roles of a contract among values. A well-known hash keeps its well-known name, so

@@ -1,5 +1,13 @@
 /* Words the samples of calls that wait in a timelock, a governor or another queue. */
-import { formatCount, formatTime, harmless, type JsonObject, type WordedEvent } from "../../../../core/plugin/index.ts"
+import {
+  firstFew,
+  formatCount,
+  formatTime,
+  harmless,
+  type JsonObject,
+  shortHex,
+  type WordedEvent,
+} from "../../../../core/plugin/index.ts"
 import { addressValue, plainValue } from "../../../shared/worded-values.ts"
 import type { QueueName } from "../selectors/queue.ts"
 import type { CallVerdict } from "../selectors/verdict.ts"
@@ -9,6 +17,7 @@ import type { Context } from "./context.ts"
 import type { Block, MadeCall } from "./event.ts"
 import { ownWords } from "./governance.ts"
 import { wordVerdict } from "./verdict.ts"
+import { cancellersOf } from "./vocabulary.ts"
 
 /** The JSON of a waiting call's sample. */
 export type WaitingEvent = {
@@ -24,14 +33,16 @@ export type WaitingEvent = {
     readonly runs_from: number | null
     readonly runs_until: number | null
     readonly is_new: boolean
+    readonly pages: boolean
     readonly details: JsonObject
   }
   readonly calls: ReadonlyArray<MadeCall> | null
   readonly verdict: CallVerdict | null
+  readonly transaction?: { readonly hash: string } | null
   readonly block: Block
 }
 
-const ENDINGS: Readonly<Record<string, string>> = {
+export const ENDINGS: Readonly<Record<string, string>> = {
   cancelled: "was cancelled",
   defeated: "was defeated",
   expired: "has expired",
@@ -49,7 +60,10 @@ const voteEndText = (end: bigint): string =>
   end >= LEAST_TIME && end < 1e11 ? `at ${formatTime(Number(end) * 1000)}` : `with block ${formatCount(Number(end))}`
 
 /** The sentence that says when a call can run. */
-const dueText = ({ waiting: { stage, runs_from: from, runs_until: until, details }, block }: WaitingEvent): string => {
+export const dueText = ({
+  waiting: { stage, runs_from: from, runs_until: until, details },
+  block,
+}: WaitingEvent): string => {
   const end = until === null ? "" : `, until ${formatTime(until * 1000)}`
   if (stage === "proposed")
     return `It can run only if it passes the vote, which ends ${voteEndText(BigInt(String(details["vote_end"] ?? 0)))}`
@@ -60,6 +74,35 @@ const dueText = ({ waiting: { stage, runs_from: from, runs_until: until, details
   if (from === null) return "It can run after the delay of its timelock"
   const delay = block.timestamp === null ? "" : `in ${secondsText(BigInt(from - block.timestamp))}, `
   return `It can run ${delay}from ${formatTime(from * 1000)}${end}`
+}
+
+/** The sentence that names a call by its ids, and says who can cancel it in the contract at which it waits. */
+export const idText = (ids: ReadonlyArray<string>, queue: string, context: Context): string => {
+  const named = `Its ${ids.length === 1 ? "id is" : "ids are"} ${firstFew(ids, 2, (id) => harmless(id, 100))}`
+  const cancellers = cancellersOf(queue, context).map((address) => addressValue("", address, context).short)
+  return cancellers.length === 0 ? named : `${named}, and it can be cancelled by ${firstFew(cancellers, 3)}`
+}
+
+/** The sentence that ties the alarms of a call's run to its story; none if the call did not page, or its run is not known. */
+export const announcedText = ({ waiting, transaction }: WaitingEvent): ReadonlyArray<string> =>
+  waiting.ended === "run" && waiting.pages && !waiting.is_new && transaction
+    ? [`The alarms that it has set off in transaction ${shortHex(transaction.hash)} were announced here`]
+    : []
+
+/** The kinds of well-known functions whose whole effect one finding tells. */
+const PLAIN_KINDS = new Set<string | undefined>(["control", "upgrade", "transfer"])
+
+/** Whether the one effect of a call and its decoded content say the same, so that a message needs only one of them. */
+export const isOneDeed = ({ calls, verdict }: WaitingEvent): boolean => {
+  const [deed, ...others] = calls?.filter(({ to }, i) => calls[i + 1]?.through !== to) ?? []
+  if (deed?.via !== "call" || others.length > 0 || verdict?.findings.length !== 1) return false
+  return deed.input === "0x" || (deed.value === "0" && PLAIN_KINDS.has(effectOf(deed.input)?.[1].kind))
+}
+
+/** The start of a title: the worst effect of a call, or else what it does. */
+export const headlineOf = (worst: string | null | undefined, deeds: string | undefined) => {
+  const text = worst ?? deeds?.split("; ")[0]
+  return text === undefined ? {} : { headline: text[0]!.toUpperCase() + text.slice(1) }
 }
 
 /** The first sentence. `that` says what the calls do. */
@@ -91,26 +134,30 @@ export const wordWaiting = (event: WaitingEvent, context: Context): WordedEvent 
     ...by("Relayed", isOpen ? waiting.relayer : null),
   ]
   const deeds = calls && wordCalls(calls, waiting.executor, context)
-  const judged = isOpen && verdict !== null ? wordVerdict(verdict, context) : null
+  const worded = verdict && wordVerdict(verdict, context)
+  const judged = isOpen ? worded : null
   const { title } = waiting.details
   const whole = new Map([...(deeds?.addresses ?? []), ...(judged?.addresses ?? [])].map((one) => [one.value, one]))
   for (const { value } of [contract, ...senders]) whole.delete(value)
   // A message is cut at its end, so the harm comes first. A lone change of control or code names it best by itself.
   const kind = calls?.length === 1 && calls[0]!.via === "call" ? effectOf(calls[0]!.input)?.[1].kind : undefined
-  const [first, second] =
+  const [first, other] =
     kind === "control" || kind === "upgrade" || !judged?.effects
       ? [deeds?.text, judged?.effects]
       : [judged.effects, deeds?.text]
+  const second = isOneDeed(event) ? undefined : other
   return {
     text: [
       leadText(event, contract.short, first ? `that ${first}` : "whose content is not known"),
-      ...(isOpen ? [dueText(event)] : []),
+      ...(isOpen ? [dueText(event)] : announcedText(event)),
       ...senders.map(({ name, short }) => `${isOpen ? name : `It had been ${name.toLowerCase()}`} ${short}`),
       ...(second && second === judged?.effects ? [`It ${second}`] : []),
       ...(judged === null ? [] : [judged.run]),
+      ...(isOpen ? [idText([key], waiting.address, context)] : []),
       ...(second && second === deeds?.text ? [`It ${second}`] : []),
       ...(typeof title === "string" ? ownWords(title) : []),
     ].join(". "),
+    ...headlineOf(worded?.worst, deeds?.text),
     fields: [contract, plainValue("Id", harmless(key, 100)), ...senders, ...whole.values()],
     isProgress: true,
   }

@@ -18,7 +18,9 @@ const fieldsOf = (
   { block }: Sample,
   { call, shown, judgement, pages, isNew, isChanged }: Entry,
 ) => {
-  const { id, executor, sender, relayer = null, stage, ended, runsFrom, runsUntil, details, transaction } = call
+  const { id, executor, sender, relayer = null, stage, ended, runsFrom, runsUntil, details } = call
+  // The transaction that scheduled a call must not pass for the one that has ended it.
+  const transaction = ended === null || isNew ? call.transaction : (call.runIn ?? null)
   const event: JsonObject = {
     kind: "state",
     key: id,
@@ -39,8 +41,7 @@ const fieldsOf = (
     },
     calls: shown,
     verdict: judgement?.verdict ?? null,
-    // The transaction that scheduled a call must not pass for the one that has ended it.
-    transaction: transaction === null || (ended !== null && !isNew) ? null : { hash: transaction },
+    transaction: transaction === null ? null : { hash: transaction },
     block,
   }
   return valueOf(describeQueue(queue).fields, event) as Fields

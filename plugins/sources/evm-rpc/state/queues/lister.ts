@@ -3,23 +3,24 @@
  * sample that is left without a listing loses nothing: it has no events, and later ones tell what has happened.
  */
 import { Clock, Effect, Result } from "effect"
-import { backoffSchedule, type Finding, type SourceRun } from "../../../../../core/plugin/index.ts"
+import { backoffSchedule, type Finding, type SourceRun, type StoredAnswer } from "../../../../../core/plugin/index.ts"
 import { NEAR_BLOCKS } from "../../config.ts"
 import type { Chain } from "../../reading/chain.ts"
 import type { Routing } from "../../routing/routing.ts"
 import type { StateRoute } from "../../routing/state-route.ts"
 import { entriesOf } from "../../waiting/entries.ts"
 import { guardedBy } from "../../waiting/judge.ts"
-import { listCalls, type Listing } from "../../waiting/listing.ts"
+import type { Listing } from "../../waiting/listing.ts"
 import { requireState, StateGone } from "../../waiting/logged-queue.ts"
 import { searchText } from "../../waiting/search.ts"
+import { isTimelock } from "../../waiting/stages.ts"
 import type { QueueBlock } from "../../waiting/waiting-call.ts"
 import type { Series } from "../causes/trusted.ts"
 import type { Fork } from "../fork.ts"
 import type { History } from "../history.ts"
 import { decodeListing, encodeListing } from "../notes.ts"
-import { encodeSample } from "../sample.ts"
-import { toldAsProposals } from "./proposals.ts"
+import { decodeSample, encodeSample, sampleKey } from "../sample.ts"
+import { listStories, toldAsProposals, type WatchQueues } from "./stories.ts"
 import { surplusProposals, surplusTexts } from "./strangers.ts"
 
 /** Of the samples of a batch that catches up, only about this many are listed, and the last. */
@@ -68,10 +69,37 @@ export class QueueLister {
   /** Lists and stores the samples of those series that are of queues. It must run before they are linked. */
   list(routing: Routing, fork: Fork, all: ReadonlyArray<Series>) {
     const ofQueues = all.filter(({ due }) => due[0]?.route.watched.queue != null)
-    return Effect.forEach(ofQueues, (series) => this.#listSeries(routing, fork, series), {
-      concurrency: 4,
-      discard: true,
+    const { timelocks = [], others = [] } = Object.groupBy(ofQueues, ({ due }) =>
+      isTimelock(due[0]!.route.watched.queue!) ? "timelocks" : "others",
+    )
+    const listAll = (some: ReadonlyArray<Series>) =>
+      Effect.forEach(some, (series) => this.#listSeries(routing, fork, series, ofQueues), {
+        concurrency: 4,
+        discard: true,
+      })
+    // A timelock's monitor must know which of its calls the others tell.
+    return Effect.andThen(listAll(others), listAll(timelocks))
+  }
+
+  /** Returns what the queues of a monitor's watch know at a block. `batch` has the samples that are being listed. */
+  #queuesBeside(route: StateRoute, { states }: Routing, block: QueueBlock, batch: ReadonlyArray<Series>): WatchQueues {
+    const chain = this.#chain
+    const watch = route.custody?.()?.watch
+    const isBeside = ({ watched, custody }: StateRoute) => watched.queue != null && custody?.()?.watch === watch
+    const listingOf = Effect.fnUntraced(function* ({ id, watched }: StateRoute) {
+      const series = batch.find(({ due }) => due[0]!.route.id === id)
+      const inBatch = [series?.history.last, ...(series?.due.map(({ sample }) => sample) ?? [])].findLast(
+        (sample) => sample?.listing !== undefined && sample.block.number <= block.number,
+      )
+      if (inBatch != null) return decodeListing(watched.queue!, inBatch.listing)
+      const isOnFork = ({ primary, hash }: StoredAnswer) => primary < block.number || hash === block.hash
+      const listed = (rows: ReadonlyArray<StoredAnswer>) =>
+        rows.filter(isOnFork).flatMap((row) => decodeListing(watched.queue!, decodeSample(row).listing) ?? [])
+      // The sample of this block may be stored before it is listed.
+      const [newest] = listed(yield* chain.answers.before(sampleKey(id), block.number + 1))
+      return newest ?? listed(yield* chain.answers.before(sampleKey(id), block.number))[0] ?? null
     })
+    return { chain, block, routes: watch === undefined ? [] : states.filter(isBeside), listingOf }
   }
 
   readonly #listSeries = Effect.fnUntraced(function* (
@@ -79,6 +107,7 @@ export class QueueLister {
     routing: Routing,
     fork: Fork,
     { history, due }: Series,
+    batch: ReadonlyArray<Series>,
   ) {
     const queue = due[0]!.route.watched.queue!
     const stride = Math.ceil(due.length / LISTINGS_PER_BATCH)
@@ -92,7 +121,8 @@ export class QueueLister {
       let listing = stored?.after === after ? stored : null
       if (listing === null && (i % stride === 0 || i === due.length - 1)) {
         if (yield* this.#isWorthListing(history, block)) {
-          const result = yield* Effect.result(this.#next(routing, route, block, last, this.#goneSince.has(history)))
+          const queues = this.#queuesBeside(route, routing, block, batch)
+          const result = yield* Effect.result(this.#next(routing, route, queues, last, this.#goneSince.has(history)))
           this.#restsUntil.delete(history)
           if (Result.isSuccess(result)) {
             listing = result.success
@@ -157,23 +187,23 @@ export class QueueLister {
     this: QueueLister,
     routing: Routing,
     route: StateRoute,
-    block: QueueBlock,
+    queues: WatchQueues,
     last: Listing | null,
     mayLackState: boolean,
   ) {
-    const chain = this.#chain
+    const { chain, block } = queues
     const queue = route.watched.queue!
     if (mayLackState) yield* requireState(chain, block)
     const earlier = last?.entries ?? []
     const warn = (problem: string | null) => this.#show(routing, route, "each.queue", problem)
     const read = Effect.gen({ self: this }, function* () {
-      const listed = yield* listCalls(chain, queue, block, last, {
+      const listed = yield* listStories(queues, route, last, {
         isLive: this.#report !== undefined,
         warn,
       })
       return {
         ...listed,
-        toldElsewhere: yield* toldAsProposals(chain, route, routing.states, block, listed.calls, earlier),
+        toldElsewhere: yield* toldAsProposals(queues, route, listed.calls, last),
       }
     })
     const { calls, searches, toldElsewhere } = yield* Effect.retry(read, {
@@ -181,11 +211,12 @@ export class QueueLister {
       while: (failure) => failure._tag === "RpcFailure" && !(failure instanceof StateGone),
     })
     const surplus = queue.name === "governor" ? surplusProposals(calls, earlier) : []
-    const untold = new Set([...toldElsewhere, ...surplus.map(({ id }) => id)])
+    const untold = new Set(surplus.map(({ id }) => id))
     const entries = yield* entriesOf(chain, block, () => guardedBy(routing, route.id), {
       address: queue.address,
       calls,
       untold,
+      toldElsewhere,
       earlier,
     })
     const unknown = [...searches.map(searchText), ...surplusTexts(surplus)]

@@ -86,27 +86,44 @@ const SCHEDULING = {
   "scheduleBatch(address[],uint256[],bytes[],bytes32,bytes32,uint256)": several,
 }
 
-const schedulerOf = byFunction<Forward>({
+const RUNNING = {
+  "execute(address,uint256,bytes,bytes32,bytes32)": one,
+  "executeBatch(address[],uint256[],bytes[],bytes32,bytes32)": several,
+}
+
+const ofCompound: Forward = (args) => [
+  plainCall(args.address(0), args.integer(1), inputOf(args.bytes(2), args.bytes(3))),
+]
+
+/** Makes a function that returns the calls which one of these functions hands to a queue, as the queue would make them. */
+const handedOverBy = (functions: Readonly<Record<string, Forward>>) => {
+  const forwardOf = byFunction(functions)
+  return (call: ContractCall): ReadonlyArray<ContractCall> => {
+    const forward = call.via === "call" ? forwardOf(call.input)?.[1] : undefined
+    return innerCalls(call, forward).map((inner) => ({ ...inner, through: null }))
+  }
+}
+
+/** Returns the calls that a call schedules in the timelock at its `to`. */
+export const scheduledBy = handedOverBy({
   ...SCHEDULING,
-  "queueTransaction(address,uint256,string,bytes,uint256)": (args) => [
-    plainCall(args.address(0), args.integer(1), inputOf(args.bytes(2), args.bytes(3))),
-  ],
+  "queueTransaction(address,uint256,string,bytes,uint256)": ofCompound,
 })
 
-/** Returns the calls that a call schedules in the timelock at its `to`, as that would make them. */
-export const scheduledBy = (call: ContractCall): ReadonlyArray<ContractCall> => {
-  const forward = call.via === "call" ? schedulerOf(call.input)?.[1] : undefined
-  return innerCalls(call, forward).map((inner) => ({ ...inner, through: null }))
-}
+/** Returns the calls that a call asks the timelock or governor at its `to` to run, once they have waited there. */
+export const runBy = handedOverBy({
+  ...RUNNING,
+  "executeTransaction(address,uint256,string,bytes,uint256)": ofCompound,
+  "execute(address[],uint256[],bytes[],bytes32)": several,
+})
 
 /** Finds the functions that ask a contract for further calls, now or later. */
 export const forwarderOf = byFunction<Forward>({
   ...Object.fromEntries([EXEC_TRANSACTION, ...FROM_MODULE].map((signature) => [signature, ofSafe])),
   ...SCHEDULING,
-  "execute(address,uint256,bytes,bytes32,bytes32)": one,
+  ...RUNNING,
   "execute(address,uint256,bytes)": one,
   "relay(address,uint256,bytes)": one,
-  "executeBatch(address[],uint256[],bytes[],bytes32,bytes32)": several,
   "multicall(bytes[])": (args, { to }) =>
     args.list(0, (items, i) => ({ ...plainCall(to, 0n, items.bytes(i)), through: to })),
 })

@@ -357,10 +357,7 @@ layer(Layer.provideMerge(Layer.effect(JudgedWatch, startJudgedWatch), outside), 
       assert.strictEqual(summaryOf(verdict), "!change the owner of Vault to Thief")
       const { size } = new Set([...all, ...funds].flatMap(({ reads }) => reads.map(({ request }) => request.key)))
       assert.strictEqual(verdict.not_compared, size - 1000)
-      assert.match(
-        verdict.run,
-        /^It was only simulated, and still waits\. 2,0\d\d readings of the watch could not be compared$/,
-      )
+      assert.match(verdict.run, /^This has not happened yet\. 2,0\d\d readings of the watch could not be compared$/)
     }),
   )
 

@@ -37,9 +37,9 @@ it.live("payments that wait in one queue are added up, but for rivals, and page 
   }),
 )
 
-it.live("a hidden handover pages from its proposal on, and each step names who took it", () =>
+it.live("a hidden handover pages from its proposal on, until it is cancelled in its timelock", () =>
   Effect.gen(function* () {
-    const { contracts, deploySafe, watch, propose, execute, told, until, messages } = yield* startSafeWatch()
+    const { contracts, deploySafe, watch, propose, execute, told, messages } = yield* startSafeWatch()
     const safe = yield* deploySafe(OWNERS, 2)
     const types = "uint256, address[], address[], address"
     const timelock = yield* wait(() =>
@@ -58,27 +58,51 @@ it.live("a hidden handover pages from its proposal on, and each step names who t
     const rejection = yield* propose(safe, { to: safe, nonce: 5n })
     assert.match(
       yield* told(handover),
-      /^critical: A proposal to .*? would change the owner of .* to 0x90F7.*simulated/,
+      /^critical: A proposal to .*? would change the owner of .* to 0x90F7.*not happened yet/,
     )
     assert.match(yield* told(fee), /^warning: .*A simulation showed nothing/)
     assert.include(yield* told(rejection), "rejects the other proposals with its nonce")
     assert.isEmpty(messages().filter(({ title }) => title.includes("affects who controls")))
 
     yield* execute(handover)
-    assert.include(yield* told(handover, 2), "was run, but that only scheduled its call, which now waits in")
+    assert.match(yield* told(handover, 2), /^critical: .* has run the proposal, which now waits in Timelock/)
+    const { fields } = messages().findLast(({ severity }) => severity === "critical")!
+    const id = fields.find(({ name }) => name === "Id")!.value
+
+    const cancellation = yield* ask(callData("cancel(bytes32)", id), 1n)
+    assert.include(yield* told(cancellation), `cancels the operation ${id.slice(0, 6)}`)
+    yield* execute(cancellation)
+    assert.match(yield* told(handover, 3), /Resolved .* had scheduled in Timelock \S+ was cancelled/)
+  }),
+)
+
+it.live("a call that a Safe schedules without a proposal names who sent and who relayed it", () =>
+  Effect.gen(function* () {
+    const { contracts, deploySafe, watch, propose, execute, until, messages } = yield* startSafeWatch({
+      hasService: false,
+    })
+    const safe = yield* deploySafe(OWNERS, 2)
+    const types = "uint256, address[], address[], address"
+    const timelock = yield* wait(() =>
+      contracts.deploy(openZeppelin("TimelockController"), types, 86_400n, [safe], [zeroAddress], zeroAddress),
+    )
+    yield* watch([timelock])
+    const send = (data: Hex, nonce: bigint) =>
+      Effect.flatMap(propose(safe, { to: timelock, data, nonce }, [ALICE, BOB]), execute)
     const ofTimelock = (status: string) =>
       until(`the timelock's call is ${status}`, () =>
-        Effect.sync(() => messages().find((one) => one.status === status && one.title.startsWith("Call scheduled"))),
+        Effect.sync(() =>
+          messages().find((message) => message.status === status && message.title.includes("Call scheduled")),
+        ),
       )
-    const { severity, fields } = yield* ofTimelock("firing")
-    const field = (name: string) => fields.find((one) => one.name === name)!.value
-    assert.strictEqual(severity, "critical")
+    const operation = [THIEF.address, 0n, "0x", zeroHash, zeroHash, 86_400n]
+    yield* send(callData("schedule(address,uint256,bytes,bytes32,bytes32,uint256)", ...operation), 0n)
+    const { fields } = yield* ofTimelock("firing")
+    const field = (wanted: string) => fields.find(({ name }) => name === wanted)!.value
     assert.include(field("Sent by"), safe)
     assert.include(field("Relayed by"), ALICE.address)
 
-    const cancellation = yield* ask(callData("cancel(bytes32)", field("Id")), 1n)
-    assert.include(yield* told(cancellation), `cancels the operation ${field("Id").slice(0, 6)}`)
-    yield* execute(cancellation)
+    yield* send(callData("cancel(bytes32)", field("Id")), 1n)
     const end = yield* ofTimelock("resolved")
     assert.match(end.text, /was cancelled\. .*It had been scheduled by/)
     assert.isEmpty(end.fields.filter(({ name }) => /^(Transaction|Sent by|Relayed by)$/.test(name)))
