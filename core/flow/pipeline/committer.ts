@@ -74,7 +74,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Committer, never, OwnedNetwork | NetworkMonitors> {
   const { tracker, checkpoints, values } = options
   const { network, owner, metrics, storage, status, sinkHandle, onShown } = yield* OwnedNetwork
-  const { interests, silencesAt, isCritical, isEffective, onEffective } = yield* NetworkMonitors
+  const { interests, silencesAt, isCritical, revealsControl, isEffective, onEffective } = yield* NetworkMonitors
   const clock = yield* Clock.Clock
   let listRevision: number | undefined
 
@@ -146,6 +146,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
       checkpoint,
       listRevision,
       isCritical,
+      revealsControl,
       mustWait,
       onInsert,
       activity: activity.takeForCommit(now),
@@ -183,6 +184,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
           ...input,
           matches,
           isCritical,
+          revealsControl,
           mustWait: input.alerts === undefined ? mustWait : mustAlertWait,
           traceparent: traceparentOf(span),
         })

@@ -30,6 +30,8 @@ export class NetworkMonitors extends Context.Service<
     /** For a new monitor of a watch, until it takes effect: the primary after which it must judge. */
     readonly sinceOf?: (monitor: string) => number | undefined
     readonly isDerived?: (monitor: string) => boolean
+    /** Whether the matches of a monitor tell that the control or code of a watched address has changed. */
+    readonly revealsControl?: (monitor: string) => boolean
     /** The interval of a monitor's reminders in ms; null if it has none. It changes without a new revision. */
     readonly repeatOf: (monitor: string) => number | null
     /**

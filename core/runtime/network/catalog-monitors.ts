@@ -2,6 +2,7 @@ import type { MonitorEntry } from "../../definitions/catalog.ts"
 import { trackedOf } from "../../definitions/monitor-table.ts"
 import { noticeDestinations } from "../../definitions/notices.ts"
 import { sinceOf } from "../../definitions/watches/coverage.ts"
+import { custodyOf } from "../../definitions/watches/custody.ts"
 import { repeatOf } from "../../model/gate.ts"
 import { atLevel } from "../../model/resource.ts"
 import type { TrackedMonitor } from "../../flow/pipeline/skipped.ts"
@@ -41,6 +42,7 @@ export const catalogMonitors = ({ catalog, sinks, network, interests, waits }: S
     networkWait: () => waits.ofNetwork,
     sinceOf: (monitor) => sinceOf(catalog, monitor),
     isDerived: (monitor) => catalog.watches.isDerived(monitor),
+    revealsControl: (monitor) => custodyOf(catalog, monitor)?.reveals === "control",
     repeatOf: (monitor) => repeatOf(catalog.monitors.get(monitor)?.stored.definition.gate),
     isCritical: (monitor) => catalog.monitors.get(monitor)?.stored.definition.severity === "critical",
     isDestination: catalog.isDestination,

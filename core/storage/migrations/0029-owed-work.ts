@@ -17,6 +17,8 @@ export class OwedWork extends Migration {
     await this.#forgetAuditPositions()
     await this.#forgetUnsampledGaps()
     await this.#forgetInspections()
+    // Release 0.6.0 knows a change of control that a silence holds back only as a critical match, which it lists.
+    await this.execute("update receipts set value = 'true' where status = 'held' and value = 'control'")
   }
 
   /** Removes where each audit stands. Release 0.6.0 would not move it, and the next upgrade would report the blocks since. */

@@ -24,7 +24,7 @@ import { storeStates } from "./alerts.ts"
 import { completeBackfilled } from "./backfill-recipients.ts"
 import { advanceBackfill } from "./backfill-step.ts"
 import { passGates } from "./commit-gates.ts"
-import { noteHeld } from "./held-matches.ts"
+import { type HoldTerms, noteHeld } from "./held-matches.ts"
 import { replaceJudged } from "./judged-events.ts"
 import { refuseOvertaken } from "./list-fence.ts"
 import type { LateMintInput, Minted, MintInput, CommitOperations } from "./committing.ts"
@@ -49,7 +49,7 @@ export const commitSql = {
   },
 }
 
-interface Terms extends RowTerms, ActivityTerms, Pick<MintInput, "onInsert" | "isCritical"> {
+interface Terms extends RowTerms, ActivityTerms, HoldTerms, Pick<MintInput, "onInsert"> {
   /** Whether matches may be stored already, so that each must be looked up. */
   readonly mayExist: boolean
   readonly holdsCheckpoint: boolean
@@ -118,7 +118,7 @@ function* insert(network: NetworkRow, emissions: ReadonlyArray<Emission>, terms:
     matchId: match.id,
     life,
   }))
-  const holds = yield* noteHeld(network.id, rows.silenced, terms.isCritical ?? (() => false))
+  const holds = yield* noteHeld(network.id, rows.silenced, terms)
   const { feedPosition } = network
   return { rows: rows.undelivered, silenced, feedPosition, shown, ...left, ...(holds.length > 0 && { holds }) }
 }

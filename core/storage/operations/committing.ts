@@ -8,12 +8,12 @@ import { amongJson, sql } from "../sql.ts"
 import type { StateChanges } from "../../rules/gates/alert-state.ts"
 import type { BackfillStep } from "./backfill-step.ts"
 import type { DeliveryRow } from "./deliveries.ts"
-import type { Hold } from "./held-matches.ts"
+import type { Hold, HoldTerms } from "./held-matches.ts"
 import type { JudgedEvent } from "./judged-events.ts"
 import type { Tallies } from "./monitor-activity.ts"
 import type { Release } from "./silenced.ts"
 
-export interface MintInput extends Partial<EventTerms> {
+export interface MintInput extends Partial<EventTerms>, HoldTerms {
   /** The end of the batch. */
   readonly upTo: Cursor
   /** The new checkpoint, if nothing before it is undelivered. At most `upTo`. */
@@ -35,15 +35,13 @@ export interface MintInput extends Partial<EventTerms> {
   /** Source records to remove, unless they are also in `records`. */
   readonly forget?: ReadonlyArray<RecordId>
   readonly activity?: Tallies
-  /** @internal Whether all matches of a monitor are critical. Their silenced deliveries are then noted as held. */
-  readonly isCritical?: (monitor: string) => boolean
   /** @internal Whether the deliveries for a sink or an action wait for confirmations. They are then stored as unconfirmed. */
   readonly mustWait?: ((recipient: string) => boolean) | undefined
   /** Is called just before the rows are inserted, which takes longest. The transaction may still fail. */
   readonly onInsert?: (() => void) | undefined
 }
 
-export interface LateMintInput extends Partial<EventTerms>, Pick<MintInput, "isCritical" | "mustWait"> {
+export interface LateMintInput extends Partial<EventTerms>, HoldTerms, Pick<MintInput, "mustWait"> {
   /** The anchors of the late matches. They are stored only for heights that have none. */
   readonly anchors: ReadonlyArray<Anchor>
   readonly matches: ReadonlyArray<NewMatch & { readonly hash: string }>

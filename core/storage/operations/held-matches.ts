@@ -49,7 +49,9 @@ export interface HeldMatch
   extends Hold, HeldPlace, Pick<NewMatch, "id" | "revision" | "cursor" | "time">, Pick<Match, "alert" | "incident"> {
   /** The id of its alert, or else its own. */
   readonly subject: string
-  /** The match's payload. It is empty unless the match has an `alert` or an `incident`. */
+  /** Whether it tells of a change of a watch's control or code. It is stored, because the monitor may go before the note. */
+  readonly isOfControl: boolean
+  /** The match's payload. It is empty unless the match has an `alert` or an `incident`, or `isOfControl`. */
   readonly payload: string
   readonly isRetracted: boolean
   readonly isAcknowledged: boolean
@@ -72,9 +74,12 @@ export interface HeldMatchOperations {
 
 /**
  * The `status` of a note. Its `life` is the delivery's `seq`. Its `value` says whether the match is critical, and then names
- * its successor if it has one, as in `true 4711`.
+ * its successor if it has one, as in `true 4711`. For a change of control or code, it is `OF_CONTROL` instead.
  */
 export const HELD = "held"
+
+/** The `value` of the note of a critical match that tells of a change of control or code. It has no alert, and so no successor. */
+const OF_CONTROL = "control"
 
 /** Starts the key of a note. No id of a match and no key of an incident starts with it. */
 const PREFIX = "held-"
@@ -96,14 +101,15 @@ const HELD_MATCH = rowOf({
   isRetracted: m.ended.map(Boolean),
   isAcknowledged: m.acknowledgement.map((json) => json !== null),
   payload: computed<string>(
-    `CASE WHEN m.payload LIKE '%},"alert":%' OR m.payload LIKE '%"incident":%' THEN m.payload ELSE '' END`,
+    `CASE WHEN d.value = '${OF_CONTROL}' OR m.payload LIKE '%},"alert":%' OR m.payload LIKE '%"incident":%' THEN m.payload ELSE '' END`,
   ),
 }).map(({ value, ...row }): HeldMatch => {
   const [isCritical, successor] = value!.split(" ")
   return {
     ...row,
     ...Struct.pick(gateFieldsOf(row.payload), ["alert", "incident"]),
-    isCritical: isCritical === "true",
+    isCritical: isCritical !== "false",
+    isOfControl: value === OF_CONTROL,
     successor: successor === undefined ? null : Number(successor),
   }
 })
@@ -117,25 +123,30 @@ export const heldSql = {
     ${insertedRows("text", "text", "bigint", "text", "text", "text", "text", "bigint", "bigint", "bigint")}`,
 }
 
-export type HeldNote = Hold & HeldPlace & Pick<HeldMatch, "subject" | "successor">
+export type HeldNote = Hold & HeldPlace & Pick<HeldMatch, "subject" | "successor" | "isOfControl">
 
 export function* insertNotes(network: string, notes: ReadonlyArray<HeldNote>): Queries<void> {
   if (notes.length === 0) return
-  const rows = notes.map(({ sink, subject, seq, key, isCritical, successor, monitor, keptAt, pk }) => {
+  const rows = notes.map(({ sink, subject, seq, key, isCritical, isOfControl, successor, monitor, keptAt, pk }) => {
     const value = successor === null ? `${isCritical}` : `${isCritical} ${successor}`
-    return [sink, `${PREFIX}${subject}`, seq, HELD, key, value, monitor, keptAt, pk, seq]
+    return [sink, `${PREFIX}${subject}`, seq, HELD, key, isOfControl ? OF_CONTROL : value, monitor, keptAt, pk, seq]
   })
   yield* run(heldSql.noteHeld, network, ...rows[0]!.map((_, i) => rows.map((row) => row[i]!)))
 }
 
-/**
- * Notes those of a commit's silenced deliveries that matter when their silence ends, and returns what holds them.
- * @param isCritical whether all matches of a monitor are critical
- */
+/** What a commit is told about its monitors, to note their silenced deliveries. */
+export interface HoldTerms {
+  /** @internal Whether all matches of a monitor are critical. Their silenced deliveries are then noted as held. */
+  readonly isCritical?: (monitor: string) => boolean
+  /** @internal Whether the matches of a monitor tell that the control or code of a watched address has changed. */
+  readonly revealsControl?: ((monitor: string) => boolean) | undefined
+}
+
+/** Notes those of a commit's silenced deliveries that matter when their silence ends, and returns what holds them. */
 export function* noteHeld(
   network: string,
   silenced: ReadonlyArray<SilencedDelivery>,
-  isCritical: (monitor: string) => boolean,
+  { isCritical, revealsControl }: HoldTerms,
 ): Queries<ReadonlyArray<Hold>> {
   const notes = silenced.flatMap(({ sink, seq, pk, cursor, match: { id, monitor, payload }, gateKey }) => {
     const { alert } = gateFieldsOf(payload)
@@ -143,10 +154,12 @@ export function* noteHeld(
       sink,
       monitor,
       key: alert?.key ?? gateKey ?? null,
-      isCritical: alert?.severity === "critical" || isCritical(monitor),
+      isCritical: alert?.severity === "critical" || isCritical?.(monitor) === true,
     }
     const matters = alert === undefined ? hold.isCritical : !isFollowUp(alert)
-    return matters ? [{ ...hold, subject: alert?.id ?? id, seq, keptAt: cursor.primary, pk, successor: null }] : []
+    if (!matters) return []
+    const isOfControl = alert === undefined && revealsControl?.(monitor) === true
+    return [{ ...hold, subject: alert?.id ?? id, seq, keptAt: cursor.primary, pk, successor: null, isOfControl }]
   })
   yield* insertNotes(network, notes)
   return notes

@@ -218,14 +218,6 @@ export class Limits {
     return Math.min(...before.map((time) => this.#history.balance(holder, asset, time) || Infinity))
   }
 
-  /** Returns the end of the first silence that may have held a change, which the server saw by the time `seenAt`. */
-  silenceEnd(holder: Holder, time: number, seenAt: number): number | undefined {
-    const silences = this.#acts.silences.filter(
-      (one) => one.holder === holder && overlaps(one, time, this.#settled(seenAt)),
-    )
-    return silences.length === 0 ? undefined : Math.min(...silences.map(({ until }) => until))
-  }
-
   /** Returns the last time that the page of a reading may be about. After a silence, it tells the newest state. */
   afterSilences(holders: ReadonlyArray<Holder>, time: number): number {
     const silence = this.#acts.silences.find(

@@ -3,7 +3,7 @@
  * code with the runtime. `limits.ts` has the exceptions, each of which the manual states.
  *
  * 1. Each loss above the limits opens an incident, unless a fault names its address as unchecked.
- * 2. So does each takeover. One that a silence held may be listed in the chat instead.
+ * 2. So does each takeover, also one that a silence has held back.
  * 3. Each incident has a cause of its own, so nothing pages twice.
  * 4. Nothing pages during its silence.
  */
@@ -39,7 +39,7 @@ const isAbout = (monitor: string, holder: Holder, asset: Asset | null) =>
 const sum = (values: ReadonlyArray<number>) => values.reduce((total, value) => total + value, 0)
 
 /** Returns the ways in which the pages differ from the promise, and how many losses and takeovers had to page. */
-export const judge = (history: History, acts: Acts, { pages: all, chat, faults }: Told) => {
+export const judge = (history: History, acts: Acts, { pages: all, faults }: Told) => {
   const limits = new Limits(history, acts)
   const violations: Array<string> = []
   const due = new Set<string>()
@@ -52,13 +52,6 @@ export const judge = (history: History, acts: Acts, { pages: all, chat, faults }
     faults.some(
       ({ code = "", resource, since }) =>
         UNCHECKED.has(code) && subjectOf(resource!).holder === holder && since! / 1000 >= time,
-    )
-  const isListed = (holder: Holder, silenceEnd = Infinity) =>
-    chat.some(
-      ({ arrivedAt, title, text }) =>
-        arrivedAt >= silenceEnd &&
-        title.startsWith("A silence held back") &&
-        text.split(" ").some((word) => isAbout(word, holder, null)),
     )
 
   /** Rule 1, for one holder or for all wallets together, between every two readings. */
@@ -91,8 +84,7 @@ export const judge = (history: History, acts: Acts, { pages: all, chat, faults }
       if (seenAt === undefined) continue
       due.add(`${holder.name} ${time}`)
       if (pagesOf(holder, null).some((page) => page.time >= time && page.time <= seenAt)) continue
-      if (!isListed(holder, limits.silenceEnd(holder, time, seenAt)) && !isUnchecked(holder, time))
-        violations.push(`missed: ${holder.name} got a new owner at ${clockTime(time)}`)
+      if (!isUnchecked(holder, time)) violations.push(`missed: ${holder.name} got a new owner at ${clockTime(time)}`)
     }
   }
 

@@ -29,16 +29,9 @@ export interface Page {
   isOpen: boolean
 }
 
-export interface ChatMessage {
-  readonly arrivedAt: number
-  readonly title: string
-  readonly text: string
-}
-
 /** What the server has told its operator. */
 export interface Told {
   readonly pages: ReadonlyArray<Page>
-  readonly chat: ReadonlyArray<ChatMessage>
   /** The faults that it showed before each removal of an address, and at the end. `since` is in ms. */
   readonly faults: ReadonlyArray<{
     readonly resource: string | null

@@ -19,7 +19,7 @@ import type { Database } from "../database.ts"
 import { Life, mortalStorage } from "../life.ts"
 import { BLOCK_SECONDS } from "./contracts.ts"
 import type { IdleClock } from "./idle-clock.ts"
-import type { ChatMessage, Page, Told } from "./records.ts"
+import type { Page, Told } from "./records.ts"
 
 export const NETWORK = "mainnet"
 
@@ -75,7 +75,6 @@ interface Options {
 export class Server implements Told {
   /** Every trigger that the pager has accepted. */
   readonly pages: Array<Page> = []
-  readonly chat: Array<ChatMessage> = []
   readonly faults: Array<Fault> = []
   latencyMs = USUAL_LATENCY_MS
   readonly #options: Options
@@ -200,7 +199,7 @@ export class Server implements Told {
   }
 
   #chatPlugin(life: Life): SinkPlugin {
-    const { clock, trace } = this.#options
+    const { trace } = this.#options
     return SinkPlugin.make({
       name: "chat",
       config: Schema.Struct({}),
@@ -213,7 +212,6 @@ export class Server implements Told {
               for (const { message } of all) {
                 const { title, text, severity, status } = message
                 trace?.(`  chat (${severity}, ${status}): ${title}: ${text}`)
-                this.chat.push({ arrivedAt: clock.now, title, text })
               }
             }),
         }),

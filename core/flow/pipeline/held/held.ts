@@ -3,6 +3,7 @@
  *
  *   held back                                   the destination gets
  *   a loss: matches with an `incident`          the newest, even if the alert has resolved
+ *   changes of a watch's control or code        each, up to `MAX_CHANGES` of one monitor; the rest is listed
  *   updates of an alert that still fires        the newest; a chat gets the alert itself first (announcements.ts)
  *   any other critical match                    a line in one list, which pages only if no chat can get it
  *
@@ -27,20 +28,37 @@ import { NetworkMonitors } from "../monitors.ts"
 import { listOf } from "./list.ts"
 import { readHeld } from "./read.ts"
 
+/** How many changes of control or code one sink gets from one monitor, so that a flood does not open an incident for each. */
+const MAX_CHANGES = 10
+
+/**
+ * Chooses the changes of control or code that are sent. They are the oldest, because a reorganisation that retracts those
+ * retracts the listed ones too.
+ */
+const changesToSend = (held: ReadonlyArray<HeldMatch>): ReadonlySet<HeldMatch> => {
+  const changes = held
+    .filter(({ isOfControl, isRetracted, isAcknowledged }) => isOfControl && !isRetracted && !isAcknowledged)
+    .toSorted((a, b) => a.cursor.primary - b.cursor.primary || a.pk - b.pk)
+  const byMonitor = Map.groupBy(changes, ({ sink, monitor }) => `${sink} ${monitor}`)
+  return new Set(byMonitor.values().flatMap((matches) => matches.slice(0, MAX_CHANGES)))
+}
+
 /**
  * What to do with the matches of one alert, or the one match without an alert, that one sink has missed.
  * @param firing the alert, if it still fires
+ * @param changes the changes of control or code that are sent
  */
 const outcomeOf = (
   held: ReadonlyArray<HeldMatch>,
   firing: Firing | undefined,
+  changes: ReadonlySet<HeldMatch>,
 ): { readonly send?: HeldMatch; readonly list?: ReadonlyArray<HeldMatch> } => {
   const standing = held.filter(({ isRetracted }) => !isRetracted)
   const newest = standing.at(-1)
   if (newest === undefined || newest.isAcknowledged) return {}
   // A warning is outdated by an escalation that the sink has got.
   if (firing !== undefined) return newest.alert!.escalation === firing.alert.escalation ? { send: newest } : {}
-  if ((newest.alert ?? newest).incident !== undefined) return { send: newest }
+  if ((newest.alert ?? newest).incident !== undefined || changes.has(newest)) return { send: newest }
   return { list: standing.filter(({ isCritical, isAcknowledged }) => isCritical && !isAcknowledged) }
 }
 
@@ -124,13 +142,14 @@ export const makeHeld = Effect.gen(function* () {
     )
     // An alert that the sink has missed altogether is announced by its gate first.
     const ready = free.filter(([first]) => firings.get(first!.subject)?.silenced?.includes(first!.sink) !== true)
-    const outcomes = ready.map((held) => outcomeOf(held, firings.get(held[0]!.subject)))
+    const changes = changesToSend(ready.flat())
+    const outcomes = ready.map((held) => outcomeOf(held, firings.get(held[0]!.subject), changes))
     const sent = outcomes.flatMap(({ send }) => send ?? []).toSorted((a, b) => a.pk - b.pk)
     const lines = byMatch(outcomes.flatMap(({ list }) => list ?? [])).flatMap((held) =>
       readersOf(held).map((sink) => ({ ...held[0]!, sink })),
     )
-    // What a chat lists now is not listed again when a pager's longer silence ends.
-    const inChat = new Set(lines.flatMap(({ sink, pk }) => (isPager(sink) ? [] : [pk])))
+    // What a chat lists now is not listed again when a pager's longer silence ends. A change of control may have to page then.
+    const inChat = new Set(lines.flatMap(({ sink, pk, isOfControl }) => (isPager(sink) || isOfControl ? [] : [pk])))
     const done = new Set([...ready.flat(), ...all.filter(({ sink, pk }) => isPager(sink) && inChat.has(pk))])
     const time = clock.currentTimeMillisUnsafe()
     const notices = yield* Effect.forEach(
