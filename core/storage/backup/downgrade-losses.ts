@@ -3,10 +3,11 @@ import { Effect } from "effect"
 import type { MonitorDefinition } from "../../model/resource.ts"
 import type { Derivation } from "../../model/watch.ts"
 import { UNAUDITED_KEY } from "../../plugin/contract/batch.ts"
-import { type Removal, removalsIn } from "../migrations/0027-waiting-calls.ts"
+import type { Removal } from "../migrations/0027-waiting-calls.ts"
 import { attempt } from "./error.ts"
 import { doubtfulHoldsIn } from "./owed-work.ts"
 import { column, jsonIn, tablesOf, useFile } from "./sqlite-file.ts"
+import { REMOVALS } from "./unsupported.ts"
 
 /** A query that gives one line for each loss, and a table that a backup has if the query applies. */
 type Loss = readonly [table: string, lines: string]
@@ -140,12 +141,11 @@ export const lossesAt = Effect.fnUntraced(function* (migration: string, file: st
     const losses = (LOSSES[migration] ?? []).flatMap(([table, lines]) =>
       tables.has(table) ? column<string>(native, lines) : [],
     )
-    if (migration === "0028-unconfirmed") return [...doubtfulHoldsIn(native), ...losses]
-    if (migration !== "0026-seed-bases") return losses
-    const monitors = jsonIn<MonitorDefinition>(native, "monitors")
-    return [
-      ...removalsIn(monitors, jsonIn<Derivation>(native, "derivations", "derivation")).map(removalText),
-      ...losses,
-    ]
+    const holds = migration === "0028-unconfirmed" ? doubtfulHoldsIn(native) : []
+    const removals = REMOVALS[migration]?.(
+      jsonIn<MonitorDefinition>(native, "monitors"),
+      jsonIn<Derivation>(native, "derivations", "derivation"),
+    )
+    return [...holds, ...(removals ?? []).map(removalText), ...losses]
   })
 }, Effect.scoped)

@@ -77,7 +77,7 @@ export const refuseUnreadable = Effect.fnUntraced(function* (database: string, m
   )
   const derived = new Set(derivations.flatMap((one) => one.monitors))
   // Going back further only warns of these, as the command of 0.5.0 does.
-  const unsupported = migration === "0026-seed-bases" ? yield* findUnsupported(migration, copy) : []
+  const unsupported = migration >= "0026-seed-bases" ? yield* findUnsupported(migration, copy) : []
   const ownEdits = [
     ...unsupported.map(({ kind, id, features }) => `remove ${features} from the ${kind} "${id}"`),
     ...monitors.filter(({ id }) => !derived.has(id)).flatMap((monitor) => edits?.monitor?.(monitor) ?? []),

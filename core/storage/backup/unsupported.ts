@@ -4,6 +4,7 @@ import type { MonitorDefinition, NetworkDefinition, ResourceKind, SinkDefinition
 import type { RouteDefinition } from "../../model/routing.ts"
 import type { Derivation, PresetChoices, WatchDefinition } from "../../model/watch.ts"
 import { LATER_PRESETS, removalsIn } from "../migrations/0027-waiting-calls.ts"
+import { accessManagerRemovalsIn, isOfAccessManager } from "../migrations/0029-owed-work.ts"
 import { attempt } from "./error.ts"
 import { column, jsonIn, tablesOf, useFile } from "./sqlite-file.ts"
 
@@ -157,6 +158,9 @@ const inNetworkAt0026: typeof inNetwork = ({ module, config }) =>
 const inMonitorAt0026: typeof inMonitor = ({ selector }, module) =>
   module === "evm-rpc" && Predicate.hasProperty(selector["each"], "queue") ? ["selector.each.queue"] : []
 
+const inMonitorAt0028: typeof inMonitor = (monitor, module) =>
+  module === "evm-rpc" && isOfAccessManager(monitor) ? ["the queue access-manager"] : []
+
 const inChoices = (choices: PresetChoices = {}): ReadonlyArray<string> => [
   ...LATER_PRESETS.filter((name) => name in choices).map((name) => `presets.${name}`),
   ...(Predicate.hasProperty(choices["funds-leaving"], "exclude") ? ["presets.funds-leaving.exclude"] : []),
@@ -195,6 +199,7 @@ const RELEASES: Readonly<Record<string, Lacks>> = {
   "0018-resource-changes": { inNetwork: inNetworkAt0018, inMonitor: inMonitorAt0018, inGate, inSink },
   "0023-acknowledged": { inNetwork: inNetworkAt0023, inMonitor: inMonitorAt0023, inGate },
   "0026-seed-bases": { inNetwork: inNetworkAt0026, inMonitor: inMonitorAt0026, inWatch: inWatchAt0026 },
+  "0028-unconfirmed": { inNetwork: () => [], inMonitor: inMonitorAt0028 },
 }
 
 /** What a monitor of a network with this source uses, and the release with this last migration lacks. */
@@ -203,14 +208,19 @@ export const unsupportedFeaturesOf = (migration: string, monitor: MonitorDefinit
   ...(RELEASES[migration]?.inGate?.(monitor) ?? []),
 ]
 
+/** Finds the derived monitors that a downgrade removes, by the migration that it returns to. */
+export const REMOVALS: Readonly<Record<string, typeof removalsIn>> = {
+  "0026-seed-bases": removalsIn,
+  "0028-unconfirmed": accessManagerRemovalsIn,
+}
+
 /** The monitors that a downgrade to this migration leaves as they are. */
 export const monitorsKeptAt = (
   migration: string,
   monitors: ReadonlyArray<MonitorDefinition>,
   derivations: ReadonlyArray<Derivation>,
 ): ReadonlyArray<MonitorDefinition> => {
-  if (migration !== "0026-seed-bases") return monitors
-  const removed = new Set(removalsIn(monitors, derivations).map(({ monitor }) => monitor))
+  const removed = new Set(REMOVALS[migration]?.(monitors, derivations).map(({ monitor }) => monitor))
   return monitors.filter((monitor) => !removed.has(monitor))
 }
 

@@ -10,7 +10,7 @@ import { removePlots, resetActivity } from "../operations/monitor-activity.ts"
 import { removeBackfill } from "../operations/rereads.ts"
 import type { SkippedRange } from "../stored.ts"
 
-/** The fields of a watched address's stored `state` that the downgrade to 0.5.0 reads or changes. */
+/** The fields of a watched address's stored `state` that migrations read or change. */
 interface State {
   readonly monitors?: Readonly<Record<string, { readonly preset: string }>>
   readonly usual?: ReadonlyArray<string>
@@ -29,9 +29,9 @@ const SCHEDULING_EVENTS: Readonly<Record<string, string>> = {
     "event ProposalCreated(uint256 proposalId, address proposer, address[] targets, uint256[] values, string[] signatures, bytes[] calldatas, uint256 voteStart, uint256 voteEnd, string description)",
 }
 
-const stateOf = ({ state }: Derivation): State => (state ?? {}) as State
+export const stateOf = ({ state }: Derivation): State => (state ?? {}) as State
 
-const queueOf = ({ selector: { each } }: MonitorDefinition) =>
+export const queueOf = ({ selector: { each } }: MonitorDefinition) =>
   Predicate.hasProperty(each, "queue") ? (each as { readonly queue: string; readonly address: string }) : undefined
 
 /** The monitor that only reports the new calls of a monitor's queue, as 0.5.0 derives it. Null if 0.5.0 has none. */
@@ -43,7 +43,7 @@ const successorOf = (monitor: MonitorDefinition): MonitorDefinition | null => {
   return { ...monitor, selector: { kind: "event", address, event: [event], include }, predicate: null, gate: null }
 }
 
-/** A derived monitor that the way back to 0.5.0 removes, and the monitor that then takes its id. */
+/** A derived monitor that a downgrade removes, and the monitor that then takes its id. */
 export interface Removal {
   readonly monitor: MonitorDefinition
   readonly successor: MonitorDefinition | null
@@ -90,6 +90,17 @@ const earlierDerivation = (derivation: Derivation, successors: ReadonlyMap<strin
   }
 }
 
+/** Deletes a monitor as a server does: its matches keep their wording, and the next start resolves its alerts. */
+export const removeMonitor = async (migration: Migration, monitor: MonitorDefinition): Promise<void> => {
+  const [em, { id, network, severity = "warning" }] = [migration.getEntityManager(), monitor]
+  await keepRevision(em, id, severity)
+  await pinSeverity(em, network, id, severity, null)
+  await endSeries(em, id, "monitor_deleted")
+  for (const forget of [removeBackfill, resetActivity, removePlots]) await forget(em, id)
+  await migration.execute("delete from gate_hits where monitor = ?", [id])
+  await migration.execute("delete from monitors where id = ?", [id])
+}
+
 /**
  * Changes no table. It keeps 0.5.0 from opening a database whose monitors of waiting calls would stop its networks, or
  * whose watches have an `abi` that it cannot load.
@@ -107,7 +118,7 @@ export class WaitingCalls extends Migration {
       [...derivations.values()],
     )
     for (const { monitor, successor } of removals) {
-      await this.#remove(monitor)
+      await removeMonitor(this, monitor)
       if (successor !== null) await this.#add(successor)
     }
     const successors = new Map(removals.map(({ monitor, successor }) => [monitor.id, successor]))
@@ -123,17 +134,6 @@ export class WaitingCalls extends Migration {
     // Release 0.5.0 would finish a backfill with `again` without repeating anything, and call it done.
     await this.execute(`update rereads set state = 'failed', reason = 'a downgrade has ended it, and only 0.6.0 can send again'
       where state = 'running' and request like '%"again":true%'`)
-  }
-
-  /** Deletes a monitor as a server does: its matches keep their wording, and the next start resolves its alerts. */
-  async #remove(monitor: MonitorDefinition): Promise<void> {
-    const [em, { id, network, severity = "warning" }] = [this.getEntityManager(), monitor]
-    await keepRevision(em, id, severity)
-    await pinSeverity(em, network, id, severity, null)
-    await endSeries(em, id, "monitor_deleted")
-    for (const forget of [removeBackfill, resetActivity, removePlots]) await forget(em, id)
-    await this.execute("delete from gate_hits where monitor = ?", [id])
-    await this.execute("delete from monitors where id = ?", [id])
   }
 
   /** Stores a monitor, which judges from its network's checkpoint on. So it also sees what happens while no server runs. */

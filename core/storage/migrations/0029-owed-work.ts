@@ -1,9 +1,38 @@
 import { Migration } from "@mikro-orm/migrations"
-import { Predicate } from "effect"
-import type { NetworkDefinition } from "../../model/resource.ts"
+import { Predicate, Record } from "effect"
+import type { MonitorDefinition, NetworkDefinition } from "../../model/resource.ts"
 import type { Derivation } from "../../model/watch.ts"
 import { UNAUDITED_KEY } from "../../plugin/contract/batch.ts"
 import type { SkippedRange } from "../stored.ts"
+import { queueOf, type Removal, removeMonitor, stateOf } from "./0027-waiting-calls.ts"
+
+/** Whether a monitor follows the calls that wait in an AccessManager. Release 0.6.0 cannot run it. */
+export const isOfAccessManager = (monitor: MonitorDefinition): boolean => queueOf(monitor)?.queue === "access-manager"
+
+/** Finds the derived monitors that the way back to 0.6.0 removes. */
+export const accessManagerRemovalsIn = (
+  monitors: ReadonlyArray<MonitorDefinition>,
+  derivations: ReadonlyArray<Derivation>,
+): ReadonlyArray<Removal> => {
+  const derived = new Set(derivations.flatMap((derivation) => derivation.monitors))
+  return monitors
+    .filter((monitor) => derived.has(monitor.id) && isOfAccessManager(monitor))
+    .map((monitor) => ({ monitor, successor: null }))
+}
+
+/** Takes monitors out of a derivation. Its address is then inspected at once, so the next upgrade derives them again. */
+const withoutMonitors = (derivation: Derivation, removed: ReadonlySet<string>): object => {
+  const isKept = (id: string) => !removed.has(id)
+  const state = stateOf(derivation)
+  return {
+    ...derivation,
+    monitors: derivation.monitors.filter(isKept),
+    since: Record.filter(derivation.since ?? {}, (_, id) => isKept(id)),
+    replaced: derivation.replaced?.filter(isKept),
+    ofControllers: derivation.ofControllers?.filter(isKept),
+    state: { ...state, monitors: Record.filter(state.monitors ?? {}, (_, id) => isKept(id)), recheckAt: 0 },
+  }
+}
 
 /**
  * Changes no table. It keeps 0.6.0 from opening or sharing a database with work that it would misread, such as matches
@@ -16,6 +45,7 @@ export class OwedWork extends Migration {
   override async down(): Promise<void> {
     await this.#forgetAuditPositions()
     await this.#forgetUnsampledGaps()
+    await this.#removeAccessManagerMonitors()
     await this.#forgetInspections()
     // Release 0.6.0 knows a change of control that a silence holds back only as a critical match, which it lists.
     await this.execute("update receipts set value = 'true' where status = 'held' and value = 'control'")
@@ -43,9 +73,27 @@ export class OwedWork extends Migration {
     }
   }
 
+  /** Removes the derived monitors of AccessManagers' queues. backup/unreadable.ts refuses those that users have declared. */
+  async #removeAccessManagerMonitors(): Promise<void> {
+    const monitors = await this.execute("select definition from monitors order by id")
+    const rows = await this.execute("select id, derivation from derivations")
+    const derivations = new Map(rows.map((row): [string, Derivation] => [row["id"], JSON.parse(row["derivation"])]))
+    const removals = accessManagerRemovalsIn(
+      monitors.map((row) => JSON.parse(row["definition"])),
+      [...derivations.values()],
+    )
+    for (const { monitor } of removals) await removeMonitor(this, monitor)
+    const removed = new Set(removals.map(({ monitor }) => monitor.id))
+    for (const [id, derivation] of derivations) {
+      if (!derivation.monitors.some((monitor) => removed.has(monitor))) continue
+      const earlier = JSON.stringify(withoutMonitors(derivation, removed))
+      await this.execute("update derivations set derivation = ? where id = ?", [earlier, id])
+    }
+  }
+
   /**
    * Removes the stored inspections, which may name kinds of contracts that 0.6.0 lacks. That release inspects an address
-   * again when it needs one. It can run all derived monitors, so they stay.
+   * again when it needs one. It can run the other derived monitors, so they stay.
    */
   async #forgetInspections(): Promise<void> {
     for (const row of await this.execute("select id, derivation from derivations")) {

@@ -5,6 +5,7 @@ import "@openzeppelin/contracts/access/Ownable.sol";
 import "@openzeppelin/contracts/access/extensions/AccessControlEnumerable.sol";
 import "@openzeppelin/contracts/access/manager/AccessManaged.sol";
 import "@openzeppelin/contracts/proxy/Proxy.sol";
+import "@openzeppelin/contracts/token/ERC20/IERC20.sol";
 
 // Contracts for the presets about control. Anybody may do anything with them.
 
@@ -91,4 +92,19 @@ contract Namesakes {
     function decimals() external pure returns (uint8) {}
     function hasRole(bytes32, address) external pure returns (bool) {}
     function getRoleAdmin(bytes32) external pure returns (bytes32) {}
+}
+
+// A vault whose functions do not say what they pay, and ask its AccessManager.
+contract ManagedVault is AccessManaged {
+    uint256 public fee;
+
+    constructor(address manager) AccessManaged(manager) {}
+
+    function setFee(uint256 fee_) external restricted { fee = fee_; }
+    function sweep(IERC20 token, address to) public restricted { token.transfer(to, token.balanceOf(address(this))); }
+
+    function collect(IERC20 token) external {
+        require(msg.sender != authority());
+        sweep(token, msg.sender);
+    }
 }

@@ -37,18 +37,23 @@ const SCHEDULED = STANDARDS.timelock.queues!.map(({ added }) => added)
 const isFollowable = (subject: Inspected, form: string): boolean =>
   subject.facts.isWatched && mayEmit(subject, [form]) && alarmSelector(subject, [form]).event.length === 1
 
-/** The kind of queue that a timelock or a Delay is, if its calls are to be followed. */
+/** The kind of queue that a timelock, a Delay or an AccessManager is, if its calls are to be followed. */
 const queueOf = (subject: Inspected): QueueName | null => {
   if (is(subject, "zodiac-delay")) return "zodiac-delay"
   const { name, added } = STANDARDS.timelock.queues!["getMinDelay" in subject.facts.answers ? 0 : 1]!
-  return is(subject, "timelock") && isFollowable(subject, added) ? name : null
+  if (is(subject, "timelock")) return isFollowable(subject, added) ? name : null
+  return is(subject, "access-manager") ? "access-manager" : null
 }
 
 export const timelockScheduled = preset({
   name: "timelock-scheduled",
   description: "A call is scheduled in a timelock.",
   misfit: (subject) =>
-    unless(is(subject, "timelock", "zodiac-delay") || declares(subject, SCHEDULED), subject, "a timelock"),
+    unless(
+      is(subject, "timelock", "zodiac-delay", "access-manager") || declares(subject, SCHEDULED),
+      subject,
+      "a timelock",
+    ),
   generate: (timelock) => {
     const [title, queue] = [`Call scheduled in ${labelOf(timelock)}`, queueOf(timelock)]
     if (queue !== null) return [waitingCalls(timelock, queue, title)]

@@ -17,6 +17,7 @@ export const QUEUE_DETAILS = {
   "compound-timelock": { hashes: { kind: "list", items: { kind: "bytes" } }, may_have_run: MAY_HAVE_RUN },
   governor: { title: { kind: "string" }, vote_end: { kind: "int" } },
   "zodiac-delay": { may_have_run: MAY_HAVE_RUN },
+  "access-manager": { caller: { kind: "address", optional: true }, may_have_run: MAY_HAVE_RUN },
   safe: {
     nonce: { kind: "int" },
     safe_nonce: { kind: "int" },

@@ -25,8 +25,17 @@ export const accessManager = standard({
   traits: [],
   control: {
     changes: { "role-changed": [{ events: ACCESS_CHANGED }] },
-    blindSpot: { text: (managers) => `A call that is scheduled in ${managers} is not judged while it waits.` },
+    blindSpot: null,
   },
+  queues: [
+    {
+      name: "access-manager",
+      added:
+        "OperationScheduled(bytes32 indexed operationId, uint32 indexed nonce, uint48 schedule, address caller, address target, bytes data)",
+      steps: ["OperationExecuted", "OperationCanceled"],
+      cancellations: { "cancel(address,address,bytes)": "cancels a call of {0} to {1} that waits in {to}" },
+    },
+  ],
   roles: {
     granted: GRANTED,
     followed: new Map([[ZERO_WORD, "role admin"]]),

@@ -1,4 +1,5 @@
 import type { QueueName } from "../selectors/queue.ts"
+import { accessManager } from "./access-manager.ts"
 import { compoundTimelock } from "./compound-timelock.ts"
 import { governor } from "./governor.ts"
 import type { LoggedQueue } from "./logged-queue.ts"
@@ -13,5 +14,6 @@ export const QUEUES: Readonly<Record<QueueName, Queue | LoggedQueue>> = {
   "compound-timelock": compoundTimelock,
   governor,
   "zodiac-delay": zodiacDelay,
+  "access-manager": accessManager,
   safe: safeQueue,
 }

@@ -215,7 +215,6 @@ export const CASES: Readonly<Record<Kind, ReadonlyArray<Case>>> = {
   "access-manager": [
     async (contracts) => ({
       address: await contracts.deploy(openZeppelin("AccessManager"), "address", ACCOUNT),
-      blindSpot: /scheduled in the AccessManager/,
       steps: [
         [/got the role 7/, ACCOUNT, "grantRole(uint64,address,uint32)", 7, THIEF, 0],
         [/lost the role 7/, ACCOUNT, "revokeRole(uint64,address)", 7, THIEF],

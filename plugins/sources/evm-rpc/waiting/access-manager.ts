@@ -1,0 +1,104 @@
+import { Effect } from "effect"
+import type { Hex } from "viem"
+import { encodeAbiParameters, parseAbiParameters } from "viem/utils"
+import { addedTo } from "../standards/index.ts"
+import { plainCall } from "../wire/calls/announced.ts"
+import { hashOfText, selectorOf } from "../wire/calls/arguments.ts"
+import type { Log } from "../wire/logs.ts"
+import { toQuantity } from "../wire/values.ts"
+import {
+  announcedIn,
+  type Getter,
+  hasExpired,
+  joinCalls,
+  type LoggedQueue,
+  type LoggedWaitingCall,
+  readGetters,
+  readLog,
+  runOrCancelled,
+  stageAt,
+  timeIn,
+  topicAt,
+  unanswered,
+} from "./logged-queue.ts"
+import type { WaitingCall } from "./waiting-call.ts"
+
+const SCHEDULED = addedTo("access-manager")
+const EXECUTED = "OperationExecuted(bytes32,uint32)"
+const CANCELED = "OperationCanceled(bytes32,uint32)"
+
+/** The getter of an operation's time. It answers 0 once the operation was run or cancelled, or has expired. */
+const SCHEDULE = "getSchedule(bytes32)"
+
+const ofEvent = (logs: ReadonlyArray<Log>, signature: string): ReadonlyArray<Log> => {
+  const topic = hashOfText(signature)
+  return logs.filter((log) => log.topics.length === 3 && topicAt(log, 0) === topic)
+}
+
+const operationIn = (address: string, log: Log): LoggedWaitingCall => {
+  const scheduled = readLog(log, (args) => ({
+    runsFrom: timeIn(args.integer(0, 48)),
+    sender: args.address(1),
+    calls: [plainCall(args.address(2), 0n, args.bytes(3))],
+    details: { caller: args.address(1) },
+  }))
+  const call = { ...announcedIn(log), id: topicAt(log, 1)!, executor: address, calls: null, ...scheduled }
+  return { call, block: log.block }
+}
+
+/**
+ * The operations of OpenZeppelin's `AccessManager`. An operation that is scheduled again keeps its id and gets the next
+ * nonce, so only a log with the current nonce tells how it has ended.
+ */
+export const accessManager: LoggedQueue = {
+  events: [SCHEDULED, EXECUTED, CANCELED],
+  // Each holder of a role has a delay of its own.
+  usualWait: () => Effect.succeed(null),
+  list: Effect.fnUntraced(function* (request) {
+    const { chain, address, block, logs, hasAllLogs, warn } = request
+    const { calls, late, withoutPast } = joinCalls(
+      request,
+      ofEvent(logs, SCHEDULED).map((log) => operationIn(address, log)),
+    )
+    const expiration: Getter = [address, "expiration()"]
+    const timeOf = ({ id }: WaitingCall): Getter => [address, SCHEDULE, id]
+    const nonceOf = ({ id }: WaitingCall): Getter => [address, "getNonce(bytes32)", id]
+    const getters = calls.length === 0 ? [] : [expiration, ...calls.map(timeOf), ...calls.map(nonceOf)]
+    const answerTo = yield* readGetters(chain, block, getters)
+    yield* warn(calls.some((call) => answerTo(timeOf(call)) === null) ? unanswered(address, SCHEDULE) : null)
+    const endedBy = (signature: string) =>
+      new Set(ofEvent(logs, signature).map((log) => `${topicAt(log, 1)} ${BigInt(topicAt(log, 2)!)}`))
+    const [executed, cancelled] = [endedBy(EXECUTED), endedBy(CANCELED)]
+
+    const stateOf = (call: WaitingCall): WaitingCall => {
+      const [time, lifetime] = [answerTo(timeOf(call)), answerTo(expiration)]
+      if (time === null) return call
+      const runsFrom = time === 0n ? (call.runsFrom ?? 0) : timeIn(time)
+      const runsUntil = lifetime === null ? null : timeIn(BigInt(runsFrom) + lifetime - 1n)
+      if (time !== 0n) return { ...call, pages: "if_harmful", runsFrom, runsUntil, stage: stageAt(block, runsFrom) }
+      const operation = `${call.id} ${answerTo(nonceOf(call))}`
+      if (executed.has(operation)) return { ...call, ended: "run" }
+      if (cancelled.has(operation)) return { ...call, ended: "cancelled" }
+      const isExpired = hasAllLogs && !late.has(call.id) && hasExpired(block, runsUntil)
+      return isExpired ? { ...call, ended: "expired" } : runOrCancelled(call)
+    }
+    return withoutPast(calls.map(stateOf))
+  }),
+}
+
+/**
+ * Returns the two blocks of `eth_simulateV1` in which an operation of an AccessManager can run, or null for any other call.
+ * Its caller either has the manager execute it, or calls the target, which then asks the manager. A plain call of the
+ * manager would be refused, and so would both ways before the operation's time.
+ */
+export const blocksOfOperation = ({ executor, calls, stage, runsFrom, details: { caller: from } }: WaitingCall) => {
+  if (typeof from !== "string") return null
+  const { to, input } = calls![0]!
+  const args = encodeAbiParameters(parseAbiParameters("address, bytes"), [to as Hex, input as Hex])
+  const execute = { from, to: executor, input: selectorOf("execute(address,bytes)") + args.slice(2) }
+  const atItsTime = stage === "scheduled" ? { blockOverrides: { time: toQuantity(runsFrom!) } } : {}
+  return [
+    { ...atItsTime, calls: [execute] },
+    { ...atItsTime, calls: [{ from, to, input }] },
+  ] as const
+}
