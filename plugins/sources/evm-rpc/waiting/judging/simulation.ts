@@ -5,7 +5,7 @@
  * the call, the getters and balances, and the slots. Slots come last, because they are read by replacing their contracts'
  * code. The readings from before are those of the same request without the call, so what changes with time alone is equal.
  */
-import { BigInt as BigInts, Clock, Effect, Result, Schema } from "effect"
+import { BigInt as BigInts, Clock, Effect, Result, Schema, Struct } from "effect"
 import { encodeAbiParameters, keccak256, parseAbiParameters, toHex } from "viem/utils"
 import type { Hex } from "viem"
 import type { Chain } from "../../reading/chain.ts"
@@ -21,6 +21,7 @@ import { unpackPresumed } from "../../wire/calls/batches.ts"
 import { FROM_MODULE } from "../../wire/calls/safe.ts"
 import { addressTopic } from "../../wire/token-transfer.ts"
 import { toQuantity, ZERO_ADDRESS } from "../../wire/values.ts"
+import { blocksOfOperation } from "../access-manager.ts"
 import type { Answers } from "./losses.ts"
 import type { NotRun } from "../../selectors/verdict.ts"
 import type { WaitingCall } from "../waiting-call.ts"
@@ -70,6 +71,7 @@ const Blocks = Schema.Array(
 )
 
 interface SimulatedBlock {
+  readonly blockOverrides?: object
   readonly stateOverrides?: object
   readonly calls: ReadonlyArray<object>
 }
@@ -166,9 +168,9 @@ export interface Run {
 export type ChooseReads = <E>(logs: Effect.Effect<Run["logs"], E>) => Effect.Effect<ReadonlyArray<StateRequest>, E>
 
 const runOn = Effect.fnUntraced(function* (node: RpcNode, parent: number, call: WaitingCall, choose: ChooseReads) {
-  const block = blockOfCall(call)
-  const attempt = Effect.fnUntraced(function* (requests: ReadonlyArray<StateRequest>, supplied: bigint) {
-    const first = supplied === 0n ? block : withPayment(block, call.executor, supplied)
+  const [block, otherWay]: readonly [SimulatedBlock, SimulatedBlock?] = blocksOfOperation(call) ?? [blockOfCall(call)]
+  const attempt = Effect.fnUntraced(function* (requests: ReadonlyArray<StateRequest>, supplied: bigint, way = block) {
+    const first = supplied === 0n ? way : withPayment(way, call.executor, supplied)
     const { results: all, answers } = yield* simulateOn(node, parent, first, requests)
     const results = supplied === 0n ? all : all.slice(1)
     // What is left of the supplied coin is not the executor's, and would hide a loss of its own.
@@ -194,12 +196,17 @@ const runOn = Effect.fnUntraced(function* (node: RpcNode, parent: number, call: 
   const runWith = (requests: ReadonlyArray<StateRequest>) =>
     Effect.catchIf(
       attempt(requests, 0n),
-      (failure) => coin > 0n && whyNot(failure) === "reverts",
-      () => attempt(requests, coin),
+      (failure) => (coin > 0n || otherWay !== undefined) && whyNot(failure) === "reverts",
+      () => attempt(requests, coin, otherWay),
     )
   const requests = yield* choose(Effect.map(runWith([]), ({ logs }) => logs))
   const run = yield* runWith(requests)
-  const { answers } = yield* simulateOn(node, parent, { calls: [] }, requests)
+  const { answers } = yield* simulateOn(
+    node,
+    parent,
+    { ...Struct.pick(block, ["blockOverrides"]), calls: [] },
+    requests,
+  )
   return { ...run, before: answers } satisfies Run
 })
 
