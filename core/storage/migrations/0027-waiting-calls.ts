@@ -12,7 +12,7 @@ import type { SkippedRange } from "../stored.ts"
 
 /** The fields of a watched address's stored `state` that migrations read or change. */
 interface State {
-  readonly monitors?: Readonly<Record<string, { readonly preset: string }>>
+  readonly monitors?: Readonly<Record<string, { readonly preset: string; readonly reveals?: string }>>
   readonly usual?: ReadonlyArray<string>
 }
 

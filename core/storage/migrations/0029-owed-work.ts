@@ -39,7 +39,20 @@ const withoutMonitors = (derivation: Derivation, removed: ReadonlySet<string>): 
  * that wait for their network's confirmations.
  */
 export class OwedWork extends Migration {
-  override up(): void {}
+  /** Marks the changes of control that a silence of 0.6.0 holds back, so that its end sends them. */
+  override async up(): Promise<void> {
+    const held = "status = 'held' and value = 'true' and alert_key is null"
+    const notes = await this.execute(`select distinct monitor from receipts where ${held}`)
+    if (notes.length === 0) return
+    const rows = await this.execute("select derivation from derivations")
+    const derivations = rows.map((row): Derivation => JSON.parse(row["derivation"]))
+    for (const { monitor } of notes) {
+      const revealsControl = (derivation: Derivation) =>
+        derivation.monitors.includes(monitor) && stateOf(derivation).monitors?.[monitor]?.reveals === "control"
+      if (derivations.some(revealsControl))
+        await this.execute(`update receipts set value = 'control' where ${held} and monitor = ?`, [monitor])
+    }
+  }
 
   /** Removes what 0.6.0 can do without. backup/owed-work.ts refuses the rest. */
   override async down(): Promise<void> {

@@ -7,6 +7,7 @@ import { DAY, THIEF } from "../../../support/constants.ts"
 import governance from "../../../support/contracts/Governance.json" with { type: "json" }
 import { wait } from "../../../support/wait.ts"
 import { startWatchHarness } from "../../../support/watch-harness.ts"
+import { newPath, onSqlite, sql } from "../../storage/backup/databases.ts"
 
 /** An exchange that a Safe owns. Only the exchange is watched, and the whole watch is silenced. */
 const start = Effect.gen(function* () {
@@ -42,7 +43,12 @@ it.live("each change of control pages once when its silence ends, unless it was 
     const beforeHandover = yield* wait(() => chain.client.snapshot())
     yield* safe.execute(exchange, "transferOwnership(address)", THIEF)
     yield* sampled
+    // Release 0.6.0 notes such a change as any critical match, and the upgrade must find it again.
     yield* harness.stop
+    yield* onSqlite(harness.path).downgrade(yield* newPath)
+    assert.deepStrictEqual(sql(harness.path, "SELECT DISTINCT value FROM receipts WHERE status = 'held'"), [
+      { value: "true" },
+    ])
     yield* harness.restart
     assert.isEmpty(pages())
 
@@ -66,6 +72,8 @@ it.live("the first ten changes of a monitor page and the rest are listed, althou
     for (let number = 1; number <= 12; number++) yield* safe.addOwner(ownerNumber(number))
     yield* safe.execute(exchange, "transferOwnership(address)", THIEF)
     yield* sampled
+    yield* harness.stop
+    yield* harness.restart
     assert.isEmpty(pages())
     for (const days of [1, 8]) yield* harness.refreshAfter(days * DAY)
     assert.isEmpty(yield* harness.monitorsOf(safe.address))
