@@ -1,11 +1,15 @@
 /*
- * A stand-in for the list of multisig transactions of safe-global/safe-transaction-service 6.10.1, written after its view,
- * filter, pagination and serializers of API version 2. The key and the quota belong to the gateway before that service,
- * whose source is not public, so they follow Safe's documentation.
+ * A stand-in for Safe's two lists of proposals.
+ *
+ * - The Transaction Service follows the view, filter, pagination and serializers of API version 2 in
+ *   safe-global/safe-transaction-service 6.10.1.
+ * - The Queue Service follows Safe's documentation, and the requests and types of its API Kit and its client gateway.
+ *
+ * The key and the quota belong to the gateway before both, whose source is not public, so they follow the documentation.
  */
 import { createServer, type ServerResponse } from "node:http"
 import { Effect } from "effect"
-import { type Address, getAddress, type Hex, isAddress } from "viem"
+import { type Address, getAddress, type Hex, isAddress, zeroAddress } from "viem"
 import { listen } from "./http-proxy.ts"
 
 /** The fields of a transaction that the owners of a Safe sign. */
@@ -37,6 +41,8 @@ export interface StoredProposal extends SafeFields {
   /** False if it was submitted without any signature, which anybody can do. */
   readonly trusted?: boolean
   executed?: boolean
+  /** The only service that lists it. Without this, both do. */
+  readonly only?: "queue" | "old"
 }
 
 const SUBMITTED = "2026-01-01T00:00:00Z"
@@ -84,9 +90,48 @@ const serialize = (one: StoredProposal) => ({
   signatures: null,
 })
 
+const nullIfZero = (address: Address) => (address === zeroAddress ? null : getAddress(address))
+
+const serializeQueued = (proposal: StoredProposal, chainId: string) => {
+  const { safeTxHash, safe, nonce, proposer, value, data, operation, safeTxGas, baseGas, gasPrice } =
+    serialize(proposal)
+  const times = { created: SUBMITTED, modified: SUBMITTED }
+  return {
+    ...{ safeTxHash, chainId, safe, nonce, proposer, value, data, operation, safeTxGas, baseGas, gasPrice, ...times },
+    proposedBy: proposal.proposedByDelegate ?? proposer,
+    to: nullIfZero(proposal.to),
+    gasToken: nullIfZero(proposal.gasToken),
+    refundReceiver: nullIfZero(proposal.refundReceiver),
+    ...{ failed: null, notes: null, originName: null, originUrl: null, txHash: null },
+    confirmations: proposal.confirmations.map(({ owner, signature }) => ({
+      owner,
+      signature,
+      signatureType: signatureType(signature),
+      ...times,
+    })),
+  }
+}
+
 export type ListedPage = { next: string | null; results: Array<Record<string, unknown>> }
 
-/** The page that the service gives for a query, with its proposals in the order in which they were stored. */
+const paginate = (rows: ListedPage["results"], url: URL) => {
+  const limit = Math.min(Number(url.searchParams.get("limit") ?? DEFAULT_LIMIT), MAX_LIMIT)
+  const offset = Number(url.searchParams.get("offset") ?? 0)
+  const linkTo = (at: number) => {
+    const link = new URL(url)
+    link.searchParams.set("limit", `${limit}`)
+    link.searchParams.set("offset", `${at}`)
+    return link.href
+  }
+  return {
+    count: rows.length,
+    next: offset + limit < rows.length ? linkTo(offset + limit) : null,
+    previous: offset > 0 ? linkTo(Math.max(0, offset - limit)) : null,
+    results: rows.slice(offset, offset + limit),
+  }
+}
+
+/** The page that the Transaction Service gives for a query, with its proposals in the order in which they were stored. */
 const pageOf = (ofSafe: ReadonlyArray<StoredProposal>, url: URL) => {
   const query = url.searchParams
   const trusted = ofSafe.filter((one) => query.get("trusted") === "false" || one.trusted !== false)
@@ -95,26 +140,55 @@ const pageOf = (ofSafe: ReadonlyArray<StoredProposal>, url: URL) => {
     .filter((one) => one.nonce >= BigInt(query.get("nonce__gte") ?? 0))
     .toSorted((a, b) => Number(a.nonce - b.nonce))
   if (!query.get("ordering")?.startsWith("nonce")) found.reverse()
-  const limit = Math.min(Number(query.get("limit") ?? DEFAULT_LIMIT), MAX_LIMIT)
-  const offset = Number(query.get("offset") ?? 0)
-  const linkTo = (at: number) => {
-    const link = new URL(url)
-    link.searchParams.set("limit", `${limit}`)
-    link.searchParams.set("offset", `${at}`)
-    return link.href
-  }
-  return {
-    count: found.length,
-    next: offset + limit < found.length ? linkTo(offset + limit) : null,
-    previous: offset > 0 ? linkTo(Math.max(0, offset - limit)) : null,
-    results: found.slice(offset, offset + limit).map(serialize),
-    countUniqueNonce: new Set(trusted.map(({ nonce }) => nonce)).size,
-  }
+  const countUniqueNonce = new Set(trusted.map(({ nonce }) => nonce)).size
+  return { ...paginate(found.map(serialize), url), countUniqueNonce }
 }
 
-/** Starts the service for one chain. With a key, it refuses any other. */
+/** What the services know. */
+export interface SafeStore {
+  readonly proposals: ReadonlyArray<StoredProposal>
+  /** The Safes that the Queue Service has not indexed. */
+  readonly unknown: ReadonlySet<Address>
+  /** The chains that the Queue Service supports. */
+  readonly chains: ReadonlyArray<number>
+}
+
+type Answer = { readonly status: 200; readonly page: ListedPage } | { readonly status: 404 | 422 | 503 }
+
+const isChecksummed = (text: string): text is Address => isAddress(text) && getAddress(text) === text
+
+/** Answers as the Queue Service, which merges the queues of several Safes, and ignores unknown parameters. */
+const queueAnswer = ({ proposals, unknown, chains }: SafeStore, url: URL): Answer => {
+  const safes = url.searchParams.getAll("safes").map((pair) => pair.split(":") as [string, string])
+  if (safes.length === 0 || safes.some(([safe, chain]) => !isChecksummed(safe) || !/^\d+$/.test(chain)))
+    return { status: 422 }
+  if (safes.some(([, chain]) => !chains.includes(Number(chain)))) return { status: 503 }
+  if (safes.some(([safe]) => unknown.has(safe as Address))) return { status: 422 }
+  const rows = safes.flatMap(([safe, chain]) => {
+    const ofSafe = proposals.filter((proposal) => proposal.safe === safe)
+    const used = ofSafe.filter(({ executed }) => executed).map(({ nonce }) => nonce)
+    return ofSafe
+      .filter(({ nonce, trusted, only }) => only !== "old" && trusted !== false && used.every((last) => nonce > last))
+      .map((proposal) => serializeQueued(proposal, chain))
+  })
+  rows.sort((a, b) => Number(a.nonce) - Number(b.nonce))
+  return { status: 200, page: paginate(url.searchParams.get("nonceOrder") === "desc" ? rows.reverse() : rows, url) }
+}
+
+/** Answers a request to either service. */
+export const answerOf = (store: SafeStore, url: URL): Answer => {
+  if (url.pathname === "/queue/api/v1/multisig-transactions/queue") return queueAnswer(store, url)
+  const safe = /^\/tx-service\/\w+\/api\/v2\/safes\/([^/]+)\/multisig-transactions\/$/.exec(url.pathname)?.[1]
+  if (safe === undefined) return { status: 404 }
+  if (!isChecksummed(safe)) return { status: 422 }
+  const ofSafe = store.proposals.filter((proposal) => proposal.safe === safe && proposal.only !== "queue")
+  return { status: 200, page: pageOf(ofSafe, url) }
+}
+
+/** Starts both services for one chain. With a key, they refuse any other. */
 export const startSafeService = Effect.fnUntraced(function* (key?: string) {
   const proposals: Array<StoredProposal> = []
+  const unknown = new Set<Address>()
   const asked: Array<{ readonly url: URL; readonly authorization: string | undefined }> = []
   const state = {
     /** The requests that are left, and the seconds until they are renewed. */
@@ -141,11 +215,9 @@ export const startSafeService = Effect.fnUntraced(function* (key?: string) {
         .end(JSON.stringify(body))
     if (key !== undefined && authorization !== `Bearer ${key}`) return answer(401, {})
     if (isSpent) return answer(429, {})
-    const safe = /^\/tx-service\/\w+\/api\/v2\/safes\/([^/]+)\/multisig-transactions\/$/.exec(url.pathname)?.[1]
-    if (safe === undefined) return answer(404, {})
-    if (!isAddress(safe) || getAddress(safe) !== safe) return answer(422, { code: 1, arguments: [safe] })
-    const ofSafe = proposals.filter((one) => one.safe === safe)
-    answer(200, state.tamper(pageOf(ofSafe, url)))
+    const found = answerOf({ proposals, unknown, chains: [1, 31_337] }, url)
+    answer(found.status, found.status === 200 ? state.tamper(found.page) : {})
   })
-  return { url: `http://127.0.0.1:${yield* listen(server)}/tx-service/local`, proposals, asked, state }
+  const origin = `http://127.0.0.1:${yield* listen(server)}`
+  return { url: `${origin}/tx-service/local`, queueUrl: `${origin}/queue`, proposals, unknown, asked, state }
 })

@@ -155,6 +155,11 @@ const inGate = ({ gate }: MonitorDefinition): ReadonlyArray<string> =>
 const inNetworkAt0026: typeof inNetwork = ({ module, config }) =>
   module === "evm-rpc" && "safe_service" in config ? ["config.safe_service"] : []
 
+const inNetworkAt0028: typeof inNetwork = ({ module, config }) =>
+  module === "evm-rpc" && Predicate.hasProperty(config["safe_service"], "queue_url")
+    ? ["config.safe_service.queue_url"]
+    : []
+
 const inMonitorAt0026: typeof inMonitor = ({ selector }, module) =>
   module === "evm-rpc" && Predicate.hasProperty(selector["each"], "queue") ? ["selector.each.queue"] : []
 
@@ -199,7 +204,7 @@ const RELEASES: Readonly<Record<string, Lacks>> = {
   "0018-resource-changes": { inNetwork: inNetworkAt0018, inMonitor: inMonitorAt0018, inGate, inSink },
   "0023-acknowledged": { inNetwork: inNetworkAt0023, inMonitor: inMonitorAt0023, inGate },
   "0026-seed-bases": { inNetwork: inNetworkAt0026, inMonitor: inMonitorAt0026, inWatch: inWatchAt0026 },
-  "0028-unconfirmed": { inNetwork: () => [], inMonitor: inMonitorAt0028 },
+  "0028-unconfirmed": { inNetwork: inNetworkAt0028, inMonitor: inMonitorAt0028 },
 }
 
 /** What a monitor of a network with this source uses, and the release with this last migration lacks. */

@@ -36,8 +36,12 @@ const SafeService = Schema.Struct({
   api_key: Schema.optionalKey(Schema.NonEmptyString).annotateKey({
     description: "The key of Safe's API, with which the service may be asked ten times as often.",
   }),
+  queue_url: Schema.optionalKey(urlOrReference(HTTP)).annotateKey({
+    description:
+      "The base URL of a Queue Service, before /api/v1. If this or url is set, only what they name is asked.",
+  }),
   url: Schema.optionalKey(urlOrReference(HTTP)).annotateKey({
-    description: "The chain's base URL, before /api/v2. By default it is that of Safe's own service.",
+    description: "The chain's base URL at a Transaction Service, before /api/v2, which has the old list of proposals.",
   }),
 })
 
@@ -79,7 +83,7 @@ export const Config = Schema.Struct({
   }),
   safe_service: Schema.optionalKey(SafeService).annotateKey({
     description:
-      "Safe's Transaction Service, which lists what waits for signatures. Without this key it is never asked.",
+      "Where the proposals to Safes are read; by default at Safe's own services. Without this key, none is asked.",
   }),
 }).check(hasNodeUrl)
 export type Config = typeof Config.Type

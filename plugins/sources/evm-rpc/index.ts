@@ -36,6 +36,7 @@ import { ChainPeer } from "./peer/peer.ts"
 import { abiProblems } from "./inspection/given-abi.ts"
 import { coinAsTokenWarnings, coinOverlapOf } from "./presets/mirrored-coin.ts"
 import { readBlockTime } from "./reading/block-times.ts"
+import { makeReader } from "./inspection/reader.ts"
 import { makeChain } from "./reading/chain.ts"
 import { CodeCheck } from "./reading/code-check.ts"
 import { FilterCheck } from "./reading/filter-check.ts"
@@ -52,6 +53,7 @@ import { resolveStart } from "./start.ts"
 import { withoutRepeatedChanges } from "./state/gap-changes.ts"
 import { checkSample } from "./state/notes.ts"
 import { ANSWERS } from "./stored.ts"
+import { oldListWarnings } from "./waiting/safe/lists.ts"
 import { makeSafeService, SafeService } from "./waiting/safe/service.ts"
 import { fingerprint } from "./wire/log-identity.ts"
 import { evmWording } from "./wording/wording.ts"
@@ -99,6 +101,7 @@ export default SourcePlugin.make({
     ...missedPayments(selector, config.chain_id, monitor?.isDerived),
     ...ledgerWarnings(config, monitor?.ledgerKeepers, monitor?.isDerived),
     ...coinAsTokenWarnings(selector, config.chain_id, monitor),
+    ...oldListWarnings(selector, config),
   ],
   overlapOf: (selector, config, predicate) => coinOverlapOf(selector, config.chain_id, predicate),
   make: Effect.fn("evm-rpc.make")(function* (config) {
@@ -115,7 +118,7 @@ export default SourcePlugin.make({
     const code = new CodeCheck(chain, config.chain_id)
     const filters = new FilterCheck(chain, config.max_block_range)
     const readCheck = new ReadCheck(nodes, chain.peers)
-    const safeService = yield* makeSafeService(nodes, config)
+    const safeService = yield* makeSafeService(() => makeReader(nodes), config)
     const subscription =
       socket === null ? Effect.never : followSubscription(egress, socket, config.chain_id, headListener(announcements))
     // It reconnects by itself, so only a defect fails this job, and a minute without one counts as a success.

@@ -56,6 +56,16 @@ describeEachDatabase("a downgrade of %s", (name) => {
     }),
   )
 
+  it.live("refuses a network with queue_url, which 0.6.0 cannot run", () =>
+    Effect.gen(function* () {
+      const database = yield* newDatabase
+      const definition = { id: "evm", module: "evm-rpc", config: { safe_service: { queue_url: "env:QUEUE" } } }
+      const putNetworks = [{ definition, revision: revisionOf(definition) }]
+      yield* Effect.scoped(Effect.flatMap(serverOf(database), ({ storage }) => storage.change({ putNetworks })))
+      assert.include(yield* refusalOf(database), 'remove config.safe_service.queue_url from the network "evm"')
+    }),
+  )
+
   it.live("deletes the derived monitors of a preset that 0.5.0 lacks, and its notes of repeated matches", () =>
     Effect.gen(function* () {
       const database = yield* newDatabase

@@ -1,4 +1,4 @@
-/* The answers of Safe's Transaction Service. Only numbers, addresses and hex data are taken from them, and no text. */
+/* The answers of Safe's services. Only numbers, addresses and hex data are taken from them, and no text. */
 import { Option, Schema } from "effect"
 import { plainCall } from "../../wire/calls/announced.ts"
 import type { SafeTransaction } from "../../wire/calls/safe.ts"
@@ -24,29 +24,45 @@ const hex = (least: number, most = least) =>
 
 const Address = hex(20)
 const OptionalAddress = Schema.optionalKey(Schema.NullOr(Address))
-const Uint = Schema.String.check(Schema.makeFilter((text) => /^\d{1,78}$/.test(text) && BigInt(text) < 2n ** 256n))
+const Uint = Schema.Union([
+  Schema.String.check(Schema.makeFilter((text) => /^\d{1,78}$/.test(text) && BigInt(text) < 2n ** 256n)),
+  Schema.Number.check(Schema.makeFilter((number) => Number.isSafeInteger(number) && number >= 0)),
+])
 
 const Confirmation = Schema.Struct({ owner: Address, signature: hex(65, MAX_SIGNATURE_BYTES) })
 
 const Listed = Schema.Struct({
   safeTxHash: hex(32),
-  to: Address,
+  to: Schema.NullOr(Address),
   value: Uint,
   data: Schema.NullOr(hex(0, MAX_DATA_BYTES)),
   operation: Schema.Literals([0, 1]),
-  safeTxGas: Uint,
-  baseGas: Uint,
-  gasPrice: Uint,
+  safeTxGas: Schema.NullOr(Uint),
+  baseGas: Schema.NullOr(Uint),
+  gasPrice: Schema.NullOr(Uint),
   gasToken: OptionalAddress,
   refundReceiver: OptionalAddress,
   nonce: Uint,
   proposer: OptionalAddress,
   proposedByDelegate: OptionalAddress,
+  proposedBy: OptionalAddress,
   confirmations: Schema.NullOr(Schema.Array(Schema.Unknown).check(Schema.isMaxLength(MAX_CONFIRMATIONS))),
 })
 
 /** A page of the list. Its entries are decoded one by one, so that a malformed one hides no other. */
-export const Page = Schema.Struct({ next: Schema.NullOr(Schema.String), results: Schema.Array(Schema.Unknown) })
+export const Page = Schema.Struct({
+  count: Schema.optionalKey(Schema.Unknown),
+  next: Schema.NullOr(Schema.String),
+  results: Schema.Array(Schema.Unknown),
+})
+
+const Place = Schema.Struct({ safe: Address, chainId: Uint })
+
+/** Reads the Safe and the chain of an entry of the Queue Service; null if they are malformed. */
+export const readPlace = (entry: unknown): { readonly safe: string; readonly chainId: number } | null => {
+  const place = Option.getOrNull(Schema.decodeUnknownOption(Place)(entry))
+  return place && { safe: place.safe.toLowerCase(), chainId: Number(place.chainId) }
+}
 
 /** A transaction that the service says is proposed to a Safe. Nothing in it is verified. Hex is in lower case. */
 export interface Proposal extends SafeTransaction {
@@ -62,18 +78,22 @@ export interface Proposal extends SafeTransaction {
 export const readProposal = (entry: unknown): Proposal | null => {
   const listed = Option.getOrNull(Schema.decodeUnknownOption(Listed)(entry))
   if (listed === null) return null
-  const call = plainCall(listed.to.toLowerCase(), BigInt(listed.value), listed.data?.toLowerCase() ?? "0x")
+  const call = plainCall(
+    listed.to?.toLowerCase() ?? ZERO_ADDRESS,
+    BigInt(listed.value),
+    listed.data?.toLowerCase() ?? "0x",
+  )
   const confirmations = (listed.confirmations ?? []).flatMap((one) =>
     Option.toArray(Schema.decodeUnknownOption(Confirmation)(one)),
   )
   return {
     call: listed.operation === 0 ? call : { ...call, via: "delegatecall" },
-    gas: [listed.safeTxGas, listed.baseGas, listed.gasPrice].map(BigInt),
+    gas: [listed.safeTxGas, listed.baseGas, listed.gasPrice].map((amount) => BigInt(amount ?? 0)),
     gasToken: listed.gasToken?.toLowerCase() ?? ZERO_ADDRESS,
     refundReceiver: listed.refundReceiver?.toLowerCase() ?? ZERO_ADDRESS,
     nonce: BigInt(listed.nonce),
     claimedHash: listed.safeTxHash.toLowerCase(),
-    claimedSender: (listed.proposedByDelegate ?? listed.proposer)?.toLowerCase() ?? null,
+    claimedSender: (listed.proposedBy ?? listed.proposedByDelegate ?? listed.proposer)?.toLowerCase() ?? null,
     claimedSignatures: new Map(confirmations.map((one) => [one.owner.toLowerCase(), one.signature.toLowerCase()])),
   }
 }

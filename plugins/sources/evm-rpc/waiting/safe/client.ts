@@ -1,4 +1,4 @@
-/* Asks Safe's Transaction Service what is proposed to a Safe. */
+/* Asks Safe's Queue Service and its Transaction Service what is proposed to Safes. */
 import { Effect, Option, Schema } from "effect"
 import {
   Egress,
@@ -12,47 +12,23 @@ import {
 } from "../../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../../shared/evm-address.ts"
 import { separateCredentials } from "../../../../shared/json-rpc/index.ts"
-import type { Config } from "../../config.ts"
-import { Page, type Proposal, readProposal } from "./answer.ts"
-import { type Quota, quotaOf, SAFE_ORIGIN } from "./quota.ts"
+import { Page, type Proposal, readPlace, readProposal } from "./answer.ts"
+import { type ListName, ONLY_OLD_LIST, readsOnlyOldList, type SafeConfig, URL_KEYS, urlsOf } from "./lists.ts"
+import { type Quota, quotaOf } from "./quota.ts"
 
 const REQUEST_MS = 15_000
 /** The largest page that is read. The service repeats each call's data in a decoded form. */
 const MAX_BYTES = 8 * 2 ** 20
 /** The number of proposals in a page, which is the service's own default. */
 const PAGE_SIZE = 100
-/** The most pages that are read for one Safe, because each costs the other Safes a turn. */
+/** The most pages that are read of one list, because each costs a turn. */
 const MAX_PAGES = 5
-
-/** The names of chains in the URLs of Safe's own service, from the package @safe-global/api-kit. */
-const CHAIN_NAMES: Readonly<Record<number, string>> = {
-  1: "eth",
-  10: "oeth",
-  56: "bnb",
-  100: "gno",
-  130: "unichain",
-  137: "pol",
-  143: "monad",
-  146: "sonic",
-  204: "opbnb",
-  324: "zksync",
-  480: "wc",
-  5000: "mantle",
-  8453: "base",
-  42161: "arb1",
-  42220: "celo",
-  43114: "avax",
-  57073: "ink",
-  59144: "linea",
-  80094: "berachain",
-  84532: "basesep",
-  534352: "scr",
-  11155111: "sep",
-}
 
 /** The queue of a Safe could not be read. `reason` says why and what to do, and holds no secret. */
 export class QueueUnread extends Schema.TaggedError<QueueUnread>()("QueueUnread", {
   reason: Schema.String,
+  /** Whether a single Safe can be the cause, so that the others can be read without it. */
+  isOfOneSafe: Schema.optionalKey(Schema.Boolean),
 }) {
   override get message() {
     return this.reason
@@ -64,23 +40,50 @@ export interface Listing {
   readonly proposals: ReadonlyArray<Proposal>
   /** Why proposals may be missing from it; null if it is complete. */
   readonly lack: string | null
+  /** Whether the service has more proposals than are read. */
+  readonly isCut: boolean
 }
 
 export interface SafeClient {
   readonly quota: Quota
-  /** Lists the proposals from this nonce on that have not run. The service leaves out those that nobody has signed. */
-  readonly list: (safe: string, nonce: bigint) => Effect.Effect<Listing, QueueUnread>
+  /** Why its answers may lack proposals without any error; null if there is no such reason. */
+  readonly doubt: string | null
+  /** Reads the old list of a Safe from this nonce on. The service leaves out what has run, and what nobody has signed. */
+  readonly listOld: (safe: string, nonce: bigint) => Effect.Effect<Listing, QueueUnread>
+  /**
+   * Reads the Queue Service for several Safes at once, and returns a listing for each.
+   *
+   * @param isFurther whether the turn has sent a request already
+   */
+  readonly listQueued: (
+    safes: ReadonlyArray<string>,
+    isFurther: boolean,
+  ) => Effect.Effect<ReadonlyMap<string, Listing>, QueueUnread>
 }
+
+type Query = ReadonlyArray<readonly [parameter: string, value: string]>
+
+const SERVICE_NAMES = { queue: "Safe's Queue Service", old: "Safe's Transaction Service" } as const
+
+const checkUrl = (list: ListName) => `check safe_service.${URL_KEYS[list]}, which ends before /api`
 
 const ADVICE: Readonly<Record<number, string>> = {
   401: "check safe_service.api_key, and renew the key if it has expired",
   403: "check safe_service.api_key, and renew the key if it has expired",
-  404: "check safe_service.url, which ends before /api/v2",
   429: "its quota is used up, so set safe_service.api_key to a key that nothing else uses",
 }
 
-const refusal = (status: number) =>
-  new QueueUnread({ reason: [`Safe's service answered with HTTP ${status}`, ADVICE[status] ?? []].flat().join("; ") })
+const QUEUE_ADVICE: typeof ADVICE = {
+  422: "it does not know it as a Safe of this chain, so check that Safe{Wallet} shows it",
+  503: "it is down, or does not support this chain",
+}
+
+const refusal = (list: ListName, status: number) => {
+  const advice =
+    status === 404 ? checkUrl(list) : (ADVICE[status] ?? (list === "queue" ? QUEUE_ADVICE[status] : undefined))
+  const reason = [`${SERVICE_NAMES[list]} answered with HTTP ${status}`, advice ?? []].flat().join("; ")
+  return new QueueUnread({ reason, isOfOneSafe: status === 422 })
+}
 
 const resolve = Effect.fnUntraced(function* (name: string, written: string | undefined, fits: (v: string) => boolean) {
   if (written === undefined) return undefined
@@ -90,35 +93,45 @@ const resolve = Effect.fnUntraced(function* (name: string, written: string | und
   return yield* new QueueUnread({ reason: `safe_service.${name} cannot be used: ${problem}` })
 })
 
-/** Makes the client of a network. A secret that is missing fails only this, because the network runs without it. */
-export const makeSafeClient = Effect.fnUntraced(function* ({
-  chain_id,
-  safe_service,
-}: Pick<Config, "chain_id" | "safe_service">): Effect.fn.Return<SafeClient, QueueUnread, Egress | Secrets> {
-  if (safe_service === undefined)
-    return yield* new QueueUnread({
-      reason: "the network has no safe_service; add that to its config, or set safe-queued: false in the watch",
-    })
-  const key = yield* resolve("api_key", safe_service.api_key, isHeaderValue)
-  const url = yield* resolve("url", safe_service.url, (text) => parseHttpUrl(text) !== null)
-  const name = CHAIN_NAMES[chain_id]
-  if (url === undefined && name === undefined)
-    return yield* new QueueUnread({ reason: `no service of Safe is known for chain ${chain_id}; set safe_service.url` })
-  const base = new URL(url ?? `${SAFE_ORIGIN}/tx-service/${name}`)
+/** Why a network has no list to read. */
+const noListText = ({ chain_id, safe_service }: SafeConfig): string =>
+  safe_service === undefined
+    ? "the network has no safe_service; add that to its config, or set safe-queued: false in the watch"
+    : `no service of Safe is known for chain ${chain_id}; set safe_service.queue_url or safe_service.url`
+
+/** Reads the rows of one Safe. */
+const listingOf = (rows: ReadonlyArray<unknown>, isCut: boolean): Listing => {
+  const proposals = rows.map(readProposal).filter((proposal) => proposal !== null)
+  const lack = isCut
+    ? `Safe's service lists more proposals than the ${rows.length} that are read; delete or run some`
+    : proposals.length < rows.length
+      ? "Safe's service lists proposals that are malformed or above 128 KiB; look at them in Safe{Wallet}"
+      : null
+  return { proposals, lack, isCut }
+}
+
+/** Makes the client for one list of a network. A secret that is missing fails only this, because the network runs without it. */
+export const makeSafeClient = Effect.fnUntraced(function* (
+  config: SafeConfig,
+  list: ListName,
+): Effect.fn.Return<SafeClient, QueueUnread, Egress | Secrets> {
+  const { chain_id: chainId, safe_service: service } = config
+  const written = urlsOf(config)[list]
+  const resolved = yield* resolve(URL_KEYS[list], written, (text) => parseHttpUrl(text) !== null)
+  if (resolved === undefined) return yield* new QueueUnread({ reason: noListText(config) })
+  const key = yield* resolve("api_key", service?.api_key, isHeaderValue)
+  const base = new URL(resolved)
   const secrets = secretsOf({ url: base, secrets: key === undefined ? [] : [key] })
   const egress = yield* Egress
   const quota = quotaOf(egress, base, key)
+  const name = SERVICE_NAMES[list]
 
-  /**
-   * Requests one page of a Safe's proposals. Its URL is built here, and the one in `next` is never followed, so that
-   * the key goes nowhere else.
-   */
-  const pageAt = Effect.fnUntraced(function* (safe: string, nonce: bigint, offset: number) {
+  /** Requests one page. Its URL is built here, and the one in `next` is never followed, so that the key goes nowhere else. */
+  const pageAt = Effect.fnUntraced(function* (path: string, query: Query, offset: number, isFurther: boolean) {
     const { url, headers } = separateCredentials(base)
-    const root = base.pathname.replace(/(?:\/api(?:\/v\d)?)?\/?$/, "")
-    url.pathname = `${root}/api/v2/safes/${evmAddress.format(safe)}/multisig-transactions/`
-    const query = { executed: false, nonce__gte: nonce, ordering: "nonce,created", ...(offset > 0 && { offset }) }
-    for (const [name, value] of Object.entries(query)) url.searchParams.set(name, `${value}`)
+    url.pathname = base.pathname.replace(/(?:\/api(?:\/v\d)?)?\/?$/, "") + path
+    for (const [parameter, value] of query) url.searchParams.append(parameter, value)
+    if (offset > 0) url.searchParams.set("offset", `${offset}`)
     const request = egress.request({
       method: "GET",
       url,
@@ -128,33 +141,61 @@ export const makeSafeClient = Effect.fnUntraced(function* ({
       overflow: "fail",
       gzip: true,
     })
-    const { status, body } = yield* Effect.mapError(quota.send(request, offset > 0), (cause) => {
+    const { status, body } = yield* Effect.mapError(quota.send(request, isFurther || offset > 0), (cause) => {
       const reason = excerpt(cause.reason, { secrets, limit: 300, keep: "start" })
-      return new QueueUnread({ reason: `Safe's service gave no answer: ${reason}` })
+      return new QueueUnread({ reason: `${name} gave no answer: ${reason}`, isOfOneSafe: cause.kind === "too-large" })
     })
-    if (status !== 200) return yield* refusal(status)
+    if (status !== 200) return yield* refusal(list, status)
     const text = new TextDecoder().decode(body)
     const page = isTextTooDeep(text) ? Option.none() : Schema.decodeUnknownOption(Schema.fromJsonString(Page))(text)
     if (Option.isSome(page)) return page.value
-    return yield* new QueueUnread({ reason: `Safe's service answered with no list of transactions; ${ADVICE[404]}` })
+    return yield* new QueueUnread({ reason: `${name} answered with no list of transactions; ${checkUrl(list)}` })
   })
 
-  const list = Effect.fnUntraced(function* (safe: string, nonce: bigint) {
-    const entries: Array<Proposal | null> = []
+  /**
+   * Reads the pages of a list.
+   *
+   * @param isWholeOrNone whether to stop as soon as the service's count shows that the list is too long
+   */
+  const rowsOf = Effect.fnUntraced(function* (path: string, query: Query, isFurther: boolean, isWholeOrNone: boolean) {
+    const rows: Array<unknown> = []
     let hasMore = true
     for (let pages = 0; hasMore && pages < MAX_PAGES; pages++) {
-      const { results, next } = yield* pageAt(safe, nonce, entries.length)
-      entries.push(...results.slice(0, PAGE_SIZE).map(readProposal))
+      const { results, next, count } = yield* pageAt(path, query, rows.length, isFurther)
+      rows.push(...results.slice(0, PAGE_SIZE))
       hasMore = next !== null || results.length > PAGE_SIZE
-      if (results.length === 0) break
+      if (results.length === 0 || (isWholeOrNone && typeof count === "number" && count > MAX_PAGES * PAGE_SIZE)) break
     }
-    const proposals = entries.filter((one) => one !== null)
-    const lack = hasMore
-      ? `Safe's service lists more proposals than the ${entries.length} that are read; delete or run some`
-      : proposals.length < entries.length
-        ? "Safe's service lists proposals that are malformed or above 128 KiB; look at them in Safe{Wallet}"
-        : null
-    return { proposals: proposals.filter((one) => one.nonce >= nonce), lack }
+    return { rows, hasMore }
   })
-  return { quota, list }
+
+  const listOld = Effect.fnUntraced(function* (safe: string, nonce: bigint) {
+    const path = `/api/v2/safes/${evmAddress.format(safe)}/multisig-transactions/`
+    const query = Object.entries({ executed: "false", nonce__gte: `${nonce}`, ordering: "nonce,created" })
+    const { rows, hasMore } = yield* rowsOf(path, query, false, false)
+    return listingOf(rows, hasMore)
+  })
+
+  const listQueued = Effect.fnUntraced(function* (safes: ReadonlyArray<string>, isFurther: boolean) {
+    const query: Query = [
+      ...safes.map((safe) => ["safes", `${evmAddress.format(safe)}:${chainId}`] as const),
+      ...Object.entries({ nonceOrder: "asc", limit: `${PAGE_SIZE}` }),
+    ]
+    const { rows, hasMore } = yield* rowsOf("/api/v1/multisig-transactions/queue", query, isFurther, safes.length > 1)
+    if (hasMore && safes.length > 1)
+      return yield* new QueueUnread({ reason: `${name} lists too many proposals`, isOfOneSafe: true })
+    const places = rows.map(readPlace)
+    const listingFor = (safe: string) => {
+      // A row that names no Safe could be of any, and so counts as malformed for each.
+      const own = places.flatMap((place, i) =>
+        place === null ? [null] : place.safe === safe && place.chainId === chainId ? [rows[i]] : [],
+      )
+      return listingOf(own, hasMore)
+    }
+    return new Map(safes.map((safe) => [safe, listingFor(safe)]))
+  })
+
+  // A URL that is written out gets this warning when its monitor is checked.
+  const isHiddenOldList = written !== resolved && readsOnlyOldList({ ...service, url: resolved })
+  return { quota, doubt: isHiddenOldList ? ONLY_OLD_LIST : null, listOld, listQueued }
 })

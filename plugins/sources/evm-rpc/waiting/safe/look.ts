@@ -6,7 +6,7 @@ import { type Question, type Reader, view } from "../../inspection/reader.ts"
 import { domainOf, messageHashOf, signedBytesOf } from "../../wire/calls/safe.ts"
 import { unpackWithLibraries } from "../safe-libraries.ts"
 import type { Proposal } from "./answer.ts"
-import { QueueUnread, type SafeClient } from "./client.ts"
+import { type Listing, QueueUnread } from "./client.ts"
 import { highestRefundOf, refundQuestion } from "./refund.ts"
 import { isByKey, isSignedByKey, questionAbout } from "./signatures.ts"
 
@@ -27,9 +27,10 @@ export interface CheckedProposal extends Proposal {
 }
 
 export interface Look {
-  /** The Safe's next nonce. Proposals below it were not asked for. */
+  /** The Safe's next nonce. Proposals below it are left out. */
   readonly nonce: bigint
   readonly threshold: bigint
+  readonly owners: ReadonlySet<string>
   readonly domain: string
   /** The proposals, by their hashes. The signed ones come first, and of each kind those with the lowest nonce. */
   readonly proposals: ReadonlyMap<string, CheckedProposal>
@@ -62,13 +63,20 @@ const withForeignTargets = Effect.fnUntraced(function* (reader: Reader, safe: st
   return checked
 })
 
+interface Tools {
+  /** Gives the proposals of one list, at least those from this nonce on. */
+  readonly listFrom: (nonce: bigint) => Effect.Effect<Listing, QueueUnread>
+  readonly reader: Reader
+  readonly chainId: number
+}
+
 /**
- * Reads the queue of a Safe, and verifies each proposal.
+ * Reads one list of a Safe, and verifies each proposal.
  *
  * @param last the look before, whose signatures by keys need not be recovered again
  */
 export const lookAt = Effect.fnUntraced(function* (
-  { client, reader, chainId }: { readonly client: SafeClient; readonly reader: Reader; readonly chainId: number },
+  { listFrom, reader, chainId }: Tools,
   safe: string,
   last: Look | undefined,
 ): Effect.fn.Return<Look, QueueUnread | SourceError> {
@@ -82,11 +90,12 @@ export const lookAt = Effect.fnUntraced(function* (
     return yield* new QueueUnread({ reason: "it does not answer as a Safe does; check its address and its code" })
   const isOld = isOldVersion(version)
   const domain = domainOf(safe, isOld ? null : chainId)
-  const { proposals: listed, lack } = yield* client.list(safe, nonce)
+  const { proposals: listed, lack } = yield* listFrom(nonce)
 
   const questions = new Map<string, Question>()
   const drafts = new Map<string, Omit<Verified, "refundDrains">>()
   for (const proposal of listed) {
+    if (proposal.nonce < nonce) continue
     const messageHash = messageHashOf(proposal, proposal.nonce)
     const bytes = signedBytesOf(domain, messageHash)
     const hash = keccak256(bytes)
@@ -114,5 +123,5 @@ export const lookAt = Effect.fnUntraced(function* (
   })
   const proposals = yield* withForeignTargets(reader, safe, verified)
   const unread = questions.size > MAX_READS ? "it has more signatures and refunds than can be checked" : null
-  return { nonce, threshold, domain, proposals, lack: lack ?? unread }
+  return { nonce, threshold, owners: new Set(owners), domain, proposals, lack: lack ?? unread }
 })

@@ -12,7 +12,7 @@ import type { Queue, QueueRequest, WaitingCall } from "../waiting-call.ts"
 import { highestRefundOf } from "./refund.ts"
 import { executedSince, nonceAt } from "./executions.ts"
 import type { CheckedProposal, Look } from "./look.ts"
-import { SafeService } from "./service.ts"
+import { SafeService, UNKNOWN_QUEUE } from "./service.ts"
 
 /** The limits for the proposals of one Safe that no owner has signed, and which the service could therefore invent. */
 const MAX_UNSIGNED = 10
@@ -70,7 +70,7 @@ const laterOf = (before: WaitingCall, now: WaitingCall) => (before.stage === "ap
  * that has just run, perhaps in a block that our node does not have yet.
  */
 const isDeleted = (call: WaitingCall, looks: ReadonlyArray<Look>): boolean =>
-  looks.length === 2 &&
+  looks.length > 0 &&
   looks.every(({ lack, nonce, proposals }) => lack === null && nonceOf(call) >= nonce && !proposals.has(call.id))
 
 /** Takes each signed proposal, and as many of the unsigned ones as the limits allow beside those that wait already. */
@@ -90,8 +90,7 @@ const admit = (waiting: ReadonlyArray<WaitingCall>, added: ReadonlyArray<Waiting
 
 const list = Effect.fnUntraced(function* (request: QueueRequest) {
   const { chain, address: safe, block, previous, isLive, trusted, warn } = request
-  const { looks, problem } = isLive ? yield* (yield* SafeService)(safe) : { looks: [], problem: null }
-  const [look] = looks
+  const { look, recent, problem } = isLive ? yield* (yield* SafeService).queueOf(safe) : UNKNOWN_QUEUE
   const listed = new Map(look?.proposals.values().map((one) => [one.hash, callOf(safe, look, one, trusted)]))
   const before = previous?.calls ?? []
   const nonce = before.length + listed.size === 0 ? 0n : yield* nonceAt(chain, safe, block)
@@ -104,7 +103,7 @@ const list = Effect.fnUntraced(function* (request: QueueRequest) {
       return hasRun === null
         ? { ...call, ended: "replaced", details: { ...call.details, may_have_run: true } }
         : { ...call, ended: hasRun.has(call.id) ? "run" : "replaced" }
-    if (!previous!.paging.has(call.id) && isDeleted(call, looks)) return { ...call, ended: "cancelled" }
+    if (!previous!.paging.has(call.id) && isDeleted(call, recent)) return { ...call, ended: "cancelled" }
     return listed.has(call.id) ? advanced(call, listed.get(call.id)!) : call
   })
   for (const { id } of before) listed.delete(id)

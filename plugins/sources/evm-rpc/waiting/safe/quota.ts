@@ -3,8 +3,7 @@
  * requests for all chains together. So all Safes and networks of a runtime take turns.
  */
 import { Clock, Effect, Semaphore } from "effect"
-import { type Egress, formatDuration, type HttpResponse, retryAfterMs } from "../../../../../core/plugin/index.ts"
-import type { Config } from "../../config.ts"
+import { type Egress, type HttpResponse, retryAfterMs } from "../../../../../core/plugin/index.ts"
 
 export const SAFE_ORIGIN = "https://api.safe.global"
 
@@ -18,19 +17,16 @@ const LEAST_GAP_MS = 500
 const USUAL_PAUSE_MS = 10_000
 
 /** The time between requests with which the published quota of Safe's own service lasts for a month. */
-const publishedGapMs = (hasKey: boolean): number => MONTH_MS / (hasKey ? 50_000 : 5_000)
+export const publishedGapMs = (hasKey: boolean): number => MONTH_MS / (hasKey ? 50_000 : 5_000)
 
-/** Says what a network cannot see of the queues of its Safes: all of it, or what happens between two turns. */
-export const unseenInQueues = ({ safe_service: service }: Pick<Config, "safe_service">): string => {
-  if (service === undefined)
-    return "What waits for a Safe's signatures is not watched; to have Safe's service asked, give the network safe_service: { api_key: KEY }."
-  const gap = formatDuration(Math.ceil(publishedGapMs(service.api_key !== undefined) / 1000) * 1000)
-  const pace =
-    service.url === undefined || service.url.startsWith(SAFE_ORIGIN)
-      ? `All Safes take turns, and the free quota of Safe's service allows one every ${gap}`
-      : "The service at safe_service.url is asked every 30 s for each Safe, unless it has a quota"
-  return `A proposal that runs before its Safe's next turn is not told. ${pace}.`
-}
+/** At most one in this many turns is a spare one. */
+const SPARE_STRIDE = 6
+
+/**
+ * The kinds of turns. A Safe's `first` read waits for none, so that no Safe starts blind. The `spare` turns together get
+ * only a small share of the quota.
+ */
+export type Turn = "first" | "full" | "spare"
 
 const countIn = (header: string | undefined): number | null =>
   header !== undefined && /^\d{1,12}$/.test(header) ? Number(header) : null
@@ -38,11 +34,14 @@ const countIn = (header: string | undefined): number | null =>
 export class Quota {
   /** The lock for a turn. Callers wait for it in the order of their arrival, which makes the turns go round. */
   readonly #turns = Semaphore.makeUnsafe(1)
+  readonly #spareTurns = Semaphore.makeUnsafe(1)
   readonly #sending = Semaphore.makeUnsafe(1)
   /** The time between two turns. It follows what the service says is left. */
   #gapMs: number
   /** When the last turn began, and how many requests it has sent. */
   #turn = { at: -Infinity, requests: 0 }
+  /** When the last spare turn began. */
+  #spareAt = -Infinity
   /** No request is sent before this time. */
   #quietUntil = -Infinity
 
@@ -55,13 +54,17 @@ export class Quota {
     return this.#quietUntil > now + MINUTE_MS
   }
 
-  /**
-   * Waits until the quota has paid for the requests of the last turn. With 54 s between turns, two pages take 108 s.
-   *
-   * @param isFirst whether a Safe has not been read yet. It then needs no turn, so that no Safe starts blind.
-   */
-  awaitTurn(isFirst: boolean): Effect.Effect<void> {
-    if (isFirst) return sleepUntil(() => this.#quietUntil)
+  /** Waits until the quota has paid for the requests of the last turn. With 54 s between turns, two pages take 108 s. */
+  awaitTurn(turn: Turn): Effect.Effect<void> {
+    if (turn === "first") return sleepUntil(() => this.#quietUntil)
+    if (turn === "spare")
+      return this.#spareTurns.withPermit(
+        Effect.gen({ self: this }, function* () {
+          yield* sleepUntil(() => this.#spareAt + this.#gapMs * (SPARE_STRIDE - 1))
+          yield* this.awaitTurn("full")
+          this.#spareAt = yield* Clock.currentTimeMillis
+        }),
+      )
     return this.#turns.withPermit(
       Effect.gen({ self: this }, function* () {
         yield* sleepUntil(() => Math.max(this.#quietUntil, this.#turn.at + this.#gapMs * this.#turn.requests))

@@ -32,12 +32,17 @@ const secrets = Layer.mock(Secrets, { resolve: () => Effect.succeed(Redacted.mak
 const start = Effect.gen(function* () {
   const service = yield* startSafeService(KEY)
   const list = (changes: object = {}, loopback = true) =>
-    makeSafeClient({ chain_id: 1, safe_service: { url: service.url, api_key: "env:KEY", ...changes } }).pipe(
-      Effect.flatMap((client) => client.list(SAFE.toLowerCase(), 3n)),
+    makeSafeClient({ chain_id: 1, safe_service: { url: service.url, api_key: "env:KEY", ...changes } }, "old").pipe(
+      Effect.flatMap((client) => client.listOld(SAFE.toLowerCase(), 3n)),
       Effect.provide([Egress.layer({ loopback, allow: [] }), secrets]),
     )
+  const listQueued = (safes: ReadonlyArray<string>) =>
+    makeSafeClient({ chain_id: 1, safe_service: { queue_url: service.queueUrl, api_key: "env:KEY" } }, "queue").pipe(
+      Effect.flatMap((client) => client.listQueued(safes, false)),
+      Effect.provide([Egress.layer({ loopback: true, allow: [] }), secrets]),
+    )
   const failureOf = (...given: Parameters<typeof list>) => Effect.map(Effect.flip(list(...given)), (e) => e.message)
-  return { ...service, list, failureOf }
+  return { ...service, list, listQueued, failureOf }
 })
 
 it.live("lists the signed proposals that can still run, over several pages, and sends the key to no other place", () =>
@@ -83,6 +88,25 @@ it.live("a malformed proposal hides no other, and the list counts as incomplete"
     const listing = yield* list()
     assert.lengthOf(listing.proposals, 1)
     assert.include(listing.lack, "malformed")
+  }),
+)
+
+it.live("each row of the Queue Service counts only for its own Safe and chain, and may have no target", () =>
+  Effect.gen(function* () {
+    const { proposals, listQueued, state } = yield* start
+    const [safe, other, delegate] = [SAFE.toLowerCase(), `0x${"1".repeat(40)}`, `0x${"2".repeat(40)}`] as const
+    proposals.push(proposal(3, { to: zeroAddress, proposedByDelegate: delegate }))
+    state.tamper = ({ next, results: [row] }) => ({
+      next,
+      results: [row, { ...row, chainId: "137" }, { ...row, safe: delegate }, { ...row, safe: other, value: "-1" }],
+    })
+    const listings = yield* listQueued([safe, other])
+    assert.isNull(listings.get(safe)!.lack)
+    assert.deepStrictEqual(
+      listings.get(safe)!.proposals.map(({ call, claimedSender }) => [call.to, claimedSender]),
+      [[zeroAddress, delegate]],
+    )
+    assert.include(listings.get(other)!.lack, "malformed")
   }),
 )
 

@@ -151,6 +151,34 @@ it.live.each(["1.2.0", "1.3.0", "1.4.1"] as const)(
     }),
 )
 
+it.live("a takeover pages from either list alone, once from both, and beside a Safe that is unknown", () =>
+  Effect.gen(function* () {
+    const harness = yield* startSafeWatch({ hasOldList: true })
+    const { service, propose, told } = harness
+    const safe = yield* harness.deploySafe(OWNERS, 2)
+    const unknown = yield* harness.deploySafe(OWNERS, 2)
+    service.unknown.add(unknown)
+    const takeover = (nonce: bigint) => propose(safe, { to: safe, data: addThief, nonce })
+    const queued = Object.assign(yield* takeover(0n), { only: "queue" })
+    const old = Object.assign(yield* takeover(1n), { only: "old" })
+    const both = yield* takeover(2n)
+    yield* harness.watch([safe, unknown])
+    for (const proposal of [queued, old, both]) assert.match(yield* told(proposal), /^critical: /)
+
+    // Each list has one of its two signatures.
+    Object.assign(both, { only: "old" })
+    service.proposals.push({ ...both, only: "queue", confirmations: [yield* byKey(BOB, both.safeTxHash)] })
+    assert.match(yield* told(both, 2), /^critical: .*2 of 2/)
+    assert.deepStrictEqual(
+      [queued, old, both].map((proposal) => harness.about(proposal).length),
+      [1, 1, 2],
+    )
+    const faults = (yield* harness.faults).filter(({ text }) => text.includes("may go unseen"))
+    assert.lengthOf(faults, 1)
+    assert.include(faults[0]!.text, unknown.slice(0, 6))
+  }),
+)
+
 it.live("a proposal is told once, again with enough signatures, and ends when it is run, replaced or deleted", () =>
   Effect.gen(function* () {
     const harness = yield* startSafeWatch()

@@ -22,10 +22,13 @@ const requestsIn = Effect.fnUntraced(function* (ms: number, key: string | undefi
       }),
   })
   const read = Effect.fnUntraced(function* (i: number) {
-    const client = yield* makeSafeClient({ chain_id: i < 5 ? 1 : 137, safe_service: key ? { api_key: key } : {} })
+    const client = yield* makeSafeClient(
+      { chain_id: i < 5 ? 1 : 137, safe_service: key ? { api_key: key } : {} },
+      "old",
+    )
     for (let isFirst = true; ; isFirst = false) {
-      yield* client.quota.awaitTurn(isFirst)
-      yield* Effect.ignore(client.list(`0x${`${i}`.repeat(40)}`, 0n))
+      yield* client.quota.awaitTurn(isFirst ? "first" : "full")
+      yield* Effect.ignore(client.listOld(`0x${`${i}`.repeat(40)}`, 0n))
     }
   })
   const all = Effect.forEach(Array(10).keys(), read, { concurrency: "unbounded" })

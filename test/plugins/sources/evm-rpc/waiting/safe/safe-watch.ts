@@ -146,10 +146,12 @@ export const proposalsIn = (chain: Anvil, service: { readonly proposals: Array<S
   }
 }
 
-/** The harness for watches, with Safe's service. Each step of a wait is a sample of the queues. */
-export const startSafeWatch = Effect.fnUntraced(function* ({ hasService = true } = {}) {
+/** The harness for watches, with Safe's Queue Service and, if asked for, the old list. Each step of a wait is a sample of the queues. */
+export const startSafeWatch = Effect.fnUntraced(function* ({ hasService = true, hasOldList = false } = {}) {
   const service = yield* startSafeService(KEY)
-  const withService = { safe_service: { url: service.url, api_key: KEY } }
+  const withService = {
+    safe_service: { queue_url: service.queueUrl, ...(hasOldList && { url: service.url }), api_key: KEY },
+  }
   const harness = yield* patiently(startWatchHarness({ networkConfig: hasService ? withService : {} }))
   const { chain, contracts, resources } = harness
 
@@ -209,7 +211,7 @@ export const startSafeWatch = Effect.fnUntraced(function* ({ hasService = true }
 
     /** Waits until the answers to this many further requests about a Safe have been through a sample. */
     looks: Effect.fnUntraced(function* (safe: Address, count: number) {
-      const asked = () => service.asked.filter(({ url }) => url.pathname.includes(safe)).length
+      const asked = () => service.asked.filter(({ url }) => url.search.includes(safe)).length
       // A Safe's next request is sent only when the answer to the last has been used.
       const wanted = asked() + count + 1
       yield* until("the service is asked", () => Effect.sync(() => asked() >= wanted))
