@@ -1,5 +1,5 @@
 /* The selector of calls that wait: a `state` selector with `each: { queue, address }`. */
-import type { Problem, RecordType, SelectorDescription } from "../../../../core/plugin/index.ts"
+import type { FieldType, Problem, RecordType, SelectorDescription } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { CALLS } from "./details.ts"
 import { blockFields } from "./fields.ts"
@@ -7,6 +7,23 @@ import { VERDICT } from "./verdict.ts"
 
 /** True for a call that has ended in blocks whose logs could not be read. */
 const MAY_HAVE_RUN = { kind: "bool", optional: true } as const
+
+/** The hashes that a proposal to a Safe approves, each with the proposal that has it, if that is known. */
+const APPROVALS: FieldType = {
+  kind: "list",
+  optional: true,
+  sparse: true,
+  items: {
+    kind: "record",
+    fields: {
+      hash: { kind: "bytes" },
+      safe: { kind: "address", optional: true },
+      calls: CALLS,
+      verdict: { ...VERDICT, optional: true },
+      harmful: { kind: "bool" },
+    },
+  },
+}
 
 /**
  * The kinds of queues that `each.queue` can name, each with the fields of `waiting.details` that its calls have. Integers
@@ -27,6 +44,7 @@ export const QUEUE_DETAILS = {
     claimed_hash: { kind: "bytes", optional: true },
     signers: { kind: "list", items: { kind: "address" } },
     threshold: { kind: "int" },
+    approves: APPROVALS,
     delegates: { kind: "list", items: { kind: "address" } },
     refund_drains: { kind: "bool" },
     operations: { kind: "list", optional: true, items: { kind: "bytes" } },

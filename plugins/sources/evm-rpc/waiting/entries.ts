@@ -37,7 +37,7 @@ const differs = (call: WaitingCall, before: WaitingCall): boolean =>
   contentOf(call) !== contentOf(before)
 
 /** The calls as a message shows them. Without a chain, their batches stay packed and their tokens unnamed. */
-const shownCalls = Effect.fnUntraced(function* (
+export const shownCalls = Effect.fnUntraced(function* (
   chain: Chain | null,
   block: QueueBlock,
   { calls, executor }: WaitingCall,

@@ -5,6 +5,7 @@ import { scheduledBy } from "../wire/calls/batches.ts"
 import { ZERO_ADDRESS } from "../wire/values.ts"
 import { wordCalls, wordSafeTransaction } from "./calls.ts"
 import type { Context } from "./context.ts"
+import { wordProposalVerdict } from "./safe-approvals.ts"
 import { wordVerdict } from "./verdict.ts"
 import {
   announcedText,
@@ -105,7 +106,7 @@ export const wordSafeProposal = (event: WaitingEvent, context: Context): WordedE
   const refund = refunds && wordCalls(refunds, waiting.executor, context)
   // A refund without a receiver goes to whoever sends the transaction.
   const refundText = refund?.text.replace(nameOf(ZERO_ADDRESS), "whoever runs it")
-  const judged = verdict && wordVerdict(verdict, context)
+  const judged = wordProposalVerdict({ verdict, waiting }, context)
   const isJudgedDelegate = verdict?.findings.some(({ kind }) => kind === "delegate") === true
   const what =
     waiting.stage === "approved"

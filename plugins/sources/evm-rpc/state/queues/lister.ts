@@ -12,6 +12,7 @@ import { entriesOf } from "../../waiting/entries.ts"
 import { guardedBy } from "../../waiting/judge.ts"
 import type { Listing } from "../../waiting/listing.ts"
 import { requireState, StateGone } from "../../waiting/logged-queue.ts"
+import { withApprovals } from "../../waiting/safe/approvals.ts"
 import { searchText } from "../../waiting/search.ts"
 import { isTimelock } from "../../waiting/stages.ts"
 import type { QueueBlock } from "../../waiting/waiting-call.ts"
@@ -222,7 +223,8 @@ export class QueueLister {
     const unknown = [...searches.map(searchText), ...surplusTexts(surplus)]
     yield* this.#show(routing, route, "each", null)
     yield* this.#show(routing, route, "each.address", unknown.length === 0 ? null : unknown.join("; "))
-    return { block, after: last?.block.hash ?? null, entries, searches } satisfies Listing
+    const completed = yield* withApprovals(chain, block, queue, () => guardedBy(routing, route.id), entries)
+    return { block, after: last?.block.hash ?? null, entries: completed, searches } satisfies Listing
   })
 
   #show(

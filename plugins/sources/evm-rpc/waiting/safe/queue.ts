@@ -20,7 +20,13 @@ const MAX_UNSIGNED_DIGITS = 2 * 64 * 1024
 
 const nonceOf = ({ details }: WaitingCall): bigint => BigInt(details["nonce"] as string)
 
-const callOf = (safe: string, look: Look, proposal: CheckedProposal, trusted: ReadonlySet<string>): WaitingCall => {
+/** Turns a proposal into a call that waits. */
+export const callOf = (
+  safe: string,
+  look: Look,
+  proposal: CheckedProposal,
+  trusted: ReadonlySet<string>,
+): WaitingCall => {
   const { hash, call, gas, gasToken, refundReceiver, signers, claimedHash, refundDrains } = proposal
   const [safeTxGas, baseGas, gasPrice] = gas.map(String) as [string, string, string]
   const nonce = `${proposal.nonce}`
@@ -60,7 +66,7 @@ const PAGING: ReadonlyArray<WaitingCall["pages"]> = ["never", "if_harmful", "alw
  */
 const advanced = (before: WaitingCall, now: WaitingCall): WaitingCall => {
   if (PAGING.indexOf(now.pages) < PAGING.indexOf(before.pages)) return { ...before, stage: laterOf(before, now) }
-  return { ...now, stage: laterOf(before, now), sender: before.sender }
+  return { ...now, stage: laterOf(before, now), sender: before.sender, details: { ...before.details, ...now.details } }
 }
 
 const laterOf = (before: WaitingCall, now: WaitingCall) => (before.stage === "approved" ? before.stage : now.stage)

@@ -10,7 +10,7 @@ import type { Reader } from "../../inspection/reader.ts"
 import { type Listing, makeSafeClient, type QueueUnread, type SafeClient } from "./client.ts"
 import { joinLooks } from "./join.ts"
 import { type ListName, type SafeConfig, urlsOf } from "./lists.ts"
-import { type Look, lookAt } from "./look.ts"
+import { type CheckedProposal, type Look, lookAt } from "./look.ts"
 import type { Quota, Turn } from "./quota.ts"
 
 /** A Safe that waits longer than this for its turn gets a warning. */
@@ -43,11 +43,15 @@ export const UNKNOWN_QUEUE: KnownQueue = { look: undefined, recent: [], problem:
 export interface SafeService {
   /** Returns at once what is known of a Safe's queue, and has it read again at its next turn. */
   readonly queueOf: (safe: string) => Effect.Effect<KnownQueue>
+  /** Finds the proposal with a hash in the queues that are read. */
+  readonly proposalOf: (
+    hash: string,
+  ) => { readonly safe: string; readonly look: Look; readonly proposal: CheckedProposal } | undefined
 }
 
 /** The service of a running network. Whatever else reads samples knows of no proposals. */
 export const SafeService = Context.Reference<SafeService>("blockwatcher/evm-rpc/SafeService", {
-  defaultValue: () => ({ queueOf: () => Effect.succeed(UNKNOWN_QUEUE) }),
+  defaultValue: () => ({ queueOf: () => Effect.succeed(UNKNOWN_QUEUE), proposalOf: () => undefined }),
 })
 
 /** How the reading of one list goes for one Safe. */
@@ -249,5 +253,10 @@ export const makeSafeService = Effect.fnUntraced(function* (
     }
   })
 
-  return { queueOf }
+  const proposalOf = (hash: string) => {
+    const entry = entries.values().find(({ look }) => look?.proposals.has(hash))
+    return entry && { safe: entry.safe, look: entry.look!, proposal: entry.look!.proposals.get(hash)! }
+  }
+
+  return { queueOf, proposalOf }
 })
