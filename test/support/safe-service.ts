@@ -97,12 +97,27 @@ const serializeQueued = (proposal: StoredProposal, chainId: string) => {
     serialize(proposal)
   const times = { created: SUBMITTED, modified: SUBMITTED }
   return {
-    ...{ safeTxHash, chainId, safe, nonce, proposer, value, data, operation, safeTxGas, baseGas, gasPrice, ...times },
+    safeTxHash,
+    chainId,
+    safe,
+    nonce,
+    proposer,
+    value,
+    data,
+    operation,
+    safeTxGas,
+    baseGas,
+    gasPrice,
+    ...times,
     proposedBy: proposal.proposedByDelegate ?? proposer,
     to: nullIfZero(proposal.to),
     gasToken: nullIfZero(proposal.gasToken),
     refundReceiver: nullIfZero(proposal.refundReceiver),
-    ...{ failed: null, notes: null, originName: null, originUrl: null, txHash: null },
+    failed: null,
+    notes: null,
+    originName: null,
+    originUrl: null,
+    txHash: null,
     confirmations: proposal.confirmations.map(({ owner, signature }) => ({
       owner,
       signature,
@@ -172,7 +187,7 @@ const queueAnswer = ({ proposals, unknown, chains }: SafeStore, url: URL): Answe
       .map((proposal) => serializeQueued(proposal, chain))
   })
   rows.sort((a, b) => Number(a.nonce) - Number(b.nonce))
-  return { status: 200, page: paginate(url.searchParams.get("nonceOrder") === "desc" ? rows.reverse() : rows, url) }
+  return { status: 200, page: paginate(url.searchParams.get("nonceOrder") === "desc" ? rows.toReversed() : rows, url) }
 }
 
 /** Answers a request to either service. */

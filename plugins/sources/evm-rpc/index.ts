@@ -37,6 +37,7 @@ import { abiProblems } from "./inspection/given-abi.ts"
 import { coinAsTokenWarnings, coinOverlapOf } from "./presets/mirrored-coin.ts"
 import { readBlockTime } from "./reading/block-times.ts"
 import { makeReader } from "./inspection/reader.ts"
+import { ShownInQueue } from "./reading/details/shown-proposals.ts"
 import { makeChain } from "./reading/chain.ts"
 import { CodeCheck } from "./reading/code-check.ts"
 import { FilterCheck } from "./reading/filter-check.ts"
@@ -138,6 +139,7 @@ export default SourcePlugin.make({
         const outcome = yield* Effect.raceFirst(
           runChain({ ...chainWith(run.answers), readCheck }, config, announcements, rereads, code, filters, run).pipe(
             Effect.provideService(SafeService, safeService),
+            Effect.provideService(ShownInQueue, safeService.shownIn),
           ),
           Fiber.join(subscribed),
         )

@@ -92,6 +92,9 @@ export const CALLS: FieldType = {
   },
 }
 
+/** The type of the field `unqueued`, which is true if a Safe has run a transaction that its queue never showed. */
+const UNQUEUED: FieldType = { kind: "bool", optional: true, sparse: true }
+
 const hintOf = (include: string) => `add "include": ["${include}"] to the selector`
 
 const HINTS: FieldHints = {
@@ -148,7 +151,7 @@ export const describeDetails = (selector: DetailedSelector, described: Described
   if (include.includes("token")) fields["token"] = TOKEN
   const problems: Array<Problem> = []
   if (include.includes("calls")) {
-    if (selector.kind === "event") fields["calls"] = CALLS
+    if (selector.kind === "event") Object.assign(fields, { calls: CALLS, unqueued: UNQUEUED })
     else problems.push({ path: "include", message: "only the kind event has calls; leave them out" })
   }
   if (logs !== undefined) fields["logs"] = logsType(logsOf(selector, fields, problems))

@@ -31,6 +31,7 @@ type Common = {
   } | null
   readonly token?: Token
   readonly calls?: ReadonlyArray<MadeCall> | null
+  readonly unqueued?: boolean
   readonly reads?: JsonObject
   readonly logs?: Readonly<Record<string, ReadonlyArray<Decoded & { readonly address: string }> | null>>
 }

@@ -10,6 +10,9 @@ import type { Log } from "./event.ts"
 
 const TITLE_LENGTH = 120
 
+const UNQUEUED =
+  "Its queue never showed this transaction, so it was signed elsewhere, or proposed since the queue was last read"
+
 /** The sentence that quotes the start of a proposal's description, if it has one. It comes last, because it need not be true. */
 export const ownWords = (description: string): ReadonlyArray<string> => {
   const title = harmless(description.replace(/^[#\s]+/, ""), TITLE_LENGTH).replaceAll(/["“”]/g, "'")
@@ -68,6 +71,7 @@ export const wordGovernance = (log: Log, args: ReadonlyArray<Value>, context: Co
   return {
     text: [
       sentenceOf(log, contract.short, that, context),
+      ...(log.unqueued ? [UNQUEUED] : []),
       ...(refund ? [`As a refund for gas, it ${refund.text}`] : []),
       ...(transaction?.from ? [`Sent by ${addressValue("", transaction.from, context).short}`] : []),
     ].join(". "),

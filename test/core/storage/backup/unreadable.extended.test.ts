@@ -59,7 +59,12 @@ describeEachDatabase("a downgrade of %s", (name) => {
   it.live("refuses a network with queue_url, which 0.6.0 cannot run", () =>
     Effect.gen(function* () {
       const database = yield* newDatabase
-      const definition = { id: "evm", module: "evm-rpc", config: { safe_service: { queue_url: "env:QUEUE" } } }
+      const definition = {
+        id: "evm",
+        module: "evm-rpc",
+        journalDepth: null,
+        config: { safe_service: { queue_url: "env:QUEUE" } },
+      }
       const putNetworks = [{ definition, revision: revisionOf(definition) }]
       yield* Effect.scoped(Effect.flatMap(serverOf(database), ({ storage }) => storage.change({ putNetworks })))
       assert.include(yield* refusalOf(database), 'remove config.safe_service.queue_url from the network "evm"')

@@ -11,6 +11,7 @@ import type { Chain } from "../chain.ts"
 import type { BlockId } from "../state/block-proof.ts"
 import { readState } from "../state/reader.ts"
 import { argumentsOf, byBlock, contractOf, type Draft, fieldAt } from "./draft.ts"
+import { ShownInQueue } from "./shown-proposals.ts"
 import { NO_TOKEN } from "./tokens.ts"
 import { transactionLogs } from "./transaction-logs.ts"
 
@@ -53,6 +54,17 @@ const executedCalls = Effect.fnUntraced(function* (chain: Chain, draft: Draft, e
     found = executions.withHash(safe, hash, chainId, yield* nonceOf(chain, safe, draft.block))
   }
   return found === undefined ? null : executions.callsOf(found, payment)
+})
+
+/** Whether a Safe with several signers has run a transaction that its queue never showed, although that was being read. */
+const isUnqueued = Effect.fnUntraced(function* (chain: Chain, draft: Draft) {
+  if (!isOneOf(BY_OWNERS, draft)) return false
+  const safe = contractOf(draft)!
+  const shown = yield* (yield* ShownInQueue)(safe)
+  if (shown === undefined || shown.has(argumentsOf(draft)[0] as string)) return false
+  // The remark must not hold the event up. No queue was seen before nonce 0.
+  const nonce = yield* Effect.orElseSucceed(nonceOf(chain, safe, draft.block), () => 0n)
+  return (shown.thresholdBefore(nonce) ?? 0n) > 1n
 })
 
 /**
@@ -120,6 +132,7 @@ export const addCalls = (chain: Chain, drafts: ReadonlyArray<Draft>) => {
           ? announcedCalls(textAt(draft, "signature")!, argumentsOf(draft))
           : yield* executedCalls(chain, draft, own)
       draft.fields["calls"] = calls && (yield* completeCalls(chain, contractOf(draft)!, draft.block, calls))
+      if (yield* isUnqueued(chain, draft)) draft.fields["unqueued"] = true
     }
     return new Map<Draft, Unread>()
   })

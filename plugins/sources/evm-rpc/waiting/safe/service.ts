@@ -7,6 +7,7 @@
 import { Array as Arrays, Cause, Clock, Context, Effect, FiberMap, type Scope } from "effect"
 import type { Egress, Secrets } from "../../../../../core/plugin/index.ts"
 import type { Reader } from "../../inspection/reader.ts"
+import { type ShownInQueue, ShownProposals } from "../../reading/details/shown-proposals.ts"
 import { type Listing, makeSafeClient, type QueueUnread, type SafeClient } from "./client.ts"
 import { joinLooks } from "./join.ts"
 import { type ListName, type SafeConfig, urlsOf } from "./lists.ts"
@@ -51,7 +52,10 @@ export interface SafeService {
 
 /** The service of a running network. Whatever else reads samples knows of no proposals. */
 export const SafeService = Context.Reference<SafeService>("blockwatcher/evm-rpc/SafeService", {
-  defaultValue: () => ({ queueOf: () => Effect.succeed(UNKNOWN_QUEUE), proposalOf: () => undefined }),
+  defaultValue: () => ({
+    queueOf: () => Effect.succeed(UNKNOWN_QUEUE),
+    proposalOf: () => undefined,
+  }),
 })
 
 /** How the reading of one list goes for one Safe. */
@@ -70,6 +74,7 @@ interface Reads {
 interface Entry extends Readonly<Record<ListName, Reads>> {
   readonly safe: string
   look: Look | undefined
+  readonly shown: ShownProposals
   /** Whether it is left out of the rounds, because the Queue Service does not know it or has too much for it. */
   isApart: boolean
   /** How often a monitor has asked for it, when that was last, and how many rounds had begun by then. */
@@ -85,6 +90,7 @@ const newEntry = (safe: string): Entry => ({
   queue: newReads(),
   old: newReads(),
   look: undefined,
+  shown: new ShownProposals(),
   isApart: false,
   samples: 0,
   usedAt: 0,
@@ -92,6 +98,9 @@ const newEntry = (safe: string): Entry => ({
 })
 
 const isUntried = ({ looks, failure }: Reads): boolean => looks.length === 0 && failure === null
+
+const isInRound = ({ queue, isApart, usedAt }: Entry, now: number): boolean =>
+  !isUntried(queue) && !isApart && now - usedAt <= IDLE_MS
 
 const delayOf = ({ waiting }: Reads, now: number): string | null => {
   if (waiting === null) return null
@@ -108,6 +117,7 @@ const noteFailure = (
   attempt: Effect.Effect<void, { readonly reason: string }>,
 ) => {
   const note = (failure: string) => {
+    for (const { shown } of group) shown.noteGap()
     for (const { [list]: reads } of group)
       Object.assign(reads, { failure, failures: reads.failures + 1, waiting: null })
   }
@@ -123,7 +133,7 @@ const noteFailure = (
 export const makeSafeService = Effect.fnUntraced(function* (
   newReader: () => Reader,
   config: SafeConfig,
-): Effect.fn.Return<SafeService, never, Egress | Secrets | Scope.Scope> {
+): Effect.fn.Return<SafeService & { readonly shownIn: ShownInQueue }, never, Egress | Secrets | Scope.Scope> {
   const egressAndSecrets = yield* Effect.context<Egress | Secrets>()
   const fibers = yield* FiberMap.make<string, void, never>()
   const start = (name: string, job: Effect.Effect<void>) => FiberMap.run(fibers, name, job, { onlyIfMissing: true })
@@ -151,6 +161,11 @@ export const makeSafeService = Effect.fnUntraced(function* (
     const found = yield* lookAt({ listFrom, reader: newReader(), chainId: config.chain_id }, entry.safe, last)
     Object.assign(entry[list], { looks: last ? [found, last] : [found], failure: null, failures: 0, waiting: null })
     entry.look = joinLooks(found, entry[list === "old" ? "queue" : "old"].looks[0])
+    const lists = hasBoth ? [entry.queue, entry.old] : [entry[main]]
+    entry.shown.note(
+      entry.look,
+      entry.look.lack === null && lists.every(({ looks, failure }) => looks.length > 0 && failure === null),
+    )
   })
 
   const readOldList = (entry: Entry, turn: Turn) => {
@@ -203,17 +218,20 @@ export const makeSafeService = Effect.fnUntraced(function* (
     return Effect.forEach(Arrays.chunksOf(all, MAX_GROUP), read, { discard: true })
   }
 
+  const untried = () => [...entries.values()].filter(({ queue }) => isUntried(queue))
+
   /** Reads the Safes that have not been read yet, also those that are added meanwhile. */
   const readNewQueues = Effect.gen(function* () {
-    const untried = () => [...entries.values()].filter(({ queue }) => isUntried(queue))
     while (untried().length > 0) yield* readQueues(untried(), "first")
   })
 
   const readRound = (now: number) =>
     Effect.suspend(() => {
       rounds++
-      const isDue = ({ queue, isApart, usedAt }: Entry) => !isUntried(queue) && !isApart && now - usedAt <= IDLE_MS
-      return readQueues([...entries.values()].filter(isDue), "full")
+      return readQueues(
+        [...entries.values()].filter((entry) => isInRound(entry, now)),
+        "full",
+      )
     })
 
   const refreshQueue = Effect.fnUntraced(function* (entry: Entry, now: number) {
@@ -258,5 +276,13 @@ export const makeSafeService = Effect.fnUntraced(function* (
     return entry && { safe: entry.safe, look: entry.look!, proposal: entry.look!.proposals.get(hash)! }
   }
 
-  return { queueOf, proposalOf }
+  const shownIn = (safe: string) =>
+    Effect.map(Clock.currentTimeMillis, (now) => {
+      const entry = entries.get(safe)
+      return entry !== undefined && now - entry.usedAt <= IDLE_MS && problemOf(entry, now) === null
+        ? entry.shown
+        : undefined
+    })
+
+  return { queueOf, shownIn, proposalOf }
 })

@@ -18,9 +18,20 @@ const facts = { nonce: 0n, threshold: 2n, owners: [], version: "1.4.1" }
 const reader = { ask: () => Effect.succeed(facts) } as unknown as Reader
 
 const proposalTo = (safe: Address, nonce: number): StoredProposal => ({
-  ...{ safe, to: safe, value: 0n, data: "0x", operation: 0, nonce: BigInt(nonce), safeTxGas: 0n, baseGas: 0n },
-  ...{ gasPrice: 0n, gasToken: zeroAddress, refundReceiver: zeroAddress },
-  ...{ safeTxHash: zeroHash, proposer: safe, confirmations: [] },
+  safe,
+  to: safe,
+  value: 0n,
+  data: "0x",
+  operation: 0,
+  nonce: BigInt(nonce),
+  safeTxGas: 0n,
+  baseGas: 0n,
+  gasPrice: 0n,
+  gasToken: zeroAddress,
+  refundReceiver: zeroAddress,
+  safeTxHash: zeroHash,
+  proposer: safe,
+  confirmations: [],
 })
 
 interface Setup {
