@@ -28,6 +28,7 @@ const wordApproval = ({ hash, safe, calls, verdict, harmful }: Approval, context
   if (safe === null || verdict === null)
     return {
       effects: `would approve the hash ${shortHex(hash)}, whose content is unknown`,
+      worst: "would approve an unknown hash",
       run: "No queue that is read has that hash, so find out what it stands for before you sign",
       addresses: [],
     }
@@ -39,6 +40,7 @@ const wordApproval = ({ hash, safe, calls, verdict, harmful }: Approval, context
   return {
     ...judged,
     effects: `would approve a proposal to ${place.short} that ${isExplained ? judged.effects : deeds.text}`,
+    worst: `would approve a proposal that ${isExplained ? judged.worst : deeds.text}`,
     run: harmful ? "Signing this counts as signing that proposal" : judged.run,
     addresses: [place, ...(isExplained ? judged.addresses : deeds.addresses)],
   }
