@@ -1,5 +1,6 @@
 import { CAUSES } from "../../model/causes.ts"
 import type { Fields } from "../../model/fields.ts"
+import { escalates } from "../../model/resource.ts"
 import { addressKey } from "../../model/watch.ts"
 import type { Custody } from "../../plugin/contract/run.ts"
 import { PredicateFailure } from "../../rules/predicate/failure.ts"
@@ -17,6 +18,14 @@ const isWorking = (entry: MonitorEntry | undefined): boolean =>
 const isAwaited = ({ watches, monitors }: Catalog, key: string): boolean => {
   const { inspectedAt = null, keepers = [] } = watches.derivations.get(key) ?? {}
   return inspectedAt === null || keepers.some((id) => monitors.get(id)?.effectiveFrom === null)
+}
+
+/** Whether one event can make a monitor critical, whatever came before it. */
+const canPage = (entry: MonitorEntry | undefined): boolean => {
+  if (entry === undefined) return false
+  const { definition } = entry.stored
+  const needsOneHit = definition.gate == null || ["edge", "max_once"].includes(definition.gate.type)
+  return escalates(definition) || (definition.severity === "critical" && needsOneHit)
 }
 
 /** Whether a monitor would be critical for an event. An expression that fails counts as true, as in a gate. */
@@ -56,6 +65,7 @@ export const custodyOf = (catalog: Catalog, monitor: string): Custody | undefine
     isReplaced: replaced.includes(monitor),
     awaited,
     reveals: (state as Revealing)?.monitors?.[monitor]?.reveals,
+    canPage: canPage(monitors.get(monitor)),
     wouldPage: (fields) => wouldPage(monitors.get(monitor), fields),
   }
 }

@@ -18,6 +18,8 @@ export interface Custody {
   readonly awaited: () => ReadonlyArray<string>
   /** @internal What the monitor's matches tell, as its preset declared it. */
   readonly reveals: Upkeep["reveals"]
+  /** @internal Whether one event can make the monitor critical. A gate that counts, adds up or waits needs more than one. */
+  readonly canPage: boolean
   /** @internal Whether an event with these fields would be critical. A source can so judge what has not happened yet. */
   readonly wouldPage: (fields: Fields) => boolean
 }

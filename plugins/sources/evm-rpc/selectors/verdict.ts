@@ -8,7 +8,7 @@ export const Finding = Schema.Struct({
    * - `control`, `upgrade`: a well-known function changes who controls `address`, or its code.
    * - `delegate`: `address` lets the code at `to` act in its name.
    * - `value`: the read `name` of `address` would change. It would be `to` or `amount`, or gain the entry `to`.
-   * - `event`: `address` would log the event `name`, whose argument `account` is `to`.
+   * - `event`: `address` would log the event `name`, which names `to`.
    * - `loss`: `address` would lose `amount` of `token`, or of its coin. `to` is set if it gets all of that.
    * - `total`: like `loss`, but together with the other calls that wait in the same queue.
    * - `approval`: `to` could take `amount` of `token` from `address` later, and that loss would page.
@@ -22,9 +22,12 @@ export const Finding = Schema.Struct({
   to: Schema.NullOr(Schema.String),
   token: Schema.NullOr(Schema.String),
   amount: Schema.NullOr(Schema.String),
-  /** The share of the holding, rounded down. Null if the balance could not be read. */
+  /**
+   * The share of the holding, rounded down. Null if the balance could not be read. For a `value`, it is the change of its
+   * number, which is negative for a fall.
+   */
   percent: Schema.NullOr(Schema.Number),
-  /** The decimals of the holding's monitor, from which `unit` comes too. */
+  /** The decimals of the monitor's read, from which `unit` comes too. */
   decimals: Schema.NullOr(Schema.Number),
   unit: Schema.NullOr(Schema.String),
 })

@@ -5,7 +5,7 @@ import { fieldAt } from "../../../shared/test-events.ts"
 import { hasIntegers, hasPeaks } from "../selectors/state-window.ts"
 import { reachOf, type WatchedState } from "../selectors/state.ts"
 import { peakAt, peakField, type Peaks } from "../state/peaks.ts"
-import { chooseHighest, chooseLowest, perInteger } from "../state/window.ts"
+import { chooseHighest, chooseLowest, perInteger } from "../reading/state/extremes.ts"
 import type { SampleBlock } from "../stored.ts"
 
 type Event = TestEvent<unknown, unknown>

@@ -94,7 +94,12 @@ const runWithScheduled = Effect.fnUntraced(function* (
   )
   const isCut = scheduled.length > MAX_TIMELOCKS
   const notRun = runs.find((one) => one.not_run !== null)?.not_run ?? (isCut ? ("too_many" as const) : null)
-  return { ...runs[0]!, findings: runs.flatMap(({ findings }) => findings), not_run: notRun }
+  return {
+    ...runs[0]!,
+    findings: runs.flatMap(({ findings }) => findings),
+    takenOver: runs.flatMap(({ takenOver }) => takenOver),
+    not_run: notRun,
+  }
 })
 
 /** The kinds of findings, from the one that tells most. */
@@ -109,17 +114,14 @@ const keyOf = ({ kind, address, name, token, to }: Finding) =>
 /**
  * Orders the findings, and leaves out those that repeat another. A changed owner, its event and the call of
  * `transferOwnership` are one thing, and so is a loss that was both decoded and run.
+ *
+ * @param takenOver the addresses whose change of control or code a run has shown
  */
-const distinct = (findings: ReadonlyArray<Finding>): ReadonlyArray<Finding> => {
+const distinct = (findings: ReadonlyArray<Finding>, takenOver: ReadonlyArray<string>): ReadonlyArray<Finding> => {
   const sorted = findings.toSorted((a, b) => rankOf(a) - rankOf(b) || (b.percent ?? 0) - (a.percent ?? 0))
-  const shownByRun = new Set(
-    findings.flatMap(({ kind, address }) => (kind === "value" || kind === "event" ? address : [])),
+  const news = sorted.filter(
+    ({ kind, address }) => !((kind === "control" || kind === "upgrade") && takenOver.includes(address)),
   )
-  const withValues = new Set(findings.flatMap(({ kind, address }) => (kind === "value" ? address : [])))
-  const news = sorted.filter(({ kind, address, name }) => {
-    if (kind === "event") return !withValues.has(address) || name!.startsWith("Role")
-    return !((kind === "control" || kind === "upgrade") && shownByRun.has(address))
-  })
   return Array.from(Map.groupBy(news, keyOf).values(), ([first]) => first!)
 }
 
@@ -135,7 +137,7 @@ export const judge = Effect.fnUntraced(function* (
   call: WaitingCall,
   guarded: Guarded,
 ): Effect.fn.Return<CallVerdict> {
-  const [{ unpacked, spending, requests, answers, unreadCodes }, { before, ...run }] = yield* Effect.all(
+  const [{ unpacked, spending, requests, answers, unreadCodes }, { before, takenOver, ...run }] = yield* Effect.all(
     [decode(chain, block, call, guarded), runWithScheduled(chain, block, call, guarded)],
     { concurrency: 2 },
   )
@@ -148,7 +150,7 @@ export const judge = Effect.fnUntraced(function* (
   return {
     ...run,
     harmful: findings.some(({ harmful }) => harmful),
-    findings: distinct(findings).slice(0, MAX_FINDINGS),
+    findings: distinct(findings, takenOver).slice(0, MAX_FINDINGS),
     not_read: unreadCodes + requests.filter(({ key }) => !balances.answers.has(key)).length,
   }
 })

@@ -28,11 +28,17 @@ const amountText = ({ amount, percent, token, name, decimals, unit }: Finding, c
   return `${text} (${share}${name === null ? "" : ` of its ${name}`})`
 }
 
-const valueText = ({ name, to, amount }: Finding, place: string, nameOf: Name): string => {
+const valueText = ({ name, to, amount, percent, decimals, unit }: Finding, place: string, nameOf: Name): string => {
   if (name === "code" || /^implementation\d*$/.test(name!))
     return `replace the code of ${place}${to === null ? "" : ` by ${nameOf("New code", to)}`}`
+  if (name === "paused" && amount !== null) return amount === "0" ? `end the pause of ${place}` : `pause ${place}`
   const what = `the ${harmless(name!, 40).replaceAll("_", " ")} of ${place}`
-  if (to === null) return `change ${what}${amount === null ? "" : ` to ${formatAmount(BigInt(amount))}`}`
+  if (amount !== null) {
+    const number = `${formatAmount(BigInt(amount), decimals ?? 0)}${unit === null ? "" : ` ${harmless(unit, 40)}`}`
+    if (!percent) return `change ${what} to ${number}`
+    return `${percent > 0 ? "raise" : "lower"} ${what} by ${formatAmount(BigInt(Math.abs(percent)))} % to ${number}`
+  }
+  if (to === null) return `change ${what}`
   return name === "owners" || name === "modules"
     ? `add ${nameOf("Address", to)} to ${what}`
     : `change ${what} to ${nameOf("Address", to)}`

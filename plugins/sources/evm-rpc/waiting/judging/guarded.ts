@@ -10,6 +10,7 @@ import type { Routing } from "../../routing/routing.ts"
 import type { StateRoute } from "../../routing/state-route.ts"
 import type { Read } from "../../selectors/reads/read.ts"
 import { isDirect, type StateRequest } from "../../selectors/reads/request.ts"
+import type { WatchedState } from "../../selectors/state.ts"
 import { type Holding, holdingOf } from "../../routing/holdings.ts"
 import { selectorOf } from "../../wire/calls/arguments.ts"
 
@@ -23,10 +24,15 @@ export interface GuardedRead {
 
 /** A monitor of values, for one contract or account. */
 export interface Guard {
-  /** The address whose control, code or funds it watches, in lower case. */
+  /** The address whose values it watches, in lower case. */
   readonly address: string
   readonly reads: ReadonlyArray<GuardedRead>
   readonly custody: Custody
+}
+
+/** A monitor of values that can page, and that is no `FundsGuard`. */
+export interface ValuesGuard extends Guard {
+  readonly watched: WatchedState
 }
 
 /** A monitor of a balance, or of a vault's total assets. */
@@ -47,9 +53,9 @@ export interface Guarded {
   readonly checksum: string
   /** Whether a change of the control or code of an address would page. */
   readonly hasControlOf: (address: string) => boolean
-  /** The monitors that read who controls an address, or which code it runs. */
-  readonly values: ReadonlyArray<Guard>
-  /** The monitors of the events that tell of such changes, by id. Only they see roles. */
+  /** The monitors that can page for a value, such as an owner, a supply, a price or a setting. */
+  readonly values: ReadonlyArray<ValuesGuard>
+  /** The monitors that can page for an event, by id. */
   readonly events: ReadonlyMap<string, Custody>
   /** Finds the monitors that select a log. */
   readonly logs: Pick<LogRouting, "routes">
@@ -97,24 +103,25 @@ const fundsGuardOf = (route: StateRoute, custody: Custody): FundsGuard | null =>
 export const guardedBy = (routing: Routing, interest: string): Guarded => {
   const controlled = new Set<string>()
   const events = new Map<string, Custody>()
-  const values: Array<Guard> = []
+  const values: Array<ValuesGuard> = []
   const funds: Array<FundsGuard> = []
   const revisions: Array<string> = []
   const routes = new Map(routing.states.map((route) => [route.id, route]))
   for (const { id, revision, selector, custody: custodyNow } of routing.interests.values()) {
     const [custody, route] = [custodyNow?.(), routes.get(id)]
     if (custody === undefined) continue
-    if (custody.reveals !== "control") {
-      const guard = route && fundsGuardOf(route, custody)
-      if (!guard) continue
-      funds.push(guard)
-    } else if (selector.kind === "event") {
+    const isOfControl = custody.reveals === "control"
+    const ofFunds = route && fundsGuardOf(route, custody)
+    if (ofFunds) funds.push(ofFunds)
+    else if (!custody.canPage && !isOfControl) continue
+    else if (selector.kind === "event") {
       events.set(id, custody)
-      for (const address of addressesIn(selector.address)) controlled.add(address)
-    } else
-      for (const reads of (route ? readsOf(route) : []).filter(({ length }) => length > 0)) {
-        values.push({ address: reads[0]!.request.address.toLowerCase(), reads, custody })
-        for (const { request } of reads) controlled.add(request.address.toLowerCase())
+      if (isOfControl) for (const address of addressesIn(selector.address)) controlled.add(address)
+    } else if (route === undefined || route.watched.queue !== null) continue
+    else
+      for (const reads of readsOf(route).filter(({ length }) => length > 0)) {
+        values.push({ address: reads[0]!.request.address.toLowerCase(), reads, custody, watched: route.watched })
+        if (isOfControl) for (const { request } of reads) controlled.add(request.address.toLowerCase())
       }
     revisions.push(`${id} ${revision}`)
   }

@@ -1,6 +1,5 @@
 /* Judges a call by running it ahead of time, and by showing its logs and the readings after it to the watches' monitors. */
-import { Effect, Equal, Result } from "effect"
-import type { Fields, FieldValue } from "../../../../../core/plugin/index.ts"
+import { Effect } from "effect"
 import type { Chain } from "../../reading/chain.ts"
 import { COIN, keyOf } from "../../routing/holdings.ts"
 import { SYSTEM_ADDRESS, ZK_BASE_TOKEN } from "../../wire/coin-logs.ts"
@@ -9,10 +8,11 @@ import type { Log } from "../../wire/logs.ts"
 import { TRANSFER_TOPIC, transferIn } from "../../wire/token-transfer.ts"
 import { ZERO_ADDRESS } from "../../wire/values.ts"
 import { wrappedCoinOf } from "../../wording/major-tokens.ts"
+import { changesShownBy } from "./changes.ts"
 import type { Guard, Guarded, GuardedRead } from "./guarded.ts"
-import { byPayer, integerOf, judgeFall, makeSpared, type Payment, valueOf, withReceiver } from "./losses.ts"
+import { byPayer, integerOf, judgeFall, makeSpared, type Payment, withReceiver } from "./losses.ts"
 import { type ChooseReads, type Run, simulate } from "./simulation.ts"
-import { type Finding, finding, type CallVerdict } from "../../selectors/verdict.ts"
+import type { CallVerdict } from "../../selectors/verdict.ts"
 import type { QueueBlock, WaitingCall } from "../waiting-call.ts"
 
 /** The most readings that are compared for one call. They need about a fifth of geth's 50 million gas. */
@@ -56,62 +56,6 @@ const chooseReads =
       return requestsOf([...ranked].flatMap((address) => byAddress.get(address) ?? [])).slice(0, MAX_READS)
     })
   }
-
-const isAddress = (value: unknown): value is string => typeof value === "string" && /^0x[0-9a-f]{40}$/i.test(value)
-
-/** Finds the changed values for which a monitor of control or code would page. */
-const changedValues = ({ values }: Guarded, { before, after }: Run, block: QueueBlock): ReadonlyArray<Finding> =>
-  values.flatMap(({ reads, custody }) => {
-    const compared = reads.filter(({ request: { key } }) => before.has(key) && after.has(key))
-    const changed = compared.filter((read) => !Equal.equals(valueOf(read, before), valueOf(read, after)))
-    if (changed.length === 0) return []
-    const perRead = (field: (read: GuardedRead) => FieldValue) =>
-      Object.fromEntries(reads.map((one) => [one.read.name, compared.includes(one) ? field(one) : null]))
-    const sample = {
-      kind: "state",
-      block,
-      reads: perRead((read) => valueOf(read, after)),
-      previous: { block, reads: perRead((read) => valueOf(read, before)) },
-      // A change pages whether it is announced or not, if only by another monitor.
-      announced: Object.fromEntries(reads.map(({ read }) => [read.name, { complete: false }])),
-    }
-    if (!custody.wouldPage(sample)) return []
-    // The getters of a contract whose code is replaced often stop answering. That is no further news.
-    const answering = changed.filter((read) => valueOf(read, after) !== null)
-    return (answering.length > 0 ? answering : changed).map((one) => {
-      const [then, now] = [[valueOf(one, before)].flat(), valueOf(one, after)]
-      return finding({
-        kind: "value",
-        found_by: "running",
-        address: one.request.address.toLowerCase(),
-        name: one.read.name,
-        to:
-          [now]
-            .flat()
-            .filter(isAddress)
-            .find((entry) => !then.includes(entry)) ?? null,
-        amount: typeof now === "bigint" ? `${now}` : null,
-      })
-    })
-  })
-
-/** Finds the logs for which a monitor of control or code would page. */
-const loggedChanges = ({ events, logs: routing }: Guarded, logs: ReadonlyArray<Log>, block: QueueBlock) =>
-  logs.flatMap((log) =>
-    routing.routes(log.topics[0], log).flatMap(({ shape: { name, signature, decode }, interests }) => {
-      const { address } = log
-      const monitors = interests.flatMap((id) => events.get(id) ?? [])
-      // A log that does not decode is no match when it is really logged either.
-      const judged = Result.try(() => {
-        const args: Fields = decode(log.topics, log.data)
-        const fields = { kind: "event", name, signature, address, args, block, reads: { code_before: null } }
-        if (!monitors.some(({ wouldPage }) => wouldPage(fields))) return []
-        const account = args["account"]
-        return [finding({ kind: "event", found_by: "running", address, name, to: isAddress(account) ? account : null })]
-      })
-      return Result.getOrElse(judged, () => [])
-    }),
-  )
 
 /**
  * Finds the payments that the logs tell. A node may log a payment of coin both for `traceTransfers` and as the chain does,
@@ -161,6 +105,12 @@ const fallenBalances = (
   })
 }
 
+/** What running a call ahead of time has shown. */
+export interface Shown extends Omit<CallVerdict, "harmful" | "not_read">, Pick<Run, "before"> {
+  /** The addresses for which a finding tells a change of control or code. */
+  readonly takenOver: ReadonlyArray<string>
+}
+
 /** Runs a call ahead of time, and returns what that shows, with the readings from before it. It never fails. */
 export const runAhead = Effect.fnUntraced(function* (
   chain: Chain,
@@ -168,10 +118,10 @@ export const runAhead = Effect.fnUntraced(function* (
   call: WaitingCall,
   guarded: Guarded,
   withinMs: number,
-): Effect.fn.Return<Omit<CallVerdict, "harmful" | "not_read"> & Pick<Run, "before">> {
+): Effect.fn.Return<Shown> {
   const guards = [...guarded.values, ...guarded.funds]
   const run = yield* simulate(chain, block.number, call, chooseReads(call, guards), withinMs)
-  if (typeof run === "string") return { findings: [], not_run: run, not_compared: 0, before: new Map() }
+  if (typeof run === "string") return { findings: [], takenOver: [], not_run: run, not_compared: 0, before: new Map() }
   const position = { block: block.number, blockHash: block.hash, timestamp: block.timestamp }
   const logs = run.logs.map((log, index): Log => ({
     ...log,
@@ -180,12 +130,10 @@ export const runAhead = Effect.fnUntraced(function* (
     transactionHash: null,
     transactionIndex: null,
   }))
+  const { findings, takenOver } = changesShownBy(guarded, run, logs, block)
   return {
-    findings: [
-      ...changedValues(guarded, run, block),
-      ...loggedChanges(guarded, logs, block),
-      ...fallenBalances(chain, guarded, run, logs, block),
-    ],
+    findings: [...findings, ...fallenBalances(chain, guarded, run, logs, block)],
+    takenOver,
     before: run.before,
     not_run: null,
     not_compared: requestsOf(guards).filter(({ key }) => !run.before.has(key) || !run.after.has(key)).length,

@@ -6,6 +6,7 @@ import { Routing } from "../../../../../plugins/sources/evm-rpc/routing/routing.
 import { stateRequest } from "../../../../../plugins/sources/evm-rpc/selectors/reads/request.ts"
 import { guardedBy } from "../../../../../plugins/sources/evm-rpc/waiting/judge.ts"
 import type { WaitingCall } from "../../../../../plugins/sources/evm-rpc/waiting/waiting-call.ts"
+import { ACCOUNT } from "../../../../support/anvil.ts"
 import { THIEF, usd } from "../../../../support/constants.ts"
 import { SYSTEM_ADDRESS } from "../../../../support/eip-7708-node.ts"
 import { callData } from "../../../../support/standard-contracts.ts"
@@ -21,6 +22,9 @@ const hiddenHandover = ({ inTimelock, vault }: Watch) => inTimelock(write(vault,
 const employee = (i: number) => pad(toHex(0xa000 + i), { size: 20 })
 const payroll = ({ inSafe, treasury, batch, pay }: Watch) =>
   inSafe(treasury, batch(...[1, 2, 3, 4].map((i) => pay(employee(i), 20))))
+
+const mint = ({ roles }: Watch, amount: number) => call(roles, "mint(address,uint256)", THIEF, usd(amount))
+const setPrice = ({ feed }: Watch, price: bigint) => call(feed, "update(int256)", price * 10n ** 8n)
 
 const lacking: Simulator = () => ({
   error: { code: -32601, message: "the method eth_simulateV1 does not exist/is not available" },
@@ -104,6 +108,42 @@ const ACTS: Readonly<Record<string, Act>> = {
   "an approval alone": [
     (w) => w.inSafe(w.treasury, call(w.token, "approve(address,uint256)", THIEF, maxUint256)),
     "let Thief take 1,000 USD (100 %) from Treasury at any later time",
+  ],
+  "a mint of 1,000 times the supply": [
+    (w) => w.inTimelock(mint(w, 1_000_000)),
+    "!raise the supply of Roles by 100,000 % to 1,001,000 ROLES",
+    "",
+  ],
+  "a large mint that is burnt again": [
+    (w) => w.inTimelock(mint(w, 70), call(w.roles, "burn(address,uint256)", THIEF, usd(70))),
+    "!cause Transfer on Roles for Thief",
+    "",
+  ],
+  "two mints that are each below the limit": [(w) => w.inTimelock(mint(w, 40), mint(w, 40)), ""],
+  "a new oracle whose event is under page": [
+    (w) => w.inTimelock(call(w.market, "setOracle(address)", THIEF)),
+    "!cause OracleUpdated on Market for Thief",
+    "",
+  ],
+  "a new treasury whose getter is under page": [
+    (w) => w.inTimelock(call(w.market, "setTreasury(address)", THIEF)),
+    "!change the treasury of Market to Thief",
+    "",
+  ],
+  "a fee that is not under page": [(w) => w.inTimelock(call(w.market, "setFee(uint256)", 7n)), ""],
+  "a pause": [(w) => w.inTimelock(call(w.roles, "pause()")), "!pause Roles", ""],
+  "a pause that already holds": [(w) => w.inTimelock(call(w.halted, "set(address,bool)", ACCOUNT, true)), ""],
+  "the end of a pause": [(w) => w.inTimelock(call(w.halted, "set(address,bool)", ACCOUNT, false)), ""],
+  "a price that falls by half": [
+    (w) => w.inTimelock(setPrice(w, 1000n)),
+    "!lower the price of Feed by 50 % to 1,000",
+    "",
+  ],
+  "a price that moves a little": [(w) => w.inTimelock(setPrice(w, 2100n)), ""],
+  "a donation that inflates a share": [
+    (w) => w.inSafe(w.treasury, w.pay(w.fund, 50)),
+    "!raise the price of Fund by 49 % to 1.499999 USD; move 50 USD (5 %) from Treasury to Fund",
+    "move 50 USD (5 %) from Treasury to Fund",
   ],
   "a change of a setting": [(w) => w.inTimelock(write(w.vault, 7, "0x01")), ""],
   "a payroll of 8 %": [payroll, "take 80 USD (8 %) from Treasury"],

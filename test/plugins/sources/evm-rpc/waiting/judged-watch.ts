@@ -19,6 +19,7 @@ import { wordVerdict } from "../../../../../plugins/sources/evm-rpc/wording/verd
 import { ACCOUNT, anvil } from "../../../../support/anvil.ts"
 import { THIEF, usd } from "../../../../support/constants.ts"
 import control from "../../../../support/contracts/Control.json" with { type: "json" }
+import settings from "../../../../support/contracts/Settings.json" with { type: "json" }
 import { rpcProxy, UNKNOWN_METHOD } from "../../../../support/rpc-proxy.ts"
 import { resourcesOf, startRuntime } from "../../../../support/runtime.ts"
 import { callData, openZeppelin, StandardContracts } from "../../../../support/standard-contracts.ts"
@@ -28,6 +29,21 @@ import { secretsFrom } from "../driver.ts"
 
 export const EXCHANGE = "0x15d34AAf54267DB7D7c367839AAf71A00a2C6A65"
 export const MODULE = "0x9965507D1a55bcC2695C58ba16FB37d819B0A4dc"
+
+/** The part of the ABI of `Settings` that the tests of waiting calls need. */
+export const SETTINGS_ABI = [
+  "event FeeSet(uint256 fee)",
+  "event MoodUpdated(uint256 mood)",
+  "event OracleUpdated(address oracle)",
+  "function oracle() view returns (address)",
+  "function treasury() view returns (address)",
+]
+
+/** Whether the monitors of supply, pauses and prices exist. They come after their backtests, and so after the others. */
+export const hasBacktested = (monitors: ReadonlyArray<{ readonly id: string }>): boolean =>
+  ["supply-changed", "paused-silently", "price-moved", "share-price-fell", "share-price-rose"].every((name) =>
+    monitors.some(({ id }) => id.endsWith(name)),
+  ) && monitors.filter(({ id }) => id.endsWith("-paused")).length > 1
 
 const require = createRequire(import.meta.url)
 const library = (name: string) => require(`safe-1.4.1/build/artifacts/contracts/libraries/${name}.sol/${name}.json`)
@@ -61,7 +77,8 @@ const startNode = Effect.fnUntraced(function* (target: string) {
 
 /**
  * A timelock owns Vault, the admin of Proxy and the roles of Roles, and holds 100 ETH. The Safe Treasury holds 100 ETH and
- * 1,000 USD, and trusts Exchange. The Safe Reserve holds 100,000 USD.
+ * 1,000 USD, and trusts Exchange. The Safe Reserve holds 100,000 USD. The timelock also owns the settings of Market. Roles has
+ * a supply of 1,000, Feed has a price of 2,000, Halted is paused, and Fund has issued shares for 100 USD.
  */
 const deploy = async (contracts: StandardContracts) => {
   const timelock = await contracts.timelock()
@@ -89,7 +106,19 @@ const deploy = async (contracts: StandardContracts) => {
     await contracts.deploy(library("MultiSend")),
     await contracts.deploy(library("SignMessageLib")),
   ]
-  return { timelock, treasury, reserve, token, roles, vault, other, writer, proxy, admin, manager, multiSend, signer }
+  const market = await contracts.deploy(settings.Settings)
+  const feed = await contracts.deploy("Feed")
+  const halted = await contracts.deploy("Silent")
+  const fund = await contracts.deploy("Vault", "address", token)
+  await contracts.send(market, "transferOwnership(address)", timelock)
+  await contracts.send(roles, "mint(address,uint256)", EXCHANGE, usd(1000))
+  await contracts.send(feed, "update(int256)", 2000n * 10n ** 8n)
+  await contracts.send(halted, "set(address,bool)", ACCOUNT, true)
+  await contracts.send(token, "mint(address,uint256)", ACCOUNT, usd(100))
+  await contracts.send(token, "approve(address,uint256)", fund, usd(100))
+  await contracts.send(fund, "deposit(uint256,address)", usd(100), ACCOUNT)
+  const protocol = { token, roles, vault, other, writer, proxy, admin, manager, market, feed, halted, fund }
+  return { timelock, treasury, reserve, multiSend, signer, ...protocol }
 }
 
 interface JudgeOptions {
@@ -103,7 +132,7 @@ export const startJudgedWatch = Effect.gen(function* () {
   const chain = yield* anvil()
   const contracts = new StandardContracts(chain)
   const deployed = yield* Effect.promise(() => deploy(contracts))
-  const { timelock, treasury, reserve, token, roles, vault, proxy, multiSend } = deployed
+  const { timelock, treasury, reserve, token, roles, vault, proxy, market, feed, halted, fund, multiSend } = deployed
 
   let running: SourceRun<Selector> | undefined
   const plugin: typeof evmRpc = {
@@ -114,11 +143,18 @@ export const startJudgedWatch = Effect.gen(function* () {
   const resources = resourcesOf(
     yield* startRuntime({ plugins: [plugin], resources: { networks: [networkOf(chain.url)] } }),
   )
-  const quiet = ["safe-executed", "unlimited-approval", "supply-changed", "paused", "large-mint"]
+  const quiet = ["safe-executed", "unlimited-approval"]
   yield* resources.putWatch({
     id: "w",
     addresses: [
-      ...[timelock, reserve, roles, vault, proxy].map((address) => ({ network: "n", address })),
+      ...[timelock, reserve, vault, proxy, feed, halted, fund].map((address) => ({ network: "n", address })),
+      { network: "n", address: roles, presets: { "large-mint": { amount: "60" } } },
+      {
+        network: "n",
+        address: market,
+        abi: SETTINGS_ABI,
+        presets: { "setting-changed": { page: "OracleUpdated,treasury" } },
+      },
       { network: "n", address: treasury, presets: { "funds-leaving": { trusted: EXCHANGE } } },
     ],
     presets: Object.fromEntries(quiet.map((name) => [name, false])),
@@ -126,6 +162,7 @@ export const startJudgedWatch = Effect.gen(function* () {
   yield* waitFor("all are inspected", resources.watches, ([one]) =>
     one!.addresses.every(({ summary }) => summary !== null),
   )
+  yield* waitFor("the backtests are done", resources.monitors, hasBacktested)
   const mined = Effect.promise(() => chain.mine(1))
   yield* waitFor("all are in effect", Effect.andThen(Effect.delay(mined, 100), resources.monitors), (all) =>
     all.every(({ effectiveFrom }) => effectiveFrom !== null),
