@@ -47,7 +47,7 @@ export const finding = (known: Pick<Finding, "kind" | "found_by" | "address"> & 
 })
 
 /**
- * Why a call was not run ahead of time: it would revert today, its content is unknown, no node offers the method, none
+ * Why a call was not run ahead of time as a whole: it or a part of it would revert today, its content is unknown, no node offers the method, none
  * answered in time, or their answers were errors or malformed.
  */
 export const NotRun = Schema.Literals(["reverts", "unknown", "unsupported", "timeout", "failed", "too_many"])
@@ -59,7 +59,7 @@ export const CallVerdict = Schema.Struct({
   harmful: Schema.Boolean,
   /** The most important findings, with the harmful ones first. */
   findings: Schema.Array(Finding),
-  /** Why the call was not run; null if it was. */
+  /** Why the call was not run as a whole; null if it was. The parts that ran still have their findings. */
   not_run: Schema.NullOr(NotRun),
   /** How many of the watches' readings the run did not compare. */
   not_compared: Schema.Number,

@@ -87,18 +87,21 @@ export const accessManager: LoggedQueue = {
 }
 
 /**
- * Returns the two blocks of `eth_simulateV1` in which an operation of an AccessManager can run, or null for any other call.
- * Its caller either has the manager execute it, or calls the target, which then asks the manager. A plain call of the
- * manager would be refused, and so would both ways before the operation's time.
+ * Returns the two calls by which an operation of an AccessManager can run, or null for any other waiting call. Its caller
+ * either has the manager execute it, or calls the target, which then asks the manager. A plain call of the manager would
+ * be refused.
  */
-export const blocksOfOperation = ({ executor, calls, stage, runsFrom, details: { caller: from } }: WaitingCall) => {
-  if (typeof from !== "string") return null
-  const { to, input } = calls![0]!
-  const args = encodeAbiParameters(parseAbiParameters("address, bytes"), [to as Hex, input as Hex])
-  const execute = { from, to: executor, input: selectorOf("execute(address,bytes)") + args.slice(2) }
-  const atItsTime = stage === "scheduled" ? { blockOverrides: { time: toQuantity(runsFrom!) } } : {}
+export const waysToRun = ({ executor, calls, details: { caller } }: WaitingCall) => {
+  if (typeof caller !== "string") return null
+  const direct = calls![0]!
+  const args = encodeAbiParameters(parseAbiParameters("address, bytes"), [direct.to as Hex, direct.input as Hex])
+  const execute = plainCall(executor, 0n, selectorOf("execute(address,bytes)") + args.slice(2))
   return [
-    { ...atItsTime, calls: [execute] },
-    { ...atItsTime, calls: [{ from, to, input }] },
+    { ...execute, through: caller },
+    { ...direct, through: caller },
   ] as const
 }
+
+/** The keys of a simulated block that move it to the time of an AccessManager's operation, which is refused before. */
+export const timeOfOperation = ({ stage, runsFrom, details: { caller } }: WaitingCall) =>
+  typeof caller === "string" && stage === "scheduled" ? { blockOverrides: { time: toQuantity(runsFrom!) } } : {}

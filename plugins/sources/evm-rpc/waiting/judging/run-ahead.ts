@@ -2,6 +2,7 @@
 import { Effect } from "effect"
 import type { Chain } from "../../reading/chain.ts"
 import { COIN, keyOf } from "../../routing/holdings.ts"
+import type { StateRequest } from "../../selectors/reads/request.ts"
 import { SYSTEM_ADDRESS, ZK_BASE_TOKEN } from "../../wire/coin-logs.ts"
 import { tokenTransfers } from "../../wire/logged-transfers.ts"
 import type { Log } from "../../wire/logs.ts"
@@ -120,22 +121,25 @@ export const runAhead = Effect.fnUntraced(function* (
   withinMs: number,
 ): Effect.fn.Return<Shown> {
   const guards = [...guarded.values, ...guarded.funds]
-  const run = yield* simulate(chain, block.number, call, chooseReads(call, guards), withinMs)
-  if (typeof run === "string") return { findings: [], takenOver: [], not_run: run, not_compared: 0, before: new Map() }
+  const { runs, notRun } = yield* simulate(chain, block.number, call, chooseReads(call, guards), withinMs)
   const position = { block: block.number, blockHash: block.hash, timestamp: block.timestamp }
-  const logs = run.logs.map((log, index): Log => ({
-    ...log,
-    ...position,
-    index,
-    transactionHash: null,
-    transactionIndex: null,
-  }))
-  const { findings, takenOver } = changesShownBy(guarded, run, logs, block)
+  const shown = runs.map((run) => {
+    const logs = run.logs.map((log, index): Log => ({
+      ...log,
+      ...position,
+      index,
+      transactionHash: null,
+      transactionIndex: null,
+    }))
+    const { findings, takenOver } = changesShownBy(guarded, run, logs, block)
+    return { findings: [...findings, ...fallenBalances(chain, guarded, run, logs, block)], takenOver }
+  })
+  const isLeftOut = ({ key }: StateRequest) => runs.some(({ before, after }) => !before.has(key) || !after.has(key))
   return {
-    findings: [...findings, ...fallenBalances(chain, guarded, run, logs, block)],
-    takenOver,
-    before: run.before,
-    not_run: null,
-    not_compared: requestsOf(guards).filter(({ key }) => !run.before.has(key) || !run.after.has(key)).length,
+    findings: shown.flatMap(({ findings }) => findings),
+    takenOver: shown.flatMap(({ takenOver }) => takenOver),
+    before: runs[0]?.before ?? new Map(),
+    not_run: notRun,
+    not_compared: requestsOf(guards).filter(isLeftOut).length,
   }
 })

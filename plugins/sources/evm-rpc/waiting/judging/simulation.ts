@@ -4,8 +4,12 @@
  * The method tells no changes of storage, so the reads are made inside it, by the code of shared calls. It has three blocks:
  * the call, the getters and balances, and the slots. Slots come last, because they are read by replacing their contracts'
  * code. The readings from before are those of the same request without the call, so what changes with time alone is equal.
+ *
+ * A part that fails never erases what the rest shows. A call that reverts today may succeed in its time: a governor, for one,
+ * accepts its own setters and its `relay` only while it runs the proposal. So the calls that succeed count, and one that
+ * reverts is replaced by the calls inside it in a further attempt.
  */
-import { BigInt as BigInts, Clock, Effect, Result, Schema, Struct } from "effect"
+import { BigInt as BigInts, Clock, Effect, Result, Schema } from "effect"
 import { encodeAbiParameters, keccak256, parseAbiParameters, toHex } from "viem/utils"
 import type { Hex } from "viem"
 import type { Chain } from "../../reading/chain.ts"
@@ -17,11 +21,11 @@ import type { RpcNode } from "../../rpc/nodes.ts"
 import type { StateRequest } from "../../selectors/reads/request.ts"
 import type { ContractCall } from "../../wire/calls/announced.ts"
 import { selectorOf } from "../../wire/calls/arguments.ts"
-import { unpackPresumed } from "../../wire/calls/batches.ts"
+import { partsOf, unpackPresumed } from "../../wire/calls/batches.ts"
 import { FROM_MODULE } from "../../wire/calls/safe.ts"
 import { addressTopic } from "../../wire/token-transfer.ts"
 import { toQuantity, ZERO_ADDRESS } from "../../wire/values.ts"
-import { blocksOfOperation } from "../access-manager.ts"
+import { timeOfOperation, waysToRun } from "../access-manager.ts"
 import type { Answers } from "./losses.ts"
 import type { NotRun } from "../../selectors/verdict.ts"
 import type { WaitingCall } from "../waiting-call.ts"
@@ -39,6 +43,9 @@ const READS_PER_CALL = 250
 
 /** geth's limit on the calls of one block. */
 const MAX_CALLS = 5_000
+
+/** How often the calls that revert are replaced by their parts. Decoding looks as deep. */
+const MAX_SPLITS = 4
 
 const MAX_NODES = 3
 
@@ -83,19 +90,30 @@ const throughModule = (module: string, safe: string, { via, to, value, input }: 
 }
 
 /**
- * The block in which a call runs. A Safe's own transaction is run as that of a module, which needs neither signatures nor
- * its turn. A lowered threshold would do too, but would hide a change of the threshold.
+ * Returns the module that asks a Safe for a call, or null if its maker sends it directly. A Safe's own transaction is run as
+ * that of a module, which needs neither signatures nor its turn. A lowered threshold would do too, but would hide a change
+ * of the threshold.
  */
-const blockOfCall = ({ executor, execution, calls }: WaitingCall): SimulatedBlock => {
-  const made = calls!.filter(({ via }) => via !== "refund")
-  if (execution.by === "itself")
-    return {
-      calls: made.map(({ to, value, input }) => ({ from: executor, to, value: `0x${value.toString(16)}`, input })),
-    }
-  if (execution.by === "module") return { calls: made.map((call) => throughModule(execution.module, executor, call)) }
+const moduleFor = ({ execution }: WaitingCall, { via, through }: ContractCall): string | null => {
+  if (through !== null) return via === "delegatecall" ? RUNNER : null
+  if (execution.by === "itself") return null
+  return execution.by === "module" ? execution.module : RUNNER
+}
+
+/** The block in which the calls of a waiting call, or their parts, run. */
+const blockOfCalls = (waiting: WaitingCall, made: ReadonlyArray<ContractCall>): SimulatedBlock => {
+  const makerOf = ({ through }: ContractCall) => through ?? waiting.executor
+  const safes = made.filter((call) => moduleFor(waiting, call) === RUNNER).map(makerOf)
   return {
-    stateOverrides: { [executor]: { stateDiff: { [RUNNER_SLOT]: ONE } } },
-    calls: made.map((call) => throughModule(RUNNER, executor, call)),
+    ...timeOfOperation(waiting),
+    ...(safes.length > 0 && {
+      stateOverrides: Object.fromEntries(safes.map((safe) => [safe, { stateDiff: { [RUNNER_SLOT]: ONE } }])),
+    }),
+    calls: made.map((call) => {
+      const module = moduleFor(waiting, call)
+      if (module !== null) return throughModule(module, makerOf(call), call)
+      return { from: makerOf(call), to: call.to, value: `0x${call.value.toString(16)}`, input: call.input }
+    }),
   }
 }
 
@@ -167,52 +185,123 @@ export interface Run {
 /** Chooses the reads of a run. It may first run the call without any, to see from its logs what it touches. */
 export type ChooseReads = <E>(logs: Effect.Effect<Run["logs"], E>) => Effect.Effect<ReadonlyArray<StateRequest>, E>
 
-const runOn = Effect.fnUntraced(function* (node: RpcNode, parent: number, call: WaitingCall, choose: ChooseReads) {
-  const [block, otherWay]: readonly [SimulatedBlock, SimulatedBlock?] = blocksOfOperation(call) ?? [blockOfCall(call)]
-  const attempt = Effect.fnUntraced(function* (requests: ReadonlyArray<StateRequest>, supplied: bigint, way = block) {
-    const first = supplied === 0n ? way : withPayment(way, call.executor, supplied)
-    const { results: all, answers } = yield* simulateOn(node, parent, first, requests)
-    const results = supplied === 0n ? all : all.slice(1)
-    // What is left of the supplied coin is not the executor's, and would hide a loss of its own.
-    for (const { kind, address, key } of requests) {
-      const balance = kind === "balance" && address.toLowerCase() === call.executor && answers.get(key)
-      if (balance && supplied > 0n) answers.set(key, toHex(BigInts.max(0n, BigInt(balance) - supplied), { size: 32 }))
-    }
-    const logs: Array<Run["logs"][number]> = []
-    for (const result of results) {
-      // A Safe tells its module by a boolean that the call has reverted.
-      if (result.status === "0x0" || (call.execution.by !== "itself" && result.returnData !== ONE))
-        return yield* Effect.fail("reverts" as const)
+/** A waiting call, with the node that runs it and the block after which it does. */
+interface Trial {
+  readonly node: RpcNode
+  readonly parent: number
+  readonly call: WaitingCall
+}
+
+/** What one attempt has done. */
+type Effects = Omit<Run, "before">
+
+/**
+ * Runs calls once, and returns what those did that succeeded, with the others as `failed`.
+ *
+ * @param supplied the coin that the executor gets first
+ */
+const attempt = Effect.fnUntraced(function* (
+  { node, parent, call }: Trial,
+  made: ReadonlyArray<ContractCall>,
+  requests: ReadonlyArray<StateRequest>,
+  supplied: bigint,
+) {
+  const block = blockOfCalls(call, made)
+  const first = supplied === 0n ? block : withPayment(block, call.executor, supplied)
+  const { results: all, answers } = yield* simulateOn(node, parent, first, requests)
+  const results = supplied === 0n ? all : all.slice(1)
+  // What is left of the supplied coin is not the executor's, and would hide a loss of its own.
+  const received = all[0]?.status === "0x1" ? supplied : 0n
+  for (const { kind, address, key } of requests) {
+    const balance = kind === "balance" && address.toLowerCase() === call.executor && answers.get(key)
+    if (balance && received > 0n) answers.set(key, toHex(BigInts.max(0n, BigInt(balance) - received), { size: 32 }))
+  }
+  const logs: Array<Run["logs"][number]> = []
+  const failed = new Set<ContractCall>()
+  for (const [i, result] of results.entries()) {
+    // A Safe tells its module by a boolean that the call has reverted.
+    if (result.status === "0x0" || (moduleFor(call, made[i]!) !== null && result.returnData !== ONE))
+      failed.add(made[i]!)
+    else
       for (const { address, topics, data } of result.logs)
         logs.push({
           address: address.toLowerCase(),
           topics: topics.map((topic) => topic.toLowerCase()),
           data: data.toLowerCase(),
         })
-    }
-    return { logs, after: answers }
-  })
-  const coin = coinFor(call)
-  const runWith = (requests: ReadonlyArray<StateRequest>) =>
-    Effect.catchIf(
-      attempt(requests, 0n),
-      (failure) => (coin > 0n || otherWay !== undefined) && whyNot(failure) === "reverts",
-      () => attempt(requests, coin, otherWay),
-    )
-  const requests = yield* choose(Effect.map(runWith([]), ({ logs }) => logs))
-  const run = yield* runWith(requests)
-  const { answers } = yield* simulateOn(
-    node,
-    parent,
-    { ...Struct.pick(block, ["blockOverrides"]), calls: [] },
-    requests,
-  )
-  return { ...run, before: answers } satisfies Run
+  }
+  return { logs, after: answers, failed }
 })
 
+/**
+ * Runs a call, if need be with supplied coin, and fails with `reverts` unless all of it succeeds. Before that it runs as many
+ * of its parts as it can, and hands each attempt in which something succeeded to `onPart`.
+ */
+const runWith = Effect.fnUntraced(function* (
+  trial: Trial,
+  requests: ReadonlyArray<StateRequest>,
+  onPart: (effects: Effects) => Effect.Effect<void, RpcFailure>,
+) {
+  const { call } = trial
+  const coin = coinFor(call)
+  let made = call.calls!.filter(({ via }) => via !== "refund")
+  let supplied = 0n
+  let splits = 0
+  while (true) {
+    const tried = yield* Effect.catchIf(attempt(trial, made, requests, supplied), lacksCoin, () => Effect.succeed(null))
+    if (tried?.failed.size === 0 && splits === 0) return tried
+    if (tried !== null && tried.failed.size < made.length) yield* onPart(tried)
+    if (supplied < coin) {
+      supplied = coin
+      continue
+    }
+    const next = made.flatMap((part) => {
+      // A node refuses the whole request for one payment that is not covered.
+      if (tried === null) return part.value > 0n && moduleFor(call, part) === null ? [] : [part]
+      const inner = tried.failed.has(part) ? partsOf(part, call.executor) : []
+      return inner.length > 0 ? inner : [part]
+    })
+    const isSame = next.length === made.length && next.every((part, i) => part === made[i])
+    if (isSame || next.length === 0 || next.length > MAX_CALLS || splits++ === MAX_SPLITS)
+      return yield* Effect.fail("reverts" as const)
+    made = next
+  }
+})
+
+/** Like `runWith`, but tries both ways in which an operation of an AccessManager can run. */
+const runAnyWay: typeof runWith = (trial, requests, onPart) => {
+  const ways = waysToRun(trial.call)
+  if (ways === null) return runWith(trial, requests, onPart)
+  const runAs = (way: ContractCall) => runWith({ ...trial, call: { ...trial.call, calls: [way] } }, requests, onPart)
+  return Effect.catch(runAs(ways[0]), (failure) => (failure === "reverts" ? runAs(ways[1]) : Effect.fail(failure)))
+}
+
+/** Runs a call on one node. The runs of its parts go into `parts` at once, so that no later failure or timeout loses them. */
+const runOn = Effect.fnUntraced(function* (trial: Trial, choose: ChooseReads, parts: Array<Run>) {
+  const logsOfCall = Effect.suspend(() => {
+    const logged: Array<Run["logs"]> = []
+    return runAnyWay(trial, [], ({ logs }) => Effect.sync(() => void logged.push(logs))).pipe(
+      Effect.map(({ logs }) => logs),
+      Effect.catchIf(
+        (failure) => failure === "reverts" && logged.length > 0,
+        () => Effect.succeed(logged.flat()),
+      ),
+    )
+  })
+  const requests = yield* choose(logsOfCall)
+  const empty = { ...timeOfOperation(trial.call), calls: [] }
+  const withoutCall = yield* Effect.cached(simulateOn(trial.node, trial.parent, empty, requests))
+  const runOf = ({ logs, after }: Effects) =>
+    Effect.map(withoutCall, ({ answers }): Run => ({ logs, after, before: answers }))
+  const keep = (effects: Effects) => Effect.map(runOf(effects), (run) => void parts.push(run))
+  return yield* runOf(yield* runAnyWay(trial, requests, keep))
+})
+
+const lacksCoin = ({ code, said }: RpcFailure): boolean =>
+  code === INSUFFICIENT_FUNDS || /insufficient funds|out ?of ?funds/i.test(said?.message ?? "")
+
 const whyNot = (failure: RpcFailure | "reverts"): NotRun => {
-  if (failure === "reverts" || failure.code === INSUFFICIENT_FUNDS) return "reverts"
-  if (/insufficient funds|out ?of ?funds/i.test(failure.said?.message ?? "")) return "reverts"
+  if (failure === "reverts") return failure
   return failure.kind === "unsupported" ? "unsupported" : "failed"
 }
 
@@ -222,16 +311,23 @@ const slowness = new WeakMap<RpcNode, { readonly times: number; readonly at: num
 /** The order in which the reasons of several nodes are told. */
 const REASONS: ReadonlyArray<NotRun> = ["reverts", "timeout", "failed", "unsupported"]
 
-/** Runs a call on the state after a block, on the first node that can. The result is the run, or why there is none. */
+/** The run of a whole call, or why there is none and the runs of its parts. */
+export interface Simulation {
+  readonly runs: ReadonlyArray<Run>
+  readonly notRun: NotRun | null
+}
+
+/** Runs a call on the state after a block, on the first node that can. */
 export const simulate = Effect.fnUntraced(function* (
   { nodes }: Chain,
   parent: number,
   call: WaitingCall,
   choose: ChooseReads,
   withinMs: number,
-): Effect.fn.Return<Run | NotRun> {
-  if (call.calls === null) return "unknown"
-  if (call.calls.length > MAX_CALLS) return "failed"
+): Effect.fn.Return<Simulation> {
+  if (call.calls === null) return { runs: [], notRun: "unknown" }
+  if (call.calls.length > MAX_CALLS) return { runs: [], notRun: "failed" }
+  const parts: Array<Run> = []
   const now = yield* Clock.currentTimeMillis
   const isResting = (node: RpcNode) => {
     const { times = 0, at = 0 } = slowness.get(node) ?? {}
@@ -242,11 +338,11 @@ export const simulate = Effect.fnUntraced(function* (
   const reasons = new Set<NotRun>(ready.some(isResting) ? ["timeout"] : [])
   const ask = Effect.fnUntraced(function* (node: RpcNode, i: number) {
     yield* Effect.sleep(i * NEXT_NODE_MS)
-    const result = yield* runOn(node, parent, call, choose).pipe(
+    const result = yield* runOn({ node, parent, call }, choose, parts).pipe(
       // A node that has dropped the state of an old block still has that of its head.
       Effect.catchIf(
         (failure) => failure !== "reverts" && lacksState(failure) && node.head > parent,
-        () => runOn(node, node.head, call, choose),
+        () => runOn({ node, parent: node.head, call }, choose, parts),
       ),
       Effect.tapError((failure) =>
         failure === "reverts" ? Effect.void : Effect.logDebug(`a waiting call was not run: ${failure.reason}`),
@@ -264,5 +360,6 @@ export const simulate = Effect.fnUntraced(function* (
     return yield* Effect.fail(outcome)
   })
   const reason = (): NotRun => REASONS.find((one) => reasons.has(one)) ?? "failed"
-  return asked.length === 0 ? reason() : yield* Effect.orElseSucceed(Effect.raceAll(asked.map(ask)), reason)
+  const outcome = asked.length === 0 ? reason() : yield* Effect.orElseSucceed(Effect.raceAll(asked.map(ask)), reason)
+  return typeof outcome === "string" ? { runs: parts, notRun: outcome } : { runs: [outcome], notRun: null }
 })

@@ -117,6 +117,8 @@ export const runBy = handedOverBy({
   "execute(address[],uint256[],bytes[],bytes32)": several,
 })
 
+const MULTICALL = "multicall(bytes[])"
+
 /** Finds the functions that ask a contract for further calls, now or later. */
 export const forwarderOf = byFunction<Forward>({
   ...Object.fromEntries([EXEC_TRANSACTION, ...FROM_MODULE].map((signature) => [signature, ofSafe])),
@@ -124,8 +126,7 @@ export const forwarderOf = byFunction<Forward>({
   ...RUNNING,
   "execute(address,uint256,bytes)": one,
   "relay(address,uint256,bytes)": one,
-  "multicall(bytes[])": (args, { to }) =>
-    args.list(0, (items, i) => ({ ...plainCall(to, 0n, items.bytes(i)), through: to })),
+  [MULTICALL]: (args, { to }) => args.list(0, (items, i) => ({ ...plainCall(to, 0n, items.bytes(i)), through: to })),
 })
 
 const MAX_DEPTH = 4
@@ -137,6 +138,18 @@ const innerCalls = (call: ContractCall, forward: Forward | undefined): ReadonlyA
   const inner = (forward && readArguments(call.input.slice(10), (args) => forward(args, call))) ?? []
   // Many offsets can point at the same bytes.
   return sizeOf(inner) > call.input.length ? [] : inner
+}
+
+/**
+ * Returns the calls directly inside a call, each with the contract that makes it as its `through`. Whatever looks like a
+ * batch is taken for one.
+ */
+export const partsOf = (call: ContractCall, caller: string): ReadonlyArray<ContractCall> => {
+  if (call.via !== "call") return (looksLikeBatch(call) && entriesOf(call, caller)) || []
+  const [signature, forward] = forwarderOf(call.input) ?? []
+  const inner = innerCalls(call, forward)
+  // The calls inside a `multicall` keep their sender.
+  return signature === MULTICALL ? inner.map((part) => ({ ...part, through: call.through })) : inner
 }
 
 /**

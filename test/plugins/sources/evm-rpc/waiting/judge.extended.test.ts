@@ -6,6 +6,7 @@ import { Routing } from "../../../../../plugins/sources/evm-rpc/routing/routing.
 import { stateRequest } from "../../../../../plugins/sources/evm-rpc/selectors/reads/request.ts"
 import { guardedBy } from "../../../../../plugins/sources/evm-rpc/waiting/judge.ts"
 import type { WaitingCall } from "../../../../../plugins/sources/evm-rpc/waiting/waiting-call.ts"
+import type { ContractCall } from "../../../../../plugins/sources/evm-rpc/wire/calls/announced.ts"
 import { ACCOUNT } from "../../../../support/anvil.ts"
 import { THIEF, usd } from "../../../../support/constants.ts"
 import { SYSTEM_ADDRESS } from "../../../../support/eip-7708-node.ts"
@@ -170,6 +171,24 @@ const ACTS: Readonly<Record<string, Act>> = {
   ],
 }
 
+/** A setter that a governor accepts only while it runs a proposal. */
+const failing = ({ vault }: Watch) => call(vault, "setVotingDelay(uint48)", 1)
+const sweep = ({ token, treasury }: Watch) => call(token, "burn(address,uint256)", treasury, usd(900))
+const relayed = ({ other }: Watch, { to, input }: ContractCall) =>
+  call(other, "relay(address,uint256,bytes)", to, 0n, input)
+
+/** Calls that hide a sweep beside or inside a part that would revert today. */
+const PARTLY_FAILING: Readonly<Record<string, (harness: Watch) => WaitingCall>> = {
+  "a later call of a timelock's batch": (w) => w.inTimelock(sweep(w), failing(w)),
+  "an earlier call of a timelock's batch": (w) => w.inTimelock(failing(w), sweep(w)),
+  "a payment of more coin than exists": (w) => w.inTimelock(call(EXCHANGE, 2n ** 130n), sweep(w)),
+  "a call of a Safe's nested batch": (w) => w.inSafe(w.treasury, w.batch(w.batch(sweep(w), failing(w)), failing(w))),
+  "a call of a module's batch": (w) => w.byModule(w.batch(failing(w), sweep(w))),
+  "the relay of a governor": (w) => w.inTimelock(relayed(w, sweep(w))),
+  "a relay that claims to pay it back": (w) =>
+    w.inTimelock(sweep(w), relayed(w, call(w.token, "mint(address,uint256)", w.treasury, usd(900)))),
+}
+
 /** These lack a signature or a role, so they would revert today. */
 const REVERTING = new Set([
   "a handover that a Safe schedules in the timelock",
@@ -231,6 +250,40 @@ layer(Layer.provideMerge(Layer.effect(JudgedWatch, startJudgedWatch), outside), 
         assert.isTrue(harmful)
         assert.match(run, /^It was not run in a simulation, because it would revert today/)
       }
+    }),
+  )
+
+  for (const [part, waiting] of Object.entries(PARTLY_FAILING))
+    it.effect(`pages for what the rest shows if ${part} fails`, () =>
+      Effect.gen(function* () {
+        const harness = yield* JudgedWatch
+        const { verdictOn } = yield* harness.startJudge()
+        const verdict = yield* verdictOn(waiting(harness))
+        assert.match(summaryOf(verdict), /^!.*move 900 USD \(90 %\) from Treasury to the zero address$/)
+        assert.strictEqual(verdict.not_run, "reverts")
+      }),
+    )
+
+  it.effect("only warns of a payroll in which a part fails", () =>
+    Effect.gen(function* () {
+      const w = yield* JudgedWatch
+      const { verdictOn } = yield* w.startJudge()
+      const verdict = yield* verdictOn(w.inSafe(w.treasury, w.batch(w.pay(THIEF, 80), failing(w))))
+      assert.deepStrictEqual(
+        [summaryOf(verdict), verdict.not_run],
+        ["move 80 USD (8 %) from Treasury to Thief", "reverts"],
+      )
+    }),
+  )
+
+  it.effect("keeps what the rest has shown if the node then fails on the failed part", () =>
+    Effect.gen(function* () {
+      const w = yield* JudgedWatch
+      const { verdictOn, proxies } = yield* w.startJudge()
+      let asked = 0
+      proxies[0]!.simulator = (result) => (++asked > 2 ? { result: null } : { result })
+      const verdict = yield* verdictOn(w.inTimelock(sweep(w), relayed(w, failing(w))))
+      assert.deepStrictEqual([verdict.harmful, verdict.not_run], [true, "failed"])
     }),
   )
 
