@@ -167,18 +167,10 @@ export const deployCompoundGovernor = async (chain: Anvil) => {
   const executor = await contracts.deploy(published.CompoundTimelock, "address, uint256", address, BigInt(DELAY))
   await contracts.deploy(published.GovernorAlpha, "address, address", executor, votes)
   let proposals = 0n
-  /** Proposes one call, whose function the governor takes as text, and votes for it. */
-  const propose = async (to: Address, signature: string, ...args: ReadonlyArray<unknown>) => {
-    const data = `0x${callData(signature, ...args).slice(10)}`
-    await contracts.send(
-      address,
-      "propose(address[],uint256[],string[],bytes[],string)",
-      [to],
-      [0n],
-      [signature],
-      [data],
-      "Tidy up",
-    )
+  const submit = async (calls: ReadonlyArray<Call>, signatures: ReadonlyArray<string>) => {
+    const [targets, values, inputs] = listsOf(calls)
+    const signature = "propose(address[],uint256[],string[],bytes[],string)"
+    await contracts.send(address, signature, targets, values, signatures, inputs, "Tidy up")
     const id = ++proposals
     await chain.mine(2)
     await contracts.send(address, "castVote(uint256,bool)", id, true)
@@ -190,5 +182,14 @@ export const deployCompoundGovernor = async (chain: Anvil) => {
     const send = (name: string) => () => contracts.send(address, `${name}(uint256)`, id)
     return { id: `${id}`, endVote, queue: send("queue"), run: send("execute") }
   }
-  return { address, executor, propose }
+  /** Proposes one call, whose function the governor takes as text, and votes for it. */
+  const propose = (to: Address, signature: string, ...args: ReadonlyArray<unknown>) =>
+    submit([{ to, data: `0x${callData(signature, ...args).slice(10)}` }], [signature])
+  /** Proposes calls with their whole inputs, and votes for them. */
+  const proposeBatch = (calls: ReadonlyArray<Call>) =>
+    submit(
+      calls,
+      Array.from(calls, () => ""),
+    )
+  return { address, executor, propose, proposeBatch }
 }
