@@ -69,8 +69,10 @@ const findingText = (one: Finding, nameOf: Name, context: Context): string => {
   }
 }
 
-const runText = ({ harmful, not_run: notRun, not_compared: notCompared }: CallVerdict): string => {
+const runText = ({ harmful, findings, not_run: notRun, not_compared: notCompared }: CallVerdict): string => {
   if (notRun === "unknown") return `It was not run in a simulation, because ${REASONS.unknown}`
+  if (notRun !== null && findings.some(({ found_by: foundBy }) => foundBy === "running"))
+    return `Only a part of it could be simulated, because ${REASONS[notRun]}`
   if (notRun !== null)
     return `It was not run in a simulation, because ${REASONS[notRun]}, so only the decoded call was judged`
   const rest = notCompared === 0 ? "" : `. ${counted(notCompared, "reading")} of the watch could not be compared`
