@@ -57,7 +57,7 @@ export const make = Effect.fnUntraced(function* (config: Config) {
       const { isOpen, message } = change
       const alert = known.get(key) ?? alertIn(item.receipt) ?? alertOf(key, message, now)
       known.set(key, alert)
-      const kind = message.test ? "test" : message.status === "firing" ? "firing" : "match"
+      const kind = message.test ? "test" : message.status === "firing" && !isReminder(item) ? "firing" : "match"
       alerts.set(key, isOpen ? opened(alert, kind, now) : ended(alert, message.text, now))
       if (isOpen && !isReminder(item)) yield* item.keep(kind === "firing" ? alert : { ...opened(alert, kind, now) })
     }

@@ -3,7 +3,7 @@ import type { Hex } from "viem"
 import { encodeAbiParameters, parseAbiParameters } from "viem/utils"
 import { addedTo } from "../standards/index.ts"
 import { plainCall } from "../wire/calls/announced.ts"
-import { hashOfText, selectorOf } from "../wire/calls/arguments.ts"
+import { selectorOf } from "../wire/calls/arguments.ts"
 import type { Log } from "../wire/logs.ts"
 import { toQuantity } from "../wire/values.ts"
 import {
@@ -12,7 +12,9 @@ import {
   hasExpired,
   joinCalls,
   type LoggedQueue,
+  endedAsRun,
   type LoggedWaitingCall,
+  logsOfEvent,
   readGetters,
   readLog,
   runOrCancelled,
@@ -29,11 +31,6 @@ const CANCELED = "OperationCanceled(bytes32,uint32)"
 
 /** The getter of an operation's time. It answers 0 once the operation was run or cancelled, or has expired. */
 const SCHEDULE = "getSchedule(bytes32)"
-
-const ofEvent = (logs: ReadonlyArray<Log>, signature: string): ReadonlyArray<Log> => {
-  const topic = hashOfText(signature)
-  return logs.filter((log) => log.topics.length === 3 && topicAt(log, 0) === topic)
-}
 
 const operationIn = (address: string, log: Log): LoggedWaitingCall => {
   const scheduled = readLog(log, (args) => ({
@@ -58,7 +55,7 @@ export const accessManager: LoggedQueue = {
     const { chain, address, block, logs, hasAllLogs, warn } = request
     const { calls, late, withoutPast } = joinCalls(
       request,
-      ofEvent(logs, SCHEDULED).map((log) => operationIn(address, log)),
+      logsOfEvent(logs, SCHEDULED, 3).map((log) => operationIn(address, log)),
     )
     const expiration: Getter = [address, "expiration()"]
     const timeOf = ({ id }: WaitingCall): Getter => [address, SCHEDULE, id]
@@ -67,7 +64,7 @@ export const accessManager: LoggedQueue = {
     const answerTo = yield* readGetters(chain, block, getters)
     yield* warn(calls.some((call) => answerTo(timeOf(call)) === null) ? unanswered(address, SCHEDULE) : null)
     const endedBy = (signature: string) =>
-      new Set(ofEvent(logs, signature).map((log) => `${topicAt(log, 1)} ${BigInt(topicAt(log, 2)!)}`))
+      new Map(logsOfEvent(logs, signature, 3).map((log) => [`${topicAt(log, 1)} ${BigInt(topicAt(log, 2)!)}`, log]))
     const [executed, cancelled] = [endedBy(EXECUTED), endedBy(CANCELED)]
 
     const stateOf = (call: WaitingCall): WaitingCall => {
@@ -77,7 +74,7 @@ export const accessManager: LoggedQueue = {
       const runsUntil = lifetime === null ? null : timeIn(BigInt(runsFrom) + lifetime - 1n)
       if (time !== 0n) return { ...call, pages: "if_harmful", runsFrom, runsUntil, stage: stageAt(block, runsFrom) }
       const operation = `${call.id} ${answerTo(nonceOf(call))}`
-      if (executed.has(operation)) return { ...call, ended: "run" }
+      if (executed.has(operation)) return endedAsRun(call, executed.get(operation))
       if (cancelled.has(operation)) return { ...call, ended: "cancelled" }
       const isExpired = hasAllLogs && !late.has(call.id) && hasExpired(block, runsUntil)
       return isExpired ? { ...call, ended: "expired" } : runOrCancelled(call)

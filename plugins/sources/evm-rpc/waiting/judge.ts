@@ -84,6 +84,7 @@ const runWithScheduled = Effect.fnUntraced(function* (
       executor,
       execution: { by: "itself" },
       calls: all.flatMap(scheduledBy),
+      details: {},
     }),
   )
   const { judgeMs } = yield* TimeLimits

@@ -8,11 +8,9 @@ import type { WatchedQueue } from "../selectors/queue.ts"
 import type { ContractCall } from "../wire/calls/announced.ts"
 import { hashOfText } from "../wire/calls/arguments.ts"
 import { runBy, scheduledBy, unpackPresumed } from "../wire/calls/batches.ts"
-import { BY_OWNERS } from "../wire/calls/safe.ts"
-import { type Log, transactionOf } from "../wire/logs.ts"
+import type { Log } from "../wire/logs.ts"
 import { compoundTimelock } from "./compound-timelock.ts"
 import { contentOf } from "./entries.ts"
-import { readLog, topicAt } from "./logged-queue.ts"
 import { logsSince } from "./logs.ts"
 import { timelock } from "./timelock.ts"
 import type { InTimelock, QueueBlock, WaitingCall } from "./waiting-call.ts"
@@ -39,12 +37,12 @@ export const scheduledIn = ({ calls, executor }: WaitingCall, address: string): 
     .filter(({ to }) => to === address)
     .flatMap(scheduledBy)
 
-/** Returns the timelock or governor that a proposal asks to run calls, and those calls. Null if it does anything else. */
+/** Returns the timelock or governor that a proposal asks to run calls, and the calls of each such request. Null if it does anything else. */
 export const askedToRun = ({ calls, executor }: WaitingCall) => {
   const own = unpackPresumed(calls ?? [], executor).filter(({ through }) => through === null)
   const queue = own[0]?.to
   const isOnlyRun = own.every((call) => call.to === queue && call.value === 0n && runBy(call).length > 0)
-  return queue !== undefined && isOnlyRun ? { queue, calls: own.flatMap(runBy) } : null
+  return queue !== undefined && isOnlyRun ? { queue, batches: own.map(runBy) } : null
 }
 
 const logsOf = ({ chain, since, block }: Step, address: string, events: ReadonlyArray<string>) =>
@@ -80,7 +78,7 @@ const asOperations = (
   const waiting = operations.filter(({ ended }) => ended === null)
   const told = waiting.length > 0 ? waiting : operations
   const first =
-    told.find(({ ended }) => ended === "run") ?? told.toSorted((a, b) => (a.runsFrom ?? 0) - (b.runsFrom ?? 0))[0]!
+    told.findLast(({ ended }) => ended === "run") ?? told.toSorted((a, b) => (a.runsFrom ?? 0) - (b.runsFrom ?? 0))[0]!
   return {
     ...first,
     id: proposal.id,
@@ -102,13 +100,9 @@ export const followIntoTimelock = Effect.fnUntraced(function* (
   proposal: WaitingCall,
   timelocks: ReadonlyArray<Timelock>,
 ) {
-  const target = proposal.ended === "run" && timelocks.find(({ address }) => scheduledIn(proposal, address).length > 0)
+  const { runIn: transaction } = proposal
+  const target = transaction && timelocks.find(({ address }) => scheduledIn(proposal, address).length > 0)
   if (!target) return proposal
-  const [success] = BY_OWNERS
-  const executions = yield* logsOf(step, proposal.executor, [success!])
-  const execution = executions?.find((log) => (topicAt(log, 1) ?? readLog(log, (args) => args.word(0))) === proposal.id)
-  const transaction = execution && transactionOf(execution)?.hash
-  if (!transaction) return proposal
   const logs = yield* logsOf(step, target.address, TIMELOCKS[target.name].events)
   const operations = (yield* listOperations(step, target, [], logs)).filter((call) => call.transaction === transaction)
   const scheduled = { calls: operations.flatMap(({ calls }) => calls ?? []) }
@@ -130,5 +124,5 @@ export const followInTimelock = Effect.fnUntraced(function* (step: Step, proposa
         ended: "cancelled",
       },
   )
-  return asOperations(proposal, target, current)
+  return asOperations(proposal, target, [...operations.filter(({ ended }) => ended !== null), ...current])
 })

@@ -84,7 +84,7 @@ const QueuedCall = Schema.Struct({
   details: Schema.Record(Schema.String, Schema.Json),
 })
 
-/** The operations that a Safe's proposal has scheduled in a timelock: those that wait, and those that have just ended. */
+/** The operations that a Safe's proposal has scheduled in a timelock, also those that have ended. */
 export const InTimelock = Schema.Struct({
   queue: Schema.Literals(["timelock", "compound-timelock"]),
   operations: Schema.Array(QueuedCall),

@@ -148,7 +148,11 @@ export const wordSafeProposal = (event: WaitingEvent, context: Context): WordedE
       : details.may_have_run
         ? "was run or replaced"
         : ENDINGS[waiting.ended ?? ""]
-  const ended = [`The proposal to ${safe.short} ${ending}`, `It was one that ${deeds.text}`]
+  const ended = [
+    `The proposal to ${safe.short} ${ending}`,
+    `It was one that ${deeds.text}`,
+    ...(scheduling ? [] : announcedText(event)),
+  ]
   const addresses = [...deeds.addresses, ...(refund?.addresses ?? []), ...(judged?.addresses ?? [])]
   const whole = new Map(addresses.map((one) => [one.value, one]))
   for (const { value } of [safe, ...sender]) whole.delete(value)

@@ -223,7 +223,9 @@ export class QueueLister {
     const unknown = [...searches.map(searchText), ...surplusTexts(surplus)]
     yield* this.#show(routing, route, "each", null)
     yield* this.#show(routing, route, "each.address", unknown.length === 0 ? null : unknown.join("; "))
-    const completed = yield* withApprovals(chain, block, queue, () => guardedBy(routing, route.id), entries)
+    const monitorOf = (safe: string) =>
+      routing.states.find(({ watched }) => watched.queue?.name === "safe" && watched.queue.address === safe) ?? route
+    const completed = yield* withApprovals(chain, block, (safe) => guardedBy(routing, monitorOf(safe).id), entries)
     return { block, after: last?.block.hash ?? null, entries: completed, searches } satisfies Listing
   })
 

@@ -40,13 +40,21 @@ const runsOnlyAnnounced = Effect.fnUntraced(function* (
   const run = askedToRun(proposal)
   const route = routes.find(({ watched }) => watched.queue!.address === run?.queue)
   if (run === null || route === undefined) return false
-  const waiting = waitingIn(yield* listingOf(route)).map(({ call }) => call)
+  const waiting = waitingIn(yield* listingOf(route))
   const proposed = others.map((call) =>
     call.executor === run.queue ? call : { ...call, calls: scheduledIn(call, run.queue) },
   )
-  return [...waiting, ...proposed].some(
-    (call) => call.ended === null && call.pages !== "never" && contentOf(call) === contentOf(run),
+  const canPage = [...waiting.map(({ call }) => call), ...proposed].filter(
+    ({ ended, pages }) => ended === null && pages !== "never",
   )
+  const whole = new Set(canPage.map(contentOf))
+  // Compound's timelock runs a batch call by call. A part may do harm that the whole does not, so that must page already.
+  const parts = new Set(
+    waiting.flatMap(({ call, pages }) => ((pages && call.calls) || []).map((part) => contentOf({ calls: [part] }))),
+  )
+  const isAnnounced = (calls: WaitingCall["calls"]) =>
+    whole.has(contentOf({ calls })) || parts.has(contentOf({ calls }))
+  return isAnnounced(run.batches.flat()) || run.batches.every(isAnnounced)
 })
 
 /**

@@ -6,7 +6,6 @@ import { Effect } from "effect"
 import type { Hex } from "viem"
 import { keccak256 } from "viem/utils"
 import type { Chain } from "../../reading/chain.ts"
-import type { WatchedQueue } from "../../selectors/queue.ts"
 import type { CallVerdict } from "../../selectors/verdict.ts"
 import type { ContractCall } from "../../wire/calls/announced.ts"
 import { readArguments, selectorOf } from "../../wire/calls/arguments.ts"
@@ -14,6 +13,7 @@ import { unpackPresumed } from "../../wire/calls/batches.ts"
 import { shownCalls } from "../entries.ts"
 import { type Guarded, judge, replaces } from "../judge.ts"
 import type { Entry } from "../listing.ts"
+import { askedToRun } from "../stages.ts"
 import type { QueueBlock, WaitingCall } from "../waiting-call.ts"
 import { callOf } from "./queue.ts"
 import { SafeService } from "./service.ts"
@@ -47,12 +47,15 @@ const hashApprovedBy = ({ via, input }: ContractCall): string | undefined => {
 const hashesIn = ({ calls, executor }: WaitingCall): ReadonlyArray<string> =>
   unpackPresumed(calls ?? [], executor).flatMap((call) => hashApprovedBy(call) ?? [])
 
-/** Adds to the entries of a Safe's queue what the hashes that they approve would do. */
+/**
+ * Adds to the entries of a Safe's queue what the hashes that they approve would do.
+ *
+ * @param guardedFor returns what the monitor of a Safe's queue guards, with the code that it trusts
+ */
 export const withApprovals = Effect.fnUntraced(function* (
   chain: Chain,
   block: QueueBlock,
-  { trusted }: WatchedQueue,
-  guardedNow: () => Guarded,
+  guardedFor: (safe: string) => Guarded,
   entries: ReadonlyArray<Entry>,
 ) {
   const service = yield* SafeService
@@ -72,17 +75,20 @@ export const withApprovals = Effect.fnUntraced(function* (
       const found = service.proposalOf(hash)
       const old = earlier.get(hash)
       if (found === undefined || (old === undefined && known.size === MAX_JUDGED)) continue
+      const guarded = guardedFor(found.safe)
+      const trusted = guarded.trustedCode
       const approved = callOf(found.safe, found.look, found.proposal, trusted)
       for (const further of hashesIn(approved)) hashes.add(further)
       if (old === undefined || isDue) {
-        const judged = yield* judge(chain, block, approved, guardedNow())
+        const judged = yield* judge(chain, block, approved, guarded)
         const verdict = old?.verdict && !replaces(judged, old.verdict) ? old.verdict : judged
         const { foreignTargets, refundDrains } = found.proposal
         const harmful = verdict.harmful || refundDrains || foreignTargets.some((target) => !trusted.has(target))
         const calls = old?.calls ?? (yield* shownCalls(chain, block, approved))
         known.set(hash, { hash, safe: found.safe, calls, verdict, harmful })
       }
-      isFirstSignature ||= known.get(hash)!.harmful && approved.pages === "never"
+      // A call that a timelock is asked to run has its own alert there.
+      isFirstSignature ||= known.get(hash)!.harmful && approved.pages === "never" && askedToRun(approved) === null
     }
     const unknown = [...hashes]
       .filter((hash) => !known.has(hash))

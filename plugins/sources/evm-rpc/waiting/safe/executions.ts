@@ -4,6 +4,7 @@ import type { Chain, Reading } from "../../reading/chain.ts"
 import { stateRequest } from "../../selectors/reads/request.ts"
 import { hashOfText } from "../../wire/calls/arguments.ts"
 import { BY_OWNERS, NONCE_SLOT } from "../../wire/calls/safe.ts"
+import type { Log } from "../../wire/logs.ts"
 import { readAll, readLog, topicAt } from "../logged-queue.ts"
 import { logsSince } from "../logs.ts"
 import type { QueueBlock } from "../waiting-call.ts"
@@ -15,14 +16,21 @@ export const nonceAt = Effect.fnUntraced(function* (chain: Chain, safe: string, 
   return BigInt(`0x0${answers.get(request.key)?.slice(2) ?? ""}`)
 })
 
-/** Reads the hashes of the transactions that a Safe ran after one block, up to another. Null if the logs cannot be read. */
+/**
+ * Reads the transactions that a Safe ran after one block, up to another, by their hashes. Each that succeeded has its log.
+ * Null if the logs cannot be read.
+ */
 export const executedSince = (
   chain: Chain,
   safe: string,
   last: QueueBlock,
   block: QueueBlock,
-): Reading<ReadonlySet<string | undefined> | null> =>
-  logsSince(chain, { address: [safe], topics: [BY_OWNERS.map(hashOfText)] }, last.number, block).pipe(
-    // Version 1.4.1 indexes the hash, and 1.3.0 does not.
-    Effect.map((logs) => logs && new Set(logs.map((log) => topicAt(log, 1) ?? readLog(log, (args) => args.word(0))))),
+): Reading<ReadonlyMap<string | undefined, Log | undefined> | null> => {
+  const events = BY_OWNERS.map(hashOfText)
+  // Version 1.4.1 indexes the hash, and 1.3.0 does not.
+  const hashIn = (log: Log) => topicAt(log, 1) ?? readLog(log, (args) => args.word(0))
+  return Effect.map(
+    logsSince(chain, { address: [safe], topics: [events] }, last.number, block),
+    (logs) => logs && new Map(logs.map((log) => [hashIn(log), topicAt(log, 0) === events[0] ? log : undefined])),
   )
+}

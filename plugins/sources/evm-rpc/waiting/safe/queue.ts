@@ -8,6 +8,7 @@ import { Effect } from "effect"
 import { counted, shortHex } from "../../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../../shared/evm-address.ts"
 import { refundOf } from "../../wire/calls/safe.ts"
+import { endedAsRun } from "../logged-queue.ts"
 import type { Queue, QueueRequest, WaitingCall } from "../waiting-call.ts"
 import { highestRefundOf } from "./refund.ts"
 import { executedSince, nonceAt } from "./executions.ts"
@@ -102,13 +103,15 @@ const list = Effect.fnUntraced(function* (request: QueueRequest) {
   const nonce = before.length + listed.size === 0 ? 0n : yield* nonceAt(chain, safe, block)
   const hasRun = before.some((call) => nonceOf(call) < nonce)
     ? yield* executedSince(chain, safe, previous!.block, block)
-    : new Set<string>()
+    : new Map<string, never>()
 
   const kept = before.map((call): WaitingCall => {
     if (nonceOf(call) < nonce)
       return hasRun === null
         ? { ...call, ended: "replaced", details: { ...call.details, may_have_run: true } }
-        : { ...call, ended: hasRun.has(call.id) ? "run" : "replaced" }
+        : hasRun.has(call.id)
+          ? endedAsRun(call, hasRun.get(call.id))
+          : { ...call, ended: "replaced" }
     if (!previous!.paging.has(call.id) && isDeleted(call, recent)) return { ...call, ended: "cancelled" }
     return listed.has(call.id) ? advanced(call, listed.get(call.id)!) : call
   })

@@ -14,7 +14,7 @@ import { callData, openZeppelin } from "../../../../support/standard-contracts.t
 import { wait } from "../../../../support/wait.ts"
 import { startQueueWatch } from "./queue-watch.ts"
 import { DELAY } from "./queues.ts"
-import { ALICE, BOB, CAROL, KEY, OWNERS, proposalsIn, THIEF } from "./safe/safe-watch.ts"
+import { ALICE, batchOf, BOB, CAROL, KEY, OWNERS, proposalsIn, safeArtifact, THIEF } from "./safe/safe-watch.ts"
 
 const ADMIN_SLOT = "0xb53127684a568b3173ae13b9f8a6016e243e63b6e8ee1178d6a717850b5d6103"
 const OPERATION = "address,uint256,bytes,bytes32,bytes32"
@@ -79,6 +79,12 @@ const startPlan = Effect.fnUntraced(function* (kind: "OpenZeppelin" | "Compound"
       Effect.map(propose(safe, { to: timelock, data, nonce }, [ALICE, BOB]), (proposal) =>
         Object.assign(proposal, { id: proposal.safeTxHash }),
       ),
+    askAll: Effect.fnUntraced(function* (inputs: ReadonlyArray<Hex>, nonce: bigint) {
+      const multiSend = yield* wait(() => contracts.deploy(safeArtifact("libraries/MultiSend")))
+      const batch = batchOf(multiSend, ...inputs.map((data) => ({ to: timelock, data })))
+      const proposal = yield* propose(safe, { ...batch, nonce }, [ALICE, BOB])
+      return Object.assign(proposal, { id: proposal.safeTxHash })
+    }),
     sendAs: (account: Address, data: Hex) => wait(() => contracts.transact({ account, to: timelock, data })),
     ofTimelock: () => harness.messages.filter(({ title }) => title.includes("Call scheduled in")),
     /** Waits until the pager has got this many incidents in all, of which `open` are open. */
@@ -154,6 +160,26 @@ it.live.each(["OpenZeppelin", "Compound"] as const)(
       yield* incidents(2, 1)
       assert.isEmpty(plan.ofTimelock())
     }),
+)
+
+it.live("a proposal that runs two announced operations only warns, and their story ends as run", () =>
+  Effect.gen(function* () {
+    const { askAll, execute, upgrade, pay, story, incidents, sendAs, ...plan } = yield* startPlan()
+    const payroll = pay(CAROL.address, 10)
+    const proposal = yield* askAll([upgrade().schedule, payroll.schedule], 0n)
+    yield* story(proposal, "critical")
+    yield* execute(proposal)
+    assert.include(yield* story(proposal, "critical", "critical"), "Its ids are")
+    yield* story(yield* askAll([payroll.run, upgrade().run], 1n), "warning")
+
+    yield* plan.pass(DELAY)
+    yield* sendAs(CAROL.address, upgrade().run)
+    yield* story(proposal, "critical", "critical", "critical")
+    const id = plan.storyOf(proposal)[2]!.fields.find(({ name }) => name === "Id")!.value
+    yield* sendAs(THIEF.address, callData("cancel(bytes32)", id))
+    assert.match(yield* story(proposal, "critical", "critical", "critical", "resolved"), /was run\..*announced here/)
+    yield* incidents(2, 1)
+  }),
 )
 
 it.live("a thief's copy of a planned upgrade is a story of its own, and the timelock takes over from the Safe", () =>

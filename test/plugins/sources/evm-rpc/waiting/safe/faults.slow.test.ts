@@ -74,7 +74,7 @@ it.live("a service that fails or lies is a warning, and neither ends nor repeats
     assert.match(yield* told(handover, 2), WAS_RUN)
     const pages = harness
       .messages()
-      .filter(({ title, severity }) => title.startsWith("Proposal") && severity === "critical")
+      .filter(({ title, severity }) => title.includes("Proposal to") && severity === "critical")
     assert.lengthOf(pages, 2)
     assert.deepStrictEqual(yield* storyOf(handover), ["firing", "resolved"])
   }),
@@ -151,7 +151,7 @@ it.live(
       assert.isEmpty(service.asked)
 
       yield* harness.useService()
-      assert.match(yield* harness.told(handover), /^critical: .*hands the ownership/)
+      assert.match(yield* harness.told(handover), /^critical: .*would change the owner of/)
       assert.lengthOf(yield* linesAbout("asked every 30 s"), 1)
       assert.notInclude(JSON.stringify(yield* resources().networks), KEY)
     }),
