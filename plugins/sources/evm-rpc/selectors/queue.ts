@@ -48,6 +48,7 @@ export const QUEUE_DETAILS = {
     delegates: { kind: "list", items: { kind: "address" } },
     refund_drains: { kind: "bool" },
     operations: { kind: "list", optional: true, items: { kind: "bytes" } },
+    has_failed: { kind: "bool", optional: true },
     runs_announced: { kind: "bool", optional: true },
     may_have_run: MAY_HAVE_RUN,
   },

@@ -40,7 +40,7 @@ const wordApproval = ({ hash, safe, calls, verdict, harmful }: Approval, context
   return {
     ...judged,
     effects: `would approve a proposal to ${place.short} that ${isExplained ? judged.effects : deeds.text}`,
-    worst: `would approve a proposal that ${isExplained ? judged.worst : deeds.text}`,
+    worst: `would approve a proposal that ${(isExplained && judged.worst) || deeds.text}`,
     run: harmful ? "Signing this counts as signing that proposal" : judged.run,
     addresses: [place, ...(isExplained ? judged.addresses : deeds.addresses)],
   }

@@ -30,6 +30,7 @@ type Details = {
   readonly delegates: ReadonlyArray<string>
   readonly refund_drains: boolean
   readonly operations?: ReadonlyArray<string> | null
+  readonly has_failed?: boolean | null
   readonly runs_announced?: boolean | null
   readonly may_have_run: boolean | null
 }
@@ -40,6 +41,15 @@ const ENDINGS: Readonly<Record<string, string>> = {
   run: "was run",
   replaced: "was replaced by another with its nonce",
   cancelled: "was deleted from Safe's service, although its signatures stay valid until its nonce is used",
+}
+
+/** Says how a proposal has ended. `timelock` names the one in which it schedules a call, if it does. */
+const endingText = (ended: string | null, details: Details, timelock: string | undefined): string | undefined => {
+  if (details.has_failed) return "was run, but failed, so it has only used up its nonce"
+  if (details.may_have_run) return "was run or replaced"
+  return ended === "run" && timelock !== undefined
+    ? `was run, but that only scheduled its call, which now waits in ${timelock}`
+    : ENDINGS[ended ?? ""]
 }
 
 const stateText = (
@@ -142,12 +152,7 @@ export const wordSafeProposal = (event: WaitingEvent, context: Context): WordedE
     harm && howText,
     refundText && !drains && `It pays a refund for gas: at most it ${refundText}`,
   ]
-  const ending =
-    waiting.ended === "run" && scheduling
-      ? `was run, but that only scheduled its call, which now waits in ${nameOf(scheduling.to)}`
-      : details.may_have_run
-        ? "was run or replaced"
-        : ENDINGS[waiting.ended ?? ""]
+  const ending = endingText(waiting.ended, details, scheduling && nameOf(scheduling.to))
   const ended = [
     `The proposal to ${safe.short} ${ending}`,
     `It was one that ${deeds.text}`,

@@ -81,7 +81,8 @@ const runText = ({ harmful, findings, not_run: notRun, not_compared: notCompared
 
 /**
  * Words the `verdict` of a waiting call's event, and returns the whole addresses in that text. `effects` begins with "would",
- * and is null without findings. `worst` is only the first of them. `run` is a sentence without its full stop.
+ * and is null without findings. `worst` is only the first of them, unless that is a trifle such as a refund for gas.
+ * `run` is a sentence without its full stop.
  */
 export const wordVerdict = (
   verdict: CallVerdict,
@@ -103,7 +104,7 @@ export const wordVerdict = (
   const rest = findings.length > MAX_SHOWN ? "; and do more" : ""
   return {
     effects: findings.length === 0 ? null : `would ${texts.join("; ")}${rest}`,
-    worst: findings.length === 0 ? null : `would ${texts[0]}`,
+    worst: findings.length === 0 || findings[0]!.percent === 0 ? null : `would ${texts[0]}`,
     run: runText(verdict),
     addresses: [...addresses.values()],
   }

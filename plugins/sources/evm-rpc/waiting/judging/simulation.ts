@@ -273,7 +273,7 @@ const runAnyWay: typeof runWith = (trial, requests, onPart) => {
   const ways = waysToRun(trial.call)
   if (ways === null) return runWith(trial, requests, onPart)
   const runAs = (way: ContractCall) => runWith({ ...trial, call: { ...trial.call, calls: [way] } }, requests, onPart)
-  return Effect.catch(runAs(ways[0]), (failure) => (failure === "reverts" ? runAs(ways[1]) : Effect.fail(failure)))
+  return runAs(ways[0]).pipe(Effect.catch((failure) => (failure === "reverts" ? runAs(ways[1]) : Effect.fail(failure))))
 }
 
 /** Runs a call on one node. The runs of its parts go into `parts` at once, so that no later failure or timeout loses them. */

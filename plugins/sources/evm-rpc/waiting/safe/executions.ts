@@ -16,19 +16,20 @@ export const nonceAt = Effect.fnUntraced(function* (chain: Chain, safe: string, 
   return BigInt(`0x0${answers.get(request.key)?.slice(2) ?? ""}`)
 })
 
-/**
- * Reads the transactions that a Safe ran after one block, up to another, by their hashes. Each that succeeded has its log.
- * Null if the logs cannot be read.
- */
+/** The `safeTxHash` in the log of an execution. Version 1.4.1 indexes it, and 1.3.0 does not. */
+const hashIn = (log: Log) => topicAt(log, 1) ?? readLog(log, (args) => args.word(0))
+
+/** The transactions that a Safe has run, by their hashes. Each that succeeded has its log. */
+export type Executions = ReadonlyMap<string | undefined, Log | undefined>
+
+/** Reads the transactions that a Safe ran after one block, up to another. Null if the logs cannot be read. */
 export const executedSince = (
   chain: Chain,
   safe: string,
   last: QueueBlock,
   block: QueueBlock,
-): Reading<ReadonlyMap<string | undefined, Log | undefined> | null> => {
+): Reading<Executions | null> => {
   const events = BY_OWNERS.map(hashOfText)
-  // Version 1.4.1 indexes the hash, and 1.3.0 does not.
-  const hashIn = (log: Log) => topicAt(log, 1) ?? readLog(log, (args) => args.word(0))
   return Effect.map(
     logsSince(chain, { address: [safe], topics: [events] }, last.number, block),
     (logs) => logs && new Map(logs.map((log) => [hashIn(log), topicAt(log, 0) === events[0] ? log : undefined])),

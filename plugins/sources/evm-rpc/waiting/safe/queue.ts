@@ -11,7 +11,7 @@ import { refundOf } from "../../wire/calls/safe.ts"
 import { endedAsRun } from "../logged-queue.ts"
 import type { Queue, QueueRequest, WaitingCall } from "../waiting-call.ts"
 import { highestRefundOf } from "./refund.ts"
-import { executedSince, nonceAt } from "./executions.ts"
+import { executedSince, type Executions, nonceAt } from "./executions.ts"
 import type { CheckedProposal, Look } from "./look.ts"
 import { SafeService, UNKNOWN_QUEUE } from "./service.ts"
 
@@ -95,6 +95,14 @@ const admit = (waiting: ReadonlyArray<WaitingCall>, added: ReadonlyArray<Waiting
   return added.filter(fits)
 }
 
+/** Ends a proposal whose nonce is used. `hasRun` is what the Safe has run since the last sample, or null if that is not known. */
+const withUsedNonce = (call: WaitingCall, hasRun: Executions | null): WaitingCall => {
+  if (hasRun === null) return { ...call, ended: "replaced", details: { ...call.details, may_have_run: true } }
+  if (!hasRun.has(call.id)) return { ...call, ended: "replaced" }
+  const success = hasRun.get(call.id)
+  return endedAsRun(success ? call : { ...call, details: { ...call.details, has_failed: true } }, success)
+}
+
 const list = Effect.fnUntraced(function* (request: QueueRequest) {
   const { chain, address: safe, block, previous, isLive, trusted, warn } = request
   const { look, recent, problem } = isLive ? yield* (yield* SafeService).queueOf(safe) : UNKNOWN_QUEUE
@@ -106,12 +114,7 @@ const list = Effect.fnUntraced(function* (request: QueueRequest) {
     : new Map<string, never>()
 
   const kept = before.map((call): WaitingCall => {
-    if (nonceOf(call) < nonce)
-      return hasRun === null
-        ? { ...call, ended: "replaced", details: { ...call.details, may_have_run: true } }
-        : hasRun.has(call.id)
-          ? endedAsRun(call, hasRun.get(call.id))
-          : { ...call, ended: "replaced" }
+    if (nonceOf(call) < nonce) return withUsedNonce(call, hasRun)
     if (!previous!.paging.has(call.id) && isDeleted(call, recent)) return { ...call, ended: "cancelled" }
     return listed.has(call.id) ? advanced(call, listed.get(call.id)!) : call
   })

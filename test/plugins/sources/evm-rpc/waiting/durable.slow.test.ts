@@ -142,7 +142,7 @@ it.live("a stored watch judges the calls of its timelock from its next inspectio
       Effect.sync(() => older.mockRestore()),
     )
     const call = yield* wait(() => queue.schedule({ to: queue.address, data: callData("updateDelay(uint256)", 0n) }))
-    yield* harness.told(/^warning: Sets the delay .*: Call scheduled in .* scheduled a call that sets the delay/)
+    yield* harness.told(/^warning: Call scheduled in .* scheduled a call that sets the delay/)
     yield* harness.refreshAfter(DAY)
     yield* harness.story(call, "critical")
     const monitors = yield* harness.monitorsOf(queue.address)

@@ -108,3 +108,16 @@ it.live("a call that a Safe schedules without a proposal names who sent and who 
     assert.isEmpty(end.fields.filter(({ name }) => /^(Transaction|Sent by|Relayed by)$/.test(name)))
   }),
 )
+
+it.live("a proposal whose call fails is not told as done", () =>
+  Effect.gen(function* () {
+    const { deploySafe, watch, propose, execute, told } = yield* startSafeWatch()
+    const safe = yield* deploySafe(OWNERS, 2)
+    yield* watch([safe])
+    const data = callData("changeThreshold(uint256)", 9n)
+    const proposal = yield* propose(safe, { to: safe, data, safeTxGas: 100_000n }, [ALICE, BOB])
+    yield* told(proposal)
+    yield* execute(proposal)
+    assert.match(yield* told(proposal, 2), /was run, but failed, so it has only used up its nonce/)
+  }),
+)
