@@ -23,7 +23,9 @@ const wordingWith = (functions: ReadonlyArray<string>, roles: Readonly<Record<st
   const ask = (questions: Record<string, Question>) =>
     Effect.succeed(Object.values(questions).map(({ request, decode }) => decode(hashes.get(request.data)!)))
   const vocabularies = Effect.runSync(
-    vocabulariesOf({ ask } as unknown as Reader, [{ address: VAULT, facts: { abi } } as Contract]),
+    vocabulariesOf({ ask } as unknown as Reader, [
+      { address: VAULT, facts: { abi, kinds: [] } } as unknown as Contract,
+    ]),
   )
   const context = contextOf({
     selector: undefined,
