@@ -83,7 +83,7 @@ interface Control {
 }
 
 /** A way in which calls wait at a contract. `waiting/` has the code that lists them. */
-interface Queue {
+export interface Queue {
   readonly name: QueueName
   /** The event that adds a call. */
   readonly added: string
