@@ -22,6 +22,7 @@ interface Timelock {
   readonly address: string
 }
 
+/** Whether a queue is one of the timelocks in which a proposal can go on waiting. */
 export const isTimelock = (queue: WatchedQueue): queue is WatchedQueue & Timelock => queue.name in TIMELOCKS
 
 /** The blocks from one sample to the next. */
@@ -95,7 +96,7 @@ const asOperations = (
 }
 
 /** Returns a proposal that has just run as the operations that it has scheduled, if that is certain, and otherwise as it is. */
-export const followIntoTimelock = Effect.fnUntraced(function* (
+export const linkToOperations = Effect.fnUntraced(function* (
   step: Step,
   proposal: WaitingCall,
   timelocks: ReadonlyArray<Timelock>,
@@ -111,7 +112,7 @@ export const followIntoTimelock = Effect.fnUntraced(function* (
 })
 
 /** Returns a proposal whose operations wait in a timelock, with their state at the next sample. */
-export const followInTimelock = Effect.fnUntraced(function* (step: Step, proposal: WaitingCall) {
+export const refreshOperations = Effect.fnUntraced(function* (step: Step, proposal: WaitingCall) {
   const { queue: name, operations } = proposal.inTimelock!
   const target = { name, address: proposal.executor }
   const known = operations.filter(({ ended }) => ended === null)

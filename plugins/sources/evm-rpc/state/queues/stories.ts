@@ -10,7 +10,7 @@ import type { Chain } from "../../reading/chain.ts"
 import type { StateRoute } from "../../routing/state-route.ts"
 import { contentOf } from "../../waiting/entries.ts"
 import { type Entry, listCalls, type Listing } from "../../waiting/listing.ts"
-import { askedToRun, followIntoTimelock, followInTimelock, isTimelock, scheduledIn } from "../../waiting/stages.ts"
+import { askedToRun, linkToOperations, refreshOperations, isTimelock, scheduledIn } from "../../waiting/stages.ts"
 import type { QueueBlock, QueueRequest, WaitingCall } from "../../waiting/waiting-call.ts"
 
 /** What the monitors of one watch's queues know at a block. */
@@ -23,6 +23,7 @@ export interface WatchQueues {
   readonly listingOf: (route: StateRoute) => Effect.Effect<Listing | null>
 }
 
+/** The options for listing the queue of another monitor, which asks no service and reports nothing. */
 const IN_PASSING = { isLive: false, warn: () => Effect.void }
 
 const waitingIn = (listing: Listing | null): ReadonlyArray<Entry> =>
@@ -93,8 +94,8 @@ export const listStories = Effect.fnUntraced(function* (
   const timelocks = routes.map(({ watched }) => watched.queue!).filter(isTimelock)
   const step = { chain, since: last?.block ?? block, block }
   const calls = [
-    ...(yield* Effect.forEach(scheduled, ({ call }) => followInTimelock(step, call))),
-    ...(yield* Effect.forEach(listed.calls, (call) => followIntoTimelock(step, call, timelocks))),
+    ...(yield* Effect.forEach(scheduled, ({ call }) => refreshOperations(step, call))),
+    ...(yield* Effect.forEach(listed.calls, (call) => linkToOperations(step, call, timelocks))),
   ]
   return { ...listed, calls: yield* withRunsMarked(queues, calls, proposed) }
 })
@@ -147,6 +148,7 @@ export const toldAsProposals = Effect.fnUntraced(function* (
       const pages = entries.some((entry) => entry.call.id === proposal.id && entry.pages)
       const queued = untold.filter((call) => !found.has(call.id) && hasQueued(proposal, call))
       for (const { id } of queued.slice(0, proposal.inTimelock?.operations.length ?? 1))
+        // The timelock takes over a call that pages for it, but not for the proposal.
         if (pages || before.get(id)?.pages !== true) found.add(id)
     }
   }
