@@ -14,10 +14,12 @@
 import { Effect } from "effect"
 import { type ChainDepth, type Confirmations, newestConfirmed } from "../../model/confirmations.ts"
 import { type Cursor, nextOf } from "../../model/cursor.ts"
+import { covers } from "../../model/wait-order.ts"
 import { actionOf } from "../../storage/events.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
 import { NetworkMonitors } from "./monitors.ts"
+import { readPassedWait, storePassedWait } from "./passed-wait.ts"
 
 /** Deliveries that one transaction releases, which keeps it to a few ms. */
 const PAGE = 500
@@ -57,7 +59,7 @@ export const makeConfirmer = Effect.fnUntraced(function* (
   let passedWait: Confirmations = 0
 
   /** Whether the network may have read blocks that its current wait does not confirm yet. */
-  const isAhead = (): boolean => networkWait() !== 0 && networkWait() !== passedWait
+  const isAhead = (): boolean => !covers(passedWait, networkWait())
 
   /** The newest primary whose deliveries the network's own confirmations allow. */
   const limitOfNetwork = (): number => {
@@ -107,14 +109,22 @@ export const makeConfirmer = Effect.fnUntraced(function* (
   }
 
   return {
+    /** Reads what earlier runs have stored. It must end before the first commit. */
+    load: Effect.map(readPassedWait, (stored) => {
+      passedWait = stored
+    }),
+    /** Whether `notePoll` must see a poll. It does not ask the database. */
+    needsPoll: ({ wait }: NetworkDepth): boolean => wait !== passedWait,
     /** Whether a commit must store the deliveries for a recipient as unconfirmed. */
     mustWait: (recipient: string): boolean => mustWait(recipient, isAhead()),
     /** Like `mustWait`, for what alerts commit between batches. That must also go out while no node has answered. */
     mustAlertWait: (recipient: string): boolean => mustWait(recipient, false),
     /** Takes a poll of the source, before the batches that follow from it. Those of earlier runs are committed by then. */
-    notePoll: ({ wait, confirmed }: NetworkDepth, committed: Cursor): void => {
-      if (wait !== passedWait) passedWait = confirmed >= committed.primary ? wait : 0
-    },
+    notePoll: Effect.fnUntraced(function* ({ wait, confirmed }: NetworkDepth, committed: Cursor) {
+      const passed = covers(passedWait, wait) || confirmed >= committed.primary ? wait : 0
+      if (passed !== passedWait) yield* storePassedWait(passed)
+      passedWait = passed
+    }),
     /** Takes a report of the source, after all batches before it are committed. */
     noteDepth: (depth: ChainDepth, ofNetwork: NetworkDepth, committed: Cursor): void => {
       known = { depth, ofNetwork, committed: nextOf(committed) - 1 }

@@ -44,8 +44,8 @@ export interface Processor {
   readonly storeDecoding: (monitor: TrackedMonitor, decoding: Decoding, primary: number) => Effect.Effect<void>
   /** Sets the source that is asked for the times of blocks. */
   readonly useSource: (source: BlockTimes["source"]) => void
-  /** Notes which blocks the source's poll has found to be confirmed for the network. */
-  readonly notePoll: (ofNetwork: NetworkDepth) => void
+  /** Notes which blocks the source's poll has found to be confirmed for the network. Never ends if `run` ends first. */
+  readonly notePoll: (ofNetwork: NetworkDepth) => Effect.Effect<void>
   /** Enqueues a report of how deep the batches so far are, which releases the deliveries that wait for that. */
   readonly confirm: (depth: ChainDepth, ofNetwork: NetworkDepth) => Effect.Effect<void>
   /** Releases the deliveries that the edit of a sink has confirmed, without waiting for the next block. */
@@ -214,7 +214,11 @@ export const makeProcessor = Effect.fnUntraced(function* (
     useSource: (source) => {
       blocks.source = source
     },
-    notePoll: (ofNetwork) => confirmer.notePoll(ofNetwork, options.committed()!),
+    notePoll: (ofNetwork) => {
+      if (!confirmer.needsPoll(ofNetwork)) return Effect.void
+      const note = Effect.suspend(() => confirmer.notePoll(ofNetwork, options.committed()!))
+      return Effect.asVoid(inTurn(Effect.as(note, true)))
+    },
     confirm: (depth, ofNetwork) => accept({ _tag: "Confirm", depth, ofNetwork }),
     wakeConfirmer: () => {
       // The message only ends the wait for the next one. If the queue is full, there is no such wait.
@@ -226,6 +230,7 @@ export const makeProcessor = Effect.fnUntraced(function* (
       if (alerts.isUsed()) Queue.offerUnsafe(queue, { _tag: "Resolve" })
     },
     run: held.load.pipe(
+      Effect.andThen(confirmer.load),
       Effect.andThen(Effect.forever(step, { disableYield: true })),
       Effect.catchTag("Done", () => flush),
     ),

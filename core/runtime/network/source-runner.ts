@@ -34,6 +34,7 @@ import type { ConfiguredStart, Resume, Source, SourceRecord, SourceRun } from ".
 import { type Timed, timeUnitWarning } from "../../plugin/time-unit.ts"
 import { withinNone } from "../../plugin/tracing.ts"
 import { JOURNAL_GAP_KEY } from "../../storage/operations/journal-gaps.ts"
+import { PASSED_WAIT_KEY } from "../../storage/operations/unconfirmed.ts"
 import { type StartChange, Storage } from "../../storage/storage.ts"
 import { SourceReports } from "./lag/reports.ts"
 import { watchStandstill } from "./lag/standstill.ts"
@@ -182,7 +183,7 @@ const readResume = Effect.fnUntraced(function* (pipeline: Pipeline) {
   const row = yield* storage.pipeline(network)
   const records = all.filter(
     (record) =>
-      record.key !== JOURNAL_GAP_KEY &&
+      ![JOURNAL_GAP_KEY, PASSED_WAIT_KEY].includes(record.key) &&
       ![isStartRecord, isDueRecord, isGapRecord, isRestoreRecord].some((is) => is(record)),
   )
   const resume: Resume = { cursor, anchors, depth, records, start: row?.start ?? null }
@@ -321,10 +322,11 @@ const runOnce = Effect.fnUntraced(function* (pipeline: Pipeline, source: Source<
         }),
       ),
     polled: (poll) =>
-      withTime((now) => {
-        reports.onPoll(poll, now)
-        pipeline.notePoll({ wait, confirmed: poll.confirmed })
-      }).pipe(Effect.andThen(checkTimes([poll])), Effect.andThen(standstill.polled(poll, running.waitingFor))),
+      withTime((now) => reports.onPoll(poll, now)).pipe(
+        Effect.andThen(() => pipeline.notePoll({ wait, confirmed: poll.confirmed })),
+        Effect.andThen(checkTimes([poll])),
+        Effect.andThen(standstill.polled(poll, running.waitingFor)),
+      ),
     waits: () => {
       running.knowsDepth = true
       return waits.wanted

@@ -3,6 +3,7 @@ import { Predicate, Record } from "effect"
 import type { MonitorDefinition, NetworkDefinition } from "../../model/resource.ts"
 import type { Derivation } from "../../model/watch.ts"
 import { UNAUDITED_KEY } from "../../plugin/contract/batch.ts"
+import { PASSED_WAIT_KEY } from "../operations/unconfirmed.ts"
 import type { SkippedRange } from "../stored.ts"
 import { queueOf, type Removal, removeMonitor, stateOf } from "./0027-waiting-calls.ts"
 
@@ -60,6 +61,8 @@ export class OwedWork extends Migration {
     await this.#forgetUnsampledGaps()
     await this.#removeAccessManagerMonitors()
     await this.#forgetInspections()
+    // Release 0.6.0 would keep this record while it reads with fewer confirmations.
+    await this.execute("delete from source_records where record_key = ?", [PASSED_WAIT_KEY])
     // Release 0.6.0 knows a change of control that a silence holds back only as a critical match, which it lists.
     await this.execute("update receipts set value = 'true' where status = 'held' and value = 'control'")
   }

@@ -24,6 +24,9 @@ import { type DeliveryRow, readUndelivered } from "./deliveries.ts"
 import type { Unconfirmed } from "./lookups.ts"
 import { matchRemovalSql } from "./match-removal.ts"
 
+/** The key of the record with the network's confirmations that all blocks read so far have. The source does not see it. */
+export const PASSED_WAIT_KEY = "blockwatcher:passed-wait"
+
 /** The first unconfirmed delivery of a network for one recipient. */
 export interface OldestUnconfirmed {
   /** The id of a sink, or `recipientOfAction` of an action. */

@@ -41,6 +41,36 @@ const setUp = Effect.fnUntraced(function* (given?: TestDatabase) {
   return { node, database, seen, ledger, credit, startWith, expectAfter, payTwice, expectBoth }
 })
 
+/** A source that keeps back the events of a run, and emits those of the run before late, as an audit does. */
+const lateSource = () => {
+  const missed: Array<Omit<LateBatch, "interests">> = []
+  let isPolling = true
+  const withLateEvents = Effect.fnUntraced(function* <Selector>(run: SourceRun<Selector>) {
+    for (const batch of missed.splice(0)) yield* run.late({ ...batch, interests: (yield* run.interests).version })
+    if (!isPolling) return yield* Effect.never
+    const emit: typeof run.emit = (batch) =>
+      Effect.map(
+        run.emit({ ...batch, events: [] }),
+        () => void missed.push({ events: batch.events, resume: batch.resume }),
+      )
+    return { ...run, emit }
+  })
+  const plugin: typeof evmRpc = {
+    ...evmRpc,
+    make: (config) =>
+      Effect.map(evmRpc.make(config), (source) => ({
+        ...source,
+        run: (run) => Effect.flatMap(withLateEvents(run), source.run),
+      })),
+  }
+  const eventCount = Effect.sync(() => missed.flatMap(({ events }) => events).length)
+  return {
+    plugin,
+    hasKeptBack: (count: number) => waitFor("the payments are read", eventCount, (found) => found === count),
+    stopPolling: Effect.sync(() => void (isPolling = false)),
+  }
+}
+
 describeEachDatabase("a wait that returns to the network on %s", (name) => {
   it.live("holds after the restore of an older backup", () =>
     Effect.gen(function* () {
@@ -174,29 +204,25 @@ describe("a wait that returns to the network", () => {
   it.live("holds for a payment that is found late, in a block that was read before", () =>
     Effect.gen(function* () {
       const { node, startWith, expectBoth } = yield* setUp()
-      const missed: Array<Omit<LateBatch, "interests">> = []
-      /** Keeps back the events of a run, and emits those of the run before late, as an audit does. */
-      const withLateEvents = Effect.fnUntraced(function* <Selector>(run: SourceRun<Selector>) {
-        for (const batch of missed.splice(0)) yield* run.late({ ...batch, interests: (yield* run.interests).version })
-        const emit: typeof run.emit = (batch) =>
-          Effect.map(
-            run.emit({ ...batch, events: [] }),
-            () => void missed.push({ events: batch.events, resume: batch.resume }),
-          )
-        return { ...run, emit }
-      })
-      const late: typeof evmRpc = {
-        ...evmRpc,
-        make: (config) =>
-          Effect.map(evmRpc.make(config), (source) => ({
-            ...source,
-            run: (run) => Effect.flatMap(withLateEvents(run), source.run),
-          })),
-      }
-      const moved = yield* startWith(0, WAIT, { plugins: [late] })
-      yield* Effect.andThen(pay(node, 1), pay(node, 2))
-      yield* waitFor("both are read", Effect.succeed(missed), (all) => all.flatMap(({ events }) => events).length === 2)
-      yield* Effect.all([moved.stop, startWith(WAIT, undefined, { plugins: [late] }), expectBoth])
+      const { plugin, hasKeptBack } = lateSource()
+      yield* mine(node, WAIT)
+      const first = yield* startWith(WAIT)
+      yield* waitFor("a block is read", first.resources.networks, ([net]) => net?.checkpoint?.cursor.primary === 0)
+      const moved = yield* Effect.andThen(first.stop, startWith(0, WAIT, { plugins: [plugin] }))
+      yield* Effect.all([pay(node, 1), pay(node, 2), hasKeptBack(2)])
+      yield* Effect.all([moved.stop, startWith(WAIT, undefined, { plugins: [plugin] }), expectBoth])
+    }),
+  )
+})
+
+describe("a wait of the network that stays or shrinks", () => {
+  it.live.each([WAIT, WAIT - 1])("holds back no late payment while no node has answered after a restart: %i", (wait) =>
+    Effect.gen(function* () {
+      const { node, startWith, expectAfter } = yield* setUp()
+      const { plugin, hasKeptBack, stopPolling } = lateSource()
+      const first = yield* startWith(WAIT, undefined, { plugins: [plugin] })
+      yield* Effect.all([pay(node, 1), mine(node, WAIT), hasKeptBack(1), first.stop, stopPolling])
+      yield* Effect.andThen(startWith(wait, undefined, { plugins: [plugin] }), expectAfter(1, "+1"))
     }),
   )
 })

@@ -74,6 +74,8 @@ describeEachDatabase("a downgrade of %s to 0.6.0", (name) => {
       const last = yield* run(3, undefined)
       yield* Effect.all([mine(node, 4), ledger.has("+1"), credit.has("+1"), last.stop])
       yield* downgrade(database)
+      // Release 0.6.0 would not update this record if it read with fewer confirmations.
+      assert.isEmpty(yield* rowsOf(database, "SELECT 1 FROM source_records WHERE record_key LIKE '%passed-wait'"))
     }),
   )
 
