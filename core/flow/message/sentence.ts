@@ -26,6 +26,7 @@ export const sentenceProblems = Effect.fnUntraced(
 const WAIT_MS = 4_000
 /**
  * The processor time that an ordinary rendering stays below. Any time beyond it is added up as the template's excess.
+ * A template whose excess passes `BASE_CPU_MS` is left out for `REST_MS`.
  */
 const ORDINARY_CPU_MS = 5
 /**

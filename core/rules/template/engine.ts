@@ -8,6 +8,10 @@ import { TEXT_FILTERS } from "./text-filters.ts"
 
 const NAME = "template"
 
+/**
+ * The decimals to which a result is rounded if its digits never end and it reaches `MAX_ROUNDED`. A smaller one is
+ * printed as a double, with about 16 significant digits.
+ */
 const ROUNDED_PLACES = 18
 
 /** The built-in filter that turns a result into a value of the engine. `default` changes nothing. */

@@ -39,7 +39,11 @@ export interface Body {
   readonly isJson: boolean
 }
 
-/** Turns marked output into a body. In JSON, each tag's output is escaped for the place where it stands. */
+/**
+ * Turns marked output into a body. In JSON, each tag's output is escaped for the place where it stands. A template
+ * whose own text begins with `{"` or `[{"` is always JSON. A quoted string, another list, or a body whose `{"` comes
+ * from a value is JSON only if the result is valid.
+ */
 export const assemble = (output: string): Body => {
   let json = ""
   let own = ""

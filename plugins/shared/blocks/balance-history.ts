@@ -3,6 +3,10 @@ import { carryPeaks, highestOf } from "../extremes.ts"
 
 /* What a balance was within a window of time, for chains whose transactions show it. Its size is bounded. */
 
+/**
+ * The most points of a history. With more losses in one window, a fall can come out about one percentage point too
+ * small.
+ */
 const MAX_POINTS = 64
 const MAX_ACCOUNTS = 32
 

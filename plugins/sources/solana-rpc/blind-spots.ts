@@ -35,7 +35,9 @@ export const untraced = (
 })
 
 const KEY = ANSWERS.blindSpots.key()
+/** How long a monitor's warning names a payment that may have been missed. */
 const SHOWN_MS = 7 * 86_400_000
+/** The most blind spots that a network keeps. The newest stay. */
 const MAX_KEPT = 200
 
 /** Reports the blind spots of a run and those of earlier runs. Call it after each read, with the slot that it reached. */

@@ -36,7 +36,9 @@ export interface LogList {
   readonly isOptional?: boolean
 }
 
+/** The most entries of a selector's `logs`. */
 const MAX_LISTS = 16
+/** The most addresses of one such entry. */
 const MAX_ADDRESSES = 500
 
 const ADDRESS = parameter("address")

@@ -27,6 +27,7 @@ export const CANCELLERS = "cancellers"
 /** The longest input that is decoded, in hex digits. */
 const MAX_INPUT_LENGTH = 65_536
 const MAX_NAME_LENGTH = 60
+/** The most arguments of a call that a message shows. */
 const MAX_ARGUMENTS = 8
 
 /** Matches what looks like the quote that ends a text. Two apostrophes do, so a run becomes one. */

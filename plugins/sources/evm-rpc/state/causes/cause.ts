@@ -124,7 +124,10 @@ export const findCauses = (chain: Chain, fork: Fork, due: ReadonlyArray<ChangedS
   )
 }
 
-/** The fields `transaction`, `outflow` and `returned` of a sample. */
+/**
+ * The fields `transaction`, `outflow` and `returned` of a sample. If several reads have changed, `step` is the first
+ * that changed unannounced, or else the first that changed.
+ */
 export const causeFields = (step: Step | undefined): Fields => {
   const cause = step?.finding(NOTES.cause)
   if (step === undefined || cause == null) return { transaction: null, outflow: null, returned: null }

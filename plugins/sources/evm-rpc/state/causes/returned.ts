@@ -15,6 +15,7 @@ import { paymentIn, SAFE_RECEIVED } from "./payment-logs.ts"
 
 /* Finds what the holder of a balance got in the transaction that made it fall. That never excuses the fall. */
 
+/** The most tokens that the field `returned` lists. */
 const MAX_TOKENS = 3
 
 /**

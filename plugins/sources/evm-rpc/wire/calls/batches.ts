@@ -129,6 +129,7 @@ export const forwarderOf = byFunction<Forward>({
   [MULTICALL]: (args, { to }) => args.list(0, (items, i) => ({ ...plainCall(to, 0n, items.bytes(i)), through: to })),
 })
 
+/** How many levels of nested calls are unpacked. A deeper call is listed as it is. */
 const MAX_DEPTH = 4
 
 /** Estimates the size of calls. Each takes at least a word besides its input. */
