@@ -3,6 +3,16 @@
  * Then what it adds to keep a watch current; the argument `refresh` prints only that.
  * It runs in virtual time, so the counts do not depend on the machine. Arguments choose among the plans, the chains,
  * and the rows `watch` and `viem`. The argument `cost` prints only the first table.
+ *
+ * The commands and the engine run against the models of the plans, with real contracts on anvil, a token that is
+ * transferred in every block, and 60 ms for each request. Ten minutes are counted once the watch has settled, and scaled
+ * to a day. They vary by a few percent with the moment of the start, and include the call a minute with which a watch
+ * looks for first deposits at up to about 35 addresses. The cost of a start is what the server spends until the watch has
+ * settled, less the usual cost of that time. Nearly half of its calls are backtests, and at Infura it varies by about a
+ * fifth.
+ *
+ * The monitors of `setting-changed` share the calls of the others, and add nothing measurable. A daily inspection takes
+ * about 60 calls, or 110 with access controllers, and a fall of a balance that is no alarm takes about six.
  */
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"

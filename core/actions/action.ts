@@ -58,7 +58,10 @@ interface Definition<On> {
   readonly on: On
   /** The retry policy for failed runs. Default: attempts for a day, with delays of up to 30 s. */
   readonly retry?: Partial<Retry>
-  /** The longest that one run may take, in ms. Default: 30 s. At most one hour. */
+  /**
+   * The longest that one run may take, in ms. Default: 30 s. At most one hour. An `async` run that takes longer may
+   * overlap later runs, but its writes through `em` are discarded.
+   */
   readonly timeoutMs?: number
   /**
    * How deep a match's block must be before the action gets it: a number of blocks, `safe` or `finalized`, or a map from each

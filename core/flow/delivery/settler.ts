@@ -37,7 +37,10 @@ export interface Settler {
 /** The approximate number of outcomes per transaction, which keeps it to a few ms. A large digest takes longer. */
 const GROUP = 512
 
-/** The longest that an outcome waits for later ones. A crash meanwhile repeats its delivery. */
+/**
+ * The longest that an outcome waits for later ones. A crash meanwhile repeats its delivery. Only the outcomes of a quick
+ * sink with a backlog wait, and never those of a destination or broker.
+ */
 export const HOLD_MS = 50
 
 /**

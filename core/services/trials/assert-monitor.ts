@@ -10,7 +10,7 @@ export interface MonitorAssertion extends Omit<MonitorTest, "monitor"> {
   readonly monitor: NonNullable<ResourceInputs["monitors"]>[number]
   /**
    * The monitor's network, of which `module` is enough. By default, that is the source whose selectors have the form of
-   * the monitor's.
+   * the monitor's. Give it for names and currencies in messages, for `evm-mempool`, and for the kind `block`.
    */
   readonly network?: NonNullable<ResourceInputs["networks"]>[number] | { readonly module: string }
   /** The plugins to load; by default the built-in sources. */
