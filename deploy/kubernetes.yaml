@@ -23,7 +23,7 @@ spec:
         seccompProfile: { type: RuntimeDefault }
       containers:
         - name: blockwatcher
-          image: registry.example.com/blockwatcher:0.6.0
+          image: registry.example.com/blockwatcher:0.7.0
           ports:
             - { name: http, containerPort: 4000 }
           envFrom:

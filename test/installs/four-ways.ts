@@ -49,9 +49,13 @@ export const tryFourWays = async (project: Project, env: NodeJS.ProcessEnv = {})
 
   assert.include(await (await fetch(url, { headers: { accept: "text/html" } })).text(), "GraphiQL")
   await vi.waitFor(async () => {
-    const { matches } = await send(printed("README.md", "graphql", "matches("))
-    assert.match(matches.edges[2]?.node.message.text ?? "", /DEVD/)
+    const { matches } = await send("{ matches(last: 3) { nodes { message { text } } } }")
+    assert.match(matches.nodes[2]?.message.text ?? "", /DEVD/)
   }, PATIENCE)
+  assert.deepStrictEqual(await send(printed("README.md", "graphql", "updateMonitor")), {
+    putMonitor: { id: "pauses" },
+    updateMonitor: { severity: "CRITICAL" },
+  })
 
   await assertPrints("README.md", "live.ts", /"text":"[^"]*DEVD/)
   await assertPrints("docs/reference/api.md", "feed.ts", /MatchEmitted[^]*large-transfers[^]*MatchRetracted/)
@@ -61,7 +65,7 @@ export const tryFourWays = async (project: Project, env: NodeJS.ProcessEnv = {})
   await vi.waitFor(async () => {
     assert.deepInclude((await send("{ plugins { name error } }")).plugins, { name: "hello", error: null })
   }, PATIENCE)
-  await send(printed("README.md", "graphql", "mutation"))
+  await send(printed("README.md", "graphql", "putSink"))
   await demo.until(/hello, match/)
   assert.strictEqual(await demo.stop(), 0)
 }

@@ -81,7 +81,9 @@ const seedFiles = (): Record<string, object> => {
 }
 
 describe("in the docs,", () => {
-  const schema = buildSchema(readFileSync(join(root, "schema.graphql"), "utf8"))
+  // The README's plugin joins the schema when it is loaded, which readme.extended.test.ts tries.
+  const readmePlugin = "extend input SinkPluginInput { hello: JSON }"
+  const schema = buildSchema(readFileSync(join(root, "schema.graphql"), "utf8") + readmePlugin)
 
   it.for([...codeBlocks("graphql"), ...inShell("graphql", /"query":"([^"]+)"/g)])(
     "the GraphQL at $place fits the schema",
