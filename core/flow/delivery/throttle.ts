@@ -24,6 +24,8 @@ export interface Reservation {
  * Counts deliveries of matches to one sink in fixed windows. A window opens with the first delivery that it admits, and
  * does not count as opened if all of them fail. Deliveries in flight at the end of a window count towards the next one,
  * so no window has more successes than allowed. Times are in ms.
+ *
+ * The count is not stored, so a restart, a rewind or a change of the sink's buffer clears it.
  */
 export class ThrottleWindow {
   #openedAt = 0

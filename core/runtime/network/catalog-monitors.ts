@@ -20,6 +20,7 @@ export const catalogMonitors = ({ catalog, sinks, network, interests, waits }: S
     const entry = catalog.monitors.get(monitor.id)
     return entry && trackedOf(entry) === monitor ? entry : undefined
   }
+  /** The silences at a time in ms. None covers a deleted monitor, so what they held back from it is then sent. */
   const silencedAt =
     (now: number): Silences =>
     (monitor, among, key, severity) => {

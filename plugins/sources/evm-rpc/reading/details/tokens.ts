@@ -13,6 +13,8 @@ import type { ReadBlock } from "../state/node-reader.ts"
 import { readState } from "../state/reader.ts"
 
 const MAX_CACHED = 10_000
+
+/** The most characters of a token's symbol or name. A longer one is cut. */
 const MAX_TEXT = 100
 const MAX_DECIMALS = 255n
 
@@ -44,7 +46,9 @@ interface TokenAnswers {
   readonly unread: Map<string, Unread>
 }
 
-/** The symbols, names and decimals of a chain's tokens. */
+/**
+ * The symbols, names and decimals of a chain's tokens. They are cached, so they can differ from those at an event's block.
+ */
 export class Tokens {
   readonly #nodes: Nodes
   readonly #cache = new BoundedMap<string, Fields>(MAX_CACHED)
