@@ -27,7 +27,10 @@ export interface ActionsOptions<A extends Action> {
 export class Actions extends Context.Service<
   Actions,
   Commands & {
-    /** Stores an event, with a delivery for each action that subscribes to its type. */
+    /**
+     * Stores an event, with a delivery for each action that subscribes to its type. Without `em`, it uses a transaction
+     * of its own.
+     */
     readonly emit: Emit
     /** The state changes of deliveries that this process or its cluster makes from now on. A slow reader misses the oldest. */
     readonly changes: Stream.Stream<DeliveryChange>

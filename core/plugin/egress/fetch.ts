@@ -2,6 +2,7 @@
 import { STATUS_CODES } from "node:http"
 import { type HttpRequest, type HttpResponse, parseHttpUrl } from "./http.ts"
 
+/** The largest body of a response, as for the `fetch` of a plugin's function. */
 const MAX_BYTES = 5_000_000
 const MAX_REDIRECTS = 5
 const REDIRECTS = new Set([301, 302, 303, 307, 308])

@@ -7,6 +7,7 @@ import type { SourceReports } from "./reports.ts"
 export interface LagActivity {
   /** Set if the head that is shown is not the chain's, so that no lag in blocks follows from it. */
   readonly isHeadStale?: boolean
+  /** The lag in the chain's time. If the nodes are behind the chain, it includes the age of their newest block. */
   readonly lagSeconds?: number | null
   readonly isLate?: boolean
 }

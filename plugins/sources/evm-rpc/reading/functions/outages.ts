@@ -7,7 +7,8 @@ import type { Retrying } from "../details/retries.ts"
 
 /**
  * How long events wait for a service that is down, without using up attempts. Their alarms then come late instead of
- * becoming dead letters. A service is down if it gives no answer, or the status 408, 429 or 5xx.
+ * becoming dead letters. A service is down if it gives no answer, or the status 408, 429 or 5xx. Samples, backtests and
+ * rechecks do not wait.
  */
 const LONGEST_OUTAGE_MS = 600_000
 

@@ -95,6 +95,7 @@ interface Trial {
 /**
  * Reports the reads that have no value. It judges the answers of samples and events. It also tries a new monitor's reads
  * at the head, and those of a monitor with a problem again, because the next sample or event may be a day away.
+ * Such a run, which only reports problems, is a trial.
  */
 export class ReadCheck {
   readonly #nodes: Nodes
