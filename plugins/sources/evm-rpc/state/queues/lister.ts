@@ -21,8 +21,9 @@ import type { Fork } from "../fork.ts"
 import type { History } from "../history.ts"
 import { decodeListing, encodeListing } from "../notes.ts"
 import { decodeSample, encodeSample, sampleKey } from "../sample.ts"
-import { listStories, toldAsProposals, type WatchQueues } from "./stories.ts"
+import { listStories, toldAsProposals } from "./stories.ts"
 import { surplusProposals, surplusTexts } from "./strangers.ts"
+import type { WatchQueues } from "./watch-queues.ts"
 
 /** Of the samples of a batch that catches up, only about this many are listed, and the last. */
 const LISTINGS_PER_BATCH = 4

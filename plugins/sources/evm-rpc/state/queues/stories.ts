@@ -6,75 +6,16 @@
  * takes over if that monitor goes, or does not page for a call that should.
  */
 import { Effect } from "effect"
-import type { Chain } from "../../reading/chain.ts"
 import type { StateRoute } from "../../routing/state-route.ts"
 import { contentOf } from "../../waiting/entries.ts"
 import { type Entry, listCalls, type Listing } from "../../waiting/listing.ts"
-import { askedToRun, linkToOperations, refreshOperations, isTimelock, scheduledIn } from "../../waiting/stages.ts"
-import type { QueueBlock, QueueRequest, WaitingCall } from "../../waiting/waiting-call.ts"
-
-/** What the monitors of one watch's queues know at a block. */
-export interface WatchQueues {
-  readonly chain: Chain
-  readonly block: QueueBlock
-  /** The monitors of the watch's queues. There are none for a monitor outside a watch. */
-  readonly routes: ReadonlyArray<StateRoute>
-  /** Finds a monitor's newest listing up to the block. */
-  readonly listingOf: (route: StateRoute) => Effect.Effect<Listing | null>
-}
+import { linkToOperations, refreshOperations, isTimelock, scheduledIn } from "../../waiting/stages.ts"
+import type { QueueRequest, WaitingCall } from "../../waiting/waiting-call.ts"
+import { withRunsMarked } from "./announced-runs.ts"
+import { waitingIn, type WatchQueues } from "./watch-queues.ts"
 
 /** The options for listing the queue of another monitor, which asks no service and reports nothing. */
 const IN_PASSING = { isLive: false, warn: () => Effect.void }
-
-const waitingIn = (listing: Listing | null): ReadonlyArray<Entry> =>
-  listing?.entries?.filter(({ call }) => call.ended === null) ?? []
-
-/**
- * Whether a Safe's proposal does nothing but run calls that have their own alert. Those wait in a queue of the watch, or
- * another proposal of the Safe is about to schedule them.
- */
-const runsOnlyAnnounced = Effect.fnUntraced(function* (
-  { routes, listingOf }: WatchQueues,
-  proposal: WaitingCall,
-  others: ReadonlyArray<WaitingCall>,
-) {
-  const run = askedToRun(proposal)
-  const route = routes.find(({ watched }) => watched.queue!.address === run?.queue)
-  if (run === null || route === undefined) return false
-  const waiting = waitingIn(yield* listingOf(route))
-  const proposed = others.map((call) =>
-    call.executor === run.queue ? call : { ...call, calls: scheduledIn(call, run.queue) },
-  )
-  const canPage = [...waiting.map(({ call }) => call), ...proposed].filter(
-    ({ ended, pages }) => ended === null && pages !== "never",
-  )
-  const whole = new Set(canPage.map(contentOf))
-  // Compound's timelock runs a batch call by call. A part may do harm that the whole does not, so that must page already.
-  const parts = new Set(
-    waiting.flatMap(({ call, pages }) => ((pages && call.calls) || []).map((part) => contentOf({ calls: [part] }))),
-  )
-  const isAnnounced = (calls: WaitingCall["calls"]) =>
-    whole.has(contentOf({ calls })) || parts.has(contentOf({ calls }))
-  return isAnnounced(run.batches.flat()) || run.batches.every(isAnnounced)
-})
-
-/**
- * Lets the proposals that only run an announced call warn, so that they open no second incident. That stays so when
- * somebody else has run the call, and left the proposal behind.
- */
-const withRunsMarked = (queues: WatchQueues, calls: ReadonlyArray<WaitingCall>, earlier: ReadonlyArray<Entry>) => {
-  const marked = new Set(earlier.flatMap(({ call }) => (call.details["runs_announced"] === true ? [call.id] : [])))
-  return Effect.forEach(
-    calls,
-    Effect.fnUntraced(function* (call): Effect.fn.Return<WaitingCall> {
-      const isRun =
-        call.pages === "if_harmful" &&
-        call.inTimelock === undefined &&
-        (marked.has(call.id) || (yield* runsOnlyAnnounced(queues, call, calls)))
-      return isRun ? { ...call, pages: "never", details: { ...call.details, runs_announced: true } } : call
-    }),
-  )
-}
 
 /** Lists what waits in a queue. A Safe's proposal that has scheduled calls in a timelock of the watch waits as long as they do. */
 export const listStories = Effect.fnUntraced(function* (

@@ -1,0 +1,19 @@
+import type { Effect } from "effect"
+import type { Chain } from "../../reading/chain.ts"
+import type { StateRoute } from "../../routing/state-route.ts"
+import type { Entry, Listing } from "../../waiting/listing.ts"
+import type { QueueBlock } from "../../waiting/waiting-call.ts"
+
+/** What the monitors of one watch's queues know at a block. */
+export interface WatchQueues {
+  readonly chain: Chain
+  readonly block: QueueBlock
+  /** The monitors of the watch's queues. There are none for a monitor outside a watch. */
+  readonly routes: ReadonlyArray<StateRoute>
+  /** Finds a monitor's newest listing up to the block. */
+  readonly listingOf: (route: StateRoute) => Effect.Effect<Listing | null>
+}
+
+/** Returns the entries of a listing whose calls have not ended. */
+export const waitingIn = (listing: Listing | null): ReadonlyArray<Entry> =>
+  listing?.entries?.filter(({ call }) => call.ended === null) ?? []
