@@ -47,7 +47,7 @@ export interface Message {
   readonly time: number | null
   /** Whether the match fires or resolves an alert. It is `match` for any other. */
   readonly status: "match" | "firing" | "resolved"
-  /** Set if the alert ends without a recovery: it has a `reason`, or has only run out. Do not show that as good news. */
+  /** Set if the alert ends without a recovery: it has a `reason`, has only run out, or its harm has happened. Do not show that as good news. */
   readonly lapsed?: boolean
   /** Set if the match is an update that only tells how its alert goes on. It belongs to the incident of that alert. */
   readonly isProgress?: boolean

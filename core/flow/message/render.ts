@@ -48,15 +48,17 @@ const lapses = (alert: Alert | undefined, time: number | null, { lapsesAfterMs }
   alert?.status === "resolved" &&
   (alert.reason !== undefined || (lapsesAfterMs !== undefined && (ageOf(alert, time) ?? Infinity) >= lapsesAfterMs))
 
-const endMark = (alert: Alert, time: number | null, lapsed: boolean): string => {
+const endMark = (alert: Alert, time: number | null, worded: WordedEvent): string => {
   // Such a match repeats the firing event, so it does not tell when the alert ended.
   if (alert.reason !== undefined) return `Ended because ${REASONS[alert.reason]}; the alert was: `
   const age = ageOf(alert, time)
   const after = age === null ? "" : ` after ${formatDuration(age, 2)}`
-  return lapsed ? `No further change beyond the limit, so the alert ends${after}: ` : `Resolved${after}: `
+  if (!lapses(alert, time, worded)) return `Resolved${after}: `
+  // The last step of a plan says itself why the alert ends.
+  return worded.isProgress ? `Ended${after}: ` : `No further change beyond the limit, so the alert ends${after}: `
 }
 
-const marksOf = ({ id, alert }: Match, time: number | null, retracted: boolean, lapsed: boolean): string => {
+const marksOf = ({ id, alert }: Match, time: number | null, retracted: boolean, worded: WordedEvent): string => {
   if (isEscalation({ id, alert })) {
     return retracted
       ? "Removed by a reorganisation, so this no longer makes the alert critical: "
@@ -72,7 +74,7 @@ const marksOf = ({ id, alert }: Match, time: number | null, retracted: boolean, 
     return `Reminder ${alert.reminder}${what}: `
   }
   if (alert?.status !== "resolved") return retracted ? "Removed by a reorganisation: " : ""
-  return `${retracted ? "Removed by a reorganisation, so this no longer ends the alert: " : ""}${endMark(alert, time, lapsed)}`
+  return `${retracted ? "Removed by a reorganisation, so this no longer ends the alert: " : ""}${endMark(alert, time, worded)}`
 }
 
 const webUrl = (text: string | null | undefined): string | null => {
@@ -175,7 +177,7 @@ export const renderMessage = (
   return {
     title: testMark + (oneLine(headlineOf(origin, words, worded) + titleOf(origin, words, worded), LIMITS.title) || id),
     severity: alert?.severity ?? severityOf(origin.monitor),
-    text: testMark + marksOf(match, time, retracted, lapsed) + (sentence || words.defang(worded.text, LIMITS.text)),
+    text: testMark + marksOf(match, time, retracted, worded) + (sentence || words.defang(worded.text, LIMITS.text)),
     fields: fieldsOf(worded, words),
     // The first link stays the message's URL, and some destinations show only three.
     links:

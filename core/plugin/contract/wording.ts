@@ -49,7 +49,8 @@ export const WordedEvent = Schema.Struct({
   amount: maybe(WordedAmount),
   /**
    * For an event that is compared with a window of time. If it resolves an alert that has lasted at least this long,
-   * the alert has only run out, and its message does not speak of a recovery. With 0, that holds for any alert.
+   * the alert has only run out, and its message does not speak of a recovery. With 0, that holds for any alert, as it
+   * should when the last step of a plan is the harm itself.
    */
   lapsesAfterMs: maybe(Schema.Finite),
   /**

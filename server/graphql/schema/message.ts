@@ -70,7 +70,8 @@ export const MessageType = builder.objectRef<Message>("Message").implement({
     time: t.expose("time", { type: "DateTime", nullable: true, description: "When it happened, if the event says." }),
     status: t.expose("status", { type: MessageStatusType, description: "Whether it begins or ends an alert." }),
     lapsed: t.boolean({
-      description: "Whether the alert ends without a recovery: it has a `reason`, or has only run out.",
+      description:
+        "Whether the alert ends without a recovery: it has a `reason`, has only run out, or its harm has happened.",
       resolve: ({ lapsed }) => lapsed === true,
     }),
     retracted: t.exposeBoolean("retracted", { description: "Whether it says that the match is retracted." }),

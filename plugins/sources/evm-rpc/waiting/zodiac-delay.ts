@@ -6,6 +6,7 @@ import {
   addressIn,
   announcedIn,
   type LoggedWaitingCall,
+  endedAsRun,
   type Getter,
   hasExpired,
   joinCalls,
@@ -52,20 +53,27 @@ const executorOf = Effect.fnUntraced(function* ({ chain, address, block }: Logge
 /**
  * Tells which of the calls that a Delay has left behind since the last sample were run. It logs nothing for a call that it
  * runs or skips, but its Safe logs each one that it makes for the Delay. The result is null if those logs cannot be read.
+ * Each call comes with its log, if that is certain.
  */
 const runAmong = Effect.fnUntraced(function* (
-  { chain, block, since }: LoggedRequest,
+  { chain, address, block, since }: LoggedRequest,
   passed: ReadonlyArray<WaitingCall>,
 ) {
   const [first] = passed
-  if (first?.execution.by !== "module" || since >= block.number) return []
+  if (first?.execution.by !== "module" || since >= block.number) return new Map<WaitingCall, never>()
   const topics = [
     [hashOfText("ExecutionFromModuleSuccess(address)")],
     [`0x${first.execution.module.slice(2).padStart(64, "0")}`],
   ]
   const runs = yield* logsSince(chain, { address: [first.executor], topics }, since, block)
   if (runs === null) return null
-  if (runs.length === 0 || runs.length >= passed.length) return passed.slice(0, runs.length)
+  // A further modifier also makes the calls of others.
+  const isOnlyCaller = first.execution.module === address
+  const withLogs = (run: ReadonlyArray<WaitingCall>) => {
+    const logs = isOnlyCaller && run.length === runs.length ? runs : []
+    return new Map(run.toSorted((a, b) => Number(a.id) - Number(b.id)).map((call, i) => [call, logs[i]]))
+  }
+  if (runs.length === 0 || runs.length >= passed.length) return withLogs(passed.slice(0, runs.length))
   // Some were run and others skipped. Whoever runs a call must give its target and its data again.
   const sent = yield* readTransactions(
     chain,
@@ -79,7 +87,7 @@ const runAmong = Effect.fnUntraced(function* (
       ),
   )
   // In doubt, no call that may have run is called cancelled.
-  return named.length >= runs.length ? named : passed
+  return withLogs(named.length >= runs.length ? named : passed)
 })
 
 /** The transactions of Zodiac's Delay modifier, which is also the account recovery of Safe{Wallet}. They run in order. */
@@ -114,9 +122,11 @@ export const zodiacDelay: LoggedQueue = {
       request,
       passed.filter(({ id }) => !late.has(id)),
     )
+    // Any of the logs may be that of a call which was found late.
+    const isUnsure = passed.some(({ id }) => late.has(id))
     return listed.map((call): WaitingCall => {
       if (passed.includes(call) && (run === null || late.has(call.id))) return runOrCancelled(call)
-      return run?.includes(call) ? { ...call, ended: "run" } : call
+      return run?.has(call) ? endedAsRun(call, isUnsure ? undefined : run.get(call)) : call
     })
   }),
 }

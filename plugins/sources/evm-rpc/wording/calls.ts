@@ -2,8 +2,9 @@ import { counted, formatAmount, formatCount, formatDuration, shortHex } from "..
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { addressValue, type Value } from "../../../shared/worded-values.ts"
 import { effectOf, tokenOfCall } from "../standards/effects.ts"
+import type { ContractCall } from "../wire/calls/announced.ts"
 import { type Arguments, readArguments } from "../wire/calls/arguments.ts"
-import { forwarderOf } from "../wire/calls/batches.ts"
+import { forwarderOf, partsOf } from "../wire/calls/batches.ts"
 import { coinValue, type Context } from "./context.ts"
 import type { MadeCall } from "./event.ts"
 import { markUnverified, tokenAmountText, tokenNote } from "./tokens.ts"
@@ -208,4 +209,16 @@ export const wordSafeTransaction: typeof wordCalls = (calls, safe, context) => {
   return isEmpty && call.to.toLowerCase() === safe.toLowerCase()
     ? { text: "rejects the other proposals with its nonce, and does nothing else", addresses: [] }
     : wordCalls(calls, safe, context)
+}
+
+const keyOf = ({ via, to, value, input, through }: MadeCall | ContractCall): string =>
+  [via, to, value, input, through].join().toLowerCase()
+
+/** Leaves out each call that only wraps others of the list, as `scheduleBatch` does. Their words name its contract. */
+export const withoutWrappers = (calls: ReadonlyArray<MadeCall>): ReadonlyArray<MadeCall> => {
+  const listed = new Set(calls.map(keyOf))
+  return calls.filter((call) => {
+    const parts = call.via === "call" && call.value === "0" ? partsOf({ ...call, value: 0n }, call.to) : []
+    return parts.length === 0 || parts.some((part) => !listed.has(keyOf({ ...part, through: call.to })))
+  })
 }

@@ -1,4 +1,6 @@
 import type { JsonObject } from "../../../../core/plugin/index.ts"
+import type { QueueName } from "../selectors/queue.ts"
+import type { CallVerdict } from "../selectors/verdict.ts"
 import type { ContractCall } from "../wire/calls/announced.ts"
 
 /* The JSON of the events that `evm-rpc` and `evm-mempool` emit. */
@@ -72,3 +74,26 @@ export type Sample = Common & {
 }
 
 export type Event = Log | Call | Payment | Sample | (Common & { readonly kind: "block"; readonly block: Block })
+
+/** The JSON of a waiting call's sample. */
+export type WaitingEvent = {
+  readonly key: string
+  readonly waiting: {
+    readonly queue: QueueName
+    readonly address: string
+    readonly executor: string
+    readonly sender: string | null
+    readonly relayer: string | null
+    readonly stage: string
+    readonly ended: string | null
+    readonly runs_from: number | null
+    readonly runs_until: number | null
+    readonly is_new: boolean
+    readonly pages: boolean
+    readonly details: JsonObject
+  }
+  readonly calls: ReadonlyArray<MadeCall> | null
+  readonly verdict: CallVerdict | null
+  readonly transaction?: { readonly hash: string } | null
+  readonly block: Block
+}

@@ -2,11 +2,10 @@
 import { shortHex } from "../../../../core/plugin/index.ts"
 import { addressValue } from "../../../shared/worded-values.ts"
 import type { CallVerdict } from "../selectors/verdict.ts"
-import { wordSafeTransaction } from "./calls.ts"
+import { withoutWrappers, wordSafeTransaction } from "./calls.ts"
 import type { Context } from "./context.ts"
-import type { MadeCall } from "./event.ts"
+import type { MadeCall, WaitingEvent } from "./event.ts"
 import { wordVerdict } from "./verdict.ts"
-import type { WaitingEvent } from "./waiting.ts"
 
 /** The JSON of an item of `waiting.details.approves`. */
 type Approval = {
@@ -34,7 +33,7 @@ const wordApproval = ({ hash, safe, calls, verdict, harmful }: Approval, context
     }
   const place = addressValue("Approved for", safe, context)
   const judged = wordVerdict(verdict, context)
-  const deeds = wordSafeTransaction(calls ?? [], safe, context)
+  const deeds = wordSafeTransaction(withoutWrappers(calls ?? []), safe, context)
   // Its queue can have a reason of its own, such as a delegate call, which only the calls show.
   const isExplained = judged.effects !== null && harmful === verdict.harmful
   return {

@@ -1,21 +1,12 @@
 /* Words the samples of a Safe's queue. */
 import { firstFew, formatAmount, type WordedEvent } from "../../../../core/plugin/index.ts"
 import { addressValue, plainValue } from "../../../shared/worded-values.ts"
-import { scheduledBy } from "../wire/calls/batches.ts"
 import { ZERO_ADDRESS } from "../wire/values.ts"
-import { wordCalls, wordSafeTransaction } from "./calls.ts"
+import { wordCalls } from "./calls.ts"
 import type { Context } from "./context.ts"
-import { wordProposalVerdict } from "./safe-approvals.ts"
-import { wordVerdict } from "./verdict.ts"
-import {
-  announcedText,
-  dueText,
-  ENDINGS as IN_TIMELOCK,
-  headlineOf,
-  idText,
-  isOneDeed,
-  type WaitingEvent,
-} from "./waiting.ts"
+import type { WaitingEvent } from "./event.ts"
+import { schedulingIn, wordContent } from "./waiting-content.ts"
+import { announcedText, dueText, ENDINGS as IN_TIMELOCK, idText } from "./waiting.ts"
 
 /** The JSON of `waiting.details`. */
 type Details = {
@@ -26,6 +17,7 @@ type Details = {
   readonly message_hash: string
   readonly claimed_hash: string | null
   readonly signers: ReadonlyArray<string>
+  readonly approver?: string | null
   readonly threshold: string
   readonly delegates: ReadonlyArray<string>
   readonly refund_drains: boolean
@@ -53,14 +45,16 @@ const endingText = (ended: string | null, details: Details, timelock: string | u
 }
 
 const stateText = (
-  { signers, threshold, nonce, safe_nonce: next }: Details,
+  { signers, approver, threshold, nonce, safe_nonce: next }: Details,
   stage: string,
   nameOf: (address: string) => string,
 ) => {
   const turn = `nonce ${formatAmount(BigInt(nonce))}`
-  if (signers.length === 0) return `It has no valid signature of an owner, and needs ${threshold} to run at ${turn}`
+  const coming = approver ? `, but a signed proposal to ${nameOf(approver)} approves it` : ""
+  if (signers.length === 0)
+    return `It has no valid signature of an owner, and needs ${threshold} to run at ${turn}${coming}`
   const signed = `It is signed by ${firstFew(signers, MAX_SHOWN, nameOf)} (${signers.length} of ${threshold})`
-  if (stage !== "approved") return `${signed}, and can run at ${turn} once it has all`
+  if (stage !== "approved") return `${signed}, and can run at ${turn} once it has all signatures`
   return nonce === next
     ? `${signed}, so anybody can run it now, at ${turn}`
     : `${signed}, so anybody can run it at ${turn}, once the Safe has got there from nonce ${formatAmount(BigInt(next))}`
@@ -68,38 +62,36 @@ const stateText = (
 
 /** Words a proposal that has been run, and whose calls wait in a timelock or have ended there. */
 const wordScheduled = (event: WaitingEvent, ids: ReadonlyArray<string>, context: Context): WordedEvent => {
-  const { key, waiting, calls, verdict } = event
+  const { key, waiting, calls } = event
   const safe = addressValue("Safe", waiting.address, context)
   const timelock = addressValue("Timelock", waiting.executor, context)
-  const deeds = wordCalls(calls ?? [], waiting.executor, context)
-  const judged = verdict && wordVerdict(verdict, context)
+  const content = wordContent(event, calls ?? [], context)
+  const { deeds, judged } = content
   const open = [
-    `${safe.short} has run the proposal, which now waits in ${timelock.short}. It ${judged?.effects ?? deeds.text}`,
+    `${safe.short} has run the proposal, which now waits in ${timelock.short}. It ${judged?.effects ?? deeds}`,
     dueText(event),
     judged?.run,
     idText(ids, waiting.executor, context),
-    judged?.effects && !isOneDeed(event) && `It ${deeds.text}`,
+    judged?.effects && content.otherDeeds,
   ]
   const ending = waiting.details["may_have_run"] === true ? "was run or cancelled" : IN_TIMELOCK[waiting.ended ?? ""]
   const ended = [
     `The call that ${safe.short} had scheduled in ${timelock.short} ${ending}`,
-    `It was one that ${deeds.text}`,
+    content.ending,
     ...announcedText(event),
   ]
-  const whole = new Map(
-    [safe, timelock, ...deeds.addresses, ...(judged?.addresses ?? [])]
-      .toReversed()
-      .map((address) => [address.value, address]),
-  )
+  const whole = new Map(content.addresses.map((address) => [address.value, address]))
+  for (const { value } of [safe, timelock]) whole.delete(value)
   return {
     text: (waiting.ended === null ? open : ended).filter(Boolean).join(". "),
-    ...headlineOf(judged?.worst, deeds.text),
+    ...content.marks,
     fields: [
       plainValue("safeTxHash", key),
       ...ids.slice(0, MAX_SHOWN).map((id) => plainValue("Id", id)),
-      ...[...whole.values()].toReversed(),
+      safe,
+      timelock,
+      ...whole.values(),
     ],
-    isProgress: true,
   }
 }
 
@@ -112,11 +104,11 @@ export const wordSafeProposal = (event: WaitingEvent, context: Context): WordedE
   const safe = addressValue("Safe", waiting.address, context)
   const sender = waiting.sender === null ? [] : [addressValue("Proposed by", waiting.sender, context)]
   const { made = [], refunds } = Object.groupBy(calls ?? [], ({ via }) => (via === "refund" ? "refunds" : "made"))
-  const deeds = wordSafeTransaction(made, waiting.executor, context)
+  const content = wordContent(event, made, context)
+  const { deeds, judged } = content
   const refund = refunds && wordCalls(refunds, waiting.executor, context)
   // A refund without a receiver goes to whoever sends the transaction.
   const refundText = refund?.text.replace(nameOf(ZERO_ADDRESS), "whoever runs it")
-  const judged = wordProposalVerdict({ verdict, waiting }, context)
   const isJudgedDelegate = verdict?.findings.some(({ kind }) => kind === "delegate") === true
   const what =
     waiting.stage === "approved"
@@ -128,18 +120,11 @@ export const wordSafeProposal = (event: WaitingEvent, context: Context): WordedE
   ]
     .filter(Boolean)
     .join(". It ")
-  const scheduling = made.find((call) => scheduledBy({ ...call, value: 0n }).length > 0)
-  // Without a run, the finding of a change of control does not say who would get it.
-  const isToldOnce =
-    isOneDeed(event) &&
-    verdict!.not_run === null &&
-    verdict!.findings[0]!.kind !== "control" &&
-    verdict!.findings[0]!.kind !== "upgrade"
-  const howText = isToldOnce ? scheduling && `It would first wait in ${nameOf(scheduling.to)}` : `It ${deeds.text}`
+  const scheduling = schedulingIn(made)
   // A message is cut at its end, so the harm and the hash come first, and the list of the calls last.
   const open = [
     claimed && "Safe's service shows another hash than that of this transaction, so do not sign it",
-    `${what} ${harm || deeds.text}`,
+    `${what} ${harm || deeds}`,
     delegates.length > 0 &&
       !isJudgedDelegate &&
       `It makes a delegate call to ${firstFew(delegates, MAX_SHOWN, nameOf)}, outside Safe's own libraries`,
@@ -149,21 +134,18 @@ export const wordSafeProposal = (event: WaitingEvent, context: Context): WordedE
     ...sender.map(({ short }) => `Proposed by ${short}`),
     judged?.run ?? "It was not run in a simulation",
     waiting.pages && "The owners can cancel it by running another transaction with its nonce",
-    harm && howText,
+    scheduling && `It would first wait in ${nameOf(scheduling.to)}`,
+    harm && content.otherDeeds,
     refundText && !drains && `It pays a refund for gas: at most it ${refundText}`,
   ]
   const ending = endingText(waiting.ended, details, scheduling && nameOf(scheduling.to))
-  const ended = [
-    `The proposal to ${safe.short} ${ending}`,
-    `It was one that ${deeds.text}`,
-    ...(scheduling ? [] : announcedText(event)),
-  ]
-  const addresses = [...deeds.addresses, ...(refund?.addresses ?? []), ...(judged?.addresses ?? [])]
+  const ended = [`The proposal to ${safe.short} ${ending}`, content.ending, ...(scheduling ? [] : announcedText(event))]
+  const addresses = [...(refund?.addresses ?? []), ...content.addresses]
   const whole = new Map(addresses.map((one) => [one.value, one]))
   for (const { value } of [safe, ...sender]) whole.delete(value)
   return {
     text: (waiting.ended === null ? open : ended).filter(Boolean).join(". "),
-    ...headlineOf(judged?.worst, deeds.text),
+    ...content.marks,
     fields: [
       safe,
       plainValue("safeTxHash", hash),
@@ -173,6 +155,5 @@ export const wordSafeProposal = (event: WaitingEvent, context: Context): WordedE
       ...sender,
       ...whole.values(),
     ],
-    isProgress: true,
   }
 }

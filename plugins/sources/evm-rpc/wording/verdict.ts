@@ -5,7 +5,8 @@ import { addressValue, type Value } from "../../../shared/worded-values.ts"
 import type { Finding, NotRun, CallVerdict } from "../selectors/verdict.ts"
 import { coinValue, type Context } from "./context.ts"
 
-const MAX_SHOWN = 3
+/** The most findings that a message words. */
+export const MAX_SHOWN = 3
 
 const REASONS: Readonly<Record<NotRun, string>> = {
   reverts: "it would revert today",
@@ -80,13 +81,14 @@ const runText = ({ harmful, findings, not_run: notRun, not_compared: notCompared
 }
 
 /**
- * Words the `verdict` of a waiting call's event, and returns the whole addresses in that text. `effects` begins with "would",
+ * Words the `verdict` of a waiting call's event, and returns the whole addresses in that text. `effects` begins with `verb`,
  * and is null without findings. `worst` is only the first of them, unless that is a trifle such as a refund for gas.
  * `run` is a sentence without its full stop.
  */
 export const wordVerdict = (
   verdict: CallVerdict,
   context: Context,
+  verb: "would" | "to" = "would",
 ): {
   readonly effects: string | null
   readonly worst: string | null
@@ -103,8 +105,8 @@ export const wordVerdict = (
   const texts = findings.slice(0, MAX_SHOWN).map((one) => findingText(one, nameOf, context))
   const rest = findings.length > MAX_SHOWN ? "; and do more" : ""
   return {
-    effects: findings.length === 0 ? null : `would ${texts.join("; ")}${rest}`,
-    worst: findings.length === 0 || findings[0]!.percent === 0 ? null : `would ${texts[0]}`,
+    effects: findings.length === 0 ? null : `${verb} ${texts.join("; ")}${rest}`,
+    worst: findings.length === 0 || findings[0]!.percent === 0 ? null : `${verb} ${texts[0]}`,
     run: runText(verdict),
     addresses: [...addresses.values()],
   }

@@ -4,43 +4,17 @@ import {
   formatCount,
   formatTime,
   harmless,
-  type JsonObject,
   shortHex,
   type WordedEvent,
 } from "../../../../core/plugin/index.ts"
 import { addressValue, plainValue } from "../../../shared/worded-values.ts"
-import type { QueueName } from "../selectors/queue.ts"
-import type { CallVerdict } from "../selectors/verdict.ts"
 import { effectOf } from "../standards/effects.ts"
-import { secondsText, wordCalls } from "./calls.ts"
+import { secondsText } from "./calls.ts"
 import type { Context } from "./context.ts"
-import type { Block, MadeCall } from "./event.ts"
+import type { WaitingEvent } from "./event.ts"
 import { ownWords } from "./governance.ts"
-import { wordVerdict } from "./verdict.ts"
 import { cancellersOf } from "./vocabulary.ts"
-
-/** The JSON of a waiting call's sample. */
-export type WaitingEvent = {
-  readonly key: string
-  readonly waiting: {
-    readonly queue: QueueName
-    readonly address: string
-    readonly executor: string
-    readonly sender: string | null
-    readonly relayer: string | null
-    readonly stage: string
-    readonly ended: string | null
-    readonly runs_from: number | null
-    readonly runs_until: number | null
-    readonly is_new: boolean
-    readonly pages: boolean
-    readonly details: JsonObject
-  }
-  readonly calls: ReadonlyArray<MadeCall> | null
-  readonly verdict: CallVerdict | null
-  readonly transaction?: { readonly hash: string } | null
-  readonly block: Block
-}
+import { wordContent } from "./waiting-content.ts"
 
 export const ENDINGS: Readonly<Record<string, string>> = {
   cancelled: "was cancelled",
@@ -89,23 +63,9 @@ export const announcedText = ({ waiting, transaction }: WaitingEvent): ReadonlyA
     ? [`The alarms that it has set off in transaction ${shortHex(transaction.hash)} were announced here`]
     : []
 
-/** The kinds of well-known functions whose whole effect one finding tells. */
-const PLAIN_KINDS = new Set<string | undefined>(["control", "upgrade", "transfer"])
+const UNKNOWN = "whose content is not known"
 
-/** Whether the one effect of a call and its decoded content say the same, so that a message needs only one of them. */
-export const isOneDeed = ({ calls, verdict }: WaitingEvent): boolean => {
-  const [deed, ...others] = calls?.filter(({ to }, i) => calls[i + 1]?.through !== to) ?? []
-  if (deed?.via !== "call" || others.length > 0 || verdict?.findings.length !== 1) return false
-  return deed.input === "0x" || (deed.value === "0" && PLAIN_KINDS.has(effectOf(deed.input)?.[1].kind))
-}
-
-/** The start of a title: the worst effect of a call, or else what it does. */
-export const headlineOf = (worst: string | null | undefined, deeds: string | undefined) => {
-  const text = worst ?? deeds?.split("; ")[0]
-  return text === undefined ? {} : { headline: text[0]!.toUpperCase() + text.slice(1) }
-}
-
-/** The first sentence. `that` says what the calls do. */
+/** The first sentence. `that` says what the calls do, unless they have ended. */
 const leadText = (
   { waiting: { queue, stage, ended, is_new: isNew, details } }: WaitingEvent,
   place: string,
@@ -114,8 +74,8 @@ const leadText = (
   const isProposal = queue === "governor"
   const [what, made] = isProposal ? [`proposal to ${place}`, "made"] : [`call in ${place}`, "scheduled"]
   const ending = details["may_have_run"] === true ? "was run or cancelled" : ENDINGS[ended ?? ""]
-  if (ended !== null && isNew) return `A ${what} was ${made}, and ${ending} soon after. It was one ${that}`
-  if (ended !== null) return `The ${what} ${ending}. It was one ${that}`
+  if (ended !== null && isNew) return `A ${what} was ${made}, and ${ending} soon after`
+  if (ended !== null) return `The ${what} ${ending}`
   if (!isProposal) return `${place} scheduled a call ${that}`
   return stage === "proposed"
     ? `A proposal was made to ${place} ${that}`
@@ -133,32 +93,32 @@ export const wordWaiting = (event: WaitingEvent, context: Context): WordedEvent 
     ...by(isProposal ? "Proposed" : isOpen ? "Sent" : "Scheduled", waiting.sender),
     ...by("Relayed", isOpen ? waiting.relayer : null),
   ]
-  const deeds = calls && wordCalls(calls, waiting.executor, context)
-  const worded = verdict && wordVerdict(verdict, context)
-  const judged = isOpen ? worded : null
+  const content = wordContent(event, calls ?? [], context)
+  const { deeds, judged } = content
   const { title } = waiting.details
-  const whole = new Map([...(deeds?.addresses ?? []), ...(judged?.addresses ?? [])].map((one) => [one.value, one]))
+  const whole = new Map(content.addresses.map((one) => [one.value, one]))
   for (const { value } of [contract, ...senders]) whole.delete(value)
   // A message is cut at its end, so the harm comes first. A lone change of control or code names it best by itself.
   const kind = calls?.length === 1 && calls[0]!.via === "call" ? effectOf(calls[0]!.input)?.[1].kind : undefined
-  const [first, other] =
-    kind === "control" || kind === "upgrade" || !judged?.effects
-      ? [deeds?.text, judged?.effects]
-      : [judged.effects, deeds?.text]
-  const second = isOneDeed(event) ? undefined : other
+  const leadsWithCalls = kind === "control" || kind === "upgrade" || !judged?.effects
+  const lead = leadText(event, contract.short, calls ? `that ${leadsWithCalls ? deeds : judged.effects}` : UNKNOWN)
+  const sent = senders.map(({ name, short }) => `${isOpen ? name : `It had been ${name.toLowerCase()}`} ${short}`)
+  const open = [
+    dueText(event),
+    ...sent,
+    leadsWithCalls && judged && verdict!.findings.length > 1 && `It ${judged.effects}`,
+    judged?.run,
+    idText([key], waiting.address, context),
+    !leadsWithCalls && content.otherDeeds,
+  ]
+  const ended = [calls ? content.ending : `It was one ${UNKNOWN}`, ...announcedText(event), ...sent]
   return {
     text: [
-      leadText(event, contract.short, first ? `that ${first}` : "whose content is not known"),
-      ...(isOpen ? [dueText(event)] : announcedText(event)),
-      ...senders.map(({ name, short }) => `${isOpen ? name : `It had been ${name.toLowerCase()}`} ${short}`),
-      ...(second && second === judged?.effects ? [`It ${second}`] : []),
-      ...(judged === null ? [] : [judged.run]),
-      ...(isOpen ? [idText([key], waiting.address, context)] : []),
-      ...(second && second === deeds?.text ? [`It ${second}`] : []),
+      lead,
+      ...(isOpen ? open : ended).filter(Boolean),
       ...(typeof title === "string" ? ownWords(title) : []),
     ].join(". "),
-    ...headlineOf(worded?.worst, deeds?.text),
+    ...content.marks,
     fields: [contract, plainValue("Id", harmless(key, 100)), ...senders, ...whole.values()],
-    isProgress: true,
   }
 }

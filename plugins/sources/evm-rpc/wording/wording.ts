@@ -11,14 +11,14 @@ import { logsCoin } from "../wire/coin-logs.ts"
 import { coinValue, type Context, contextOf } from "./context.ts"
 import { isAuxiliary, isControl, withControl } from "./control.ts"
 import { logValues, wordCall, wordLog } from "./decoded.ts"
-import type { Block, Event } from "./event.ts"
+import type { Block, Event, WaitingEvent } from "./event.ts"
 import { wordPayment } from "./payments.ts"
 import { readValues, unitOf, wordSample } from "./reads.ts"
 import { wordSelector } from "./selectors.ts"
 import { isSetting, wordSettings } from "./settings.ts"
 import { tokenFields } from "./tokens.ts"
 import { wordSafeProposal } from "./safe-proposal.ts"
-import { type WaitingEvent, wordWaiting } from "./waiting.ts"
+import { wordWaiting } from "./waiting.ts"
 
 /** So many of an event's own fields come before its transaction and block, which a long list must not push out. */
 const FIRST_FIELDS = 12

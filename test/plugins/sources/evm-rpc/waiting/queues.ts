@@ -20,7 +20,7 @@ export interface Call {
 export interface Scheduled {
   /** The key of its alert. */
   readonly id: string
-  readonly run: () => Promise<unknown>
+  readonly run: () => Promise<{ readonly transactionHash: Hex }>
   readonly cancel: () => Promise<unknown>
 }
 

@@ -1,5 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import type { Message } from "../../../../../core/plugin/index.ts"
 import { DAY, THIEF } from "../../../../support/constants.ts"
 import { callData } from "../../../../support/standard-contracts.ts"
 import { wait } from "../../../../support/wait.ts"
@@ -19,6 +20,8 @@ const QUEUES = [
   ["Compound's timelock", deployCompoundTimelock],
   ["Zodiac's Delay", deployDelay],
 ] as const
+
+const transactionIn = ({ fields }: Message) => fields.find(({ name }) => name === "Transaction")?.value
 
 const startWith = Effect.fnUntraced(function* <Queue extends Pick<TestQueue, "address" | "executor">>(
   deploy: (chain: Parameters<typeof deployTimelock>[0]) => Promise<Queue>,
@@ -47,8 +50,12 @@ for (const [name, deploy] of QUEUES)
       assert.match(yield* story(early, "warning", "resolved"), /^Resolved after .*: The call in .* was cancelled/)
 
       yield* harness.pass(DELAY + 3600)
-      yield* wait(handover.run)
-      assert.match(yield* story(handover, "critical", "resolved"), /The call in .* was run/)
+      const { transactionHash } = yield* wait(handover.run)
+      assert.match(
+        yield* story(handover, "critical", "resolved"),
+        /^Ended after .*: The call in .* was run\. Its expected effect was to change the owner of Exchange to 0x90F7.*announced here/,
+      )
+      assert.strictEqual(transactionIn(harness.storyOf(handover)[1]!), transactionHash)
       yield* harness.told(/^critical: Owner of Exchange changed/)
       assert.deepStrictEqual(yield* harness.finalStories(queue, [over, early, handover]), [
         "",
@@ -87,10 +94,14 @@ it.live("a Delay's calls that were run are told from those that were skipped bet
     yield* story(run, "warning")
     yield* harness.pass(DELAY)
     yield* wait(() => harness.chain.client.setBlockTimestampInterval({ interval: 0 }))
-    yield* wait(() => skipped.cancel().then(run.run))
+    const { transactionHash } = yield* wait(() => skipped.cancel().then(run.run))
     yield* wait(() => harness.chain.client.removeBlockTimestampInterval())
     assert.include(yield* story(skipped, "warning", "resolved"), "was cancelled")
     assert.include(yield* story(run, "warning", "resolved"), "was run")
+    assert.deepStrictEqual(
+      [skipped, run].map((call) => transactionIn(harness.storyOf(call)[1]!)),
+      [undefined, transactionHash],
+    )
   }),
 )
 

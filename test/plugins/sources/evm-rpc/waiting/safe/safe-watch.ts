@@ -25,7 +25,7 @@ export const [ALICE, BOB, CAROL, THIEF] = [accountOf(0), accountOf(1), accountOf
 type Account = typeof ALICE
 
 export const OWNERS = [ALICE.address, BOB.address, CAROL.address]
-export const WAS_RUN = /Resolved .*: The proposal to .* was run\. /
+export const WAS_RUN = /Ended after .*: The proposal to .* was run\. /
 export const addThief = callData("addOwnerWithThreshold(address,uint256)", THIEF.address, 1n)
 
 const require = createRequire(import.meta.url)
