@@ -45,6 +45,7 @@ export const QUEUE_DETAILS = {
     signers: { kind: "list", items: { kind: "address" } },
     threshold: { kind: "int" },
     approves: APPROVALS,
+    approver: { kind: "address", optional: true, sparse: true },
     delegates: { kind: "list", items: { kind: "address" } },
     refund_drains: { kind: "bool" },
     operations: { kind: "list", optional: true, items: { kind: "bytes" } },

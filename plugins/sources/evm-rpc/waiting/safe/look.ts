@@ -8,7 +8,7 @@ import { unpackWithLibraries } from "../safe-libraries.ts"
 import type { Proposal } from "./answer.ts"
 import { type Listing, QueueUnread } from "./client.ts"
 import { highestRefundOf, refundQuestion } from "./refund.ts"
-import { isByKey, isSignedByKey, questionAbout } from "./signatures.ts"
+import { hashesApprovedBy, isByKey, isSignedByKey, questionAbout } from "./signatures.ts"
 
 /** The most reads and codes that one look asks of the node, however much the service lists. */
 const MAX_READS = 500
@@ -24,6 +24,8 @@ export interface CheckedProposal extends Proposal {
   /** The targets of its delegate calls, without Safe's own libraries. */
   readonly foreignTargets: ReadonlyArray<string>
   readonly refundDrains: boolean
+  /** The hashes that it approves. */
+  readonly approves: ReadonlyArray<string>
 }
 
 export interface Look {
@@ -112,7 +114,7 @@ export const lookAt = Effect.fnUntraced(function* (
       else if (isKnown || (yield* isSignedByKey(hash, owner, signature))) signers.push(owner)
     }
     if (highestRefundOf(proposal) > 0n) questions.set(hash, refundQuestion(safe, proposal))
-    drafts.set(hash, { ...proposal, hash, messageHash, signers })
+    drafts.set(hash, { ...proposal, hash, messageHash, signers, approves: hashesApprovedBy([proposal.call], safe) })
     yield* Effect.yieldNow
   }
 

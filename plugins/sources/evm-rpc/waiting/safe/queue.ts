@@ -1,6 +1,6 @@
 /*
  * A Safe's queue as calls that wait. The service is trusted with nothing: it can add warnings, within a limit, but only
- * an owner's signature lets a proposal page. The chain ends a proposal when its nonce is used. The service ends one only by
+ * a verified signature lets a proposal page. The chain ends a proposal when its nonce is used. The service ends one only by
  * leaving it out of two complete lists in a row, so a service that fails leaves every proposal as it was. It cannot end one
  * that pages, because it could then page again and again by hiding that proposal and showing it.
  */
@@ -21,18 +21,23 @@ const MAX_UNSIGNED_DIGITS = 2 * 64 * 1024
 
 const nonceOf = ({ details }: WaitingCall): bigint => BigInt(details["nonce"] as string)
 
-/** Turns a proposal into a call that waits. */
+/**
+ * Turns a proposal into a call that waits.
+ * @param approver a Safe whose signed proposal approves this one, which then pages as if it were signed
+ */
 export const callOf = (
   safe: string,
   look: Look,
   proposal: CheckedProposal,
   trusted: ReadonlySet<string>,
+  approver: string | null = null,
 ): WaitingCall => {
   const { hash, call, gas, gasToken, refundReceiver, signers, claimedHash, refundDrains } = proposal
   const [safeTxGas, baseGas, gasPrice] = gas.map(String) as [string, string, string]
   const nonce = `${proposal.nonce}`
   const refund = highestRefundOf(proposal)
   const delegates = proposal.foreignTargets.filter((target) => !trusted.has(target))
+  const isBacked = signers.length > 0 || approver !== null
   return {
     id: hash,
     executor: safe,
@@ -44,7 +49,7 @@ export const callOf = (
     ended: null,
     runsFrom: null,
     runsUntil: null,
-    pages: signers.length === 0 ? "never" : delegates.length > 0 || refundDrains ? "always" : "if_harmful",
+    pages: !isBacked ? "never" : delegates.length > 0 || refundDrains ? "always" : "if_harmful",
     details: {
       nonce,
       safe_tx_hash: hash,
@@ -52,6 +57,7 @@ export const callOf = (
       message_hash: proposal.messageHash,
       claimed_hash: claimedHash === hash ? null : claimedHash,
       signers: [...signers],
+      approver,
       threshold: `${look.threshold}`,
       delegates,
       refund_drains: refundDrains,
@@ -105,8 +111,14 @@ const withUsedNonce = (call: WaitingCall, hasRun: Executions | null): WaitingCal
 
 const list = Effect.fnUntraced(function* (request: QueueRequest) {
   const { chain, address: safe, block, previous, isLive, trusted, warn } = request
-  const { look, recent, problem } = isLive ? yield* (yield* SafeService).queueOf(safe) : UNKNOWN_QUEUE
-  const listed = new Map(look?.proposals.values().map((one) => [one.hash, callOf(safe, look, one, trusted)]))
+  const service = yield* SafeService
+  const { look, recent, problem } = isLive ? yield* service.queueOf(safe) : UNKNOWN_QUEUE
+  const approvers = service.approvers()
+  const listed = new Map(
+    look?.proposals
+      .entries()
+      .map(([hash, proposal]) => [hash, callOf(safe, look, proposal, trusted, approvers.get(hash))]),
+  )
   const before = previous?.calls ?? []
   const nonce = before.length + listed.size === 0 ? 0n : yield* nonceAt(chain, safe, block)
   const hasRun = before.some((call) => nonceOf(call) < nonce)

@@ -48,6 +48,8 @@ export interface SafeService {
   readonly proposalOf: (
     hash: string,
   ) => { readonly safe: string; readonly look: Look; readonly proposal: CheckedProposal } | undefined
+  /** Returns the hashes that signed proposals approve, also through further approvals, each with the Safe of such a proposal. */
+  readonly approvers: () => ReadonlyMap<string, string>
 }
 
 /** The service of a running network. Whatever else reads samples knows of no proposals. */
@@ -55,6 +57,7 @@ export const SafeService = Context.Reference<SafeService>("blockwatcher/evm-rpc/
   defaultValue: () => ({
     queueOf: () => Effect.succeed(UNKNOWN_QUEUE),
     proposalOf: () => undefined,
+    approvers: () => new Map(),
   }),
 })
 
@@ -276,6 +279,16 @@ export const makeSafeService = Effect.fnUntraced(function* (
     return entry && { safe: entry.safe, look: entry.look!, proposal: entry.look!.proposals.get(hash)! }
   }
 
+  const approvers = () => {
+    const found = new Map<string, string>()
+    for (const { safe, look: newest } of entries.values())
+      for (const { signers, approves } of newest?.proposals.values() ?? [])
+        if (signers.length > 0) for (const hash of approves) found.set(hash, safe)
+    for (const [hash, safe] of found)
+      for (const further of proposalOf(hash)?.proposal.approves ?? []) found.set(further, safe)
+    return found
+  }
+
   const shownIn = (safe: string) =>
     Effect.map(Clock.currentTimeMillis, (now) => {
       const entry = entries.get(safe)
@@ -284,5 +297,5 @@ export const makeSafeService = Effect.fnUntraced(function* (
         : undefined
     })
 
-  return { queueOf, shownIn, proposalOf }
+  return { queueOf, shownIn, proposalOf, approvers }
 })

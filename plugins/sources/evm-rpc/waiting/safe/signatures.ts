@@ -1,8 +1,11 @@
 /* Checks the signatures that Safe's service lists, in each of the four ways in which a Safe accepts one. */
 import { Effect } from "effect"
 import type { Hex } from "viem"
-import { hashMessage, recoverAddress } from "viem/utils"
+import { hashMessage, keccak256, recoverAddress } from "viem/utils"
 import { type Question, view } from "../../inspection/reader.ts"
+import type { ContractCall } from "../../wire/calls/announced.ts"
+import { readArguments, selectorOf } from "../../wire/calls/arguments.ts"
+import { unpackPresumed } from "../../wire/calls/batches.ts"
 
 /** What the owners of a Safe sign for one transaction. */
 export interface Signed {
@@ -66,3 +69,19 @@ export const questionAbout = ({ safe, isOld, bytes, hash }: Signed, owner: strin
   const check = view(safe, "checkNSignatures(bytes32,bytes,bytes,uint256)", "bool", [hash, bytes, ofOwner, 1n])
   return answering(check, (answer) => answer === "0x")
 }
+
+const APPROVE_HASH = selectorOf("approveHash(bytes32)")
+const SIGN_MESSAGE = selectorOf("signMessage(bytes)")
+
+/** The hash that a call approves on a Safe, or signs as a message: either the hash itself, or the bytes that owners sign. */
+const hashApprovedBy = ({ via, input }: ContractCall): string | undefined => {
+  if (via === "call" && input.startsWith(APPROVE_HASH)) return readArguments(input.slice(10), (args) => args.word(0))
+  if (via !== "delegatecall" || !input.startsWith(SIGN_MESSAGE)) return undefined
+  const message = readArguments(input.slice(10), (args) => args.bytes(0)) ?? ""
+  if (/^0x1901[\da-f]{128}$/.test(message)) return keccak256(message as Hex)
+  return /^0x[\da-f]{64}$/.test(message) ? message : undefined
+}
+
+/** Returns the hashes that a Safe signs by making these calls. */
+export const hashesApprovedBy = (calls: ReadonlyArray<ContractCall>, safe: string): ReadonlyArray<string> =>
+  unpackPresumed(calls, safe).flatMap((call) => hashApprovedBy(call) ?? [])

@@ -14,12 +14,28 @@ import { callData, openZeppelin } from "../../../../support/standard-contracts.t
 import { wait } from "../../../../support/wait.ts"
 import { startQueueWatch } from "./queue-watch.ts"
 import { DELAY } from "./queues.ts"
-import { ALICE, batchOf, BOB, CAROL, KEY, OWNERS, proposalsIn, safeArtifact, THIEF } from "./safe/safe-watch.ts"
+import {
+  ALICE,
+  batchOf,
+  BOB,
+  byApproval,
+  byKey,
+  CAROL,
+  KEY,
+  OWNERS,
+  proposalsIn,
+  safeArtifact,
+  THIEF,
+} from "./safe/safe-watch.ts"
 
 const ADMIN_SLOT = "0xb53127684a568b3173ae13b9f8a6016e243e63b6e8ee1178d6a717850b5d6103"
 const OPERATION = "address,uint256,bytes,bytes32,bytes32"
+const BATCH = "address[],uint256[],bytes[],bytes32,bytes32"
 
-/** Watches a proxy and a treasury behind a timelock. A Safe schedules there, and in OpenZeppelin's so can a stolen key. */
+/**
+ * Watches two proxies and a treasury behind a timelock. A Safe schedules there, and in OpenZeppelin's so can a stolen key.
+ * Another Safe is among the owners of the first.
+ */
 const startPlan = Effect.fnUntraced(function* (kind: "OpenZeppelin" | "Compound" = "OpenZeppelin") {
   const service = yield* startSafeService(KEY)
   const pager = yield* startPagerDuty()
@@ -28,8 +44,9 @@ const startPlan = Effect.fnUntraced(function* (kind: "OpenZeppelin" | "Compound"
   const harness = yield* startQueueWatch({ networkConfig, sinks: [pagerduty, slackApp.plugin] })
   const { chain, contracts, token, resources } = harness
   const { deploySafe, propose, execute } = proposalsIn(chain, service)
-  const safe = yield* deploySafe(OWNERS, 2)
-  const { timelock, proxy, admin, next } = yield* wait(async () => {
+  const council = yield* deploySafe(OWNERS, 2)
+  const safe = yield* deploySafe([...OWNERS, council], 2)
+  const { timelock, vault, pool, next } = yield* wait(async () => {
     const roles = [[safe, THIEF.address], [zeroAddress], zeroAddress]
     const types = "uint256, address[], address[], address"
     const owner = await (kind === "Compound"
@@ -38,17 +55,21 @@ const startPlan = Effect.fnUntraced(function* (kind: "OpenZeppelin" | "Compound"
     const transparent = openZeppelin("TransparentUpgradeableProxy")
     const setUp = callData("write(bytes32,bytes32)", zeroHash, zeroHash)
     const first = await contracts.deploy(control.Writer)
-    const address = await contracts.deploy(transparent, "address, address, bytes", first, owner, setUp)
-    const proxyAdmin = await contracts.addressIn(address, ADMIN_SLOT)
-    return { timelock: owner, proxy: address, admin: proxyAdmin, next: await contracts.deploy(control.Writer) }
+    const deployProxy = async () => {
+      const address = await contracts.deploy(transparent, "address, address, bytes", first, owner, setUp)
+      return { address, admin: await contracts.addressIn(address, ADMIN_SLOT) }
+    }
+    const proxies = { vault: await deployProxy(), pool: await deployProxy() }
+    return { timelock: owner, ...proxies, next: await contracts.deploy(control.Writer) }
   })
   yield* harness.mint(timelock, 1000)
   yield* resources().putSink({ id: "pager", module: "pagerduty", config: pager.config })
   yield* resources().putSink({ id: "slack", module: "slack", config: slack.config })
   yield* resources().putRoute({ id: "page", match: { severity: ["critical"] }, sinks: ["pager", "slack"] })
   const treasury = { address: timelock, presets: { "funds-leaving": { tokens: token } } }
+  const addresses = [{ address: vault.address, name: "Vault" }, { address: pool.address, name: "Pool" }, treasury]
   const watch = (presets: object = {}) =>
-    harness.watchAddresses([{ address: proxy, name: "Vault" }, treasury], {
+    harness.watchAddresses([...addresses, { address: council, name: "Council" }], {
       "large-transfer": false,
       "large-mint": false,
       ...presets,
@@ -67,16 +88,41 @@ const startPlan = Effect.fnUntraced(function* (kind: "OpenZeppelin" | "Compound"
           schedule: callData(`schedule(${OPERATION},uint256)`, to, 0n, data, zeroHash, salt, BigInt(DELAY)),
           run: callData(`execute(${OPERATION})`, to, 0n, data, zeroHash, salt),
         }
+  const upgradeOf = ({ address, admin }: typeof vault) =>
+    [admin, callData("upgradeAndCall(address,address,bytes)", address, next, "0x")] as const
+  const paymentOf = (to: Address, amount: number) =>
+    [token, callData("transfer(address,uint256)", to, usd(amount))] as const
   return {
     ...harness,
     pager,
     slack,
     watch,
     execute,
-    upgrade: (salt?: Hex) => stepsOf(admin, callData("upgradeAndCall(address,address,bytes)", proxy, next, "0x"), salt),
-    pay: (to: Address, amount: number) => stepsOf(token, callData("transfer(address,uint256)", to, usd(amount))),
-    ask: (data: Hex, nonce = 0n) =>
-      Effect.map(propose(safe, { to: timelock, data, nonce }, [ALICE, BOB]), (proposal) =>
+    upgrade: (salt?: Hex) => stepsOf(...upgradeOf(vault), salt),
+    pay: (to: Address, amount: number) => stepsOf(...paymentOf(to, amount)),
+    council,
+    upgrades: [upgradeOf(vault), upgradeOf(pool)],
+    paymentOf,
+    /** The inputs with which OpenZeppelin's timelock schedules and runs several calls as one operation. */
+    batch: (calls: ReadonlyArray<readonly [Address, Hex]>) => {
+      const operation = [
+        calls.map(([to]) => to),
+        calls.map(() => 0n),
+        calls.map(([, data]) => data),
+        zeroHash,
+        zeroHash,
+      ]
+      return {
+        schedule: callData(`scheduleBatch(${BATCH},uint256)`, ...operation, BigInt(DELAY)),
+        run: callData(`executeBatch(${BATCH})`, ...operation),
+      }
+    },
+    ask: (data: Hex, nonce = 0n, signers = [ALICE, BOB]) =>
+      Effect.map(propose(safe, { to: timelock, data, nonce }, signers), (proposal) =>
+        Object.assign(proposal, { id: proposal.safeTxHash }),
+      ),
+    askCouncil: (hash: Hex, signers = [ALICE, BOB]) =>
+      Effect.map(propose(council, { to: safe, data: callData("approveHash(bytes32)", hash) }, signers), (proposal) =>
         Object.assign(proposal, { id: proposal.safeTxHash }),
       ),
     askAll: Effect.fnUntraced(function* (inputs: ReadonlyArray<Hex>, nonce: bigint) {
@@ -213,5 +259,93 @@ it.live("payroll only warns on its way, but pages together with a payment that s
     yield* sendAs(THIEF.address, pay(THIEF.address, 300).schedule)
     yield* plan.expectPage(/together with other calls that wait/)
     yield* incidents(1, 1)
+  }),
+)
+
+it.live("an owning Safe that signs first opens the incident of the proposal, and no other", () =>
+  Effect.gen(function* () {
+    const { ask, askCouncil, execute, upgrade, story, incidents, council, ...plan } = yield* startPlan()
+    const proposal = yield* ask(upgrade().schedule, 0n, [])
+    const approval = yield* askCouncil(proposal.safeTxHash, [])
+    yield* story(proposal, "warning")
+    yield* story(approval, "warning")
+    yield* incidents(0, 0)
+
+    approval.confirmations.push(yield* byKey(ALICE, approval.safeTxHash))
+    yield* incidents(1, 1)
+    assert.match(
+      yield* story(proposal, "warning", "critical"),
+      /would replace the code of Vault.*no valid signature.*a signed proposal to Council approves it/,
+    )
+    yield* plan.stop
+    yield* plan.restart
+
+    approval.confirmations.push(yield* byKey(BOB, approval.safeTxHash))
+    yield* story(approval, "warning", "warning")
+    yield* execute(approval)
+    yield* story(approval, "warning", "warning", "resolved")
+    yield* incidents(1, 1)
+    proposal.confirmations.push(byApproval(council), yield* byKey(ALICE, proposal.safeTxHash))
+    yield* story(proposal, "warning", "critical", "critical")
+    yield* execute(proposal)
+    yield* story(proposal, "warning", "critical", "critical", "critical")
+    yield* plan.pass(DELAY)
+    yield* plan.sendAs(CAROL.address, upgrade().run)
+    yield* incidents(2, 1)
+  }),
+)
+
+it.live("a batch of upgrades tells each once, ends as no good news, and pages for each contract when it runs", () =>
+  Effect.gen(function* () {
+    const { ask, execute, batch, upgrades, paymentOf, story, storyOf, incidents, ...plan } = yield* startPlan()
+    const steps = batch([...upgrades, paymentOf(CAROL.address, 6), paymentOf(BOB.address, 4)])
+    const proposal = yield* ask(steps.schedule, 0n, [ALICE])
+    const proposed = yield* story(proposal, "critical")
+    proposal.confirmations.push(yield* byKey(BOB, proposal.safeTxHash))
+    yield* story(proposal, "critical", "critical")
+    yield* execute(proposal)
+    const scheduled = yield* story(proposal, "critical", "critical", "critical")
+    yield* plan.pass(DELAY)
+    yield* plan.sendAs(CAROL.address, steps.run)
+    const ended = yield* story(proposal, "critical", "critical", "critical", "resolved")
+    const last = storyOf(proposal).at(-1)!
+
+    assert.include(proposed, "once it has all signatures")
+    assert.include(proposed, "It would first wait in Timelock")
+    for (const text of [proposed, scheduled, ended]) {
+      assert.match(text, /replace the code of Vault by/)
+      assert.match(text, /replace the code of Pool by/)
+      assert.match(text, /transfers 6 .*transfers 4 /)
+      assert.notMatch(text, /upgrades|scheduleBatch/)
+    }
+    for (const { fields } of storyOf(proposal))
+      assert.lengthOf(
+        fields.filter(({ name }) => name === "New code"),
+        1,
+      )
+    assert.isTrue(last.lapsed)
+    assert.match(last.title, /^Was run to replace the code of /)
+    assert.match(ended, /^Ended after .* was run\. Its expected effect was to replace the code of /)
+    yield* incidents(3, 2)
+    assert.notInclude(JSON.stringify(plan.slack.messages), "✅")
+  }),
+)
+
+it.live("the title of a payroll has its count and total, and its run is good news", () =>
+  Effect.gen(function* () {
+    const { ask, batch, paymentOf, story, storyOf, sendAs, ...plan } = yield* startPlan()
+    const payroll = (...amounts: ReadonlyArray<number>) =>
+      batch(amounts.map((amount, i) => paymentOf(OWNERS[i]!, amount)))
+    const small = yield* ask(payroll(1, 2, 3).schedule)
+    const large = { id: (yield* sendAs(THIEF.address, payroll(50, 30).schedule)).logs[0]!.topics[1]! }
+    yield* story(small, "warning")
+    yield* story(large, "warning")
+    assert.match(storyOf(small)[0]!.title, /^Makes 3 payments of 6 "unverified USD" in all: /)
+    assert.match(storyOf(large)[0]!.title, /^Would take 80 .*\(8 %\) from .* in 2 payments: /)
+
+    yield* plan.pass(DELAY)
+    yield* sendAs(CAROL.address, payroll(50, 30).run)
+    assert.match(yield* story(large, "warning", "resolved"), /^Resolved after /)
+    assert.notProperty(storyOf(large)[1], "lapsed")
   }),
 )

@@ -30,13 +30,17 @@ it.live("the signers of an owning Safe read what a hash would do, or that it is 
       [signing(`0x${encoded.slice(130, 130 + 132)}`), `^warning: .*${TAKEOVER}`],
       [signing(takeover.safeTxHash), `^warning: .*${TAKEOVER}`],
       [batchOf(multiSend, approval(harmless.safeTxHash), approval(takeover.safeTxHash)), `^warning: .*${TAKEOVER}`],
-      // This approval is the first signature, so running it would page.
-      [approval(unsigned.safeTxHash), `^critical: .*${TAKEOVER}`],
+      [approval(unsigned.safeTxHash), `^warning: .*${TAKEOVER}`],
       [approval(keccak256("0x01")), "^warning: .*is unknown"],
       [approval(late.safeTxHash), "^warning: .*is unknown"],
     ] as const
     const proposals = yield* Effect.forEach(cases, ([call]) => propose(owner, call))
     const ofHarmless = yield* propose(owner, approval(harmless.safeTxHash))
+    const behind = yield* propose(safe, { to: safe, data: addThief, nonce: 4n }, [])
+    const between = yield* propose(owner, approval(behind.safeTxHash), [])
+    yield* propose(safe, { ...approval(between.safeTxHash), to: owner, nonce: 5n })
+    const unapproved = yield* propose(safe, { to: safe, data: addThief, nonce: 6n }, [])
+    yield* propose(owner, approval(unapproved.safeTxHash), [])
     yield* watch([safe, owner])
     for (const [i, proposal] of proposals.entries()) {
       const text = yield* told(proposal)
@@ -52,5 +56,8 @@ it.live("the signers of an owning Safe read what a hash would do, or that it is 
       proposals.map((proposal) => about(proposal).length),
       [1, 1, 1, 1, 1, 1, 2],
     )
+    // A signed approval lets the proposal itself page, also through an approval that is not signed yet.
+    for (const proposal of [unsigned, behind]) assert.match(about(proposal).at(-1)!, /^critical: .*approves it/)
+    for (const proposal of [between, unapproved]) assert.match(about(proposal).at(-1)!, /^warning: /)
   }),
 )
