@@ -6,7 +6,7 @@ import { paths } from "../../shell/paths.ts"
 import { CopyButton, LinkButton } from "../../ui/button.tsx"
 import { Empty } from "../../ui/empty.tsx"
 import { Identifier } from "../../ui/identifiers.tsx"
-import { Loaded } from "../../ui/loaded.tsx"
+import { Loaded, Loading } from "../../ui/loaded.tsx"
 import { MessageCard, WholeMessage } from "../../ui/message.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { Facts, Page, Section } from "../../ui/page.tsx"
@@ -15,34 +15,32 @@ import { AcknowledgeButton, Acknowledged, MatchAcknowledgement } from "./acknowl
 import { AlertEnd } from "./alert-end.tsx"
 import { Deliveries } from "./deliveries.tsx"
 import { POLL_MS } from "./live-matches.ts"
+import { LossPanel } from "./loss-panel.tsx"
+import { hasBalance, lossOf } from "./loss.ts"
 import { MatchDeliveries } from "./outcomes.tsx"
 import { Silenced } from "./silenced.tsx"
+import { severityOf, StoryMatch, useStory } from "./story.tsx"
+import { WaitingPanel } from "./waiting-panel.tsx"
+import { isShownWhole, waitingOf } from "./waiting.ts"
 import "./matches.css"
 
 const MATCH = graphql(
   `
     query Match($id: ID!) {
       match(id: $id) {
-        id
-        retracted
+        ...StoryMatch
         firing
         silences {
           until
           sinks
         }
         ...MatchAcknowledgement
-        time
-        event
         sum
         count
         cursor {
           primary
         }
         alert {
-          id
-          key
-          since
-          status
           reminder
           update
         }
@@ -53,7 +51,7 @@ const MATCH = graphql(
       }
     }
   `,
-  [WholeMessage, MatchAcknowledgement, MatchDeliveries],
+  [StoryMatch, WholeMessage, MatchAcknowledgement, MatchDeliveries],
 )
 
 /** A match with everything that its page shows. */
@@ -98,6 +96,52 @@ const Origin = ({
   </div>
 )
 
+/** Shows a loss or a waiting call as a picture. Its message is then folded, unless it says more. */
+const Summary = ({ match }: { readonly match: DetailedMatch }) => {
+  const { story, query } = useStory(match, waitingOf(match) !== undefined || hasBalance(match))
+  if (query?.isPending) return <Loading />
+  const loss = match.sum === null ? lossOf(story) : undefined
+  const call = waitingOf(story.at(-1)!)
+  const summary = (
+    <div className="match-summary">
+      <MessageCard
+        message={match.message}
+        match={loss?.transaction ? undefined : match}
+        isRetracted={match.retracted}
+      />
+      <Origin match={match} />
+    </div>
+  )
+  const saysMore = match.message.status === "RESOLVED" || (call ? !isShownWhole(call) : loss?.hasMore)
+  return (
+    <>
+      {query && <Loaded query={query}>{() => null}</Loaded>}
+      {loss && <LossPanel loss={loss} story={story} network={match.network} />}
+      {call && <WaitingPanel story={story} isFollowed={match.firing || match.alert === null} />}
+      {match.firing && (
+        <Notice tone={severityOf(story) === "CRITICAL" ? "bad" : "warning"} title="This alert is still open">
+          <div aria-live="off">
+            Firing for <Age since={match.alert!.since} />
+            <Silenced silences={match.silences} />
+          </div>
+        </Notice>
+      )}
+      {!match.firing && !match.retracted && match.alert?.status === "FIRING" && !call?.waiting.ended && (
+        <AlertEnd id={match.id} />
+      )}
+      <Acknowledged match={match} />
+      {(loss ?? call) ? (
+        <details className="fold" open={saysMore}>
+          <summary>Message and monitor</summary>
+          {summary}
+        </details>
+      ) : (
+        summary
+      )}
+    </>
+  )
+}
+
 const Details = ({ match }: { readonly match: DetailedMatch }) => (
   <>
     {match.retracted && (
@@ -105,26 +149,19 @@ const Details = ({ match }: { readonly match: DetailedMatch }) => (
         A reorganisation or a rewind removed its block, so it no longer holds.
       </Notice>
     )}
-    {match.firing && (
-      <Notice tone={match.message.severity === "CRITICAL" ? "bad" : "warning"} title="This alert is still open">
-        <div aria-live="off">
-          Firing for <Age since={match.alert!.since} />
-          <Silenced silences={match.silences} />
-        </div>
-      </Notice>
-    )}
-    {!match.firing && !match.retracted && match.alert?.status === "FIRING" && <AlertEnd id={match.id} />}
-    <Acknowledged match={match} />
-    <div className="match-summary">
-      <MessageCard message={match.message} match={match} isRetracted={match.retracted} />
-      <Origin match={match} />
-    </div>
+    <Summary match={match} />
     <Section title="What happened at each sink">
       <Deliveries match={match} />
     </Section>
-    <Section title="Event" actions={<CopyButton text={JSON.stringify(match.event, null, 2)} />}>
-      <Json value={match.event} />
-    </Section>
+    <details className="fold">
+      <summary>Event as JSON</summary>
+      <div className="section">
+        <div>
+          <CopyButton text={JSON.stringify(match.event, null, 2)} />
+        </div>
+        <Json value={match.event} />
+      </div>
+    </details>
   </>
 )
 

@@ -4,7 +4,7 @@ import { paths } from "../../shell/paths.ts"
 import { SeverityBadge } from "../../ui/badge.tsx"
 import { DefinitionSection } from "../../ui/definition.tsx"
 import { factsOf, Value } from "../../ui/entries.tsx"
-import { Facts, Section } from "../../ui/page.tsx"
+import { Facts } from "../../ui/page.tsx"
 import { counted, formatDuration, formatInteger, visible } from "../../ui/values.tsx"
 import type { Monitor, OfMonitor } from "./monitor.ts"
 
@@ -51,9 +51,15 @@ const selectorFacts = (selector: Monitor["selector"]) => {
   })
 }
 
+/** The most characters of a monitor's expressions that are shown without a click. */
+const LONGEST_SHOWN = 200
+
 export const Definition = ({ monitor }: OfMonitor) => {
   const { id, network, severity, selector, predicate, gate, message, seed, effectiveFrom } = monitor
   const labels = Object.entries(monitor.labels as Readonly<Record<string, string>>).map((pair) => pair.join("="))
+  const rules = [...selectorFacts(selector), ["Predicate", code(predicate)] as const, ...(gate ? gateFacts(gate) : [])]
+  // A monitor that `add` has generated belongs to no watch.
+  const isFolded = monitor.watch !== null || [predicate, gate?.repeatWhen].join("").length > LONGEST_SHOWN
   return (
     <DefinitionSection kind="MONITOR" id={id}>
       <Facts
@@ -66,9 +72,7 @@ export const Definition = ({ monitor }: OfMonitor) => {
               {network.id}
             </Link>,
           ],
-          ...selectorFacts(selector),
-          ["Predicate", code(predicate)],
-          ...(gate === null ? [] : gateFacts(gate)),
+          ...(isFolded ? [] : rules),
           ["Message", code(message)],
           [
             "Labels",
@@ -86,15 +90,22 @@ export const Definition = ({ monitor }: OfMonitor) => {
           ["Seed", code(seed)],
         ]}
       />
+      {isFolded && (
+        <details>
+          <summary>Selector, predicate and gate</summary>
+          <Facts items={rules} />
+        </details>
+      )}
     </DefinitionSection>
   )
 }
 
 export const LastSample = ({ monitor: { activity } }: OfMonitor) =>
   activity.lastSample !== null && (
-    <Section title="Last sample">
+    <details>
+      <summary>Last sample</summary>
       <div className="panel padded">
         <Facts items={factsOf(activity.lastSample)} />
       </div>
-    </Section>
+    </details>
   )

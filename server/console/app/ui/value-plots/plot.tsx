@@ -4,6 +4,7 @@ import { ticksOf } from "../plots.tsx"
 import { counted, formatTime, visible } from "../values.tsx"
 import type { Mark } from "./marks.ts"
 import { scaleOf } from "./scale.ts"
+import "./value-plots.css"
 
 export interface Series {
   readonly name: string
@@ -18,6 +19,8 @@ interface Props {
   /** The ends of the time axis, in ms. */
   readonly from: number
   readonly to: number
+  /** Whether the axis begins at zero, so that a fall looks as large as it is. Its page then names the extremes. */
+  readonly isFromZero?: boolean
 }
 
 const exactly = (value: string): bigint | number => (/^-?\d+$/.test(value) ? BigInt(value) : Number(value))
@@ -34,7 +37,7 @@ const STEPS: Readonly<Record<string, number>> = {
 }
 
 /** One number over time. It is a slider over its samples, so that keys and screen readers reach each of them. */
-export const ValuePlot = ({ series: { name, decimals, unit, points }, marks, from, to }: Props) => {
+export const ValuePlot = ({ series: { name, decimals, unit, points }, marks, from, to, isFromZero }: Props) => {
   const [chosen, choose] = useState<number>()
   const samples = points.flatMap(({ time, value }, i) =>
     value === null
@@ -63,7 +66,7 @@ export const ValuePlot = ({ series: { name, decimals, unit, points }, marks, fro
       : inUnit(sample).toLocaleString("en-US", { maximumSignificantDigits: 17 })) + (unit ? ` ${visible(unit)}` : "")
   const lowest = samples.reduce((a, b) => (b.value < a.value ? b : a))
   const highest = samples.reduce((a, b) => (b.value > a.value ? b : a))
-  const { labels, y } = scaleOf(inUnit(lowest), inUnit(highest))
+  const { labels, y } = scaleOf(isFromZero ? Math.min(0, inUnit(lowest)) : inUnit(lowest), inUnit(highest))
   const x = (time: number) => Math.max(0, Math.min(100, (100 * (time - from)) / (to - from)))
   const place = (sample: Sample) => `${x(sample.time).toFixed(2)} ${y(inUnit(sample)).toFixed(2)}`
   const last = samples.length - 1
@@ -141,7 +144,7 @@ export const ValuePlot = ({ series: { name, decimals, unit, points }, marks, fro
         ))}
       </div>
       <p className="hint">
-        {lowest === highest ? "No change." : `Lowest ${text(lowest)}, highest ${text(highest)}.`}
+        {!isFromZero && (lowest === highest ? "No change." : `Lowest ${text(lowest)}, highest ${text(highest)}.`)}
         {gaps > 0 && ` The line has ${counted(gaps, "gap")}.`}
         {points.at(-1)!.value === null && <strong> The newest sample has no value.</strong>}
       </p>

@@ -3,7 +3,6 @@ import { Select } from "../fields.tsx"
 import { counted, visible } from "../values.tsx"
 import { type Marked, marksOf, MAX_MARKED } from "./marks.ts"
 import { type Series, ValuePlot } from "./plot.tsx"
-import "./value-plots.css"
 
 interface Props {
   /** The members with their numbers; at least one. */

@@ -1,0 +1,96 @@
+import { graphql, type ResultOf } from "../../api/graphql.ts"
+import { useApi } from "../../api/queries.ts"
+import { SeverityBadge } from "../../ui/badge.tsx"
+import { Address, WordedValue } from "../../ui/identifiers.tsx"
+import { POLL_MS } from "./live-matches.ts"
+
+export const StoryMatch = graphql(`
+  fragment StoryMatch on Match {
+    id
+    monitor
+    time
+    event
+    retracted
+    alert {
+      id
+      key
+      since
+      status
+    }
+    message(retraction: false) {
+      severity
+      amount {
+        value
+        asset
+      }
+      fields {
+        value
+        url
+      }
+    }
+  }
+`)
+
+export type StoryMatch = ResultOf<typeof StoryMatch>
+
+/** The matches of one alert, oldest first. There is at least one. */
+export type Story = ReadonlyArray<StoryMatch>
+
+const STORY = graphql(
+  `
+    query Story($monitor: ID!, $since: DateTime, $search: String) {
+      matches(monitor: $monitor, since: $since, search: $search, first: 100) {
+        nodes {
+          ...StoryMatch
+        }
+      }
+    }
+  `,
+  [StoryMatch],
+)
+
+/** Reads the matches of a match's alert, so that an old link shows how things stand now. A retracted match stands alone. */
+export const useStory = (match: StoryMatch, isWanted: boolean) => {
+  const { id, monitor, alert, retracted } = match
+  const enabled = isWanted && alert !== null && !retracted
+  // A search takes only a hash or an address, and other keys are numbers.
+  const search = alert?.key.startsWith("0x") ? alert.key : null
+  const query = useApi(STORY, { monitor, since: alert?.since, search }, { enabled, everyMs: POLL_MS })
+  const found = (enabled && query.data?.matches.nodes.filter((other) => other.alert?.id === alert.id)) || []
+  const story: Story = found.some((other) => other.id === id) ? found : [...found, match]
+  return { story, query: enabled ? query : null }
+}
+
+/** The severity that a story has reached. */
+export const severityOf = (story: Story) => story.at(-1)!.message.severity
+
+/** Shows the one fact of a story that matters most. It has its severity's colour unless it is `isOver`. */
+export const Figure = ({
+  story,
+  isOver,
+  children,
+}: {
+  readonly story: Story
+  readonly isOver?: boolean
+  readonly children: string
+}) => {
+  const [{ retracted }, severity] = [story[0]!, severityOf(story)]
+  const tone = isOver || retracted || severity === "INFO" ? "neutral" : severity === "CRITICAL" ? "bad" : "warning"
+  return (
+    <p className="row">
+      <strong className="story-figure" data-tone={tone}>
+        {retracted ? <s>{children}</s> : children}
+      </strong>
+      {!retracted && <SeverityBadge severity={severity} />}
+    </p>
+  )
+}
+
+/** Shows an address of an event with the name and the explorer's link that the story's messages have for it. */
+export const Party = ({ address, story }: { readonly address: string; readonly story: Story }) => {
+  // Findings have their addresses in lower case.
+  const isIt = (value: string) =>
+    [value, value.toLowerCase()].some((text) => text === address || text.endsWith(` (${address})`))
+  const field = story.flatMap(({ message }) => message.fields).find(({ value }) => isIt(value))
+  return field === undefined ? <Address value={address} /> : <WordedValue {...field} />
+}
