@@ -48,6 +48,10 @@ interface FeedLookups {
   readonly resolutions: (
     matches: ReadonlyArray<AlertMatch>,
   ) => Effect.Effect<ReadonlyArray<MatchView | null>, StorageError>
+  /** @internal For each match, the newest update of its alert, if that is among its monitor's recent matches. */
+  readonly lastUpdates: (
+    matches: ReadonlyArray<AlertMatch>,
+  ) => Effect.Effect<ReadonlyArray<MatchView | null>, StorageError>
   /** What became of each match at its sinks, as far as that is still stored. */
   readonly deliveries: (
     matches: ReadonlyArray<MatchReference>,

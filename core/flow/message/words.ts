@@ -85,7 +85,8 @@ const cached = <Part extends object, A>(derive: (source: SourcePlugin, part: Par
 }
 const selectorOf = cached((source, json) => Result.getOrUndefined(decodeSelector<unknown>(source, unshared(json))))
 const configOf = cached((source, json) => Result.getOrUndefined(decodeConfig<unknown>(source.config, json)))
-const namesOf = cached(
+/** A network's names by canonical address. */
+export const namesOf = cached(
   ({ address }, names: Readonly<Record<string, string>>) =>
     new Map(Object.entries(names).map(([text, name]) => [address.parse(text) ?? text, oneLine(name, 100)])),
 )

@@ -38,7 +38,7 @@ import { runPoller, runReader } from "./reader.ts"
 import { RecentPages } from "./recent-pages.ts"
 import { RecentTokens } from "./recent-tokens.ts"
 import { countBySeverity, type MatchCountsRequest } from "./match-counts.ts"
-import { type AlertMatch, isFiring, resolutionsOf } from "./resolutions.ts"
+import { type AlertMatch, isFiring, lastUpdatesOf, resolutionsOf } from "./resolutions.ts"
 import { type FindSubject, Subjects } from "./subjects.ts"
 import { type Acceptance, Subscription } from "./subscription.ts"
 import { makeUnacknowledged } from "./unacknowledged.ts"
@@ -175,6 +175,7 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, { catal
     firingOf: (monitors: ReadonlyArray<string>) => withStorage(firingOf(monitors)),
     isFiring: (match: AlertMatch) => withStorage(isFiring(match)),
     resolutions: (matches: ReadonlyArray<AlertMatch>) => withStorage(resolutionsOf(matches)),
+    lastUpdates: (matches: ReadonlyArray<AlertMatch>) => withStorage(lastUpdatesOf(matches, catalog.monitors)),
     deliveries: (matches: ReadonlyArray<MatchReference>) => withStorage(deliveriesOf(matches)),
     acknowledge: (request: AcknowledgeRequest) =>
       withStorage(Effect.andThen(syncFor(request), withSubjects(acknowledge(request, catalog.monitors)))),

@@ -1,6 +1,8 @@
-/* What became of an alert. No index leads to its resolution, so its monitor's later matches are read, once for all that are asked. */
+/* What became of an alert. No index leads to its updates or its resolution, so its monitor's later matches are read, once for all that are asked. */
 import { Effect } from "effect"
+import type { MonitorTable } from "../../definitions/monitor-table.ts"
 import type { MatchView } from "../../definitions/views.ts"
+import { isFollowUp } from "../../model/acknowledgement.ts"
 import { type MatchRow, Storage } from "../../storage/storage.ts"
 import { PageSize } from "./page-size.ts"
 import { awaitSlice } from "./time-slices.ts"
@@ -45,4 +47,34 @@ export const resolutionsOf = Effect.fn("Feed.resolutions")(function* (matches: R
   for (const ofMonitor of Map.groupBy(ended, ({ network, monitor }) => `${network} ${monitor}`).values())
     for (const resolution of yield* search(ofMonitor)) found.set(resolution.alert!.id, resolution)
   return matches.map(({ alert }) => (alert?.status === "firing" ? (found.get(alert.id) ?? null) : null))
+})
+
+/** Finds the newest update of each match's alert, among the last `MAX_STEP` matches of its monitor. */
+export const lastUpdatesOf = Effect.fn("Feed.lastUpdates")(function* (
+  matches: ReadonlyArray<AlertMatch>,
+  table: MonitorTable,
+) {
+  const storage = yield* Storage
+  const found = new Map<string | undefined, MatchView>()
+  const alerts = matches.filter(({ alert, monitor }) => {
+    const gate = table.get(monitor)?.stored.definition.gate
+    return alert !== undefined && gate?.type === "edge" && (gate.repeatWhen ?? gate.criticalWhen) != null
+  })
+  for (const own of Map.groupBy(alerts, ({ network, monitor }) => `${network} ${monitor}`).values()) {
+    const { network, monitor } = own[0]!
+    const wanted = new Set(own.map(({ alert }) => alert!.id))
+    const range = { network, after: 0, upTo: Number.MAX_SAFE_INTEGER, newestFirst: true }
+    const keys = yield* storage.matchKeys(range, MAX_STEP, [monitor])
+    for (const { pk } of keys) {
+      yield* awaitSlice
+      const [row] = yield* storage.matchRows([pk])
+      if (row === undefined || row.isRetracted) continue
+      const match = matchView(row)
+      // The firing match ends the search for its alert, because no update is older.
+      if (isFollowUp(match.alert) || !wanted.delete(match.alert?.id ?? "")) continue
+      if (match.alert!.update) found.set(match.alert!.id, match)
+      if (wanted.size === 0) break
+    }
+  }
+  return matches.map(({ alert }) => found.get(alert?.id) ?? null)
 })

@@ -6,6 +6,7 @@ import { InvalidPosition, NotFound, type Refused } from "../../definitions/error
 import { idOf } from "../../definitions/monitor-table.ts"
 import { namedNetwork } from "../../definitions/watches/names.ts"
 import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
+import { namesOf } from "../../flow/message/words.ts"
 import { severityOf } from "../../model/resource.ts"
 import { addressKey } from "../../model/watch.ts"
 import { type SourceError, SourceUnavailable } from "../../plugin/contract/error.ts"
@@ -75,6 +76,8 @@ export interface ContractQueries {
   ) => Effect.Effect<ReadonlyArray<ReadonlyArray<Holding>>, StorageError>
   /** @internal The largest holdings of all watches. It leaves out those that are empty or were not read yet. */
   readonly largestHoldings: (count: number) => Effect.Effect<ReadonlyArray<Holding>, StorageError>
+  /** @internal What messages call the addresses of a network, by their canonical form. */
+  readonly addressNames: (network: string) => Effect.Effect<Readonly<Record<string, string>>>
   /**
    * Compares a recent inspection of an address with the monitors as they are now. Null if its source has no presets.
    *
@@ -180,6 +183,11 @@ export const makeContractQueries = Effect.fnUntraced(function* (
   }
 
   return {
+    addressNames: (id) =>
+      Effect.sync(() => {
+        const network = namedNetwork(catalog, id)
+        return Object.fromEntries(namesOf(network && pluginOfNetwork(plugins, network), network?.names) ?? [])
+      }),
     holdings: (contracts) => holdingsAt(contracts.map(keyOf)),
     largestHoldings: Effect.fnUntraced(function* (count) {
       const all = (yield* holdingsAt([...watches.addresses.keys()])).flat()

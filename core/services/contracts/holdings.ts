@@ -4,7 +4,7 @@ import { formatAmount } from "../../base/format.ts"
 import { forEachYielding } from "../../base/for-each-yielding.ts"
 import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
 import { namedNetwork } from "../../definitions/watches/names.ts"
-import { wordsOf } from "../../flow/message/words.ts"
+import { namesOf, wordsOf } from "../../flow/message/words.ts"
 import type { Json, JsonObject } from "../../model/fields.ts"
 import { type MonitorDefinition, severityOf } from "../../model/resource.ts"
 import type { GuardedHolding, Preset } from "../../plugin/contract/preset.ts"
@@ -18,7 +18,7 @@ export interface Holding extends Omit<GuardedHolding, "path"> {
   readonly network: string
   /** The address that holds it, in the form in which its source shows it. */
   readonly address: string
-  /** The holder's name in its watch. */
+  /** What messages call the holder. */
   readonly name: string | null
   readonly monitor: string
   /** Whether the name of the asset may be forged. */
@@ -99,8 +99,9 @@ export const makeHoldings = Effect.gen(function* () {
       const definition = entry && catalog.networks.get(entry.network)?.definition
       const plugin = definition && pluginOfNetwork(plugins, definition)
       if (entry === undefined || plugin === undefined) return void found.push([])
-      const { network, address, written } = entry
-      const holder = { network, address: plugin.address.format(address), name: written.name ?? null }
+      const { network, address } = entry
+      const name = namesOf(plugin, namedNetwork(catalog, network)?.names)?.get(address) || null
+      const holder = { network, address: plugin.address.format(address), name }
       found.push(guardedAt(key, presets.get(network) ?? []).map((guarded) => ({ ...guarded, ...holder })))
     })
     const activity = yield* storage.monitorActivity(found.flat().map(({ monitor }) => monitor))

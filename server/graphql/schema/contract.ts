@@ -8,13 +8,13 @@ import { batched, READS_DATABASE } from "../batches.ts"
 import { builder } from "../builder.ts"
 import { invalid } from "../errors.ts"
 import { defined, pageSize } from "../input.ts"
-import { run } from "../run.ts"
+import { readPage, run } from "../run.ts"
 import { needs } from "../scopes.ts"
 import { HoldingType } from "./holding.ts"
 import { MatchType } from "./match.ts"
 import { NODES, nodesOf, PageInfoType } from "./page-info.ts"
 import { PresetType, ProxyType } from "./preset.ts"
-import { MonitorType } from "./refs.ts"
+import { MonitorType, NetworkType } from "./refs.ts"
 
 const MAX_SEARCH = 500
 
@@ -174,6 +174,18 @@ const ContractConnection = builder.objectRef<ContractPage>("ContractConnection")
     totalCount: t.exposeInt("totalCount", { description: "The number of addresses found, on all pages." }),
   }),
 })
+
+builder.objectField(NetworkType, "allNames", (t) =>
+  t.field({
+    type: "JSON",
+    description: "Its `names`, and those that watches give and inspections find, by canonical address.",
+    resolve: ({ id }, _, context) =>
+      readPage(
+        context,
+        Resources.use(({ addressNames }) => addressNames(id)),
+      ),
+  }),
+)
 
 builder.queryField("contracts", (t) =>
   t.field({

@@ -54,6 +54,7 @@ builder.objectField(MonitorType, "firing", (t) =>
 )
 
 const resolutionOf = batchedDetail((matches: ReadonlyArray<MatchNode>) => Feed.use((feed) => feed.resolutions(matches)))
+const lastUpdateOf = batchedDetail((matches: ReadonlyArray<MatchNode>) => Feed.use((feed) => feed.lastUpdates(matches)))
 
 builder.objectFields(MatchType, (t) => ({
   firing: t.boolean({
@@ -65,6 +66,13 @@ builder.objectFields(MatchType, (t) => ({
         info,
         Feed.use((feed) => feed.isFiring(match)),
       ),
+  }),
+  lastUpdate: t.field({
+    type: MatchType,
+    nullable: true,
+    description: "The newest update of its alert that is not retracted, among the last 256 matches of its monitor.",
+    extensions: NOT_SHARED,
+    resolve: (match, _, context, info) => lastUpdateOf(context, info, match),
   }),
   resolution: t.field({
     type: MatchType,

@@ -9,7 +9,7 @@ export const HoldingType = builder.objectRef<Holding>("Holding").implement({
   fields: (t) => ({
     network: t.exposeID("network", { description: "The id of the holder's network." }),
     address: t.exposeString("address", { description: "The address that holds it." }),
-    name: t.exposeString("name", { nullable: true, description: "The holder's name in its watch." }),
+    name: t.exposeString("name", { nullable: true, description: "What messages call the holder." }),
     asset: t.exposeString("asset", { description: "Its symbol, such as USDC. Any token can claim any symbol." }),
     token: t.exposeString("token", { nullable: true, description: "The token's address. Null for a coin or a total." }),
     isTotal: t.boolean({
