@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { namesOf } from "../../flow/message/words.ts"
 import { canonicalJson } from "../../model/canonical.ts"
 import type { PresetValues } from "../../plugin/contract/preset.ts"
 import type { Existing, PlacedMonitor } from "../presets/offers/existing.ts"
@@ -30,6 +31,7 @@ export const generateVersions = Effect.fnUntraced(function* (
   { monitors: derived, widened }: { readonly monitors: State["monitors"]; readonly widened: Widened },
   stored: Existing,
 ) {
+  const names = { ...Object.fromEntries(namesOf(generator.plugin, generator.network.names) ?? []), ...labels }
   const versions = new Map<string, Array<Version>>()
   const refusals = new Map<string, string>()
   const views: Array<InspectionView> = []
@@ -41,7 +43,7 @@ export const generateVersions = Effect.fnUntraced(function* (
       const origin = { preset, address: found.address, values: old, revision: "", isEdited: false }
       existing.set(id, { ...stored.get(id)!, origin })
     }
-    const subject = yield* generator.subjectOf({ ...found, labels }, values, existing)
+    const subject = yield* generator.subjectOf({ ...found, labels: names }, values, existing)
     views.push(subject.inspection)
     const generated = yield* candidatesOf(subject, generator.presets, choices, widened)
     for (const [preset, reason] of generated.refusals) if (!refusals.has(preset)) refusals.set(preset, reason)
