@@ -1,10 +1,17 @@
+import { Effect } from "effect"
 import type { Page, WebSocketRoute } from "playwright-core"
-import { assert, describe, it } from "vitest"
+import { assert, beforeAll, describe, expect, it } from "vitest"
+import { THIEF } from "../support/constants.ts"
 import { transfer } from "../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
+import { HOSTILE_NAME, startTreasury, type Treasury } from "./support/treasury.ts"
 import { assertAccessible, assertFitsPhone, press, useConsole } from "./support.ts"
 
+const PATIENT = { timeout: 90_000, interval: 1_000 }
+
 const well = (page: Page) => page.getByText("All is well")
+
+const rowsOf = (page: Page) => page.getByRole("region", { name: "Needs attention" }).getByRole("listitem")
 
 /** Waits for a text, beside which all must not be well. */
 const warns = async (page: Page, text: string) => {
@@ -62,7 +69,7 @@ describe("what the console says needs attention", () => {
     await page.unrouteAll({ behavior: "wait" })
 
     await put("Silence", { id: "all", match: {}, until: new Date(Date.now() + 3_600_000).toISOString() })
-    await warns(page, "1 silence")
+    await warns(page, "Silenced")
     await app.api(`mutation { pauseNetwork(id: "main") { id } deleteSilence(id: "all") }`)
     await warns(page, "Network main")
     await press(page, "link", "Lists")
@@ -100,9 +107,13 @@ describe("what the console says needs attention", () => {
     const page = await app.open("/")
     await well(page).waitFor()
     feed.append([sent(1), ...Array.from({ length: 300 }, () => sent(2))])
-    await warns(page, "101+ unacknowledged critical matches")
+    await page.getByRole("navigation").getByText("101+ unacknowledged").waitFor()
+    await warns(page, "takeover")
+    assert.strictEqual(await rowsOf(page).count(), 2)
     await acknowledge(page, "Acknowledge all 100+ noisy")
-    await warns(page, "1 unacknowledged critical match")
+    await page.getByRole("navigation").getByText("1 unacknowledged", { exact: true }).waitFor()
+    await warns(page, "takeover")
+    assert.strictEqual(await rowsOf(page).count(), 1)
     await page.getByRole("figure").getByText("301 critical").waitFor()
     await page.getByRole("figure").getByText("2 warning").waitFor()
     await assertAccessible(page)
@@ -123,10 +134,31 @@ describe("what the console says needs attention", () => {
     const overflow = (table: any) => table.offsetWidth - table.parentElement.clientWidth
     assert.isAtMost(await page.getByRole("table", { name: "Sinks" }).evaluate(overflow), 0)
     feed.append([sent(3), sent(0), sent(3)])
-    await page.getByRole("region", { name: "1 open alert" }).getByRole("link", { name: "See all 2" }).waitFor()
+    await rowsOf(page).getByRole("link", { name: "See all 2" }).waitFor()
     assert.strictEqual(await page.getByRole("link", { name: "theft", exact: true }).count(), 1)
     await acknowledge(page, "Acknowledge all 2 theft")
     await app.api(`mutation { deleteSilence(id: "planned") deleteMonitor(id: "theft") }`)
+  })
+
+  it("lists an alert once with its last update, also after an acknowledgement and a reorganisation", async () => {
+    const gate = { type: "EDGE", repeatWhen: "true" }
+    await put("Monitor", { ...monitor("drain", "args.value == 4"), severity: "CRITICAL", gate })
+    const page = await app.open("/")
+    await well(page).waitFor()
+    feed.append([sent(4)], [sent(4)])
+    await rowsOf(page)
+      .getByText(/^New since the alert/)
+      .waitFor()
+    assert.strictEqual(await rowsOf(page).count(), 1)
+    await acknowledge(page, "Acknowledge all 2 drain")
+    await rowsOf(page).getByText("acknowledged by admin").waitFor()
+    assert.match(await rowsOf(page).innerText(), /New since the alert/)
+    feed.fork(feed.blocks.length - 1, "c", [], [])
+    await rowsOf(page)
+      .getByText(/^New since the alert/)
+      .waitFor({ state: "detached" })
+    assert.match(await rowsOf(page).innerText(), /drain Firing for/)
+    await app.api(`mutation { deleteMonitor(id: "drain") }`)
   })
 
   it("lists a critical alert before the many of another monitor", async () => {
@@ -136,9 +168,102 @@ describe("what the console says needs attention", () => {
     await put("Monitor", { ...monitor("keys", "args.value > 5"), severity: "INFO", gate })
     await put("Monitor", { ...monitor("worst", "args.value == 259"), severity: "CRITICAL", gate })
     feed.append(Array.from({ length: 250 }, (_, i) => sent(10 + i)))
-    const alerts = page.getByRole("region", { name: "252 open alerts" })
-    await alerts.getByText("247 more of this monitor").waitFor()
-    assert.match(await alerts.getByRole("listitem").first().innerText(), /worst[^]*unacknowledged/)
+    await page.getByRole("navigation").getByText("252 alerts").waitFor()
+    await page.getByRole("navigation").getByText("2 faults").waitFor()
+    await press(page, "button", "Show 1 more")
+    await rowsOf(page).getByText("247 more of this monitor").waitFor()
+    assert.match(await rowsOf(page).first().innerText(), /worst[^]*unacknowledged/)
     await assertAccessible(page)
+  })
+})
+
+describe("the overview of a treasury that is robbed while calls wait", () => {
+  let treasury: Treasury
+  let proposal: Awaited<ReturnType<Treasury["proposeTakeover"]>>
+  const app = useConsole(Effect.map(startTreasury, (started) => (treasury = started).options))
+  const shownName = HOSTILE_NAME.replace("\u202E", "")
+  /** Waits until the first rows match, while the chain goes on. */
+  const lists = (page: Page, ...rows: ReadonlyArray<RegExp>) =>
+    expect
+      .poll(
+        () =>
+          treasury
+            .mine()
+            .then(() => rowsOf(page).allInnerTexts())
+            .then((texts) => texts.slice(0, rows.length)),
+        PATIENT,
+      )
+      .toEqual(rows.map((row) => expect.stringMatching(row)))
+
+  beforeAll(() => treasury.ready(app))
+
+  it("says on a phone's first screen how much went where, before a waiting call and the faults of a sink", async () => {
+    const page = await app.open("/")
+    await page.setViewportSize({ width: 390, height: 844 })
+    proposal = await treasury.proposeTakeover()
+    await expect
+      .poll(
+        () =>
+          treasury.mine().then(() =>
+            rowsOf(page)
+              .getByText(/^It has.*dead letter/)
+              .count(),
+          ),
+        PATIENT,
+      )
+      .toBe(1)
+    await app.api(`mutation { pauseSink(id: "ledger") { id } }`)
+    await treasury.pay(600_000)
+    const loss = new RegExp(`^Critical[^]*unacknowledged\\s+−600,000 USD\\s+60 % of the balance\\s+to\\s+${THIEF}`)
+    await lists(page, loss, /Sink ledger\s+[23] faults/, /^Warning[^]*In the vote/)
+    const box = await rowsOf(page).first().boundingBox()
+    assert.isBelow(box!.y + box!.height, 844)
+    await assertAccessible(page)
+    await assertFitsPhone(page)
+
+    const sink = rowsOf(page).filter({ hasText: "Sink ledger" })
+    await sink.getByText("It is paused").click()
+    await sink.getByText(/resume/i).waitFor()
+  })
+
+  it("follows a loss that grows and a proposal that is queued, each in its one row", async () => {
+    const page = await app.open("/")
+    await treasury.pay(330_000)
+    await lists(
+      page,
+      /−930,000 USD\s+93 % of the balance[^]*of that, 330,000 USD went to/,
+      /Sink ledger/,
+      /In the vote/,
+    )
+    await treasury.endVote()
+    await lists(page, /−930,000 USD/, /^Critical[^]*Not scheduled yet/, /Sink ledger/)
+    await proposal.queue()
+    await lists(page, /−930,000 USD/, /^Critical[^]*2 d \d+ h left/, /Sink ledger/)
+    await assertAccessible(page)
+    await assertFitsPhone(page)
+    await page.evaluate("{ const now = Date.now; Date.now = () => now() + 4 * 86_400_000 }")
+    await rowsOf(page).getByText("Can run now").waitFor()
+  })
+
+  it("gives an address one name on every page, and shows it as text", async () => {
+    const page = await app.open("/")
+    const match = { addresses: [treasury.address.toLowerCase()] }
+    const input = { id: "quiet", match, until: "2099-01-01T00:00:00Z" }
+    await app.api("mutation ($input: SilenceInput!) { putSilence(input: $input) { id } }", { input })
+    await rowsOf(page)
+      .first()
+      .getByRole("link", { name: `USD is leaving ${shownName}` })
+      .waitFor()
+    await page.getByRole("region", { name: "Watched" }).getByRole("link", { name: shownName }).waitFor()
+    await page
+      .getByRole("region", { name: "Largest holdings" })
+      .getByRole("link", { name: shownName })
+      .first()
+      .waitFor()
+    for (const view of ["/", "/contracts", "/silences", "/matches"]) {
+      const other = await app.open(view)
+      await other.getByRole("main").getByText(shownName).first().waitFor()
+      assert.strictEqual(await other.locator("main b").count(), 0)
+    }
   })
 })

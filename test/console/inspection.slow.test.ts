@@ -209,7 +209,10 @@ describe("the dead letters", () => {
 
   it("are linked from an action's fault, in the state that it names", async () => {
     const page = await app.open("/")
-    const link = page.getByRole("listitem").filter({ hasText: "2 failed deliveries" }).getByRole("link")
+    const link = page
+      .getByRole("listitem")
+      .filter({ hasText: "2 failed deliveries" })
+      .getByRole("link", { name: /^Open the failed deliveries/ })
     // The button vanishes when a fault of the last test ends, so it is found and pressed in one step.
     const isShown = Effect.promise(async () => {
       const more = page.getByRole("button", { name: /^Show \d+ more/ })

@@ -1,16 +1,15 @@
 import { graphql, type ResultOf } from "./graphql.ts"
 import { useApi } from "./queries.ts"
 
-export const OpenAlert = graphql(`
-  fragment OpenAlert on Match {
+const ShownMatch = graphql(`
+  fragment ShownMatch on Match {
     id
-    monitor
     network
-    needsAcknowledgement
-    acknowledgement {
-      by
-    }
+    time
+    event
     alert {
+      firingMatchId
+      incident
       key
       since
     }
@@ -18,13 +17,34 @@ export const OpenAlert = graphql(`
       title
       severity
       text
-    }
-    silences {
-      until
-      sinks
+      amount {
+        value
+        asset
+      }
     }
   }
 `)
+
+export const OpenAlert = graphql(
+  `
+    fragment OpenAlert on Match {
+      ...ShownMatch
+      monitor
+      needsAcknowledgement
+      acknowledgement {
+        by
+      }
+      lastUpdate {
+        ...ShownMatch
+      }
+      silences {
+        until
+        sinks
+      }
+    }
+  `,
+  [ShownMatch],
+)
 
 const INCIDENTS = graphql(
   `
@@ -47,13 +67,8 @@ const INCIDENTS = graphql(
           count
           hasMore
           newest {
-            id
-            network
-            time
-            message {
-              title
-              text
-            }
+            ...ShownMatch
+            firing
           }
         }
       }
@@ -66,9 +81,10 @@ const INCIDENTS = graphql(
       }
     }
   `,
-  [OpenAlert],
+  [OpenAlert, ShownMatch],
 )
 
+export type ShownMatch = ResultOf<typeof ShownMatch>
 export type OpenAlert = ResultOf<typeof OpenAlert>
 export type Incidents = ResultOf<typeof INCIDENTS>
 
@@ -85,15 +101,11 @@ export const silencesInForce = ({ silences }: Incidents): number => silences.fil
 
 export type Unseen = Incidents["unacknowledged"]["groups"][number]
 
-const amountOf = (groups: ReadonlyArray<Unseen>, hasMore: boolean) => {
-  const count = groups.reduce((sum, group) => sum + group.count, 0)
-  return { count, amount: `${count.toLocaleString("en-US")}${hasMore || groups.some((one) => one.hasMore) ? "+" : ""}` }
-}
-
-/** The unacknowledged matches. A monitor's are shown with its newest one if that is listed as an open alert. */
-export const unseenOf = ({ firing, unacknowledged: { groups: all, hasMore } }: Incidents) => {
+/** Counts the unacknowledged critical matches, as in `101+`. One that is listed as an open alert counts only there. */
+export const unseenAmount = ({ firing, unacknowledged }: Incidents): string | undefined => {
   const listed = new Set(firing.groups.flatMap(({ alerts }) => alerts.map(({ id }) => id)))
-  const groups = all.filter(({ newest }) => !listed.has(newest.id))
-  const withAlerts = all.filter(({ count, newest }) => count > 1 && listed.has(newest.id))
-  return { groups, ...amountOf(groups, hasMore), withAlerts, total: amountOf([...groups, ...withAlerts], hasMore) }
+  const groups = unacknowledged.groups.filter(({ count, newest }) => count > 1 || !listed.has(newest.id))
+  const count = groups.reduce((sum, group) => sum + group.count, 0)
+  const hasMore = [unacknowledged, ...groups].some((part) => part.hasMore)
+  return count === 0 ? undefined : `${count.toLocaleString("en-US")}${hasMore ? "+" : ""}`
 }

@@ -1,5 +1,5 @@
 import { Link } from "wouter"
-import { silencesInForce, unseenOf, useIncidents } from "../api/incidents.ts"
+import { silencesInForce, unseenAmount, useIncidents } from "../api/incidents.ts"
 import type { Tone } from "../ui/badge.tsx"
 import { useFaults } from "../ui/faults.tsx"
 import { counted } from "../ui/values.tsx"
@@ -17,9 +17,9 @@ export const Counts = () => {
   const counts: Array<readonly [Tone, string]> = []
   if (incidents.data !== undefined) {
     const { firing } = incidents.data
-    const [unseen, silences] = [unseenOf(incidents.data).total, silencesInForce(incidents.data)]
+    const [unseen, silences] = [unseenAmount(incidents.data), silencesInForce(incidents.data)]
     const messages = firing.groups.flatMap(({ alerts }) => alerts.map(({ message }) => message))
-    if (unseen.count > 0) counts.push(["bad", `${unseen.amount} unacknowledged`])
+    if (unseen !== undefined) counts.push(["bad", `${unseen} unacknowledged`])
     if (firing.totalCount > 0) counts.push([toneOf(messages), counted(firing.totalCount, "alert")])
     if (silences > 0) counts.push(["warning", counted(silences, "silence")])
   }

@@ -1,6 +1,7 @@
 import { Component, type ReactNode, Suspense } from "react"
 import { useLocation } from "wouter"
 import { connection } from "../api/follow.ts"
+import { AddressNames, useAddressNames } from "../api/names.ts"
 import { useStore } from "../api/store.ts"
 import { Button } from "../ui/button.tsx"
 import { Loading } from "../ui/loaded.tsx"
@@ -38,6 +39,7 @@ export const Shell = () => {
   useRefreshOnChanges()
   useKeptFocus()
   const [path] = useLocation()
+  const nameOf = useAddressNames()
   const isLost = useStore(connection) === "lost"
   return (
     <div className="shell" data-lost={isLost || undefined}>
@@ -53,7 +55,9 @@ export const Shell = () => {
         )}
         <PageBoundary key={path}>
           <Suspense fallback={<Loading />}>
-            <Pages />
+            <AddressNames value={nameOf}>
+              <Pages />
+            </AddressNames>
           </Suspense>
         </PageBoundary>
       </main>

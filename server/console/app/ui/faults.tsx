@@ -7,7 +7,7 @@ import { capitalised, SeverityBadge } from "./badge.tsx"
 import { LinkButton } from "./button.tsx"
 import "./faults.css"
 import { Loaded } from "./loaded.tsx"
-import { sentence, Time, visible } from "./values.tsx"
+import { counted, sentence, Time, visible } from "./values.tsx"
 
 const FAULTS = graphql(`
   query Faults {
@@ -30,12 +30,10 @@ export type Fault = ResultOf<typeof FAULTS>["faults"][number]
 /** All faults. The components of a page share one request. */
 export const useFaults = (everyMs = 5_000) => useApi(FAULTS, {}, { everyMs })
 
-const pageOf = ({ kind, resource, cause }: Fault): string | undefined => {
+const pageOf = ({ kind, resource }: Fault): string | undefined => {
   if (kind === "ROUTE") return paths.routes()
   if (kind === "SILENCE") return paths.silences()
   if (kind === "WATCH") return paths.contracts({ watch: resource ?? "" })
-  if (cause === "action_parked") return paths.deadLetters({ deliveries: "parked" })
-  if (cause === "action_failed") return paths.deadLetters({ deliveries: "failed" })
   if (kind === "MONITOR") return resource === null ? paths.monitors({ problems: "true" }) : paths.monitor(resource)
   if (kind === "SERVER" || kind === "ACTION" || resource === null) return undefined
   return kind === "SINK" ? paths.sink(resource) : paths.network(resource)
@@ -51,7 +49,9 @@ const EDITORS: Partial<Record<Fault["kind"], (id: string) => string>> = {
 
 /** Where the fault is repaired. A paused resource is resumed on its own page. */
 const repairOf = (fault: Fault, mayEdit: boolean): { readonly href: string; readonly label: string } | undefined => {
-  const { kind, resource, action, sink } = fault
+  const { kind, resource, cause, action, sink } = fault
+  const deliveries = /^action_(parked|failed)$/.exec(cause)?.[1]
+  if (deliveries) return { href: paths.deadLetters({ deliveries }), label: `Open the ${deliveries} deliveries` }
   if (resource === null) return undefined
   if (action === "DEAD_LETTERS") return { href: paths.deadLetters({ sink: resource }), label: "Open its dead letters" }
   if (action === "REPAIR_SINK" && sink !== null) return { href: paths.sink(sink), label: "Open the sink" }
@@ -59,67 +59,73 @@ const repairOf = (fault: Fault, mayEdit: boolean): { readonly href: string; read
   return href === undefined ? undefined : { href, label: `Edit the ${kind.toLowerCase()}` }
 }
 
-const FaultItem = ({ fault, isNamed }: { readonly fault: Fault; readonly isNamed: boolean }) => {
-  const repair = repairOf(fault, useHasScope("ADMIN"))
-  const page = pageOf(fault)
-  const text = sentence(fault.text)
-  const name = `${capitalised(fault.kind)} ${fault.resource ?? ""}`.trim()
+/** Groups faults by their resource. Critical ones come first. */
+export const byResource = (faults: ReadonlyArray<Fault>): ReadonlyMap<string, ReadonlyArray<Fault>> =>
+  Map.groupBy(
+    faults.toSorted((a, b) => Number(b.severity === "CRITICAL") - Number(a.severity === "CRITICAL")),
+    ({ kind, resource }) => `${kind} ${resource}`,
+  )
+
+/** The row of one resource's faults. `isNamed` is false on its own page, where the remedies are unfolded. */
+export const FaultRow = ({ faults, isNamed }: { readonly faults: ReadonlyArray<Fault>; readonly isNamed: boolean }) => {
+  const mayEdit = useHasScope("ADMIN")
+  const repairs = new Map(
+    faults.flatMap((fault) => repairOf(fault, mayEdit) ?? []).map(({ href, label }) => [href, label]),
+  )
+  const { kind, resource, severity } = faults[0]!
+  const page = pageOf(faults[0]!)
+  const name = `${capitalised(kind)} ${resource ?? ""}`.trim()
   return (
-    <li>
+    <li data-severity={severity}>
       <div>
         <div className="row">
-          <SeverityBadge severity={fault.severity} />
-          {isNamed ? (
-            <strong>{page === undefined ? name : <Link href={page}>{name}</Link>}</strong>
-          ) : (
-            <span>{text}</span>
-          )}
-          {fault.since !== null && (
-            <span className="muted">
-              began <Time value={fault.since} />
-            </span>
-          )}
+          <SeverityBadge severity={severity} />
+          {isNamed && <strong>{page === undefined ? name : <Link href={page}>{name}</Link>}</strong>}
+          <span className="muted">{counted(faults.length, "fault")}</span>
         </div>
-        {isNamed && <p>{text}</p>}
-        <p className="muted">
-          {visible(fault.remedy)
-            .split("`")
-            .map((part, i) => (i % 2 === 0 ? part : <code key={i}>{part}</code>))}
-        </p>
+        {faults.map(({ cause, text, since, remedy }, i) => (
+          <details key={`${cause} ${i}`} className="fault" open={!isNamed}>
+            <summary>
+              <span>{sentence(text)}</span>{" "}
+              {since !== null && (
+                <span className="muted">
+                  · began <Time value={since} />
+                </span>
+              )}
+            </summary>
+            <p className="muted">
+              {visible(remedy)
+                .split("`")
+                .map((part, j) => (j % 2 === 0 ? part : <code key={j}>{part}</code>))}
+            </p>
+          </details>
+        ))}
       </div>
-      {repair && (
-        <LinkButton href={repair.href} aria-label={`${repair.label}: ${fault.resource}`}>
-          {repair.label}
+      {Array.from(repairs, ([href, label]) => (
+        <LinkButton key={href} href={href} aria-label={`${label}: ${resource ?? name}`}>
+          {label}
         </LinkButton>
-      )}
+      ))}
     </li>
   )
 }
 
-/** Lists faults. `isNamed` is false on the page of the resource that they all belong to. */
-export const FaultList = ({
-  faults,
-  isNamed = true,
-}: {
-  readonly faults: ReadonlyArray<Fault>
-  readonly isNamed?: boolean
-}) =>
-  faults.length > 0 && (
-    <ul className="panel faults" aria-label="Faults">
-      {faults.map((fault, i) => (
-        <FaultItem key={`${fault.kind} ${fault.resource} ${fault.cause} ${i}`} fault={fault} isNamed={isNamed} />
-      ))}
-    </ul>
-  )
-
 /** The faults of one resource, of a kind, or all, each with its remedy. Without any, it shows nothing. */
 export const Faults = ({ kind, resource }: { readonly kind?: Fault["kind"]; readonly resource?: string }) => (
   <Loaded query={useFaults()}>
-    {({ faults }) => (
-      <FaultList
-        faults={faults.filter((one) => one.kind === (kind ?? one.kind) && one.resource === (resource ?? one.resource))}
-        isNamed={resource === undefined}
-      />
-    )}
+    {({ faults }) => {
+      const own = faults.filter(
+        (fault) => fault.kind === (kind ?? fault.kind) && fault.resource === (resource ?? fault.resource),
+      )
+      return (
+        own.length > 0 && (
+          <ul className="panel faults" aria-label="Faults">
+            {Array.from(byResource(own), ([key, some]) => (
+              <FaultRow key={key} faults={some} isNamed={resource === undefined} />
+            ))}
+          </ul>
+        )
+      )
+    }}
   </Loaded>
 )

@@ -1,5 +1,6 @@
 /* Hashes and addresses. They are shown whole, because anyone can imitate their short forms. */
 import { Link } from "wouter"
+import { useNameOf } from "../api/names.ts"
 import { paths } from "../shell/paths.ts"
 import { copy } from "./button.tsx"
 import { ExternalLink, shortHex, visible } from "./values.tsx"
@@ -33,10 +34,29 @@ export const Identifier = ({ value, href, url }: Props) => (
   </span>
 )
 
-/** Shows an address as a link to the matches that name it. */
-export const Address = (props: Omit<Props, "href">) => (
-  <Identifier {...props} href={paths.matches({ search: props.value })} />
-)
+interface Place {
+  readonly network: string
+  readonly address: string
+}
+
+/** Shows the name of an address, or else its short form. */
+export const AddressName = ({ network, address }: Place) => visible(useNameOf()(address, network) ?? shortHex(address))
+
+/** Shows an address as a link to the matches that name it. With `network`, its name comes first. */
+export const Address = ({ network, ...props }: Omit<Props, "href"> & { readonly network?: string }) => {
+  const nameOf = useNameOf()
+  const name = network && nameOf(props.value, network)
+  return (
+    <>
+      {name && (
+        <>
+          <bdi>{visible(name)}</bdi>{" "}
+        </>
+      )}
+      <Identifier {...props} href={paths.matches({ search: props.value })} />
+    </>
+  )
+}
 
 /**
  * The pattern of an address in hex, in Bech32 or in base58. Another text of that form only gets a search that finds it

@@ -1,217 +1,142 @@
-import { useState } from "react"
+import { type ReactNode, useState } from "react"
 import { Link } from "wouter"
-import { type Incidents, startsLater, type Unseen, unseenOf } from "../../api/incidents.ts"
+import type { ResultOf, Severity } from "../../api/graphql.ts"
+import { type Incidents, type ShownMatch, startsLater } from "../../api/incidents.ts"
 import { useApi } from "../../api/queries.ts"
 import { paths } from "../../shell/paths.ts"
-import { Badge, SeverityBadge } from "../../ui/badge.tsx"
-import { Button } from "../../ui/button.tsx"
-import { type Fault, FaultList } from "../../ui/faults.tsx"
+import { Badge } from "../../ui/badge.tsx"
+import { Button, LinkButton } from "../../ui/button.tsx"
+import { byResource, type Fault, FaultRow } from "../../ui/faults.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
-import { MessageText } from "../../ui/message.tsx"
 import { Section } from "../../ui/page.tsx"
-import { counted, formatInteger, Time, visible } from "../../ui/values.tsx"
-import { AcknowledgeButton } from "../matches/acknowledge.tsx"
+import { Time, visible } from "../../ui/values.tsx"
 import { idsOf, MatchInWords, selectsAll } from "../routes/match.tsx"
 import { SILENCES } from "../silences/operations.ts"
-import { AlertRow } from "./alert-row.tsx"
+import { AlertRow, UnseenRow } from "./alert-row.tsx"
+import { dueAt, isLoss, percentLost } from "./gist.tsx"
 
+/** How many rows are shown beside the critical ones, which are never folded away. */
 const FEW = 5
 
-/** Shows the first few of a list, so that the rest of the page stays in sight. */
-const useFew = <A,>(all: ReadonlyArray<A>, few = FEW) => {
-  const [isExpanded, setExpanded] = useState(false)
-  const toggle = all.length > few && (
-    <Button variant="quiet" aria-expanded={isExpanded} onPress={() => setExpanded(!isExpanded)}>
-      {isExpanded ? "Show fewer" : `Show ${all.length - few} more`}
-    </Button>
-  )
-  return [isExpanded ? all : all.slice(0, few), toggle] as const
+const SEVERITIES: ReadonlyArray<Severity> = ["CRITICAL", "WARNING", "INFO"]
+const KINDS = ["open loss", "loss", "match", "waiting call", "fault", "silence", "planned silence"] as const
+
+interface Item {
+  readonly severity: Severity
+  readonly kind: (typeof KINDS)[number]
+  /** Orders the items of one kind. Equal ones keep their order, so that a noisy monitor does not move the buttons about. */
+  readonly order?: number
+  readonly row: ReactNode
 }
 
-interface GroupProps {
-  readonly group: Unseen
-  readonly upTo: string
+const worstFirst = (a: Item, b: Item): number =>
+  SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity) ||
+  KINDS.indexOf(a.kind) - KINDS.indexOf(b.kind) ||
+  (a.order ?? 0) - (b.order ?? 0) ||
+  0
+
+const matchItem = (match: ShownMatch, isOpen: boolean, row: ReactNode): Item => {
+  const { severity } = match.message
+  if (isLoss(match)) return { severity, kind: isOpen ? "open loss" : "loss", order: -percentLost(match), row }
+  const due = isOpen ? dueAt(match) : undefined
+  return { severity, kind: due === undefined ? "match" : "waiting call", order: due, row }
 }
 
-const allOf = ({ count, hasMore }: Unseen): string => `all ${count}${hasMore ? "+" : ""}`
-
-const SeeAll = ({ group }: Pick<GroupProps, "group">) =>
-  group.count > 1 && (
-    <p className="muted">
-      This is the newest that is unacknowledged.{" "}
-      <Link href={paths.matches({ monitor: group.monitor, severity: "CRITICAL", acknowledged: "false" })}>
-        See {allOf(group)}
-      </Link>
-    </p>
+/** The open alerts and the unacknowledged matches. Those of a monitor join the alert to which their newest belongs. */
+const matchItems = ({ firing, unacknowledged: { groups, cursor } }: Incidents): ReadonlyArray<Item> => {
+  const unseen = new Map(
+    groups
+      .toSorted((a, b) => a.monitor.localeCompare(b.monitor))
+      .map((group) => [group.newest.alert?.firingMatchId ?? group.newest.id, { ...group, upTo: cursor }]),
   )
-
-const AcknowledgeGroup = ({ group, upTo }: GroupProps) => {
-  const { monitor, count, newest } = group
-  const { title, text } = newest.message
-  const label = count > 1 ? `Acknowledge ${allOf(group)}` : "Acknowledge"
-  return (
-    <AcknowledgeButton
-      target={count > 1 ? { monitor, severity: ["CRITICAL"], upTo } : { match: newest.id }}
-      label={label}
-      aria-label={`${label} ${title}`}
-    >
-      {count > 1 ? `This covers ${allOf(group)} matches of “${title}”, but none that arrives from now on.` : text}
-    </AcknowledgeButton>
+  const open = firing.groups.flatMap(({ count, alerts }) =>
+    alerts.map((match) => {
+      const id = match.alert!.firingMatchId
+      const more = match === alerts.at(-1) ? count - alerts.length : 0
+      const row = <AlertRow key={id} match={match} group={unseen.get(id)} more={more} />
+      unseen.delete(id)
+      return matchItem(match.lastUpdate ?? match, true, row)
+    }),
   )
+  const others = Array.from(unseen.values(), (group) =>
+    matchItem(group.newest, group.newest.firing, <UnseenRow key={`monitor ${group.monitor}`} group={group} />),
+  )
+  return [...open, ...others]
 }
 
-const UnseenRow = ({ group, upTo }: GroupProps) => {
-  const { newest } = group
-  const { title, text } = newest.message
-  return (
-    <li>
+const faultItem = ([key, faults]: readonly [string, ReadonlyArray<Fault>]): Item => ({
+  severity: faults[0]!.severity,
+  kind: "fault",
+  row: <FaultRow key={key} faults={faults} isNamed />,
+})
+
+type Silence = ResultOf<typeof SILENCES>["silences"][number]
+
+const silenceItem = ({ id, match, sinks, faults, from, until, comment }: Silence): Item => {
+  const isPlanned = startsLater({ from })
+  const row = (
+    <li key={`silence ${id}`}>
       <div>
         <div className="row">
-          <SeverityBadge severity="CRITICAL" />
+          <Badge tone={isPlanned ? "neutral" : "warning"}>{isPlanned ? "Planned" : "Silenced"}</Badge>
           <strong>
-            <Link href={paths.match(newest.id)}>{title}</Link>
+            <MatchInWords match={match} isInTable />
           </strong>
           <span className="muted">
-            <Time value={newest.time} missing="No time" /> · {newest.network}
+            {isPlanned ? "Starts" : "Ends"} <Time value={isPlanned ? from : until} /> · matches{" "}
+            {faults && "and faults "}
+            kept from {sinks === null ? "all destinations" : idsOf(sinks).join(", ")}
           </span>
         </div>
-        <p>
-          <MessageText text={text} />
-        </p>
-        <SeeAll group={group} />
+        {comment && <p>{visible(comment)}</p>}
       </div>
-      <AcknowledgeGroup group={group} upTo={upTo} />
+      <LinkButton href={paths.silences()}>Extend or end</LinkButton>
     </li>
   )
+  if (isPlanned) return { severity: "INFO", kind: "planned silence", row }
+  // A silence of everything hides every alarm, so it must not be folded away.
+  return { severity: selectsAll(match) ? "CRITICAL" : "WARNING", kind: "silence", row }
 }
 
-/**
- * The section with the unacknowledged critical matches of each monitor. None is folded away. Monitors keep their order,
- * so that a noisy one does not move the buttons about.
- */
-export const Unacknowledged = ({ incidents }: { readonly incidents: Incidents }) => {
-  const { groups, count, amount } = unseenOf(incidents)
-  const { hasMore, cursor } = incidents.unacknowledged
-  return (
-    (count > 0 || hasMore) && (
-      <Section
-        title={`${amount} unacknowledged critical ${count === 1 ? "match" : "matches"}`}
-        actions={
-          hasMore && (
-            <Link href={paths.matches({ severity: "CRITICAL", acknowledged: "false" })}>More monitors have some</Link>
-          )
-        }
-      >
-        <ul className="overview-list panel" data-tone="bad">
-          {groups
-            .toSorted((a, b) => a.monitor.localeCompare(b.monitor))
-            .map((group) => (
-              <UnseenRow key={group.monitor} group={group} upTo={cursor} />
-            ))}
-        </ul>
-      </Section>
-    )
-  )
+interface Props {
+  readonly incidents: Incidents | undefined
+  readonly faults: ReadonlyArray<Fault> | undefined
 }
 
-export const Alerts = ({ incidents }: { readonly incidents: Incidents }) => {
-  const { groups, totalCount } = incidents.firing
-  const unseen = new Map(unseenOf(incidents).withAlerts.map((group) => [group.newest.id, group]))
-  const critical = groups.filter(({ alerts }) => alerts.some(({ message }) => message.severity === "CRITICAL")).length
-  const [shown, toggle] = useFew(groups, Math.max(FEW, critical))
-  const isCut = groups.reduce((sum, { count }) => sum + count, 0) < totalCount
+/** The one list of what needs a person, the worst first. It shows what is known while other parts cannot be read. */
+export const Attention = ({ incidents, faults = [] }: Props) => {
+  const [isExpanded, setExpanded] = useState(false)
+  const hasSilences = Boolean(incidents?.silences.length)
+  const silences = useApi(SILENCES, {}, { everyMs: 15_000, enabled: hasSilences })
+  const items = [
+    ...(incidents ? matchItems(incidents) : []),
+    ...Array.from(byResource(faults), faultItem),
+    ...(hasSilences && silences.data ? silences.data.silences.map(silenceItem) : []),
+  ].toSorted(worstFirst)
+  const few = items.filter(({ severity }) => severity === "CRITICAL").length + FEW
+  const listed = incidents?.firing.groups.reduce((sum, { count }) => sum + count, 0) ?? 0
+  const unlisted = (incidents?.firing.totalCount ?? 0) - listed
   return (
-    totalCount > 0 && (
-      <Section
-        title={counted(totalCount, "open alert")}
-        description={isCut && `Only the ${groups.length} most severe monitors are listed.`}
-        actions={toggle}
-      >
-        <ul className="overview-list panel" data-tone={critical > 0 ? "bad" : "warning"}>
-          {shown.flatMap(({ monitor, count, alerts }) =>
-            alerts.map((match) => (
-              <AlertRow
-                key={match.id}
-                match={match}
-                action={
-                  unseen.has(match.id) && (
-                    <AcknowledgeGroup group={unseen.get(match.id)!} upTo={incidents.unacknowledged.cursor} />
-                  )
-                }
-              >
-                {unseen.has(match.id) && <SeeAll group={unseen.get(match.id)!} />}
-                {count > alerts.length && match === alerts.at(-1) && (
-                  <p className="muted">
-                    <Link href={paths.monitor(monitor)}>
-                      {formatInteger(count - alerts.length)} more of this monitor
-                    </Link>
-                  </p>
-                )}
-              </AlertRow>
-            )),
-          )}
-        </ul>
-      </Section>
-    )
-  )
-}
-
-export const Silences = ({ count }: { readonly count: number }) => {
-  const query = useApi(SILENCES, {}, { everyMs: 15_000 })
-  const widestFirst = query.data?.silences.toSorted((a, b) => Number(selectsAll(b.match)) - Number(selectsAll(a.match)))
-  const [shown, toggle] = useFew(widestFirst ?? [])
-  return (
-    <Section
-      title={counted(count, "silence")}
-      actions={
-        <>
-          {toggle}
-          <Link href={paths.silences()}>Extend or end</Link>
-        </>
-      }
-    >
-      <Loaded query={query}>
-        {() => (
-          <ul className="overview-list panel">
-            {shown.map(({ id, match, sinks, faults, from, until, comment }) => (
-              <li key={id}>
-                <div>
-                  <div className="row">
-                    {startsLater({ from }) ? (
-                      <Badge tone="neutral">Planned</Badge>
-                    ) : (
-                      <Badge tone="warning">Silenced</Badge>
-                    )}
-                    <strong>
-                      <MatchInWords match={match} isInTable />
-                    </strong>
-                    <span className="muted">
-                      {startsLater({ from }) ? "Starts" : "Ends"} <Time value={startsLater({ from }) ? from : until} />
-                    </span>
-                  </div>
-                  <p className="muted">
-                    Matches {faults && "and faults "}
-                    {startsLater({ from }) ? "will be" : "are"} kept from{" "}
-                    {sinks === null ? "all destinations" : idsOf(sinks).join(", ")}.
-                  </p>
-                  {comment && <p>{visible(comment)}</p>}
-                </div>
-              </li>
-            ))}
-          </ul>
-        )}
-      </Loaded>
-    </Section>
-  )
-}
-
-export const Faults = ({ faults }: { readonly faults: ReadonlyArray<Fault> }) => {
-  const [shown, toggle] = useFew(faults)
-  return (
-    faults.length > 0 && (
-      <Section title={counted(faults.length, "fault")} actions={toggle}>
-        <FaultList faults={shown} />
-      </Section>
-    )
+    <>
+      {hasSilences && <Loaded query={silences}>{() => null}</Loaded>}
+      {items.length > 0 && (
+        <Section title={items.every(({ kind }) => kind === "planned silence") ? "Coming up" : "Needs attention"}>
+          <ul className="overview-list panel">{(isExpanded ? items : items.slice(0, few)).map(({ row }) => row)}</ul>
+          <div className="row overview-rest">
+            {items.length > few && (
+              <Button variant="quiet" aria-expanded={isExpanded} onPress={() => setExpanded(!isExpanded)}>
+                {isExpanded ? "Show fewer" : `Show ${items.length - few} more`}
+              </Button>
+            )}
+            {unlisted > 0 && <Link href={paths.monitors()}>Further monitors have open alerts</Link>}
+            {incidents?.unacknowledged.hasMore && (
+              <Link href={paths.matches({ severity: "CRITICAL", acknowledged: "false" })}>
+                Further monitors have unacknowledged matches
+              </Link>
+            )}
+          </div>
+        </Section>
+      )}
+    </>
   )
 }

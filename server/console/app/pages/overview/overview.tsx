@@ -11,7 +11,7 @@ import { FaultsHint } from "../routes/fault-routing.tsx"
 import { sinkState } from "../sinks/state.tsx"
 import { Activity } from "./activity.tsx"
 import { AllWell } from "./all-well.tsx"
-import { Alerts, Faults, Silences, Unacknowledged } from "./attention.tsx"
+import { Attention } from "./attention.tsx"
 import { FirstSteps } from "./first-steps.tsx"
 import { Networks, NETWORKS } from "./networks.tsx"
 import { Sinks, SINKS } from "./sinks.tsx"
@@ -42,24 +42,21 @@ export const Overview = () => {
     <Page title="Overview">
       {isQuiet && <AllWell queries={[incidents, faults, networks, sinks]} />}
       <Loaded query={incidents}>
-        {(data) => (
-          <>
-            {isWatching && data.enabled.totalCount === 0 && (
-              <Notice
-                tone="warning"
-                title="Nothing is watched"
-                action={<LinkButton href={paths.monitors()}>Open the monitors</LinkButton>}
-              >
-                Every monitor is disabled.
-              </Notice>
-            )}
-            <Unacknowledged incidents={data} />
-            <Alerts incidents={data} />
-            {data.silences.length > 0 && <Silences count={data.silences.length} />}
-          </>
-        )}
+        {({ enabled }) =>
+          isWatching &&
+          enabled.totalCount === 0 && (
+            <Notice
+              tone="warning"
+              title="Nothing is watched"
+              action={<LinkButton href={paths.monitors()}>Open the monitors</LinkButton>}
+            >
+              Every monitor is disabled.
+            </Notice>
+          )
+        }
       </Loaded>
-      <Loaded query={faults}>{(data) => <Faults faults={data.faults} />}</Loaded>
+      <Loaded query={faults}>{() => null}</Loaded>
+      <Attention incidents={incidents.data} faults={faults.data?.faults} />
       {isWatching && <FaultsHint />}
       <Watched />
       <Loaded query={networks}>

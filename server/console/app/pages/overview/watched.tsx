@@ -3,9 +3,10 @@ import { graphql, type ResultOf } from "../../api/graphql.ts"
 import { useApi } from "../../api/queries.ts"
 import { paths } from "../../shell/paths.ts"
 import { Status } from "../../ui/badge.tsx"
+import { AddressName } from "../../ui/identifiers.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Section } from "../../ui/page.tsx"
-import { counted, shortHex, visible } from "../../ui/values.tsx"
+import { counted } from "../../ui/values.tsx"
 import { Balance, HoldingFields } from "../contracts/holdings.tsx"
 
 const WATCHED = graphql(
@@ -16,7 +17,6 @@ const WATCHED = graphql(
         addresses {
           network
           address
-          name
           inspectedAt
           error
           hasController
@@ -25,7 +25,6 @@ const WATCHED = graphql(
       largestHoldings(first: 6) {
         network
         address
-        name
         ...HoldingFields
       }
     }
@@ -39,8 +38,10 @@ type Watch = Result["watches"][number]
 /** The most addresses of a watch that are named. */
 const NAMED = 8
 
-const ContractLink = ({ network, address, name }: Pick<Watch["addresses"][number], "network" | "address" | "name">) => (
-  <Link href={paths.contracts({ network, search: address })}>{visible(name ?? shortHex(address))}</Link>
+const ContractLink = ({ network, address }: Pick<Watch["addresses"][number], "network" | "address">) => (
+  <Link href={paths.contracts({ network, search: address })}>
+    <AddressName network={network} address={address} />
+  </Link>
 )
 
 const WatchSummary = ({ watch: { id, addresses } }: { readonly watch: Watch }) => {
@@ -61,8 +62,8 @@ const WatchSummary = ({ watch: { id, addresses } }: { readonly watch: Watch }) =
           </span>
         </div>
         <p className="row overview-addresses">
-          {addresses.slice(0, NAMED).map(({ network, address, name }) => (
-            <ContractLink key={network + address} network={network} address={address} name={name} />
+          {addresses.slice(0, NAMED).map(({ network, address }) => (
+            <ContractLink key={network + address} network={network} address={address} />
           ))}
           {addresses.length > NAMED && <span className="muted">and {addresses.length - NAMED} more</span>}
         </p>
@@ -85,8 +86,7 @@ const LargestHoldings = ({ holdings }: { readonly holdings: Result["largestHoldi
         <li key={holding.monitor} className="row spread">
           <Balance holding={holding} />
           <span className="muted">
-            in <ContractLink network={holding.network} address={holding.address} name={holding.name} /> on{" "}
-            {holding.network}
+            in <ContractLink network={holding.network} address={holding.address} /> on {holding.network}
           </span>
         </li>
       ))}
@@ -102,7 +102,7 @@ export const Watched = () => {
       {({ watches, largestHoldings }) =>
         watches.length > 0 && (
           <div className="columns">
-            <Section title="Watched" description="Each address's card says who controls it, and what you would miss.">
+            <Section title="Watched" description="Contracts says who controls each address, and what you would miss.">
               <ul className="overview-list panel">
                 {watches.map((watch) => (
                   <WatchSummary key={watch.id} watch={watch} />

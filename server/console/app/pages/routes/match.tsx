@@ -1,6 +1,7 @@
 import { Fragment, type ReactNode } from "react"
 import { Link } from "wouter"
 import { graphql, type ResultOf } from "../../api/graphql.ts"
+import { useNameOf } from "../../api/names.ts"
 import { paths } from "../../shell/paths.ts"
 import { capitalised } from "../../ui/badge.tsx"
 import { visible } from "../../ui/values.tsx"
@@ -56,18 +57,20 @@ interface NamesProps {
   readonly count?: number
   readonly joiner?: "and" | "or"
   readonly pathOf?: (name: string) => string
+  /** Gives the text to show for a name. */
+  readonly textOf?: (name: string) => string
 }
 
 /** Lists names as in `a, b and c`, or the first few and how many more. */
-export const Names = ({ names, count = names.length, joiner = "and", pathOf }: NamesProps) => {
+export const Names = ({ names, count = names.length, joiner = "and", pathOf, textOf = String }: NamesProps) => {
   const shown: Array<ReactNode> = names.slice(0, MAX_NAMES).map((name) =>
     pathOf ? (
       <Link key={name} className="rule-name" href={pathOf(name)}>
-        {visible(name)}
+        {visible(textOf(name))}
       </Link>
     ) : (
       <span key={name} className="rule-name">
-        {visible(name)}
+        {visible(textOf(name))}
       </span>
     ),
   )
@@ -86,6 +89,11 @@ export const Names = ({ names, count = names.length, joiner = "and", pathOf }: N
  */
 export const MatchInWords = ({ match, isInTable }: { readonly match: Matcher; readonly isInTable?: boolean }) => {
   const { monitors, networks, watches, addresses, severity, keys } = match
+  const nameOf = useNameOf()
+  const withName = (address: string) => {
+    const name = nameOf(address, networks?.length === 1 ? networks[0] : undefined)
+    return name === undefined ? address : `${name} (${address})`
+  }
   const labels = labelsOf(match)
   const severities = SEVERITIES.filter((one) => severity?.includes(one)).map((one) => one.toLowerCase())
   const first = (word: string) => (isInTable && keys === null ? capitalised(word) : word)
@@ -96,7 +104,7 @@ export const MatchInWords = ({ match, isInTable }: { readonly match: Matcher; re
         <>
           {isInTable ? "The" : "the"} {keys.length === 1 ? "key " : "keys "}
           <span className="rule-keys">
-            <Names names={keys} />
+            <Names names={keys} textOf={withName} />
           </span>
           {" of "}
         </>
@@ -114,7 +122,11 @@ export const MatchInWords = ({ match, isInTable }: { readonly match: Matcher; re
         <>
           {" of "}
           <span className="rule-keys">
-            <Names names={addresses} pathOf={isInTable ? (search) => paths.contracts({ search }) : undefined} />
+            <Names
+              names={addresses}
+              textOf={withName}
+              pathOf={isInTable ? (search) => paths.contracts({ search }) : undefined}
+            />
           </span>
         </>
       )}
