@@ -1,6 +1,7 @@
 import { useEffect, useRef } from "react"
 import { Link } from "wouter"
 import { graphql } from "../../api/graphql.ts"
+import { useNameOf } from "../../api/names.ts"
 import { useApi } from "../../api/queries.ts"
 import { WithScope } from "../../shell/caller.tsx"
 import { paths } from "../../shell/paths.ts"
@@ -61,6 +62,7 @@ export const Coverage = ({ contract: { network, address, monitors }, name, isDue
     compared.current = revisions
   }, [revisions, isDue, refetch])
 
+  const nameOf = useNameOf()
   if (!isFetched) return <p className="muted">Asking the nodes…</p>
   const coverage = data?.contracts.edges.find(({ node }) => node.address === address)?.node.coverage
   if (coverage === null) return <p className="muted">Its network has no presets.</p>
@@ -80,7 +82,10 @@ export const Coverage = ({ contract: { network, address, monitors }, name, isDue
     return (
       <p>
         None. It holds the code of the proxy{" "}
-        <Link href={paths.contracts({ network, search: proxy })}>{shortHex(proxy)}</Link>, where the presets belong.
+        <Link href={paths.contracts({ network, search: proxy })}>
+          {visible(nameOf(proxy, network) ?? shortHex(proxy))}
+        </Link>
+        , where the presets belong.
       </p>
     )
   return (

@@ -5,9 +5,10 @@ import { WithScope } from "../../shell/caller.tsx"
 import { paths } from "../../shell/paths.ts"
 import { Status } from "../../ui/badge.tsx"
 import { CopyAsSeed } from "../../ui/editing.tsx"
+import { AddressName } from "../../ui/identifiers.tsx"
 import { labelOf } from "../../ui/schema-form/schema.ts"
 import { formatLocalTime } from "../../ui/time-field.tsx"
-import { counted, sentence, shortHex, Time, visible } from "../../ui/values.tsx"
+import { counted, sentence, Time, visible } from "../../ui/values.tsx"
 import type { Matcher } from "../routes/match.tsx"
 import { SILENCES } from "../silences/operations.ts"
 import { SilenceButton } from "./controls.tsx"
@@ -93,9 +94,9 @@ export const WatchRow = ({ watch }: { readonly watch: Watch }) => {
         {failed.length > 0 && (
           <p className="row">
             <Status tone="bad">{failed.length} with a problem:</Status>
-            {failed.slice(0, SHOWN).map(({ network, address, name }) => (
+            {failed.slice(0, SHOWN).map(({ network, address }) => (
               <Link key={network + address} href={paths.contracts({ network, search: address })}>
-                {visible(name ?? shortHex(address))}
+                <AddressName network={network} address={address} />
               </Link>
             ))}
             {failed.length > SHOWN && `and ${failed.length - SHOWN} more`}
