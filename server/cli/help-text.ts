@@ -1,6 +1,7 @@
 /* Lays out --help. Effect's own layout ends with the examples, repeats the global flags for every command, and does not wrap. */
 import { Option } from "effect"
 import type { HelpDoc } from "effect/cli"
+import { wrap } from "./client/width.ts"
 import { colour } from "./colours.ts"
 
 const MAX_WIDTH = 100
@@ -9,8 +10,7 @@ const MAX_NAME = 24
 
 type Row = readonly [name: string, text: string]
 
-const wrapped = (text: string, width: number): ReadonlyArray<string> =>
-  text.match(new RegExp(`\\S.{0,${Math.max(20, width) - 1}}(?= |$)|\\S+`, "g")) ?? [""]
+const wrapped = (text: string, width: number): ReadonlyArray<string> => wrap(text, Math.max(20, width)).split("\n")
 
 const flagRow = ({ name, aliases, type, description }: HelpDoc.FlagDoc): Row => [
   [`--${name}`, ...aliases].join(", ") + (type === "boolean" ? "" : ` ${type}`),

@@ -3,8 +3,9 @@ import { Command } from "effect/cli"
 import { counted } from "../../core/base/format.ts"
 import { failed } from "./client/command-failed.ts"
 import { common, print } from "./client/command.ts"
+import { outputWidth } from "./client/width.ts"
 import { withHelp } from "./help.ts"
-import { loudAlerts, readStatus } from "./status/read.ts"
+import { jsonOf, loudAlerts, readStatus } from "./status/read.ts"
 import { screenOf } from "./status/screen.ts"
 
 export const status = Command.make(
@@ -12,7 +13,7 @@ export const status = Command.make(
   common,
   Effect.fnUntraced(function* ({ url, json }) {
     const found = yield* readStatus(url)
-    yield* print(json, found, screenOf(found, yield* Clock.currentTimeMillis))
+    yield* print(json, jsonOf(found), screenOf(found, yield* Clock.currentTimeMillis, outputWidth()))
     const counts = [
       [found.faults.length, "fault"],
       [loudAlerts(found), "open alert"],

@@ -210,7 +210,44 @@ describe("blockwatcher status", () => {
       yield* resourcesOf(runtime).putRoute(parse(/hint .*\n.*Save `(.*)`/.exec(firing.stdout)![1]!))
       const { stdout } = yield* run(url, ["status"])
       assert.notMatch(stdout, /hint|Nothing needs attention/)
-      assert.match(stdout, /UNACKNOWLEDGED.*\nlarge +1 critical[^]*held back by 1 silence/)
+      assert.match(stdout, /ALERT\nsilenced .*1 unacknowledged.*monitor large\n[^]*held back by 1 silence/)
+    }),
+  )
+
+  it.live("tells an alert once within COLUMNS, and prints the JSON of 0.6.0 at any width", () =>
+    Effect.gen(function* () {
+      const node = yield* simulatedNode(oneTransfer())
+      const alarm = { severity: "critical", title: "Large", message: "The vault is empty", gate: { type: "edge" } }
+      const runtime = yield* start({
+        networks: [network("net", [node.url])],
+        monitors: [monitor("large", "net", [], { ...alarm, predicate: "args.value > 1" })],
+      })
+      yield* waitForCheckpoint(runtime, "net", 4)
+      const url = yield* serve(runtime)
+      const { stdout } = yield* run(url, ["status"], { COLUMNS: "50" })
+      assert.lengthOf(stdout.match(/The vault is empty/g)!, 1, stdout)
+      for (const line of stdout.split("\n")) assert.isAtMost(line.length, 50, line)
+
+      const json = JSON.parse((yield* run(url, ["status", "--json"], { COLUMNS: "20" })).stdout)
+      const { id, alert } = json.alerts[0]
+      const text = "The vault is empty"
+      const message = { severity: "CRITICAL", title: "Large", text }
+      const newest = { id, time: alert.since, message: { text } }
+      const expected = {
+        faults: [],
+        networks: json.networks,
+        sinks: [],
+        silences: [],
+        alerts: [{ id, monitor: "large", network: "net", alert: { since: alert.since }, message, silences: [] }],
+        alertCount: 1,
+        unconfirmed: [],
+        unconfirmedError: null,
+        unacknowledged: { hasMore: false, groups: [{ monitor: "large", count: 1, hasMore: false, newest }] },
+        enabledMonitors: 1,
+        hints: json.hints,
+        unread: null,
+      }
+      assert.strictEqual(JSON.stringify(json), JSON.stringify(expected))
     }),
   )
 

@@ -21,7 +21,7 @@ const ALERTS = operation(`query ($after: String) {
   }`)
 
 const WATCH = operation(`{
-    unacknowledged { hasMore groups { monitor count hasMore newest { id time message { text } } } }
+    unacknowledged { hasMore groups { monitor count hasMore newest { id time alert { id } message { severity title text } } } }
     searchMonitors(enabled: true, first: 1) { totalCount }
   }`)
 
@@ -33,6 +33,7 @@ export type Fault = ResultOf<typeof FAULTS>["faults"][number]
 export type Network = Resources["networks"][number]
 export type Sink = Resources["sinks"][number]
 export type Alert = ResultOf<typeof ALERTS>["alerts"]["edges"][number]["node"]
+export type Unseen = ResultOf<typeof WATCH>["unacknowledged"]["groups"][number]
 
 export interface Status {
   readonly faults: ReadonlyArray<Fault>
@@ -116,6 +117,15 @@ export const readStatus = Effect.fnUntraced(function* (url: Option.Option<string
   const nothing = { networks: [], sinks: [], unconfirmed: null, silences: [], alerts: [], alertCount: 0, hints: [] }
   return { faults, ...nothing, ...UNTOLD, unconfirmedError: null, unread: rest.failure.message } satisfies Status
 })
+
+/** What `--json` prints. It leaves out the fields that are read only for the screen. */
+export const jsonOf = (status: Status): object => {
+  const groups = status.unacknowledged?.groups.map(({ newest: { id, time, message }, ...group }) => ({
+    ...group,
+    newest: { id, time, message: { text: message.text } },
+  }))
+  return { ...status, unacknowledged: status.unacknowledged && { ...status.unacknowledged, groups } }
+}
 
 /** How many open alerts nobody has silenced, as far as that is known. */
 export const loudAlerts = ({ alerts, alertCount }: Status): number =>

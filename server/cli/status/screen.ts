@@ -1,28 +1,22 @@
 import { counted, formatCount, formatDuration, formatLag, formatTime } from "../../../core/base/format.ts"
 import { type Cell, oneLine, table } from "../client/table.ts"
+import { wrap } from "../client/width.ts"
 import { colour, severityColour } from "../colours.ts"
 import { PROGRAM } from "../hints.ts"
-import { type Alert, type Fault, type Network, type Sink, type Status } from "./read.ts"
+import { type Alert, type Fault, type Network, type Sink, type Status, type Unseen } from "./read.ts"
 
-/** The most rows of a table. Resources with a fault come first, and `--json` has all. */
+/** The most rows of a table, and the most alerts. Resources with a fault come first, and `--json` has all. */
 const ROWS = 12
 
 const SEVERITIES = ["CRITICAL", "WARNING", "INFO"]
 
-const rank = ({ silences, message }: Alert) =>
-  silences.length > 0 ? SEVERITIES.length : SEVERITIES.indexOf(message.severity)
+/** The columns of the word before an alert, a fault or a hint, with the gap after it. */
+const LABEL_WIDTH = 10
 
-const limited = (heading: ReadonlyArray<string>, rows: ReadonlyArray<ReadonlyArray<Cell>>, total = rows.length) => {
-  const shown = rows.slice(0, ROWS)
-  const lines = table(
-    heading.map((text): Cell => [text, colour.faint]),
-    shown,
-  ).split("\n")
-  const rest = total > shown.length ? [`and ${formatCount(total - shown.length)} more`] : []
-  return [...lines, ...rest].map((line) => line.trimEnd()).join("\n")
-}
+const restOf = (count: number): ReadonlyArray<string> =>
+  count > 0 ? [`and ${formatCount(count)} more; see --json`] : []
 
-const remedyLine = (remedy: string): string => `${" ".repeat(10)}→ ${oneLine(remedy)}`
+const waiting = ({ count, hasMore }: Unseen) => `${count}${hasMore ? "+" : ""} unacknowledged`
 
 const startsAfter = ({ from }: Status["silences"][number], now: number): boolean =>
   from !== null && Date.parse(from) > now
@@ -44,12 +38,21 @@ const verdictOf = (status: Status, now: number): string | false => {
     silences.length > 0 && `Messages are held back by ${counted(silences.length, "silence")}.`,
     enabledMonitors === 0 && "Nothing is watched: no monitor is enabled.",
   ].filter((doubt) => doubt !== false)
-  if (doubts.length > 0) return severityColour("WARNING")(doubts.join("\n"))
+  if (doubts.length > 0) return doubts.map(colour.warning).join("\n")
   return faults.length + status.alertCount === 0 && colour.good("Nothing needs attention.")
 }
 
-/** The whole output of `blockwatcher status` at a time in ms. */
-export const screenOf = (status: Status, now: number): string => {
+/** The whole output of `blockwatcher status` at a time in ms, in lines of at most `width` columns. */
+export const screenOf = (status: Status, now: number, width = Infinity): string => {
+  const limited = (heading: ReadonlyArray<string>, rows: ReadonlyArray<ReadonlyArray<Cell>>) => {
+    const faint = heading.map((text): Cell => [text, colour.faint])
+    const lines = table(faint, rows.slice(0, ROWS), width).split("\n")
+    return [...lines, ...restOf(rows.length - ROWS)].map((line) => line.trimEnd()).join("\n")
+  }
+  const prose = (text: string | false) => text && text.replaceAll(/.+/g, (line) => wrap(line, width))
+  const entry = (label: string, text: string, style: (text: string) => string = String) =>
+    wrap(`${style(label.toLowerCase().padEnd(LABEL_WIDTH - 2))}  ${text}`, width, LABEL_WIDTH)
+  const remedyLine = (remedy: string) => entry("", `→ ${oneLine(remedy)}`)
   const age = (time: string) => formatDuration(Math.max(1_000, now - Date.parse(time)), 1)
   const ago = (time: string | null | undefined) => (time == null ? "never" : `${age(time)} ago`)
   const faultOf = (kind: string, id: string) => status.faults.find((one) => one.kind === kind && one.resource === id)
@@ -86,21 +89,45 @@ export const screenOf = (status: Status, now: number): string => {
     ago(sink.lastDeliveredAt),
   ]
 
-  const alertRow = ({ monitor, alert, message, silences }: Alert): ReadonlyArray<Cell> => [
-    monitor,
-    silences.length > 0
+  const unseen = status.unacknowledged?.groups ?? []
+  const unseenOf = ({ id }: Alert) => unseen.find(({ newest }) => (newest.alert?.id ?? newest.id) === id)
+
+  /** An alert's newest unacknowledged match is critical, and knows more than the match with which it fired. */
+  const messageOf = (alert: Alert) => unseenOf(alert)?.newest.message ?? alert.message
+  const rank = (alert: Alert) =>
+    alert.silences.length > 0 ? SEVERITIES.length : SEVERITIES.indexOf(messageOf(alert).severity)
+
+  /** An alert or a match. In a pipe, it is one line. */
+  const matchEntry = (monitor: string, message: Alert["message"], notes: string, isSilenced = false) => {
+    const title = `${colour.heading(oneLine(message.title))} ${colour.faint(`(${notes})`)}`
+    const details = [oneLine(message.text), colour.faint(`monitor ${oneLine(monitor)}`)]
+    const [label, style] = isSilenced
       ? ["silenced", colour.faint]
-      : [message.severity.toLowerCase(), severityColour(message.severity)],
-    age(alert!.since),
-    message.text,
+      : [message.severity, severityColour(message.severity)]
+    if (width === Infinity) return entry(label, [title, ...details].join("  "), style)
+    return [entry(label, title, style), ...details.map((text) => entry("", text))].join("\n")
+  }
+
+  const shownAlerts = status.alerts.toSorted((a, b) => rank(a) - rank(b)).slice(0, ROWS)
+  const alertLines = shownAlerts.map((alert) => {
+    const group = unseenOf(alert)
+    const notes = `for ${age(alert.alert!.since)}${group === undefined ? "" : `, ${waiting(group)}`}`
+    return matchEntry(alert.monitor, messageOf(alert), notes, alert.silences.length > 0)
+  })
+  const untold = unseen.filter((group) => !shownAlerts.some((alert) => unseenOf(alert) === group))
+  const untoldLines = [
+    ...untold.slice(0, ROWS).map((group) => {
+      const { time, message } = group.newest
+      return matchEntry(group.monitor, message, `${time === null ? "" : `${ago(time)}, `}${waiting(group)}`)
+    }),
+    ...(status.unacknowledged?.hasMore ? ["and more; see the console"] : restOf(untold.length - ROWS)),
   ]
 
   const faultLine = ({ kind, resource, severity, text, since }: Fault): string => {
     const subject = oneLine([kind.toLowerCase(), resource ?? []].flat().join(" "))
-    const label = severityColour(severity)(severity.toLowerCase().padEnd(8))
     // Scripts know the line of a monitor without a duration.
     const duration = since === null || kind === "MONITOR" ? "" : colour.faint(` (for ${age(since)})`)
-    return `${label}  ${colour.heading(subject)}${duration}: ${oneLine(text)}`
+    return entry(severity, `${colour.heading(subject)}${duration}: ${oneLine(text)}`, severityColour(severity))
   }
 
   const faultLines = Array.from(
@@ -108,13 +135,12 @@ export const screenOf = (status: Status, now: number): string => {
     (alike) => [...alike.map(faultLine), remedyLine(alike[0]!.remedy)].join("\n"),
   )
 
-  const { networks, sinks, silences, alerts, faults, unread } = status
+  const { networks, sinks, silences, alertCount, faults, unread } = status
   const unconfirmed = status.unconfirmed ?? []
-  const unseen = status.unacknowledged?.groups ?? []
   const isEmpty = unread === null && networks.length === 0
   const parts = [
-    unread !== null && `Networks, sinks and alerts could not be read: ${oneLine(unread)}`,
-    isEmpty && `There is no network yet. \`${PROGRAM} init\` writes seeds for one.`,
+    prose(unread !== null && `Networks, sinks and alerts could not be read: ${oneLine(unread)}`),
+    prose(isEmpty && `There is no network yet. \`${PROGRAM} init\` writes seeds for one.`),
     networks.length > 0 &&
       limited(
         ["NETWORK", "STATE", "BLOCK", "LAG", "ADVANCED", "MONITORS", ""],
@@ -136,27 +162,18 @@ export const screenOf = (status: Status, now: number): string => {
           one.comment ?? "",
         ]),
       ),
-    alerts.length > 0 &&
-      limited(
-        ["OPEN ALERT", "SEVERITY", "FOR", "MESSAGE"],
-        alerts.toSorted((a, b) => rank(a) - rank(b)).map(alertRow),
-        status.alertCount,
-      ),
-    unseen.length > 0 &&
-      limited(
-        ["UNACKNOWLEDGED", "MATCHES", "NEWEST", "MESSAGE"],
-        unseen.map(({ monitor, count, hasMore, newest }) => [
-          monitor,
-          [`${count}${hasMore ? "+" : ""} critical`, severityColour("CRITICAL")],
-          newest.time === null ? "-" : ago(newest.time),
-          newest.message.text,
-        ]),
-      ),
+    alertCount > 0 &&
+      [
+        colour.faint(counted(alertCount, "OPEN ALERT", "OPEN ALERTS")),
+        ...alertLines,
+        ...restOf(alertCount - alertLines.length),
+      ].join("\n"),
+    untoldLines.length > 0 && [colour.faint("UNACKNOWLEDGED"), ...untoldLines].join("\n"),
     faults.length > 0 && [colour.faint(counted(faults.length, "FAULT", "FAULTS")), ...faultLines].join("\n"),
     ...(isEmpty ? [] : status.hints).map(
-      ({ text, remedy }) => `${colour.faint("hint".padEnd(8))}  ${text}\n${remedyLine(remedy)}`,
+      ({ text, remedy }) => `${entry("hint", text, colour.faint)}\n${remedyLine(remedy)}`,
     ),
-    unread === null && !isEmpty && verdictOf(status, now),
+    prose(unread === null && !isEmpty && verdictOf(status, now)),
   ]
   return parts.filter((part) => part !== false).join("\n\n")
 }
