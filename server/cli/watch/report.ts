@@ -1,6 +1,6 @@
 import { Effect, Result } from "effect"
 import { counted, formatCount, shortHex } from "../../../core/base/format.ts"
-import { inWords } from "../../../core/base/text.ts"
+import { firstFew, inWords } from "../../../core/base/text.ts"
 import type { WatchedAddress } from "../../../core/model/watch.ts"
 import type { Resources } from "../../../core/services/resources.ts"
 import type { PlacedMonitor } from "../../../core/services/presets/offers/existing.ts"
@@ -10,6 +10,7 @@ import type { InspectionView } from "../../../core/services/presets/presets.ts"
 import { section } from "../add/report.ts"
 import { saidOnce } from "../client/said-once.ts"
 import { oneLine, table } from "../client/table.ts"
+import { outputWidth } from "../client/width.ts"
 import { type ReadSeeds, sinksIn } from "../offline.ts"
 
 /* What `watch` says: a line for each address, and paragraphs that say each other text once. */
@@ -62,22 +63,35 @@ const presetsOf = (one: Surveyed): ReadonlyArray<string> => {
 /** The most addresses that are named before a blind spot that they share. */
 const MAX_NAMED = 10
 
-/** Says each blind spot once, after the addresses that have it. Those that all of them have come last. */
+/** Names some of the addresses, or the others if those are fewer. */
+const nameSome = (some: ReadonlyArray<Surveyed>, all: ReadonlyArray<Surveyed>): string => {
+  const labelsOf = (addresses: ReadonlyArray<Surveyed>) => addresses.map(({ entry }) => labelOf(entry))
+  const others = all.filter((surveyed) => !some.includes(surveyed))
+  if (others.length === 0) return "Every address"
+  const isMost = some.length > FEW && others.length < some.length && others.length <= MAX_NAMED
+  return isMost ? `Every address except ${inWords(labelsOf(others))}` : firstFew(labelsOf(some), MAX_NAMED)
+}
+
+/** Says each blind spot once, under the addresses that have it. Those that the most addresses share come last. */
 const blindSpotsOf = (all: ReadonlyArray<Surveyed>): ReadonlyArray<string> => {
-  const pairs = all.flatMap((one) => {
-    const { blindSpots = [], closedByWatch = [] } = previewOf(one)?.inspection ?? {}
-    return [...new Set(blindSpots)].flatMap((text) =>
-      closedByWatch.includes(text) ? [] : [[labelOf(one.entry), text] as const],
-    )
+  const inspected = all.filter(({ result }) => Result.isSuccess(result))
+  const pairs = inspected.flatMap((surveyed) => {
+    const { blindSpots, closedByWatch } = previewOf(surveyed)!.inspection
+    return [...new Set(blindSpots).difference(new Set(closedByWatch))].map((text) => ({ surveyed, text }))
   })
-  const byBlindSpot = Map.groupBy(pairs, ([, text]) => text)
-  const isCommon = (text: string) => byBlindSpot.get(text)!.length === all.length
-  const ofSome = pairs.filter(([, text]) => !isCommon(text))
-  const ofAll = [...byBlindSpot.keys()].filter(isCommon)
-  return section("Not watched, among other things. The console's page Contracts lists these for each address", [
-    ...saidOnce(ofSome, MAX_NAMED),
-    ...ofAll.map((text) => (all.length === 1 ? text : `Every address: ${text}`)),
+  const spots = Array.from(
+    Map.groupBy(pairs, ({ text }) => text),
+    ([text, own]) => ({ text, some: own.map(({ surveyed }) => surveyed) }),
+  )
+  const groups = Map.groupBy(
+    spots.toSorted((a, b) => a.some.length - b.some.length),
+    ({ some }) => some.map((surveyed) => all.indexOf(surveyed)).join(),
+  )
+  const lines = [...groups.values()].flatMap((group) => [
+    ...(all.length === 1 ? [] : [`${nameSome(group[0]!.some, inspected)}:`]),
+    ...group.map(({ text }) => `- ${text}`),
   ])
+  return section("Not watched, among other things. The console's page Contracts has the details", lines)
 }
 
 const HOW_TO_LIST =
@@ -135,7 +149,7 @@ export const report = Effect.fnUntraced(function* (
   })
   return [
     all.flatMap((one) => [lineOf(one), ...(all.length <= FEW ? presetsOf(one) : [])]).join("\n"),
-    table(["network", "addresses", "monitors", "calls a day"], rows),
+    table(["network", "addresses", "monitors", "calls a day"], rows, outputWidth()),
     ...section(
       `${counted(failed.length, "address", "addresses")} could not be inspected. The server tries again, and reports a fault until it can`,
       firstLines(byText(all, ({ result }) => (Result.isFailure(result) ? [result.failure] : []))),

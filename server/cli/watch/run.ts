@@ -11,6 +11,7 @@ import { refused } from "../backtest/monitor-file.ts"
 import { failed } from "../client/command-failed.ts"
 import { saidOnce } from "../client/said-once.ts"
 import { oneLine } from "../client/table.ts"
+import { outputWidth, wrap } from "../client/width.ts"
 import { configuredSeeds, serveCommand } from "../hints.ts"
 import { offlinePlugins } from "../offline-plugins.ts"
 import { chosenSeeds, resourcesWith } from "../offline.ts"
@@ -33,6 +34,8 @@ interface Options {
   readonly seeds: Option.Option<string>
   readonly yes: boolean
 }
+
+const fitted = (line: string) => wrap(line, outputWidth(), line.startsWith(" ") ? 4 : 2)
 
 const takeOverText = (plans: ReadonlyArray<TakeOver>, isTaken: boolean): ReadonlyArray<string> => {
   const count = counted(plans.flatMap(({ taken }) => taken).length, "file")
@@ -133,8 +136,9 @@ export const runWatch = Effect.fnUntraced(
     const next = isDown
       ? `Unless a server already runs on these seeds, start one: ${serveCommand(seeds.directory, yield* configuredSeeds)}`
       : "A server that runs on these seeds loads them by itself."
-    const paragraphs = [lines.join("\n"), ...findings, ...takeOverText(plans, isTaken), ...unrouted(seeds), next]
-    yield* Console.log(paragraphs.join("\n\n"))
+    const paragraphs = [lines.join("\n"), ...findings, ...takeOverText(plans, isTaken), ...unrouted(seeds)]
+    // The last line stays whole, so that its command can be copied.
+    yield* Console.log(`${paragraphs.join("\n\n").replaceAll(/.+/g, fitted)}\n\n${next}`)
     if (stray !== null) return yield* stray
   },
   Effect.scoped,

@@ -138,13 +138,34 @@ describe("watch", () => {
         /^Paymaster .*: a contract; holds nothing that was found; no controller was found$/m,
         /^Friend .*: an account; holds 10,000 ETH; obeys a single key$/m,
         /^Not watched, among other things/m,
-        /^ {2}Gold, Paymaster: Changes of its settings.* are not seen.*--abi /m,
-        /^ {2}Paymaster: No controller was found/m,
-        /^ {2}Paymaster: Its deposit and stake at the ERC-4337 EntryPoint/m,
-        /^ {2}Treasury: If the issuer of a token freezes/m,
-        /^ {2}Every address: NFTs/m,
+        /^ {2}Gold, Paymaster:\n(?: {2}- .*\n)* {2}- Changes of its settings.* are not seen.*--abi /m,
+        /^ {2}Paymaster:\n(?: {2}- .*\n)* {2}- No controller was found/m,
+        /^ {2}Paymaster:\n(?: {2}- .*\n)* {2}- Its deposit and stake at the ERC-4337 EntryPoint/m,
+        /^ {2}Treasury:\n(?: {2}- .*\n)* {2}- If the issuer of a token freezes/m,
+        /^ {2}Every address:\n(?: {2}- .*\n)* {2}- NFTs/m,
       ])
         assert.match(text, line)
+      const said = text.slice(text.indexOf("Not watched")).match(/^ {2}.*/gm)!
+      assert.deepStrictEqual(said, [...new Set(said)])
+    }),
+  )
+
+  it.live("names the few addresses that lack a blind spot, within the terminal's width", () =>
+    Effect.gen(function* () {
+      const { cwd, chains } = yield* startChains({ ethereum: 1 })
+      const rows = [`${FRIEND},Friend,1`]
+      for (let i = 0; i < 4; i++)
+        rows.push(`${yield* Effect.promise(() => chains[0]!.contracts.token(`T${i}`))},Token ${i},1`)
+      yield* writeFiles(cwd, { "book.csv": rows.join("\n") })
+      const watch = yield* launchNode([BIN, "watch", "--from", "book.csv"], {
+        cwd,
+        env: { BLOCKWATCHER_PORT: "0", COLUMNS: "50" },
+      })
+      assert.strictEqual(yield* watch.ended, 0, watch.output.stderr)
+      const findings = watch.output.stdout.split("\n\n").slice(0, -1).join("\n")
+      assert.match(findings, /^ {2}Every address except Friend:\n {2}- /m)
+      assert.lengthOf(findings.match(/- Changes of its settings/g)!, 1)
+      for (const line of findings.split("\n")) assert.isAtMost(line.length, 50, line)
     }),
   )
 
