@@ -1,13 +1,13 @@
 import { useParameters } from "../../shell/location.ts"
 import { Select } from "../../ui/fields.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
-import { periodOf, PERIODS, useMatchCounts } from "../../ui/match-counts.ts"
+import { PERIODS, useFittingPeriod, useMatchCounts } from "../../ui/match-counts.ts"
 import { Section } from "../../ui/page.tsx"
 import { CountPlot } from "../../ui/plots.tsx"
 
 export const Activity = () => {
   const [{ range }, set] = useParameters()
-  const period = periodOf(range)
+  const period = useFittingPeriod(range)
   const query = useMatchCounts(period)
   return (
     <Section
