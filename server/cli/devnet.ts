@@ -12,6 +12,7 @@ import { originOf } from "../http/origin.ts"
 import { printText } from "../logging/layer.ts"
 import { packageRoot } from "../package.ts"
 import { CommandFailed } from "./client/command-failed.ts"
+import { colour } from "./colours.ts"
 import { seedsOfDotEnv, unloadSettings } from "./dot-env.ts"
 import { withHelp } from "./help.ts"
 import { serveCommand } from "./hints.ts"
@@ -115,6 +116,12 @@ const lineOf = ({ id, monitor, event, alert }: Match): string => {
 /** Matches the link to the console in a message, which would double the length of each line. */
 const CONSOLE_LINK = / \S+\/#\/matches\/\w+$/gm
 
+/** Lets a critical message stand out from the demo's traffic. */
+const highlighted = (line: string): string => {
+  if (line.startsWith("[critical]")) return `\n${colour.heading(colour.bad(line))}\n`
+  return line.startsWith("[info]") ? colour.faint(line) : line
+}
+
 /** Log sinks print messages without the console's link and JSON as short lines, unless the user chose a log format. */
 const shortOutput = Layer.effect(
   LogSinkWriter,
@@ -124,7 +131,9 @@ const shortOutput = Layer.effect(
     const short: typeof inFull = (level, line) => {
       if (level === "Debug") return inFull(level, line)
       return printText(
-        line.startsWith("{") ? shortLines(JSON.parse(line) as SinkEvent) : line.replaceAll(CONSOLE_LINK, ""),
+        line.startsWith("{")
+          ? shortLines(JSON.parse(line) as SinkEvent)
+          : highlighted(line.replaceAll(CONSOLE_LINK, "")),
       )
     }
     return format === "" ? short : inFull

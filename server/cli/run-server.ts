@@ -7,10 +7,10 @@ import type { Database } from "../environment/values.ts"
 import { GraphqlServer } from "../http.ts"
 import { isLoopback } from "../http/guard.ts"
 import { printText } from "../logging/layer.ts"
-import { StatusLine } from "../logging/status-line.ts"
 import { followSeeds } from "../seeds.ts"
 import { seedStatusLayer } from "../seeds/status.ts"
 import type { TracingEnvironment } from "../tracing/environment.ts"
+import { keepStatusLine } from "./devnet-status-line.ts"
 import type { Trial } from "./devnet-trial.ts"
 import type { Engine } from "./engine.ts"
 import { survivePluginErrors } from "./uncaught.ts"
@@ -125,7 +125,7 @@ export const runServer = <E>(
       // The demo's banner offers a theft, which must not come before the watch can see it.
       if (devnet?.trial !== undefined) yield* devnet.trial.untilReady
       yield* printText(banner({ url, consoleUrl, environment, ...(devnet === undefined ? {} : { devnet }) }))
-      if (devnet !== undefined) yield* StatusLine.use((pin) => pin(`open ${consoleUrl} in a browser; Ctrl-C stops`))
+      if (devnet !== undefined) yield* Effect.forkScoped(keepStatusLine(consoleUrl))
       return yield* devnet?.trial?.follow ?? Effect.never
     }).pipe(
       Effect.scoped,

@@ -34,7 +34,7 @@ const PRICE = 2_400n * 10n ** 8n
 
 /**
  * Sends the transactions that deploy the protocol, which the caller must mine. `first` must have sent none before, and
- * takes turns as the owner with `second`. `act` sends those of one step.
+ * takes turns as the token's owner with `second`. It also controls the vault, through a timelock. `act` sends those of one step.
  */
 export const deployProtocol = Effect.fnUntraced(function* (wallet: Wallet, first: Address, second: Address) {
   // With a fixed gas limit, a transaction that will revert is mined too.
@@ -60,9 +60,11 @@ export const deployProtocol = Effect.fnUntraced(function* (wallet: Wallet, first
   const gold = yield* deploy("Proxy", versions[0])
   const vault = yield* deploy("Vault", gold, SHARES)
   const feed = yield* deploy("Feed", PRICE)
+  const timelock = yield* deploy("Timelock")
   const [onGold, onVault, onFeed] = [caller("Gold", gold), caller("Vault", vault), caller("Feed", feed)]
   yield* onGold(first, "transferOwnership", first)
   yield* onGold(first, "mint", vault, SHARES)
+  yield* onVault(first, "transferOwnership", timelock)
 
   const act = Effect.fnUntraced(function* (step: number) {
     // A reorganisation may have undone the last change.

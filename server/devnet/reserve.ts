@@ -4,7 +4,7 @@ import artifacts from "./contract/Protocol.json" with { type: "json" }
 import { TOKEN_ABI, TOKEN_ADDRESS } from "./token.ts"
 import type { Wallet } from "./wallet.ts"
 
-/** The node's seventh account, which sends nothing else, and the first contract that it creates. */
+/** The node's seventh account, which sends nothing else, and the first contract that it creates and owns. */
 const CREATOR: Address = "0x976EA74026E726554dB657fA54763abd0C3a0aa9"
 export const RESERVE_ADDRESS: Address = "0x7ef8E99980Da5bcEDcF7C10f41E55f759F6A174B"
 

@@ -16,17 +16,19 @@ export interface Move {
 export const LARGE = 10n ** 12n
 
 const LARGE_EVERY = 3
-const APPROVAL_EVERY = 4
-const TO_SELF_EVERY = 5
+const APPROVAL_EVERY = 20
+const TO_SELF_EVERY = 30
 
-const somewhereIn = (least: number, most: number) => Effect.map(Random.nextIntBetween(least, most), BigInt)
+/** A random number of whole tokens, in units of 10^-6. */
+const tokens = (least: number, most: number) =>
+  Effect.map(Random.nextIntBetween(least, most), (count) => BigInt(count) * 10n ** 6n)
 
 /** One second of traffic: a small transfer, and sometimes a large one, an approval or a self-transfer. */
 export const movesOf = Effect.fnUntraced(function* (second: number, holders: ReadonlyArray<Address>) {
   const [from, to, other] = yield* Random.shuffle(holders)
   if (from === undefined || to === undefined || other === undefined) return []
-  const small = yield* somewhereIn(1, 1_000_000_000)
-  const large = LARGE + (yield* somewhereIn(0, 4_000_000_000_000))
+  const small = yield* tokens(1, 1_000)
+  const large = LARGE + 1_000n * (yield* tokens(0, 4_000))
   const moves: Array<Move> = [{ kind: "transfer", from, to, value: small }]
   if (second % LARGE_EVERY === 0) moves.push({ kind: "transfer", from: to, to: other, value: large })
   if (second % APPROVAL_EVERY === 0) moves.push({ kind: "approve", from: other, to: from, value: small * 10n })

@@ -75,17 +75,10 @@ abstract contract Balances {
     }
 }
 
-/// A token whose owner can mint, pause and upgrade it.
-contract Gold is Balances, Upgrades {
-    string public constant name = "Devnet Gold";
-    string public constant symbol = "GOLD";
-
+abstract contract Owned {
     address public owner;
-    bool public paused;
 
     event OwnershipTransferred(address indexed previousOwner, address indexed newOwner);
-    event Paused(address account);
-    event Unpaused(address account);
 
     modifier onlyOwner() {
         require(msg.sender == owner, "not the owner");
@@ -93,11 +86,22 @@ contract Gold is Balances, Upgrades {
     }
 
     /// The first owner is whoever calls first.
-    function transferOwnership(address newOwner) external {
+    function transferOwnership(address newOwner) public {
         require(msg.sender == owner || owner == address(0), "not the owner");
         emit OwnershipTransferred(owner, newOwner);
         owner = newOwner;
     }
+}
+
+/// A token whose owner can mint, pause and upgrade it.
+contract Gold is Balances, Upgrades, Owned {
+    string public constant name = "Devnet Gold";
+    string public constant symbol = "GOLD";
+
+    bool public paused;
+
+    event Paused(address account);
+    event Unpaused(address account);
 
     function upgradeTo(address implementation) external onlyOwner {
         setImplementation(implementation);
@@ -119,8 +123,8 @@ contract Gold is Balances, Upgrades {
     }
 }
 
-/// The reading side of an ERC-4626 vault. Its manager holds all shares, and can lose assets.
-contract Vault is Balances {
+/// The reading side of an ERC-4626 vault. Its manager holds all shares and can lose assets, and its owner can take them.
+contract Vault is Balances, Owned {
     string public constant name = "Devnet Gold Vault";
     string public constant symbol = "vGOLD";
 
@@ -143,6 +147,40 @@ contract Vault is Balances {
     function lose(uint256 percent) external {
         require(msg.sender == manager, "not the manager");
         asset.transfer(manager, (totalAssets() * percent) / 100);
+    }
+
+    function sweep(address to) external onlyOwner {
+        asset.transfer(to, totalAssets());
+    }
+}
+
+/// A timelock with the main functions of Compound's. Its admin's calls wait for two days.
+contract Timelock {
+    uint256 public constant delay = 2 days;
+    uint256 public constant GRACE_PERIOD = 14 days;
+
+    address public immutable admin = msg.sender;
+    mapping(bytes32 txHash => bool) public queuedTransactions;
+
+    event QueueTransaction(bytes32 indexed txHash, address indexed target, uint256 value, string signature, bytes data, uint256 eta);
+    event ExecuteTransaction(bytes32 indexed txHash, address indexed target, uint256 value, string signature, bytes data, uint256 eta);
+
+    function queueTransaction(address target, uint256 value, string memory signature, bytes memory data, uint256 eta) external {
+        require(msg.sender == admin && eta >= block.timestamp + delay, "not the admin, or too soon");
+        bytes32 txHash = keccak256(abi.encode(target, value, signature, data, eta));
+        queuedTransactions[txHash] = true;
+        emit QueueTransaction(txHash, target, value, signature, data, eta);
+    }
+
+    function executeTransaction(address target, uint256 value, string memory signature, bytes memory data, uint256 eta) external payable {
+        bytes32 txHash = keccak256(abi.encode(target, value, signature, data, eta));
+        require(msg.sender == admin && queuedTransactions[txHash], "not the admin, or not queued");
+        require(block.timestamp >= eta && block.timestamp <= eta + GRACE_PERIOD, "not due");
+        delete queuedTransactions[txHash];
+        emit ExecuteTransaction(txHash, target, value, signature, data, eta);
+        if (bytes(signature).length > 0) data = abi.encodePacked(bytes4(keccak256(bytes(signature))), data);
+        (bool succeeded, ) = target.call{value: value}(data);
+        require(succeeded, "the call failed");
     }
 }
 
@@ -173,14 +211,15 @@ contract Feed {
     }
 }
 
-/// Holds a token, and has a flaw on purpose: it pays whoever asks.
-contract Reserve {
+/// Holds a token, and has a flaw on purpose: it pays whoever asks, and not only its owner.
+contract Reserve is Owned {
     string public constant name = "Devnet Reserve";
 
     Balances public immutable token;
 
     constructor(Balances held) {
         token = held;
+        transferOwnership(msg.sender);
     }
 
     function withdraw(uint256 percent) external {

@@ -52,7 +52,7 @@ const compile = (source: string, names: ReadonlyArray<string>): Record<string, A
 
 export const compileToken = (): Artifact => compile("Token.sol", ["Token"])["Token"]!
 
-export const compileProtocol = () => compile("Protocol.sol", ["Proxy", "Gold", "Vault", "Feed", "Reserve"])
+export const compileProtocol = () => compile("Protocol.sol", ["Proxy", "Gold", "Vault", "Timelock", "Feed", "Reserve"])
 
 if (import.meta.main) {
   for (const [file, compiled] of Object.entries({ "Token.json": compileToken(), "Protocol.json": compileProtocol() }))

@@ -81,10 +81,38 @@ describe("the demo", () => {
         Array.from(printed, ([, address]) => ({ address, error: null })),
       )
 
+      assert.notMatch(demo.output.stdout, /^\[(warning|critical)\] (?!DEVD is leaving Devnet Reserve)/m)
+      assert.notMatch(demo.output.stdout, /^\[info\] (Large transfer|New allowance).*0x/m)
+
+      const controlOf = (name: string) => {
+        const address = new RegExp(`^ {2}${name} +(0x\\w+)`, "m").exec(demo.output.stdout)![1]
+        const query = demo.query(`{ inspectAddress(network: "devnet", address: "${address}") { control } }`)
+        return Effect.map(query, ({ inspectAddress }) => inspectAddress.control.join("\n") as string)
+      }
+      assert.match(yield* controlOf("reserve"), /^Its owner is the account .*obeys a single key/)
+      assert.match(yield* controlOf("vault"), /^Its owner is the timelock .*by 2 d.*\nThe admin .* is the account/)
+
       // The second alarm counts only after the first has ended.
       const known = demo.messages().length
       yield* demo.runPrinted("devnet-theft")
       yield* assertPages(demo, () => demo.messages().findIndex((line, i) => i >= known && line.includes("Resolved")))
+    }),
+  )
+
+  it.live("keeps the open alert below the traffic in a terminal", () =>
+    Effect.gen(function* () {
+      const asTerminal = `import tty from "node:tty"; import { syncBuiltinESMExports as sync } from "node:module"; tty.isatty = (fd) => fd === 1; sync(); process.stdout.isTTY = true`
+      const demo = yield* startDemo(yield* temporaryFolder, {
+        NODE_OPTIONS: `--import=data:text/javascript,${encodeURIComponent(asTerminal)}`,
+        FORCE_COLOR: "1",
+        TERM: "xterm",
+      })
+      yield* demo.rob
+      yield* demo.waitUntil("the alert follows a transfer", () =>
+        /Large transfer.*\n.*ALERT: DEVD is leaving Devnet Reserve; open http/.test(demo.output.stdout),
+      )
+      assert.include(demo.output.stdout, "\u001B[31m[critical] DEVD is leaving")
+      assert.include(demo.output.stdout, "\u001B[2m[info] Large transfer")
     }),
   )
 

@@ -18,9 +18,12 @@ describe("the devnet's traffic", () => {
       )
       for (const moves of seconds) assert.isTrue(moves.some(isSmall))
       const all = seconds.flat()
-      for (const kind of [isLarge, isToSelf, isApproval]) assert.isAtLeast(all.filter(kind).length, 10)
+      assert.deepStrictEqual(
+        [isLarge, isToSelf, isApproval].map((kind) => all.filter(kind).length),
+        [20, 2, 3],
+      )
       assert.strictEqual(new Set(all.map(({ from }) => from)).size, HOLDERS.length)
-      assert.isTrue(all.every(({ value }) => value > 0n))
+      assert.isTrue(all.every(({ value }) => value > 0n && value % 10n ** 6n === 0n))
     }),
   )
 })
