@@ -2,7 +2,7 @@ import type { ReactNode } from "react"
 import { useParameters } from "../../shell/location.ts"
 import { Select } from "../../ui/fields.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
-import { periodOf, PERIODS, useMatchCounts } from "../../ui/match-counts.ts"
+import { PERIODS, useFittingPeriod, useMatchCounts } from "../../ui/match-counts.ts"
 import { Section } from "../../ui/page.tsx"
 import { CountPlot } from "../../ui/plots.tsx"
 import { formatInteger, Time } from "../../ui/values.tsx"
@@ -45,7 +45,7 @@ const last = (time: string | null) =>
 export const Activity = ({ monitor }: OfMonitor) => {
   const { events, hits, matches, lastEventAt, lastMatchAt } = monitor.activity
   const [parameters, setParameters] = useParameters()
-  const period = periodOf(parameters["period"])
+  const period = useFittingPeriod(parameters["period"])
   const query = useMatchCounts(period, { monitor: monitor.id })
   const stop = stopOf(monitor)
   return (

@@ -9,7 +9,7 @@ import { LinkButton } from "../../ui/button.tsx"
 import { DefinitionSection } from "../../ui/definition.tsx"
 import { Faults } from "../../ui/faults.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
-import { LAST_DAY, useMatchCounts } from "../../ui/match-counts.ts"
+import { useFittingPeriod, useMatchCounts } from "../../ui/match-counts.ts"
 import { NextStep } from "../../ui/next-step.tsx"
 import { Facts, Page, Section } from "../../ui/page.tsx"
 import { CountPlot } from "../../ui/plots.tsx"
@@ -155,15 +155,19 @@ const Settings = ({ module, seed, config, explorer, names, journalDepth }: Netwo
   )
 }
 
-const MatchesOverTime = ({ id }: { readonly id: string }) => (
-  <Loaded query={useMatchCounts(LAST_DAY, { network: id })}>
-    {({ matchCounts }) => (
-      <div className="panel padded">
-        <CountPlot label="Matches in the last 24 hours" counts={matchCounts} />
-      </div>
-    )}
-  </Loaded>
-)
+const MatchesOverTime = ({ id }: { readonly id: string }) => {
+  const period = useFittingPeriod(undefined)
+  return (
+    <Loaded query={useMatchCounts(period, { network: id })}>
+      {({ matchCounts }) => (
+        <div className="panel padded">
+          <p className="muted">{period.label}</p>
+          <CountPlot label={`Matches in the ${period.label.toLowerCase()}`} counts={matchCounts} />
+        </div>
+      )}
+    </Loaded>
+  )
+}
 
 export default function NetworkPage({ id }: { readonly id: string }) {
   const query = useApi(NETWORK, { id }, { everyMs: 5_000 })
@@ -217,11 +221,7 @@ export default function NetworkPage({ id }: { readonly id: string }) {
                   <Loaded query={settings}>{(read) => read.network && <Settings {...read.network} />}</Loaded>
                 </DefinitionSection>
               </div>
-              <Section
-                title="Matches"
-                description="In the last 24 hours."
-                actions={<Link href={paths.matches({ network: id })}>All its matches</Link>}
-              >
+              <Section title="Matches" actions={<Link href={paths.matches({ network: id })}>All its matches</Link>}>
                 <MatchesOverTime id={id} />
                 <RecentMatches network={id} />
               </Section>
