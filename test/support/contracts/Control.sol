@@ -108,3 +108,17 @@ contract ManagedVault is AccessManaged {
         sweep(token, msg.sender);
     }
 }
+
+// A wallet that makes a batch of calls for whoever its AccessManager allows.
+contract ManagedWallet is AccessManaged {
+    constructor(address manager) AccessManaged(manager) {}
+
+    receive() external payable {}
+
+    function run(address[] memory to, uint256[] memory values, bytes[] memory data) external restricted {
+        for (uint256 i = 0; i < to.length; i++) {
+            (bool success, ) = to[i].call{value: values[i]}(data[i]);
+            require(success);
+        }
+    }
+}

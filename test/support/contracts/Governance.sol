@@ -3,14 +3,13 @@ pragma solidity ^0.8.24;
 
 import "@openzeppelin/contracts/access/Ownable.sol";
 import "@openzeppelin/contracts/governance/extensions/GovernorCountingSimple.sol";
+import "@openzeppelin/contracts/governance/extensions/GovernorSettings.sol";
 import "@openzeppelin/contracts/governance/extensions/GovernorTimelockControl.sol";
 
 // OpenZeppelin's governor with its timelock. Every account has one vote, and one vote is a quorum.
-contract Senate is GovernorCountingSimple, GovernorTimelockControl {
-    constructor(TimelockController timelock_) Governor("Senate") GovernorTimelockControl(timelock_) {}
+contract Senate is GovernorSettings, GovernorCountingSimple, GovernorTimelockControl {
+    constructor(TimelockController timelock_) Governor("Senate") GovernorSettings(0, 20 hours, 0) GovernorTimelockControl(timelock_) {}
 
-    function votingDelay() public pure override returns (uint256) { return 0; }
-    function votingPeriod() public pure override returns (uint256) { return 20 hours; }
     function quorum(uint256) public pure override returns (uint256) { return 1; }
     function clock() public view override returns (uint48) { return uint48(block.timestamp); }
     function CLOCK_MODE() public pure override returns (string memory) { return "mode=timestamp"; }
@@ -20,6 +19,10 @@ contract Senate is GovernorCountingSimple, GovernorTimelockControl {
 
     function state(uint256 id) public view override(Governor, GovernorTimelockControl) returns (ProposalState) {
         return super.state(id);
+    }
+
+    function proposalThreshold() public view override(Governor, GovernorSettings) returns (uint256) {
+        return super.proposalThreshold();
     }
 
     function proposalNeedsQueuing(uint256 id) public view override(Governor, GovernorTimelockControl) returns (bool) {

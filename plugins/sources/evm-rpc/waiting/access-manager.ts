@@ -2,10 +2,9 @@ import { Effect } from "effect"
 import type { Hex } from "viem"
 import { encodeAbiParameters, parseAbiParameters } from "viem/utils"
 import { addedTo } from "../standards/index.ts"
-import { plainCall } from "../wire/calls/announced.ts"
+import { type ContractCall, plainCall } from "../wire/calls/announced.ts"
 import { selectorOf } from "../wire/calls/arguments.ts"
 import type { Log } from "../wire/logs.ts"
-import { toQuantity } from "../wire/values.ts"
 import {
   announcedIn,
   type Getter,
@@ -84,21 +83,20 @@ export const accessManager: LoggedQueue = {
 }
 
 /**
- * Returns the two calls by which an operation of an AccessManager can run, or null for any other waiting call. Its caller
- * either has the manager execute it, or calls the target, which then asks the manager. A plain call of the manager would
+ * Returns the two ways in which operations of an AccessManager can run, or null for any other waiting call. Their caller
+ * either has the manager execute them, or calls the target, which then asks the manager. A plain call of the manager would
  * be refused.
  */
 export const waysToRun = ({ executor, calls, details: { caller } }: WaitingCall) => {
   if (typeof caller !== "string") return null
-  const direct = calls![0]!
-  const args = encodeAbiParameters(parseAbiParameters("address, bytes"), [direct.to as Hex, direct.input as Hex])
-  const execute = plainCall(executor, 0n, selectorOf("execute(address,bytes)") + args.slice(2))
-  return [
-    { ...execute, through: caller },
-    { ...direct, through: caller },
-  ] as const
+  const executing = ({ to, input }: ContractCall) => {
+    const args = encodeAbiParameters(parseAbiParameters("address, bytes"), [to as Hex, input as Hex])
+    return plainCall(executor, 0n, selectorOf("execute(address,bytes)") + args.slice(2))
+  }
+  const byCaller = (call: ContractCall): ContractCall => ({ ...call, through: caller })
+  return [calls!.map(executing).map(byCaller), calls!.map(byCaller)] as const
 }
 
-/** The keys of a simulated block that move it to the time of an AccessManager's operation, which is refused before. */
-export const timeOfOperation = ({ stage, runsFrom, details: { caller } }: WaitingCall) =>
-  typeof caller === "string" && stage === "scheduled" ? { blockOverrides: { time: toQuantity(runsFrom!) } } : {}
+/** The time of an AccessManager's operation, which is refused before. Null if it has come, and for any other call. */
+export const timeOfOperation = ({ stage, runsFrom, details: { caller } }: WaitingCall): number | null =>
+  typeof caller === "string" && stage === "scheduled" ? runsFrom : null

@@ -1,4 +1,6 @@
 import { Effect } from "effect"
+import type { Hex } from "viem"
+import { keccak256 } from "viem/utils"
 import { headersOrNull } from "../reading/gaps.ts"
 import { addedTo } from "../standards/index.ts"
 import { inputOf, plainCall } from "../wire/calls/announced.ts"
@@ -54,6 +56,7 @@ const proposalIn = (address: string, log: Log): ReadonlyArray<LoggedWaitingCall>
         plainCall(items.address(i), values[i] ?? 0n, inputOf(signatures![i] ?? "0x", data![i] ?? "0x")),
       ),
       sender: args.address(1),
+      proposal: { governor: address, descriptionHash: keccak256(args.bytes(8) as Hex) },
       stage: "proposed",
       pages: "never",
       details: { title: title.replaceAll("\0", ""), vote_end: `${args.integer(7)}` },

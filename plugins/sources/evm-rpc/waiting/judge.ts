@@ -11,10 +11,10 @@ import type { Chain } from "../reading/chain.ts"
 import { readState } from "../reading/state/reader.ts"
 import type { StateRequest } from "../selectors/reads/request.ts"
 import type { Finding, CallVerdict } from "../selectors/verdict.ts"
-import { scheduledBy, unpackPresumed } from "../wire/calls/batches.ts"
 import { wrappedCoinOf } from "../wording/major-tokens.ts"
 import { changesIn, lossesIn, spendersIn, spendingOf } from "./judging/decoded.ts"
 import type { Guarded } from "./judging/guarded.ts"
+import { runByGovernor, scheduledRuns } from "./judging/later-runs.ts"
 import type { Answers } from "./judging/losses.ts"
 import { runAhead } from "./judging/run-ahead.ts"
 import { unpackWithLibraries } from "./safe-libraries.ts"
@@ -76,30 +76,24 @@ const runWithScheduled = Effect.fnUntraced(function* (
   call: WaitingCall,
   guarded: Guarded,
 ) {
-  const scheduling = unpackPresumed(call.calls ?? [], call.executor).filter((one) => scheduledBy(one).length > 0)
-  const scheduled = Array.from(
-    Map.groupBy(scheduling, ({ to }) => to),
-    ([executor, all]): WaitingCall => ({
-      ...call,
-      executor,
-      execution: { by: "itself" },
-      calls: all.flatMap(scheduledBy),
-      details: {},
-    }),
-  )
+  const scheduled = scheduledRuns(call, block)
+  const byGovernor = runByGovernor(call, block)
+  const own = byGovernor === null ? [call] : [call, byGovernor]
   const { judgeMs } = yield* TimeLimits
   const runs = yield* Effect.forEach(
-    [call, ...scheduled.slice(0, MAX_TIMELOCKS)],
-    (one) => runAhead(chain, block, one, guarded, judgeMs),
+    [...own, ...scheduled.slice(0, MAX_TIMELOCKS)],
+    (simulated) => runAhead(chain, block, simulated, guarded, judgeMs),
     { concurrency: "unbounded" },
   )
-  const isCut = scheduled.length > MAX_TIMELOCKS
-  const notRun = runs.find((one) => one.not_run !== null)?.not_run ?? (isCut ? ("too_many" as const) : null)
+  // One way to run the call is enough.
+  const whole = runs.slice(0, own.length).find((run) => run.not_run === null) ?? runs[0]!
+  const failed = [whole, ...runs.slice(own.length)].find((run) => run.not_run !== null)
   return {
-    ...runs[0]!,
+    ...whole,
+    before: runs[0]!.before,
     findings: runs.flatMap(({ findings }) => findings),
     takenOver: runs.flatMap(({ takenOver }) => takenOver),
-    not_run: notRun,
+    not_run: failed?.not_run ?? (scheduled.length > MAX_TIMELOCKS ? ("too_many" as const) : null),
   }
 })
 

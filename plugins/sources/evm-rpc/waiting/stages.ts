@@ -9,13 +9,14 @@ import type { ContractCall } from "../wire/calls/announced.ts"
 import { hashOfText } from "../wire/calls/arguments.ts"
 import { runBy, scheduledBy, unpackPresumed } from "../wire/calls/batches.ts"
 import type { Log } from "../wire/logs.ts"
+import { accessManager } from "./access-manager.ts"
 import { compoundTimelock } from "./compound-timelock.ts"
 import { contentOf } from "./entries.ts"
 import { logsSince } from "./logs.ts"
 import { timelock } from "./timelock.ts"
 import type { InTimelock, QueueBlock, WaitingCall } from "./waiting-call.ts"
 
-const TIMELOCKS = { timelock, "compound-timelock": compoundTimelock }
+const TIMELOCKS = { timelock, "compound-timelock": compoundTimelock, "access-manager": accessManager }
 
 interface Timelock {
   readonly name: InTimelock["queue"]
@@ -89,6 +90,7 @@ const asOperations = (
     details: {
       ...proposal.details,
       operations: told.map(({ id }) => id),
+      caller: first.details["caller"] ?? null,
       may_have_run: first.details["may_have_run"] ?? null,
     },
     inTimelock: { queue: name, operations },

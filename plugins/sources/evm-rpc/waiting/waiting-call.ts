@@ -68,6 +68,8 @@ const QueuedCall = Schema.Struct({
   transaction: Schema.NullOr(Schema.String),
   /** The hash of the transaction that has run it, if that is known. */
   runIn: Schema.optionalKey(Schema.String),
+  /** What names a governor's proposal besides its calls. 0.6.0 did not store it. */
+  proposal: Schema.optionalKey(Schema.Struct({ governor: Schema.String, descriptionHash: Schema.String })),
   stage: Stage,
   /** Why the call waits no more. It is set only in the last listing that has the call. */
   ended: Schema.NullOr(Ending),
@@ -86,7 +88,7 @@ const QueuedCall = Schema.Struct({
 
 /** The operations that a Safe's proposal has scheduled in a timelock, also those that have ended. */
 export const InTimelock = Schema.Struct({
-  queue: Schema.Literals(["timelock", "compound-timelock"]),
+  queue: Schema.Literals(["timelock", "compound-timelock", "access-manager"]),
   operations: Schema.Array(QueuedCall),
 })
 export type InTimelock = typeof InTimelock.Type

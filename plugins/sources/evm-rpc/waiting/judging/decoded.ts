@@ -24,7 +24,7 @@ import { type Finding, finding } from "../../selectors/verdict.ts"
 import type { QueueBlock } from "../waiting-call.ts"
 
 /** The contract that makes a call. The calls inside a `multicall` keep their sender. */
-const senderOf = ({ through, to }: ContractCall, executor: string): string =>
+export const senderOf = ({ through, to }: ContractCall, executor: string): string =>
   through === null || through === to ? executor : through
 
 /** The functions with which a proxy's admin changes the proxy that is their first argument. */

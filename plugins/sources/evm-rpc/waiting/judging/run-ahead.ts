@@ -12,7 +12,7 @@ import { wrappedCoinOf } from "../../wording/major-tokens.ts"
 import { changesShownBy } from "./changes.ts"
 import type { Guard, Guarded, GuardedRead } from "./guarded.ts"
 import { byPayer, integerOf, judgeFall, makeSpared, type Payment, withReceiver } from "./losses.ts"
-import { type ChooseReads, type Run, simulate } from "./simulation.ts"
+import { type ChooseReads, type Run, simulate, type SimulatedCall } from "./simulation.ts"
 import type { CallVerdict } from "../../selectors/verdict.ts"
 import type { QueueBlock, WaitingCall } from "../waiting-call.ts"
 
@@ -116,7 +116,7 @@ export interface Shown extends Omit<CallVerdict, "harmful" | "not_read">, Pick<R
 export const runAhead = Effect.fnUntraced(function* (
   chain: Chain,
   block: QueueBlock,
-  call: WaitingCall,
+  call: SimulatedCall,
   guarded: Guarded,
   withinMs: number,
 ): Effect.fn.Return<Shown> {

@@ -5,9 +5,8 @@
  * the call, the getters and balances, and the slots. Slots come last, because they are read by replacing their contracts'
  * code. The readings from before are those of the same request without the call, so what changes with time alone is equal.
  *
- * A part that fails never erases what the rest shows. A call that reverts today may succeed in its time: a governor, for one,
- * accepts its own setters and its `relay` only while it runs the proposal. So the calls that succeed count, and one that
- * reverts is replaced by the calls inside it in a further attempt.
+ * A part that fails never erases what the rest shows. A call that reverts today may succeed in its time, or once it has
+ * the votes. So the calls that succeed count, and one that reverts is replaced by the calls inside it in a further attempt.
  */
 import { BigInt as BigInts, Clock, Effect, Result, Schema } from "effect"
 import { encodeAbiParameters, keccak256, parseAbiParameters, toHex } from "viem/utils"
@@ -83,6 +82,12 @@ interface SimulatedBlock {
   readonly calls: ReadonlyArray<object>
 }
 
+/** A waiting call, or one that is made up to show what a waiting call leads to. */
+export interface SimulatedCall extends WaitingCall {
+  /** The time at which it is run, and the transactions that queue it in a block before. */
+  readonly later?: { readonly time: number; readonly queueing: ReadonlyArray<object> }
+}
+
 const throughModule = (module: string, safe: string, { via, to, value, input }: ContractCall) => {
   const types = parseAbiParameters("address, uint256, bytes, uint8")
   const args = encodeAbiParameters(types, [to as Hex, value, input as Hex, via === "delegatecall" ? 1 : 0])
@@ -105,7 +110,6 @@ const blockOfCalls = (waiting: WaitingCall, made: ReadonlyArray<ContractCall>): 
   const makerOf = ({ through }: ContractCall) => through ?? waiting.executor
   const safes = made.filter((call) => moduleFor(waiting, call) === RUNNER).map(makerOf)
   return {
-    ...timeOfOperation(waiting),
     ...(safes.length > 0 && {
       stateOverrides: Object.fromEntries(safes.map((safe) => [safe, { stateDiff: { [RUNNER_SLOT]: ONE } }])),
     }),
@@ -149,13 +153,15 @@ const blockOfReads = (requests: ReadonlyArray<StateRequest>) => {
 
 /** Sends one request. It goes past `nodes.use`, so that its failure does not count against the node's health. */
 const simulateOn = Effect.fnUntraced(function* (
-  { client }: RpcNode,
-  parent: number,
-  first: SimulatedBlock,
+  { node: { client }, parent, call }: Trial,
+  ofCalls: SimulatedBlock,
   requests: ReadonlyArray<StateRequest>,
 ) {
   const reading = [requests.filter((one) => !isSlot(one)), requests.filter(isSlot)].map(blockOfReads)
-  const blockStateCalls = [first, ...reading.map(({ block }) => block)]
+  const { time, queueing } = call.later ?? { time: timeOfOperation(call), queueing: [] }
+  const earlier = queueing.length === 0 ? [] : [{ calls: queueing }]
+  const first = time === null ? ofCalls : { ...ofCalls, blockOverrides: { time: toQuantity(time) } }
+  const blockStateCalls = [...earlier, first, ...reading.map(({ block }) => block)]
   const params = [{ blockStateCalls, traceTransfers: true, validation: false }, toQuantity(parent)]
   const blocks = yield* client.get(Blocks, { method: "eth_simulateV1", params })
   const malformed = client.failure("malformed", "eth_simulateV1: the answer does not fit the calls")
@@ -163,7 +169,7 @@ const simulateOn = Effect.fnUntraced(function* (
   const answers = new Map<string, string | null>()
   for (const [i, { groups }] of reading.entries())
     for (const [j, group] of groups.entries()) {
-      const result = blocks[i + 1]!.calls[j]!
+      const result = blocks[earlier.length + 1 + i]!.calls[j]!
       // A shared call fails only if the gas is used up. Its reads then stay unanswered.
       const output = result.status === "0x1" ? sharedOutput(result.returnData) : { answers: [] }
       if (output === undefined) return yield* malformed
@@ -171,7 +177,7 @@ const simulateOn = Effect.fnUntraced(function* (
         if (answer !== GOES_ALONE)
           answers.set(group[k]!.key, isSlot(group[k]!) ? (answer?.slice(0, 66) ?? null) : answer)
     }
-  return { results: blocks[0]!.calls, answers }
+  return { results: blocks[earlier.length]!.calls, answers }
 })
 
 /** What a call did when it was run. */
@@ -189,7 +195,7 @@ export type ChooseReads = <E>(logs: Effect.Effect<Run["logs"], E>) => Effect.Eff
 interface Trial {
   readonly node: RpcNode
   readonly parent: number
-  readonly call: WaitingCall
+  readonly call: SimulatedCall
 }
 
 /** What one attempt has done. */
@@ -201,14 +207,15 @@ type Effects = Omit<Run, "before">
  * @param supplied the coin that the executor gets first
  */
 const attempt = Effect.fnUntraced(function* (
-  { node, parent, call }: Trial,
+  trial: Trial,
   made: ReadonlyArray<ContractCall>,
   requests: ReadonlyArray<StateRequest>,
   supplied: bigint,
 ) {
+  const { call } = trial
   const block = blockOfCalls(call, made)
   const first = supplied === 0n ? block : withPayment(block, call.executor, supplied)
-  const { results: all, answers } = yield* simulateOn(node, parent, first, requests)
+  const { results: all, answers } = yield* simulateOn(trial, first, requests)
   const results = supplied === 0n ? all : all.slice(1)
   // What is left of the supplied coin is not the executor's, and would hide a loss of its own.
   const received = all[0]?.status === "0x1" ? supplied : 0n
@@ -272,7 +279,8 @@ const runWith = Effect.fnUntraced(function* (
 const runAnyWay: typeof runWith = (trial, requests, onPart) => {
   const ways = waysToRun(trial.call)
   if (ways === null) return runWith(trial, requests, onPart)
-  const runAs = (way: ContractCall) => runWith({ ...trial, call: { ...trial.call, calls: [way] } }, requests, onPart)
+  const runAs = (calls: ReadonlyArray<ContractCall>) =>
+    runWith({ ...trial, call: { ...trial.call, calls } }, requests, onPart)
   return runAs(ways[0]).pipe(Effect.catch((failure) => (failure === "reverts" ? runAs(ways[1]) : Effect.fail(failure))))
 }
 
@@ -289,8 +297,7 @@ const runOn = Effect.fnUntraced(function* (trial: Trial, choose: ChooseReads, pa
     )
   })
   const requests = yield* choose(logsOfCall)
-  const empty = { ...timeOfOperation(trial.call), calls: [] }
-  const withoutCall = yield* Effect.cached(simulateOn(trial.node, trial.parent, empty, requests))
+  const withoutCall = yield* Effect.cached(simulateOn(trial, { calls: [] }, requests))
   const runOf = ({ logs, after }: Effects) =>
     Effect.map(withoutCall, ({ answers }): Run => ({ logs, after, before: answers }))
   const keep = (effects: Effects) => Effect.map(runOf(effects), (run) => void parts.push(run))
@@ -321,7 +328,7 @@ export interface Simulation {
 export const simulate = Effect.fnUntraced(function* (
   { nodes }: Chain,
   parent: number,
-  call: WaitingCall,
+  call: SimulatedCall,
   choose: ChooseReads,
   withinMs: number,
 ): Effect.fn.Return<Simulation> {

@@ -81,7 +81,15 @@ const several: Forward = (args, { to }) => {
 
 const ofSafe: Forward = (args, { to }) => [{ ...safeCall(args), through: to }]
 
+const ofManager: Forward = (args, { to }) => [{ ...plainCall(args.address(0), 0n, args.bytes(1)), through: to }]
+
+const IN_MANAGER = { "schedule(address,bytes,uint48)": ofManager }
+
+/** Finds the function that schedules a call in an AccessManager. */
+export const schedulesInManager = byFunction(IN_MANAGER)
+
 const SCHEDULING = {
+  ...IN_MANAGER,
   "schedule(address,uint256,bytes,bytes32,bytes32,uint256)": one,
   "scheduleBatch(address[],uint256[],bytes[],bytes32,bytes32,uint256)": several,
 }
@@ -104,17 +112,18 @@ const handedOverBy = (functions: Readonly<Record<string, Forward>>) => {
   }
 }
 
-/** Returns the calls that a call schedules in the timelock at its `to`. */
+/** Returns the calls that a call schedules in the timelock or AccessManager at its `to`. */
 export const scheduledBy = handedOverBy({
   ...SCHEDULING,
   "queueTransaction(address,uint256,string,bytes,uint256)": ofCompound,
 })
 
-/** Returns the calls that a call asks the timelock or governor at its `to` to run, once they have waited there. */
+/** Returns the calls that a call asks the queue at its `to` to run, once they have waited there. */
 export const runBy = handedOverBy({
   ...RUNNING,
   "executeTransaction(address,uint256,string,bytes,uint256)": ofCompound,
   "execute(address[],uint256[],bytes[],bytes32)": several,
+  "execute(address,bytes)": ofManager,
 })
 
 const MULTICALL = "multicall(bytes[])"

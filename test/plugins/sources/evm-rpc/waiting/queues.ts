@@ -3,6 +3,7 @@ import { createRequire } from "node:module"
 import { type Address, concat, encodeAbiParameters, encodePacked, type Hex, keccak256, pad, toHex } from "viem"
 import { getContractAddress, parseAbiParameters, size, zeroAddress, zeroHash } from "viem"
 import { ACCOUNT, type Anvil } from "../../../../support/anvil.ts"
+import control from "../../../../support/contracts/Control.json" with { type: "json" }
 import governance from "../../../../support/contracts/Governance.json" with { type: "json" }
 import published from "../../../../support/contracts/published.json" with { type: "json" }
 import { callData, openZeppelin, StandardContracts } from "../../../../support/standard-contracts.ts"
@@ -12,6 +13,7 @@ export const DELAY = 2 * 86_400
 export interface Call {
   readonly to: Address
   readonly data: Hex
+  readonly value?: bigint
   /** Only a Safe can make a delegate call. */
   readonly isDelegate?: boolean
 }
@@ -32,7 +34,7 @@ export interface TestQueue {
 }
 
 const listsOf = (calls: ReadonlyArray<Call>) =>
-  [calls.map(({ to }) => to), calls.map(() => 0n), calls.map(({ data }) => data)] as const
+  [calls.map(({ to }) => to), calls.map(({ value = 0n }) => value), calls.map(({ data }) => data)] as const
 
 const BATCH = "address[],uint256[],bytes[]"
 
@@ -77,7 +79,7 @@ export const deployCompoundTimelock = async (chain: Anvil): Promise<TestQueue> =
     const forEach = (name: string) => {
       const signature = `${name}(address,uint256,string,bytes,uint256)`
       const batch = batchOf(
-        calls.map(({ to, data }) => ({ to: address, data: callData(signature, to, 0n, "", data, eta) })),
+        calls.map(({ to, data, value = 0n }) => ({ to: address, data: callData(signature, to, value, "", data, eta) })),
       )
       const signed = [0n, 0n, 0n, zeroAddress, zeroAddress, `${pad(ACCOUNT)}${"00".repeat(32)}01`]
       const execute = "execTransaction(address,uint256,bytes,uint8,uint256,uint256,uint256,address,address,bytes)"
@@ -99,7 +101,9 @@ export const deployMultiSend = async (contracts: StandardContracts) => {
   const multiSend = await contracts.deploy(createRequire(import.meta.url)(artifact))
   return (calls: ReadonlyArray<Call>): Call => {
     const types = ["uint8", "address", "uint256", "uint256", "bytes"]
-    const entries = calls.map(({ to, data }) => encodePacked(types, [0, to, 0n, BigInt(size(data)), data]))
+    const entries = calls.map(({ to, data, value = 0n }) =>
+      encodePacked(types, [0, to, value, BigInt(size(data)), data]),
+    )
     return { to: multiSend, data: callData("multiSend(bytes)", concat(entries)), isDelegate: true }
   }
 }
@@ -114,9 +118,9 @@ export const deployDelay = async (chain: Anvil, expiration = 0): Promise<TestQue
   await contracts.execute(safe, address, callData("enableModule(address)", ACCOUNT))
   const batchOf = await deployMultiSend(contracts)
   const schedule: TestQueue["schedule"] = async (...calls) => {
-    const { to, data, isDelegate } = calls.length === 1 ? calls[0]! : batchOf(calls)
+    const { to, data, value = 0n, isDelegate } = calls.length === 1 ? calls[0]! : batchOf(calls)
     const send = (name: string) =>
-      contracts.send(address, `${name}(address,uint256,bytes,uint8)`, to, 0n, data, isDelegate ? 1 : 0)
+      contracts.send(address, `${name}(address,uint256,bytes,uint8)`, to, value, data, isDelegate ? 1 : 0)
     const nonce = BigInt((await send("execTransactionFromModule")).logs[0]!.topics[1]!)
     return {
       id: `${nonce}`,
@@ -127,10 +131,34 @@ export const deployDelay = async (chain: Anvil, expiration = 0): Promise<TestQue
   return { address, executor: safe, schedule }
 }
 
+/** An AccessManager, and a wallet under it whose batches `caller` must schedule. */
+export const deployManagedWallet = async (chain: Anvil, caller: Address) => {
+  const contracts = new StandardContracts(chain)
+  const address = await contracts.deploy(openZeppelin("AccessManager"), "address", ACCOUNT)
+  const executor = await contracts.deploy(control.ManagedWallet, "address", address)
+  await contracts.send(address, "grantRole(uint64,address,uint32)", 0n, caller, DELAY)
+  /** Returns the call that schedules a batch, and the two that can run it. */
+  const stepsOf = (calls: ReadonlyArray<Call>) => {
+    const data = callData(`run(${BATCH})`, ...listsOf(calls))
+    return {
+      scheduling: { to: address, data: callData("schedule(address,bytes,uint48)", executor, data, 0) },
+      executing: { to: address, data: callData("execute(address,bytes)", executor, data) },
+      direct: { to: executor, data },
+    }
+  }
+  return { address, executor, stepsOf }
+}
+
 /** How long the vote on a proposal takes, in seconds. */
 export const VOTE = 20 * 3600
 
 export const STRANGER = "0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC"
+
+/** The events of the settings of OpenZeppelin's governor. */
+export const GOVERNOR_ABI = [
+  "event VotingDelaySet(uint256 oldVotingDelay, uint256 newVotingDelay)",
+  "event VotingPeriodSet(uint256 oldVotingPeriod, uint256 newVotingPeriod)",
+]
 
 /** OpenZeppelin's governor, and the timelock that runs its proposals. */
 export const deployGovernor = async (chain: Anvil) => {
