@@ -15,12 +15,12 @@ import { wait, waitFor } from "../../../../../support/wait.ts"
 import { idPart, startWatchHarness } from "../../../../../support/watch-harness.ts"
 import { hasBacktested } from "../judged-watch.ts"
 import { patiently } from "../patience.ts"
-import { DELAY } from "../queues.ts"
+import { DELAY, GOVERNOR_ABI } from "../queues.ts"
 import { deployOpenProtocol } from "./protocol.ts"
 import { deployQueues, type OracleQueue } from "./queues.ts"
 
-/** A seed has a batch for each of so many queues, so two seeds in a row cover all six. */
-const QUEUES_PER_SEED = 3
+/** A seed has a batch for each of so many queues, so two seeds in a row cover all eight. */
+const QUEUES_PER_SEED = 4
 
 const from = (first: number, length: number) => Array.from({ length }, (_, i) => first + i)
 
@@ -35,7 +35,10 @@ const startOracle = Effect.gen(function* () {
   const queues = yield* deployQueues(chain, service)
   const executors = queues.map(({ executor }) => executor)
   const { watched, drawBatch } = yield* wait(() => deployOpenProtocol(chain, executors))
-  const governors = queues.filter(({ name }) => name.endsWith("governor")).map(({ address }) => ({ address }))
+  const settings = { abi: GOVERNOR_ABI, presets: { "setting-changed": { page: "VotingDelaySet" } } }
+  const governors = queues
+    .filter(({ name }) => name.endsWith("governor"))
+    .map(({ address }) => ({ address, ...settings }))
   yield* harness.putWatch([...watched, ...governors], { "safe-executed": false, "unlimited-approval": false })
   yield* waitFor("the backtests are done", harness.monitors, hasBacktested)
   yield* harness.sampled
@@ -57,7 +60,8 @@ const startOracle = Effect.gen(function* () {
   })
 
   const play = Effect.fnUntraced(function* (queue: OracleQueue, random: Choices) {
-    const batch = yield* wait(() => drawBatch(random, queue.executor))
+    const drawn = yield* wait(() => drawBatch(random, queue.executor))
+    const batch = queue.adapt?.(drawn, random) ?? drawn
     const { id, run } = yield* queue.submit(batch, random)
     const judged = Effect.map(Effect.andThen(sampleAfter(30), newMatches), (matches) =>
       matches.findLast(({ event }) => {
