@@ -105,6 +105,12 @@ await Effect.gen(function* () {
   for (const [name, read] of Object.entries(SURFACE)) surface[name] = yield* read(checkout)
   for (const [name, read] of Object.entries(SURFACE_WITH_SEEDS)) surface[name] = yield* read(checkout, release)
   write("surface.json", JSON.stringify(surface))
+  if (release === "0.6.0") {
+    const { beforeEscalation } = yield* Effect.promise(() => import("./governed/escalation.ts"))
+    const path = `${file}.waiting`
+    write("waiting.json", JSON.stringify(yield* beforeEscalation(layerSqlite({ path }))))
+    write("waiting.db.gz", gzipSync(readFileSync(path)))
+  }
   if (isSince(release, "c8cbbf5")) {
     const { generateAll } = yield* Effect.promise(() => import("./presets.ts"))
     write("presets.json", JSON.stringify(yield* generateAll(release)))

@@ -20,7 +20,7 @@ const isOfQueue = (monitor: string) => monitor.endsWith("timelock-scheduled")
 const setFee = (fee: bigint) => callData("setFee(uint256)", fee)
 
 /** What the steps do on the chain. Each waits until the network has read the block after its transaction. */
-const actsOn = (program: Program, services: Services, { token, timelock }: Contracts) => {
+export const actsOn = (program: Program, services: Services, { token, timelock }: Contracts) => {
   const { contracts } = services
   const { matches, nextBlock } = questionsTo(program, services)
   const transact = (transaction: Parameters<typeof contracts.transact>[0]) =>
