@@ -215,7 +215,7 @@ describe("the overview of a treasury that is robbed while calls wait", () => {
     await app.api(`mutation { pauseSink(id: "ledger") { id } }`)
     await treasury.pay(600_000)
     const loss = new RegExp(`^Critical[^]*unacknowledged\\s+−600,000 USD\\s+60 % of the balance\\s+to\\s+${THIEF}`)
-    await lists(page, loss, /Sink ledger\s+[23] faults/, /^Warning[^]*In the vote/)
+    await lists(page, loss, /Sink ledger\s+[23] faults/, /^Warning[^]*Waits for the vote/)
     const box = await rowsOf(page).first().boundingBox()
     assert.isBelow(box!.y + box!.height, 844)
     await assertAccessible(page)
@@ -233,12 +233,12 @@ describe("the overview of a treasury that is robbed while calls wait", () => {
       page,
       /−930,000 USD\s+93 % of the balance[^]*of that, 330,000 USD went to/,
       /Sink ledger/,
-      /In the vote/,
+      /Waits for the vote/,
     )
     await treasury.endVote()
-    await lists(page, /−930,000 USD/, /^Critical[^]*Not scheduled yet/, /Sink ledger/)
+    await lists(page, /−930,000 USD/, /^Critical[^]*Can be scheduled now/, /Sink ledger/)
     await proposal.queue()
-    await lists(page, /−930,000 USD/, /^Critical[^]*2 d \d+ h left/, /Sink ledger/)
+    await lists(page, /−930,000 USD/, /^Critical[^]*Can run in 2 d \d+ h/, /Sink ledger/)
     await assertAccessible(page)
     await assertFitsPhone(page)
     await page.evaluate("{ const now = Date.now; Date.now = () => now() + 4 * 86_400_000 }")

@@ -50,6 +50,15 @@ const assertClear = (page: Page, ...texts: ReadonlyArray<string | RegExp>) =>
     }
   })
 
+/** Waits until the first rows of the overview match. */
+const overviewLists = (app: TestConsole, ...rows: ReadonlyArray<RegExp>) =>
+  wait(async () => {
+    const page = await app.open("/")
+    const items = page.getByRole("region", { name: "Needs attention" }).getByRole("listitem")
+    for (const [i, hasText] of rows.entries()) await items.nth(i).filter({ hasText }).waitFor()
+    await page.close()
+  })
+
 const stagesOf = (page: Page) =>
   wait(() => page.getByRole("list", { name: "Stages" }).locator("strong").allInnerTexts())
 
@@ -74,6 +83,8 @@ it.live("a loss's page shows how much went where, as the loss grows, is retracte
       await page.getByRole("slider").press("Home")
     })
     yield* shows(page, "500,000 DEVD")
+    yield* wait(() => app.api(`mutation { pauseSink(id: "slack") { id } }`))
+    yield* overviewLists(app, /^Warning.*−105,000 DEVD 20 % of the balance/, /^Critical.*Sink slack/)
 
     const before = yield* wait(() => app.chain.client.getBlockNumber())
     const update = yield* app.linkTo("funds-leaving", yield* app.withdraw(WALLET, 90))
@@ -124,6 +135,7 @@ it.live("the link of a Safe's proposal follows it through a timelock until it is
     proposal.confirmations.push(yield* byKey(BOB, proposal.safeTxHash))
     yield* told(2)
     yield* shows(page, "Can be scheduled now")
+    yield* overviewLists(app, /Can be scheduled now/)
     yield* app.execute(proposal)
     yield* told(3)
     yield* shows(page, /^Can run in (2 d|47 h)/)

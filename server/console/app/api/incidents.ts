@@ -7,11 +7,13 @@ const ShownMatch = graphql(`
     network
     time
     event
+    sum
     alert {
       firingMatchId
       incident
       key
       since
+      status
     }
     message {
       title

@@ -6,7 +6,7 @@ import { LinkButton } from "../../ui/button.tsx"
 import { Loading } from "../../ui/loaded.tsx"
 import { ValuePlot } from "../../ui/value-plots/plot.tsx"
 import { counted, formatDuration, visible } from "../../ui/values.tsx"
-import { largestFirst, type Loss, type Peak } from "./loss.ts"
+import { type Loss, type Peak, percentOf } from "./loss.ts"
 import { Figure, Party, type Story } from "./story.tsx"
 
 const BALANCES = graphql(`
@@ -32,22 +32,10 @@ const MAX_RECEIVERS = 5
 const iso = (ms: number) => new Date(ms).toISOString()
 
 /** Shows how much was lost and where it went, beside the plot of the balance. */
-export const LossPanel = ({
-  loss,
-  story,
-  network,
-}: {
-  readonly loss: Loss
-  readonly story: Story
-  readonly network: string
-}) => {
-  const { match, name, highest, receivers, rest, transaction } = loss
+export const LossPanel = ({ loss, story }: { readonly loss: Loss; readonly story: Story }) => {
+  const { match, name, highest, drain, receivers, rest, transaction } = loss
   const to = Date.parse(match.time ?? "") || 0
   const timeOf = ({ block }: Pick<Peak, "block">) => (block?.timestamp == null ? to : block.timestamp * 1000)
-  // A slow drain is much larger than the fall within the window.
-  const [drain] = (loss.peaks ?? [])
-    .filter(({ fall }) => BigInt(fall) * 4n > BigInt(highest.fall) * 5n)
-    .toSorted((a, b) => largestFirst(a.fall, b.fall))
   const from = timeOf(drain ?? highest)
   const margin = Math.max(MARGIN_MS, to - from)
   const key = (match.event as { readonly key?: unknown }).key?.toString()
@@ -57,7 +45,7 @@ export const LossPanel = ({
   const { decimals, unit } = loss.unit ?? stored ?? { decimals: 0, unit: "base units" }
   const amount = (value: string | bigint) => visible(`${formatAmount(BigInt(value), decimals)} ${unit ?? ""}`).trim()
   const share = (peak: Peak) =>
-    `${formatAmount((BigInt(peak.fall) * 1000n) / (BigInt(peak.value) || 1n), 1)} % of ${amount(peak.value)}` +
+    `${percentOf(peak)} % of ${amount(peak.value)}` +
     (timeOf(peak) < to ? ` in ${formatDuration(to - timeOf(peak), 2)}` : "")
 
   // The monitor may be gone or edited, and its values are not those of a fork that was left.
@@ -102,7 +90,9 @@ export const LossPanel = ({
         </ul>
         {transaction && (
           <div>
-            <LinkButton href={paths.transaction(network, transaction.hash)}>See what the transaction did</LinkButton>
+            <LinkButton href={paths.transaction(match.network, transaction.hash)}>
+              See what the transaction did
+            </LinkButton>
           </div>
         )}
       </div>

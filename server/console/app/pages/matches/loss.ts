@@ -1,6 +1,7 @@
 /* Reads a loss from the events of the three chains. Integers are decimal text. */
 import { formatAmount } from "../../../../../core/base/format.ts"
-import type { Story, StoryMatch } from "./story.tsx"
+import type { ShownMatch } from "../../api/incidents.ts"
+import type { StoryMatch } from "./story.tsx"
 
 /** An earlier balance, and how much of it has gone to receivers that are not trusted. */
 export interface Peak {
@@ -45,6 +46,7 @@ type Event = {
     }
 )
 
+/** What one event says of a balance, in the same form for every chain. */
 interface Reading {
   /** The name of the read, and its value. Bitcoin has no balances. */
   readonly name?: string
@@ -80,22 +82,25 @@ const readingOf = (event: Event): Reading | undefined => {
 export const hasBalance = ({ event }: StoryMatch): boolean => readingOf(event as Event) !== undefined
 
 /** Finds the decimals and the unit of a message's amount, which outlive its monitor. That of a spend is its `value`. */
-const unitOf = ({ message: { amount }, event }: StoryMatch, fall: string) => {
+const unitOf = ({ message: { amount }, event }: StoryMatch | ShownMatch, fall: string) => {
   const raw = BigInt((event as { readonly value?: string }).value ?? fall)
   const decimals = Math.round(Math.log10(Number(raw) / Number(amount?.value)))
   const fits = decimals >= 0 && decimals < 256 && formatAmount(raw, decimals).replaceAll(",", "") === amount!.value
   return fits ? { decimals, unit: amount!.asset } : undefined
 }
 
-export const largestFirst = (a: string | undefined, b: string | undefined) => Number(BigInt(b ?? 0) - BigInt(a ?? 0))
+const largestFirst = (a: string | undefined, b: string | undefined) => Number(BigInt(b ?? 0) - BigInt(a ?? 0))
+
+/** Returns the share of a peak that is gone, in percent with at most one decimal. */
+export const percentOf = ({ fall, value }: Peak): number => Number((BigInt(fall) * 1000n) / (BigInt(value) || 1n)) / 10
 
 /** Returns the largest fall of a story with the payments of all its matches, or undefined if it is no loss. */
-export const lossOf = (story: Story) => {
+export const lossOf = <Match extends StoryMatch | ShownMatch>(story: ReadonlyArray<Match>) => {
   const readings = story.flatMap((match) => {
     const event = match.event as Event
-    const { highest, ...reading } = readingOf(event) ?? { highest: null, payments: [] }
-    return highest && /^\d+$/.test(highest.fall)
-      ? [{ ...reading, highest, match, block: event.block, transaction: event.transaction }]
+    const reading = match.sum === null ? readingOf(event) : undefined
+    return reading?.highest && /^\d+$/.test(reading.highest.fall)
+      ? [{ ...reading, highest: reading.highest, match, block: event.block, transaction: event.transaction }]
       : []
   })
   const falls = readings.filter(({ highest, match }) => highest.fall !== "0" && match.alert?.status !== "RESOLVED")
@@ -108,10 +113,14 @@ export const lossOf = (story: Story) => {
     Map.groupBy(payments, ({ to }) => to),
     ([to, own]) => ({ to, value: own[0]!.value && `${own.reduce((sum, { value }) => sum + BigInt(value!), 0n)}` }),
   ).toSorted((a, b) => largestFirst(a.value, b.value))
-  // It is negative if other transfers offset a payment, as with a flash loan.
+  // The part without a known receiver is negative if other transfers offset a payment, as with a flash loan.
   const rest = receivers.reduce((left, { value }) => (value ? left - BigInt(value) : 0n), BigInt(worst.highest.fall))
   const hasMore = receivers.length === 0 || rest < 0n || falls.some((fall) => fall.hasMore)
-  return { ...worst, readings, receivers, rest, hasMore, unit: unitOf(worst.match, worst.highest.fall) }
+  // A slow drain is much larger than the fall within the window.
+  const [drain] = (worst.peaks ?? [])
+    .filter(({ fall }) => BigInt(fall) * 4n > BigInt(worst.highest.fall) * 5n)
+    .toSorted((a, b) => largestFirst(a.fall, b.fall))
+  return { ...worst, readings, receivers, rest, drain, hasMore, unit: unitOf(worst.match, worst.highest.fall) }
 }
 
-export type Loss = NonNullable<ReturnType<typeof lossOf>>
+export type Loss = NonNullable<ReturnType<typeof lossOf<StoryMatch>>>

@@ -35,7 +35,6 @@ const MATCH = graphql(
           sinks
         }
         ...MatchAcknowledgement
-        sum
         count
         cursor {
           primary
@@ -100,7 +99,7 @@ const Origin = ({
 const Summary = ({ match }: { readonly match: DetailedMatch }) => {
   const { story, query } = useStory(match, waitingOf(match) !== undefined || hasBalance(match))
   if (query?.isPending) return <Loading />
-  const loss = match.sum === null ? lossOf(story) : undefined
+  const loss = lossOf(story)
   const call = waitingOf(story.at(-1)!)
   const summary = (
     <div className="match-summary">
@@ -116,7 +115,7 @@ const Summary = ({ match }: { readonly match: DetailedMatch }) => {
   return (
     <>
       {query && <Loaded query={query}>{() => null}</Loaded>}
-      {loss && <LossPanel loss={loss} story={story} network={match.network} />}
+      {loss && <LossPanel loss={loss} story={story} />}
       {call && <WaitingPanel story={story} isFollowed={match.firing || match.alert === null} />}
       {match.firing && (
         <Notice tone={severityOf(story) === "CRITICAL" ? "bad" : "warning"} title="This alert is still open">

@@ -1,15 +1,17 @@
 import { graphql, type ResultOf } from "../../api/graphql.ts"
 import { useApi } from "../../api/queries.ts"
 import { SeverityBadge } from "../../ui/badge.tsx"
-import { Address, WordedValue } from "../../ui/identifiers.tsx"
+import { Address } from "../../ui/identifiers.tsx"
 import { POLL_MS } from "./live-matches.ts"
 
 export const StoryMatch = graphql(`
   fragment StoryMatch on Match {
     id
     monitor
+    network
     time
     event
+    sum
     retracted
     alert {
       id
@@ -24,7 +26,6 @@ export const StoryMatch = graphql(`
         asset
       }
       fields {
-        value
         url
       }
     }
@@ -86,11 +87,9 @@ export const Figure = ({
   )
 }
 
-/** Shows an address of an event with the name and the explorer's link that the story's messages have for it. */
+/** Shows an address of a story by its name, with the explorer's link if one of the story's messages has it. */
 export const Party = ({ address, story }: { readonly address: string; readonly story: Story }) => {
-  // Findings have their addresses in lower case.
-  const isIt = (value: string) =>
-    [value, value.toLowerCase()].some((text) => text === address || text.endsWith(` (${address})`))
-  const field = story.flatMap(({ message }) => message.fields).find(({ value }) => isIt(value))
-  return field === undefined ? <Address value={address} /> : <WordedValue {...field} />
+  const urls = story.flatMap(({ message }) => message.fields.map(({ url }) => url))
+  const url = urls.find((link) => link?.toLowerCase().includes(`/${address.toLowerCase()}`))
+  return <Address network={story[0]!.network} value={address} url={url} />
 }

@@ -2,9 +2,9 @@
 import { formatAmount } from "../../../../../core/base/format.ts"
 import { capitalised } from "../../ui/badge.tsx"
 import { formatDuration, formatInteger } from "../../ui/values.tsx"
-import type { Story, StoryMatch } from "./story.tsx"
+import type { Story } from "./story.tsx"
 
-/* These are the fields of a waiting call's event that the panel shows. Times are in seconds since 1970. */
+/** The state of a waiting call, as its event tells it. Times are in seconds since 1970. */
 type Waiting = Readonly<Record<"runs_from" | "runs_until", number | null>> & {
   readonly queue: string
   readonly address: string
@@ -13,13 +13,16 @@ type Waiting = Readonly<Record<"runs_from" | "runs_until", number | null>> & {
   readonly ended: string | null
   readonly details: Readonly<Record<string, unknown>>
 }
+
+/** One thing that a simulation of the call has changed. */
 type Finding = Readonly<Record<"name" | "to" | "token" | "amount" | "unit", string | null>> &
   Readonly<Record<"percent" | "decimals", number | null>> & {
     readonly kind: "control" | "upgrade" | "delegate" | "value" | "event" | "loss" | "total" | "approval"
     readonly address: string
     readonly harmful: boolean
   }
-interface WaitingEvent {
+
+export interface WaitingEvent {
   readonly waiting: Waiting
   readonly calls: ReadonlyArray<{
     readonly via: string
@@ -30,9 +33,10 @@ interface WaitingEvent {
 }
 
 /** Returns the event of a match if it is about a waiting call. */
-export const waitingOf = ({ event }: StoryMatch): WaitingEvent | undefined =>
+export const waitingOf = ({ event }: { readonly event: unknown }): WaitingEvent | undefined =>
   (event as Partial<WaitingEvent>).waiting?.details === undefined ? undefined : (event as WaitingEvent)
 
+/** Whether a call is still a Safe's proposal, which has scheduled nothing in a timelock. */
 const isInSafe = ({ queue, details }: Waiting) => queue === "safe" && !details["operations"]
 
 /** Whether the panel says all that matters about a call. Signers need the message for its hashes and decoded calls. */
@@ -66,20 +70,28 @@ export const endingOf = (call: WaitingEvent): string => {
   return isInSafe(call.waiting) && ended === "cancelled" ? "Deleted, but still signed" : capitalised(ended!)
 }
 
-/** Says how long there is until a call can run. */
-export const timeLeftOf = (call: WaitingEvent, now: number): string => {
-  const { queue, stage, runs_from: from, details } = call.waiting
-  if (stage === "proposed") return queue === "safe" ? "Waits for signatures" : "Waits for the vote"
-  if (stage !== "ready" && from !== null && from * 1000 > now)
-    return `Can run in ${formatDuration(from * 1000 - now, 2)}`
-  if (stage === "scheduled" && from === null) return "Waits in its timelock"
-  if (stage !== "approved") return "Can run now"
-  const when =
-    details["nonce"] === details["safe_nonce"] ? "now" : `at nonce ${formatInteger(String(details["nonce"]))}`
-  return `${queue === "safe" && delayOf(call) === undefined ? "Can run" : "Can be scheduled"} ${when}`
+/** Returns the time from which a call can run, in ms. That is infinite until it is approved and, if need be, scheduled. */
+export const dueAt = (call: WaitingEvent): number => {
+  const { queue, stage, runs_from: from } = call.waiting
+  if (stage === "proposed") return Infinity
+  if (stage === "ready") return 0
+  if (from !== null) return from * 1000
+  return stage === "approved" && queue === "safe" && delayOf(call) === undefined ? 0 : Infinity
 }
 
-/** A governor counts in blocks or in seconds, and no chain has this many blocks. */
+/** Says how long there is until a call can run. */
+export const timeLeftOf = (call: WaitingEvent, now: number): string => {
+  const { queue, stage, details } = call.waiting
+  const due = dueAt(call)
+  if (stage === "proposed") return queue === "safe" ? "Waits for signatures" : "Waits for the vote"
+  if (now < due && due < Infinity) return `Can run in ${formatDuration(due - now, 2)}`
+  if (stage !== "approved") return due === Infinity ? "Waits in its timelock" : "Can run now"
+  const when =
+    details["nonce"] === details["safe_nonce"] ? "now" : `at nonce ${formatInteger(String(details["nonce"]))}`
+  return `${due === Infinity ? "Can be scheduled" : "Can run"} ${when}`
+}
+
+/** The least end of a vote that is a time. A governor counts in blocks or in seconds, and no chain has this many blocks. */
 const LEAST_TIME = 1_500_000_000
 
 interface Stage {
@@ -93,7 +105,7 @@ interface Stage {
 export const stagesOf = (story: Story, call: WaitingEvent, now: number): ReadonlyArray<Stage> => {
   const delay = delayOf(call)
   const { queue, address, executor, stage, ended, details } = call.waiting
-  const seen = (holds: (earlier: Waiting) => unknown) =>
+  const firstSeen = (holds: (earlier: Waiting) => unknown) =>
     Date.parse(story.find((match) => waitingOf(match) && holds(waitingOf(match)!.waiting))?.time ?? "") || undefined
   const isProposal = queue === "safe" || queue === "governor"
   const hasTimelock = !isProposal || executor !== address || delay !== undefined
@@ -105,22 +117,22 @@ export const stagesOf = (story: Story, call: WaitingEvent, now: number): Readonl
   // A further signature is told only if it is the last one.
   const signatures = isApproved ? "Signed" : `At least ${signers} of ${details["threshold"]} signatures`
   const voteEnd = Number(details["vote_end"] ?? 0)
-  const end = seen((at) => at.ended)
+  const end = firstSeen((at) => at.ended)
   const stages = [
     isProposal && {
       name: queue === "safe" ? "In the Safe's queue" : "Proposed",
       isReached: true,
-      time: seen(() => true),
+      time: firstSeen(() => true),
     },
     isProposal && {
       name: queue === "governor" ? "Vote passed" : signatures,
       isReached: isApproved,
-      time: isApproved || voteEnd < LEAST_TIME ? seen((at) => at.stage === "approved") : voteEnd * 1000,
+      time: isApproved || voteEnd < LEAST_TIME ? firstSeen((at) => at.stage === "approved") : voteEnd * 1000,
     },
     hasTimelock && {
       name: isProposal ? `In the timelock${delay ? ` for ${formatDuration(delay, 2)}` : ""}` : "Scheduled",
       isReached: !isProposal || stage === "scheduled" || stage === "ready",
-      time: seen((at) => at.stage === "scheduled" || at.stage === "ready"),
+      time: firstSeen((at) => at.stage === "scheduled" || at.stage === "ready"),
     },
     hasTimelock && {
       name: "Ready",

@@ -10,12 +10,13 @@ import { byResource, type Fault, FaultRow } from "../../ui/faults.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Section } from "../../ui/page.tsx"
 import { Time, visible } from "../../ui/values.tsx"
+import { lossOf, percentOf } from "../matches/loss.ts"
+import { dueAt, waitingOf } from "../matches/waiting.ts"
 import { idsOf, MatchInWords, selectsAll } from "../routes/match.tsx"
 import { SILENCES } from "../silences/operations.ts"
 import { AlertRow, UnseenRow } from "./alert-row.tsx"
-import { dueAt, isLoss, percentLost } from "./gist.tsx"
 
-/** How many rows are shown beside the critical ones, which are never folded away. */
+/** How many rows are shown beside those that are never folded away. */
 const FEW = 5
 
 const SEVERITIES: ReadonlyArray<Severity> = ["CRITICAL", "WARNING", "INFO"]
@@ -29,7 +30,13 @@ interface Item {
   readonly row: ReactNode
 }
 
+const isOpenLoss = ({ kind, severity }: Item): boolean => kind === "open loss" && severity !== "INFO"
+
+const mayBeFolded = (item: Item): boolean =>
+  item.severity !== "CRITICAL" && item.kind !== "waiting call" && !isOpenLoss(item)
+
 const worstFirst = (a: Item, b: Item): number =>
+  Number(isOpenLoss(b)) - Number(isOpenLoss(a)) ||
   SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity) ||
   KINDS.indexOf(a.kind) - KINDS.indexOf(b.kind) ||
   (a.order ?? 0) - (b.order ?? 0) ||
@@ -37,9 +44,12 @@ const worstFirst = (a: Item, b: Item): number =>
 
 const matchItem = (match: ShownMatch, isOpen: boolean, row: ReactNode): Item => {
   const { severity } = match.message
-  if (isLoss(match)) return { severity, kind: isOpen ? "open loss" : "loss", order: -percentLost(match), row }
-  const due = isOpen ? dueAt(match) : undefined
-  return { severity, kind: due === undefined ? "match" : "waiting call", order: due, row }
+  const call = waitingOf(match)
+  if (isOpen && call) return { severity, kind: "waiting call", order: dueAt(call), row }
+  const loss = lossOf([match])
+  // Where no balance shows a loss, its incident does.
+  if (!loss && match.alert?.incident == null) return { severity, kind: "match", row }
+  return { severity, kind: isOpen ? "open loss" : "loss", order: loss && -percentOf(loss.highest), row }
 }
 
 /** The open alerts and the unacknowledged matches. Those of a monitor join the alert to which their newest belongs. */
@@ -113,7 +123,7 @@ export const Attention = ({ incidents, faults = [] }: Props) => {
     ...Array.from(byResource(faults), faultItem),
     ...(hasSilences && silences.data ? silences.data.silences.map(silenceItem) : []),
   ].toSorted(worstFirst)
-  const few = items.filter(({ severity }) => severity === "CRITICAL").length + FEW
+  const folded = new Set(items.filter(mayBeFolded).slice(FEW))
   const listed = incidents?.firing.groups.reduce((sum, { count }) => sum + count, 0) ?? 0
   const unlisted = (incidents?.firing.totalCount ?? 0) - listed
   return (
@@ -121,11 +131,11 @@ export const Attention = ({ incidents, faults = [] }: Props) => {
       {hasSilences && <Loaded query={silences}>{() => null}</Loaded>}
       {items.length > 0 && (
         <Section title={items.every(({ kind }) => kind === "planned silence") ? "Coming up" : "Needs attention"}>
-          <ul className="overview-list panel">{(isExpanded ? items : items.slice(0, few)).map(({ row }) => row)}</ul>
+          <ul className="overview-list panel">{items.map((item) => (isExpanded || !folded.has(item)) && item.row)}</ul>
           <div className="row overview-rest">
-            {items.length > few && (
+            {folded.size > 0 && (
               <Button variant="quiet" aria-expanded={isExpanded} onPress={() => setExpanded(!isExpanded)}>
-                {isExpanded ? "Show fewer" : `Show ${items.length - few} more`}
+                {isExpanded ? "Show fewer" : `Show ${folded.size} more`}
               </Button>
             )}
             {unlisted > 0 && <Link href={paths.monitors()}>Further monitors have open alerts</Link>}
