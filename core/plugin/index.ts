@@ -139,6 +139,7 @@ export type {
   InspectOptions,
   MonitorDraft,
   MonitorRules,
+  Party,
   Preset,
   PresetAdvice,
   PresetParameter,

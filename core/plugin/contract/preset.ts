@@ -10,6 +10,24 @@ export interface InspectedProxy {
   readonly implementations: ReadonlyArray<string>
 }
 
+/** An inspected address, or one that controls it, directly or through others. Addresses are written as they are shown. */
+export type Party = {
+  readonly address: string
+  /** What it is, in a word or two: `Safe`. */
+  readonly noun: string
+  /** What it takes to make it act: `needs 2 of 3 owners`. */
+  readonly rule: string | null
+  /** Whom it obeys besides its `signers` and the holders of its `powers`. */
+  readonly obeys: "key" | "votes" | "anybody" | null
+  readonly signers: ReadonlyArray<string>
+  /** How many of its signers must agree; null if it has none, or if that is not known. */
+  readonly threshold: number | null
+  /** The roles whose holders act on it alone, each with the seconds that a call waits; null if that is not known. */
+  readonly powers: ReadonlyArray<{ readonly holder: string; readonly role: string; readonly delay: number | null }>
+  /** Whether there is a sign that it also obeys somebody who was not found. */
+  readonly mayObeyOthers: boolean
+}
+
 /** What a source has found out about an address. Its texts are one line each, and safe to print. */
 export interface Inspection<Facts = unknown> {
   /** The address in the form in which it is shown. */
@@ -35,6 +53,8 @@ export interface Inspection<Facts = unknown> {
   readonly control?: ReadonlyArray<string>
   /** Who signs for each multisig in `control`: `The owners of the Safe 0x… are 0x…, 0x…`. The console shows them. */
   readonly signers?: ReadonlyArray<string>
+  /** `control` as data, for the console's map. The address comes first. A holder or signer that is left out is unknown. */
+  readonly parties?: ReadonlyArray<Party>
   /** What the address holds: `1,500 USDC (token 0x…)`. */
   readonly holdings?: ReadonlyArray<string>
   /** What no preset can see here, as sentences. */

@@ -10,6 +10,7 @@ import { namesOf } from "../../flow/message/words.ts"
 import { severityOf } from "../../model/resource.ts"
 import { addressKey } from "../../model/watch.ts"
 import { type SourceError, SourceUnavailable } from "../../plugin/contract/error.ts"
+import type { Party } from "../../plugin/contract/preset.ts"
 import { Plugins } from "../../plugin/registry.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import type { StorageError } from "../../storage/error.ts"
@@ -33,6 +34,8 @@ export interface ContractView {
   readonly monitors: ReadonlyArray<string>
   /** Gives what its watch's last inspection has found; null if there is none. */
   readonly profile: () => ProfileView | null
+  /** Gives the `parties` of that profile, each with its name; null if it has none. */
+  readonly parties: () => ReadonlyArray<Party & Pick<ContractView, "name">> | null
   /** Whether these texts of an event name other addresses of the monitor, and not this one. */
   readonly isAboutOthers: (monitor: string, texts: ReadonlyArray<string>) => boolean
 }
@@ -100,7 +103,7 @@ const viewOf = (
   catalog: Catalog,
   network: string,
   one: WatchedAddress,
-  { plugin, byMonitor }: Watched,
+  { plugin, byMonitor, names }: Watched,
 ): ContractView => {
   const { canonical, name, watch, monitors } = one
   const isAboutOthers: ContractView["isAboutOthers"] = (monitor, texts) => {
@@ -108,7 +111,12 @@ const viewOf = (
     return !named.includes(canonical) && named.some((other) => byMonitor.get(monitor)?.has(other))
   }
   const profile = () => profileView(catalog, addressKey({ network, address: canonical }))
-  return { network, address: plugin.address.format(canonical), name, watch, monitors, profile, isAboutOthers }
+  const parties = () =>
+    profile()?.parties?.map((party) => ({
+      ...party,
+      name: names.get(plugin.address.parse(party.address) ?? "") ?? null,
+    })) ?? null
+  return { network, address: plugin.address.format(canonical), name, watch, monitors, profile, parties, isAboutOthers }
 }
 
 export const makeContractQueries = Effect.fnUntraced(function* (

@@ -23,6 +23,8 @@ export interface Watched {
   /** The watched addresses, those with a name first. */
   readonly ordered: ReadonlyArray<WatchedAddress>
   readonly byMonitor: ReadonlyMap<string, ReadonlySet<string>>
+  /** The names of all addresses of the network, by their canonical form. */
+  readonly names: ReadonlyMap<string | null, string>
 }
 
 /**
@@ -67,5 +69,5 @@ export const findWatched = Effect.fnUntraced(function* (
     const key = [network.id, name === null ? "1" : `0${name.toLowerCase()}`, canonical].join("\0")
     return { canonical, name, watch, key, monitors }
   })
-  return { plugin, ordered: all.toSorted((a, b) => (a.key < b.key ? -1 : 1)), byMonitor }
+  return { plugin, ordered: all.toSorted((a, b) => (a.key < b.key ? -1 : 1)), byMonitor, names }
 })

@@ -16,6 +16,7 @@ export const profileOf = (inspection: Inspection): Profile => {
   const { control = null, signers = [], proxies, holdings = [], blindSpots = [], closedByWatch = [] } = inspection
   return {
     control: control && [...control, ...signers],
+    ...(inspection.parties && { parties: inspection.parties }),
     proxies: proxies.map(({ kind, implementations }) => ({ kind, implementations })),
     held: holdings,
     blindSpots: [...new Set(blindSpots)].filter((text) => !closedByWatch.includes(text)),

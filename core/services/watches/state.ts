@@ -1,6 +1,6 @@
 import type { Json } from "../../model/fields.ts"
 import type { Derivation } from "../../model/watch.ts"
-import type { PresetValues, Upkeep } from "../../plugin/contract/preset.ts"
+import type { Party, PresetValues, Upkeep } from "../../plugin/contract/preset.ts"
 
 /** How long a monitor's new values wait, in ms since 1970. Between the two bounds, they wait for the end of its alert. */
 export type Wait = { readonly since: number; readonly atLeast: number; readonly atMost: number }
@@ -55,6 +55,8 @@ type LeftOut = {
 export type Profile = {
   /** The chain of control, one step in each sentence. Null if the source does not look for controllers. */
   readonly control: ReadonlyArray<string> | null
+  /** Left out if the source gives none, and in what release 0.6.0 stored. */
+  readonly parties?: ReadonlyArray<Party>
   readonly proxies: ReadonlyArray<{ readonly kind: string; readonly implementations: ReadonlyArray<string> }>
   /** What the address held at that time, in words. */
   readonly held: ReadonlyArray<string>

@@ -13,6 +13,7 @@ import { needs } from "../scopes.ts"
 import { HoldingType } from "./holding.ts"
 import { MatchType } from "./match.ts"
 import { NODES, nodesOf, PageInfoType } from "./page-info.ts"
+import { PartyType } from "./party.ts"
 import { PresetType, ProxyType } from "./preset.ts"
 import { MonitorType, NetworkType } from "./refs.ts"
 
@@ -114,6 +115,13 @@ const ContractType = builder.objectRef<ContractView>("Contract").implement({
       nullable: true,
       description: "Its control, code and blind spots. Null unless a watch has inspected it. No node is asked.",
       resolve: ({ profile }) => profile(),
+    }),
+    parties: t.field({
+      type: [PartyType],
+      nullable: true,
+      description:
+        "The address itself, and then all who control it. Null if its source does not look, or if this release has not inspected it for a watch. No node is asked.",
+      resolve: ({ parties }) => parties(),
     }),
     holdings: t.field({
       type: [HoldingType],

@@ -71,7 +71,7 @@ const reachOf = (touched: Touched, candidate: string): number =>
 const keyOf = ({ holder, pointer }: Link): string => (pointer ? pointer.contract + pointer.slot : holder)
 
 /** Whether a contract's own code names somebody whom it obeys. */
-const namesController = ({ facts }: Contract): boolean =>
+export const namesController = ({ facts }: Contract): boolean =>
   facts.powers.some(({ isOverProxy }) => !isOverProxy) || facts.signers.length > 0 || hasTrait(facts, "selfGoverned")
 
 /** Makes the search of one inspection. Its `withAccess` adds a contract's access controllers to its powers. */

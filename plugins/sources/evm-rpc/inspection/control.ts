@@ -1,11 +1,19 @@
 import { Duration, Effect } from "effect"
-import { type Egress, firstFew, shortHex, type SourceError, inWords } from "../../../../core/plugin/index.ts"
+import {
+  type Egress,
+  firstFew,
+  type Party,
+  shortHex,
+  type SourceError,
+  inWords,
+} from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { hasTrait, KINDS, STANDARDS, standardsOf } from "../standards/index.ts"
 import { delegateIn } from "../wire/code.ts"
 import { ZERO_ADDRESS } from "../wire/values.ts"
 import type { Contract, Examined } from "./contract.ts"
 import { nounOf } from "./names.ts"
+import { partyOf, partyOfKey } from "./parties.ts"
 import type { Reader } from "./reader.ts"
 
 /* Follows who can change an address, and who can change those. */
@@ -23,6 +31,8 @@ export interface Control {
   readonly steps: ReadonlyArray<string>
   /** The owners of each multisig in that chain, as one sentence for each. */
   readonly signers: ReadonlyArray<string>
+  /** The address, its controllers and the keys that sign for them, as data. */
+  readonly parties: ReadonlyArray<Party>
   /** Who controls the address, as one clause: `controlled by the Safe 0x5afe…5AfE (owner, needs 2 of 3 owners)`. */
   readonly outline: string
   readonly blindSpots: ReadonlyArray<string>
@@ -36,6 +46,7 @@ export const NO_CONTROL: Control = {
   controllers: [],
   steps: [],
   signers: [],
+  parties: [],
   outline: NONE_FOUND,
   blindSpots: [],
   isCut: false,
@@ -106,6 +117,7 @@ export const followControl = Effect.fnUntraced(function* (
   if (subject.facts.answers.owner === ZERO_ADDRESS) steps.push("Its owner is the zero address")
   const blindSpots: Array<string> = []
   const beyond = new Set<string>()
+  const keys = new Set<string>()
 
   let leftMs = WALK_S * 1000
   /** Runs a read within what is left of the time for the walk. */
@@ -121,6 +133,7 @@ export const followControl = Effect.fnUntraced(function* (
     for (const holder of one.facts.signers.slice(0, MAX_SIGNERS)) {
       const code = yield* inTime(reader.code(holder))
       if (code.length > 0 && delegateIn(`0x${code.toString("hex")}`) === null) powers.push({ role: "co-owner", holder })
+      else keys.add(holder)
     }
     if (one.facts.signers.length > MAX_SIGNERS)
       blindSpots.push(`Only the first ${MAX_SIGNERS} owners of ${inShort(one)} were followed.`)
@@ -158,6 +171,10 @@ export const followControl = Effect.fnUntraced(function* (
     controllers,
     steps,
     signers: [...found.values()].flatMap((one) => signersOf(one, subject)),
+    parties: [
+      ...found.values().map((one) => partyOf(one, ruleOf(one), MAX_SIGNERS)),
+      ...keys.difference(found).values().map(partyOfKey),
+    ],
     outline: outlineOf(subject, controllers),
     blindSpots: [
       ...blindSpots,

@@ -180,6 +180,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     notes: [...(staleness === null ? [] : [staleness]), ...(facts.codes[0]!.length === 0 ? [noCode] : own.notes)],
     control: control.steps,
     signers: control.signers,
+    parties: control.parties,
     holdings: holdings.shown,
     blindSpots: [
       ...(hasSafe ? [unseenInQueues(config)] : []),

@@ -24,6 +24,8 @@ export const accessManager = standard({
   },
   traits: [],
   control: {
+    // Each member has a delay of its own, which is not read.
+    delayOf: () => null,
     changes: { "role-changed": [{ events: ACCESS_CHANGED }] },
     blindSpot: null,
   },

@@ -76,6 +76,8 @@ export type ControlPreset = "owner-changed" | "role-changed" | "delay-changed" |
 interface Control {
   /** Says what it takes to make the contract act, such as `acts on votes`; null if the answers do not tell. */
   readonly rule?: (answers: Answers) => string | null
+  /** The seconds that a call of a role's holder waits; null if that is not known. Without this, no call waits. */
+  readonly delayOf?: (role: string, answers: Answers, isUpgradeable: boolean) => number | null
   /** Its changes, by the preset that pages for them. The getters of holders.ts, such as `owner()`, modules and upgrades are always watched. */
   readonly changes: Readonly<Partial<Record<ControlPreset, ReadonlyArray<Change>>>>
   /** The change of control that no monitor sees; null if there is none. It is not named if the getter `unless` answers. */

@@ -22,6 +22,11 @@ export const timelock = standard({
   traits: ["executes", "relaysControl", "knownSettings"],
   control: {
     rule: ({ getMinDelay, delay }) => delayRule(Number(getMinDelay ?? delay)),
+    // An admin can only appoint proposers, unless it can replace the code. Any other role may bypass the delay.
+    delayOf: (role, { getMinDelay, delay }, isUpgradeable) =>
+      role === "proposer" || (!isUpgradeable && role === (getMinDelay === undefined ? "admin" : "role admin"))
+        ? Number(getMinDelay ?? delay)
+        : null,
     changes: {
       "delay-changed": [
         {

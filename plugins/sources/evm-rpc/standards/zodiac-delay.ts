@@ -12,6 +12,8 @@ export const zodiacDelay = standard({
   traits: [],
   control: {
     rule: ({ txCooldown }) => delayRule(Number(txCooldown)),
+    // Its owner can remove the cooldown at once.
+    delayOf: (role, { txCooldown }) => (role === "module" ? Number(txCooldown) : 0),
     changes: {
       "delay-changed": [
         {

@@ -1,0 +1,60 @@
+/* Describes control as data. What is in doubt is marked as unknown, so that no contract looks safer than it is. */
+import type { Party } from "../../../../core/plugin/index.ts"
+import { evmAddress } from "../../../shared/evm-address.ts"
+import { hasTrait, standardsOf } from "../standards/index.ts"
+import { namesController } from "./access-controllers.ts"
+import type { Contract } from "./contract.ts"
+import { nounOf } from "./names.ts"
+
+const obeyedBy = ({ facts }: Contract): Party["obeys"] => {
+  const isWallet = hasTrait(facts, "wallet")
+  // Anybody can set up a Safe that is not set up.
+  if (isWallet && facts.answers.getThreshold === 0n) return "anybody"
+  if (!hasTrait(facts, "selfGoverned")) return null
+  return isWallet ? "key" : "votes"
+}
+
+/** Describes a contract or an account, with at most `maxSigners` of its signers. */
+export const partyOf = (contract: Contract, rule: string | null, maxSigners: number): Party => {
+  const { facts } = contract
+  const { answers, signers } = facts
+  const controls = standardsOf(facts).flatMap(({ control }) => control ?? [])
+  const delayOf = controls.find((control) => control.delayOf !== undefined)?.delayOf
+  const isUpgradeable = facts.proxies.some(({ kind }) => kind !== "eip-1167")
+  const powers = facts.powers.map(({ holder, role, isOverProxy }) => {
+    const delay = isOverProxy || delayOf === undefined ? 0 : delayOf(role, answers, isUpgradeable)
+    return { holder: evmAddress.format(holder), role, delay: Number.isFinite(delay) ? delay : null }
+  })
+  const threshold = answers.getThreshold ?? answers.required
+  // Only some roles are followed. The others of a timelock can only run or cancel what has waited.
+  const hasOtherRoles = delayOf === undefined && standardsOf(facts).some(({ roles }) => roles !== undefined)
+  return {
+    address: contract.address,
+    noun: nounOf(contract),
+    rule,
+    obeys: obeyedBy(contract),
+    signers: signers.slice(0, maxSigners).map(evmAddress.format),
+    threshold: signers.length > 0 && threshold !== undefined ? Math.min(Number(threshold), signers.length) : null,
+    powers,
+    mayObeyOthers:
+      !namesController(contract) ||
+      facts.hidesRoles ||
+      facts.unexplained ||
+      hasOtherRoles ||
+      signers.length > maxSigners ||
+      powers.some(({ delay }) => delay === null) ||
+      controls.some(({ blindSpot }) => blindSpot?.unless !== undefined && !(blindSpot.unless in answers)),
+  }
+}
+
+/** Describes a signer that has no code of its own. */
+export const partyOfKey = (address: string): Party => ({
+  address: evmAddress.format(address),
+  noun: "account",
+  rule: null,
+  obeys: "key",
+  signers: [],
+  threshold: null,
+  powers: [],
+  mayObeyOthers: false,
+})
