@@ -4,7 +4,7 @@ import { TRANSFER } from "../../server/devnet/simulated/transfer.ts"
 import { respond, startReceiver } from "../support/receiver.ts"
 import { resourcesOf } from "../support/runtime.ts"
 import { startProtocolChain } from "../support/setup.ts"
-import { assertAccessible, assertFitsPhone, press, useConsole } from "./support.ts"
+import { assertAccessible, assertFitsPhone, cardOf, openCard, press, useConsole } from "./support.ts"
 
 let gold = ""
 
@@ -58,14 +58,13 @@ it("compares one inspection with the monitors as they change", async () => {
 
 it("shows what an address lacks, or that this is unknown, and leads to its presets", async () => {
   const page = await app.open("/contracts")
-  const cardOf = (network: string) =>
-    page.getByRole("article").filter({ has: page.getByRole("heading", { name: `Gold on ${network}` }) })
-  await cardOf("local").getByText("large-mint").waitFor()
-  await cardOf("refusing").getByText("Unknown: it could not be inspected").waitFor()
+  await (await openCard(page, "Gold on local")).getByText("large-mint").waitFor()
+  await (await openCard(page, "Gold on refusing")).getByText("Unknown: it could not be inspected").waitFor()
+  for (const opener of await page.getByRole("button", { name: /^0x/ }).all()) await opener.click()
   await page.getByText("None. It holds the code of the proxy").waitFor()
   await assertAccessible(page)
   await assertFitsPhone(page)
-  await press(cardOf("local"), "link", "Add to a watch")
+  await press(cardOf(page, "Gold on local"), "link", "Add to a watch")
   await page.waitForURL(new RegExp(`new-monitor.*address=${gold}`, "i"))
   const reader = await app.open("/contracts?network=refusing", "read")
   await reader.getByText("sign in with the scope operate").waitFor()

@@ -6,7 +6,7 @@ import { deployAave } from "../support/protocols/aave.ts"
 import { Deployer, startSourcify, USERS } from "../support/protocols/deployer.ts"
 import { acceptingPlugin } from "../support/routing.ts"
 import { waitFor } from "../support/wait.ts"
-import { assertAccessible, assertFitsPhone, useConsole } from "./support.ts"
+import { assertAccessible, assertFitsPhone, cardOf, openCard, rowOf, useConsole } from "./support.ts"
 
 const PATIENT = { timeout: 90_000, interval: 200 }
 
@@ -58,9 +58,6 @@ const app = useConsole(
   }),
 )
 
-const cardOf = (page: Page, name: string) =>
-  page.getByRole("article").filter({ has: page.getByRole("heading", { name, exact: true }) })
-
 const partOf = (page: Page, name: string, part: string) =>
   cardOf(page, name)
     .getByRole("region", { name: part })
@@ -86,6 +83,12 @@ beforeAll(async () => {
 it("tells a reader what each contract holds, who controls it, and what would be missed", async () => {
   const page = await app.open("/contracts?watch=aave", "read")
   assert.match(
+    await rowOf(page, "Treasury").innerText(),
+    /A Safe 1\.4\.1[^]*12\.345 ETH and 1 more[^]*One key, no delay/,
+  )
+  assert.include(await rowOf(page, "Pool").innerText(), "No controller was found")
+  for (const name of [...Object.keys(aave.watched), "Treasury"].toSorted()) await openCard(page, name)
+  assert.match(
     await partOf(page, "aUSDC", "Holdings"),
     /2,100,000 USDC[^]*Warns at a fall of 20 % within 1 h\. Pages at a loss of 20 % of the total/,
   )
@@ -107,12 +110,13 @@ it("tells a reader what each contract holds, who controls it, and what would be 
     aUSDC: "freezes",
     Treasury: "leaves out the preset safe-executed",
   }
-  const ofOracle = await partOf(page, "Oracle", "Blind spots")
+  const ofProvider = await partOf(page, "Provider", "Blind spots")
   for (const [name, text] of Object.entries(concerns)) {
     assert.include(await partOf(page, name, "Blind spots"), text)
-    assert.notInclude(ofOracle, text)
+    assert.notInclude(ofProvider, text)
   }
-  assert.notInclude(ofOracle, "Unless the address is in a watch")
+  assert.strictEqual(await page.getByText("Unless the address is in a watch").count(), 0)
+  assert.strictEqual(await page.getByText("NFTs, and funds that it has lent").count(), 1)
 
   const monitors = await cardOf(page, "ACL manager").locator(".contract-monitors a").allTextContents()
   await cardOf(page, "ACL manager").getByRole("link", { name: "Role changed on ACL manager" }).waitFor()

@@ -2,6 +2,7 @@ import { Effect, Exit, Scope } from "effect"
 import { afterAll, afterEach, assert, beforeAll } from "vitest"
 import { type ConsoleOptions, startConsole, type TestConsole } from "./support/start.ts"
 
+export * from "./support/cards.ts"
 export * from "./support/keyboard.ts"
 export * from "./support/looks.ts"
 export * from "./support/start.ts"

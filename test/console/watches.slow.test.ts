@@ -1,5 +1,4 @@
 import { Effect } from "effect"
-import type { Page } from "playwright-core"
 import type { Address } from "viem"
 import { assert, beforeAll, expect, it } from "vitest"
 import { addressOf } from "../../server/devnet/simulated/transfer.ts"
@@ -8,7 +7,7 @@ import { respond, startReceiver } from "../support/receiver.ts"
 import { acceptingPlugin } from "../support/routing.ts"
 import { StandardContracts } from "../support/standard-contracts.ts"
 import { waitFor } from "../support/wait.ts"
-import { assertAccessible, assertFitsPhone, fill, press, useConsole } from "./support.ts"
+import { assertAccessible, assertFitsPhone, cardOf, fill, openCard, press, rowOf, useConsole } from "./support.ts"
 
 const PATIENT = { timeout: 60_000, interval: 200 }
 const PUT = "mutation ($input: WatchInput!) { putWatch(input: $input) { id } }"
@@ -63,9 +62,6 @@ const selected = async (match: object): Promise<Array<string>> => {
   return (await app.api(query, { match })).searchMonitors.edges.map(({ node }: any) => node.id)
 }
 
-const cardOf = (page: Page, name: string) =>
-  page.getByRole("article").filter({ has: page.getByRole("heading", { name, exact: true }) })
-
 beforeAll(async () => {
   for (const name of ["Gold", "Silver"]) {
     const ids = Effect.promise(() => idsOf(name))
@@ -88,18 +84,22 @@ it("selects the monitors of a shared owner only with the owner, or with all that
 
 it("shows the firing contract first, one that cannot be inspected, and no control to a reader", async () => {
   const page = await app.open("/contracts", "read")
-  await cardOf(page, "Unreachable").getByText("It cannot be inspected").waitFor()
-  const first = () => page.getByRole("article").getByRole("heading", { level: 2 }).first().innerText()
+  await rowOf(page, "Unreachable").getByText("Has a problem").waitFor()
+  await (await openCard(page, "Unreachable")).getByText("It cannot be inspected").waitFor()
+  const first = () => page.getByRole("table").getByRole("button").first().innerText()
   assert.strictEqual(await first(), "Gold")
   await page.getByText(/^3 addresses in watches, and \d+ others? that monitors name/).waitFor()
   assert.strictEqual(await page.getByRole("button", { name: /^(Tune|Silence|Remove|Copy YAML)/ }).count(), 0)
   await pause(tokens[1]!)
   await expect.poll(first, PATIENT).toBe("Silver")
+  await rowOf(page, "Silver")
+    .getByText(/^Firing for/)
+    .waitFor()
 })
 
 it("tunes one contract and the whole watch, and overwrites no other edit", async () => {
   const page = await app.open("/contracts")
-  await cardOf(page, "Gold").getByText("In the watch protocol").waitFor()
+  await (await openCard(page, "Gold")).getByText("In the watch protocol").waitFor()
   await assertAccessible(page)
   await assertFitsPhone(page)
   const dialog = page.getByRole("dialog")
@@ -145,7 +145,7 @@ it("tunes one contract and the whole watch, and overwrites no other edit", async
 
 it("silences a contract for tomorrow, also its monitors that are derived later", async () => {
   const page = await app.open("/contracts", "operate")
-  await press(page, "button", "Silence Silver")
+  await press(await openCard(page, "Silver"), "button", "Silence Silver")
   await press(page.getByRole("dialog"), "radio", "Tomorrow")
   await assertAccessible(page)
   await press(page.getByRole("dialog"), "button", "Silence")

@@ -169,6 +169,7 @@ export const inspection = struct({
     signers: texts,
     threshold: optional(integer),
     powers: listOf(struct({ holder: text, role: text, delay: optional(finite) })),
+    mayObeyOthers: shape("true or false", (value) => typeof value === "boolean"),
   }),
   holdings: optional(texts),
   blindSpots: optional(texts),

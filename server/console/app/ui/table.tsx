@@ -1,4 +1,4 @@
-import type { ReactNode } from "react"
+import { Fragment, type ReactNode } from "react"
 
 export interface Column<Row> {
   readonly title: string
@@ -17,12 +17,21 @@ interface Props<Row> {
   readonly columns: ReadonlyArray<Column<Row> | false>
   readonly rows: ReadonlyArray<Row>
   readonly keyOf: (row: Row) => string
+  /** What stands below a row that is open, at the whole width. */
+  readonly detailsOf?: (row: Row) => ReactNode
 }
+
+const Details = ({ span, children }: { readonly span: number; readonly children: ReactNode }) =>
+  children && (
+    <tr>
+      <td colSpan={span}>{children}</td>
+    </tr>
+  )
 
 /**
  * A table of rows. On a phone, each row is a block: its first cell is the heading, and the others have their titles.
  */
-export const Table = <Row,>({ label, columns, rows, keyOf }: Props<Row>) => {
+export const Table = <Row,>({ label, columns, rows, keyOf, detailsOf }: Props<Row>) => {
   const shown = columns.filter((column) => column !== false)
   return (
     <div className="panel table">
@@ -38,19 +47,22 @@ export const Table = <Row,>({ label, columns, rows, keyOf }: Props<Row>) => {
         </thead>
         <tbody>
           {rows.map((row) => (
-            <tr key={keyOf(row)}>
-              {shown.map(({ title, cell, kind, isMinor, isWide }) => (
-                <td
-                  key={title}
-                  data-title={title}
-                  data-kind={kind}
-                  data-minor={isMinor || undefined}
-                  data-wide={isWide || undefined}
-                >
-                  {cell(row)}
-                </td>
-              ))}
-            </tr>
+            <Fragment key={keyOf(row)}>
+              <tr>
+                {shown.map(({ title, cell, kind, isMinor, isWide }) => (
+                  <td
+                    key={title}
+                    data-title={title}
+                    data-kind={kind}
+                    data-minor={isMinor || undefined}
+                    data-wide={isWide || undefined}
+                  >
+                    {cell(row)}
+                  </td>
+                ))}
+              </tr>
+              <Details span={shown.length}>{detailsOf?.(row)}</Details>
+            </Fragment>
           ))}
         </tbody>
       </table>

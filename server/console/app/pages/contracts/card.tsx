@@ -1,18 +1,20 @@
-import type { ReactNode } from "react"
 import { Link } from "wouter"
 import { graphql, type ResultOf } from "../../api/graphql.ts"
 import { useKnownIncidents } from "../../api/incidents.ts"
+import { useApi } from "../../api/queries.ts"
+import { useHasScope } from "../../shell/caller.tsx"
 import { paths } from "../../shell/paths.ts"
-import { Badge } from "../../ui/badge.tsx"
 import { Address } from "../../ui/identifiers.tsx"
-import { counted, shortHex, Time, useNow, visible } from "../../ui/values.tsx"
+import { counted, Time, useNow, visible } from "../../ui/values.tsx"
 import { MonitorStates } from "../monitors/cells.tsx"
 import { MonitorState, notableStates } from "../monitors/state.ts"
+import { PartyFields, titleOf } from "./control.tsx"
 import { Controls } from "./controls.tsx"
+import { Coverage } from "./coverage.tsx"
 import { HoldingFields, Holdings, isEmpty } from "./holdings.tsx"
 import { BlindSpots, Control, Implementation, ProfileFields } from "./profile.tsx"
-import { isAt, type Watch } from "./watch.ts"
-import { ItsSilences } from "./watch-state.tsx"
+import { isAt, type Place, type Watched } from "./watch.ts"
+import { EntryState, ItsSilences } from "./watch-state.tsx"
 
 export const ContractCard = graphql(
   `
@@ -28,14 +30,9 @@ export const ContractCard = graphql(
         watch
         ...MonitorState
       }
-      lastMatch {
-        id
-        message {
-          title
-          time
-        }
+      parties {
+        ...PartyFields
       }
-      isLastMatchCertain
       profile {
         ...ProfileFields
       }
@@ -44,7 +41,7 @@ export const ContractCard = graphql(
       }
     }
   `,
-  [MonitorState, ProfileFields, HoldingFields],
+  [MonitorState, ProfileFields, HoldingFields, PartyFields],
 )
 
 export type Contract = ResultOf<typeof ContractCard>
@@ -121,11 +118,27 @@ const Monitors = ({ contract }: { readonly contract: Contract }) => {
   )
 }
 
-const LastMatch = ({
-  contract: { network, address, lastMatch, isLastMatchCertain },
-}: {
-  readonly contract: Contract
-}) => {
+const LAST_MATCH = graphql(`
+  query LastMatchOfContract($network: ID!, $address: String!) {
+    contracts(network: $network, search: $address, first: 5) {
+      nodes {
+        address
+        lastMatch {
+          id
+          message {
+            title
+            time
+          }
+        }
+        isLastMatchCertain
+      }
+    }
+  }
+`)
+
+const LastMatch = ({ network, address }: Place) => {
+  const { data } = useApi(LAST_MATCH, { network, address }, { everyMs: 15_000 })
+  const { lastMatch = null, isLastMatchCertain } = data?.contracts.nodes.find((node) => node.address === address) ?? {}
   if (!isLastMatchCertain)
     return <Link href={paths.matches({ network, search: address })}>Search for its last match</Link>
   if (lastMatch === null) return "No stored match"
@@ -137,34 +150,41 @@ const LastMatch = ({
   )
 }
 
-interface Props {
-  readonly contract: Contract
-  readonly watch: Watch | undefined
-  /** What the address is, according to its watch. */
-  readonly summary: string | null | undefined
-  /** Gives the name that a watch has for an address of the contract's network. */
-  readonly nameOf: (address: string) => string | undefined
-  /** What its watch knows of the address, or which presets it lacks. */
-  readonly children: ReactNode
+/** Which presets an address outside the watches lacks. */
+const Lacking = ({ contract }: { readonly contract: Contract }) => {
+  const mayInspect = useHasScope("OPERATE")
+  if (contract.monitors.every(({ watch }) => watch !== null))
+    return <p className="muted">A watch follows it for another address, such as one that it controls.</p>
+  return (
+    <>
+      <h3>Presets that it lacks</h3>
+      {mayInspect ? (
+        <Coverage contract={contract} />
+      ) : (
+        <p className="muted">Unknown. To ask the nodes, sign in with the scope operate.</p>
+      )}
+    </>
+  )
 }
 
-export const Card = ({ contract, watch, summary, nameOf, children }: Props) => {
-  const { network, address, profile, holdings } = contract
-  const title = visible(contract.name ?? shortHex(address))
+interface Props {
+  readonly contract: Contract
+  readonly watched: Watched | undefined
+  /** The blind spots that the page says once for all addresses. */
+  readonly sharedBlindSpots: ReadonlyArray<string>
+}
+
+/** The details of an address, below its row. */
+export const Card = ({ contract, watched, sharedBlindSpots }: Props) => {
+  const { network, address, profile, holdings, parties } = contract
+  const title = titleOf(contract)
   return (
-    <article className="panel padded contract">
+    <article className="contract" aria-label={title}>
       <header>
         <div>
-          <div className="row">
-            <h2>{title}</h2>
-            <Badge tone="neutral">{network}</Badge>
-            <Address value={address} />
-          </div>
-          {summary != null && (
-            <p>{visible(summary.replace(`${address} `, "It ").replace(/0x[\da-f]{40}/gi, shortHex))}</p>
-          )}
+          <Address value={address} />
           <p className="muted">
-            <LastMatch contract={contract} />
+            <LastMatch network={network} address={address} />
           </p>
           <ItsSilences
             names={({ addresses, networks }) =>
@@ -173,25 +193,28 @@ export const Card = ({ contract, watch, summary, nameOf, children }: Props) => {
             }
           />
         </div>
-        <Controls place={{ network, address }} title={title} watch={watch} />
+        <Controls place={{ network, address }} title={title} watch={watched?.watch} />
       </header>
       {(profile !== null || holdings.length > 0) && (
         <>
           <div className="contract-facts">
             <Holdings holdings={holdings} held={profile?.held ?? []} />
-            {profile !== null && <Control control={profile.control} network={network} nameOf={nameOf} />}
+            {profile !== null && <Control control={profile.control} parties={parties ?? []} />}
             {profile !== null && <Implementation proxies={profile.proxies} />}
           </div>
           {profile === null ? (
             <p className="muted">Its control and its blind spots are shown after its next inspection.</p>
           ) : (
-            <BlindSpots blindSpots={profile.blindSpots} />
+            <BlindSpots
+              title={`What you would miss, ${sharedBlindSpots.length > 0 ? "besides what is below the table" : "among other things"}`}
+              texts={profile.blindSpots.filter((text) => !sharedBlindSpots.includes(text))}
+            />
           )}
           <hr />
         </>
       )}
       <Monitors contract={contract} />
-      <div>{children}</div>
+      <div>{watched ? <EntryState {...watched} /> : <Lacking contract={contract} />}</div>
     </article>
   )
 }

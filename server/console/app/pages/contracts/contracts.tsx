@@ -1,7 +1,7 @@
-import { useCallback, useState } from "react"
-import { graphql, type ResultOf } from "../../api/graphql.ts"
+import { lazy } from "react"
+import { graphql } from "../../api/graphql.ts"
 import { useApi } from "../../api/queries.ts"
-import { useHasScope, WithScope } from "../../shell/caller.tsx"
+import { WithScope } from "../../shell/caller.tsx"
 import { useParameters } from "../../shell/location.ts"
 import { paths } from "../../shell/paths.ts"
 import { LinkButton } from "../../ui/button.tsx"
@@ -13,27 +13,24 @@ import { nextOf, Pager, usePaging } from "../../ui/pager.tsx"
 import { NetworkSelect } from "../../ui/pickers.tsx"
 import { useSettled } from "../../ui/typing.ts"
 import { counted } from "../../ui/values.tsx"
-import { Card, type Contract, ContractCard } from "./card.tsx"
-import { Coverage } from "./coverage.tsx"
-import { findWatched, type Watch, WATCHES } from "./watch.ts"
-import { EntryState, WatchRow } from "./watch-state.tsx"
+import { ContractCard } from "./card.tsx"
+import { Rows } from "./rows.tsx"
+import { WATCHES } from "./watch.ts"
+import { WatchRow } from "./watch-state.tsx"
 import "../overview/overview.css"
 import "./contracts.css"
 
 const CONTRACTS = graphql(
   `
     query Contracts($search: String, $network: ID, $watch: ID, $after: String) {
-      contracts(search: $search, network: $network, watch: $watch, after: $after, first: 10, firingFirst: true) {
+      contracts(search: $search, network: $network, watch: $watch, after: $after, first: 25, firingFirst: true) {
         totalCount
         pageInfo {
           hasNextPage
           endCursor
         }
-        edges {
-          cursor
-          node {
-            ...ContractCard
-          }
+        nodes {
+          ...ContractCard
         }
       }
     }
@@ -41,56 +38,12 @@ const CONTRACTS = graphql(
   [ContractCard],
 )
 
-/**
- * How many contracts are inspected at a time. A browser has six connections to a server, and inspections can be slow.
- */
-const AT_ONCE = 2
-
-const keyOf = ({ network, address }: Contract): string => `${network} ${address}`
-
 const countText = (total: number, listed: number): string =>
   listed === 0 || listed >= total
     ? counted(total, "address", "addresses")
     : `${counted(listed, "address", "addresses")} in watches, and ${counted(total - listed, "other")} that monitors name, such as controllers`
 
-interface CardsProps extends Pick<ResultOf<typeof CONTRACTS>["contracts"], "edges"> {
-  readonly watches: ReadonlyArray<Watch>
-}
-
-/** The cards of the contracts. A card keeps its open dialog when the order changes. */
-const Cards = ({ edges, watches }: CardsProps) => {
-  const [settled, setSettled] = useState<ReadonlySet<string>>(new Set())
-  const onSettled = useCallback((key: string) => setSettled((before) => new Set(before).add(key)), [])
-  const mayInspect = useHasScope("OPERATE")
-  const cards = edges.map(({ node }) => {
-    const watched = findWatched(watches, node)
-    const isOrdinary = watched === undefined && node.monitors.some(({ watch }) => watch === null)
-    return { contract: node, key: keyOf(node), watched, isOrdinary }
-  })
-  const next = new Set(cards.filter(({ key, isOrdinary }) => isOrdinary && !settled.has(key)).slice(0, AT_ONCE))
-  return cards.map((card) => {
-    const { contract, key, watched, isOrdinary } = card
-    const nameOf = (address: string) =>
-      findWatched(watches, { network: contract.network, address })?.entry.name ?? undefined
-    return (
-      <Card key={key} contract={contract} watch={watched?.watch} summary={watched?.entry.summary} nameOf={nameOf}>
-        {watched && <EntryState {...watched} />}
-        {!watched && !isOrdinary && (
-          <p className="muted">A watch follows it for another address, such as one that it controls.</p>
-        )}
-        {isOrdinary && <h3>Presets that it lacks</h3>}
-        {isOrdinary &&
-          (mayInspect ? (
-            <Coverage contract={contract} name={key} isDue={settled.has(key) || next.has(card)} onSettled={onSettled} />
-          ) : (
-            <p className="muted">Unknown. To ask the nodes, sign in with the scope operate.</p>
-          ))}
-      </Card>
-    )
-  })
-}
-
-export const ContractsPage = () => {
+const ListPage = () => {
   const [{ search = "", network = "", watch = "" }, setParameters] = useParameters()
   const filter = { search: useSettled(search.trim()) || null, network: network || null, watch: watch || null }
   const paging = usePaging(filter)
@@ -108,11 +61,7 @@ export const ContractsPage = () => {
     </WithScope>
   )
   return (
-    <Page
-      title="Contracts"
-      description="The contracts and wallets that watches and monitors name. Those that are firing come first."
-      actions={add}
-    >
+    <Page title="Contracts" actions={add}>
       <Loaded query={watches}>
         {() =>
           all.length > 0 && (
@@ -151,7 +100,7 @@ export const ContractsPage = () => {
         )}
       </div>
       <Loaded query={query}>
-        {({ contracts: { edges, pageInfo, totalCount } }) => (
+        {({ contracts: { nodes, pageInfo, totalCount } }) => (
           <div className="section">
             <Pager paging={paging} next={nextOf(pageInfo)}>
               {countText(totalCount, listed)}
@@ -167,10 +116,18 @@ export const ContractsPage = () => {
                 Addresses that are watched through a list or a factory are not shown here.
               </Empty>
             )}
-            {!watches.isPending && <Cards edges={edges} watches={all} />}
+            {!watches.isPending && nodes.length > 0 && <Rows contracts={nodes} watches={all} />}
           </div>
         )}
       </Loaded>
     </Page>
   )
+}
+
+/** The map loads late, because it brings the library for its layout. */
+const MapPage = lazy(async () => ({ default: (await import("./map.tsx")).MapPage }))
+
+export const ContractsPage = () => {
+  const [{ map }] = useParameters()
+  return map === undefined ? <ListPage /> : <MapPage key={map} watch={map} />
 }

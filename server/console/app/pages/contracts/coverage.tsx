@@ -8,7 +8,7 @@ import { paths } from "../../shell/paths.ts"
 import { Badge, Status } from "../../ui/badge.tsx"
 import { Button, LinkButton } from "../../ui/button.tsx"
 import { counted, sentence, shortHex, visible } from "../../ui/values.tsx"
-import type { Contract } from "./card.tsx"
+import type { Place } from "./watch.ts"
 
 const COVERAGE = graphql(`
   query ContractCoverage($network: ID!, $address: String!) {
@@ -37,30 +37,18 @@ const COVERAGE = graphql(`
 const REASONS = { ABSENT: "", PARTIAL: " (in part)", DISABLED: " (disabled)" }
 
 interface Props {
-  readonly contract: Contract
-  /** Whether it is its turn to be inspected. */
-  readonly isDue: boolean
-  /** What it passes to `onSettled`. */
-  readonly name: string
-  readonly onSettled: (name: string) => void
+  readonly contract: Place & { readonly monitors: ReadonlyArray<{ readonly revision: string }> }
 }
 
-export const Coverage = ({ contract: { network, address, monitors }, name, isDue, onSettled }: Props) => {
-  const { data, error, isFetched, isFetching, refetch } = useApi(
-    COVERAGE,
-    { network, address },
-    { once: true, enabled: isDue },
-  )
-  useEffect(() => {
-    if (isFetched) onSettled(name)
-  }, [isFetched, name, onSettled])
+export const Coverage = ({ contract: { network, address, monitors } }: Props) => {
+  const { data, error, isFetched, isFetching, refetch } = useApi(COVERAGE, { network, address }, { once: true })
   // A live query would ask a failing node again at each change on the server.
   const revisions = monitors.map(({ revision }) => revision).join()
   const compared = useRef(revisions)
   useEffect(() => {
-    if (compared.current !== revisions && isDue) void refetch()
+    if (compared.current !== revisions) void refetch()
     compared.current = revisions
-  }, [revisions, isDue, refetch])
+  }, [revisions, refetch])
 
   const nameOf = useNameOf()
   if (!isFetched) return <p className="muted">Asking the nodes…</p>

@@ -1,11 +1,10 @@
 /* What the last inspection of a watched address has found: who controls it, which code it runs, and what stays unseen. */
 import { Fragment } from "react"
-import { Link } from "wouter"
 import { graphql, type ResultOf } from "../../api/graphql.ts"
-import { paths } from "../../shell/paths.ts"
 import { Status } from "../../ui/badge.tsx"
 import { Address } from "../../ui/identifiers.tsx"
-import { visible } from "../../ui/values.tsx"
+import { shortHex, visible } from "../../ui/values.tsx"
+import type { Party } from "./actors.ts"
 
 export const ProfileFields = graphql(`
   fragment ProfileFields on ContractProfile {
@@ -22,21 +21,20 @@ export const ProfileFields = graphql(`
 
 type Profile = ResultOf<typeof ProfileFields>
 
-interface ControlProps extends Pick<Profile, "control"> {
-  readonly network: string
-  /** Gives the name that a watch has for an address of that network. */
-  readonly nameOf: (address: string) => string | undefined
+interface ControlProps {
+  readonly control: ReadonlyArray<string> | null
+  /** The addresses that its steps name. */
+  readonly parties: ReadonlyArray<Pick<Party, "address" | "name">>
 }
 
-/** One step of control. An address in it is shown whole, after its name in a watch if it has one. */
-const Step = ({ text, network, nameOf }: Omit<ControlProps, "control"> & { readonly text: string }) =>
+/** One step of control. An address in it is shown whole, after its name unless that only repeats it. */
+const Step = ({ text, parties }: Pick<ControlProps, "parties"> & { readonly text: string }) =>
   text.split(/(0x[\da-f]{40})/i).map((part, i) => {
     if (i % 2 === 0) return visible(part)
-    const name = nameOf(part)
+    const name = parties.find(({ address }) => address === part)?.name
     return (
       <Fragment key={i}>
-        {name !== undefined && <Link href={paths.contracts({ network, search: part })}>{visible(name)}</Link>}{" "}
-        <Address value={part} />
+        {name != null && !name.includes(shortHex(part)) && <bdi>{visible(name)}</bdi>} <Address value={part} />
       </Fragment>
     )
   })
@@ -90,12 +88,12 @@ export const Implementation = ({ proxies }: Pick<Profile, "proxies">) =>
     </section>
   )
 
-export const BlindSpots = ({ blindSpots }: Pick<Profile, "blindSpots">) => (
+export const BlindSpots = ({ title, texts }: { readonly title: string; readonly texts: ReadonlyArray<string> }) => (
   <section aria-label="Blind spots">
-    <h3>What you would miss, among other things</h3>
-    {blindSpots.length === 0 && <p>Its inspection has named no blind spot.</p>}
-    <ul className="contract-sentences contract-blind-spots">
-      {blindSpots.map((text) => (
+    <h3>{title}</h3>
+    {texts.length === 0 && <p>Its inspection has named no blind spot of its own.</p>}
+    <ul className="contract-sentences">
+      {texts.map((text) => (
         <li key={text}>{visible(text)}</li>
       ))}
     </ul>

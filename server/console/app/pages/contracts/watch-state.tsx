@@ -4,6 +4,7 @@ import { useApi } from "../../api/queries.ts"
 import { WithScope } from "../../shell/caller.tsx"
 import { paths } from "../../shell/paths.ts"
 import { Status } from "../../ui/badge.tsx"
+import { LinkButton } from "../../ui/button.tsx"
 import { CopyAsSeed } from "../../ui/editing.tsx"
 import { AddressName } from "../../ui/identifiers.tsx"
 import { labelOf } from "../../ui/schema-form/schema.ts"
@@ -89,6 +90,7 @@ export const WatchRow = ({ watch }: { readonly watch: Watch }) => {
               </>
             )}
           </span>
+          <LinkButton href={paths.contracts({ map: id })}>Map of control</LinkButton>
           {waiting > 0 && <Status tone="warning">{waiting} not inspected yet</Status>}
         </div>
         {failed.length > 0 && (
