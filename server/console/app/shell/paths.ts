@@ -22,7 +22,7 @@ export const paths = {
   duplicateMonitor: item("/monitors", "/duplicate"),
   /** Takes `network`, `address`, `sink` and `watch`. */
   newMonitor: view("/new-monitor"),
-  /** Takes `search`, `network` and `watch`. */
+  /** Takes `search`, `network` and `watch`, or `map` with the watch whose control is drawn. */
   contracts: view("/contracts"),
   networks: view("/networks"),
   network: item("/networks"),
