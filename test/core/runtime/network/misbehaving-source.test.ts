@@ -99,6 +99,7 @@ describe("a source", () => {
       const minting = Layer.mock(Storage, {
         alertSeries: () => Effect.succeed([]),
         oldestUnconfirmed: () => Effect.succeed([]),
+        records: () => Effect.succeed([]),
         database: "sqlite",
         databaseId: 1,
         generation: 0,
