@@ -39,8 +39,8 @@ const DownloadDialog = ({ selection, onClose }: { readonly selection: Selection;
         The file has every match that the search and the filters select, on all pages. Retracted matches are marked.
       </p>
       <p>
-        <strong>Amounts are in the smallest unit</strong>, so 1 USDC is 1000000. Only the message has them as you see
-        them here. Times are in UTC.
+        <strong>An event's amounts are in the smallest unit</strong>, so 1 USDC is 1000000. The message and the column{" "}
+        <code>amount</code> have whole units. Times are in UTC.
       </p>
       <p className="muted">
         CSV is for spreadsheets: an apostrophe keeps long amounts exact, and text from becoming a formula. JSON has
