@@ -24,6 +24,9 @@ const cut = (text: string, length: number): string =>
 const visible = (text: string, hidden: RegExp, inItsPlace: string): string =>
   text.replace(SPACES, " ").replace(hidden, inItsPlace).replace(PILED_MARKS, "$1").trim()
 
+/** @internal How many characters of an address's name are shown. */
+export const MAX_NAME_LENGTH = 100
+
 /**
  * One line of at most `length` visible characters. For what an operator wrote, which may hold links and mentions.
  *

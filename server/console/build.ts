@@ -22,8 +22,10 @@ const OTHER_INPUTS = [
   CONFIG,
   "core/base/explorer-link.ts",
   "core/base/decode-text.ts",
+  "core/base/defang.ts",
   "core/base/format.ts",
   "core/model/matching-keys.ts",
+  "core/model/wait-order.ts",
   "package.json",
   "package-lock.json",
 ]

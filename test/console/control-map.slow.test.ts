@@ -8,7 +8,7 @@ const app = useConsole(controlOptions)
 
 beforeAll(() => app.run(allInspected(app)))
 
-const SHOWN_HOSTILE = HOSTILE.replace("\u202E", String.raw`\u{202e}`)
+const SHOWN_HOSTILE = HOSTILE.replace("\u202E", "")
 
 const pictureOf = (page: Page) => page.getByRole("img", { name: "The map of control" })
 

@@ -1,6 +1,6 @@
 import { Predicate, Result, Schema } from "effect"
 import { shortHex } from "../../base/format.ts"
-import { defang, defangExcept, oneLine } from "../../base/defang.ts"
+import { defang, defangExcept, MAX_NAME_LENGTH, oneLine } from "../../base/defang.ts"
 import { firstFew } from "../../base/text.ts"
 import type { Json, JsonObject } from "../../model/fields.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../../model/resource.ts"
@@ -88,7 +88,7 @@ const configOf = cached((source, json) => Result.getOrUndefined(decodeConfig<unk
 /** A network's names by canonical address. */
 export const namesOf = cached(
   ({ address }, names: Readonly<Record<string, string>>) =>
-    new Map(Object.entries(names).map(([text, name]) => [address.parse(text) ?? text, oneLine(name, 100)])),
+    new Map(Object.entries(names).map(([text, name]) => [address.parse(text) ?? text, oneLine(name, MAX_NAME_LENGTH)])),
 )
 
 const plainFields = (value: Json, name: string): ReadonlyArray<WordedField> => {

@@ -1,4 +1,5 @@
 /* Says who can act on an address, in the same words in the table and on the map. */
+import { MAX_NAME_LENGTH, oneLine } from "../../../../../core/base/defang.ts"
 import { graphql } from "../../api/graphql.ts"
 import { Status, type Tone } from "../../ui/badge.tsx"
 import { shortHex, visible } from "../../ui/values.tsx"
@@ -22,8 +23,9 @@ export const PartyFields = graphql(`
   }
 `)
 
+/** Names an address as messages and the other pages do: on one line, and without hidden characters. */
 export const titleOf = ({ name, address }: Pick<Party, "name" | "address">): string =>
-  visible(name ?? shortHex(address))
+  name === null ? shortHex(address) : visible(oneLine(name, MAX_NAME_LENGTH))
 
 export const andMore = (count: number): string => (count > 0 ? ` and ${count} more` : "")
 

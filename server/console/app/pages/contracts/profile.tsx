@@ -5,6 +5,7 @@ import { Status } from "../../ui/badge.tsx"
 import { Address } from "../../ui/identifiers.tsx"
 import { shortHex, visible } from "../../ui/values.tsx"
 import type { Party } from "./actors.ts"
+import { titleOf } from "./control.tsx"
 
 export const ProfileFields = graphql(`
   fragment ProfileFields on ContractProfile {
@@ -34,7 +35,8 @@ const Step = ({ text, parties }: Pick<ControlProps, "parties"> & { readonly text
     const name = parties.find(({ address }) => address === part)?.name
     return (
       <Fragment key={i}>
-        {name != null && !name.includes(shortHex(part)) && <bdi>{visible(name)}</bdi>} <Address value={part} />
+        {name != null && !name.includes(shortHex(part)) && <bdi>{titleOf({ name, address: part })}</bdi>}{" "}
+        <Address value={part} />
       </Fragment>
     )
   })
