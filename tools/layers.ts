@@ -42,6 +42,7 @@ const ALLOWED: Readonly<Record<string, ReadonlyArray<string>>> = {
   [CONSOLE_APP]: [
     "core/base/explorer-link.ts",
     "core/base/decode-text.ts",
+    "core/base/defang.ts",
     "core/base/format.ts",
     "core/base/list-text",
     "core/model/matching-keys.ts",
