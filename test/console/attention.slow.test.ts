@@ -140,6 +140,26 @@ describe("what the console says needs attention", () => {
     await app.api(`mutation { deleteSilence(id: "planned") deleteMonitor(id: "theft") }`)
   })
 
+  it("counts the unacknowledged match of an open alert, and says how that alert has ended", async () => {
+    const alarm = { severity: "CRITICAL", gate: { type: "EDGE" } }
+    await put("Monitor", { ...monitor("pause", "args.value == 4"), ...alarm })
+    await put("Monitor", { ...monitor("loss", "args.value >= 4"), ...alarm })
+    const page = await app.open("/")
+    await well(page).waitFor()
+    const rowOf = (title: string) => rowsOf(page).filter({ has: page.getByRole("link", { name: title, exact: true }) })
+    feed.append([sent(4)])
+    await page.getByRole("navigation").getByText("2 unacknowledged").waitFor()
+    assert.notMatch(await rowOf("pause").innerText(), /Ended|Resolved/)
+    feed.append([sent(5)])
+    await rowOf("pause").getByText("Resolved", { exact: true }).waitFor()
+    await put("Monitor", { ...monitor("loss", "args.value >= 4"), ...alarm, enabled: false })
+    await rowOf("loss").getByText("Ended without a sign of recovery").waitFor()
+    await assertAccessible(page)
+    await assertFitsPhone(page)
+    for (const title of ["pause", "loss"]) await acknowledge(page, `Acknowledge ${title}`)
+    await app.api(`mutation { pause: deleteMonitor(id: "pause") loss: deleteMonitor(id: "loss") }`)
+  })
+
   it("lists an alert once with its last update, also after an acknowledgement and a reorganisation", async () => {
     const gate = { type: "EDGE", repeatWhen: "true" }
     await put("Monitor", { ...monitor("drain", "args.value == 4"), severity: "CRITICAL", gate })

@@ -103,10 +103,9 @@ export const silencesInForce = ({ silences }: Incidents): number => silences.fil
 
 export type Unseen = Incidents["unacknowledged"]["groups"][number]
 
-/** Counts the unacknowledged critical matches, as in `101+`. One that is listed as an open alert counts only there. */
-export const unseenAmount = ({ firing, unacknowledged }: Incidents): string | undefined => {
-  const listed = new Set(firing.groups.flatMap(({ alerts }) => alerts.map(({ id }) => id)))
-  const groups = unacknowledged.groups.filter(({ count, newest }) => count > 1 || !listed.has(newest.id))
+/** Counts the unacknowledged critical matches, as in `101+`. Those of open alerts count too. */
+export const unseenAmount = ({ unacknowledged }: Incidents): string | undefined => {
+  const { groups } = unacknowledged
   const count = groups.reduce((sum, group) => sum + group.count, 0)
   const hasMore = [unacknowledged, ...groups].some((part) => part.hasMore)
   return count === 0 ? undefined : `${count.toLocaleString("en-US")}${hasMore ? "+" : ""}`

@@ -1,6 +1,7 @@
 import { graphql } from "../../api/graphql.ts"
 import { useApi } from "../../api/queries.ts"
 import { paths } from "../../shell/paths.ts"
+import { Badge } from "../../ui/badge.tsx"
 import { LinkButton } from "../../ui/button.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Notice } from "../../ui/notice.tsx"
@@ -23,6 +24,14 @@ const RESOLUTION = graphql(`
     }
   }
 `)
+
+/** Says in a badge that a match's alert has ended. It claims a recovery only once its resolution shows one. */
+export const EndBadge = ({ id }: { readonly id: string }) => {
+  const resolution = useApi(RESOLUTION, { id }, { once: true }).data?.match?.resolution
+  if (resolution == null) return <Badge tone="neutral">Ended</Badge>
+  if (resolution.message.lapsed) return <Badge tone="warning">Ended without a sign of recovery</Badge>
+  return <Badge tone="good">Resolved</Badge>
+}
 
 /** How the alert of a firing match ended. That takes a search, so it is not polled. */
 export const AlertEnd = ({ id }: { readonly id: string }) => (

@@ -8,6 +8,7 @@ import { LinkButton } from "../../ui/button.tsx"
 import { MessageText } from "../../ui/message.tsx"
 import { Age, formatInteger, Time, visible } from "../../ui/values.tsx"
 import { AcknowledgeButton } from "../matches/acknowledge.tsx"
+import { EndBadge } from "../matches/alert-end.tsx"
 import { Silenced } from "../matches/silenced.tsx"
 import { Gist } from "./gist.tsx"
 import "./overview.css"
@@ -68,6 +69,7 @@ export const UnseenRow = ({ group }: { readonly group: Group }) => (
   <li data-severity="CRITICAL">
     <div>
       <Heading match={group.newest}>
+        {group.newest.alert !== null && !group.newest.firing && <EndBadge id={group.newest.id} />}{" "}
         <Time value={group.newest.time} missing="No time" /> · {group.newest.network} · unacknowledged
         <SeeAll group={group} />
       </Heading>
