@@ -47,6 +47,7 @@ const ALLOWED: Readonly<Record<string, ReadonlyArray<string>>> = {
     "core/base/list-text",
     "core/model/matching-keys.ts",
     "core/model/wait-order.ts",
+    "server/console/loss.ts",
     "server/schema.d.ts",
   ],
   server: ["client", "core", "plugins"],

@@ -26,6 +26,7 @@ const OTHER_INPUTS = [
   "core/base/format.ts",
   "core/model/matching-keys.ts",
   "core/model/wait-order.ts",
+  "server/console/loss.ts",
   "package.json",
   "package-lock.json",
 ]

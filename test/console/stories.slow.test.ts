@@ -77,6 +77,7 @@ it.live("a loss's page shows how much went where, as the loss grows, is retracte
       THIEF,
       "420,000 DEVD",
     )
+    yield* shows(page, /^When \d+ \w+ \d{4}, \d+:\d\d:\d\d.*–.*\d:\d\d:\d\d/)
     yield* assertClear(page, "−105,000 DEVD", THIEF, "420,000 DEVD")
     yield* wait(async () => {
       assert.strictEqual(await page.locator("article:visible, pre:visible").count(), 0)

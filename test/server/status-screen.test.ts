@@ -27,6 +27,8 @@ const unseen = (id: string, text: string, firing: string | null): Unseen => ({
     time: SINCE,
     alert: firing === null ? null : { id: firing },
     message: { severity: "CRITICAL", title: `Title ${id}`, text },
+    firing: firing === id,
+    resolution: null,
   },
 })
 
@@ -51,6 +53,7 @@ const statusWith = (alerts: ReadonlyArray<Alert>, groups: Array<Unseen>, more: P
   silences: [],
   alerts,
   alertCount: alerts.length,
+  losses: new Map(),
   unacknowledged: { hasMore: false, groups },
   enabledMonitors: 3,
   hints: [],
@@ -78,6 +81,25 @@ describe("the alerts of status", () => {
     const groups = [unseen("a", "An earlier theft", "ended"), unseen("b", "A new owner", null)]
     const text = screen(statusWith([alert("a", "Half is gone")], groups))
     assert.match(text, /Half is gone[^]*UNACKNOWLEDGED\n.*An earlier theft.*\n.*A new owner/)
+  })
+
+  it("begin with the largest open loss, even if it only warns, but not if it is silenced", () => {
+    const silenced = { ...alert("known", ""), silences: [{ id: "night" }] }
+    const alerts = [silenced, alert("supply", ""), alert("fifth", "", "WARNING"), alert("half", ""), alert("all", "")]
+    const losses = new Map(Object.entries({ known: 100, fifth: 20, half: 50, all: 93 }))
+    const titles = screen(statusWith(alerts, [], { losses })).match(/(?<=Title )\w+/g)
+    assert.deepStrictEqual([...titles!], ["all", "half", "fifth", "supply", "known"])
+  })
+
+  it.each([
+    ["resolved", { message: { lapsed: false } }],
+    ["ended without a sign of recovery", { message: { lapsed: true } }],
+    ["ended", null],
+  ])("say that an unacknowledged one has %s", (end, resolution) => {
+    const group = unseen("a", "Paused", "earlier")
+    const text = screen(statusWith([], [{ ...group, newest: { ...group.newest, resolution } }, unseen("b", "", null)]))
+    assert.include(text, `Title a (1 min ago, ${end}, 1 unacknowledged)`)
+    assert.include(text, "Title b (1 min ago, 1 unacknowledged)")
   })
 
   it("say how many are left out, and keep the unacknowledged match of such an alert", () => {

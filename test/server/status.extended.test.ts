@@ -251,6 +251,27 @@ describe("blockwatcher status", () => {
     }),
   )
 
+  it.live("lists a loss before an older alert, and says that an unacknowledged alert has resolved", () =>
+    Effect.gen(function* () {
+      const chain = new SimulatedChain().mine(4, (block) => [transfer(1, 2, 3, block)])
+      const node = yield* simulatedNode(chain)
+      const alarm = (id: string, predicate: string, gate = {}) =>
+        monitor(id, "net", [], { severity: "critical", title: id, predicate, gate: { type: "edge", ...gate } })
+      const runtime = yield* start({
+        networks: [network("net", [node.url])],
+        monitors: [
+          alarm("supply", "args.value > 1"),
+          alarm("pause", "args.value == 2"),
+          alarm("theft", "args.value == 4", { incident: "vault" }),
+        ],
+      })
+      yield* waitForCheckpoint(runtime, "net", 4)
+      const { stdout } = yield* run(yield* serve(runtime), ["status"])
+      assert.match(stdout, /ALERTS\ncritical +theft .*\ncritical +supply /)
+      assert.match(stdout, /UNACKNOWLEDGED\ncritical +pause \(.* ago, resolved, 1 unacknowledged\)/)
+    }),
+  )
+
   it.live("exits with 0 if more alerts are silenced than a page holds", () =>
     Effect.gen(function* () {
       const logs = Array.from({ length: 201 }, (_, i) => transfer(1, 2, 3 + i, 4))

@@ -1,4 +1,5 @@
-import { Effect, Option, Result } from "effect"
+import { Effect, Option, Result, Struct } from "effect"
+import { percentLost } from "../../console/loss.ts"
 import { CommandFailed, failed } from "../client/command-failed.ts"
 import { send } from "../client/command.ts"
 import { operation, type ResultOf } from "../client/operation.ts"
@@ -21,9 +22,14 @@ const ALERTS = operation(`query ($after: String) {
   }`)
 
 const WATCH = operation(`{
-    unacknowledged { hasMore groups { monitor count hasMore newest { id time alert { id } message { severity title text } } } }
+    unacknowledged { hasMore groups { monitor count hasMore newest {
+      id time alert { id } message { severity title text } firing resolution { message { lapsed } }
+    } } }
     searchMonitors(enabled: true, first: 1) { totalCount }
   }`)
+
+const LOSS = "event sum alert { status incident } message { amount { value asset } }"
+const LOSSES = operation(`{ firing { groups { alerts { id ${LOSS} lastUpdate { ${LOSS} } } } } }`)
 
 const UNCONFIRMED = operation(`{ unconfirmed { sink network count since waitingFor } }`)
 
@@ -47,6 +53,8 @@ export interface Status {
   /** The first open alerts, of `alertCount` in all. */
   readonly alerts: ReadonlyArray<Alert>
   readonly alertCount: number
+  /** The percentage that each open loss has taken, by the id of its alert. A server before 0.7.0 tells none. */
+  readonly losses: ReadonlyMap<string, number>
   /**
    * The matches that nobody has acknowledged. This and `enabledMonitors` are null if the server did not tell, as one
    * before 0.4.0 does not.
@@ -94,6 +102,18 @@ const readWatch = (url: Option.Option<string>) =>
     onFailure: () => UNTOLD,
   })
 
+const readLosses = (url: Option.Option<string>) =>
+  Effect.match(inTime(send(url, LOSSES, {})), {
+    onSuccess: ({ firing }) =>
+      firing.groups
+        .flatMap(({ alerts }) => alerts)
+        .flatMap((alert) => {
+          const percent = percentLost(alert.lastUpdate ?? alert)
+          return percent === undefined ? [] : [[alert.id, percent] as const]
+        }),
+    onFailure: () => [],
+  })
+
 const readUnconfirmed = (url: Option.Option<string>) =>
   Effect.match(inTime(send(url, UNCONFIRMED, {})), {
     onSuccess: ({ unconfirmed }) => ({ unconfirmed, unconfirmedError: null }),
@@ -111,11 +131,14 @@ export const readStatus = Effect.fnUntraced(function* (url: Option.Option<string
     // A server that cannot send faults refuses this query, and needs no hint.
     const hints = yield* Effect.match(inTime(send(url, ROUTING, {})), { onSuccess: hintsOf, onFailure: () => [] })
     const waiting = yield* readUnconfirmed(url)
-    return { faults, ...rest.success, ...waiting, ...(yield* readWatch(url)), hints, unread: null } satisfies Status
+    const watch = yield* readWatch(url)
+    const losses = new Map(rest.success.alertCount > 1 ? yield* readLosses(url) : [])
+    return { faults, ...rest.success, ...waiting, ...watch, losses, hints, unread: null } satisfies Status
   }
   if (faults.length === 0) return yield* Effect.fail(rest.failure)
   const nothing = { networks: [], sinks: [], unconfirmed: null, silences: [], alerts: [], alertCount: 0, hints: [] }
-  return { faults, ...nothing, ...UNTOLD, unconfirmedError: null, unread: rest.failure.message } satisfies Status
+  const unread = rest.failure.message
+  return { faults, ...nothing, ...UNTOLD, losses: new Map(), unconfirmedError: null, unread } satisfies Status
 })
 
 /** What `--json` prints. It leaves out the fields that are read only for the screen. */
@@ -124,7 +147,8 @@ export const jsonOf = (status: Status): object => {
     ...group,
     newest: { id, time, message: { text: message.text } },
   }))
-  return { ...status, unacknowledged: status.unacknowledged && { ...status.unacknowledged, groups } }
+  const unacknowledged = status.unacknowledged && { ...status.unacknowledged, groups }
+  return { ...Struct.omit(status, ["losses"]), unacknowledged }
 }
 
 /** How many open alerts nobody has silenced, as far as that is known. */

@@ -18,6 +18,13 @@ const restOf = (count: number): ReadonlyArray<string> =>
 
 const waiting = ({ count, hasMore }: Unseen) => `${count}${hasMore ? "+" : ""} unacknowledged`
 
+/** Says how the alert of a match has ended, or nothing if it is open or the match has none. */
+const endOf = ({ alert, firing, resolution }: Unseen["newest"]): ReadonlyArray<string> => {
+  if (alert === null || firing) return []
+  if (resolution === null) return ["ended"]
+  return [resolution.message.lapsed ? "ended without a sign of recovery" : "resolved"]
+}
+
 const startsAfter = ({ from }: Status["silences"][number], now: number): boolean =>
   from !== null && Date.parse(from) > now
 
@@ -96,6 +103,11 @@ export const screenOf = (status: Status, now: number, width = Infinity): string 
   const messageOf = (alert: Alert) => unseenOf(alert)?.newest.message ?? alert.message
   const rank = (alert: Alert) =>
     alert.silences.length > 0 ? SEVERITIES.length : SEVERITIES.indexOf(messageOf(alert).severity)
+  const percentLost = ({ id }: Alert) => status.losses.get(id) ?? -1
+  const isLoudLoss = (alert: Alert) => status.losses.has(alert.id) && rank(alert) < SEVERITIES.indexOf("INFO")
+  /** The order of the console's overview, but with the silenced alerts last. */
+  const worstFirst = (a: Alert, b: Alert) =>
+    Number(isLoudLoss(b)) - Number(isLoudLoss(a)) || rank(a) - rank(b) || percentLost(b) - percentLost(a)
 
   /** An alert or a match. In a pipe, it is one line. */
   const matchEntry = (monitor: string, message: Alert["message"], notes: string, isSilenced = false) => {
@@ -108,7 +120,7 @@ export const screenOf = (status: Status, now: number, width = Infinity): string 
     return [entry(label, title, style), ...details.map((text) => entry("", text))].join("\n")
   }
 
-  const shownAlerts = status.alerts.toSorted((a, b) => rank(a) - rank(b)).slice(0, ROWS)
+  const shownAlerts = status.alerts.toSorted(worstFirst).slice(0, ROWS)
   const alertLines = shownAlerts.map((alert) => {
     const group = unseenOf(alert)
     const notes = `for ${age(alert.alert!.since)}${group === undefined ? "" : `, ${waiting(group)}`}`
@@ -118,7 +130,8 @@ export const screenOf = (status: Status, now: number, width = Infinity): string 
   const untoldLines = [
     ...untold.slice(0, ROWS).map((group) => {
       const { time, message } = group.newest
-      return matchEntry(group.monitor, message, `${time === null ? "" : `${ago(time)}, `}${waiting(group)}`)
+      const notes = [...(time === null ? [] : [ago(time)]), ...endOf(group.newest), waiting(group)]
+      return matchEntry(group.monitor, message, notes.join(", "))
     }),
     ...(status.unacknowledged?.hasMore ? ["and more; see the console"] : restOf(untold.length - ROWS)),
   ]

@@ -16,6 +16,9 @@ const calendar = new Intl.DateTimeFormat("en-GB", { dateStyle: "medium", timeSty
 export const formatTime = (ms: number): string =>
   Number.isNaN(new Date(ms).getTime()) ? `${ms} ms` : calendar.format(ms)
 
+/** Formats the period between two times in ms, with a shared day only once. */
+export const formatPeriod = (from: number, to: number): string => calendar.formatRange(from, to)
+
 const clock = new Store(Date.now())
 setInterval(() => document.hidden || clock.set(Date.now()), 1_000)
 

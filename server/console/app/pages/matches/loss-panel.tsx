@@ -1,13 +1,13 @@
 import { formatAmount } from "../../../../../core/base/format.ts"
+import { type Loss, type Peak, percentOf } from "../../../loss.ts"
 import { graphql } from "../../api/graphql.ts"
 import { useApi } from "../../api/queries.ts"
 import { paths } from "../../shell/paths.ts"
 import { LinkButton } from "../../ui/button.tsx"
 import { Loading } from "../../ui/loaded.tsx"
 import { ValuePlot } from "../../ui/value-plots/plot.tsx"
-import { counted, formatDuration, visible } from "../../ui/values.tsx"
-import { type Loss, type Peak, percentOf } from "./loss.ts"
-import { Figure, Party, type Story } from "./story.tsx"
+import { counted, formatDuration, formatPeriod, visible } from "../../ui/values.tsx"
+import { Figure, Party, type Story, type StoryMatch } from "./story.tsx"
 
 const BALANCES = graphql(`
   query Balances($monitor: ID!, $key: String, $since: DateTime!, $until: DateTime!) {
@@ -32,7 +32,7 @@ const MAX_RECEIVERS = 5
 const iso = (ms: number) => new Date(ms).toISOString()
 
 /** Shows how much was lost and where it went, beside the plot of the balance. */
-export const LossPanel = ({ loss, story }: { readonly loss: Loss; readonly story: Story }) => {
+export const LossPanel = ({ loss, story }: { readonly loss: Loss<StoryMatch>; readonly story: Story }) => {
   const { match, name, highest, drain, receivers, rest, transaction } = loss
   const to = Date.parse(match.time ?? "") || 0
   const timeOf = ({ block }: Pick<Peak, "block">) => (block?.timestamp == null ? to : block.timestamp * 1000)
@@ -65,6 +65,11 @@ export const LossPanel = ({ loss, story }: { readonly loss: Loss; readonly story
             {name === undefined && " spent"}
             {(highest.trusted ?? "0") !== "0" && `, besides ${amount(highest.trusted!)} to trusted receivers`}
           </p>
+          {match.time !== null && (
+            <p>
+              <strong>When</strong> {formatPeriod(Math.min(timeOf(highest), to), to)}
+            </p>
+          )}
           {drain && (
             <p>
               <strong>−{amount(drain.fall)} in all</strong> <span className="muted">{share(drain)}</span>

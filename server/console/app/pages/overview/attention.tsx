@@ -1,5 +1,6 @@
 import { type ReactNode, useState } from "react"
 import { Link } from "wouter"
+import { percentLost } from "../../../loss.ts"
 import type { ResultOf, Severity } from "../../api/graphql.ts"
 import { type Incidents, type ShownMatch, startsLater } from "../../api/incidents.ts"
 import { useApi } from "../../api/queries.ts"
@@ -10,7 +11,6 @@ import { byResource, type Fault, FaultRow } from "../../ui/faults.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Section } from "../../ui/page.tsx"
 import { Time, visible } from "../../ui/values.tsx"
-import { lossOf, percentOf } from "../matches/loss.ts"
 import { dueAt, waitingOf } from "../matches/waiting.ts"
 import { idsOf, MatchInWords, selectsAll } from "../routes/match.tsx"
 import { SILENCES } from "../silences/operations.ts"
@@ -46,10 +46,9 @@ const matchItem = (match: ShownMatch, isOpen: boolean, row: ReactNode): Item => 
   const { severity } = match.message
   const call = waitingOf(match)
   if (isOpen && call) return { severity, kind: "waiting call", order: dueAt(call), row }
-  const loss = lossOf([match])
-  // Where no balance shows a loss, its incident does.
-  if (!loss && match.alert?.incident == null) return { severity, kind: "match", row }
-  return { severity, kind: isOpen ? "open loss" : "loss", order: loss && -percentOf(loss.highest), row }
+  const percent = percentLost(match)
+  if (percent === undefined) return { severity, kind: "match", row }
+  return { severity, kind: isOpen ? "open loss" : "loss", order: -percent, row }
 }
 
 /** The open alerts and the unacknowledged matches. Those of a monitor join the alert to which their newest belongs. */

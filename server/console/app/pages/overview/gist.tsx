@@ -1,9 +1,9 @@
 /* The gist of a match: how much a loss took and where it went, or how long a call still waits. */
+import { lossOf, percentOf } from "../../../loss.ts"
 import type { ShownMatch } from "../../api/incidents.ts"
 import { Address } from "../../ui/identifiers.tsx"
 import { MessageText } from "../../ui/message.tsx"
 import { formatTime, useNow, visible } from "../../ui/values.tsx"
-import { lossOf, percentOf } from "../matches/loss.ts"
 import { dueAt, timeLeftOf, type WaitingEvent, waitingOf } from "../matches/waiting.ts"
 
 const TimeLeft = ({ call }: { readonly call: WaitingEvent }) => {

@@ -1,7 +1,13 @@
-/* Reads a loss from the events of the three chains. Integers are decimal text. */
-import { formatAmount } from "../../../../../core/base/format.ts"
-import type { ShownMatch } from "../../api/incidents.ts"
-import type { StoryMatch } from "./story.tsx"
+/* Reads a loss from the events of the three chains, for the console and for `status`. Integers are decimal text. */
+import { formatAmount } from "../../core/base/format.ts"
+
+/** The fields of the API's match from which a loss is read. */
+export interface LossMatch {
+  readonly event: unknown
+  readonly sum: string | null
+  readonly alert: { readonly status: string; readonly incident?: string | null } | null
+  readonly message: { readonly amount: { readonly value: string; readonly asset: string } | null }
+}
 
 /** An earlier balance, and how much of it has gone to receivers that are not trusted. */
 export interface Peak {
@@ -50,9 +56,9 @@ type Event = {
 interface Reading {
   /** The name of the read, and its value. Bitcoin has no balances. */
   readonly name?: string
-  readonly balance?: string | null
+  readonly balance?: string | null | undefined
   readonly highest?: Peak | null
-  readonly peaks?: ReadonlyArray<Peak> | null
+  readonly peaks?: ReadonlyArray<Peak> | null | undefined
   readonly payments: ReadonlyArray<Payment>
   /** Whether its message has more to say, such as what came back. */
   readonly hasMore?: boolean
@@ -79,10 +85,10 @@ const readingOf = (event: Event): Reading | undefined => {
 }
 
 /** Whether a match compares a balance with earlier ones, so that its alert may be a loss. */
-export const hasBalance = ({ event }: StoryMatch): boolean => readingOf(event as Event) !== undefined
+export const hasBalance = ({ event }: LossMatch): boolean => readingOf(event as Event) !== undefined
 
 /** Finds the decimals and the unit of a message's amount, which outlive its monitor. That of a spend is its `value`. */
-const unitOf = ({ message: { amount }, event }: StoryMatch | ShownMatch, fall: string) => {
+const unitOf = ({ message: { amount }, event }: LossMatch, fall: string) => {
   const raw = BigInt((event as { readonly value?: string }).value ?? fall)
   const decimals = Math.round(Math.log10(Number(raw) / Number(amount?.value)))
   const fits = decimals >= 0 && decimals < 256 && formatAmount(raw, decimals).replaceAll(",", "") === amount!.value
@@ -95,7 +101,7 @@ const largestFirst = (a: string | undefined, b: string | undefined) => Number(Bi
 export const percentOf = ({ fall, value }: Peak): number => Number((BigInt(fall) * 1000n) / (BigInt(value) || 1n)) / 10
 
 /** Returns the largest fall of a story with the payments of all its matches, or undefined if it is no loss. */
-export const lossOf = <Match extends StoryMatch | ShownMatch>(story: ReadonlyArray<Match>) => {
+export const lossOf = <Match extends LossMatch>(story: ReadonlyArray<Match>) => {
   const readings = story.flatMap((match) => {
     const event = match.event as Event
     const reading = match.sum === null ? readingOf(event) : undefined
@@ -123,4 +129,12 @@ export const lossOf = <Match extends StoryMatch | ShownMatch>(story: ReadonlyArr
   return { ...worst, readings, receivers, rest, drain, hasMore, unit: unitOf(worst.match, worst.highest.fall) }
 }
 
-export type Loss = NonNullable<ReturnType<typeof lossOf<StoryMatch>>>
+export type Loss<Match extends LossMatch> = NonNullable<ReturnType<typeof lossOf<Match>>>
+
+/** Returns the percentage by which losses are ordered, or undefined if a match is no loss. */
+export const percentLost = (match: LossMatch): number | undefined => {
+  const loss = lossOf([match])
+  if (loss !== undefined) return percentOf(loss.highest)
+  // Where no balance shows a loss, its incident does.
+  return match.alert?.incident == null ? undefined : 0
+}
