@@ -56,6 +56,7 @@ it("tells on its first screen which key could take the vault, and loads its layo
     await page.setViewportSize(viewport)
     const { y, height } = (await key.boundingBox())!
     assert.isBelow(y + height, viewport.height)
+    assert.strictEqual(await page.getByText("The picture scrolls sideways").isVisible(), viewport.width === 390)
   }
 
   await press(entryOf(page, "Vault"), "link", "Vault")

@@ -7,6 +7,8 @@ import { counted, formatInteger, Time, useNow, visible } from "../../ui/values.t
 
 export const HoldingFields = graphql(`
   fragment HoldingFields on Holding {
+    network
+    address
     monitor
     asset
     token

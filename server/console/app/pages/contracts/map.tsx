@@ -177,6 +177,7 @@ const ControlMap = ({ contracts }: { readonly contracts: Contracts }) => {
         {unknown.length > 0 && <Status tone="warning">No controller is known for {firstOf(unknown)}</Status>}
         {undrawn > 0 && `The picture leaves out ${undrawn} that the table has. Search to draw them.`}
       </p>
+      {found.length > 0 && <p className="hint map-hint">The picture scrolls sideways if it does not fit.</p>}
       {found.length > 0 && <Picture groups={drawn} />}
       {found.length > 0 && (
         <Table
@@ -203,7 +204,8 @@ export const MapPage = ({ watch }: { readonly watch: string }) => {
       parent={{ href: paths.contracts({ watch }), title: "Contracts" }}
       description={
         <>
-          There may be more ways in. Oldest inspection: <Time value={oldest} missing="none yet" />.
+          The map leaves out who controls the tokens and other contracts that these addresses rely on. Oldest
+          inspection: <Time value={oldest} missing="none yet" />.
         </>
       }
     >

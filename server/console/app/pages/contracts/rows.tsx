@@ -8,6 +8,7 @@ import { notableStates } from "../monitors/state.ts"
 import { actorsOf } from "./actors.ts"
 import { Card, type Contract } from "./card.tsx"
 import { andMore, titleOf, Verdicts } from "./control.tsx"
+import { eachOnce } from "./funds.ts"
 import { Balance, isEmpty } from "./holdings.tsx"
 import { BlindSpots } from "./profile.tsx"
 import { findWatched, type Watch, type Watched } from "./watch.ts"
@@ -28,7 +29,7 @@ const whatItIs = ({ contract: { address }, watched }: Row): ReactNode => {
 }
 
 const whatItHolds = ({ contract: { holdings, profile } }: Row): ReactNode => {
-  const [largest, ...others] = holdings.filter((holding) => holding.balance !== null && !isEmpty(holding))
+  const [largest, ...others] = eachOnce(holdings.filter((holding) => holding.balance !== null && !isEmpty(holding)))
   if (largest === undefined && holdings.length > 0 && holdings.every(isEmpty)) return muted("Nothing found")
   if (largest === undefined)
     return profile && muted(visible(profile.held[0] ?? "Not read") + andMore(profile.held.length - 1))

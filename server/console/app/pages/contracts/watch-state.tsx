@@ -80,7 +80,7 @@ export const WatchRow = ({ watch }: { readonly watch: Watch }) => {
       <div>
         <div className="row">
           <strong>
-            <Link href={paths.contracts({ watch: id })}>Watch {id}</Link>
+            <Link href={paths.contracts({ watch: id })}>The watch “{id}”</Link>
           </strong>
           <span className="muted">
             {counted(addresses.length, "address", "addresses")}
@@ -90,7 +90,6 @@ export const WatchRow = ({ watch }: { readonly watch: Watch }) => {
               </>
             )}
           </span>
-          <LinkButton href={paths.contracts({ map: id })}>Map of control</LinkButton>
           {waiting > 0 && <Status tone="warning">{waiting} not inspected yet</Status>}
         </div>
         {failed.length > 0 && (
@@ -108,6 +107,7 @@ export const WatchRow = ({ watch }: { readonly watch: Watch }) => {
         <ItsSilences names={({ watches, addresses: only }) => only === null && watches?.includes(id) === true} />
       </div>
       <div className="row">
+        <LinkButton href={paths.contracts({ map: id })}>Map of control</LinkButton>
         <WithScope scope="ADMIN">
           <TuneButton watch={id} title={`the watch ${id}`} />
         </WithScope>

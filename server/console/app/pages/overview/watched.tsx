@@ -7,6 +7,7 @@ import { AddressName } from "../../ui/identifiers.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Section } from "../../ui/page.tsx"
 import { counted } from "../../ui/values.tsx"
+import { eachOnce } from "../contracts/funds.ts"
 import { Balance, HoldingFields } from "../contracts/holdings.tsx"
 
 const WATCHED = graphql(
@@ -22,9 +23,7 @@ const WATCHED = graphql(
           hasController
         }
       }
-      largestHoldings(first: 6) {
-        network
-        address
+      largestHoldings(first: 12) {
         ...HoldingFields
       }
     }
@@ -37,6 +36,9 @@ type Watch = Result["watches"][number]
 
 /** The most addresses of a watch that are named. */
 const NAMED = 8
+
+/** The most holdings that are shown. Twice as many are read, because a vault has two for the same funds. */
+const LARGEST = 6
 
 const ContractLink = ({ network, address }: Pick<Watch["addresses"][number], "network" | "address">) => (
   <Link href={paths.contracts({ network, search: address })}>
@@ -54,7 +56,7 @@ const WatchSummary = ({ watch: { id, addresses } }: { readonly watch: Watch }) =
       <div>
         <div className="row">
           <Link href={paths.contracts({ watch: id })} className="overview-name">
-            Watch {id}
+            The watch “{id}”
           </Link>
           <span className="muted">
             {counted(addresses.length, "address", "addresses")}
@@ -70,7 +72,9 @@ const WatchSummary = ({ watch: { id, addresses } }: { readonly watch: Watch }) =
         <p className="row">
           {failed > 0 && <Status tone="bad">{failed} with a problem</Status>}
           {waiting > 0 && <Status tone="warning">{waiting} not inspected yet</Status>}
-          {uncontrolled > 0 && <Status tone="neutral">No controller was found for {uncontrolled}</Status>}
+          {uncontrolled > 0 && (
+            <Status tone="neutral">No controller was found for {counted(uncontrolled, "address", "addresses")}</Status>
+          )}
         </p>
       </div>
     </li>
@@ -82,14 +86,16 @@ const LargestHoldings = ({ holdings }: { readonly holdings: Result["largestHoldi
     <p className="panel padded muted">No monitor of a watch has read a balance above zero.</p>
   ) : (
     <ul className="overview-holdings panel">
-      {holdings.map((holding) => (
-        <li key={holding.monitor} className="row spread">
-          <Balance holding={holding} />
-          <span className="muted">
-            in <ContractLink network={holding.network} address={holding.address} /> on {holding.network}
-          </span>
-        </li>
-      ))}
+      {eachOnce(holdings)
+        .slice(0, LARGEST)
+        .map((holding) => (
+          <li key={holding.monitor} className="row spread">
+            <Balance holding={holding} />
+            <span className="muted">
+              in <ContractLink network={holding.network} address={holding.address} /> on {holding.network}
+            </span>
+          </li>
+        ))}
     </ul>
   )
 
