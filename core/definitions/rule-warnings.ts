@@ -81,7 +81,11 @@ export const ruleWarnings = (catalog: Catalog, rules: ReadonlyArray<Rule>): Read
       ...(selecting.has(rule) && unusable.has(rule)
         ? [`match.keys: no selected monitor has a gate whose "by" can be ${quotedKeys(unusable.get(rule)!)}`]
         : []),
-      ...(reachesNobody ? ["faults: they go only to destinations, such as slack, and none of its sinks is one"] : []),
+      ...(reachesNobody
+        ? [
+            "faults: they go only to destinations, such as slack, and none of its sinks is one; add a sink for a chat, a pager or email",
+          ]
+        : []),
       ...silenced.flatMap((id) =>
         catalog.isDestination(id) ? [] : [`sink "${id}" is no longer a destination, so it is not silenced`],
       ),
