@@ -124,6 +124,9 @@ export const startWatchHarness = Effect.fnUntraced(function* ({
   )
   /** Waits until every monitor has taken effect, and has had a sample after all that has happened. */
   const sampled = Effect.gen(function* () {
+    // If time jumped while the network starts, it would take its start for late, and read the test's deployments too.
+    const hasStarted = Effect.map(networkNow(server.runtime, "n"), ({ checkpoint }) => checkpoint !== null)
+    if ((yield* monitors).length > 0) yield* waitFor("the network has started", hasStarted, Boolean)
     yield* until("all are in effect", () =>
       Effect.map(monitors, (all) => all.length > 0 && all.every((monitor) => monitor.effectiveFrom !== null)),
     )

@@ -47,7 +47,7 @@ it.live("a sweep that a Safe schedules in an AccessManager pages from its propos
     )
     yield* execute(yield* ask(run(callData("setFee(uint256)", 1n)), 2n))
     yield* until("the story ends", () =>
-      Effect.sync(() => messages().some(({ text }) => /Resolved .* had scheduled in .* was run/.test(text))),
+      Effect.sync(() => messages().some(({ text }) => /Ended .* had scheduled in .* was run/.test(text))),
     )
     assert.isEmpty(messages().filter(({ title }) => title.includes("Call scheduled")))
   }),
