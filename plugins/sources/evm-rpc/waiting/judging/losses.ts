@@ -56,11 +56,12 @@ export const makeSpared = (
     funds.flatMap((one) => (one.custody.isKeeper && one.holding ? [[keyOf(one.holding), one]] : [])),
   )
   const assigned = new Map<FundsGuard, bigint>()
-  return ({ custody, trusted }: FundsGuard, sent: ReadonlyArray<Payment>) => {
+  return ({ custody, holding, trusted }: FundsGuard, sent: ReadonlyArray<Payment>) => {
     let spared = 0n
     const lost = new Map<string, bigint>()
     for (const payment of sent) {
-      const keeper = custody.isKeeper ? keepers.get(arrivalOf(payment, wrapped)) : undefined
+      // As for the alarms, only the receiver must be a wallet. A vault's total assets are no holding.
+      const keeper = holding ? keepers.get(arrivalOf(payment, wrapped)) : undefined
       const isArriving = custody.isKeeper && arriving.has(`${custody.watch} ${payment.to}`)
       let stays = trusted.has(payment.to) || isArriving ? payment.value : 0n
       if (stays === 0n && keeper?.custody.watch === custody.watch) {
