@@ -119,7 +119,10 @@ export const makeConfirmer = Effect.fnUntraced(function* (
     mustWait: (recipient: string): boolean => mustWait(recipient, isAhead()),
     /** Like `mustWait`, for what alerts commit between batches. That must also go out while no node has answered. */
     mustAlertWait: (recipient: string): boolean => mustWait(recipient, false),
-    /** Takes a poll of the source, before the batches that follow from it. Those of earlier runs are committed by then. */
+    /**
+     * Updates the passed wait from a poll of the source, when the batches of earlier runs are committed. It stores that wait
+     * before the batches that follow from the poll, or blocks read with a lowered wait could pass for confirmed after a crash.
+     */
     notePoll: Effect.fnUntraced(function* ({ wait, confirmed }: NetworkDepth, committed: Cursor) {
       const passed = covers(passedWait, wait) || confirmed >= committed.primary ? wait : 0
       if (passed !== passedWait) yield* storePassedWait(passed)

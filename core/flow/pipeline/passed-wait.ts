@@ -16,7 +16,7 @@ const readRecords = OwnedNetwork.use(({ network, storage }) =>
   ),
 )
 
-/** Reads the passed wait. It is 0 if none is known, which can only hold matches back until the next poll. */
+/** Reads the passed wait. It is 0 if none is known, which can delay late matches, but never sends one early. */
 export const readPassedWait = Effect.map(readRecords, ([record]) => Option.getOrElse(decode(record?.value), () => 0))
 
 /** Replaces the passed wait. Its record has a cursor that no rollback removes. */

@@ -102,6 +102,7 @@ const readWatch = (url: Option.Option<string>) =>
     onFailure: () => UNTOLD,
   })
 
+/** Reads the percentage that each open loss has taken. That only orders the alerts, so a failure gives none. */
 const readLosses = (url: Option.Option<string>) =>
   Effect.match(inTime(send(url, LOSSES, {})), {
     onSuccess: ({ firing }) =>
