@@ -43,12 +43,17 @@ export const decodedConfigOf = (plugin: SourcePlugin, network: NetworkDefinition
   return configs.get(network)!.config
 }
 
-/** The confirmations that a network itself waits for. It is 0 if its source does not say. */
-export const networkWaitOf = (plugins: Plugins["Service"], network: NetworkDefinition): Confirmations => {
+/** The confirmations that a network itself waits for. Null if its plugin is not loaded, or refuses its config. */
+export const networkWaitOrNull = (plugins: Plugins["Service"], network: NetworkDefinition): Confirmations | null => {
   const plugin = plugins.source(network.module)
-  if (plugin?.networkWait === undefined) return 0
-  return Result.match(decodedConfigOf(plugin, network), { onSuccess: plugin.networkWait, onFailure: () => 0 })
+  if (plugin === undefined) return null
+  if (plugin.networkWait === undefined) return 0
+  return Result.match(decodedConfigOf(plugin, network), { onSuccess: plugin.networkWait, onFailure: () => null })
 }
+
+/** The confirmations that a network is known to wait for. It is 0 if its source does not say. */
+export const networkWaitOf = (plugins: Plugins["Service"], network: NetworkDefinition): Confirmations =>
+  networkWaitOrNull(plugins, network) ?? 0
 
 /** Whether a change of a network may shorten its own wait. */
 export const shortensNetworkWait = (

@@ -185,7 +185,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
           matches,
           isCritical,
           revealsControl,
-          mustWait: input.alerts === undefined ? mustWait : mustAlertWait,
+          mustWait: input.alerts !== undefined && input.anchors.length === 0 ? mustAlertWait : mustWait,
           traceparent: traceparentOf(span),
         })
         noteChange()

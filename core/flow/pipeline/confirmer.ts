@@ -6,7 +6,7 @@
  * - A commit stores every delivery for such a recipient as unconfirmed. Only this file releases one.
  * - A depth counts only for the blocks that were committed when the source reported it, because the source has compared only
  *   those with the chain. A rollback closes the pipeline, and so forgets the depth.
- * - If the confirmations of a recipient are unknown, its deliveries stay unconfirmed.
+ * - If the confirmations of a recipient or of its network are unknown, its deliveries stay unconfirmed.
  * - After the confirmations of a sink are removed, its new deliveries do not overtake those that still wait.
  * - The network's own confirmations hold for every recipient, also in blocks that were read before they were raised. If a
  *   wait of 12 moves from a sink to the network at head 105, a match of block 100 still waits for block 112.
@@ -59,12 +59,14 @@ export const makeConfirmer = Effect.fnUntraced(function* (
   let passedWait: Confirmations = 0
 
   /** Whether the network may have read blocks that its current wait does not confirm yet. */
-  const isAhead = (): boolean => !covers(passedWait, networkWait())
+  const isAhead = (): boolean => !covers(passedWait, networkWait() ?? 0)
 
   /** The newest primary whose deliveries the network's own confirmations allow. */
   const limitOfNetwork = (): number => {
-    if (networkWait() === 0) return Number.MAX_SAFE_INTEGER
-    return known?.ofNetwork.wait === networkWait() ? Math.min(known.committed, known.ofNetwork.confirmed) : -Infinity
+    // A source that still runs without its plugin has the wait with which it was built.
+    const wait = networkWait() ?? known?.ofNetwork.wait ?? null
+    if (wait === 0) return Number.MAX_SAFE_INTEGER
+    return known?.ofNetwork.wait === wait ? Math.min(known.committed, known.ofNetwork.confirmed) : -Infinity
   }
 
   /** The newest primary whose deliveries a recipient's own confirmations allow. */
@@ -117,7 +119,7 @@ export const makeConfirmer = Effect.fnUntraced(function* (
     needsPoll: ({ wait }: NetworkDepth): boolean => wait !== passedWait,
     /** Whether a commit must store the deliveries for a recipient as unconfirmed. */
     mustWait: (recipient: string): boolean => mustWait(recipient, isAhead()),
-    /** Like `mustWait`, for what alerts commit between batches. That must also go out while no node has answered. */
+    /** Like `mustWait`, for what no block has caused, such as an alert's end after an edit. That needs no node's answer. */
     mustAlertWait: (recipient: string): boolean => mustWait(recipient, false),
     /**
      * Updates the passed wait from a poll of the source, when the batches of earlier runs are committed. It stores that wait

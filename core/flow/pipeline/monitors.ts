@@ -25,8 +25,8 @@ export class NetworkMonitors extends Context.Service<
     }
     /** The confirmations that a sink or an action waits for, or null if they are unknown. Without it, none waits. */
     readonly confirmationsOf?: (recipient: string) => Confirmations | null
-    /** The confirmations that the network itself waits for, by its current definition. */
-    readonly networkWait?: () => Confirmations
+    /** The confirmations that the network itself waits for, by its current definition. Null if they are unknown. */
+    readonly networkWait?: () => Confirmations | null
     /** For a new monitor of a watch, until it takes effect: the primary after which it must judge. */
     readonly sinceOf?: (monitor: string) => number | undefined
     readonly isDerived?: (monitor: string) => boolean

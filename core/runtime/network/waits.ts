@@ -1,7 +1,7 @@
 /* The confirmations that the sinks and actions of a network wait for, and the fault that one cannot get them. */
 import { Effect } from "effect"
 import type { Catalog } from "../../definitions/catalog.ts"
-import { networkWaitOf } from "../../definitions/network-plugin.ts"
+import { networkWaitOrNull } from "../../definitions/network-plugin.ts"
 import { type Confirmations, confirmationsOn, newestConfirmed, type WaitsView } from "../../model/confirmations.ts"
 import { longerWait } from "../../model/wait-order.ts"
 import { backgroundJob } from "../../plugin/background-job.ts"
@@ -38,11 +38,11 @@ export class NetworkWaits {
     return own === null || actionOf(recipient) === null ? own : longerWait(own, catalog.keptWaits.get(network) ?? 0)
   }
 
-  /** The confirmations that the network itself waits for. */
-  get ofNetwork(): Confirmations {
+  /** The confirmations that the network itself waits for, or null if its plugin cannot tell them now. */
+  get ofNetwork(): Confirmations | null {
     const { network, catalog, plugins } = this.#options
     const stored = catalog.networks.get(network)
-    return stored === undefined ? 0 : networkWaitOf(plugins, stored.definition)
+    return stored === undefined ? 0 : networkWaitOrNull(plugins, stored.definition)
   }
 
   #declared(recipient: string) {
@@ -69,7 +69,7 @@ export class NetworkWaits {
   get view(): WaitsView | undefined {
     const known = this.#recipients.flatMap((recipient) => {
       const confirmations = this.of(recipient)
-      return confirmations === null ? [] : [[recipient, longerWait(confirmations, this.ofNetwork)] as const]
+      return confirmations === null ? [] : [[recipient, longerWait(confirmations, this.ofNetwork ?? 0)] as const]
     })
     return known.length === 0 ? undefined : { confirmations: Object.fromEntries(known), depth: this.#condition.depth }
   }

@@ -1,6 +1,7 @@
 /* A wait moves between a network and its ledgers. Both configurations are safe, so no payment may come early. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger, References, Schema } from "effect"
+import { Blockwatcher, Resources } from "../../../../core/index.ts"
 import { endOf, type LateBatch, SinkPlugin, type SourceRun } from "../../../../core/plugin/index.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
@@ -99,6 +100,20 @@ describe("a wait that returns to the network", () => {
       yield* Effect.andThen(payTwice, moved.stop)
       yield* (yield* startWith(network, own)).stop
       yield* Effect.andThen(startWith(network, own), expectBoth)
+    }),
+  )
+
+  it.live("holds while the network's plugin is not loaded", () =>
+    Effect.gen(function* () {
+      const { database, seen, ledger, startWith, payTwice, expectBoth } = yield* setUp()
+      const moved = yield* startWith(0, WAIT)
+      yield* Effect.andThen(payTwice, moved.stop)
+      yield* (yield* startWith(WAIT)).stop
+      const sinks = [seen.sink("seen"), ledger.sink("ledger")]
+      yield* Resources.use(({ networks }) =>
+        waitFor("the source has failed", networks, ([net]) => net?.state === "FAILED"),
+      ).pipe(Effect.provide(Blockwatcher.layer({ storage: database.storage, plugins: [], resources: { sinks } })))
+      yield* Effect.andThen(startWith(WAIT), expectBoth)
     }),
   )
 
@@ -201,17 +216,19 @@ describe("a wait that returns to the network", () => {
     }),
   )
 
-  it.live("holds for a payment that is found late, in a block that was read before", () =>
-    Effect.gen(function* () {
-      const { node, startWith, expectBoth } = yield* setUp()
-      const { plugin, hasKeptBack } = lateSource()
-      yield* mine(node, WAIT)
-      const first = yield* startWith(WAIT)
-      yield* waitFor("a block is read", first.resources.networks, ([net]) => net?.checkpoint?.cursor.primary === 0)
-      const moved = yield* Effect.andThen(first.stop, startWith(0, WAIT, { plugins: [plugin] }))
-      yield* Effect.all([pay(node, 1), pay(node, 2), hasKeptBack(2)])
-      yield* Effect.all([moved.stop, startWith(WAIT, undefined, { plugins: [plugin] }), expectBoth])
-    }),
+  it.live.each([{}, { gate: { type: "edge", by: "value" } }] as const)(
+    "holds for a late find in an earlier block: %j",
+    (keys) =>
+      Effect.gen(function* () {
+        const { node, startWith, expectBoth } = yield* setUp()
+        const { plugin, hasKeptBack } = lateSource()
+        yield* mine(node, WAIT)
+        const first = yield* startWith(WAIT, undefined, keys)
+        yield* waitFor("a block is read", first.resources.networks, ([net]) => net?.checkpoint?.cursor.primary === 0)
+        const moved = yield* Effect.andThen(first.stop, startWith(0, WAIT, { ...keys, plugins: [plugin] }))
+        yield* Effect.all([pay(node, 1), pay(node, 2), hasKeptBack(2)])
+        yield* Effect.all([moved.stop, startWith(WAIT, undefined, { ...keys, plugins: [plugin] }), expectBoth])
+      }),
   )
 })
 

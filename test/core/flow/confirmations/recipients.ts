@@ -86,6 +86,7 @@ export interface Parts {
   readonly actions?: ReadonlyArray<ReturnType<Recipient["action"]>>
   /** The id of the monitor, if it is not `deposits`. */
   readonly monitor?: string
+  readonly gate?: { readonly type: "edge"; readonly by: string }
   readonly network?: { readonly confirmations?: Confirmations; readonly journalDepth?: number }
 }
 
@@ -102,7 +103,11 @@ export const start = Effect.fnUntraced(function* (node: Anvil, database: TestDat
       networks: [{ ...networkOn(node, confirmations), journalDepth }],
       sinks,
       monitors: [
-        { ...depositsAs(monitor), sinks: [...sinks.map(({ id }) => id), ...(actions.length > 0 ? ["actions"] : [])] },
+        {
+          ...depositsAs(monitor),
+          ...(parts.gate && { gate: parts.gate, predicate: "value > 0" }),
+          sinks: [...sinks.map(({ id }) => id), ...(actions.length > 0 ? ["actions"] : [])],
+        },
       ],
     },
   })
