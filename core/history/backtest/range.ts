@@ -94,6 +94,17 @@ const stepBack = Effect.fnUntraced(function* (source: Source<unknown>, first: nu
 })
 
 /**
+ * Steps back from `last` by up to `margin` primaries, to the newest that may have been mined by `time`. On Bitcoin, a day
+ * would otherwise end with the blocks up to about 00:50 of the next.
+ */
+const lastMinedBy = Effect.fnUntraced(function* (source: Source<unknown>, last: number, time: number, margin: number) {
+  const lowest = Math.max(0, last - margin)
+  let to = last
+  while (to > lowest && ((yield* retried(source.blockAt!(to), 3)).minedAt ?? -Infinity) > time) to--
+  return to
+})
+
+/**
  * The first primary after a time, or `to + 1` if there is none. The search goes backwards, because nodes may lack old blocks.
  *
  * @param timeFor gets the time of `to`
@@ -173,7 +184,7 @@ export const resolveRange = Effect.fnUntraced(function* (
       const message = `no node served the blocks of ${formatTime(until)}; choose a later time, or add an archive node`
       return yield* refuse({ path: "", message })
     }
-    to = after.from - 1
+    to = yield* lastMinedBy(source, after.from - 1, until, margin)
   }
   const { from, problem } = to < 0 ? { from: 0, problem: null } : yield* startOfRange(source, range, to, margin)
   if (from > to) return yield* refuse({ path: "", message: "no confirmed block is in this period; check its dates" })

@@ -25,6 +25,16 @@ it.live("a backfill by date sends every deposit, although the median time trails
   }),
 )
 
+it.live("a backfill by date sends no deposit from after its period", () =>
+  Effect.gen(function* () {
+    const { resources, minedAt, holds } = yield* startAt(50)
+    yield* resources.backfillMonitor("deposits", { since: minedAt(31), until: minedAt(33) + 300_000, sinks: ["hook"] })
+    const [job] = yield* waitFor("it is done", resources.backfills, ([first]) => first?.state === "DONE")
+    assert.deepInclude(job, { matches: 3, to: 33 })
+    yield* holds(31, 32, 33)
+  }),
+)
+
 it.live("a backtest covers both ends of a period, also after the newest median time", () =>
   Effect.gen(function* () {
     const { resources, minedAt } = yield* startAt(1)
@@ -32,7 +42,11 @@ it.live("a backtest covers both ends of a period, also after the newest median t
     for (const [range, expected] of [
       [
         { since: minedAt(31), until: minedAt(42) },
-        { from: 31, to: 47, matches: 12 },
+        { from: 31, to: 42, matches: 12 },
+      ],
+      [
+        { since: minedAt(31), until: minedAt(48) },
+        { from: 31, to: 48 },
       ],
       [{ since: minedAt(49) }, { from: 49, to: 50 }],
       [{ last: "1 hour" }, { from: 40, to: 50 }],
