@@ -128,6 +128,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   matchRows: [],
   matchById: [],
   openAlerts: [],
+  criticalAlerts: [],
   openAlertCount: [],
   firingMonitors: [],
   openAlert: [],

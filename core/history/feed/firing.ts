@@ -1,5 +1,5 @@
 /* The open alerts by monitor, so that one with thousands of keys hides no other. */
-import { Effect } from "effect"
+import { Array as Arrays, Effect } from "effect"
 import type { MonitorTable } from "../../definitions/monitor-table.ts"
 import { jsonSize } from "../../model/json-size.ts"
 import { Severity } from "../../model/message.ts"
@@ -15,9 +15,13 @@ const SHOWN = 3
 const groupOf = Effect.fnUntraced(function* (monitor: string, count = 0) {
   if (count === 0) return null
   yield* awaitSlice
-  const open = yield* (yield* Storage).openAlerts({ monitor }, null, Math.min(count, SHOWN))
+  const storage = yield* Storage
+  const open = yield* storage.openAlerts({ monitor }, null, Math.min(count, SHOWN))
   if (open[0] === undefined) return null
-  return { monitor, count, since: open[0].alert.since * 1000, alerts: open.map(firingMatch) } satisfies FiringMonitor
+  // Three payrolls that wait in a timelock must not hide a takeover behind them.
+  const critical = count > SHOWN ? yield* storage.criticalAlerts(monitor, SHOWN) : []
+  const shown = Arrays.unionWith(critical, open, (a, b) => a.id === b.id).slice(0, SHOWN)
+  return { monitor, count, since: open[0].alert.since * 1000, alerts: shown.map(firingMatch) } satisfies FiringMonitor
 })
 
 export const firingOf = Effect.fn("Feed.firingOf")(function* (monitors: ReadonlyArray<string>) {

@@ -185,7 +185,7 @@ export interface FiringMonitor {
   readonly count: number
   /** The `since` of the alert that fired first, in ms. */
   readonly since: number
-  /** The firing matches of the monitor's first three open alerts. */
+  /** The firing matches of the monitor's first three open alerts. If more are open, the critical ones come first. */
   readonly alerts: ReadonlyArray<MatchView>
 }
 

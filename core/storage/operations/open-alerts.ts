@@ -32,6 +32,8 @@ export interface OpenAlert extends Pick<Firing, "alert" | "event" | "time"> {
 export interface OpenAlertOperations {
   /** A page of open alerts, ordered by network and then by cursor. */
   readonly openAlerts: (filter: AlertFilter, after: AlertPlace | null, limit: number) => Read<ReadonlyArray<OpenAlert>>
+  /** The first open alerts of a monitor that its gate has made critical. */
+  readonly criticalAlerts: (monitor: string, limit: number) => Read<ReadonlyArray<OpenAlert>>
   readonly openAlertCount: (filter: AlertFilter) => Read<number>
   /** How many alerts are open, for each monitor that has any. */
   readonly firingMonitors: () => Read<ReadonlyMap<string, number>>
@@ -106,6 +108,8 @@ export const openAlertSql = {
     AND ${MONITOR} IS NOT NULL ORDER BY ${PLACE} LIMIT $7`,
   openAlertsOf: sql`SELECT ${ALERT_OF_SERIES} ${OF_MONITOR} AND (${PLACE}) > ($1, $4, $5, $6, $7)
     ORDER BY ${PLACE} LIMIT $8`,
+  criticalAlerts: sql`SELECT ${ALERT_OF_SERIES} ${OF_MONITOR} AND s.firing LIKE '%"severity":"critical"%'
+    ORDER BY ${PLACE} LIMIT $4`,
   openAlertCount: sql`SELECT (SELECT count(*) FROM (SELECT 1 ${firing("s.network >= $1")} ${FENCE}) f)
     - (SELECT count(*) ${OF_BACKFILLS})`,
   openAlertCountOf: sql`SELECT count(*) ${OF_MONITOR}`,
@@ -158,6 +162,13 @@ function* page(filter: AlertFilter, after: AlertPlace | null, limit: number): Qu
 
 export const openAlertOperations = ({ read }: Database): OpenAlertOperations => ({
   openAlerts: (filter, after, limit) => read("openAlerts", () => page(filter, after, limit)),
+
+  criticalAlerts: (monitor, limit) =>
+    read("criticalAlerts", function* () {
+      const found = yield* ALERT_OF_SERIES.all(openAlertSql.criticalAlerts, ...ALL_NETWORKS, monitor, limit)
+      // The statement also finds an event with a severity of its own.
+      return found.filter(({ alert }) => alert.severity === "critical")
+    }),
 
   openAlertCount: (filter) =>
     read("openAlertCount", function* () {

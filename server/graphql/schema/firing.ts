@@ -14,7 +14,10 @@ const FiringMonitorType = builder.objectRef<FiringMonitor>("FiringMonitor").impl
     monitor: t.exposeID("monitor", { description: "The monitor's id." }),
     count: t.exposeInt("count", { description: "How many are open." }),
     since: t.expose("since", { type: "DateTime", description: "The `since` of the one that fired first." }),
-    alerts: t.expose("alerts", { type: [MatchType], description: "The firing matches of the first three." }),
+    alerts: t.expose("alerts", {
+      type: [MatchType],
+      description: "The firing matches of the first three. If more are open, the critical ones come first.",
+    }),
   }),
 })
 

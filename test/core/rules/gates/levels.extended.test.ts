@@ -39,6 +39,21 @@ describe("an alert with two levels", () => {
     }),
   )
 
+  it.effect("is shown among its monitor's open alerts once it is critical, however many warnings came first", () =>
+    Effect.gen(function* () {
+      const { resources, feed, mine } = yield* startOnCall()
+      yield* resources().putMonitor(twoLevels("m"))
+      yield* mine(["a", 8], ["b", 8], ["c", 8], ["d", 8])
+      yield* mine(["d", 4], ["e", 4])
+      const [group] = (yield* feed().firing()).groups
+      assert.deepInclude(group, { count: 5, since: 1000 })
+      assert.deepStrictEqual(
+        group!.alerts.map(({ alert }) => alert!.key),
+        ["d", "e", "a"],
+      )
+    }),
+  )
+
   it.effect("loses only its page to a fork, and can escalate again", () =>
     Effect.gen(function* () {
       const { resources, feed, mine, fork, pager, chat, sent, pages, stranded } = yield* startOnCall()
