@@ -1,10 +1,10 @@
 /*
  * Finds the controllers that no getter names: the contracts that another one asks for permission.
  *
- * A stranger tries the contract's functions. What a refused call has touched is a possible controller if it is no token,
- * and has an owner or roles. It is an access controller only if all of this holds too:
+ * A stranger tries the contract's functions. What a refused call has touched is a possible controller if it is no token.
+ * It is an access controller only if all of this holds too:
  * - The function is one of administration. A hook or an allowlist can refuse the acts of users.
- * - The call gets further when that owner or a role's holder sends it.
+ * - The call gets further when the candidate's owner or a role's holder sends it.
  * - The stranger gets as far once the candidate's code agrees to everything. An oracle with the same owner fails here.
  * A registry from which the call has read that controller's address can replace it, and so is one too.
  */
@@ -92,12 +92,13 @@ export const makeAccessSearch = (
     return examined.get(address)!
   })
 
-  /** Returns those who have power over a contract, or null if it is no candidate. */
+  /** Returns those who are known to have power over a contract, or null if it is a token. */
   const sendersOf = Effect.fnUntraced(function* (address: string) {
     if (!senders.has(address) && senders.size < MAX.candidates) {
       const { facts } = yield* examineOnce(address)
-      const isCandidate = !facts.hasBalances && (facts.powers.length > 0 || facts.hidesRoles)
-      const { members = [] } = isCandidate ? yield* membersOf(reader, address, facts) : {}
+      const isCandidate = !facts.hasBalances
+      const mayHaveMembers = isCandidate && (facts.powers.length > 0 || facts.hidesRoles)
+      const { members = [] } = mayHaveMembers ? yield* membersOf(reader, address, facts) : {}
       senders.set(address, isCandidate ? [...new Set([...facts.powers.map(({ holder }) => holder), ...members])] : null)
     }
     return senders.has(address) ? senders.get(address)! : []
@@ -105,10 +106,12 @@ export const makeAccessSearch = (
 
   /** Returns the code that takes the stranger as far as one of a candidate's holders gets, and that outcome. */
   const prove = Effect.fnUntraced(function* (call: Trial, refusal: string, candidate: string) {
+    const holders = (yield* sendersOf(candidate)) ?? []
+    if (holders.length === 0) return null
     for (const code of AGREEING) {
       const outcome = yield* outcomeOf(call, { [candidate]: { code } })
       if (outcome === refusal || outcome === "0x") continue
-      for (const from of (yield* sendersOf(candidate)) ?? []) {
+      for (const from of holders) {
         if ((yield* outcomeOf({ ...call, from })) !== outcome) continue
         if (outcome === SUCCESS) return { code, outcome }
         // The zeros may be refused next. But a member of a blocklist gets another refusal too, without getting further.

@@ -147,6 +147,18 @@ it.live("a hook that refuses a user's own setting is no controller", () =>
   }),
 )
 
+it.live("a contract of no known standard that refuses a stranger is named as unwatched", () =>
+  Effect.gen(function* () {
+    const { chain, ours, roles, inspect } = yield* startAsking
+    // Like Aragon's DAO, this code names no owner and no roles. It reads a slot, and reverts.
+    yield* wait(() => chain.client.setCode({ address: roles, bytecode: "0x6000545060006000fd" }))
+    yield* wait(() => chain.mine(1))
+    const { control, blindSpots } = yield* inspect(ours, ASKING)
+    assert.isEmpty(control)
+    assert.include(blindSpots!.join(), roles)
+  }),
+)
+
 it.live.each(["admin", "beacon"])("the %s of a proxy does not hide whom its code asks for permission", (kind) =>
   Effect.gen(function* () {
     const harness = yield* startAsking
