@@ -37,6 +37,21 @@ const keptUrlProblems = (
   return [{ path, message: `would stay in use beside ${added}; give it too, or set ${path} to null` }]
 }
 
+const headersOf = ({ config }: PlainObject): PlainObject =>
+  isPlainObject(config) && isPlainObject(config["headers"]) ? config["headers"] : {}
+
+/** Refuses an update that writes a stored header in another case. HTTP ignores case, so an old token could stay in use. */
+const keptHeaderProblems = (update: PlainObject, merged: PlainObject): ReadonlyArray<Problem> => {
+  const given = headersOf(update)
+  const names = new Set(Object.keys(given).flatMap((name) => (given[name] === undefined ? [] : name.toLowerCase())))
+  return Object.keys(headersOf(merged))
+    .filter((name) => given[name] === undefined && names.has(name.toLowerCase()))
+    .map((name) => ({
+      path: `config.headers.${name}`,
+      message: `would stay, because the update writes its name in another case; write it like this, or set config.headers.${name} to null`,
+    }))
+}
+
 /** Merges an update into the stored definition, and passes the result to the check of a put. */
 export const checkUpdate = Effect.fnUntraced(function* <E, R>(
   current: CurrentDefinitions,
@@ -66,6 +81,7 @@ export const checkUpdate = Effect.fnUntraced(function* <E, R>(
   }
   const problems = [
     ...keptUrlProblems(stored, update, merged),
+    ...keptHeaderProblems(update, merged),
     ...(update["confirmations"] === undefined ? [] : confirmationsProblems(current, checked.success)),
   ]
   return problems.length === 0 ? checked.success : yield* new Refused({ resource, problems })

@@ -193,6 +193,21 @@ describe("an update", () => {
     }),
   )
 
+  it.live("refuses to keep a header under another case", () =>
+    Effect.gen(function* () {
+      const api = yield* startApi()
+      yield* api.update("sink", { config: { headers: { Authorization: "old" } } })
+      for (const authorization of ["new", null]) {
+        const refusal = yield* api.refusal("update", "sink", { config: { headers: { authorization } } })
+        assert.include(refusal, "set config.headers.Authorization to null")
+      }
+      const { input } = yield* api.update("sink", {
+        config: { headers: { Authorization: null, authorization: "new" } },
+      })
+      assert.hasAllKeys(input.config.headers, ["authorization"])
+    }),
+  )
+
   it.live("refuses a masked URL that was edited", () =>
     Effect.gen(function* () {
       const api = yield* startApi()
