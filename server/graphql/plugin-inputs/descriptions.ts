@@ -31,8 +31,12 @@ const sketchesOf = (shape: Shape, depth: number): ReadonlyArray<string> => {
 const sketchOf = (shape: Shape, depth: number): string => sketchesOf(shape, depth).join(" | ")
 
 /** Says what a field takes, for one whose type is only `JSON` or `String`. */
-export const acceptedText = (shape: Shape): string =>
-  `It takes ${alternatives(sketchesOf(shape, 1).map((sketch) => `\`${sketch}\``))}.`
+export const acceptedText = (shape: Shape): string => {
+  const accepted = `It takes ${alternatives(sketchesOf(shape, 1).map((sketch) => `\`${sketch}\``))}.`
+  // Such names, as those of headers, often have a hyphen, which GraphQL allows in no literal key.
+  const isMapOfTexts = membersOf(shape).some(({ additionalProperties: values }) => values && values.type === "string")
+  return isMapOfTexts ? `${accepted} Pass it as a variable if a name has a hyphen.` : accepted
+}
 
 /** The sentences about a key that hold whatever its type is. The input itself has no defaults, and requires nothing. */
 export const keyTexts = (shape: Shape, isRequired: boolean): ReadonlyArray<string> => [
