@@ -1,5 +1,5 @@
 import { type AddressInfo, createServer, type Server } from "node:net"
-import { randomBytes } from "node:crypto"
+import { createHash } from "node:crypto"
 import { gzipSync } from "node:zlib"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Layer } from "effect"
@@ -10,6 +10,9 @@ import { Egress, type EgressPolicy, type HttpRequest } from "../../../core/plugi
 import { freePort } from "../../support/free-port.ts"
 import { postponeTimeout } from "../../support/postponed-timeout.ts"
 import { respond, startReceiver } from "../../support/receiver.ts"
+
+/** Bytes that do not compress, and are the same in every run. */
+const noise = (length: number): Buffer => createHash("shake256", { outputLength: length }).digest()
 
 const request = (url: string, options: Partial<HttpRequest> = {}): HttpRequest => ({
   method: "GET",
@@ -356,7 +359,7 @@ describe("a response in gzip", () => {
   it.live("is asked for and unpacked only on request, over one connection", () =>
     Effect.gen(function* () {
       const receiver = yield* startReceiver()
-      const plain = Buffer.from(randomBytes(200_000).toString("hex"))
+      const plain = Buffer.from(noise(200_000).toString("hex"))
       receiver.always(packed(gzipSync(plain)))
       const unpacked = yield* send(receiver.origin, { gzip: true })
       assert.isTrue(plain.equals(unpacked.body))
@@ -377,7 +380,7 @@ describe("a response in gzip", () => {
     "may unpack to exactly the limit of %i bytes, even if packing made it larger",
     (maxBytes) =>
       Effect.gen(function* () {
-        const plain = randomBytes(maxBytes)
+        const plain = noise(maxBytes)
         assert.isTrue(plain.equals((yield* receive(gzipSync(plain), { maxBytes })).body))
         const error = yield* Effect.flip(receive(gzipSync(plain), { maxBytes: maxBytes - 1 }))
         assert.include(error.message, `larger than ${maxBytes - 1} bytes when unpacked`)
