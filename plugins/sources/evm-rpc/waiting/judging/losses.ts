@@ -85,18 +85,29 @@ export interface Fall {
   readonly block: QueueBlock
   readonly before: (read: GuardedRead) => bigint | null
   readonly after: (read: GuardedRead) => bigint | null
-  /** The part of the holding's fall that is no loss. */
+  /** The sum of the holding's payments that are no loss. */
   readonly spared: bigint
+  /** The sum of its other payments. */
+  readonly lost: bigint
 }
 
+/**
+ * Returns the part of a fall that is no loss. As for the alarms, payments to strangers explain the fall first, so that a
+ * deposit which is passed on cannot cover a theft.
+ */
+const sparedPartOf = (amount: bigint, { spared, lost }: Fall): bigint =>
+  BigInts.clamp(amount - lost, { minimum: 0n, maximum: spared })
+
 /** The fields of the sample that a monitor would take after the call, if nothing else happened in its window. */
-const sampleAfter = ({ reads, own }: FundsGuard, { block, before, after, spared }: Fall) => {
+const sampleAfter = ({ reads, own }: FundsGuard, fall: Fall) => {
+  const { block, before, after } = fall
   const perRead = (field: (then: bigint, now: bigint, trusted: bigint) => FieldValue) =>
     Object.fromEntries(
       reads.map((one) => {
         const [then, now] = [before(one), after(one)]
-        const trusted = one === own || !one.read.isOptional ? spared : 0n
-        return [one.read.name, then === null || now === null ? null : field(then, now, trusted)]
+        if (then === null || now === null) return [one.read.name, null]
+        const trusted = one === own || !one.read.isOptional ? sparedPartOf(then - now, fall) : 0n
+        return [one.read.name, field(then, now, trusted)]
       }),
     )
   return {
@@ -129,8 +140,9 @@ const lossOf = ({ address, holding, own }: FundsGuard, amount: bigint, by: Findi
 /** Judges the fall of a holding by its monitor. Null if nothing is lost. */
 export const judgeFall = (guard: FundsGuard, fall: Fall, by: Finding["found_by"]): Finding | null => {
   const [before, after] = [fall.before(guard.own), fall.after(guard.own)]
-  if (before === null || after === null || before - after <= fall.spared) return null
-  const amount = before - after - fall.spared
+  if (before === null || after === null) return null
+  const amount = before - after - sparedPartOf(before - after, fall)
+  if (amount <= 0n) return null
   return {
     ...lossOf(guard, amount, by),
     harmful: guard.custody.wouldPage(sampleAfter(guard, fall)),
@@ -143,6 +155,6 @@ export const judgePayment = (guard: FundsGuard, lost: bigint, block: QueueBlock,
   const balance = integerOf(guard.own, answers)
   const before = (read: GuardedRead) => (read === guard.own ? (balance ?? lost) : integerOf(read, answers))
   const after = (read: GuardedRead) => (read === guard.own ? BigInts.max(0n, before(read)! - lost) : before(read))
-  const loss = judgeFall(guard, { block, before, after, spared: 0n }, "decoding")
+  const loss = judgeFall(guard, { block, before, after, spared: 0n, lost }, "decoding")
   return loss !== null && balance === null ? { ...loss, percent: null } : loss
 }

@@ -100,8 +100,8 @@ const fallenBalances = (
     return asset === undefined ? [] : (sent.get(keyOf({ asset, holder: address })) ?? [])
   }
   return funds.flatMap((guard) => {
-    const { spared, receivers } = sparedOf(guard, sentBy(guard))
-    const loss = judgeFall(guard, { block, before, after, spared }, "running")
+    const { spared, lost, receivers } = sparedOf(guard, sentBy(guard))
+    const loss = judgeFall(guard, { block, before, after, spared, lost }, "running")
     return loss === null ? [] : [withReceiver(loss, receivers)]
   })
 }

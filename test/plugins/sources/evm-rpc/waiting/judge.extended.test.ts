@@ -27,6 +27,12 @@ const payroll = ({ inSafe, treasury, batch, pay }: Watch) =>
 const mint = ({ roles }: Watch, amount: number) => call(roles, "mint(address,uint256)", THIEF, usd(amount))
 const setPrice = ({ feed }: Watch, price: bigint) => call(feed, "update(int256)", price * 10n ** 8n)
 
+const sweep = ({ token, treasury }: Watch) => call(token, "burn(address,uint256)", treasury, usd(900))
+const sweepBesideDeposit = (w: Watch, receiver: Address) => {
+  const deposit = call(w.token, "mint(address,uint256)", w.treasury, usd(2000))
+  return w.inSafe(w.treasury, w.batch(deposit, w.pay(receiver, 2000), sweep(w)))
+}
+
 const lacking: Simulator = () => ({
   error: { code: -32601, message: "the method eth_simulateV1 does not exist/is not available" },
 })
@@ -157,6 +163,20 @@ const ACTS: Readonly<Record<string, Act>> = {
     "",
   ],
   "a move to another Safe of the watch": [(w) => w.inSafe(w.treasury, w.pay(w.reserve, 900)), ""],
+  "a move to a Safe of the watch from a contract that is no wallet": [
+    (w) => w.inTimelock(call(w.reserve, parseEther("90"))),
+    "",
+  ],
+  "a hidden loss beside a deposit that goes on to a Safe of the watch": [
+    (w) => sweepBesideDeposit(w, w.reserve),
+    "!move 900 USD (90 %) from Treasury to the zero address",
+    "",
+  ],
+  "a hidden loss beside a deposit that goes on to a trusted receiver": [
+    (w) => sweepBesideDeposit(w, EXCHANGE),
+    "!move 900 USD (90 %) from Treasury to the zero address",
+    "",
+  ],
   "a move to a Safe of the watch that passes it on": [
     (w) => {
       const onward = [w.token, 0n, w.pay(THIEF, 900).input, 0, 0n, 0n, 0n, zeroAddress, zeroAddress, "0x"]
@@ -173,7 +193,6 @@ const ACTS: Readonly<Record<string, Act>> = {
 
 /** A setter that a governor accepts only while it runs a proposal. */
 const failing = ({ vault }: Watch) => call(vault, "setVotingDelay(uint48)", 1)
-const sweep = ({ token, treasury }: Watch) => call(token, "burn(address,uint256)", treasury, usd(900))
 const relayed = ({ other }: Watch, { to, input }: ContractCall) =>
   call(other, "relay(address,uint256,bytes)", to, 0n, input)
 
