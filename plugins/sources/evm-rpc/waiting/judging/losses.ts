@@ -62,7 +62,7 @@ export const makeSpared = (
     for (const payment of sent) {
       // As for the alarms, only the receiver must be a wallet. A vault's total assets are no holding.
       const keeper = holding ? keepers.get(arrivalOf(payment, wrapped)) : undefined
-      const isArriving = custody.isKeeper && arriving.has(`${custody.watch} ${payment.to}`)
+      const isArriving = holding !== null && arriving.has(`${custody.watch} ${payment.to}`)
       let stays = trusted.has(payment.to) || isArriving ? payment.value : 0n
       if (stays === 0n && keeper?.custody.watch === custody.watch) {
         const taken = assigned.get(keeper) ?? 0n

@@ -450,6 +450,7 @@ layer(Layer.provideMerge(Layer.effect(JudgedWatch, startJudgedWatch), outside), 
         summaryOf(yield* verdictOn(harness.inSafe(harness.treasury, harness.pay(THIEF, 900)), early)),
         "",
       )
+      assert.strictEqual(summaryOf(yield* verdictOn(harness.inTimelock(call(THIEF, parseEther("90"))), early)), "")
       assert.notStrictEqual(early.checksum, harness.guarded.checksum)
     }),
   )
