@@ -128,7 +128,7 @@ export const wordSafeProposal = (event: WaitingEvent, context: Context): WordedE
     delegates.length > 0 &&
       !isJudgedDelegate &&
       `It makes a delegate call to ${firstFew(delegates, MAX_SHOWN, nameOf)}, outside Safe's own libraries`,
-    details.runs_announced && "It only runs a call that was announced, and that has its own alert",
+    details.runs_announced && !waiting.pages && "It only runs a call that was announced, and that has its own alert",
     `Its safeTxHash is ${hash}`,
     stateText(details, waiting.stage, nameOf),
     ...sender.map(({ short }) => `Proposed by ${short}`),

@@ -38,7 +38,7 @@ export const listStories = Effect.fnUntraced(function* (
     ...(yield* Effect.forEach(scheduled, ({ call }) => refreshOperations(step, call))),
     ...(yield* Effect.forEach(listed.calls, (call) => linkToOperations(step, call, timelocks))),
   ]
-  return { ...listed, calls: yield* withRunsMarked(queues, calls, proposed) }
+  return { ...listed, calls: yield* withRunsMarked(queues, calls, waitingIn(last)) }
 })
 
 /** Whether a proposal has put a call into its timelock. The same calls from another transaction, or for another time, are somebody else's. */

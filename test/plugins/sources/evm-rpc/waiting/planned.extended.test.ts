@@ -100,6 +100,7 @@ const startPlan = Effect.fnUntraced(function* (kind: "OpenZeppelin" | "Compound"
     execute,
     upgrade: (salt?: Hex) => stepsOf(...upgradeOf(vault), salt),
     pay: (to: Address, amount: number) => stepsOf(...paymentOf(to, amount)),
+    stepsOf,
     council,
     upgrades: [upgradeOf(vault), upgradeOf(pool)],
     paymentOf,
@@ -225,6 +226,48 @@ it.live("a proposal that runs two announced operations only warns, and their sto
     yield* sendAs(THIEF.address, callData("cancel(bytes32)", id))
     assert.match(yield* story(proposal, "critical", "critical", "critical", "resolved"), /was run\..*announced here/)
     yield* incidents(2, 1)
+  }),
+)
+
+it.live.each(["scheduled", "proposed"])("a harmful run of %s calls that each only warn pages", (stage) =>
+  Effect.gen(function* () {
+    const { ask, askAll, stepsOf, token, story, incidents, sendAs, ...plan } = yield* startPlan()
+    const steps = [
+      stepsOf(token, callData("approve(address,uint256)", THIEF.address, usd(900))),
+      stepsOf(THIEF.address, callData("pull()")),
+    ]
+    for (const [i, { schedule }] of steps.entries())
+      if (stage === "proposed") yield* ask(schedule, BigInt(i))
+      else yield* story({ id: (yield* sendAs(THIEF.address, schedule)).logs[0]!.topics[1]! }, "warning")
+    const proposal = yield* askAll(
+      steps.map(({ run }) => run),
+      2n,
+    )
+    if (stage === "scheduled") yield* story(proposal, "critical")
+    yield* plan.expectPage(/would move 900 /)
+    assert.notInclude(plan.storyOf(proposal).at(-1)!.text, "has its own alert")
+    yield* incidents(1, 1)
+  }),
+)
+
+it.live("the run of an announced payment does not count it twice, even after somebody else has run it", () =>
+  Effect.gen(function* () {
+    const { ask, execute, pay, story, incidents, ...plan } = yield* startPlan()
+    const payment = pay(CAROL.address, 400)
+    const proposal = yield* ask(payment.schedule)
+    yield* story(proposal, "warning")
+    const run = yield* ask(payment.run, 1n)
+    assert.include(yield* story(run, "warning"), "only runs a call that was announced")
+    yield* execute(proposal)
+    yield* story(proposal, "warning", "warning")
+    // No block lies between, so the run is judged again at the sample that first sees the lower balance.
+    yield* wait(() => plan.chain.client.increaseTime({ seconds: DELAY }))
+    yield* plan.sendAs(CAROL.address, payment.run)
+    yield* story(proposal, "warning", "warning", "resolved")
+    yield* plan.pass(300)
+    yield* story(yield* ask(pay(BOB.address, 1).schedule, 2n), "warning")
+    yield* story(run, "warning")
+    yield* incidents(0, 0)
   }),
 )
 
