@@ -44,7 +44,7 @@ export const withApprovals = Effect.fnUntraced(function* (
   const complete = Effect.fnUntraced(function* (entry: Entry): Effect.fn.Return<Entry> {
     const { call } = entry
     if (call.execution.by !== "owners" || call.ended !== null) return entry
-    const hashes = new Set(hashesApprovedBy(call.calls ?? [], call.executor))
+    const hashes = new Set(hashesApprovedBy(call.calls ?? [], call.executor).map(({ hash }) => hash))
     if (hashes.size === 0) return entry
     const stored = (call.details["approves"] ?? []) as ReadonlyArray<Approval>
     const earlier = new Map(stored.filter(({ safe }) => safe !== null).map((approval) => [approval.hash, approval]))
@@ -58,7 +58,7 @@ export const withApprovals = Effect.fnUntraced(function* (
       const guarded = guardedFor(found.safe)
       const trusted = guarded.trustedCode
       const approved = callOf(found.safe, found.look, found.proposal, trusted)
-      for (const further of found.proposal.approves) hashes.add(further)
+      for (const further of found.proposal.approves) hashes.add(further.hash)
       if (old === undefined || isDue) {
         const judged = yield* judge(chain, block, approved, guarded)
         const verdict = old?.verdict && !replaces(judged, old.verdict) ? old.verdict : judged

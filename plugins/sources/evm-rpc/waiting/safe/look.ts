@@ -8,7 +8,7 @@ import { unpackWithLibraries } from "../safe-libraries.ts"
 import type { Proposal } from "./answer.ts"
 import { type Listing, QueueUnread } from "./client.ts"
 import { highestRefundOf, refundQuestion } from "./refund.ts"
-import { hashesApprovedBy, isByKey, isSignedByKey, questionAbout } from "./signatures.ts"
+import { type ApprovedHash, hashesApprovedBy, isByKey, isSignedByKey, questionAbout } from "./signatures.ts"
 
 /** The most reads and codes that one look asks of the node, however much the service lists. */
 const MAX_READS = 500
@@ -25,7 +25,7 @@ export interface CheckedProposal extends Proposal {
   readonly foreignTargets: ReadonlyArray<string>
   readonly refundDrains: boolean
   /** The hashes that it approves. */
-  readonly approves: ReadonlyArray<string>
+  readonly approves: ReadonlyArray<ApprovedHash>
 }
 
 export interface Look {

@@ -13,6 +13,7 @@ import { joinLooks } from "./join.ts"
 import { type ListName, type SafeConfig, urlsOf } from "./lists.ts"
 import { type CheckedProposal, type Look, lookAt } from "./look.ts"
 import type { Quota, Turn } from "./quota.ts"
+import type { ApprovedHash } from "./signatures.ts"
 
 /** A Safe that waits longer than this for its turn gets a warning. */
 const OVERDUE_MS = 3_600_000
@@ -279,13 +280,19 @@ export const makeSafeService = Effect.fnUntraced(function* (
     return entry && { safe: entry.safe, look: entry.look!, proposal: entry.look!.proposals.get(hash)! }
   }
 
+  /** Whether the Safe of the approved proposal would take an approval as a signature. */
+  const isAccepted = ({ hash, by, on }: ApprovedHash): boolean => {
+    const approved = proposalOf(hash)
+    return approved !== undefined && approved.look.owners.has(by) && (on === null || on === approved.safe)
+  }
+
   const approvers = () => {
     const found = new Map<string, string>()
     for (const { safe, look: newest } of entries.values())
       for (const { signers, approves } of newest?.proposals.values() ?? [])
-        if (signers.length > 0) for (const hash of approves) found.set(hash, safe)
+        if (signers.length > 0) for (const { hash } of approves.filter(isAccepted)) found.set(hash, safe)
     for (const [hash, safe] of found)
-      for (const further of proposalOf(hash)?.proposal.approves ?? []) found.set(further, safe)
+      for (const further of proposalOf(hash)!.proposal.approves.filter(isAccepted)) found.set(further.hash, safe)
     return found
   }
 

@@ -82,6 +82,18 @@ const hashApprovedBy = ({ via, input }: ContractCall): string | undefined => {
   return /^0x[\da-f]{64}$/.test(message) ? message : undefined
 }
 
-/** Returns the hashes that a Safe signs by making these calls. */
-export const hashesApprovedBy = (calls: ReadonlyArray<ContractCall>, safe: string): ReadonlyArray<string> =>
-  unpackPresumed(calls, safe).flatMap((call) => hashApprovedBy(call) ?? [])
+/** A hash that a call approves. */
+export interface ApprovedHash {
+  readonly hash: string
+  /** The contract that makes the call. */
+  readonly by: string
+  /** The only Safe for which the approval is valid; null for a signed message, which is valid for any. */
+  readonly on: string | null
+}
+
+/** Returns the hashes that are signed when a Safe makes these calls. */
+export const hashesApprovedBy = (calls: ReadonlyArray<ContractCall>, safe: string): ReadonlyArray<ApprovedHash> =>
+  unpackPresumed(calls, safe).flatMap((call) => {
+    const hash = hashApprovedBy(call)
+    return hash === undefined ? [] : [{ hash, by: call.through ?? safe, on: call.via === "call" ? call.to : null }]
+  })

@@ -9,7 +9,8 @@ import { addThief, ALICE, batchOf, BOB, OWNERS, safeArtifact, startSafeWatch } f
 it.live("the signers of an owning Safe read what a hash would do, or that it is unknown", () =>
   Effect.gen(function* () {
     const { contracts, service, deploySafe, watch, propose, told, read, about, looks } = yield* startSafeWatch()
-    const owner = yield* deploySafe(OWNERS, 2)
+    const outer = yield* deploySafe(OWNERS, 2)
+    const owner = yield* deploySafe([...OWNERS, outer], 2)
     const safe = yield* deploySafe([ALICE.address, owner], 2)
     const signer = yield* wait(() => contracts.deploy(safeArtifact("libraries/SignMessageLib")))
     const multiSend = yield* wait(() => contracts.deploy(safeArtifact("libraries/MultiSend")))
@@ -38,10 +39,17 @@ it.live("the signers of an owning Safe read what a hash would do, or that it is 
     const ofHarmless = yield* propose(owner, approval(harmless.safeTxHash))
     const behind = yield* propose(safe, { to: safe, data: addThief, nonce: 4n }, [])
     const between = yield* propose(owner, approval(behind.safeTxHash), [])
-    yield* propose(safe, { ...approval(between.safeTxHash), to: owner, nonce: 5n })
+    yield* propose(outer, { ...approval(between.safeTxHash), to: owner })
     const unapproved = yield* propose(safe, { to: safe, data: addThief, nonce: 6n }, [])
     yield* propose(owner, approval(unapproved.safeTxHash), [])
-    yield* watch([safe, owner])
+    const byStranger = yield* propose(safe, { to: safe, data: addThief, nonce: 7n }, [])
+    yield* propose(outer, approval(byStranger.safeTxHash))
+    yield* propose(outer, signing(byStranger.safeTxHash))
+    const misdirected = yield* propose(safe, { to: safe, data: addThief, nonce: 8n }, [])
+    yield* propose(owner, { ...approval(misdirected.safeTxHash), to: outer })
+    const byMessage = yield* propose(safe, { to: safe, data: addThief, nonce: 9n }, [])
+    yield* propose(owner, signing(byMessage.safeTxHash))
+    yield* watch([safe, owner, outer])
     for (const [i, proposal] of proposals.entries()) {
       const text = yield* told(proposal)
       assert.match(text, new RegExp(cases[i]![1]))
@@ -57,7 +65,11 @@ it.live("the signers of an owning Safe read what a hash would do, or that it is 
       [1, 1, 1, 1, 1, 1, 2],
     )
     // A signed approval lets the proposal itself page, also through an approval that is not signed yet.
-    for (const proposal of [unsigned, behind]) assert.match(about(proposal).at(-1)!, /^critical: .*approves it/)
-    for (const proposal of [between, unapproved]) assert.match(about(proposal).at(-1)!, /^warning: /)
+    for (const proposal of [unsigned, behind, byMessage])
+      assert.match(about(proposal).at(-1)!, /^critical: .*approves it/)
+    assert.deepStrictEqual(
+      [between, unapproved, byStranger, misdirected].map((proposal) => about(proposal).at(-1)!.split(":")[0]),
+      ["warning", "warning", "warning", "warning"],
+    )
   }),
 )
