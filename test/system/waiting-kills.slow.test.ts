@@ -1,10 +1,11 @@
 import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { type Address, type Hex, toHex } from "viem"
-import { deployTimelock } from "../plugins/sources/evm-rpc/waiting/queues.ts"
+import { type Address, type Hex, toHex, zeroAddress, zeroHash } from "viem"
+import { DELAY, deployTimelock } from "../plugins/sources/evm-rpc/waiting/queues.ts"
 import { BOB, KEY, proposalsIn, THIEF } from "../plugins/sources/evm-rpc/waiting/safe/safe-watch.ts"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
+import control from "../support/contracts/Control.json" with { type: "json" }
 import governance from "../support/contracts/Governance.json" with { type: "json" }
 import { startPagerDuty } from "../support/destinations/pagerduty.ts"
 import { type Failpoint, news } from "../support/failpoints.ts"
@@ -13,10 +14,12 @@ import { waitForCheckpoint } from "../support/network.ts"
 import { temporaryFolder } from "../support/process.ts"
 import { type Receiver, startReceiver } from "../support/receiver.ts"
 import { startSafeService } from "../support/safe-service.ts"
-import { callData, StandardContracts } from "../support/standard-contracts.ts"
+import { callData, openZeppelin, StandardContracts } from "../support/standard-contracts.ts"
 import { wait, waitFor, waitUntil } from "../support/wait.ts"
 import { networkOf, QUIET } from "../support/watch-harness.ts"
 import { arm, launchWithFailpoint } from "./failpoint-launch.ts"
+
+const ADMIN_SLOT = "0xb53127684a568b3173ae13b9f8a6016e243e63b6e8ee1178d6a717850b5d6103"
 
 const STATE = "{ watches { addresses { summary } } monitors { id effectiveFrom { primary } } faults { text } }"
 
@@ -90,6 +93,7 @@ const startServedWatch = Effect.gen(function* () {
     chain,
     contracts: new StandardContracts(chain),
     service,
+    put,
     pass,
     sample,
     sampleUntil,
@@ -102,7 +106,7 @@ const startServedWatch = Effect.gen(function* () {
       yield* server.url
     }),
 
-    watch: Effect.fnUntraced(function* (address: Address) {
+    watch: Effect.fnUntraced(function* (address: Address, queues = 1) {
       const network = networkOf(chain.url)
       const config = { ...network.config, safe_service: { url: service.url, api_key: KEY } }
       yield* put("Network", { ...network, config })
@@ -115,7 +119,7 @@ const startServedWatch = Effect.gen(function* () {
       const shown = yield* sampleUntil(
         "all are in effect",
         ask(STATE),
-        (state) => ofQueues(state).length > 0 && state.monitors.every((one: any) => one.effectiveFrom !== null),
+        (state) => ofQueues(state).length >= queues && state.monitors.every((one: any) => one.effectiveFrom !== null),
       )
       const monitors = ofQueues(shown)
       yield* put("Route", { id: "all", match: { monitors }, sinks: ["hook"] })
@@ -287,4 +291,62 @@ it.live("a Safe's proposals are told once, despite kills and a service that fail
     assert.deepStrictEqual(stories, ["critical resolved", "critical", "critical"])
     yield* harness.incidents(3, 2)
   }),
+)
+
+it.live(
+  "a planned upgrade from a Safe's queue through a timelock opens two incidents, despite a kill at each stage",
+  () =>
+    Effect.gen(function* () {
+      const { chain, contracts, service, killAt, restart, told, incidents, ...harness } = yield* startServedWatch
+      const { deploySafe, propose, execute } = proposalsIn(chain, service)
+      const safe = yield* deploySafe([ACCOUNT, BOB.address], 1)
+      const { timelock, proxy, operation } = yield* wait(async () => {
+        const types = "uint256, address[], address[], address"
+        const roles = [[safe], [zeroAddress], zeroAddress]
+        const owner = await contracts.deploy(openZeppelin("TimelockController"), types, BigInt(DELAY), ...roles)
+        const [first, next] = [await contracts.deploy(control.Writer), await contracts.deploy(control.Writer)]
+        const transparent = openZeppelin("TransparentUpgradeableProxy")
+        const setUp = callData("write(bytes32,bytes32)", zeroHash, zeroHash)
+        const address = await contracts.deploy(transparent, "address, address, bytes", first, owner, setUp)
+        const admin = await contracts.addressIn(address, ADMIN_SLOT)
+        const upgrade = callData("upgradeAndCall(address,address,bytes)", address, next, "0x")
+        return { timelock: owner, proxy: address, operation: [admin, 0n, upgrade, zeroHash, zeroHash] }
+      })
+      yield* harness.watch(proxy, 2)
+      yield* harness.put("Route", { id: "pages", match: { severity: ["CRITICAL"] }, sinks: ["pager"] })
+      const schedule = callData("schedule(address,uint256,bytes,bytes32,bytes32,uint256)", ...operation, BigInt(DELAY))
+      const run = callData("execute(address,uint256,bytes,bytes32,bytes32)", ...operation)
+      /** Makes a proposal, and waits until it has warned. */
+      const ask = Effect.fnUntraced(function* (to: Address, data: Hex, nonce: bigint) {
+        const asked = yield* propose(safe, { to, data, nonce })
+        const story = Effect.sync(() => harness.storyOf(asked.safeTxHash))
+        assert.strictEqual(yield* harness.sampleUntil("the proposal is told", story, Boolean), "warning")
+        return asked
+      })
+
+      const sampling = Effect.delay(harness.pass, 500)
+      const proposal = yield* killAt("deliver:after", propose(safe, { to: timelock, data: schedule }), sampling)
+      yield* restart
+      yield* told(proposal.safeTxHash, "critical")
+      yield* incidents(1, 1)
+
+      yield* killAt("mintLate:before", Effect.andThen(execute(proposal), harness.pass), Effect.void)
+      yield* restart
+      yield* told(proposal.safeTxHash, "critical critical")
+      const running = yield* ask(timelock, run, 1n)
+      yield* incidents(1, 1)
+
+      yield* harness.kill
+      yield* wait(() => chain.client.increaseTime({ seconds: DELAY }))
+      yield* execute(running)
+      yield* restart
+      yield* ask(BOB.address, "0x", 2n)
+      yield* told(proposal.safeTxHash, "critical critical resolved")
+      yield* incidents(2, 1)
+
+      yield* harness.kill
+      yield* restart
+      yield* ask(BOB.address, "0x", 3n)
+      yield* incidents(2, 1)
+    }),
 )

@@ -1,6 +1,7 @@
 /* OpenZeppelin's governor accepts its own setters only while it runs a proposal. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { usd } from "../../../../support/constants.ts"
 import { callData } from "../../../../support/standard-contracts.ts"
 import { wait } from "../../../../support/wait.ts"
 import { startQueueWatch } from "./queue-watch.ts"
@@ -33,5 +34,19 @@ it.live("a governor's own setter under `page` pages once its proposal has passed
     yield* wait(delay.run)
     yield* story(delay, "warning", "critical", "critical", "resolved")
     yield* harness.expectPage(/^(?!.*(?:would|proposal)).*VotingDelaySet/i)
+  }),
+)
+
+it.live("a passed proposal pages for a sweep that only a simulation sees, although it also calls such a setter", () =>
+  Effect.gen(function* () {
+    const { chain, token, story, ...harness } = yield* startQueueWatch()
+    const { address, executor, propose } = yield* wait(() => deployGovernor(chain))
+    yield* harness.mint(executor, 1000)
+    yield* harness.watch([{ address }, { address: executor, presets: { "funds-leaving": { tokens: token } } }])
+    const sweep = { to: token, data: callData("burn(address,uint256)", executor, usd(900)) }
+    const proposal = yield* wait(() => propose([sweep, { to: address, data: callData("setVotingDelay(uint48)", 7) }]))
+    yield* story(proposal, "warning")
+    yield* harness.pass(VOTE)
+    assert.match(yield* story(proposal, "warning", "critical"), /would move 900 .*\(90 %\)/)
   }),
 )
