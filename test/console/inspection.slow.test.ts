@@ -250,7 +250,9 @@ describe("the monitors", () => {
     const page = await app.open("/monitors")
     await sees(page, "55 monitors")
     await press(page, "button", "Next")
-    await page.getByRole("row", { name: /Large transfers whales \d+ unacknowledged Silenced Critical/ }).waitFor()
+    // The chain stands still, which the row also says if the earlier tests were slow.
+    const row = /Large transfers whales \d+ unacknowledged (Network [a-z ]+ )?Silenced Critical/
+    await page.getByRole("row", { name: row }).waitFor()
     await assertAccessible(page)
     await assertFitsPhone(page)
     await fill(page, "Search", addressOf(UNUSED))

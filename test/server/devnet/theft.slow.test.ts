@@ -143,7 +143,7 @@ describe("the demo", () => {
       assert.match(yield* demo.runPrinted("backtest"), /Newest messages/)
       yield* demo.waitUntil("the added monitor runs", () => /monitor \S+-large-mint now runs/.test(demo.output.stdout))
       yield* demo.waitUntil("GOLD pages", () =>
-        /^\[critical\] (\w+ of GOLD changed|GOLD paused)/m.test(demo.output.stdout),
+        /^\[critical\] (\w+ of Devnet Gold changed|Devnet Gold paused)/m.test(demo.output.stdout),
       )
       assert.deepStrictEqual(demo.messages(), [])
       assert.notMatch(demo.output.stdout + demo.output.stderr, /level=WARN.*message="devnet: /)
