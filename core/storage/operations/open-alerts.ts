@@ -49,6 +49,8 @@ export interface OpenAlertOperations {
 const PLACE = "s.network, s.primary_pos, s.secondary_pos, s.series, s.gate_key"
 const ALERT_ID: Sql = { sqlite: alertIdOf("sqlite", "s.firing"), postgres: alertIdOf("postgres", "s.firing") }
 const ESCALATION: Sql = { sqlite: escalationOf("sqlite", "s.firing"), postgres: escalationOf("postgres", "s.firing") }
+/** The JSON of a state before its event. It holds the alert, but none of the event's fields, which can have any name. */
+const BEFORE_EVENT = sql`substr(s.firing, 1, ${{ sqlite: "instr", postgres: "strpos" }}(s.firing, '"event":'))`
 const IS_LIVE = "coalesce(a.end_reason, '') <> 'backfill_ended'"
 const monitorOf = (state: string) =>
   `(SELECT a.monitor FROM alert_series a WHERE a.network = ${state}.network AND a.series = ${state}.series AND ${IS_LIVE})`
@@ -108,7 +110,7 @@ export const openAlertSql = {
     AND ${MONITOR} IS NOT NULL ORDER BY ${PLACE} LIMIT $7`,
   openAlertsOf: sql`SELECT ${ALERT_OF_SERIES} ${OF_MONITOR} AND (${PLACE}) > ($1, $4, $5, $6, $7)
     ORDER BY ${PLACE} LIMIT $8`,
-  criticalAlerts: sql`SELECT ${ALERT_OF_SERIES} ${OF_MONITOR} AND s.firing LIKE '%"severity":"critical"%'
+  criticalAlerts: sql`SELECT ${ALERT_OF_SERIES} ${OF_MONITOR} AND ${BEFORE_EVENT} LIKE '%"severity":"critical"%'
     ORDER BY ${PLACE} LIMIT $4`,
   openAlertCount: sql`SELECT (SELECT count(*) FROM (SELECT 1 ${firing("s.network >= $1")} ${FENCE}) f)
     - (SELECT count(*) ${OF_BACKFILLS})`,
@@ -164,11 +166,7 @@ export const openAlertOperations = ({ read }: Database): OpenAlertOperations => 
   openAlerts: (filter, after, limit) => read("openAlerts", () => page(filter, after, limit)),
 
   criticalAlerts: (monitor, limit) =>
-    read("criticalAlerts", function* () {
-      const found = yield* ALERT_OF_SERIES.all(openAlertSql.criticalAlerts, ...ALL_NETWORKS, monitor, limit)
-      // The statement also finds an event with a severity of its own.
-      return found.filter(({ alert }) => alert.severity === "critical")
-    }),
+    read("criticalAlerts", () => ALERT_OF_SERIES.all(openAlertSql.criticalAlerts, ...ALL_NETWORKS, monitor, limit)),
 
   openAlertCount: (filter) =>
     read("openAlertCount", function* () {

@@ -290,4 +290,20 @@ export const searches = (test: Test): void => {
       assert.deepInclude((yield* findMatch("alert-c"))!.match, { monitor: "high", cursor: at(4), event: { key: "c" } })
       assert.strictEqual((yield* Effect.flip(alertsPage({ after: "nonsense" })))._tag, "InvalidPosition")
     }))
+
+  test("a critical alert is found behind warnings whose events or keys have a severity of their own", () =>
+    Effect.gen(function* () {
+      const { storage, owner } = yield* started()
+      yield* storage.change({ putNetworks: [network("net")], putMonitors: [monitor("m")] })
+      const series = yield* storage.startSeries(owner, { monitor: "m", revision: "r1", expectsKeys: false })
+      const stateOf = (key: string, primary: number, level: { severity?: "critical" } = {}): KeyState => {
+        const state = firing(series.id, key, primary)
+        const event = { alert: { severity: "critical" }, event: "outage" }
+        return { ...state, firing: { ...state.firing!, alert: { ...state.firing!.alert, ...level }, event } }
+      }
+      const put = [stateOf('"severity":"critical"', 1), stateOf('"event":', 2, { severity: "critical" })]
+      yield* storage.mint(owner, batch([], { upTo: at(9), states: { put, remove: [] } }))
+      const [found] = yield* storage.criticalAlerts("m", 1)
+      assert.strictEqual(found?.alert.key, '"event":')
+    }))
 }
