@@ -21,6 +21,9 @@ const TO_ADVICE = "correct or remove that address in to"
 
 const giveUp = ({ reason }: Refusal) => Effect.logError(`${reason}; ${TO_ADVICE}`)
 
+const reportUnsent = ({ reason }: Refusal) =>
+  Effect.logError(`${reason}; the sink has stopped, so forward the mail to that address yourself`)
+
 /** A sent mail, as its receipt holds it. Only release c8cbbf5 uses `subject`, and needs it after a downgrade. */
 const Thread = Schema.Struct({ id: Schema.String, subject: Schema.String })
 type Thread = typeof Thread.Type
@@ -35,14 +38,17 @@ export const make = Effect.fnUntraced(function* (config: Config) {
    * Offers a mail again to a recipient that was deferred. The others have the mail, so the delivery has succeeded, and
    * one full mailbox holds up no later alert.
    */
-  const resend = Effect.fnUntraced(function* (mail: SendMailOptions, refusal: Refusal) {
-    yield* Effect.logWarning(`${refusal.reason}; it is offered again later`)
-    const again = outbox.send({ ...mail, envelope: { from: from.address, to: [refusal.address] } })
-    for (const wait of RESEND_AFTER) {
-      if (yield* Effect.isSuccess(Effect.delay(again, wait))) return
-    }
-    yield* giveUp(refusal)
-  })
+  const resend = Effect.fnUntraced(
+    function* (mail: SendMailOptions, refusal: Refusal) {
+      yield* Effect.logWarning(`${refusal.reason}; it is offered again later`)
+      const again = outbox.send({ ...mail, envelope: { from: from.address, to: [refusal.address] } })
+      for (const wait of RESEND_AFTER) {
+        if (yield* Effect.isSuccess(Effect.delay(again, wait))) return
+      }
+      yield* giveUp(refusal)
+    },
+    (attempts, _mail, refusal) => Effect.onInterrupt(attempts, () => reportUnsent(refusal)),
+  )
 
   const post = Effect.fnUntraced(function* ({ key, card, plain, parent, item }: Post<Thread>) {
     const { subject, text, html } = mailOf(card)

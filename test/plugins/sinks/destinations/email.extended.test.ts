@@ -187,6 +187,20 @@ describe("the email sink", () => {
     }).pipe(Effect.provide(log.layer))
   })
 
+  it.effect("reports a deferred recipient that still lacks the mail when the sink stops", () => {
+    const log = recordLog()
+    return Effect.gen(function* () {
+      yield* start(
+        { onRcptTo: ({ address }, _, done) => done(address === "grey@example.com" ? smtpError(450, "No") : null) },
+        { to: ["a@example.com", "grey@example.com"] },
+      ).pipe(
+        Effect.flatMap(({ deliver }) => deliver(["a"])),
+        Effect.scoped,
+      )
+      assert.match(log.lines.join("\n"), /grey@example.com.* 450 No; the sink has stopped, so forward/)
+    }).pipe(Effect.provide(log.layer))
+  })
+
   it.live("greets with the domain of from, unless the host has a full name", () =>
     Effect.gen(function* () {
       const hostname = yield* Effect.acquireRelease(
