@@ -22,7 +22,10 @@ export interface Settler {
   readonly trySettle: (unit: ReadonlyArray<Settlement>, mayWait: boolean) => boolean
   /** Records the attempt counts of rows that a drain leaves undelivered. They are written after `end`. */
   readonly keepAttempts: (rows: ReadonlyArray<Tried>) => void
-  /** Records offered rows that were certainly not sent. They are pending again after `end`. */
+  /**
+   * Records offered rows that were certainly not sent. They are pending again after `end`. An earlier crash leaves them
+   * offered, so a rollback can send needless retractions.
+   */
   readonly takeBackOffers: (seqs: ReadonlyArray<number>) => void
   /** Completes when there may be room for more. */
   readonly room: Effect.Effect<void>

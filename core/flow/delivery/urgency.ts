@@ -29,6 +29,7 @@ export const urgencyOfUnit = ({ items }: Queued, urgencyOf: UrgencyOf): number =
 /**
  * Sorts the most urgent first, and counts those above `urgency`. The units of a monitor keep their order, and so do those of
  * each match and alert: a digest of several monitors lends its urgency to the units that must precede it.
+ * While urgent units arrive faster than they are sent, the others wait, and with a `MEMORY` buffer so does the checkpoint.
  */
 export const byUrgency = <A extends Queued>(units: ReadonlyArray<A>, urgencyOf: UrgencyOf, urgency: number) => {
   const lent = new Map<string, number>()

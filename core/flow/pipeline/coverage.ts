@@ -84,7 +84,11 @@ export const makeCoverage = Effect.fnUntraced(function* (pending: PendingProgres
     return effective
   }
 
-  /** Lets the new monitors of watches take effect at their `since`, and stores the primaries after it for a recheck. */
+  /**
+   * Lets the new monitors of watches take effect at their `since`, and stores the primaries after it for a recheck.
+   * If the network has not reached `since`, as with `confirmations`, a monitor begins where the network is, because a
+   * reorg may still put a later event into those blocks. It can then report an event from before the watch.
+   */
   const backdate = Effect.fnUntraced(function* (effective: Effective, monitors: Monitors) {
     const ranges: Array<Skipped> = []
     const backdated = effective.map(({ monitor, from }) => {

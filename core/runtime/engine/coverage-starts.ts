@@ -9,7 +9,7 @@ const HEAD_TIMEOUT = "2 seconds"
 
 /**
  * The derivations that record where the coverage of some watches begins. The nodes are asked before the watches are stored,
- * so whatever their author did before is not reported, and whatever happens after the answer is. A node that fails or is
+ * so coverage begins after their author's earlier transactions, and before any later one. A node that fails or is
  * behind refuses nothing: the deriver then finds the primary by its time.
  */
 export const coverageStartsOf = Effect.fnUntraced(function* (

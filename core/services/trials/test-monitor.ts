@@ -15,7 +15,10 @@ import { type NotFound, Refused } from "../../definitions/error.ts"
 import type { MatchView } from "../../definitions/views.ts"
 import type { Backtests } from "./backtests.ts"
 
-/** What a valid monitor would match in one primary, before its gate. It stores and sends nothing. */
+/**
+ * What a valid monitor would match in one primary, before its gate. It stores and sends nothing. The source gets no
+ * stored records, so every call searches a factory's past again.
+ */
 export const testMonitor = Effect.fnUntraced(function* (
   backtests: Backtests,
   monitor: MonitorDefinition,

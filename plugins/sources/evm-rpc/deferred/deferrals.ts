@@ -236,6 +236,7 @@ export class Deferrals {
   /**
    * Decides which monitors may be deferred in these blocks. A network that catches up defers only those that already are,
    * and those that read another network or a plugin's function. The same holds for an absence near the head.
+   * Catching up waits for the other monitors' reads, because it must not run ahead of a slow archive node.
    */
   forBatch({ from, to }: Range, routing: Routing, isNear: boolean): BatchDeferrals {
     const fits = this.#run.answers !== undefined && to <= from + this.#run.resume.depth

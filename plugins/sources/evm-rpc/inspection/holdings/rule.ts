@@ -4,7 +4,8 @@
  *
  * Anyone can send a token and take it back, so a token pages only for a reason that a stranger cannot supply:
  * - It is major, is named by a getter, or is itself in the watch. The preset adds those that the user lists.
- * - It came, left or was approved in a transaction that the address executed.
+ * - It came, left or was approved in a transaction that the address executed. It may then even look forged, because a
+ *   migration can keep the symbol.
  * - The address executes no transactions, and held it when it was added. `add` grants this to every address.
  *
  * Other tokens warn. A token that is watched stays watched, and one that pages never goes back to warning.
