@@ -185,7 +185,7 @@ describe("commands", () => {
 
       const cli = (...args: ReadonlyArray<string>) => run(tmpdir(), "silence", ...args, "--url", origin)
       for (const [args, said] of [
-        [["--address", addressOf(99)], /nothing was silenced: it selects no monitor/],
+        [["--address", addressOf(99)], /nothing was silenced: it selects no monitor.*the holder's address/s],
         [["--address", wallet, "--address", addressOf(99)], /there is no monitor of "0x0+63"/],
         [["--watch", "protocl"], /there is no watch "protocl"/],
         [["paid", "--from", "soon"], /expected tomorrow, a delay/],

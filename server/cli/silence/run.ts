@@ -125,8 +125,11 @@ export const runSilence = Effect.fnUntraced(function* ({ url, json, list, end, .
   // A silence of a mistyped monitor would be stored, and the pager would go on.
   const { warning } = (yield* send(url, PUT, { input: Option.some({ ...input, validateOnly: true }) })).putSilence
   if (warning !== null) {
-    const help = `See \`${PROGRAM} monitors\`. Give an address with --address. To list or end silences, give --list or --end`
-    return yield* failed(`nothing was silenced: ${oneLine(warning)}. ${help}`)
+    const advice =
+      wanted.addresses.length > 0
+        ? "For a monitor of one holder's tokens, give the holder's address"
+        : "Give an address with --address. To list or end silences, give --list or --end"
+    return yield* failed(`nothing was silenced: ${oneLine(warning)}. See \`${PROGRAM} monitors\`. ${advice}`)
   }
   const { putSilence: made } = yield* send(url, PUT, { input: Option.some(input) })
   const said = oneLine(`Silenced ${scopeOf(made)}${startText(made)} until ${endText(made)}.`)
