@@ -30,7 +30,11 @@ const readSteps = () =>
     ...stepsOf("backups.md").filter(([heading]) => !["Compose", "Kubernetes"].includes(heading)),
     ...stepsOf("upgrading.md"),
     ...stepsOf("../reference/formats.md"),
-    ...stepsOf("deployment.md").filter(([heading]) => ["Start", "Stop", "Rotate a secret"].includes(heading)),
+    ...stepsOf("deployment.md").filter(([heading]) => heading === "Rotate a secret"),
+    // The guides give these steps in sentences.
+    ["Start", ["blockwatcher check", "systemctl start blockwatcher"]],
+    ["Disk space", ["systemctl stop blockwatcher", "blockwatcher vacuum", "systemctl start blockwatcher"]],
+    ["Stop", ["systemctl stop blockwatcher"]],
   ])
 
 const postgres = postgresServer()
