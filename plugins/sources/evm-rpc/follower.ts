@@ -37,6 +37,7 @@ import { ForkDetector } from "./forks/detector.ts"
 import { HashWindow } from "./forks/hash-window.ts"
 import type { HeadAnnouncements } from "./head/announcements.ts"
 import { Confirmations } from "./head/confirmations.ts"
+import type { DatabaseWaits } from "./head/database-waits.ts"
 import { DepthReports } from "./head/depth-reports.ts"
 import { earlyReads } from "./head/early-reads.ts"
 import { FirstSeen } from "./head/first-seen.ts"
@@ -89,6 +90,7 @@ const idle: Step = { _tag: "Idle", error: null }
 
 interface FollowerParts {
   readonly chain: Chain
+  readonly database: DatabaseWaits
   readonly config: Config
   readonly announcements: HeadAnnouncements
   readonly watch: LagWatch
@@ -140,7 +142,7 @@ export class Follower {
   /** The last version of the interests that `#emitForPast` has handled. */
   #versionWithoutPast = -1
 
-  constructor({ chain, config, announcements, watch, ahead, background, code, filters, run }: FollowerParts) {
+  constructor({ chain, database, config, announcements, watch, ahead, background, code, filters, run }: FollowerParts) {
     this.#chain = chain
     this.#config = config
     this.#announcements = announcements
@@ -180,7 +182,7 @@ export class Follower {
     this.#ahead = ahead
     this.#code = code
     this.#filters = filters
-    this.#headFirst = new HeadFirst(config, () => this.#next)
+    this.#headFirst = new HeadFirst(config, database, () => this.#next)
     const reader = new DeferralReader(chain, this.#sampler, this.#factories)
     this.deferrals = new Deferrals(chain, run, this.#routing, reader, background)
     this.audit = config.audit === undefined ? null : new ReceiptAudit(chain, config, this.#routing, this.deferrals)

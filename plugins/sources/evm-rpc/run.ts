@@ -5,6 +5,7 @@ import type { Config } from "./config.ts"
 import type { Rereads } from "./deferred/deferrals.ts"
 import { Follower } from "./follower.ts"
 import type { HeadAnnouncements } from "./head/announcements.ts"
+import { DatabaseWaits } from "./head/database-waits.ts"
 import { makeLagWatch } from "./head/lag-watch.ts"
 import { BackgroundReads } from "./reading/background-reads.ts"
 import type { Chain } from "./reading/chain.ts"
@@ -17,7 +18,7 @@ import { cutGaps } from "./state/across-gap.ts"
 
 /** Follows the chain after `resume` until a reorganisation replaces emitted blocks. Reports and retries RPC failures. */
 export const runChain = Effect.fnUntraced(function* (
-  chain: Chain,
+  untracked: Chain,
   config: Config,
   announcements: HeadAnnouncements,
   rereads: Rereads,
@@ -25,13 +26,26 @@ export const runChain = Effect.fnUntraced(function* (
   filters: FilterCheck,
   run: SourceRun<Selector>,
 ): Effect.fn.Return<SourceOutcome, SourceRefused, Scope.Scope> {
+  const database = new DatabaseWaits(untracked.answers)
+  const chain = { ...untracked, answers: database.answers }
   announcements.runBegins()
   chain.readCheck.begin(run.report)
   const watch = yield* makeLagWatch(chain, config.chain_id, config.poll_interval_ms)
   const ahead = new RangesAhead(chain, yield* Effect.scope)
   const fibers = yield* FiberSet.make<void, never>()
   const background = new BackgroundReads(chain, fibers)
-  const follower = new Follower({ chain, config, announcements, watch, ahead, background, code, filters, run })
+  const follower = new Follower({
+    chain,
+    database,
+    config,
+    announcements,
+    watch,
+    ahead,
+    background,
+    code,
+    filters,
+    run,
+  })
   yield* cutGaps(chain.answers, nextOf(run.resume.cursor))
   yield* follower.deferrals.resume
   yield* Effect.addFinalizer(() => follower.deferrals.endFindings)

@@ -8,6 +8,7 @@
  * Invariants:
  * - Without `head_first`, no attempt begins, so nothing is skipped.
  * - A read is never interrupted while it emits.
+ * - The time in which the database does not answer a read is not counted, because the head could not be judged either.
  *
  * Only the last block of a gap gets an anchor. A fork at or below it therefore rolls back to before the gap, where the
  * stored samples are those that events have shown.
@@ -22,9 +23,13 @@ import type { Range } from "../reading/range-reads.ts"
 import type { Routing } from "../routing/routing.ts"
 import { RpcFailure } from "../rpc/errors.ts"
 import type { Header } from "../wire/header.ts"
+import type { DatabaseWaits } from "./database-waits.ts"
 
 /** How long an attempt to catch up may take. A longer one would delay the alarms of new blocks. */
 const PATIENCE_MS = 30_000
+
+/** How often a read is checked for being overdue. */
+const CHECK_MS = 1000
 
 /**
  * When an attempt to catch up after a pause is hopeless: if it has at least `blocks` to read, and has read less than `part`
@@ -49,7 +54,8 @@ const REFUSALS = 2
 const PAUSE_MS = 20_000
 
 interface Attempt extends Range {
-  readonly since: number
+  /** When the attempt began, plus the time for which the database has hung since. */
+  since: number
   /**
    * Whether the attempt has begun anew after a pause. It does so only once, so that a node that keeps asking for long
    * pauses cannot keep the network from the head.
@@ -78,6 +84,7 @@ const isOverdue = ({ from, to, since, followsPause, refusals }: Attempt, next: n
 
 export class HeadFirst {
   readonly #isOn: boolean
+  readonly #database: DatabaseWaits
   readonly #next: () => number
   #attempt: Attempt | null = null
   /** When the last read ended, or should have. */
@@ -89,8 +96,9 @@ export class HeadFirst {
   #gapsEndBy: number | null = null
 
   /** `next` gives the first block that is not emitted. */
-  constructor({ head_first = false }: Config, next: () => number) {
+  constructor({ head_first = false }: Config, database: DatabaseWaits, next: () => number) {
     this.#isOn = head_first
+    this.#database = database
     this.#next = next
   }
 
@@ -135,7 +143,8 @@ export class HeadFirst {
     const attempt = this.#attempt
     if (attempt === null) return read
     const overdue = Effect.gen({ self: this }, function* () {
-      while (!isOverdue(attempt, this.#next(), yield* Clock.currentTimeMillis)) yield* Effect.sleep("1 second")
+      while (!isOverdue(attempt, this.#next(), yield* Clock.currentTimeMillis))
+        if (yield* this.#database.hangsFor(CHECK_MS)) attempt.since += CHECK_MS
       yield* this.#emitting.take(1)
       return null
     })

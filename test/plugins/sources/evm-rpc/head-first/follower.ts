@@ -1,5 +1,5 @@
 /* A network with `head_first` on the test clock, whose node enforces a plan. */
-import { Clock, Effect, Exit, Metric, Scope } from "effect"
+import { Clock, Effect, Metric, Scope } from "effect"
 import { TestClock } from "effect/testing"
 import { toEventSelector } from "viem"
 import { faults } from "../../../../../core/index.ts"
@@ -9,9 +9,10 @@ import { SimulatedChain } from "../../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../../server/devnet/simulated/transfer.ts"
 import type { LogSpec, StateOf } from "../../../../../server/devnet/simulated/view.ts"
+import { Gate } from "../../../../support/gate.ts"
 import { checkpointOf } from "../../../../support/network.ts"
 import { enforce, type Plan, type PlanName } from "../../../../support/plans.ts"
-import { databaseFile, networkNow, resourcesOf, startRuntime } from "../../../../support/runtime.ts"
+import { databaseFile, networkNow, startProcess } from "../../../../support/runtime.ts"
 import { turns } from "../../../../support/test-clock.ts"
 import { monitorOf, Receiver } from "../state/watch.ts"
 
@@ -54,7 +55,7 @@ interface Options {
   readonly blockSeconds?: number
   readonly config?: object
   readonly state?: StateOf
-  readonly actions?: Parameters<typeof startRuntime>[0]["actions"]
+  readonly actions?: Parameters<typeof startProcess>[1]["actions"]
   readonly monitors: ReadonlyArray<ReturnType<typeof monitorOf>>
 }
 
@@ -72,13 +73,13 @@ export const startFollower = Effect.fnUntraced(function* (options: Options) {
   const [receiver, path, scope] = [new Receiver(), yield* databaseFile, yield* Effect.scope]
   const settings = { chain_id: 1, url: node.url, confirmations: 0, start: "latest", head_first: true, ...config }
   const network = { id: "net", module: "evm-rpc", config: settings }
+  const resources = { networks: [network], sinks: [{ id: "mine", deliver: receiver.deliver }], monitors }
+  const commits = new Gate("open")
 
-  const start = Effect.gen(function* () {
-    const own = yield* Scope.fork(scope)
-    const resources = { networks: [network], sinks: [{ id: "mine", deliver: receiver.deliver }], monitors }
-    const runtime = yield* Scope.provide(startRuntime({ path, plugins: [evmRpc, logSink], resources, actions }), own)
-    return { runtime, stop: Scope.close(own, Exit.void) }
-  })
+  const start = startProcess(path, { plugins: [evmRpc, logSink], resources, actions }, ({ mint, putAnswers }) => ({
+    mint: (...args) => Effect.andThen(commits.pass, mint(...args)),
+    putAnswers: (...args) => Effect.andThen(commits.pass, putAnswers(...args)),
+  })).pipe(Scope.provide(scope))
   let life = yield* start
   let sinceBlock = 0
 
@@ -122,11 +123,13 @@ export const startFollower = Effect.fnUntraced(function* (options: Options) {
     receiver,
     network,
     path,
+    /** The database stores no batch or sample while this is closed. */
+    commits,
     shown,
     until,
     reach,
     pass,
-    resources: () => resourcesOf(life.runtime),
+    resources: () => life.resources,
     /** Those of the network and its monitors, except the warning that the receiver may keep a ledger. */
     faults: Effect.suspend(() => Effect.provideContext(faults, life.runtime)).pipe(
       Effect.map((all) => all.filter(({ cause }) => cause !== "monitor_warning")),
@@ -144,7 +147,7 @@ export const startFollower = Effect.fnUntraced(function* (options: Options) {
     },
     /** Stops the runtime, and starts it again after `meanwhile`. */
     restart: Effect.fnUntraced(function* (meanwhile: Effect.Effect<void> | (() => void) = Effect.void) {
-      yield* life.stop
+      yield* life.close
       yield* typeof meanwhile === "function" ? Effect.sync(meanwhile) : meanwhile
       life = yield* start
     }),

@@ -95,6 +95,19 @@ it.effect("the blocks of one poll of a fast chain are no gap, although the node 
   }).pipe(ownMetrics),
 )
 
+it.effect("a database that hangs for over a minute causes no gap", () =>
+  Effect.gen(function* () {
+    const follower = yield* startFollower({ blockSeconds: 2, config: FOR_ALERTS, monitors: [transfers, funds] })
+    yield* follower.commits.close
+    follower.chain.mine(1, watched(1))
+    yield* follower.pass(65)
+    yield* follower.commits.open
+    yield* follower.reach()
+    assert.lengthOf(follower.receiver.of("transfers"), 1)
+    assert.isNull((yield* follower.shown).warning)
+  }).pipe(ownMetrics),
+)
+
 describe("behind a gateway whose logs lag, every event arrives", () => {
   const cases = [
     { lag: 2, blockSeconds: 2, isBusy: true },
