@@ -91,7 +91,7 @@ export type EvmEvent<Options> = Flat<
     /** The log's transaction. It can be null, because some chains have logs that belong to none. */
     transaction: Transaction<Options> | null
   } & Details<Options> &
-    Including<Options, "calls", { calls: ReadonlyArray<AnnouncedCall> | null }>
+    Including<Options, "calls", { calls: ReadonlyArray<AnnouncedCall> | null; unqueued: boolean | null }>
 >
 
 export type EvmCall<Options> = Flat<
