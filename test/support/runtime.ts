@@ -13,13 +13,13 @@ import {
 } from "../../core/index.ts"
 import { seed } from "./seed.ts"
 
-type Options = Omit<RuntimeOptions<never, Action<any, never>>, "storage"> & { readonly path?: string }
+type Options = Omit<RuntimeOptions<never, Action<any, never>>, "storage">
 
 /** Builds a runtime whose jitter follows the seed of the run. */
 const buildSeeded = <A, E, R>(layer: Layer.Layer<A, E, R>) => Random.withSeed(Layer.build(layer), seed)
 
 /** Starts a runtime in the present scope, in memory unless a database file is named; closing the scope drains it. */
-export const startRuntime = Effect.fnUntraced(function* ({ path, ...options }: Options) {
+export const startRuntime = Effect.fnUntraced(function* ({ path, ...options }: Options & { readonly path?: string }) {
   return yield* buildSeeded(Blockwatcher.layer({ storage: layerSqlite({ path: path ?? ":memory:" }), ...options }))
 })
 
@@ -45,7 +45,7 @@ export const openStorage = (path: string) => Effect.map(Layer.build(layerSqlite(
 /** Starts a runtime over a database in memory that differs as `alter` says; answers it with the database beneath. */
 export const startOver = Effect.fnUntraced(function* (
   alter: (storage: Storage["Service"]) => Partial<Storage["Service"]>,
-  options: Omit<RuntimeOptions<never>, "storage">,
+  options: Options,
 ) {
   const storage = yield* openStorage(":memory:")
   const altered = Layer.succeed(Storage, { ...storage, ...alter(storage) })
@@ -53,7 +53,7 @@ export const startOver = Effect.fnUntraced(function* (
 })
 
 /** Starts a runtime over a database that others use too. */
-export const runOver = (storage: Storage["Service"], options: Omit<RuntimeOptions<never>, "storage">) =>
+export const runOver = (storage: Storage["Service"], options: Options) =>
   buildSeeded(Blockwatcher.layer({ storage: Layer.succeed(Storage, storage), ...options }))
 
 /** One of the processes that share a database: a runtime with a connection of its own. */
@@ -69,7 +69,7 @@ export interface Process {
 /** Starts a runtime over a database file, with a storage that differs as `alter` says. It ends with the scope at last. */
 export const startProcess = Effect.fnUntraced(function* (
   path: string,
-  options: Omit<RuntimeOptions<never>, "storage">,
+  options: Options,
   alter: (storage: Storage["Service"]) => Partial<Storage["Service"]> = () => ({}),
 ) {
   const scope = yield* Scope.fork(yield* Effect.scope)

@@ -297,7 +297,7 @@ export const searches = (test: Test): void => {
       yield* storage.change({ putNetworks: [network("net")], putMonitors: [monitor("m")] })
       const series = yield* storage.startSeries(owner, { monitor: "m", revision: "r1", expectsKeys: false })
       const stateOf = (key: string, primary: number, level: { severity?: "critical" } = {}): KeyState => {
-        const state = firing(series.id, key, primary)
+        const state = firing(series!.id, key, primary)
         const event = { alert: { severity: "critical" }, event: "outage" }
         return { ...state, firing: { ...state.firing!, alert: { ...state.firing!.alert, ...level }, event } }
       }
