@@ -28,6 +28,7 @@ import { coverageStart, isPartial, recall, remember } from "./memory.ts"
 import { nameless, namesOf } from "./names.ts"
 import type { Proxy } from "./proxies.ts"
 import { makeReader } from "./reader.ts"
+import { withRetries } from "./retry.ts"
 import { makeLookUp } from "./services.ts"
 import { findSettings, mayHaveSettings, type Settings, settingsBlindSpots } from "./settings/settings.ts"
 import { findDeployment, findUndeployed } from "./undeployed.ts"
@@ -96,8 +97,9 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
   { brief, refresh, since, vouched, abis }: InspectOptions = { brief: false },
 ): Effect.fn.Return<Inspected, SourceError, Egress | Secrets> {
   const lookUp = yield* makeLookUp(config, abis)
-  const head = brief ? null : yield* headOf(nodes)
-  const earlier = head && (yield* recall(nodes, head, refresh))
+  const retrying = withRetries(nodes)
+  const head = brief ? null : yield* headOf(retrying)
+  const earlier = head && (yield* recall(retrying, head, refresh))
   const staleness = head && (yield* stalenessOf(nodeHeadOf(config.chain_id, yield* nodes.preferred, head)))
   // A node that syncs anew would bring back former owners, and retire the monitors of the present ones.
   if (staleness !== null && earlier?.memory.heads.some(({ number }) => number > head!.number))
@@ -133,7 +135,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
   const vocabularies = vouched && (yield* vocabulariesOf(reader, [own, ...control.controllers]))
   const examined = [own, ...control.controllers]
   const undeployed = head === null ? [] : yield* findUndeployed(nodes, examined, earlier?.memory)
-  const deployedIn = head && refresh && (yield* findDeployment(nodes, examined, refresh, head.number))
+  const deployedIn = head && refresh && (yield* findDeployment(retrying, examined, refresh, head.number))
   const found = {
     undeployed,
     access: access.found,

@@ -1,12 +1,13 @@
 import { hash } from "node:crypto"
 import { Effect, Result } from "effect"
 import { encodeAbiParameters, parseAbiParameters, toFunctionSelector } from "viem/utils"
-import { type FieldValue, type SourceError, SourceUnavailable } from "../../../../core/plugin/index.ts"
+import type { FieldValue, SourceError } from "../../../../core/plugin/index.ts"
 import { codeAt, fetchLatestHeader } from "../reading/block-reads.ts"
 import { getLogs } from "../reading/logs/get-logs.ts"
+import type { ReadBlock } from "../reading/state/node-reader.ts"
 import { readState } from "../reading/state/reader.ts"
 import type { LogFilter } from "../routing/log-filter.ts"
-import { unavailable } from "../rpc/errors.ts"
+import { RpcFailure, unavailable } from "../rpc/errors.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import { type StateRequest, stateRequest } from "../selectors/reads/request.ts"
 import { exactFit, outputDecoder, slotDecoder } from "../selectors/reads/values.ts"
@@ -80,9 +81,27 @@ export interface Reverts {
 
 const checksumOf = ({ key }: StateRequest): string => hash("sha256", key, "base64").slice(0, 8)
 
-const readerOf = (nodes: Nodes, reverts: Reverts | undefined): Reader => ({
+/** Reads the state after a block, and asks again for what a passing failure has left unread. */
+const readWithRetries = Effect.fnUntraced(function* (
+  nodes: Nodes,
+  block: ReadBlock,
+  requests: ReadonlyArray<StateRequest>,
+) {
+  const answers = new Map<string, string | null>()
+  const readRest = Effect.gen(function* () {
+    const rest = requests.filter(({ key }) => !answers.has(key))
+    const state = yield* readState(nodes, block, rest)
+    for (const [key, answer] of state.answers) answers.set(key, answer)
+    const failure = state.unread.values().find(({ exceedsLimits }) => !exceedsLimits)
+    if (failure === undefined) return answers
+    return yield* new RpcFailure({ kind: failure.isTemporary ? "overload" : "refused", reason: failure.reason })
+  })
+  return yield* Effect.catchTag(retryTransient(readRest), "RpcFailure", unavailable)
+})
+
+export const makeReader = (nodes: Nodes, reverts?: Reverts): Reader => ({
   code: (address) =>
-    nodes
+    withRetries(nodes)
       .use(({ client }) => Effect.flatMap(client.call(codeAt(address)), (code) => client.read(() => readCode(code))))
       .pipe(Effect.catchTag("RpcFailure", unavailable)),
   // Many nodes refuse such a range, which must not count against them.
@@ -98,18 +117,13 @@ const readerOf = (nodes: Nodes, reverts: Reverts | undefined): Reader => ({
       return null
     }).pipe(Effect.timeoutOrElse({ duration: ALL_LOGS_MS, orElse: () => Effect.succeed(null) })),
   ask: Effect.fnUntraced(function* <Name extends string>(questions: Readonly<Record<Name, Question>>) {
-    const head = yield* Effect.catchTag(nodes.use(fetchLatestHeader), "RpcFailure", unavailable)
+    const head = yield* Effect.catchTag(withRetries(nodes).use(fetchLatestHeader), "RpcFailure", unavailable)
     const asked = Object.entries<Question>(questions)
     const requests = asked.map(([, { request }]) => request)
     const reverted = new Set(requests.filter((request) => reverts?.earlier.has(checksumOf(request))))
-    const block = { ...head, orLater: true, reverted }
-    const { answers, unread } = yield* readState(nodes, block, requests)
+    const answers = yield* readWithRetries(nodes, { ...head, orLater: true, reverted }, requests)
     for (const request of requests) if (answers.get(request.key) === null) reverts?.now.add(checksumOf(request))
-    const failure = unread.values().find(({ exceedsLimits }) => !exceedsLimits)
-    if (failure !== undefined) return yield* new SourceUnavailable({ reason: failure.reason })
     const values = asked.map(([name, { request, decode }]) => [name, decode(answers.get(request.key) ?? null)])
     return Object.fromEntries(values) as Record<Name, FieldValue>
   }),
 })
-
-export const makeReader = (nodes: Nodes, reverts?: Reverts): Reader => readerOf(withRetries(nodes), reverts)

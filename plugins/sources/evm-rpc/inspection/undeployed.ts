@@ -8,13 +8,14 @@ import type { Nodes } from "../rpc/nodes.ts"
 import { stateRequest } from "../selectors/reads/request.ts"
 import type { Contract } from "./contract.ts"
 import { type Memory, readMemory } from "./memory.ts"
+import { retryTransient } from "./retry.ts"
 
 const isAccount = ({ facts }: Contract): boolean => facts.kinds.includes("account")
 
 /** Whether an address is known to have sent a transaction. No contract can then be deployed there. */
 const hasSent = (nodes: Nodes, address: string) =>
   Effect.flatMap(nodes.preferred, ({ client }) =>
-    client.call({ method: "eth_getTransactionCount", params: [address.toLowerCase(), "latest"] }),
+    retryTransient(client.call({ method: "eth_getTransactionCount", params: [address.toLowerCase(), "latest"] })),
   ).pipe(Effect.match({ onSuccess: (nonce) => Number(nonce) > 0, onFailure: () => false }))
 
 /** Lists the accounts that may become contracts. One that was listed stays so, which spares its monitor a replacement. */

@@ -82,6 +82,6 @@ export const searchRecent = Effect.fnUntraced(function* (
       }
     }),
   )
-  const ended = yield* Effect.result(Effect.timeout(searching, RECENT_TIMEOUT))
+  const ended = yield* Effect.result(Effect.timeout(retryTransient(searching), RECENT_TIMEOUT))
   return { logs: found.flat(), from: to + 1, hasFailed: Result.isFailure(ended) && found.length === 0 }
 })

@@ -6,6 +6,7 @@ import { type Log, transactionOf } from "../../wire/logs.ts"
 import { optionalAddress } from "../../wire/values.ts"
 import type { Contract } from "../contract.ts"
 import { searchRecent } from "../holdings/search.ts"
+import { withRetries } from "../retry.ts"
 import { likenessOf } from "./rule.ts"
 
 /** What the past has shown. A watch remembers each item for a time, so that a quiet day does not change its monitors. */
@@ -46,7 +47,7 @@ interface Sent {
  * traffic may be reported as one until the next inspection.
  */
 const readSenders = (nodes: Nodes, hashes: ReadonlyArray<string>): Effect.Effect<ReadonlyMap<string, Sent>> =>
-  nodes
+  withRetries(nodes)
     .use(({ client }) => client.batch(hashes.map((hash) => ({ method: "eth_getTransactionByHash", params: [hash] }))))
     .pipe(
       Effect.timeout("10 seconds"),
