@@ -27,13 +27,14 @@ export const isDerivationDue = Effect.fnUntraced(function* (
   if (Object.entries(labels).some(([address, name]) => (target.labels[address] ?? null) !== name)) return true
   const isFree = (id: string) => !catalog.monitors.has(id) || catalog.watches.isDerived(id)
   if (leftAlone(derivation).some(isFree) || isAdoptionDue(catalog, derivation)) return true
-  // A server of 0.4.0 that was frozen during the upgrade can delete a derived monitor.
-  if (derivation.monitors.some((id) => !catalog.monitors.has(id))) return true
   const now = yield* Clock.currentTimeMillis
   const hasOpenAlert = makeAlertCheck(derivation.network)
   for (const id of derivation.monitors) {
+    const definition = catalog.monitors.get(id)?.stored.definition
+    // A server of 0.4.0 that was frozen during the upgrade can delete a derived monitor.
+    if (definition === undefined) return true
     const { wait, isStale } = monitors[id] ?? {}
-    if (wait ? yield* isOver(hasOpenAlert, id, wait, now) : isStale && !(yield* hasOpenAlert(id))) return true
+    if (wait ? yield* isOver(hasOpenAlert, definition, wait, now) : isStale && !(yield* hasOpenAlert(id))) return true
   }
   return false
 })

@@ -14,9 +14,23 @@ import type { Wait } from "./state.ts"
 const windowOf = ({ selector }: { readonly selector: unknown }): number =>
   (Predicate.hasProperty(selector, "window") && periodMs(`${selector.window}`)) || 0
 
-/** Whether a monitor's new values have waited long enough. */
-export const isOver = Effect.fnUntraced(function* (hasOpenAlert: AlertCheck, id: string, wait: Wait, now: number) {
-  return now >= wait.atMost || (now >= wait.atLeast && !(yield* hasOpenAlert(id)))
+const activityOf = (id: string) =>
+  Storage.use((storage) => Effect.map(storage.monitorActivity([id]), (all) => all.get(id)))
+
+/**
+ * Whether a monitor's new values have waited long enough. If it takes regular samples, those must have reached the end of
+ * the wait too. For example, a server that was down from 11:00 to 15:00 still has the loss in the window of 11:01.
+ */
+export const isOver = Effect.fnUntraced(function* (
+  hasOpenAlert: AlertCheck,
+  { id, selector }: MonitorDefinition,
+  { atLeast, atMost }: Wait,
+  now: number,
+) {
+  const end = (yield* hasOpenAlert(id)) ? atMost : Math.min(atLeast, atMost)
+  if (now < end) return false
+  if (end === 0 || !Predicate.hasProperty(selector, "every")) return true
+  return ((yield* activityOf(id))?.lastEventAt ?? now) >= end
 })
 
 /**
@@ -34,17 +48,16 @@ export const waitOf = Effect.fnUntraced(function* (
   begun: Wait | undefined,
   now: number,
 ) {
-  const { id } = stored
   const [before, after] = [windowOf(stored), windowOf(fresh)]
   if (before === 0 || matchesAlike(stored, fresh)) return null
-  const matchedAt = after > before ? (yield* (yield* Storage).monitorActivity([id])).get(id)?.lastMatchAt : null
+  const matchedAt = after > before ? (yield* activityOf(stored.id))?.lastMatchAt : null
   const wait: Wait = {
     since: begun?.since ?? now,
     atLeast: matchedAt == null ? 0 : matchedAt + after,
     atMost: (begun?.since ?? now) + before + Math.max(before, after),
   }
-  return (yield* isOver(hasOpenAlert, id, wait, now)) ? null : wait
+  return (yield* isOver(hasOpenAlert, stored, wait, now)) ? null : wait
 })
 
 export const waitText = (id: string, { atMost }: Wait): string =>
-  `The monitor ${id} keeps its former values until the change that it has reported is out of its window, so that it does not report it again. That is ${formatTime(atMost)} at the latest.`
+  `The monitor ${id} keeps its former values until the change that it has reported is out of its window, so that it does not report it again. That is ${formatTime(atMost)} at the latest, unless its network is behind.`

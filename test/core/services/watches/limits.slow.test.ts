@@ -2,8 +2,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { HOUR, usd, WALLET } from "../../../support/constants.ts"
 import { callData } from "../../../support/standard-contracts.ts"
-import { wait } from "../../../support/wait.ts"
-import { startWatchHarness } from "../../../support/watch-harness.ts"
+import { wait, waitFor } from "../../../support/wait.ts"
+import { QUIET, startWatchHarness } from "../../../support/watch-harness.ts"
 
 const startRobbed = Effect.gen(function* () {
   const harness = yield* startWatchHarness()
@@ -66,6 +66,23 @@ describe("new values of a watch", () => {
       yield* tune({ window: "3h" })
       assert.deepStrictEqual(alarms(), ["firing", "resolved"])
       yield* skip(3 * HOUR)
+      yield* allHave('"window":"3h"')
+      assert.deepStrictEqual(alarms(), ["firing", "resolved"])
+    }),
+  )
+
+  it.live.each([3, 5])("wait for a network that is %i hours behind", (hours) =>
+    Effect.gen(function* () {
+      const { tune, skip, pass, allHave, alarms, node, putWatch, monitors } = yield* startRobbed
+      yield* skip(HOUR)
+      yield* tune({ window: "3h" })
+      const recovery = Promise.withResolvers<"answer">()
+      node.fateOf = () => recovery.promise
+      for (const seconds of [60, 60, hours * HOUR]) yield* pass(seconds)
+      // The new name shows that the address was derived meanwhile.
+      yield* putWatch([{ address: WALLET, name: "Till" }], { ...QUIET, "funds-leaving": { window: "3h" } })
+      yield* waitFor("it is renamed", monitors, (all) => all.some(({ title }) => title?.includes("leaving Till")))
+      recovery.resolve("answer")
       yield* allHave('"window":"3h"')
       assert.deepStrictEqual(alarms(), ["firing", "resolved"])
     }),
