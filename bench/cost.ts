@@ -2,14 +2,13 @@
  * What a day costs at a provider, with the defaults of `init --for alerts` and `watch`, beside viem's `watchEvent`.
  * Then what it adds to keep a watch current; the argument `refresh` prints only that.
  * It runs in virtual time, so the counts do not depend on the machine. Arguments choose among the plans, the chains,
- * and the rows `watch` and `viem`. The argument `cost` prints only the first table.
+ * and the rows `watch` and `viem`. The argument `cost` prints only the first table, and `start` only the cost of a start.
  *
  * The commands and the engine run against the models of the plans, with real contracts on anvil, a token that is
  * transferred in every block, and 60 ms for each request. Ten minutes are counted once the watch has settled, and scaled
  * to a day. They vary by a few percent with the moment of the start, and include the call a minute with which a watch
- * looks for first deposits at up to about 35 addresses. The cost of a start is what the server spends until the watch has
- * settled, less the usual cost of that time. Nearly half of its calls are backtests, and at Infura it varies by about a
- * fifth.
+ * looks for first deposits at up to about 35 addresses. The cost of a start is all that `init`, `watch` and the server
+ * spend until those monitors run which the watch gets on an unlimited node.
  *
  * The monitors of `setting-changed` share the calls of the others, and add nothing measurable. A daily inspection takes
  * about 60 calls, or 110 with access controllers, and a fall of a balance that is no alarm takes about six.
@@ -29,6 +28,7 @@ import { ACCOUNT, Anvil } from "../test/support/anvil.ts"
 import { type Plan, type PlanName, PLANS } from "../test/support/plans.ts"
 import { serve, setUp, startNode } from "../test/support/plans/newcomer.ts"
 import type { Scene } from "../test/support/plans/paced-chain.ts"
+import { startWatch, UNLIMITED } from "../test/support/plans/start.ts"
 import { VirtualTime } from "../test/support/plans/virtual-time.ts"
 import { type ChainName, deployContracts, PACES, USD, type Deployment } from "../test/support/plans/deployment.ts"
 import { temporaryFolder } from "../test/support/process.ts"
@@ -79,8 +79,7 @@ const watchWithViem = (name: ChainName, url: string, { token }: Deployment) =>
   )
 
 /**
- * Waits until the first inspections of a watch, their repeats and its backtests have ended, which takes over an hour on a
- * slow plan. Returns the time of the last inspection.
+ * Waits until the first inspections of a watch and their repeats have ended.
  */
 const settle = Effect.fnUntraced(function* (resources: Resources["Service"]) {
   const deadline = time.now() + DAY / 4
@@ -88,25 +87,20 @@ const settle = Effect.fnUntraced(function* (resources: Resources["Service"]) {
     const before = yield* resources.watches
     yield* Effect.sleep(RECHECK_MS + MINUTE)
     const times = before.flatMap(({ addresses }) => addresses.map(({ inspectedAt }) => inspectedAt))
-    if (times.every((at) => at !== null) && isDeepStrictEqual(before, yield* resources.watches))
-      return Math.max(...times)
+    if (times.every((at) => at !== null) && isDeepStrictEqual(before, yield* resources.watches)) return
   }
   throw new Error("the watch has not settled in six hours")
 })
 
 const measure = Effect.fnUntraced(function* (name: ChainName, deployment: Deployment, plan: PlanName, isViem: boolean) {
-  // The start of a large watch can use up a day's quota, and would then never end.
-  const { url, meter } = yield* startNode(time, { ...PLANS[plan], quota: undefined }, name, deployment)
-  const startedAt = time.now()
-  const readyAt = isViem
-    ? yield* Effect.as(watchWithViem(name, url, deployment), startedAt)
-    : yield* settle(Context.get((yield* serve(time, url)).engine, Resources))
+  const { url, meter } = yield* startNode(time, plan, name, deployment)
+  if (isViem) yield* watchWithViem(name, url, deployment)
+  else yield* settle(Context.get((yield* serve(time, url)).engine, Resources))
   yield* Effect.sleep(WARM_UP_MS)
-  const early = { units: meter.spent, ms: time.now() - startedAt }
   meter.reset()
   meter.spent = 0
   yield* Effect.sleep(MEASURED_MS)
-  return { meter, startMs: readyAt - startedAt, startUnits: early.units - (meter.spent * early.ms) / MEASURED_MS }
+  return meter
 }, Effect.scoped)
 
 const perDay = (count: number) => (count * DAY) / MEASURED_MS
@@ -121,7 +115,7 @@ const howLong = ({ max, days }: NonNullable<Plan["quota"]>, daily: number) => {
 const chosen = <Name extends string>(all: ReadonlyArray<Name>) =>
   all.some((name) => process.argv.includes(name)) ? all.filter((name) => process.argv.includes(name)) : all
 const [plans, chains, kinds] = [chosen(PRICED), chosen(Object.keys(PACES)), chosen(["watch", "viem"])]
-const tables = chosen(["cost", "refresh"])
+const tables = chosen(["cost", "start", "refresh"])
 const row = (cells: ReadonlyArray<string>) => console.log(`| ${cells.join(" | ")} |`)
 
 const report = Effect.fnUntraced(function* ([name, what, watched]: Case, deployment: Deployment) {
@@ -131,16 +125,28 @@ const report = Effect.fnUntraced(function* ([name, what, watched]: Case, deploym
   const calls = [["watch", ...deployment.safes.map(({ address }) => address), ...deployment.vaults, ...options]]
   if (watched !== "viem") yield* setUp((yield* startNode(time, "alchemy", name, deployment)).url, calls)
   const results = yield* Effect.forEach(plans, (plan) => measure(name, deployment, plan, watched === "viem"))
-  const costs = results.map(({ meter }, i) => {
+  const costs = results.map((meter, i) => {
     const daily = perDay(meter.spent)
     return `${rounded(daily / 1e6)} M: ${howLong(PLANS[plans[i]!].quota, daily)}`
   })
   const first = results[0]!
-  const start =
-    watched === "viem" ? "" : `${rounded(first.startUnits / 1e6)} M, ${Math.round(first.startMs / MINUTE)} min`
-  const methods = [...first.meter.counts].map(([method, count]) => `${method} ${rounded(perDay(count))}`)
-  row([`${name}, ${what}`, ...costs, rounded(perDay(first.meter.calls())), methods.join(", "), start])
+  const methods = [...first.counts].map(([method, count]) => `${method} ${rounded(perDay(count))}`)
+  row([`${name}, ${what}`, ...costs, rounded(perDay(first.calls())), methods.join(", ")])
 }, Effect.scoped)
+
+const timeAndUnits = ({ ms, units }: Record<"ms" | "units", number>) => `${Math.round(ms / 1000)} s, ${rounded(units)}`
+
+const reportStart = Effect.fnUntraced(function* ([name, what]: Case, deployment: Deployment) {
+  const { running: expected } = yield* Effect.scoped(startWatch(time, UNLIMITED, name, deployment))
+  for (const plan of plans) {
+    const { running, ofCommand, inAll } = yield* Effect.scoped(
+      startWatch(time, PLANS[plan], name, deployment, expected),
+    )
+    const methods = Array.from(inAll.calls, (count) => count.join(" ")).join(", ")
+    const monitors = `${running.length} of ${expected.length}`
+    row([`${name}, ${what}`, plan, timeAndUnits(inAll), timeAndUnits(ofCommand), monitors, methods])
+  }
+})
 
 /** Each figure is the cost of ten minutes with its cause, less those of ten calm ones. */
 const reportRefresh = Effect.fnUntraced(function* ([name, what]: Case, deployment: Deployment, fall: Scene) {
@@ -199,9 +205,14 @@ if (tables.includes("cost")) {
     ...plans,
     `calls a day at ${plans[0]}`,
     "by method",
-    `the start at ${plans[0]}: extra units, and the time to its last inspection`,
   ])
   for (const one of cases) await inDeployment(one, (deployment) => time.run(report(one, deployment)))
+}
+
+if (tables.includes("start")) {
+  table("start: time and units until all monitors run", ["", "plan", "in all", "the commands", "monitors", "calls"])
+  for (const one of cases.filter(([, , watched]) => watched !== "viem" && !watched.hasAbis))
+    await inDeployment(one, (deployment) => time.run(reportStart(one, deployment)))
 }
 
 if (tables.includes("refresh")) {

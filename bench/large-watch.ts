@@ -1,5 +1,5 @@
 /*
- * The peak memory of `serve` while it inspects and backtests a large watch, and then applies an edit of all its limits.
+ * The peak memory of `serve` while it inspects a large watch, and then applies an edit of all its limits.
  * The arguments are the number of addresses (300), of which a third are Safes and the rest vaults, and the number of past
  * blocks (500). It fails if the peak is above the limit of deploy/kubernetes.yaml.
  */
@@ -8,9 +8,10 @@ import { join } from "node:path"
 import { Effect } from "effect"
 import { Anvil } from "../test/support/anvil.ts"
 import { graphqlData } from "../test/support/graphql.ts"
-import { type Plan, PLANS, startProvider } from "../test/support/plans.ts"
+import { startProvider } from "../test/support/plans.ts"
 import { setUp } from "../test/support/plans/newcomer.ts"
 import { PacedChain } from "../test/support/plans/paced-chain.ts"
+import { UNLIMITED } from "../test/support/plans/start.ts"
 import { deployContracts, PACES } from "../test/support/plans/deployment.ts"
 import { startServe } from "../test/support/process.ts"
 import { cpuOf, memoryOf } from "./readers/measure.ts"
@@ -30,9 +31,6 @@ const env = {
   MALLOC_ARENA_MAX: settingIn("Dockerfile", /MALLOC_ARENA_MAX=(\d+)/),
 }
 
-/** A node that refuses nothing but traces. */
-const UNLIMITED: Plan = { prices: { "*": 0 }, lacks: PLANS.alchemy.lacks }
-
 interface WatchedAddress {
   readonly derivedPresets: Readonly<Record<string, unknown>>
   readonly monitors: ReadonlyArray<{ readonly id: string; readonly revision: string }>
@@ -46,7 +44,7 @@ const NEW_LIMITS = {
 }
 
 /**
- * Whether an address is inspected and its backtests have ended, so that each of its presets has a monitor. The monitors of
+ * Whether an address is inspected, and each of its presets has a monitor. The monitors of
  * `control-changed` are named after other presets.
  */
 const isSettled = ({ monitors, derivedPresets }: WatchedAddress): boolean =>
@@ -105,7 +103,7 @@ const measure = Effect.gen(function* () {
 
   console.log(row("step", "addresses done", "monitors", "RSS, MiB", "peak, MiB", "CPU, s"))
   yield* putWatch({})
-  const monitors = yield* follow("inspect and backtest", isSettled)
+  const monitors = yield* follow("inspect", isSettled)
   const outdated = new Set(
     monitors.flatMap(({ id, revision }) => (Object.keys(NEW_LIMITS).some((name) => id.includes(name)) ? revision : [])),
   )
