@@ -155,6 +155,8 @@ export interface Refresh {
   readonly memory: Json
   /** The clues to what the address may have got, the most telling first. */
   readonly clues: ReadonlyArray<Clue>
+  /** The events that its monitors of control have matched since. A node may no longer have them, and a fork may have undone some. */
+  readonly changes?: ReadonlyArray<JsonObject>
 }
 
 /** What a watch needs to know of a monitor to keep it current. */

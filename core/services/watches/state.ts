@@ -37,6 +37,8 @@ export type Marks = {
   readonly fellAt: number
   /** The primary up to which the source was asked for arrivals. Release 0.5.0 did not store it. */
   readonly arrivalsTo?: number
+  /** The position in the feed up to which the source was given the changes of control. Release 0.7.0 gave it none. */
+  readonly changesTo?: number
   /** The revision of the `abi` that the watch gave for the address, if it gave one. */
   readonly abi?: string
   /** Those of its plugin's `presetKeys` that the network had at the inspection. */

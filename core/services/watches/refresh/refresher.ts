@@ -13,7 +13,7 @@ import type { MonitorGenerator } from "../monitor-generator.ts"
 import { addressesByWatch, namedBeside, selectorsBeside } from "../vouched.ts"
 import { ARRIVALS_EVERY_MS, makeArrivalFinder } from "./arrivals.ts"
 import { Allowances, type Cause, counterOf, needsInspection, scheduledAt } from "./pace.ts"
-import { makeTriggerReader, type Revealing, type RefreshTrigger } from "./triggers.ts"
+import { makeTriggerReader, readChanges, type Revealing, type RefreshTrigger } from "./triggers.ts"
 
 const POLL_MS = 5000
 
@@ -209,10 +209,16 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
       ...addressesByWatch(targets())(target),
       ...namedBeside(address, selectors, generator.plugin.address.parse),
     ]
+    const after = stateOf(last).marks?.changesTo ?? 0
+    const { changes, changesTo } = yield* readChanges(network, revealingOf(last), after, read.position).pipe(
+      Effect.provideService(Storage, storage),
+      // The mark stays, so the next inspection gets them.
+      Effect.orElseSucceed(() => ({ changes: [], changesTo: after })),
+    )
     const found = yield* generator.inspect(address, {
       vouched,
       abis: Object.fromEntries(targets().flatMap((one) => (one.written.abi ? [[one.address, one.written.abi]] : []))),
-      ...(isFirst ? { since } : { refresh: refreshOf(last!, triggers) }),
+      ...(isFirst ? { since } : { refresh: { ...refreshOf(last!, triggers), changes } }),
     })
     // The search for arrivals begins at the first inspection, and goes back if the chain has become shorter.
     const { primary = arrivalsTo } = found
@@ -220,6 +226,7 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
     const presetKeys = presetKeysOf(generator.network)
     // The inspection has used these even if it leaves clues unread, so they must not call for another one.
     const used = {
+      changesTo,
       ...(target.abiRevision !== undefined && { abi: target.abiRevision }),
       ...(presetKeys !== undefined && { presetKeys }),
     }

@@ -48,6 +48,27 @@ const triggerOfMatch = ({ reveals }: Revealing, payload: string, primary: number
   return [reveals === "outflow" ? { cause: "alarm", clue, weight: 3 } : { cause: "clue", clue, weight: 2 }]
 }
 
+/** The most matches of one monitor of control that an inspection is given. The next inspection gets the rest. */
+const MAX_CHANGES = 5000
+
+/** Reads the events that monitors of control have matched between two positions of the feed, and tells how far it got. */
+export const readChanges = Effect.fnUntraced(function* (
+  network: string,
+  monitors: ReadonlyArray<Revealing>,
+  after: number,
+  upTo: number,
+) {
+  const storage = yield* Storage
+  const pages = yield* Effect.forEach(
+    monitors.filter(({ reveals }) => reveals === "control" && after < upTo),
+    ({ id }) => storage.feedPage({ network, monitor: id, kinds: ["match"], after, upTo, limit: MAX_CHANGES }),
+  )
+  return {
+    changes: pages.flat().flatMap((item) => (item.kind === "match" ? [(JSON.parse(item.payload) as Match).event] : [])),
+    changesTo: Math.min(upTo, ...pages.flatMap((page) => page[MAX_CHANGES - 1]?.position ?? [])),
+  }
+})
+
 const fallsIn = (
   points: ReadonlyArray<Point>,
   after: number,

@@ -50,3 +50,26 @@ export const mergeAbis = (abis: ReadonlyArray<ReadonlyArray<AbiEntry>>): Readonl
     Map.groupBy(abis.flat(), (entry) => `${entry.signature} ${indexedIn(entry)}`).values(),
     ([first]) => first!,
   )
+
+const MAX_ROLE_LENGTH = 64
+
+/** Matches the name of a getter that may return a role: a constant, or anything that speaks of one. */
+const ROLE_GETTER = /^(?!.*(?:TYPE_?HASH|SEPARATOR|SLOT))[A-Z][A-Z\d_]*$|[Rr]ole|ROLE/
+
+export const isView = ({ json }: AbiEntry): boolean =>
+  json["stateMutability"] === "view" || json["stateMutability"] === "pure" || json["constant"] === true
+
+const returnsHash = ({ json: { outputs } }: AbiEntry): boolean =>
+  Array.isArray(outputs) &&
+  outputs.length === 1 &&
+  Predicate.hasProperty(outputs[0], "type") &&
+  outputs[0].type === "bytes32"
+
+/** Lists the names of the getters that may return the id of a role. */
+export const roleGettersIn = (abi: ReadonlyArray<AbiEntry>): ReadonlyArray<string> =>
+  abi.some(({ item }) => /role/i.test(item.name))
+    ? abi
+        .filter((entry) => entry.item.inputs.length === 0 && isView(entry) && returnsHash(entry))
+        .map(({ item }) => item.name)
+        .filter((name) => name.length <= MAX_ROLE_LENGTH && name !== "DEFAULT_ADMIN_ROLE" && ROLE_GETTER.test(name))
+    : []

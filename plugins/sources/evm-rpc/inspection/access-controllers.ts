@@ -16,8 +16,8 @@ import { evmAddress } from "../../../shared/evm-address.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import { hasTrait } from "../standards/index.ts"
 import type { Contract, Examined } from "./contract.ts"
-import { askEach, membersOf } from "./powers.ts"
-import { inSlot, isSet, type Reader, view } from "./reader.ts"
+import { membersOf } from "./powers.ts"
+import { askEach, inSlot, isSet, type Reader, view } from "./reader.ts"
 import { isAdministrative, likenessOf } from "./settings/rule.ts"
 import { gettersOf } from "./settings/settings.ts"
 import { changingFunctionsOf, makeTrials, STRANGER, SUCCESS, type Touched, type Trial } from "./trials.ts"
@@ -97,8 +97,7 @@ export const makeAccessSearch = (
     if (!senders.has(address) && senders.size < MAX.candidates) {
       const { facts } = yield* examineOnce(address)
       const isCandidate = !facts.hasBalances
-      const mayHaveMembers = isCandidate && (facts.powers.length > 0 || facts.hidesRoles)
-      const { members = [] } = mayHaveMembers ? yield* membersOf(reader, address, facts) : {}
+      const { members } = membersOf(facts)
       senders.set(address, isCandidate ? [...new Set([...facts.powers.map(({ holder }) => holder), ...members])] : null)
     }
     return senders.has(address) ? senders.get(address)! : []

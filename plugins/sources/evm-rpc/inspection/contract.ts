@@ -8,10 +8,11 @@ import { type Powers, powersOver } from "./powers.ts"
 import { followProxies, type Route } from "./proxies.ts"
 import type { Reader } from "./reader.ts"
 import { recognise, type Recognised } from "./recognise.ts"
+import { findRoleHolders, type KnownRoles, type RoleHolders } from "./roles.ts"
 import type { LookUp } from "./services.ts"
 
 /** What is known of one address by itself. It is the same whether it is inspected, or controls one that is. */
-export interface OwnFacts extends Recognised, Powers, Pick<Route, "proxies"> {
+export interface OwnFacts extends Recognised, Powers, RoleHolders, Pick<Route, "proxies"> {
   /** The bytecode that can run for it. */
   readonly codes: ReadonlyArray<Buffer>
   /** The contracts whose code it needs, and that may be able to destroy themselves. */
@@ -63,6 +64,7 @@ export const examine = Effect.fnUntraced(function* (
   reader: Reader,
   lookUp: LookUp,
   address: string,
+  known?: KnownRoles,
 ): Effect.fn.Return<Examined, SourceError, Egress> {
   let route = yield* followProxies(reader, address)
   const named = route.unexplained && route.proxies.length === 0 ? yield* lookUp.implementationOf(address) : undefined
@@ -75,16 +77,19 @@ export const examine = Effect.fnUntraced(function* (
   )
   const unverifiedCodes = unverified.flatMap((running) => codes.get(running) ?? [])
   const abiMisfit = verified?.isGiven && unverified.length > 0 ? misfitOf(verified.abi!, unverifiedCodes) : null
+  const abi = verified?.abi ?? []
+  const holders = yield* findRoleHolders(reader, { address, route, kinds: recognised.kinds, abi }, known)
   return {
     address: evmAddress.format(address),
     facts: {
       ...recognised,
-      ...(yield* powersOver(reader, address, route, recognised, verified?.abi ?? [])),
+      ...holders,
+      ...(yield* powersOver(reader, address, route, recognised, abi, holders)),
       proxies,
       codes: [...codes.values()],
       fragile: yield* fragileIn(reader, route),
       unexplained: unexplained || proxies.some(({ kind, pointer }) => kind === "custom" && pointer === undefined),
-      abi: verified?.abi ?? [],
+      abi,
       sourceName: verified?.name ?? null,
     },
     hasAbi: verified?.abi != null,

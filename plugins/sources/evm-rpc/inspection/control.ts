@@ -13,7 +13,7 @@ import { delegateIn } from "../wire/code.ts"
 import { ZERO_ADDRESS } from "../wire/values.ts"
 import type { Contract, Examined } from "./contract.ts"
 import { nounOf } from "./names.ts"
-import { partyOf, partyOfKey } from "./parties.ts"
+import { otherHoldersOf, partyOf, partyOfKey, partyOfUnfollowed } from "./parties.ts"
 import type { Reader } from "./reader.ts"
 
 /* Follows who can change an address, and who can change those. */
@@ -21,6 +21,8 @@ import type { Reader } from "./reader.ts"
 /** The most controllers of one address that are followed. The inspection says so if it stops there. */
 const MAX_CONTROLLERS = 16
 const MAX_SIGNERS = 50
+/** The most holders of roles that are not followed whose code is read, to tell keys from contracts. */
+const MAX_OTHER_HOLDERS = 50
 /** The seconds after which the search for controllers stops, so that a slow node cannot hold up an inspection. */
 const WALK_S = 35
 
@@ -59,6 +61,8 @@ const ruleOf = ({ facts: { kinds, answers, signers } }: Contract): string | null
     return `needs ${threshold as bigint} of ${signers.length} owner${signers.length === 1 ? "" : "s"}`
   return standardsOf({ kinds }).flatMap(({ control }) => control?.rule?.(answers) ?? [])[0] ?? null
 }
+
+const isContract = (code: Buffer): boolean => code.length > 0 && delegateIn(`0x${code.toString("hex")}`) === null
 
 const inShort = (one: Contract): string => `the ${nounOf(one)} ${shortHex(one.address)}`
 
@@ -132,7 +136,7 @@ export const followControl = Effect.fnUntraced(function* (
     // A signer that is a key has nothing to watch, unlike a nested Safe.
     for (const holder of one.facts.signers.slice(0, MAX_SIGNERS)) {
       const code = yield* inTime(reader.code(holder))
-      if (code.length > 0 && delegateIn(`0x${code.toString("hex")}`) === null) powers.push({ role: "co-owner", holder })
+      if (isContract(code)) powers.push({ role: "co-owner", holder })
       else keys.add(holder)
     }
     if (one.facts.signers.length > MAX_SIGNERS)
@@ -167,6 +171,13 @@ export const followControl = Effect.fnUntraced(function* (
       `Control was followed to only ${MAX_CONTROLLERS} addresses; add these yourself: ${firstFew([...beyond], 10, evmAddress.format)}.`,
     )
   const controllers = [...found.values()].slice(1)
+  const unfollowed = new Set(found.values().flatMap(otherHoldersOf)).difference(found).difference(keys)
+  const others: Array<Party> = []
+  // No alarm depends on these parties, and a holder without one is shown as unknown.
+  yield* Effect.gen(function* () {
+    for (const holder of unfollowed.values().take(MAX_OTHER_HOLDERS))
+      others.push(isContract(yield* reader.code(holder)) ? partyOfUnfollowed(holder) : partyOfKey(holder))
+  }).pipe(Effect.timeout("15 seconds"), Effect.ignore)
   return {
     controllers,
     steps,
@@ -174,6 +185,7 @@ export const followControl = Effect.fnUntraced(function* (
     parties: [
       ...found.values().map((one) => partyOf(one, ruleOf(one), MAX_SIGNERS)),
       ...keys.difference(found).values().map(partyOfKey),
+      ...others,
     ],
     outline: outlineOf(subject, controllers),
     blindSpots: [
@@ -200,7 +212,7 @@ const UNSEEN: ReadonlyArray<Unseen> = [
   [
     (facts) => standardsOf(facts).some(({ roles }) => roles !== undefined),
     (which) =>
-      `Of the roles of ${which}, only the holders of the default admin role, ADMIN_ROLE, PROPOSER_ROLE and UPGRADER_ROLE are followed and shown. If a Safe with another role, such as that of a risk admin, gets new owners, that is not seen unless you watch the Safe. Nor is a role that is granted without an event.`,
+      `Of the roles of ${which}, only the holders of the default admin role, ADMIN_ROLE, PROPOSER_ROLE and UPGRADER_ROLE are followed. If a Safe with another role, such as that of a risk admin, gets new owners, that is not seen unless you watch the Safe. Nor is a role that is granted without an event.`,
   ],
   ...KINDS.flatMap((kind): ReadonlyArray<Unseen> => {
     const { text, unless } = STANDARDS[kind].control?.blindSpot ?? {}

@@ -106,7 +106,12 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     return yield* new SourceUnavailable({ reason: staleness })
   const reverts = { earlier: new Set(earlier?.memory.reverted), now: new Set<string>() }
   const reader = makeReader(nodes, reverts)
-  const access = makeAccessSearch(nodes, reader, (address) => examine(reader, lookUp, address), earlier?.memory.access)
+  const access = makeAccessSearch(
+    nodes,
+    reader,
+    (address) => examine(reader, lookUp, address, earlier?.roles),
+    earlier?.memory.access,
+  )
   const alone = yield* access.examineOnce(canonical)
   const own = brief ? alone : yield* access.withAccess(alone)
   const { address } = own

@@ -7,7 +7,9 @@ import type { Header } from "../wire/header.ts"
 import { Access } from "./access-controllers.ts"
 import { type Contract, neededCodeOf } from "./contract.ts"
 import type { Control } from "./control.ts"
+import { KnownGrants, mergeGrants, withReported } from "./grants.ts"
 import type { Token } from "./holdings/tokens.ts"
+import type { KnownRoles } from "./roles.ts"
 
 /* What one inspection for a watch tells the next. */
 
@@ -58,7 +60,9 @@ const Memory = Schema.Struct({
   access: Schema.optionalKey(Schema.Record(Schema.String, Access)),
   /** The controllers of the first inspection. */
   named: Addresses,
-  /** The contracts whose holders of roles were listed once. */
+  /** The grants of roles. Release 0.7.0 did not store them, and drops them. */
+  grants: Schema.optionalKey(KnownGrants),
+  /** The address and its controllers, except those whose holders of roles were never listed. Release 0.7.0 needs this. */
   withRoles: Addresses,
   /** Whether an inspection had all the answers of the ABI services. */
   hadServices: Schema.Boolean,
@@ -74,11 +78,13 @@ export type Memory = typeof Memory.Type
 export interface Earlier {
   readonly memory: Memory
   readonly clues: ReadonlyArray<Clue>
+  readonly roles: KnownRoles
   /** The head of the first inspection whose block has left the chain. */
   readonly undoneFrom?: number
 }
 
 const KEPT_HEADS = 8
+const MAX_WITH_ROLES = 50
 const MAX_REVERTED = 2000
 const DEEPEST_FORK = 1024
 const KEEPS_CODE_MS = 7 * 86_400_000
@@ -101,12 +107,14 @@ export const recall = Effect.fnUntraced(function* (
   )
   const undone = memory.heads.filter(({ number, hash }) => (found[asked.indexOf(number)]?.hash ?? hash) !== hash)
   const heads = memory.heads.filter((one) => !undone.includes(one) && one.number > head.number - DEEPEST_FORK)
-  const { clues } = refresh!
-  if (undone.length === 0) return { memory: { ...memory, heads }, clues }
+  const { clues, changes } = refresh!
+  const grants = withReported(memory.grants, changes)
+  const roles = { grants, controllers: [...memory.withRoles, ...memory.named] }
+  if (undone.length === 0) return { memory: { ...memory, heads, grants }, clues, roles }
   const undoneFrom = Math.min(...undone.map(({ number }) => number))
   const searchedTo = Math.max(-1, Math.min(memory.searchedTo, undoneFrom - DEEPEST_FORK))
   const code = memory.code.filter(({ foundAt }) => foundAt < undoneFrom)
-  return { memory: { ...memory, heads, searchedTo, code }, clues, undoneFrom }
+  return { memory: { ...memory, heads, searchedTo, code, grants }, clues, roles, undoneFrom }
 })
 
 /**
@@ -136,10 +144,8 @@ interface InspectionFacts {
 }
 
 /** Whether an inspection may lack something that an earlier one found. A request that has always failed does not count. */
-export const isPartial = (before: Memory | undefined, { own, control, haveServicesFailed }: InspectionFacts): boolean =>
-  control.isCut ||
-  (haveServicesFailed && before?.hadServices === true) ||
-  [own, ...control.controllers].some(({ address, facts }) => facts.hidesRoles && before?.withRoles.includes(address))
+export const isPartial = (before: Memory | undefined, { control, haveServicesFailed }: InspectionFacts): boolean =>
+  control.isCut || (haveServicesFailed && before?.hadServices === true)
 
 export const remember = (
   before: Memory | undefined,
@@ -180,7 +186,13 @@ export const remember = (
     ...(settings && { settings: Struct.pick(settings, ["traffic", "administrators", "members", "restricted"]) }),
     access: { ...(isPartial(before, found) && before?.access), ...found.access },
     named: before?.named ?? controllers.map(({ address }) => address),
-    withRoles: withRoles.map(({ address }) => address),
+    grants: mergeGrants(
+      [own, ...controllers].map(({ facts }) => facts.grants),
+      before?.grants,
+    ),
+    withRoles: [
+      ...new Set([...withRoles.map(({ address }) => address), ...((found.control.isCut && before?.withRoles) || [])]),
+    ].slice(0, MAX_WITH_ROLES),
     hadServices: !found.haveServicesFailed || before?.hadServices === true,
     reverted: [...found.reverted].slice(0, MAX_REVERTED),
     code: [

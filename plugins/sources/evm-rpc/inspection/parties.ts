@@ -5,6 +5,7 @@ import { hasTrait, standardsOf } from "../standards/index.ts"
 import { namesController } from "./access-controllers.ts"
 import type { Contract } from "./contract.ts"
 import { nounOf } from "./names.ts"
+import type { Power } from "./powers.ts"
 
 const obeyedBy = ({ facts }: Contract): Party["obeys"] => {
   const isWallet = hasTrait(facts, "wallet")
@@ -14,6 +15,21 @@ const obeyedBy = ({ facts }: Contract): Party["obeys"] => {
   return isWallet ? "key" : "votes"
 }
 
+/** The most roles that one party shows besides those that are followed. */
+const MAX_OTHER_POWERS = 50
+
+/** Returns the powers over a contract whose holders are shown, but get no monitors. */
+const otherPowersOver = ({ facts }: Contract): ReadonlyArray<Power> => {
+  const powerless = new Set(standardsOf(facts).flatMap(({ control }) => control?.powerlessRoles ?? []))
+  return facts.members.filter(({ id, isFollowed }) => !isFollowed && !powerless.has(id))
+}
+
+/** Lists the holders that the party of a contract shows besides its controllers. */
+export const otherHoldersOf = (contract: Contract): ReadonlyArray<string> =>
+  otherPowersOver(contract)
+    .slice(0, MAX_OTHER_POWERS)
+    .map(({ holder }) => holder)
+
 /** Describes a contract or an account, with at most `maxSigners` of its signers. */
 export const partyOf = (contract: Contract, rule: string | null, maxSigners: number): Party => {
   const { facts } = contract
@@ -21,13 +37,12 @@ export const partyOf = (contract: Contract, rule: string | null, maxSigners: num
   const controls = standardsOf(facts).flatMap(({ control }) => control ?? [])
   const delayOf = controls.find((control) => control.delayOf !== undefined)?.delayOf
   const isUpgradeable = facts.proxies.some(({ kind }) => kind !== "eip-1167")
-  const powers = facts.powers.map(({ holder, role, isOverProxy }) => {
+  const others = otherPowersOver(contract)
+  const powers = [...facts.powers, ...others.slice(0, MAX_OTHER_POWERS)].map(({ holder, role, isOverProxy }) => {
     const delay = isOverProxy || delayOf === undefined ? 0 : delayOf(role, answers, isUpgradeable)
     return { holder: evmAddress.format(holder), role, delay: Number.isFinite(delay) ? delay : null }
   })
   const threshold = answers.getThreshold ?? answers.required
-  // Only some roles are followed. The others of a timelock can only run or cancel what has waited.
-  const hasOtherRoles = delayOf === undefined && standardsOf(facts).some(({ roles }) => roles !== undefined)
   return {
     address: contract.address,
     noun: nounOf(contract),
@@ -40,14 +55,15 @@ export const partyOf = (contract: Contract, rule: string | null, maxSigners: num
       !namesController(contract) ||
       facts.hidesRoles ||
       facts.unexplained ||
-      hasOtherRoles ||
+      facts.hidesMembers ||
+      others.length > MAX_OTHER_POWERS ||
       signers.length > maxSigners ||
       powers.some(({ delay }) => delay === null) ||
       controls.some(({ blindSpot }) => blindSpot?.unless !== undefined && !(blindSpot.unless in answers)),
   }
 }
 
-/** Describes a signer that has no code of its own. */
+/** Describes a signer or a holder that has no code of its own. */
 export const partyOfKey = (address: string): Party => ({
   address: evmAddress.format(address),
   noun: "account",
@@ -57,4 +73,12 @@ export const partyOfKey = (address: string): Party => ({
   threshold: null,
   powers: [],
   mayObeyOthers: false,
+})
+
+/** Describes a contract that holds a role, and whose own control is not followed. */
+export const partyOfUnfollowed = (address: string): Party => ({
+  ...partyOfKey(address),
+  noun: "contract",
+  obeys: null,
+  mayObeyOthers: true,
 })

@@ -1,15 +1,15 @@
 import { Effect, Predicate } from "effect"
-import { toEventSelector } from "viem/utils"
 import type { FieldValue, SourceError } from "../../../../core/plugin/index.ts"
 import { HOLDERS } from "../standards/holders.ts"
 import { changesOf, standardsOf } from "../standards/index.ts"
 import { MODULES, safe } from "../standards/safe.ts"
-import { type Answers, type Getter, getter, type Standard } from "../standards/standard.ts"
+import { type Answers, type Getter, getter } from "../standards/standard.ts"
 import { timelock } from "../standards/timelock.ts"
 import type { AbiEntry } from "./abi.ts"
 import { ADMIN_SLOTS, hasFunction, type Route } from "./proxies.ts"
-import { inSlot, isSet, type Question, questionOf, type Reader, view } from "./reader.ts"
+import { inSlot, isSet, type Question, questionOf, type Reader } from "./reader.ts"
 import type { Recognised } from "./recognise.ts"
+import type { RoleHolders } from "./roles.ts"
 
 /* Finds who has power over one contract. */
 
@@ -37,8 +37,6 @@ export interface Powers {
   readonly powers: ReadonlyArray<Power>
   /** The owners of a multisig, none of whom need have power alone. */
   readonly signers: ReadonlyArray<string>
-  /** Whether some holders of its admin roles may not have been found. */
-  readonly hidesRoles: boolean
   /**
    * The names of the values that it tells as a Safe does, although it is none, such as a Zodiac modifier's `modules`.
    * Inspections up to 0.6.0 lack this, so the monitor of those values begins with all its reads at the next one.
@@ -46,103 +44,27 @@ export interface Powers {
   readonly safeLikeValues?: ReadonlyArray<string>
 }
 
-type Roles = NonNullable<Standard["roles"]>
-
-/** The most grants of roles that are checked for one contract. */
-const MAX_GRANTS = 50
-
-export const askEach = <A>(reader: Reader, items: ReadonlyArray<A>, question: (item: A) => Question) =>
-  Effect.map(reader.ask(Object.fromEntries(items.map((item, i) => [i, question(item)]))), (found) =>
-    Object.values(found),
-  )
-
-/** Finds the grants of some roles, or of all, in a contract's logs. */
-const loggedGrants = Effect.fnUntraced(function* (
-  reader: Reader,
-  address: string,
-  granted: string,
-  roles?: ReadonlyArray<string>,
-) {
-  const logs = (yield* reader.allLogs(address, [[toEventSelector(granted)], ...(roles ? [roles] : [])])) ?? []
-  return logs.flatMap(({ topics: [, role = "", holder] }) =>
-    (roles?.includes(role) ?? true) && holder !== undefined
-      ? [{ role, holder: `0x${holder.slice(-40).toLowerCase()}` }]
-      : [],
-  )
-})
-
-/** Finds the holders of some roles in a contract's own lists. Returns null if it has none. */
-const listedGrants = Effect.fnUntraced(function* (reader: Reader, address: string, roles: ReadonlyArray<string>) {
-  const counts = yield* askEach(reader, roles, (role) =>
-    view(address, "getRoleMemberCount(bytes32)", "uint256", [role]),
-  )
-  if (counts.includes(null)) return null
-  const places = roles.flatMap((role, i) =>
-    Array.from({ length: Math.min(Number(counts[i]), MAX_GRANTS + 1) }, (_, at) => [role, at] as const),
-  )
-  const members = yield* askEach(reader, places, (place) =>
-    view(address, "getRoleMember(bytes32,uint256)", "address", place),
-  )
-  return members.flatMap((holder, i) => (isSet(holder) ? [{ role: places[i]![0], holder }] : []))
-})
-
-const roleHolders = Effect.fnUntraced(function* (reader: Reader, address: string, roles: Roles) {
-  const followed = [...roles.followed.keys()]
-  const all =
-    (yield* listedGrants(reader, address, followed)) ?? (yield* loggedGrants(reader, address, roles.granted, followed))
-  const grants = all.slice(-MAX_GRANTS)
-  const held = yield* askEach(reader, grants, ({ role, holder }) => questionOf(address, roles.check(role, holder)))
-  return {
-    holders: grants
-      .filter((_, i) => held[i] === true)
-      .map(({ role, holder }) => ({ role: roles.followed.get(role)!, holder })),
-    hidesRoles: all.length === 0 || all.length > MAX_GRANTS,
-  }
-})
-
-/** Finds those who can cancel a call that waits at a contract, as far as its standard says who they are. */
-export const cancellersAt = Effect.fnUntraced(function* (
-  reader: Reader,
-  address: string,
-  facts: Pick<Recognised, "kinds"> & Pick<Powers, "answers">,
-) {
+/** Returns those who can cancel a call that waits at a contract, as far as its standard says who they are. */
+export const cancellersOf = (facts: Recognised & Powers & RoleHolders): ReadonlyArray<string> => {
   const declared = standardsOf(facts).flatMap(({ queues = [] }) => queues.flatMap(({ canceller }) => canceller ?? []))
-  const [roles] = standardsOf(facts).flatMap((standard) => standard.roles ?? [])
   const role = declared.find((canceller) => "role" in canceller)?.role
-  if (roles === undefined || role === undefined)
-    return declared.flatMap((canceller) => ("getter" in canceller ? addressesOf(facts.answers[canceller.getter]) : []))
-  const { holders } = yield* roleHolders(reader, address, { ...roles, followed: new Map([[role, "canceller"]]) })
-  return [...new Set(holders.map(({ holder }) => holder))]
-})
+  return role === undefined || standardsOf(facts).every(({ roles }) => roles === undefined)
+    ? declared.flatMap((canceller) => ("getter" in canceller ? addressesOf(facts.answers[canceller.getter]) : []))
+    : facts.members.flatMap(({ id, holder }) => (id === role ? holder : []))
+}
 
-/** The most holders of one role that count as empowered, and the most roles that are listed. A role with more is an allowlist of users. */
+/** The most holders of one role that count as empowered. A role with more is an allowlist of users. */
 export const MAX_MEMBERS = 12
 
-const byRole = (grants: ReadonlyArray<Power>) =>
-  [...Map.groupBy(grants, ({ role }) => role).values()].toSorted((a, b) => a.length - b.length)
-
-/** Finds the holders of any of a contract's roles, those of the smallest roles first, and tells whether these are all. */
-export const membersOf = Effect.fnUntraced(function* (
-  reader: Reader,
-  address: string,
-  facts: Pick<Recognised, "kinds"> & { readonly abi: ReadonlyArray<AbiEntry> },
-) {
-  const [roles] = standardsOf(facts).flatMap((standard) => standard.roles ?? [])
-  if (roles === undefined) return { members: [], isComplete: true }
-  let all = yield* loggedGrants(reader, address, roles.granted)
-  const isLogged = all.length > 0
-  if (!isLogged) {
-    const constants = facts.abi.filter(({ signature }) => signature.endsWith("_ROLE()")).slice(0, MAX_MEMBERS)
-    const ids = yield* askEach(reader, constants, ({ signature }) => view(address, signature, "bytes32"))
-    all = (yield* listedGrants(reader, address, ids.filter(isSet))) ?? []
-  }
-  const grants = byRole(all.toReversed()).flat().slice(0, MAX_GRANTS)
-  const held = yield* askEach(reader, grants, ({ role, holder }) => questionOf(address, roles.check(role, holder)))
-  const groups = byRole(grants.filter((_, i) => held[i] === true))
+/** Returns the holders of any of a contract's roles, those of the smallest roles first, and tells whether these are all. */
+export const membersOf = ({ members, hidesMembers }: RoleHolders) => {
+  const groups = [...Map.groupBy(members, ({ id }) => id).values()].toSorted((a, b) => a.length - b.length)
   const small = groups.filter(({ length }) => length <= MAX_MEMBERS)
-  const isComplete = isLogged && all.length <= MAX_GRANTS && small.length === groups.length
-  return { members: small.flat().map(({ holder }) => holder), isComplete }
-})
+  return {
+    members: small.flat().map(({ holder }) => holder),
+    isComplete: !hidesMembers && small.length === groups.length,
+  }
+}
 
 const addressesOf = (value: FieldValue | undefined): ReadonlyArray<string> => [value].flat().filter(isSet)
 
@@ -183,9 +105,10 @@ export const powersOver = Effect.fnUntraced(function* (
   route: Route,
   { kinds, answersEverything }: Recognised,
   abi: ReadonlyArray<AbiEntry>,
+  { members }: RoleHolders,
 ): Effect.fn.Return<Powers, SourceError> {
   const code = route.codes.get(address)!
-  if (code.length === 0) return { answers: {}, powers: [], signers: [], hidesRoles: false, safeLikeValues: [] }
+  if (code.length === 0) return { answers: {}, powers: [], signers: [], safeLikeValues: [] }
   const adminSlot = adminSlotOf(route)
   const values = changesOf({ kinds }).flatMap(({ value }) => value ?? [])
   const questions = [...GETTERS, ...values.flatMap(({ from }) => (typeof from === "string" ? [] : from))]
@@ -204,10 +127,6 @@ export const powersOver = Effect.fnUntraced(function* (
         !(value === proxyAdmin && hasFunction(code, `${name}()`)),
     ),
   )
-  const [roles] = standardsOf({ kinds }).flatMap((standard) => standard.roles ?? [])
-  const { holders, hidesRoles } = roles
-    ? yield* roleHolders(reader, address, roles)
-    : { holders: [], hidesRoles: false }
   const held = (role: string, value: FieldValue | undefined) => addressesOf(value).map((holder) => ({ role, holder }))
   const overProxy = [
     ...held("proxy admin", proxyAdmin),
@@ -218,7 +137,7 @@ export const powersOver = Effect.fnUntraced(function* (
   const powers = [
     ...overProxy.map((power): Power => ({ ...power, isOverProxy: true })),
     ...Object.entries(HOLDERS).flatMap(([name, { role }]) => held(role, answers[name])),
-    ...holders,
+    ...members.flatMap(({ role, holder, isFollowed }) => (isFollowed ? { role, holder } : [])),
     ...held("module", answers.getModulesPaginated ?? answers.getModules),
     ...values.flatMap(({ from, role }) =>
       role === undefined ? [] : held(role, answers[typeof from === "string" ? from : getterAmong(from, answers).name]),
@@ -229,5 +148,5 @@ export const powersOver = Effect.fnUntraced(function* (
     ...(MODULES.some(({ name }) => name in answers) ? ["modules"] : []),
     ...(signers.length > 0 && "getThreshold" in answers ? ["threshold"] : []),
   ]
-  return { answers, powers, signers, hidesRoles, safeLikeValues: kinds.includes("safe") ? [] : told }
+  return { answers, powers, signers, safeLikeValues: kinds.includes("safe") ? [] : told }
 })

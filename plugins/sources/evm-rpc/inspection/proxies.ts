@@ -70,6 +70,10 @@ const inCode = (code: Buffer): Proxy | undefined => {
 
 export const hasFunction = (code: Buffer, signature: string): boolean => holdsHash(code, toFunctionSelector(signature))
 
+/** Whether the code that runs for a contract holds a function, or is not all known. */
+export const mayHaveFunction = ({ codes, unexplained }: Route, signature: string): boolean =>
+  unexplained === true || codes.values().some((code) => hasFunction(code, signature))
+
 /** Reads Optimism's ResolvedDelegateProxy, which asks a manager for a name. The proxy keeps both in mappings, under its own address. */
 const resolvedAt = Effect.fnUntraced(function* (
   reader: Reader,

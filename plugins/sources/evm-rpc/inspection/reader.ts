@@ -54,6 +54,16 @@ export const inSlot = (address: string, slot: string, type = "address"): Questio
 /** Whether an answer is an address other than zero. */
 export const isSet = (value: unknown): value is string => typeof value === "string" && value !== ZERO_ADDRESS
 
+/** Asks one question for each item, and returns the answers in their order. */
+export const askEach = <A>(
+  reader: Reader,
+  items: ReadonlyArray<A>,
+  question: (item: A) => Question,
+): Effect.Effect<ReadonlyArray<FieldValue>, SourceError> =>
+  items.length === 0
+    ? Effect.succeed([])
+    : Effect.map(reader.ask(Object.fromEntries(items.map((item, i) => [i, question(item)]))), Object.values)
+
 /** Reads at the head of the chain. A node's failure is never taken for a contract's refusal. */
 export interface Reader {
   readonly code: (address: string) => Effect.Effect<Buffer, SourceError>

@@ -1,5 +1,5 @@
 /* Collects the names of the functions and roles of contracts. A watch stores them, and messages use them. */
-import { Effect, Predicate, Record } from "effect"
+import { Effect, Record } from "effect"
 import type { AbiParameter } from "viem"
 import type { SourceError } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
@@ -7,9 +7,9 @@ import { EFFECT_SIGNATURES, effectOf } from "../standards/effects.ts"
 import { selectorOf } from "../wire/calls/arguments.ts"
 import { forwarderOf } from "../wire/calls/batches.ts"
 import { CANCELLERS, type Vocabulary } from "../wording/vocabulary.ts"
-import type { AbiEntry } from "./abi.ts"
+import { type AbiEntry, isView, roleGettersIn } from "./abi.ts"
 import type { Contract } from "./contract.ts"
-import { cancellersAt } from "./powers.ts"
+import { cancellersOf } from "./powers.ts"
 import { type Reader, view } from "./reader.ts"
 
 /** The most characters of functions that one address stores, together with its controllers. Aave's Pool needs 3,000. */
@@ -18,18 +18,11 @@ const MAX_FUNCTIONS_LENGTH = 48_000
 const MAX_FUNCTION_LENGTH = 2000
 /** The most getters of roles that are read for one address, together with its controllers. */
 const MAX_ROLES = 128
-const MAX_ROLE_LENGTH = 64
 /** The most names that are shown for a hash which several getters return. */
 const MAX_SYNONYMS = 3
 
 /** Matches a type whose values take no space. A few bytes could claim a list of billions of them. */
 const EMPTY_TYPE = /[(,]\(\)|\[0+\]/
-
-/** Matches the name of a getter that may return a role: a constant, or anything that speaks of one. */
-const ROLE_GETTER = /^(?!.*(?:TYPE_?HASH|SEPARATOR|SLOT))[A-Z][A-Z\d_]*$|[Rr]ole|ROLE/
-
-const isView = ({ json }: AbiEntry): boolean =>
-  json["stateMutability"] === "view" || json["stateMutability"] === "pure" || json["constant"] === true
 
 const parametersText = (parameters: ReadonlyArray<AbiParameter>): string => {
   const texts = parameters.map((one) => {
@@ -52,20 +45,6 @@ const functionsIn = (abi: ReadonlyArray<AbiEntry>): ReadonlyArray<readonly [sele
     return text.length > MAX_FUNCTION_LENGTH || isWellKnown ? [] : [[selector, text]]
   })
 }
-
-const returnsHash = ({ json: { outputs } }: AbiEntry): boolean =>
-  Array.isArray(outputs) &&
-  outputs.length === 1 &&
-  Predicate.hasProperty(outputs[0], "type") &&
-  outputs[0].type === "bytes32"
-
-const roleGettersIn = (abi: ReadonlyArray<AbiEntry>): ReadonlyArray<string> =>
-  abi.some(({ item }) => /role/i.test(item.name))
-    ? abi
-        .filter((entry) => entry.item.inputs.length === 0 && isView(entry) && returnsHash(entry))
-        .map(({ item }) => item.name)
-        .filter((name) => name.length <= MAX_ROLE_LENGTH && name !== "DEFAULT_ADMIN_ROLE" && ROLE_GETTER.test(name))
-    : []
 
 /**
  * Makes the vocabulary of each contract that has an ABI, by its canonical address. It asks the getters of roles for
@@ -90,7 +69,7 @@ export const vocabulariesOf = Effect.fnUntraced(function* (
   })
   const cancellers = new Map<string, string>()
   for (const contract of contracts) {
-    const found = yield* cancellersAt(reader, contract.address.toLowerCase(), contract.facts)
+    const found = cancellersOf(contract.facts)
     if (found.length > 0) cancellers.set(contract.address.toLowerCase(), found.map(evmAddress.format).join(" "))
   }
   let length = 0

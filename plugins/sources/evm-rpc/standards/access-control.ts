@@ -1,5 +1,4 @@
-import { keccak256, stringToBytes } from "viem/utils"
-import { getter, SOMEBODY, standard, ZERO_WORD } from "./standard.ts"
+import { getter, roleNamed, type Roles, SOMEBODY, standard, ZERO_WORD } from "./standard.ts"
 
 const GRANTED = "RoleGranted(bytes32 indexed role, address indexed account, address indexed sender)"
 
@@ -13,6 +12,23 @@ export const ROLE_CHANGED = {
 
 const check = (role: string, holder: string) => getter("hasRole(bytes32,address)", "bool", role, holder)
 
+const ADMINS = new Map([
+  [ZERO_WORD, "role admin"],
+  [roleNamed("TIMELOCK_ADMIN_ROLE"), "role admin"],
+  [roleNamed("ADMIN_ROLE"), "admin"],
+])
+
+const ROLES: Roles = {
+  granted: [GRANTED],
+  check,
+  followed: new Map([...ADMINS, [roleNamed("PROPOSER_ROLE"), "proposer"], [roleNamed("UPGRADER_ROLE"), "upgrader"]]),
+  initial: [...ADMINS.keys()],
+  list: {
+    count: (role) => getter("getRoleMemberCount(bytes32)", "uint256", role),
+    at: (role, index) => getter("getRoleMember(bytes32,uint256)", "address", role, index),
+  },
+}
+
 /** OpenZeppelin's AccessControl. */
 export const accessControl = standard({
   description: "roles",
@@ -20,17 +36,7 @@ export const accessControl = standard({
   probes: { hasRole: check(ZERO_WORD, SOMEBODY), getRoleAdmin: getter("getRoleAdmin(bytes32)", "bytes32", ZERO_WORD) },
   traits: ["feature"],
   control: { changes: { "role-changed": [{ events: ROLE_CHANGED }] }, blindSpot: null },
-  roles: {
-    granted: GRANTED,
-    followed: new Map([
-      [ZERO_WORD, "role admin"],
-      [keccak256(stringToBytes("TIMELOCK_ADMIN_ROLE")), "role admin"],
-      [keccak256(stringToBytes("ADMIN_ROLE")), "admin"],
-      [keccak256(stringToBytes("PROPOSER_ROLE")), "proposer"],
-      [keccak256(stringToBytes("UPGRADER_ROLE")), "upgrader"],
-    ]),
-    check,
-  },
+  roles: [ROLES],
   controlPrefixes: ["Role", "DefaultAdmin"],
   functions: {
     control: {

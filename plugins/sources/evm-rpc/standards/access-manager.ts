@@ -1,4 +1,4 @@
-import { getter, SOMEBODY, standard, ZERO_WORD } from "./standard.ts"
+import { getter, SOMEBODY, standard } from "./standard.ts"
 
 const GRANTED =
   "RoleGranted(uint64 indexed roleId, address indexed account, uint32 delay, uint48 since, bool newMember)"
@@ -38,11 +38,16 @@ export const accessManager = standard({
       cancellations: { "cancel(address,address,bytes)": "cancels a call of {0} to {1} that waits in {to}" },
     },
   ],
-  roles: {
-    granted: GRANTED,
-    followed: new Map([[ZERO_WORD, "role admin"]]),
-    check: (role, holder) => getter("hasRole(uint64,address)", "bool", Number(role), holder),
-  },
+  roles: [
+    {
+      granted: [GRANTED],
+      // Unlike `hasRole`, this knows a member whose grant is delayed. No event tells when that delay ends.
+      check: (role, holder) => getter("getAccess(uint64,address)", "uint48", role, holder),
+      followed: new Map([["0", "role admin"]]),
+      initial: ["0"],
+      labelled: "RoleLabel(uint64 indexed roleId, string label)",
+    },
+  ],
   functions: {
     control: {
       "grantRole(uint64,address,uint32)": "gives {1} the role {0:number} on {to}",

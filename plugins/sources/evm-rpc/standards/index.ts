@@ -50,6 +50,8 @@ export const KINDS = Object.keys(TABLE) as ReadonlyArray<Kind>
 
 export const TERMS: ReadonlyArray<Terms> = [...Object.values(STANDARDS), holders, proxies]
 
+export const ALL_ROLES = Object.values(STANDARDS).flatMap(({ roles = [] }) => roles)
+
 export const QUEUE_TERMS = Object.values(STANDARDS).flatMap(({ queues = [] }) => queues)
 
 /** Returns the signature of the event that adds a call to a queue on the chain. */

@@ -1,10 +1,14 @@
 /* The form in which a standard is declared. docs/internals/developing.md has the recipe for adding one. */
+import { keccak256, stringToBytes } from "viem/utils"
 import type { FieldValue } from "../../../../core/plugin/index.ts"
 import type { Value } from "../../../shared/worded-values.ts"
 import type { QueueName } from "../selectors/queue.ts"
 
 export const SOMEBODY = `0x${"1".repeat(40)}`
 export const ZERO_WORD = `0x${"0".repeat(64)}`
+
+/** Returns the usual id of a role, which is the hash of its name. */
+export const roleNamed = (name: string): string => keccak256(stringToBytes(name))
 
 /** Declares a call of a view function, such as `getter("balanceOf(address)", "uint256", SOMEBODY)`. */
 export const getter = (signature: string, returns: string, ...args: ReadonlyArray<string | number>) => ({
@@ -78,6 +82,8 @@ interface Control {
   readonly rule?: (answers: Answers) => string | null
   /** The seconds that a call of a role's holder waits; null if that is not known. Without this, no call waits. */
   readonly delayOf?: (role: string, answers: Answers, isUpgradeable: boolean) => number | null
+  /** The ids of the roles whose holders cannot make it do anything that others have not decided. */
+  readonly powerlessRoles?: ReadonlyArray<string>
   /** Its changes, by the preset that pages for them. The getters of holders.ts, such as `owner()`, modules and upgrades are always watched. */
   readonly changes: Readonly<Partial<Record<ControlPreset, ReadonlyArray<Change>>>>
   /** The change of control that no monitor sees; null if there is none. It is not named if the getter `unless` answers. */
@@ -94,6 +100,27 @@ export interface Queue {
   readonly cancellations: Functions
   /** Who can cancel any call: the holders of a role, or the address that a getter of controllers returns. */
   readonly canceller?: { readonly role: string } | { readonly getter: string }
+}
+
+/** The id of a role and the address of its holder, both in lower case. */
+export type Grant = readonly [role: string, holder: string]
+
+/** How the holders of roles are found. Logs and lists only name candidates, and `check` decides. */
+export interface Roles {
+  /** The forms of the event of a grant. */
+  readonly granted: ReadonlyArray<string>
+  /** Reads the grants from that event's arguments, which are lower-case text. Without this, they begin with the role, which is indexed, and the holder. */
+  readonly grantsIn?: (args: ReadonlyArray<string>) => ReadonlyArray<Grant>
+  /** A call that answers true, a number other than zero or the holder's own address, as long as the holder has the role. */
+  readonly check: (role: string, holder: string) => Getter
+  /** The roles whose holders are controllers and get monitors, by id, each with its name. Other holders are only shown. */
+  readonly followed: ReadonlyMap<string, string>
+  /** The roles of which a deployment grants one. Logs that begin without such a grant are the rest of a pruned past. */
+  readonly initial?: ReadonlyArray<string>
+  /** The getters with which some contracts list the holders of a role. */
+  readonly list?: { readonly count: (role: string) => Getter; readonly at: (role: string, index: number) => Getter }
+  /** The event that names a role. Its arguments are the role and the name. */
+  readonly labelled?: string
 }
 
 export type Trait =
@@ -140,12 +167,8 @@ export interface Standard<Probe extends string = string> extends Terms {
   readonly traits: ReadonlyArray<Trait>
   /** Null if it decides nothing about who controls a contract. */
   readonly control: Control | null
-  /** How the holders of its roles are found: the event of a grant, the names of the followed roles by id, and the check of a holder. */
-  readonly roles?: {
-    readonly granted: string
-    readonly followed: ReadonlyMap<string, string>
-    readonly check: (role: string, holder: string) => Getter
-  }
+  /** Its roles, by their event of a grant. If two standards of a contract have the same event, the first one counts. */
+  readonly roles?: ReadonlyArray<Roles>
   /** The events of which it logs one after each call that it has made. */
   readonly ownCalls?: ReadonlyArray<string>
   readonly queues?: ReadonlyArray<Queue>

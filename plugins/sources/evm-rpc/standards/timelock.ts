@@ -1,9 +1,9 @@
-import { keccak256, stringToBytes } from "viem/utils"
 import { formatDuration } from "../../../../core/plugin/index.ts"
-import { getter, standard, withUnindexed, ZERO_WORD } from "./standard.ts"
+import { getter, roleNamed, standard, withUnindexed, ZERO_WORD } from "./standard.ts"
 
 const MIN_DELAY = getter("getMinDelay()", "uint256")
 const DELAY = getter("delay()", "uint256")
+const CANCELLER = roleNamed("CANCELLER_ROLE")
 
 export const delayRule = (seconds: number): string =>
   seconds === 0 ? "has no delay" : `delays calls by ${formatDuration(Math.min(seconds, 1e12) * 1000)}`
@@ -27,6 +27,7 @@ export const timelock = standard({
       role === "proposer" || (!isUpgradeable && role === (getMinDelay === undefined ? "admin" : "role admin"))
         ? Number(getMinDelay ?? delay)
         : null,
+    powerlessRoles: [roleNamed("EXECUTOR_ROLE"), CANCELLER],
     changes: {
       "delay-changed": [
         {
@@ -51,7 +52,7 @@ export const timelock = standard({
         "CallScheduled(bytes32 indexed id, uint256 indexed index, address target, uint256 value, bytes data, bytes32 predecessor, uint256 delay)",
       steps: ["CallSalt", "CallExecuted", "Cancelled"],
       cancellations: { "cancel(bytes32)": "cancels the operation {0:hash} of {to}" },
-      canceller: { role: keccak256(stringToBytes("CANCELLER_ROLE")) },
+      canceller: { role: CANCELLER },
     },
     {
       name: "compound-timelock",

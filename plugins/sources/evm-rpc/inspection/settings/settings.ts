@@ -141,11 +141,7 @@ export const findSettings = Effect.fnUntraced(function* (
   const granting = controllers.filter(
     ({ address, facts }) => holders.has(address.toLowerCase()) && !hasTrait(facts, "relaysControl"),
   )
-  const lists = yield* Effect.forEach(
-    [own, ...granting],
-    ({ address, facts }) => membersOf(reader, address.toLowerCase(), facts),
-    { concurrency: 4 },
-  )
+  const lists = [own, ...granting].map(({ facts }) => membersOf(facts))
   const isComplete = lists.every((list) => list.isComplete)
   const all = new Set([...lists.flatMap((list) => list.members), ...(isComplete ? [] : (before.members ?? []))])
   const members = [...all].slice(0, MAX_MEMBERS)
