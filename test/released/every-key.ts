@@ -3,6 +3,7 @@ import { FACTORY, POOL_CREATED, RECIPIENT, SENDER, SWAP, TOKEN, TOTAL_ASSETS, TR
 import { confirmationSeeds } from "./confirmations/every-key.ts"
 import { governedSeeds } from "./governed/every-key.ts"
 import { onCallSeeds } from "./on-call/every-key.ts"
+import { plannedSeeds } from "./planned/every-key.ts"
 import { isSince, type Release } from "./releases.ts"
 import { triageSeeds } from "./triage/every-key.ts"
 import { watchSeeds } from "./watches/every-key.ts"
@@ -163,4 +164,5 @@ export const seedsWithEveryKey = (release: Release, url: string): Record<string,
   ...(isSince(release, "0.4.0") && triageSeeds(url)),
   ...(isSince(release, "0.5.0") && watchSeeds),
   ...(isSince(release, "0.6.0") && { ...confirmationSeeds, ...governedSeeds(url) }),
+  ...(isSince(release, "0.7.0") && plannedSeeds(url)),
 })

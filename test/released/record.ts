@@ -111,6 +111,12 @@ await Effect.gen(function* () {
     write("waiting.json", JSON.stringify(yield* beforeEscalation(layerSqlite({ path }))))
     write("waiting.db.gz", gzipSync(readFileSync(path)))
   }
+  if (release === "0.7.0") {
+    const { fillPlanned } = yield* Effect.promise(() => import("./planned/steps.ts"))
+    const path = `${file}.planned`
+    write("planned.json", JSON.stringify(yield* fillPlanned(layerSqlite({ path }))))
+    write("planned.db.gz", gzipSync(readFileSync(path)))
+  }
   if (isSince(release, "c8cbbf5")) {
     const { generateAll } = yield* Effect.promise(() => import("./presets.ts"))
     write("presets.json", JSON.stringify(yield* generateAll(release)))

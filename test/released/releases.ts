@@ -12,6 +12,7 @@ export const COMMITS = {
   "0.4.0": "c7e196f",
   "0.5.0": "db2deb18",
   "0.6.0": "2a89d0ca",
+  "0.7.0": "5317f2d8",
 } as const
 
 export type Release = keyof typeof COMMITS

@@ -12,7 +12,7 @@ import { checksumOf, NOBODY } from "../../plugins/sources/evm-rpc/state/step.ts"
 import * as evm from "../../plugins/sources/evm-rpc/stored.ts"
 import * as web from "../../plugins/sources/http-json/stored.ts"
 import * as solana from "../../plugins/sources/solana-rpc/stored.ts"
-import { recorded, RELEASES } from "./releases.ts"
+import { isSince, recorded, RELEASES } from "./releases.ts"
 
 /** The parts from which the examples' keys are made. */
 const PARTS = {
@@ -196,9 +196,12 @@ it.each(RELEASES)("every answer, note and record in the recording of %s is read"
   }
 })
 
-it.each(["0.5.0", "0.6.0"] as const)("all that the inspections of %s remembered is read", (release) => {
-  const dump = gunzipSync(readFileSync(recorded(release, "postgres.sql.gz"))).toString()
-  const memories = textsIn(dump, "derivations").map(([, text]) => JSON.parse(text!).state.memory)
-  assert.isNotEmpty(memories)
-  for (const memory of memories) assert.deepStrictEqual(readMemory(memory), memory)
-})
+it.each(RELEASES.filter((release) => isSince(release, "0.5.0")))(
+  "all that the inspections of %s remembered is read",
+  (release) => {
+    const dump = gunzipSync(readFileSync(recorded(release, "postgres.sql.gz"))).toString()
+    const memories = textsIn(dump, "derivations").map(([, text]) => JSON.parse(text!).state.memory)
+    assert.isNotEmpty(memories)
+    for (const memory of memories) assert.deepStrictEqual(readMemory(memory), memory)
+  },
+)
