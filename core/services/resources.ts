@@ -19,7 +19,7 @@ import type { Message } from "../model/message.ts"
 import type { Match } from "../model/sink-event.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { SourceError } from "../plugin/contract/error.ts"
-import type { Forecast, PresetAdvice } from "../plugin/contract/preset.ts"
+import type { Forecast, PresetAdvice, InspectOptions } from "../plugin/contract/preset.ts"
 import type { PluginReport, Plugins } from "../plugin/registry.ts"
 import type { Secrets } from "../plugin/secrets.ts"
 import type { NotOwner, StorageError } from "../storage/error.ts"
@@ -149,9 +149,9 @@ export class Resources extends Context.Service<
         address: string,
         /**
          * With `vouched`, it judges tokens as a watch of those canonical addresses would, and not as `add` does. `abis`
-         * has what such a watch gives as `abi`, by canonical address.
+         * has what such a watch gives as `abi`, by canonical address. The inspections of a `cohort` share some requests.
          */
-        options?: { readonly vouched?: ReadonlyArray<string>; readonly abis?: Readonly<Record<string, unknown>> },
+        options?: Pick<InspectOptions, "vouched" | "abis" | "cohort">,
       ) => Effect.Effect<InspectionView, Refused | NotFound | SourceFailure>
       /** The monitors of one preset, given values such as `{ amount: "250,000" }`; nothing is stored. */
       readonly generateMonitors: (

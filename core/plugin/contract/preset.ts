@@ -84,6 +84,8 @@ export interface Inspection<Facts = unknown> {
    * Whether a failure that may pass has kept the inspection from finding everything. A watch then inspects again soon.
    */
   readonly isWorthRepeating?: boolean
+  /** @internal Why the search for controllers has stopped early, if another try may finish it. A watch then continues it. */
+  readonly unfinishedControl?: string
   /** Whether some clues could not be read, so that they are worth another try. */
   readonly hasUnreadClues?: boolean
   /** Set if a reorganisation has undone what the earlier inspections saw: the `primary` of the first of them. */
@@ -129,6 +131,11 @@ export interface InspectOptions {
    * it, and has passed the plugin's `abiProblems`.
    */
   readonly abis?: Readonly<Record<string, unknown>> | undefined
+  /**
+   * For the first inspection of a watched address: the canonical addresses of the network that wait for theirs. One
+   * source inspects them all, so it can search their past together.
+   */
+  readonly cohort?: ReadonlyArray<string> | undefined
 }
 
 /** A watched address, as `findArrivals` gets it. */

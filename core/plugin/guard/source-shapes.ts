@@ -176,6 +176,7 @@ export const inspection = struct({
   closedByWatch: optional(texts),
   unwatched: optional(texts),
   doubt: optional(text),
+  unfinishedControl: optional(text),
   names: optional(recordOf(text)),
   vocabularies: optional(recordOf(anything)),
   primary: optional(finite),

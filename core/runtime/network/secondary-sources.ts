@@ -27,6 +27,8 @@ export interface SecondarySources {
     network: string,
     use: (source: Source<unknown>) => Effect.Effect<A, E, R>,
   ) => Effect.Effect<A, E | SourceUnavailable, R>
+  /** Gives the source of `useLasting`. */
+  readonly lasting: SecondarySources["build"]
   readonly usePeer: UsePeer
   /** Asks a network that runs in this process for spare requests. */
   readonly spareHere: AskSpareRequests
@@ -99,12 +101,15 @@ export const makeSecondarySources = Effect.fnUntraced(function* (
     }),
   })
 
+  const lasting = Effect.fnUntraced(function* (network: NetworkDefinition) {
+    const key: PeerKey = { network, plugins: plugins.version, secretChanges }
+    return yield* Effect.tapError(RcMap.get(peers, key), () => RcMap.invalidate(peers, key))
+  })
+
   const useLasting: SecondarySources["useLasting"] = Effect.fnUntraced(function* (id, use) {
     const network = catalog.networks.get(id)?.definition
     if (network === undefined) return yield* new SourceUnavailable({ reason: "it does not exist" })
-    const key: PeerKey = { network, plugins: plugins.version, secretChanges }
-    const source = yield* RcMap.get(peers, key).pipe(
-      Effect.tapError(() => RcMap.invalidate(peers, key)),
+    const source = yield* lasting(network).pipe(
       Effect.mapError((cause) => new SourceUnavailable({ reason: cause.reason, cause })),
     )
     return yield* use(source)
@@ -115,6 +120,7 @@ export const makeSecondarySources = Effect.fnUntraced(function* (
   return {
     build: (network) => build(network),
     useLasting,
+    lasting,
     usePeer,
     spareHere,
     askOwnersWith: (ask) => void (askOwner = ask),

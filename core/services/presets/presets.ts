@@ -137,13 +137,13 @@ const unlessStalled = <A>(asking: Effect.Effect<A, SourceError>) => makeStallTim
 
 /** Asks a network's source what a pasted address is. `path` names the address in a refusal. */
 export const inspect = Effect.fnUntraced(function* (
-  { sourceBeside }: Pick<Backtests, "sourceBeside">,
+  { sourceBeside, lastingSource }: Pick<Backtests, "sourceBeside" | "lastingSource">,
   network: NetworkDefinition,
   written: string,
   path: string,
   options: Partial<InspectOptions> = {},
 ) {
-  const source = yield* sourceBeside(network)
+  const source = yield* options.cohort === undefined ? sourceBeside(network) : lastingSource(network)
   const refuse = (message: string) => new Refused({ resource: "the address", problems: [{ path, message }] })
   if (source.inspect === undefined)
     return yield* refuse(`network "${network.id}" is read by ${network.module}, which cannot inspect addresses`)
@@ -199,7 +199,7 @@ export const inspectAddress = (
   backtests: Backtests,
   network: NetworkDefinition,
   address: string,
-  options: Pick<InspectOptions, "vouched" | "abis"> = {},
+  options: Pick<InspectOptions, "vouched" | "abis" | "cohort"> = {},
 ) =>
   Effect.flatMap(inspect(backtests, network, address, "address", options), (found) => withSuggestions(network, found))
 

@@ -172,9 +172,12 @@ const make = Effect.gen(function* () {
       return matches
     }),
     presets: Effect.provideContext(listPresets, context),
-    inspectAddress: Effect.fn("Resources.inspectAddress")(function* (network, address, { vouched, abis } = {}) {
+    inspectAddress: Effect.fn("Resources.inspectAddress")(function* (network, address, { vouched, abis, cohort } = {}) {
       const { definition } = yield* known(network)
-      return yield* Effect.provideContext(inspectAddress(backtests, definition, address, { vouched, abis }), context)
+      return yield* Effect.provideContext(
+        inspectAddress(backtests, definition, address, { vouched, abis, cohort }),
+        context,
+      )
     }),
     advise: Effect.fn("Resources.advise")(function* (inspection, preset, fired) {
       const { definition } = yield* known(inspection.network)

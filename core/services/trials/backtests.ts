@@ -108,7 +108,7 @@ export const makeBacktests = Effect.fnUntraced(function* () {
       return run(definitions, range, timeline, options)
     }).pipe(Stream.unwrap)
 
-  return { sourceBeside, prepare, run, request }
+  return { sourceBeside, lastingSource: engine.secondarySources.lasting, prepare, run, request }
 })
 
 export type Backtests = Effect.Success<ReturnType<typeof makeBacktests>>

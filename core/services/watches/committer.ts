@@ -73,7 +73,8 @@ export const makeCommitter = Effect.fnUntraced(function* (options: {
     if (derivation === undefined || derivation.inspectedAt === null) return false
     if (hasProblem(derivation, "choices_refused") && now >= (pending.derivedAt ?? -Infinity) + RETRY_REFUSAL_MS)
       return true
-    if (hasProblem(derivation, "address_outdated") && dueOf(target, derivation, now) === null) return true
+    const hasFailed = hasProblem(derivation, "address_outdated") && stateOf(derivation).unfinishedSearch === undefined
+    if (hasFailed && dueOf(target, derivation, now) === null) return true
     return yield* isDerivationDue(catalog, target, derivation)
   })
 

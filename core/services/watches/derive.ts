@@ -25,7 +25,8 @@ import { problemsWith } from "./problems.ts"
 import { profileOf } from "./profile.ts"
 import { refreshNotice, unwatchedNote } from "./refresh/notice.ts"
 import { RECHECK_MS } from "./refresh/pace.ts"
-import { revise } from "./refresh/revise.ts"
+import { isOfControl, revise } from "./refresh/revise.ts"
+import { faultOfSearch, searchAfter } from "./refresh/unfinished-search.ts"
 import { versionToFollow } from "./renewal.ts"
 import { type DerivedMonitor, type Marks, type State, stateOf } from "./state.ts"
 import type { WatchTarget } from "./targets.ts"
@@ -174,9 +175,14 @@ export const deriveAddress = Effect.fnUntraced(function* (
 
   const addition = isNew && newest.primary !== undefined ? { added: { primary: newest.primary } } : {}
 
+  const unfinishedSearch = isNew
+    ? searchAfter(before.unfinishedSearch, newest, headWhenAdded ?? newest.since ?? newest.primary ?? null)
+    : before.unfinishedSearch
+
   /** The primary after which a new monitor judges: from when the user asked for it, or else from when a refresh found it. */
   const sinceOf = ({ candidate: { preset }, monitor }: Version): number | undefined =>
     owedSince(previous, headWhenAdded, preset.name, usual.includes(preset.name)) ??
+    (isNew && isOfControl(monitor.upkeep ?? {}) ? before.unfinishedSearch?.since : undefined) ??
     (isNew ? (monitor.upkeep?.since ?? newest.since ?? newest.primary) : undefined)
 
   const create = Effect.fnUntraced(function* (id: string, version: Version) {
@@ -258,12 +264,15 @@ export const deriveAddress = Effect.fnUntraced(function* (
     memory: newest.memory ?? null,
     marks: marks ?? before.marks,
     recheckAt: !isNew ? before.recheckAt : notice !== null || newest.isWorthRepeating ? now + RECHECK_MS : null,
+    ...(unfinishedSearch && { unfinishedSearch }),
   }
   for (const [preset, values] of Object.entries(widened)) {
     if (choices[preset] === undefined)
       notes.add(`${preset} has ${valuesText(values)}: with its defaults, it would have fired too often.`)
   }
   if (newest.isWorthRepeating) notes.add("Some requests of its inspection failed, so it is inspected again soon.")
+  if (unfinishedSearch)
+    notes.add(`The search for its controllers has stopped early, and will be continued: ${unfinishedSearch.reason}.`)
   const foundNames = Object.fromEntries(
     [...inspected.inspections.values()].toReversed().flatMap(({ names = {} }) => Object.entries(names)),
   )
@@ -283,6 +292,7 @@ export const deriveAddress = Effect.fnUntraced(function* (
     problems: problemsWith(previous, now, {
       choices_refused: Array.from(refusals, refusalText).join("; "),
       address_doubtful: newest.doubt,
+      address_outdated: unfinishedSearch && faultOfSearch(unfinishedSearch),
     }),
     since: knownPrimaries(since.entries().filter(([id]) => listed.includes(id))),
     ...(replaced.size > 0 && { replaced: listed.filter((id) => replaced.has(id)) }),

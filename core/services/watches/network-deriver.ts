@@ -75,6 +75,9 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
   const isHealthy = () =>
     engine.activity(network)?.conditions.every(({ code, sink }) => code === "network_idle" || sink !== undefined)
 
+  /** The last result of `headAt`, which the addresses that were added together share. */
+  let pastHead: { readonly at: number; readonly primary: number | undefined } | undefined
+
   /**
    * Inspects what an address lacks, and the address itself if that `isDue`. The results wait in memory for the next
    * commit.
@@ -89,7 +92,9 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
     if (!isDue && !pending.lacks?.inspection) return
     const startedAt = yield* Clock.currentTimeMillis
     const { added } = derivation ?? {}
-    pending.headWhenAdded = added && (added.head ?? (yield* generator.headAt(added.at)))
+    if (added?.head === null && pastHead?.at !== added.at)
+      pastHead = { at: added.at, primary: yield* generator.headAt(added.at) }
+    pending.headWhenAdded = added && (added.head ?? pastHead!.primary)
     const { found, marks } = yield* refresher.inspect(generator, target, derivation, pending.headWhenAdded)
     pending.marks = marks
     // Inspections are told apart by their time.

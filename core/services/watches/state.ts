@@ -53,6 +53,14 @@ type LeftOut = {
   readonly isCounted: boolean
 }
 
+/** A search for controllers that the last inspections could not finish. */
+export type UnfinishedSearch = {
+  readonly reason: string
+  readonly tries: number
+  /** The primary after which the monitors of the missing controllers must judge, if that is known. */
+  readonly since: number | null
+}
+
 /** What the last inspection of an address has found, as far as people are shown it. */
 export type Profile = {
   /** The chain of control, one step in each sentence. Null if the source does not look for controllers. */
@@ -97,6 +105,7 @@ export type State = {
   readonly marks: Marks | null
   /** When an inspection that has changed or missed something is checked by another. */
   readonly recheckAt: number | null
+  readonly unfinishedSearch?: UnfinishedSearch
 }
 
 const NOTHING: State = {

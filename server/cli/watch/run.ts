@@ -99,7 +99,8 @@ export const runWatch = Effect.fnUntraced(
           ...namedBeside(parse(address)!, selectors, parse),
         ]
         const abis = Object.fromEntries(inWatch.flatMap((one) => (one.abi ? [[parse(one.address), one.abi]] : [])))
-        const inspection = yield* resources.inspectAddress(network, address, { vouched, abis })
+        const cohort = targets.flatMap((one) => (one.entry.network === network ? parse(one.entry.address)! : []))
+        const inspection = yield* resources.inspectAddress(network, address, { vouched, abis, cohort })
         const subject = { resources, inspection, existing }
         const plan = yield* planTakeOver(subject, watch ?? {}, entry, tested)
         const presets = { ...entry.presets, ...plan.presets }

@@ -1,6 +1,7 @@
 import { hash } from "node:crypto"
 import { addressKey, type Derivation } from "../../../model/watch.ts"
 import { stateOf } from "../state.ts"
+import { waitToContinue } from "./unfinished-search.ts"
 
 /* When an address is inspected again. */
 
@@ -17,10 +18,11 @@ const DAILY = { mostMs: 24 * HOUR, spreadMs: 3 * HOUR }
 
 /** Returns the time of an address's next routine inspection, in ms since 1970. */
 export const scheduledAt = (last: Derivation): number => {
-  const { monitors, recheckAt } = stateOf(last)
+  const { monitors, recheckAt, unfinishedSearch } = stateOf(last)
   const early = Number.parseInt(hash("sha256", addressKey(last)).slice(0, 8), 16) % DAILY.spreadMs
   const retirements = Object.values(monitors).map(({ goneAt = Infinity }) => goneAt + RETIRE_AFTER_MS)
   const coming = retirements.filter((at) => at > last.inspectedAt!)
+  if (unfinishedSearch) coming.push(last.inspectedAt! + waitToContinue(unfinishedSearch))
   return Math.min(last.inspectedAt! + DAILY.mostMs - early, recheckAt ?? Infinity, ...coming)
 }
 

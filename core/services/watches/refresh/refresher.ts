@@ -215,10 +215,13 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
       // The mark stays, so the next inspection gets them.
       Effect.orElseSucceed(() => ({ changes: [], changesTo: after })),
     )
+    const cohort = targets().flatMap((one) =>
+      catalog.watches.derivations.get(one.key)?.inspectedAt == null ? one.address : [],
+    )
     const found = yield* generator.inspect(address, {
       vouched,
       abis: Object.fromEntries(targets().flatMap((one) => (one.written.abi ? [[one.address, one.written.abi]] : []))),
-      ...(isFirst ? { since } : { refresh: { ...refreshOf(last!, triggers), changes } }),
+      ...(isFirst ? { since, cohort } : { refresh: { ...refreshOf(last!, triggers), changes } }),
     })
     // The search for arrivals begins at the first inspection, and goes back if the chain has become shorter.
     const { primary = arrivalsTo } = found

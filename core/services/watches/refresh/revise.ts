@@ -1,7 +1,7 @@
 /* What a new inspection changes about the monitors that an address has. It never changes a limit. */
 import { Struct } from "effect"
 import type { MonitorDefinition } from "../../../model/resource.ts"
-import type { Inspection } from "../../../plugin/contract/preset.ts"
+import type { Inspection, Upkeep } from "../../../plugin/contract/preset.ts"
 import { matchesAlike } from "../../presets/offers/existing.ts"
 import type { DerivedMonitor } from "../state.ts"
 import type { Version } from "../versions.ts"
@@ -12,7 +12,8 @@ const selectsAllOf = (stored: MonitorDefinition, { monitor }: Version): boolean 
   new Set(leavesOf(monitor.definition.selector)).isSupersetOf(new Set(leavesOf(stored.selector)))
 
 /** Whether a monitor watches code, control or a controller's plans. Such a monitor has no limits that a replacement could change. */
-const isOfControl = ({ reveals }: DerivedMonitor): boolean => reveals === "control" || reveals === "plan"
+export const isOfControl = ({ reveals }: Pick<Upkeep, "reveals">): boolean =>
+  reveals === "control" || reveals === "plan"
 
 /**
  * Decides what a new inspection means for one derived monitor: it stays, is marked for replacement, or is retired (null).

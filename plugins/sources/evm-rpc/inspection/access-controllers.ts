@@ -16,6 +16,7 @@ import { evmAddress } from "../../../shared/evm-address.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import { hasTrait } from "../standards/index.ts"
 import type { Contract, Examined } from "./contract.ts"
+import type { ControlTimer } from "./control-timer.ts"
 import { membersOf } from "./powers.ts"
 import { askEach, inSlot, isSet, type Reader, view } from "./reader.ts"
 import { isAdministrative, likenessOf } from "./settings/rule.ts"
@@ -78,6 +79,7 @@ export const namesController = ({ facts }: Contract): boolean =>
 export const makeAccessSearch = (
   nodes: Nodes,
   reader: Reader,
+  timer: ControlTimer,
   examine: (address: string) => Effect.Effect<Examined, SourceError, Egress>,
   earlier: Readonly<Record<string, Access>> = {},
 ) => {
@@ -187,8 +189,11 @@ export const makeAccessSearch = (
       }
       return null
     }).pipe(
-      Effect.catch(({ message }) => Effect.succeed(message)),
-      Effect.timeoutOrElse({ duration: MAX.seconds * 1000, orElse: () => Effect.succeed("the nodes were too slow") }),
+      (trying) => timer.limit(trying, MAX.seconds * 1000),
+      Effect.catch(({ _tag, message }) => {
+        if (_tag === "SourceUnavailable") timer.unfinished ??= message
+        return Effect.succeed(message)
+      }),
     )
     return { links, asked, possible: [...attempts.keys()], failure }
   })

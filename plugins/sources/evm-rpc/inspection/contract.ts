@@ -5,7 +5,7 @@ import { addressesIn, canVanish } from "../wire/code.ts"
 import type { AbiEntry } from "./abi.ts"
 import { misfitOf } from "./given-abi.ts"
 import { type Powers, powersOver } from "./powers.ts"
-import { followProxies, type Route } from "./proxies.ts"
+import { followProxies, type Route, showsAllCode } from "./proxies.ts"
 import type { Reader } from "./reader.ts"
 import { recognise, type Recognised } from "./recognise.ts"
 import { findRoleHolders, type KnownRoles, type RoleHolders } from "./roles.ts"
@@ -70,6 +70,7 @@ export const examine = Effect.fnUntraced(function* (
   const named = route.unexplained && route.proxies.length === 0 ? yield* lookUp.implementationOf(address) : undefined
   if (named !== undefined) route = yield* followProxies(reader, address, named)
   const { proxies, codes, unexplained = false } = route
+  if (showsAllCode(route)) reader.runsOnly(address, [...codes.values()])
   const recognised = yield* recognise(reader, address, route)
   const verified = codes.get(address)!.length === 0 ? undefined : yield* lookUp.abiOf([...codes.keys()])
   const unverified = (proxies.at(-1)?.implementations ?? [address]).filter(

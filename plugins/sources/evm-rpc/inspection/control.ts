@@ -12,6 +12,7 @@ import { hasTrait, KINDS, STANDARDS, standardsOf } from "../standards/index.ts"
 import { delegateIn } from "../wire/code.ts"
 import { ZERO_ADDRESS } from "../wire/values.ts"
 import type { Contract, Examined } from "./contract.ts"
+import type { ControlTimer } from "./control-timer.ts"
 import { nounOf } from "./names.ts"
 import { otherHoldersOf, partyOf, partyOfKey, partyOfUnfollowed } from "./parties.ts"
 import type { Reader } from "./reader.ts"
@@ -23,7 +24,7 @@ const MAX_CONTROLLERS = 16
 const MAX_SIGNERS = 50
 /** The most holders of roles that are not followed whose code is read, to tell keys from contracts. */
 const MAX_OTHER_HOLDERS = 50
-/** The seconds after which the search for controllers stops, so that a slow node cannot hold up an inspection. */
+/** The seconds after which the search for controllers stops, as `ControlTimer` counts them. */
 const WALK_S = 35
 
 export interface Control {
@@ -111,6 +112,7 @@ const NO_CONTROLLER =
  */
 export const followControl = Effect.fnUntraced(function* (
   reader: Reader,
+  timer: ControlTimer,
   subject: Contract,
   examine: (address: string) => Effect.Effect<Examined, SourceError, Egress>,
   withAccess: (contract: Examined) => Effect.Effect<Contract, SourceError, Egress>,
@@ -126,8 +128,8 @@ export const followControl = Effect.fnUntraced(function* (
   let leftMs = WALK_S * 1000
   /** Runs a read within what is left of the time for the walk. */
   const inTime = <A>(read: Effect.Effect<A, SourceError, Egress>) =>
-    Effect.map(Effect.timed(Effect.timeout(read, leftMs)), ([spent, value]) => {
-      leftMs = Math.max(0, leftMs - Duration.toMillis(spent))
+    Effect.map(Effect.timed(timer.limit(read, leftMs)), ([spent, value]) => {
+      if (!timer.isPatient) leftMs = Math.max(0, leftMs - Duration.toMillis(spent))
       return value
     })
 
@@ -164,7 +166,7 @@ export const followControl = Effect.fnUntraced(function* (
   }).pipe(Effect.catchTag("TimeoutError", () => Effect.succeed(false)))
   if (!isComplete)
     blindSpots.push(
-      `Control was followed for only ${WALK_S} s, so some who control it are not watched; try again with a faster node.`,
+      `Control was followed for only ${WALK_S} s, so some who control it may be missing. A watch continues the search; otherwise try again with a faster node.`,
     )
   if (beyond.size > 0)
     blindSpots.push(
@@ -191,7 +193,7 @@ export const followControl = Effect.fnUntraced(function* (
     blindSpots: [
       ...blindSpots,
       ...unseenIn([...found.values()]),
-      ...(lacksController(subject, controllers) ? [NO_CONTROLLER] : []),
+      ...(isComplete && lacksController(subject, controllers) ? [NO_CONTROLLER] : []),
     ],
     isCut: !isComplete || beyond.size > 0,
   }

@@ -21,6 +21,7 @@ import { unseenInQueues } from "../waiting/safe/lists.ts"
 import { makeAccessSearch, type Pointer } from "./access-controllers.ts"
 import { blindSpotsOf } from "./blind-spots.ts"
 import { type Contract, examine, neededCodeOf, type OwnFacts } from "./contract.ts"
+import { ControlTimer } from "./control-timer.ts"
 import { followControl, NO_CONTROL, LATER_CONTROL } from "./control.ts"
 import { BEFORE_MONITORS, findHoldings, type Holdings, NO_HOLDINGS, LATER_TOKENS } from "./holdings/holdings.ts"
 import { describeToken } from "./holdings/tokens.ts"
@@ -94,7 +95,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
   nodes: Nodes,
   config: Config,
   canonical: string,
-  { brief, refresh, since, vouched, abis }: InspectOptions = { brief: false },
+  { brief, refresh, since, vouched, abis, cohort }: InspectOptions = { brief: false },
 ): Effect.fn.Return<Inspected, SourceError, Egress | Secrets> {
   const lookUp = yield* makeLookUp(config, abis)
   const retrying = withRetries(nodes)
@@ -105,10 +106,12 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
   if (staleness !== null && earlier?.memory.heads.some(({ number }) => number > head!.number))
     return yield* new SourceUnavailable({ reason: staleness })
   const reverts = { earlier: new Set(earlier?.memory.reverted), now: new Set<string>() }
-  const reader = makeReader(nodes, reverts)
+  const timer = new ControlTimer(refresh !== undefined)
+  const reader = makeReader(nodes, { head, reverts, timer })
   const access = makeAccessSearch(
     nodes,
     reader,
+    timer,
     (address) => examine(reader, lookUp, address, earlier?.roles),
     earlier?.memory.access,
   )
@@ -121,7 +124,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
       ? ([NO_CONTROL, NO_HOLDINGS] as const)
       : yield* Effect.all(
           [
-            followControl(reader, own, access.examineOnce, access.withAccess),
+            followControl(reader, timer, own, access.examineOnce, access.withAccess),
             findHoldings(nodes, reader, {
               chainId: config.chain_id,
               holder: { address: canonical, kinds: own.facts.kinds },
@@ -129,6 +132,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
               coveredFrom: coveredFrom!,
               vouched: vouched ?? null,
               earlier,
+              cohort: cohort && { head, addresses: cohort },
             }),
           ],
           { concurrency: 2 },
@@ -204,6 +208,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     unwatched: (holdings.surplus ?? []).map(describeToken),
     isPartial: isPartial(earlier?.memory, found),
     isWorthRepeating: refresh === undefined && (holdings.isUnsearched === true || found.haveServicesFailed),
+    ...(timer.unfinished !== undefined && { unfinishedControl: timer.unfinished }),
     hasUnreadClues: holdings.hasUnreadClues === true,
     ...(deployedIn != null && { since: deployedIn }),
     ...(earlier?.undoneFrom !== undefined && { undoneFrom: earlier.undoneFrom }),

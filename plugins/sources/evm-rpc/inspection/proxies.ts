@@ -47,6 +47,10 @@ export interface Route {
   readonly unexplained?: boolean
 }
 
+/** Whether a route through proxies has surely found all the code that can run. A diamond need not list all its facets. */
+export const showsAllCode = ({ proxies, unexplained }: Route): boolean =>
+  unexplained === false && proxies.length > 0 && proxies.every(({ kind }) => kind !== "custom" && kind !== "diamond")
+
 /** Functions that delegate without making a contract a proxy. */
 const DELEGATING = [
   "upgradeToAndCall(address,bytes)",

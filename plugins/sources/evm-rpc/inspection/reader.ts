@@ -7,15 +7,18 @@ import { getLogs } from "../reading/logs/get-logs.ts"
 import type { ReadBlock } from "../reading/state/node-reader.ts"
 import { readState } from "../reading/state/reader.ts"
 import type { LogFilter } from "../routing/log-filter.ts"
-import { RpcFailure, unavailable } from "../rpc/errors.ts"
+import { isTransient, RpcFailure, unavailable } from "../rpc/errors.ts"
 import type { Nodes } from "../rpc/nodes.ts"
 import { type StateRequest, stateRequest } from "../selectors/reads/request.ts"
 import { exactFit, outputDecoder, slotDecoder } from "../selectors/reads/values.ts"
 import type { Getter } from "../standards/standard.ts"
 import { nameParameters } from "../wire/abi.ts"
+import { canDelegate, holdsHash, outlineOf } from "../wire/code.ts"
+import type { Header } from "../wire/header.ts"
 import { type Log, readLogs } from "../wire/logs.ts"
 import { areDigits, MalformedAnswer, show, ZERO_ADDRESS } from "../wire/values.ts"
-import { retryTransient, withRetries } from "./retry.ts"
+import { ControlTimer } from "./control-timer.ts"
+import { nodesToTry, retryTransient, withRetries } from "./retry.ts"
 
 /** A read, and how to decode its answer. The value is null if the call reverts or the answer has another type. */
 export interface Question {
@@ -67,6 +70,8 @@ export const askEach = <A>(
 /** Reads at the head of the chain. A node's failure is never taken for a contract's refusal. */
 export interface Reader {
   readonly code: (address: string) => Effect.Effect<Buffer, SourceError>
+  /** Declares all the code that can run for an address. A revert of a function that it lacks then needs no proof. */
+  readonly runsOnly: (address: string, codes: ReadonlyArray<Buffer>) => void
   /** A contract's logs since the first block; null if no node gives them in one quick answer. */
   readonly allLogs: (address: string, topics: LogFilter["topics"]) => Effect.Effect<ReadonlyArray<Log> | null>
   readonly ask: <Name extends string>(
@@ -75,7 +80,7 @@ export interface Reader {
 }
 
 /** How long a node may take for all past logs of a contract, such as its grants of roles. */
-const ALL_LOGS_MS = 5_000
+const ALL_LOGS_MS = { usual: 5_000, patient: 15_000 }
 
 const readCode = (answer: unknown): Buffer => {
   if (typeof answer === "string" && answer.startsWith("0x") && areDigits(answer, 2))
@@ -83,7 +88,7 @@ const readCode = (answer: unknown): Buffer => {
   throw new MalformedAnswer(`a contract's code should be hex data, but is ${show(answer)}`)
 }
 
-/** The checksums of the reads that have reverted. Most questions do, and it takes a call for each to be sure of that. */
+/** The checksums of the reads that have reverted. It takes a call for each to be sure of that. */
 export interface Reverts {
   readonly earlier: ReadonlySet<string>
   readonly now: Set<string>
@@ -109,31 +114,70 @@ const readWithRetries = Effect.fnUntraced(function* (
   return yield* Effect.catchTag(retryTransient(readRest), "RpcFailure", unavailable)
 })
 
-export const makeReader = (nodes: Nodes, reverts?: Reverts): Reader => ({
-  code: (address) =>
-    withRetries(nodes)
-      .use(({ client }) => Effect.flatMap(client.call(codeAt(address)), (code) => client.read(() => readCode(code))))
-      .pipe(Effect.catchTag("RpcFailure", unavailable)),
-  // Many nodes refuse such a range, which must not count against them.
-  allLogs: (address, topics) =>
-    Effect.gen(function* () {
-      const call = getLogs({ address: [address], topics }, { fromBlock: "0x0", toBlock: "latest" })
-      for (const { client } of nodes.ready({})) {
-        const read = yield* Effect.result(
-          Effect.flatMap(retryTransient(client.call(call)), (raw) => client.read(() => readLogs(raw, 0, Infinity))),
-        )
-        if (Result.isSuccess(read)) return read.success.logs
-      }
-      return null
-    }).pipe(Effect.timeoutOrElse({ duration: ALL_LOGS_MS, orElse: () => Effect.succeed(null) })),
-  ask: Effect.fnUntraced(function* <Name extends string>(questions: Readonly<Record<Name, Question>>) {
-    const head = yield* Effect.catchTag(withRetries(nodes).use(fetchLatestHeader), "RpcFailure", unavailable)
-    const asked = Object.entries<Question>(questions)
-    const requests = asked.map(([, { request }]) => request)
-    const reverted = new Set(requests.filter((request) => reverts?.earlier.has(checksumOf(request))))
-    const answers = yield* readWithRetries(nodes, { ...head, orLater: true, reverted }, requests)
-    for (const request of requests) if (answers.get(request.key) === null) reverts?.now.add(checksumOf(request))
-    const values = asked.map(([name, { request, decode }]) => [name, decode(answers.get(request.key) ?? null)])
-    return Object.fromEntries(values) as Record<Name, FieldValue>
-  }),
+/** Reads all past logs of a contract. Many nodes refuse such a range, which must not count against them. */
+const readAllLogs = Effect.fnUntraced(function* (nodes: Nodes, timer: ControlTimer, filter: LogFilter) {
+  const call = getLogs(filter, { fromBlock: "0x0", toBlock: "latest" })
+  let outage: string | undefined
+  for (const { client } of yield* nodesToTry(nodes)) {
+    const read = yield* Effect.result(
+      Effect.flatMap(retryTransient(client.call(call)), (raw) => client.read(() => readLogs(raw, 0, Infinity))),
+    )
+    if (Result.isSuccess(read)) return read.success.logs
+    if (isTransient(read.failure)) outage = read.failure.reason
+  }
+  timer.unfinished ??= outage
+  return null
 })
+
+/** What the reads of one inspection share. */
+interface SharedByReads {
+  /** The head when the inspection began. Without it, each read asks for the head. */
+  readonly head?: Header | null
+  readonly reverts?: Reverts
+  readonly timer?: ControlTimer
+}
+
+export const makeReader = (
+  nodes: Nodes,
+  { head, reverts, timer = new ControlTimer(false) }: SharedByReads = {},
+): Reader => {
+  const running = new Map<string, ReadonlyArray<Buffer>>()
+  const runsOnly: Reader["runsOnly"] = (address, codes) => {
+    // Code without a dispatcher, such as the placeholder of a precompile, does not show its functions.
+    if (outlineOf(codes.at(-1)!).selectors.size > 0) running.set(address, codes)
+  }
+  const isAbsent = ({ kind, address, data }: StateRequest): boolean =>
+    kind === "view" && running.get(address)?.some((code) => holdsHash(code, data.slice(0, 10))) === false
+  const currentBlock = head
+    ? Effect.succeed({ ...head, atLatest: true })
+    : Effect.catchTag(withRetries(nodes).use(fetchLatestHeader), "RpcFailure", unavailable)
+  return {
+    runsOnly,
+    code: Effect.fnUntraced(function* (address) {
+      const code = yield* withRetries(nodes)
+        .use(({ client }) => Effect.flatMap(client.call(codeAt(address)), (raw) => client.read(() => readCode(raw))))
+        .pipe(Effect.catchTag("RpcFailure", unavailable))
+      if (!canDelegate(code)) runsOnly(address, [code])
+      return code
+    }),
+    allLogs: (address, topics) =>
+      timer
+        .limit(
+          readAllLogs(nodes, timer, { address: [address], topics }),
+          // A node that hangs for all such requests must leave time for the controllers that getters name.
+          timer.isPatient && timer.unfinished === undefined ? ALL_LOGS_MS.patient : ALL_LOGS_MS.usual,
+        )
+        .pipe(Effect.orElseSucceed(() => null)),
+    ask: Effect.fnUntraced(function* <Name extends string>(questions: Readonly<Record<Name, Question>>) {
+      const asked = Object.entries<Question>(questions)
+      const requests = asked.map(([, { request }]) => request)
+      const absent = new Set(requests.filter(isAbsent))
+      const reverted = new Set(requests.filter((one) => absent.has(one) || reverts?.earlier.has(checksumOf(one))))
+      const answers = yield* readWithRetries(nodes, { ...(yield* currentBlock), orLater: true, reverted }, requests)
+      for (const one of requests)
+        if (answers.get(one.key) === null && !absent.has(one)) reverts?.now.add(checksumOf(one))
+      const values = asked.map(([name, { request, decode }]) => [name, decode(answers.get(request.key) ?? null)])
+      return Object.fromEntries(values) as Record<Name, FieldValue>
+    }),
+  }
+}

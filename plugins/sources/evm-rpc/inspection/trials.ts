@@ -2,12 +2,12 @@
 import { Effect, Result, Schema } from "effect"
 import type { AbiParameter } from "viem"
 import { toFunctionSelector } from "viem/utils"
-import { SourceUnavailable } from "../../../../core/plugin/index.ts"
+import { SourceRefused, SourceUnavailable } from "../../../../core/plugin/index.ts"
 import { executionError, revertData } from "../reading/state/calls.ts"
-import type { RpcFailure } from "../rpc/errors.ts"
+import { isTransient, type RpcFailure } from "../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../rpc/nodes.ts"
 import type { Contract } from "./contract.ts"
-import { retryTransient } from "./retry.ts"
+import { nodesToTry, retryTransient } from "./retry.ts"
 
 /** An account that has no rights anywhere. */
 export const STRANGER = `0x${"5717".repeat(10)}`
@@ -82,31 +82,34 @@ const byTrace: Way<Touched> = ({ client }, call) => {
   )
 }
 
-/** Makes trials that share a limit of calls. They go past `nodes.use`, so that a refusal does not count against a node. */
+/**
+ * Makes trials that share a limit of calls. They go past `nodes.use`, so that a refusal does not count against a node.
+ * They fail with `SourceUnavailable` if a later try may succeed, and otherwise with `SourceRefused`.
+ */
 export const makeTrials = (nodes: Nodes, maxCalls: number) => {
   let calls = 0
   const byFirstWorking = <A>(what: string, ways: ReadonlyArray<Way<A>>) => {
-    const left = ways.flatMap((way) =>
-      nodes
-        .ready({})
-        .slice(0, MAX_NODES)
-        .map((node) => ({ way, node })),
-    )
-    const proven = new Set<(typeof left)[number]>()
+    let left: Array<{ readonly way: Way<A>; readonly node: RpcNode }> | undefined
+    const proven = new Set<object>()
     return Effect.fnUntraced(function* (call: Trial, overrides?: object) {
+      const tried = (yield* nodesToTry(nodes)).slice(0, MAX_NODES)
+      left ??= ways.flatMap((way) => tried.map((node) => ({ way, node })))
+      let mayPass = false
       for (let untried = left.length; untried > 0; untried--) {
-        if (++calls > maxCalls) return yield* new SourceUnavailable({ reason: `it takes over ${maxCalls} calls` })
+        if (++calls > maxCalls) return yield* new SourceRefused({ reason: `it takes over ${maxCalls} calls` })
         const first = left[0]!
         const answer = yield* Effect.result(retryTransient(first.way(first.node, call, overrides)))
         if (Result.isSuccess(answer)) {
           proven.add(first)
           return answer.success
         }
+        mayPass ||= isTransient(answer.failure)
         left.shift()
         // A way that has worked stays, so that one failure does not end the search at all other contracts.
         if (proven.has(first)) left.push(first)
       }
-      return yield* new SourceUnavailable({ reason: `no node has answered ${what}` })
+      const reason = `no node has answered ${what}`
+      return yield* mayPass ? new SourceUnavailable({ reason }) : new SourceRefused({ reason })
     })
   }
   return {

@@ -59,6 +59,11 @@ export class RangeLimit {
     this.#size = initialRange(max)
   }
 
+  /** Makes a limit with the same cap, which has learned nothing else. */
+  unlearned(): RangeLimit {
+    return new RangeLimit(this.#size.cap)
+  }
+
   /** The largest size of the next request. */
   get blocks(): number {
     return Math.min(this.#size.blocks, this.#limit.next)

@@ -10,6 +10,7 @@ import { addressTopic, TRANSFER_TOPIC, transferIn } from "../../wire/token-trans
 import { withRetries } from "../retry.ts"
 import { executesTransactions, type Holder, isOwnCall, logsOwnCalls, OWN_CALLS, readReceiptLogs } from "./executed.ts"
 import { searchPast, searchRecent } from "./search.ts"
+import { type Cohort, searchPastTogether } from "./shared-search.ts"
 
 /* Reads what has happened to the tokens of an address, and which of that it has done itself. */
 
@@ -68,6 +69,16 @@ const filtersFor = (holder: Holder, wantsPayouts: boolean): ReadonlyArray<LogFil
   ]
 }
 
+/** The filters that cover the past of these addresses, whatever kinds of holder they are. */
+const filtersForAll = (addresses: ReadonlyArray<string>): ReadonlyArray<LogFilter> =>
+  addresses.length === 0
+    ? []
+    : [
+        { address: null, topics: [[TRANSFER_TOPIC], null, addresses.map(addressTopic)] },
+        { address: null, topics: [[TRANSFER_TOPIC, APPROVAL_TOPIC], addresses.map(addressTopic)] },
+        { address: addresses, topics: [OWN_CALLS] },
+      ]
+
 const hashIn = ({ event }: Clue): string | null => {
   const transaction = event?.["transaction"]
   return Predicate.hasProperty(transaction, "hash") && typeof transaction.hash === "string" ? transaction.hash : null
@@ -90,12 +101,15 @@ export const readHistory = Effect.fnUntraced(function* (
   head: number,
   extent: Extent,
   clues: ReadonlyArray<Clue>,
+  cohort?: Cohort,
 ) {
   const filters = filtersFor(holder, extent === "past")
   const searchedFor = logsOwnCalls(holder) ? [...filters, { address: [holder.address], topics: [OWN_CALLS] }] : filters
-  const searched = yield* extent === "past"
-    ? searchPast(nodes, searchedFor, head)
-    : searchRecent(nodes, searchedFor, [extent.first, head], extent.maxRanges)
+  const searched = yield* extent !== "past"
+    ? searchRecent(nodes, searchedFor, [extent.first, head], extent.maxRanges)
+    : cohort === undefined
+      ? searchPast(nodes, searchedFor, head)
+      : searchPastTogether(nodes, holder.address, searchedFor, cohort, filtersForAll)
   const ownCalls = new Set(searched.logs.filter((log) => isOwnCall(holder, log)).map((log) => transactionOf(log)?.hash))
   const lacks = { clues: false, receipts: false }
   const movements = new Map<string, Movement>()
@@ -176,7 +190,8 @@ export const readHistory = Effect.fnUntraced(function* (
     byToken,
     findOwnUse,
     /** How many of the newest blocks were searched; null if all that were wanted. */
-    searchedBlocks: searched.from <= (extent === "past" ? 0 : extent.first) ? null : head - searched.from + 1,
+    searchedBlocks:
+      searched.from <= (extent === "past" ? 0 : extent.first) ? null : Math.max(0, head - searched.from + 1),
     /** Whether a failure has left a part of the blocks unsearched, so that the next inspection must search them again. */
     isUnsearched: () => searched.hasFailed || lacks.receipts,
     hasUnreadClues: () => lacks.clues || (lacks.receipts && extent !== "past"),

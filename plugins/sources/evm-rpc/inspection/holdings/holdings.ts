@@ -12,6 +12,7 @@ import { findSightings, readBalances, type Sighting } from "./balances.ts"
 import { executesTransactions, type Holder } from "./executed.ts"
 import { gainOf, type Movement, readHistory } from "./history.ts"
 import { type Evidence, type Held, judgeHoldings, ROOM } from "./rule.ts"
+import type { Cohort } from "./shared-search.ts"
 import { askHolder, askTokens, type Candidate, dustOf, type Token } from "./tokens.ts"
 
 /* Gathers the evidence about the tokens of an address, and applies the rule for holdings (rule.ts) to it. */
@@ -182,13 +183,14 @@ export interface HoldingsQuery {
   readonly vouched: ReadonlyArray<string> | null
   /** What the last inspection knew; null for the first. */
   readonly earlier: Earlier | null
+  readonly cohort: Cohort | undefined
 }
 
 /** Finds the tokens of an address, for `add`, for the first inspection of a watch, and for each refresh. */
 export const findHoldings = Effect.fnUntraced(function* (
   nodes: Nodes,
   reader: Reader,
-  { chainId, holder, head, coveredFrom, vouched: ofWatch, earlier }: HoldingsQuery,
+  { chainId, holder, head, coveredFrom, vouched: ofWatch, earlier, cohort }: HoldingsQuery,
 ): Effect.fn.Return<Holdings, SourceError> {
   const { memory, clues = [], undoneFrom = Infinity } = earlier ?? {}
   const hasSearched = memory !== undefined && memory.searchedTo >= 0
@@ -196,7 +198,7 @@ export const findHoldings = Effect.fnUntraced(function* (
   const isRefresh = hasSearched && memory.coveredFrom !== undefined
   const extent = isRefresh ? { first: memory.searchedTo + 1, maxRanges: REFRESH_RANGES } : "past"
   const { coin: coinBalance, named } = yield* askHolder(reader, holder.address)
-  const history = yield* readHistory(nodes, holder, head, extent, clues)
+  const history = yield* readHistory(nodes, holder, head, extent, clues, cohort)
 
   const known = new Map(
     memory?.tokens.map(({ totalSupply, ...token }): [string, Token] => [

@@ -1,13 +1,12 @@
 import { Effect, Result } from "effect"
-import { callOnceExecuted } from "../../reading/logs/executed.ts"
+import { batchOnceExecuted, callOnceExecuted } from "../../reading/logs/executed.ts"
 import { getLogs, readAnswers } from "../../reading/logs/get-logs.ts"
-import { logsInPieces } from "../../reading/logs/log-reads.ts"
 import { refusesAny } from "../../reading/logs/refused.ts"
 import type { LogFilter } from "../../routing/log-filter.ts"
 import type { Answer } from "../../rpc/client.ts"
-import { isTooLarge, isTransient } from "../../rpc/errors.ts"
-import type { Nodes } from "../../rpc/nodes.ts"
-import { shrinkRange } from "../../rpc/range-size.ts"
+import { isTooLarge, isTransient, type RpcFailure } from "../../rpc/errors.ts"
+import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
+import { type RangeLimit, type Retry, shrinkRange } from "../../rpc/range-size.ts"
 import type { Log } from "../../wire/logs.ts"
 import { toQuantity } from "../../wire/values.ts"
 import { retryTransient } from "../retry.ts"
@@ -22,32 +21,80 @@ export interface Searched {
   readonly hasFailed: boolean
 }
 
-/** The search of an address's past begins with `firstRange` blocks, and ends at the timeout or with enough logs. */
-const PAST = { firstRange: 250, timeout: "10 seconds", enoughLogs: 10_000 } as const
+/**
+ * A search of the past ends at the timeout, or when an address has enough logs. Where logs come from receipts, which take a
+ * call for each block, it reads only `receiptBlocks`.
+ */
+const PAST = { timeout: "10 seconds", enoughLogs: 10_000, receiptBlocks: 250 } as const
 
-/** Searches in growing ranges towards the first block. It may take many calls, so it is made once for an address. */
-export const searchPast = Effect.fnUntraced(function* (
-  nodes: Nodes,
+/** Reads the newest blocks of a range, as many as a node serves in one request. */
+const readNewest = Effect.fnUntraced(function* (
+  node: RpcNode,
+  limit: RangeLimit,
   filters: ReadonlyArray<LogFilter>,
-  head: number,
-): Effect.fn.Return<Searched> {
-  const logs: Array<Log> = []
-  let to = head
+  [first, to]: readonly [number, number],
+): Effect.fn.Return<Omit<Searched, "hasFailed">, RpcFailure> {
+  for (let retry: Retry | null = null; ;) {
+    const blocks = limit.take(Math.min(to - first + 1, retry?.blocks ?? Infinity))
+    const from = to - blocks + 1
+    const calls = filters.map((filter) => getLogs(filter, { fromBlock: toQuantity(from), toBlock: toQuantity(to) }))
+    const read = yield* Effect.result(
+      Effect.flatMap(batchOnceExecuted(node, calls, to), (answers) => readAnswers(node, answers, from, to)),
+    )
+    if (Result.isSuccess(read)) {
+      limit.answered(from, blocks, read.success.length, retry)
+      return { logs: read.success, from }
+    }
+    retry = limit.failed(from, blocks, read.failure, retry)
+    if (retry === null) return yield* read.failure
+  }
+})
+
+/**
+ * Searches backwards, one request at a time, so that the timeout discards nothing that was answered.
+ *
+ * @param keep takes the logs of each range, and its first block. If it returns filters, the search goes on with those
+ */
+export const searchBack = Effect.fnUntraced(function* (
+  nodes: Nodes,
+  firstFilters: ReadonlyArray<LogFilter>,
+  [first, last]: readonly [number, number],
+  keep: (logs: ReadonlyArray<Log>, from: number) => ReadonlyArray<LogFilter> | undefined,
+  head: number = last,
+) {
+  let [to, filters] = [last, firstFilters]
+  // The size of a range depends on its filters, so a busy address must not teach it to the searches of others.
+  const newLimits = () => new Map(nodes.list.map((node) => [node, node.range.unlearned()]))
+  let limits = newLimits()
+  const needsReceipts = () => nodes.list.every((node) => refusesAny(node, filters))
   const ended = yield* Effect.gen(function* () {
-    while (to >= 0 && logs.length < PAST.enoughLogs) {
-      const from = Math.max(0, to - Math.max(PAST.firstRange, head - to) + 1)
-      const pieces = yield* retryTransient(
-        nodes.use((node) => logsInPieces(node, from, to, filters, () => [], null), { from }),
+    while (to >= first && filters.length > 0 && !(needsReceipts() && head - to >= PAST.receiptBlocks)) {
+      const { logs, from } = yield* retryTransient(
+        nodes.use((node) => readNewest(node, limits.get(node)!, filters, [first, to]), { from: to }),
       )
-      for (const piece of pieces) for (const log of piece.logs) logs.push(log)
+      const next = keep(logs, from)
+      if (next !== undefined) [filters, limits] = [next, newLimits()]
       to = from - 1
-      // Receipts take a call for each block.
-      if (nodes.list.every((node) => refusesAny(node, filters))) break
     }
   }).pipe(Effect.timeout(PAST.timeout), Effect.result)
   const failure = Result.isFailure(ended) ? ended.failure : null
   const hasFailed = failure?._tag === "RpcFailure" ? isTransient(failure) : failure !== null && to === head
-  return { logs, from: to + 1, hasFailed }
+  return { from: to + 1, hasFailed, isRefused: failure === null ? needsReceipts() : failure._tag === "RpcFailure" }
+})
+
+/** Searches the past of one address, from the block `last` backwards. It may take many calls, so it is made once. */
+export const searchPast = Effect.fnUntraced(function* (
+  nodes: Nodes,
+  filters: ReadonlyArray<LogFilter>,
+  head: number,
+  last: number = head,
+): Effect.fn.Return<Searched> {
+  const logs: Array<Log> = []
+  const keep = (found: ReadonlyArray<Log>) => {
+    for (const log of found) logs.push(log)
+    return logs.length < PAST.enoughLogs ? undefined : []
+  }
+  return { ...(yield* searchBack(nodes, filters, [0, Math.min(last, head)], keep, head)), logs }
 })
 
 /** The blocks of one range. Where a node serves fewer than `least`, only the newest range is read. */

@@ -104,12 +104,12 @@ export class BlockProof {
   /** The answer that `checkState` needs, if an earlier request has brought it. */
   #balance: Answer | undefined
 
-  constructor(node: RpcNode, block: BlockId, learned: Learned, byHash: boolean) {
+  constructor(node: RpcNode, block: BlockId & { readonly atLatest?: boolean }, learned: Learned, byHash: boolean) {
     this.#node = node
     this.#block = block
     this.#learned = learned
     this.#byHash = byHash
-    this.at = this.#parameterOf(block)
+    this.at = block.atLatest ? "latest" : this.#parameterOf(block)
   }
 
   /** Fails unless the call ran in the block. */

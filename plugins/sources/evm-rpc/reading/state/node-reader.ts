@@ -17,7 +17,9 @@ export type NodeAnswers = Map<string, Result.Result<string | null, RpcFailure>>
 /** The block to read. With `orLater`, an answer from the node's head counts too. */
 export type ReadBlock = BlockId & {
   readonly orLater?: boolean
-  /** The reads that are known to have reverted alone, so that their revert in a shared call needs no proof. */
+  /** Set together with `orLater` to ask for the node's head, so that one header serves reads for any length of time. */
+  readonly atLatest?: boolean
+  /** The reads that are known to revert alone, so that their revert in a shared call needs no proof. */
   readonly reverted?: ReadonlySet<StateRequest>
 }
 
@@ -43,7 +45,9 @@ export const readOnNode = Effect.fnUntraced(function* (
   const attempt = new Attempt(node, block, learned, known)
   yield* attempt.run(requests)
   const { answers } = attempt
-  const traits = (known.byHash ? yield* retryByNumber(node, block, learned, requests, answers) : null) ?? attempt.traits
+  const traits =
+    (known.byHash && !block.atLatest ? yield* retryByNumber(node, block, learned, requests, answers) : null) ??
+    attempt.traits
   if (answers.values().every(Result.isSuccess)) {
     if (traits !== known) learned.traits = traits
     learned.hasFailed = false
@@ -72,7 +76,7 @@ const retryByNumber = Effect.fnUntraced(function* (
       refused.set(request, answer.failure)
   }
   const isClear = refused.values().every(refusesHashes)
-  // An inspection, which reads with `orLater`, has a source of its own and would end with the first failure.
+  // A read with `orLater` may have a source of its own, and would end with the first failure.
   const mayWait = !isClear && block.orLater !== true
   if (refused.size === 0 || (mayWait && ++learned.hashFailures < CONVINCING)) return null
   const attempt = new Attempt(node, block, learned, { ...learned.traits, byHash: false })
@@ -145,8 +149,9 @@ class Attempt {
   }
 
   #mayShare(request: StateRequest): boolean {
-    // With `orLater`, its own method might answer for another block, and so could not confirm it.
-    if (!isCall(request) && (this.#block.orLater === true || this.#learned.lacksCalls)) return false
+    // With `orLater`, its own method might answer for another block, and so could not confirm it. Slots rarely change.
+    const mayDiffer = this.#block.orLater === true && !isSlot(request)
+    if (!isCall(request) && (mayDiffer || this.#learned.lacksCalls)) return false
     return !this.#alone.has(request) && !this.#learned.worksOnlyAlone(request)
   }
 
@@ -156,7 +161,7 @@ class Attempt {
     const { groups: all, singles } = divide(open, this.traits, (request) => this.#mayShare(request))
     const groups = all.slice(0, this.#isRefused ? 1 : undefined)
     // Single reads do not tell their block. The calls around them do, also if the node advances meanwhile.
-    const around = singles.length === 0 ? [] : [this.#hasBlockCheck ? blockCheckCall(at) : HEAD]
+    const around = singles.length === 0 || this.#block.orLater ? [] : [this.#hasBlockCheck ? blockCheckCall(at) : HEAD]
     const needsHead = singles.length > 0 && this.#hasBlockCheck && this.#proof.answersFromHead
     const compared = overrides ? [] : this.#learned.toCompare(groups.flat())
     const alone = [...singles, ...compared].map((one) => singleCall(one, at))
@@ -241,14 +246,14 @@ class Attempt {
   ) {
     const { client } = this.#node
     const { number, hash } = this.#block
-    const header = this.traits.byHash ? [] : [blockByNumber(number)]
+    const header = this.traits.byHash || this.#block.atLatest ? [] : [blockByNumber(number)]
     const stages = [[...header, ...before], inner, [...after, ...header]]
     // Without batches, calls of one method are sent at the same time.
     const answers = yield* Effect.forEach(client.batchSize > 1 ? [stages.flat()] : stages, client.batch).pipe(
       Effect.map((parts) => parts.flat()),
       Effect.catch((failure) => Effect.succeed(stages.flat().map((): Answer => Result.fail(failure)))),
     )
-    const headers = this.traits.byHash ? [] : [answers.shift()!, answers.pop()!]
+    const headers = header.length === 0 ? [] : [answers.shift()!, answers.pop()!]
     if (answers.some(Result.isSuccess))
       for (const answer of headers)
         if ((yield* headerAt(this.#node, answer, number))?.hash !== hash) return yield* lacks(this.#node, number)

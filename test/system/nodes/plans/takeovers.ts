@@ -1,0 +1,59 @@
+/* A program that starts a watch of upgradeable vaults on each plan, takes each ProxyAdmin, and prints an `Outcome` for each plan. */
+import { Effect } from "effect"
+import { type Address, sliceHex } from "viem"
+import { faults } from "../../../../core/index.ts"
+import { ADMIN_SLOTS } from "../../../../plugins/sources/evm-rpc/inspection/proxies.ts"
+import { call } from "../../../incidents/chain.ts"
+import { Anvil } from "../../../support/anvil.ts"
+import { type Plan, PLANS } from "../../../support/plans.ts"
+import { deployContracts } from "../../../support/plans/deployment.ts"
+import type { Scene } from "../../../support/plans/paced-chain.ts"
+import { startWatch, UNLIMITED } from "../../../support/plans/start.ts"
+import { VirtualTime } from "../../../support/plans/virtual-time.ts"
+
+export interface Outcome {
+  readonly plan: string
+  /** What the commands have printed. */
+  readonly printed: string
+  /** The ids of the monitors that run on an unlimited node and not here, or the reverse. */
+  readonly differing: ReadonlyArray<string>
+  readonly faults: ReadonlyArray<string>
+  readonly pages: ReadonlyArray<string>
+}
+
+const THIEF = "0x000000000000000000000000000000000000dEaD"
+
+const ALL_PLANS: Readonly<Record<string, Plan>> = {
+  ...PLANS,
+  "a quarter of infura": { ...PLANS.infura, rate: { ...PLANS.infura.rate, perSecond: 125 } },
+}
+
+const time = new VirtualTime()
+const node = await Anvil.start()
+try {
+  const deployment = await deployContracts(node, "Ethereum", { safes: 2, vaults: 6 })
+  const takeovers: Array<Scene> = []
+  for (const address of deployment.vaults) {
+    const admin: Address = sliceHex((await node.client.getStorageAt({ address, slot: ADMIN_SLOTS["eip-1967"] }))!, 12)
+    takeovers.push(await deployment.stage(call(admin, "transferOwnership(address)", THIEF)))
+  }
+  const { running: expected } = await time.run(Effect.scoped(startWatch(time, UNLIMITED, "Ethereum", deployment)))
+
+  const takeOver = Effect.fnUntraced(function* (plan: string) {
+    const started = yield* startWatch(time, ALL_PLANS[plan]!, "Ethereum", deployment, expected)
+    const found = yield* Effect.provideContext(faults, started.engine)
+    for (const scene of takeovers) started.chain.play(scene)
+    yield* Effect.sleep("3 minutes")
+    return {
+      plan,
+      printed: started.printed,
+      differing: [...new Set(expected).symmetricDifference(new Set(started.running))],
+      faults: found.flatMap(({ kind, text }) => (kind === "watch" ? text : [])),
+      pages: started.messages.flatMap(({ line }) => (/^\[critical\].*0x0000…dEaD/.test(line) ? line : [])),
+    } satisfies Outcome
+  }, Effect.scoped)
+
+  for (const plan of process.argv.slice(2)) console.log(JSON.stringify(await time.run(takeOver(plan))))
+} finally {
+  await node.stop()
+}
