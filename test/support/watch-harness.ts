@@ -12,7 +12,7 @@ import { databaseFile, networkNow, resourcesOf, startRuntime } from "./runtime.t
 import { callData, type SAFE_VERSIONS, StandardContracts } from "./standard-contracts.ts"
 import { wait, waitFor } from "./wait.ts"
 
-/** The presets that most tests turn off, because they would only add backtests and messages. */
+/** The presets that most tests turn off, because they would only add messages. */
 export const QUIET = { "safe-executed": false, "unlimited-approval": false, "supply-changed": false, paused: false }
 
 /** The network `n`, which follows anvil at its head. */

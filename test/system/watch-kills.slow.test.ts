@@ -75,7 +75,6 @@ it.live(
           const { resources, monitor } = yield* start()
           yield* resources.putWatch(watchOf(ROUNDS))
           yield* monitor(`${idPart(safe)}-funds-leaving-${idPart(own)}`)
-          // Nothing here is noise, so every monitor comes after its backtest.
           for (const address of [safe, own, one, two]) {
             const inspection = yield* resources.inspectAddress("n", address)
             const { monitors } = yield* previewMonitors({ resources, inspection, existing: new Map() }, {}, {})

@@ -11,10 +11,14 @@ import type { Resources } from "../resources.ts"
  * last complete one counts.
  */
 const PERIODS = [100, 1_000, 10_000, 50_000]
+/** A watch counts older blocks, so it begins with fewer: a node that keeps 128 has only some of them left. */
+const WATCH_PERIODS = [20, 50, ...PERIODS]
 /** The time for the backtests of growing periods. A slow node thus gives a short period, and not a long wait. */
 const LIMIT_MS = 8_000
 /** The time for all counting. Samples are read after the rest, in what is left of it. */
 const TOTAL_MS = 12_000
+/** How many times as long a watch may count. Nobody waits for it, and its running monitors share the node. */
+const WATCH_PATIENCE = 3
 const MAX_EVENTS = 100
 const MAX_PROBLEMS = 3
 
@@ -38,6 +42,7 @@ export interface Firings {
 
 interface Result {
   readonly progress: BacktestProgress
+  readonly isWholeChain: boolean
   /** The firings of each monitor. A digest fires once, and a resolution or reminder not at all. */
   readonly fired: ReadonlyMap<string, ReadonlyArray<Firing>>
   /** The monitors for which blocks could not be read, and why. */
@@ -72,6 +77,7 @@ const backtest = Effect.fnUntraced(function* (
   resources: Pick<Resources["Service"], "backtest">,
   definitions: ReadonlyArray<Definition>,
   last: number,
+  upTo: number | undefined,
   onProgress: (progress: BacktestProgress) => Effect.Effect<void>,
 ) {
   const fired = new Map(definitions.map(({ id }): [string, Array<Firing>] => [id, []]))
@@ -79,7 +85,8 @@ const backtest = Effect.fnUntraced(function* (
   const firedEarly = new Set<string>()
   let progress!: BacktestProgress
   let emission: string | null = null
-  yield* Stream.runForEach(resources.backtest(definitions, { last }), (item) => {
+  const range = upTo === undefined ? { last } : { from: Math.max(0, upTo - last + 1), to: upTo }
+  yield* Stream.runForEach(resources.backtest(definitions, range), (item) => {
     if (item._tag === "BacktestProgress") return onProgress((progress = item))
     if (item._tag === "BacktestSkipped") {
       for (const { id } of definitions) if (id === (item.monitor ?? id)) incomplete.set(id, item.reason)
@@ -97,7 +104,7 @@ const backtest = Effect.fnUntraced(function* (
     ;({ emission } = item)
     return Effect.void
   })
-  return { progress, fired, incomplete } satisfies Result
+  return { progress, fired, incomplete, isWholeChain: progress.total < last } satisfies Result
 })
 
 /**
@@ -109,12 +116,13 @@ const longest = Effect.fnUntraced(function* (
   definitions: ReadonlyArray<Definition>,
   onProgress: (progress: BacktestProgress) => Effect.Effect<void>,
   limitMs: number,
+  upTo: number | undefined,
 ) {
   const deadline = (yield* Clock.currentTimeMillis) + limitMs
   let best: Result | undefined
-  for (const last of PERIODS) {
+  for (const last of upTo === undefined ? PERIODS : WATCH_PERIODS) {
     const leftMs = deadline - (yield* Clock.currentTimeMillis)
-    const result = yield* backtest(resources, definitions, last, onProgress).pipe(
+    const result = yield* backtest(resources, definitions, last, upTo, onProgress).pipe(
       // A reorganisation.
       Effect.retry({ times: 2, while: ({ _tag }) => _tag === "Conflict" }),
       Effect.catch((error) =>
@@ -128,7 +136,7 @@ const longest = Effect.fnUntraced(function* (
     if (typeof result === "string") return best ?? result
     if (best !== undefined && result.incomplete.size > best.incomplete.size) break
     best = result
-    if (result.progress.total < last || result.incomplete.size === definitions.length) break
+    if (result.isWholeChain || result.incomplete.size === definitions.length) break
   }
   return best!
 })
@@ -178,7 +186,7 @@ const firingsOf = (id: string, result: Result | string): Firings | null => {
   if (from === null || to === null) return null
   // Old logs may come without a time.
   const timeOf = ({ time, primary }: Firing) => time ?? from + ((to - from) * (primary - first + 1)) / total
-  return { to, times: result.fired.get(id)!.map(timeOf), ...(PERIODS.includes(total) && { from }) }
+  return { to, times: result.fired.get(id)!.map(timeOf), ...(!result.isWholeChain && { from }) }
 }
 
 const groupOf = ({ selector }: Definition) => {
@@ -189,24 +197,28 @@ const groupOf = ({ selector }: Definition) => {
 /**
  * Backtests monitors over the recent blocks, and counts their firings. It takes at most `TOTAL_MS`, whatever the node
  * does.
+ *
+ * @param upTo for a watch: the last primary to count, in place of the newest
  */
 export const countRecent = Effect.fnUntraced(function* (
   resources: Pick<Resources["Service"], "backtest">,
   definitions: ReadonlyArray<Definition>,
   onProgress: (progress: BacktestProgress) => Effect.Effect<void> = () => Effect.void,
+  upTo?: number,
 ) {
+  const patience = upTo === undefined ? 1 : WATCH_PATIENCE
   // Logs are found by range. Monitors that read each block, or old state, must not shorten the period of the others.
   const { logs = [], blocks = [], samples = [] } = Object.groupBy(definitions, groupOf)
   const byId = new Map<string, Result | string>()
   const count = Effect.fnUntraced(function* (group: ReadonlyArray<Definition>, limitMs: number) {
     if (group.length === 0) return
-    const result = yield* longest(resources, group, onProgress, limitMs)
+    const result = yield* longest(resources, group, onProgress, limitMs, upTo)
     for (const { id } of group) byId.set(id, result)
   })
-  const deadline = (yield* Clock.currentTimeMillis) + TOTAL_MS
-  yield* Effect.all([count(logs, LIMIT_MS), count(blocks, LIMIT_MS)], { concurrency: "unbounded" })
+  const [deadline, eachMs] = [(yield* Clock.currentTimeMillis) + TOTAL_MS * patience, LIMIT_MS * patience]
+  yield* Effect.all([count(logs, eachMs), count(blocks, eachMs)], { concurrency: "unbounded" })
   // Samples are many, and would use up the node's rate.
-  yield* count(samples, Math.min(LIMIT_MS, deadline - (yield* Clock.currentTimeMillis)))
+  yield* count(samples, Math.min(eachMs, deadline - (yield* Clock.currentTimeMillis)))
   return {
     of: (ids) => textOf(ids.map((id) => [id, byId.get(id)!])),
     firings: (id) => firingsOf(id, byId.get(id)!),

@@ -61,7 +61,7 @@ export const refusalText = ([preset, reason]: readonly [string, string]): string
 
 /**
  * The monitors that an inspected address of a watch would get. It stores nothing and runs no backtest, so the server may
- * still widen or leave out those of a candidate that `mayBeNoise`.
+ * later widen or drop those of a candidate that `mayBeNoise`.
  */
 export const previewMonitors = Effect.fnUntraced(function* (
   subject: Subject,

@@ -69,7 +69,7 @@ export const makeCommitter = Effect.fnUntraced(function* (options: {
   const isDerivable = Effect.fnUntraced(function* (target: WatchTarget, pending: AddressProgress, now: number) {
     const derivation = derivationOf(target)
     if (progress.stillLacks(pending)) return false
-    if (pending.inspected !== undefined || pending.offers !== undefined) return true
+    if (pending.inspected !== undefined || pending.backtested !== undefined) return true
     if (derivation === undefined || derivation.inspectedAt === null) return false
     if (hasProblem(derivation, "choices_refused") && now >= (pending.derivedAt ?? -Infinity) + RETRY_REFUSAL_MS)
       return true
@@ -109,7 +109,7 @@ export const makeCommitter = Effect.fnUntraced(function* (options: {
         const inputs = {
           target,
           previous: derivation,
-          offers: pending.offers ?? [],
+          backtested: pending.backtested,
           marks: pending.inspected && pending.marks,
           headWhenAdded: pending.headWhenAdded,
           now,
@@ -123,10 +123,10 @@ export const makeCommitter = Effect.fnUntraced(function* (options: {
       yield* Effect.yieldNow
     }
     yield* engine.put({ ...EMPTY_SET, monitors: draft.changed(), derivations, notices: draft.notices }, [])
-    for (const [pending, { inspected, offers }] of used) {
+    for (const [pending, { inspected, backtested }] of used) {
       // A result may have come meanwhile.
       if (pending.inspected === inspected) pending.inspected = undefined
-      if (pending.offers === offers) pending.offers = undefined
+      if (pending.backtested === backtested) pending.backtested = undefined
       pending.derivedAt = now
     }
   })

@@ -30,7 +30,7 @@ export const headAtTime = Effect.fnUntraced(function* ({ head, blockAt }: Source
 /**
  * The primary after which the new monitors of a preset are owed to the user. For example, an address is added at block 100
  * and inspected at 130, and an edit switches `failed-calls` on at 120. That preset begins after 120, and the others after
- * 100, also if a backtest holds them up until 150. Undefined if the user did not ask for anything new.
+ * 100. Undefined if the user did not ask for anything new.
  *
  * @param headWhenAdded the newest primary when the address was added, if this is its first derivation
  * @param isUsual whether the address gets the preset without a choice

@@ -5,6 +5,7 @@
  * - Only a change of the user's choices replaces or removes a monitor that has an open alert, or changes a limit.
  *   The exception is a monitor that only warned: it is replaced at once if the loss that it reported must page.
  *   New values wait while they would make it report a change again.
+ * - A backtest (noise.ts) can widen a limit or drop a monitor too, but waits for the end of what an open alert reports.
  * - A monitor that is not derived changes in no way, and gets no twin.
  * - A preset that refuses its values keeps the monitors that it had.
  */
@@ -14,13 +15,13 @@ import type { Derivation } from "../../model/watch.ts"
 import { textsWatchedBy } from "../contracts/watched.ts"
 import { matchesAlike } from "../presets/offers/existing.ts"
 import { newNames } from "../presets/offers/names.ts"
-import { mayBeNoise, type Offer, valuesText } from "../presets/offers/offers.ts"
+import { mayBeNoise, valuesText } from "../presets/offers/offers.ts"
 import { refusalText, valuesFor } from "./candidates.ts"
 import { owedSince } from "./coverage.ts"
 import type { Draft } from "./draft.ts"
 import type { StoredInspections } from "./packing.ts"
 import { packInspections } from "./stored-inspections.ts"
-import { decide } from "./noise.ts"
+import { type Backtested, decide, KEEPS_FIRING } from "./noise.ts"
 import { problemsWith } from "./problems.ts"
 import { profileOf } from "./profile.ts"
 import { refreshNotice, unwatchedNote } from "./refresh/notice.ts"
@@ -40,8 +41,8 @@ export interface DerivationInputs {
   readonly previous: Derivation | undefined
   /** At least one inspection of the address, and those of all the addresses that its choices name. */
   readonly inspected: StoredInspections
-  /** What backtests have shown since the last derivation. */
-  readonly offers: ReadonlyArray<Offer>
+  /** What a backtest has shown since the last derivation. */
+  readonly backtested: Backtested | undefined
   /** The marks to store with a new inspection. Undefined if there is none. */
   readonly marks: Marks | undefined
   /** The newest primary when the address was added, if this is its first inspection and that is known. */
@@ -82,23 +83,22 @@ export const deriveAddress = Effect.fnUntraced(function* (
   draft: Draft,
   inputs: DerivationInputs,
 ) {
-  const { target, previous, inspected, offers, marks, headWhenAdded, now } = inputs
+  const { target, previous, inspected, backtested, marks, headWhenAdded, now } = inputs
   const { choices, labels } = target
-  const before = stateOf(previous)
+  const { state: before, notices } = decide(target, stateOf(previous), backtested)
+  draft.notices.push(...notices)
   const [inspectedAt, newest] = inspected.inspections.entries().next().value!
   const isNew = inspectedAt !== previous?.inspectedAt
-  const { widened, leftOut, quiet } = decide(before, offers, isNew)
+  const { widened, leftOut } = before
   const { versions, refusals, newestView, usual } = yield* generateVersions(
     generator,
     target,
     inspected,
-    { ...before, widened },
+    before,
     draft.existing,
   )
   const derivedMonitors: Record<string, DerivedMonitor> = {}
   const listed: Array<string> = []
-  /** The presets that wait for a backtest, each with the primary after which its monitors will judge. */
-  const uncounted = new Map<string, number | undefined>()
   // A monitor that has taken effect has begun to judge its past. An edit must not make it do that again.
   const since = new Map<string, number | undefined>(
     Object.entries(previous?.since ?? {}).filter(([id]) => draft.awaitsEffect(id)),
@@ -140,10 +140,15 @@ export const deriveAddress = Effect.fnUntraced(function* (
       return old !== undefined && isGivenUp(old) ? undefined : list(id, old && withoutPendingChange(old))
     const fresh = derivedMonitorOf(version)
     if (old === undefined) return list(id, fresh)
-    if (isNoise(version) && before.asked.includes(old.preset)) return
+    const wasAskedFor = before.asked.includes(old.preset)
+    const isDropped = isNoise(version) && (wasAskedFor || old.backtestAfter !== undefined)
     const isChosen = !areSameValues(old.values, fresh.values)
     const { definition } = version.monitor
     const wait = isChosen ? yield* waitOf(draft.hasOpenAlert, stored, definition, old.wait, now) : null
+    const isWidenedAtOnce = isChosen && !version.candidate.isAsked && (wait ?? old.wait) === undefined
+    if ((isDropped || isWidenedAtOnce) && !wasAskedFor && (yield* draft.hasOpenAlert(id)))
+      return list(id, { ...withoutPendingChange(old), isStale: true })
+    if (isDropped) return void notes.add(leftOut[id]!.reason)
     const isRaised = old.isStale && old.warnsOnly && !fresh.warnsOnly && version.monitor.upkeep?.since !== undefined
     const isDue = isChosen
       ? wait === null
@@ -155,7 +160,10 @@ export const deriveAddress = Effect.fnUntraced(function* (
         if (!since.has(id)) replaced.add(id)
         since.set(id, version.monitor.upkeep!.since)
       }
-      return list(id, isValid ? { ...Struct.pick(old, ["added", "goneAt"]), ...fresh } : withoutPendingChange(old))
+      return list(
+        id,
+        isValid ? { ...Struct.pick(old, ["added", "goneAt", "backtestAfter"]), ...fresh } : withoutPendingChange(old),
+      )
     }
     // A title is no part of what a monitor matches, so it keeps running.
     if (fresh.title !== old.title && isRenamed) yield* put(version, { ...stored, title: fresh.title })
@@ -187,7 +195,8 @@ export const deriveAddress = Effect.fnUntraced(function* (
 
   const create = Effect.fnUntraced(function* (id: string, version: Version) {
     if (!(yield* put(version, version.monitor.definition))) return
-    list(id, { ...derivedMonitorOf(version), ...addition })
+    const backtest = !version.candidate.preset.essential && { backtestAfter: KEEPS_FIRING.matches }
+    list(id, { ...derivedMonitorOf(version), ...addition, ...backtest })
     const own = sinceOf(version)
     // An address that was added earlier and is inspected later may have the same controller, and then shares this monitor.
     const mayBeShared = own !== undefined && version.monitor.upkeep?.isOfController === true
@@ -212,11 +221,9 @@ export const deriveAddress = Effect.fnUntraced(function* (
    * alone.
    */
   const add = Effect.fnUntraced(function* (id: string, version: Version) {
-    const { candidate } = version
     const stored = draft.stored(id)
     if (stored === undefined) {
       if (isNoise(version)) notes.add(leftOut[id]!.reason)
-      else if (mayBeNoise(candidate) && !quiet.has(id)) uncounted.set(candidate.preset.name, sinceOf(version))
       else yield* create(id, version)
     } else if (draft.isDerived(id)) list(id, { ...derivedMonitorOf(version), ...addition })
     else if (draft.isAdoptable(id)) yield* adopt(id, stored, version)
@@ -246,14 +253,18 @@ export const deriveAddress = Effect.fnUntraced(function* (
     .flatMap((id) => textsWatchedBy(generator.plugin, draft.stored(id)!.selector))
     .flatMap((text) => generator.plugin.address.parse(text) ?? [])
   const usedInspections = new Set([inspectedAt, ...listed.map((id) => derivedMonitors[id]?.from)])
+  // Releases up to 0.7.0 did not keep the head. The earliest primary that they know of the address stands in.
+  const starts = Object.values(derivedMonitors).flatMap(({ added }) => added?.primary ?? [])
+  const head = before.headWhenAdded ?? headWhenAdded ?? Math.min(...starts, ...Object.values(before.uncountedSince))
   const state: State = {
     choices: target.revision,
     asked: Record.keys(choices).filter((preset) => choices[preset]),
     usual,
     labels: Object.fromEntries([target.address, ...mentioned].map((address) => [address, labels[address] ?? null])),
     monitors: derivedMonitors,
-    uncounted: [...uncounted.keys()],
-    uncountedSince: knownPrimaries(uncounted),
+    ...(head < Infinity && { headWhenAdded: head }),
+    uncounted: [],
+    uncountedSince: {},
     widened,
     leftOut,
     findings: yield* packInspections(generator, {

@@ -11,18 +11,14 @@ import { Engine } from "../../runtime/engine/engine.ts"
 import { makeBacktests } from "../trials/backtests.ts"
 import { type Attempt, makeAttempts } from "./attempts.ts"
 import { makeCommitter } from "./committer.ts"
-import { existingOn } from "./draft.ts"
-import { countPast, isWhollyCounted } from "./noise.ts"
+import { countPast, type Firing, isWhollyCounted, makeFiringFinder } from "./noise.ts"
 import { NetworkProgress, type AddressProgress } from "./progress.ts"
 import { type Due, makeRefresher } from "./refresh/refresher.ts"
-import { stateOf } from "./state.ts"
 import type { WatchTarget } from "./targets.ts"
 import { makeUnattendedCheck } from "./unattended.ts"
 import { makeMonitorGenerator } from "./monitor-generator.ts"
 
-/**
- * How many backtests may miss blocks before their monitors are taken or left out uncounted, as `add` does after one.
- */
+/** How many backtests in a row may miss blocks before their monitors stay as they are. */
 const COUNT_TRIES = { whileHealthy: 3, atMost: 10 }
 /** The order in which addresses get the node. Null is an address whose stored inspections lack something. */
 const URGENCY: ReadonlyArray<Due | null> = ["event", "look", "first", null, "routine"]
@@ -56,6 +52,7 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
   const currentGenerator = Effect.suspend(() =>
     makeMonitorGenerator(backtests, catalog.networks.get(network)!.definition),
   )
+  const firingFinder = makeFiringFinder(catalog, network)
   const progress = new NetworkProgress()
   const { addresses, values } = progress
   const reportUnattended = yield* makeUnattendedCheck(targets)
@@ -101,19 +98,22 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
     pending.inspected = [Math.max(startedAt, (derivationOf(target)?.inspectedAt ?? 0) + 1), found]
   })
 
-  /** Backtests the monitors of an address that may be noise. */
-  const count = Effect.fnUntraced(function* (target: WatchTarget, pending: AddressProgress, derivation: Derivation) {
-    const offers = yield* countPast(yield* currentGenerator, target, derivation, existingOn(catalog, network))
+  /** Backtests the monitors of an address that keep firing. What was counted is decided, and the rest is tried again. */
+  const count = Effect.fnUntraced(function* (target: WatchTarget, pending: AddressProgress, firing: Firing) {
+    const offers = yield* countPast(yield* currentGenerator, catalog, derivationOf(target)!, firing).pipe(
+      Effect.catch(({ message }) => Effect.as(Effect.logWarning(`could not ${toCount(target)}: ${message}`), [])),
+    )
     const tries = (attempts.failureOf(toCount(target))?.count ?? 0) + 1
     const isLast = tries >= (isHealthy() ? COUNT_TRIES.whileHealthy : COUNT_TRIES.atMost)
-    const decided = offers.filter((offer) => isLast || isWhollyCounted(offer))
-    if (decided.length > 0 || offers.length === 0) pending.offers = decided
-    if (decided.length < offers.length) return yield* new SourceUnavailable({ reason: "some blocks were not read" })
+    const unread = offers.filter((offer) => !isLast && !isWhollyCounted(offer)).flatMap(({ monitors }) => monitors)
+    const decided = new Map(firing.entries().filter(([id]) => unread.every(({ definition }) => definition.id !== id)))
+    if (decided.size > 0) pending.backtested = { firing: decided, offers }
+    if (decided.size < firing.size) return yield* new SourceUnavailable({ reason: "some blocks were not read" })
   })
 
   /**
    * The attempts that are wanted now, in two ranks: inspections by their urgency, and then backtests. Inspections come
-   * first, because they bring the essential monitors.
+   * first, because they bring the monitors.
    */
   const wantedAt = (now: number) => {
     const all = targets().map((target) => {
@@ -140,11 +140,10 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
       )
     if (all.every(({ pending, derivation }) => derivation?.inspectedAt != null && !pending.inspected && !pending.lacks))
       values.clear()
-    const counts = all.flatMap(({ target, pending, derivation }) =>
-      stateOf(derivation).uncounted.length > 0 && !pending.offers
-        ? [[toCount(target), count(target, pending, derivation!)] as const]
-        : [],
-    )
+    const counts = all.flatMap(({ target, pending }) => {
+      const firing = firingFinder.of(target)
+      return firing.size > 0 && !pending.backtested ? [[toCount(target), count(target, pending, firing)] as const] : []
+    })
     return [inspections, counts].map((rank) => new Map<string, Attempt<Plugins>>(rank))
   }
 
@@ -162,6 +161,7 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
     yield* committer.commitDue(now)
     if (engine.activity(network)?.state === "PAUSED") return yield* attempts.advance<never>()
     yield* refresher.pollArrivals(now)
+    yield* firingFinder.poll(targets(), now)
     return yield* attempts.advance(...wantedAt(now))
   })
 

@@ -1,59 +1,134 @@
-import { Effect } from "effect"
+/*
+ * Widens or drops the monitors of a watch that fire all the time, by the rule of `add`. A monitor's own matches only cause its
+ * backtest. The evidence is the blocks from before its address was added, so an attack cannot silence what reports it.
+ */
+import { Effect, Record, Struct } from "effect"
+import type { Catalog } from "../../definitions/catalog.ts"
+import type { Notice } from "../../model/notice.ts"
 import type { Derivation } from "../../model/watch.ts"
-import type { Existing } from "../presets/offers/existing.ts"
+import { Storage } from "../../storage/storage.ts"
 import { makeOffers, type Offer } from "../presets/offers/offers.ts"
 import { candidatesOf } from "./candidates.ts"
+import { existingOn } from "./draft.ts"
 import { unpackInspections } from "./stored-inspections.ts"
 import { type State, stateOf } from "./state.ts"
 import type { WatchTarget } from "./targets.ts"
 import type { MonitorGenerator } from "./monitor-generator.ts"
 
-/* Keeps monitors that would fire all the time out of a watch, as `add` does, and stores those decisions. */
+/** A monitor keeps firing if it has so many matches within these days. At a lower rate it would be no noise. */
+export const KEEPS_FIRING = { matches: 5, days: { info: 1, warning: 5, critical: 5 } }
+/** A backtest that could not count is repeated when the matches have grown by this factor: at 20 and at 80, and then no more. */
+const REPEAT = { factor: 4, belowMatches: 80 }
+const POLL_MS = 2000
 
-/**
- * Backtests those monitors of an address that may be noise and are not counted yet, and returns an offer for each
- * preset.
- */
+/** The monitors of an address whose backtest is due, by id, each with its number of matches. */
+export type Firing = ReadonlyMap<string, number>
+
+/** What a backtest has shown: an offer for the preset of each firing monitor, unless it failed. */
+export interface Backtested {
+  readonly firing: Firing
+  readonly offers: ReadonlyArray<Offer>
+}
+
+/** Finds the monitors whose backtest is due. It reads only what is stored, so a restart or another owner finds the same. */
+export const makeFiringFinder = (catalog: Catalog, network: string) => {
+  let seen = new Map<string, { readonly matches: number; readonly isFrequent: boolean }>()
+  let polledAt = -Infinity
+
+  /** The monitors that may still be backtested. One that the user has asked for, or that another address needs, may not. */
+  const undecidedOf = ({ key, choices }: WatchTarget) => {
+    const { monitors, leftOut } = stateOf(catalog.watches.derivations.get(key))
+    return Object.entries(monitors).filter(
+      ([id, { preset, backtestAfter }]) =>
+        backtestAfter && !(preset in choices) && !(id in leftOut) && catalog.watches.ownersOf(id).length === 1,
+    )
+  }
+
+  const poll = Effect.fnUntraced(function* (targets: ReadonlyArray<WatchTarget>, now: number) {
+    if (Math.abs(now - polledAt) < POLL_MS) return
+    const [storage, next] = [yield* Storage, new Map() as typeof seen]
+    const feed = { network, after: 0, upTo: Number.MAX_SAFE_INTEGER, newestFirst: true }
+    for (const [id, { matches }] of yield* storage.monitorActivity(targets.flatMap(undecidedOf).map(([one]) => one))) {
+      if (seen.get(id)?.matches === matches) next.set(id, seen.get(id)!)
+      else if (matches >= KEEPS_FIRING.matches) {
+        const times = (yield* storage.matchKeys(feed, KEEPS_FIRING.matches, [id])).flatMap(({ time }) => time ?? [])
+        const days = KEEPS_FIRING.days[catalog.monitors.get(id)?.stored.definition.severity ?? "warning"]
+        next.set(id, { matches, isFrequent: Math.max(...times) - Math.min(...times) <= days * 86_400_000 })
+      }
+    }
+    ;[seen, polledAt] = [next, now]
+  })
+
+  const of = (target: WatchTarget): Firing =>
+    new Map(
+      undecidedOf(target).flatMap(([id, { backtestAfter }]) => {
+        const { matches = 0, isFrequent } = seen.get(id) ?? {}
+        return isFrequent && matches >= backtestAfter! ? [[id, matches]] : []
+      }),
+    )
+
+  return { poll, of }
+}
+
+/** Backtests the presets of an address's firing monitors, and returns an offer for each. */
 export const countPast = Effect.fnUntraced(function* (
   generator: MonitorGenerator,
-  { choices }: WatchTarget,
+  catalog: Catalog,
   derivation: Derivation,
-  existing: Existing,
+  firing: Firing,
 ) {
-  const { findings, uncounted, widened, leftOut } = stateOf(derivation)
+  const { findings, monitors, widened, headWhenAdded } = stateOf(derivation)
   const { inspections, values } = yield* unpackInspections(generator, findings)
   const [newest] = inspections.values()
   const found = newest ?? (yield* generator.inspect(derivation.address))
+  // Only new monitors are counted. An adopted one may have the user's limit, and so keeps its preset from being widened.
+  const existing = existingOn(catalog, derivation.network)
+  for (const [id, { backtestAfter }] of Object.entries(monitors)) if (backtestAfter) existing.delete(id)
   const subject = yield* generator.subjectOf(found, values, existing)
-  const presets = generator.presets.filter(({ name }) => uncounted.includes(name))
-  const { candidates } = yield* candidatesOf(subject, presets, choices, widened)
-  const undecided = candidates.map((one) => ({
-    ...one,
-    monitors: one.monitors.filter(({ definition }) => !(definition.id in leftOut)),
-  }))
-  return (yield* makeOffers(subject, undecided)).offers
+  const presets = generator.presets.filter(({ name }) => firing.keys().some((id) => monitors[id]!.preset === name))
+  const { candidates } = yield* candidatesOf(subject, presets, {}, widened)
+  const starts = firing.keys().map((id) => catalog.monitors.get(id)?.effectiveFrom?.primary ?? 0)
+  return (yield* makeOffers(subject, candidates, undefined, headWhenAdded ?? Math.min(...starts))).offers
 })
 
-/** Whether the backtest has read all blocks for each new monitor of an offer. */
-export const isWhollyCounted = ({ monitors }: Offer): boolean =>
-  monitors.every(({ state, isCounted }) => state !== "new" || isCounted)
+/** Whether the backtest has read all blocks for each monitor of an offer. */
+export const isWhollyCounted = ({ monitors }: Offer): boolean => monitors.every(({ isCounted }) => isCounted)
 
-/**
- * Updates an address's widened limits and left-out monitors from the results of backtests. `quiet` has the ids of the
- * monitors that may start now.
- */
-export const decide = (state: State, offers: ReadonlyArray<Offer>, isNewInspection: boolean) => {
-  const widened = { ...state.widened }
-  const leftOut = Object.fromEntries(
-    Object.entries(state.leftOut).filter(([, { isCounted }]) => isCounted || !isNewInspection),
-  )
-  const quiet = new Set<string>()
-  for (const offer of offers) {
-    if (offer.widened !== null) widened[offer.preset.name] = offer.values
-    for (const { definition, isNoise, isCounted } of offer.monitors) {
-      if (isNoise) leftOut[definition.id] = { reason: offer.leftOut!, isCounted }
-      else quiet.add(definition.id)
+/** Applies a backtest to the state of an address. Returns the new state, and the notices that tell of it. */
+export const decide = (
+  { choices, network, written }: WatchTarget,
+  state: State,
+  backtested: Backtested | undefined,
+) => {
+  const [monitors, widened] = [{ ...state.monitors }, { ...state.widened }]
+  const leftOut = Record.filter(state.leftOut, ({ isCounted }) => isCounted)
+  const sentences = new Set<string>()
+  for (const [id, matches] of backtested?.firing ?? []) {
+    const old = monitors[id]
+    if (old === undefined || old.preset in choices) continue
+    const offer = backtested!.offers.find(({ preset }) => preset.name === old.preset)
+    const { isNoise, isCounted, isBrief } = offer?.monitors.find(({ definition }) => definition.id === id) ?? {}
+    if (isNoise) {
+      leftOut[id] = { reason: offer!.leftOut!, isCounted: true }
+      sentences.add(`${offer!.leftOut} To get it back, name the preset in the watch.`)
+      continue
+    }
+    monitors[id] = Struct.omit(old, ["backtestAfter"])
+    if (offer?.widened) {
+      widened[old.preset] = offer.values
+      sentences.add(`${offer.widened} For another limit, give the preset its values in the watch.`)
+    } else if (!isCounted || isBrief) {
+      if (!isCounted && matches < REPEAT.belowMatches) monitors[id] = { ...old, backtestAfter: matches * REPEAT.factor }
+      if (old.backtestAfter === KEEPS_FIRING.matches)
+        sentences.add(
+          `Too few of those blocks could be read, so ${old.preset} stays as it is. If its messages are harmless, give the preset a wider limit in the watch, or set it to false.`,
+        )
     }
   }
-  return { widened, leftOut, quiet }
+  const { address, name = address } = written
+  const notices = Array.from(sentences, (sentence): Notice => ({
+    title: `The watch of ${name} has a monitor that keeps firing`,
+    text: `The server backtests such a monitor on the blocks of ${network} from before ${address} was added. ${sentence}`,
+  }))
+  return { state: { ...state, monitors, widened, leftOut }, notices }
 }

@@ -1,5 +1,5 @@
 import type { Inspection } from "../../plugin/contract/preset.ts"
-import type { Offer } from "../presets/offers/offers.ts"
+import type { Backtested } from "./noise.ts"
 import type { Marks } from "./state.ts"
 import type { WatchTarget } from "./targets.ts"
 
@@ -13,8 +13,8 @@ export interface AddressProgress {
   marks?: Marks
   /** The newest primary when the address was added. It is found with the first inspection. */
   headWhenAdded?: number | undefined
-  /** The results of backtests that wait for the next commit. */
-  offers?: ReadonlyArray<Offer> | undefined
+  /** The result of a backtest that waits for the next commit. */
+  backtested?: Backtested | undefined
   /** What the stored inspections lacked when the address was last due. */
   lacks?:
     | { readonly revision: string; readonly inspection: boolean; readonly values: ReadonlyArray<string> }

@@ -22,7 +22,9 @@ export const isDerivationDue = Effect.fnUntraced(function* (
   target: WatchTarget,
   derivation: Derivation,
 ) {
-  const { choices, labels, monitors } = stateOf(derivation)
+  const { choices, labels, monitors, uncounted, leftOut } = stateOf(derivation)
+  // Releases up to 0.7.0 held monitors back until their backtest, or for lack of one.
+  if (uncounted.length > 0 || Object.values(leftOut).some(({ isCounted }) => !isCounted)) return true
   if (choices !== target.revision || derivation.editedAfter !== undefined) return true
   if (Object.entries(labels).some(([address, name]) => (target.labels[address] ?? null) !== name)) return true
   const isFree = (id: string) => !catalog.monitors.has(id) || catalog.watches.isDerived(id)

@@ -12,7 +12,7 @@ export type DerivedMonitor = {
   /** The time of the inspection that it is made from. */
   readonly from: number
   readonly title: string
-  /** Set if the stored monitor is to be replaced as soon as it has no open alert. */
+  /** Set if the stored monitor is to be replaced or dropped as soon as it has no open alert. */
   readonly isStale?: true
   /** Set while the choices have other values than the stored monitor. */
   readonly wait?: Wait
@@ -25,6 +25,8 @@ export type DerivedMonitor = {
   readonly added?: { readonly primary: number }
   /** The time from which inspections have no longer found what it watches. */
   readonly goneAt?: number
+  /** The number of matches after which it is backtested. Left out once it is known to stay as it is. */
+  readonly backtestAfter?: number
 }
 
 /** What the last inspection of an address took into account: up to where its matches and values were read, and its ABI. */
@@ -49,7 +51,7 @@ export type Marks = {
 type LeftOut = {
   /** The reason, as a sentence. */
   readonly reason: string
-  /** Whether its past matches could be counted. If not, they are counted again after the next inspection. */
+  /** Whether its past matches could be counted. Only releases up to 0.7.0 left a monitor out if not. */
   readonly isCounted: boolean
 }
 
@@ -88,7 +90,9 @@ export type State = {
    * API, and is left alone.
    */
   readonly monitors: Readonly<Record<string, DerivedMonitor>>
-  /** The presets with monitors that wait for a backtest, because they may be noise. */
+  /** The newest primary when the address was added, if that is known. Backtests end there. */
+  readonly headWhenAdded?: number
+  /** The presets whose monitors a release up to 0.7.0 has held back for a backtest. The next derivation starts them. */
   readonly uncounted: ReadonlyArray<string>
   /** For each of those presets, the primary after which its monitors will judge. */
   readonly uncountedSince: Readonly<Record<string, number>>

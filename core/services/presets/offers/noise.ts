@@ -28,6 +28,10 @@ const perDay = ({ times, to }: Firings): number => (times.length * DAY) / Math.m
 const isHabit = ({ times }: Firings): boolean =>
   new Set(times.map((time) => Math.floor(time / HOUR))).size >= HABIT_HOURS
 
+/** Whether the counted period is too short to show a habit, although the chain is older. */
+export const isBrief = (firings: Firings | null): boolean =>
+  firings?.from !== undefined && firings.to - firings.from < HABIT_HOURS * HOUR
+
 /** Whether a monitor has been quiet for over an hour, and for over three times as long as it fired. */
 const isOver = ({ times, to }: Firings): boolean => to - times.at(-1)! > Math.max(HOUR, 3 * (times.at(-1)! - times[0]!))
 

@@ -7,7 +7,7 @@ import { countRecent, type Counts, NOT_COUNTED } from "../recent-counts.ts"
 import type { Resources } from "../../resources.ts"
 import { type Existing, place, type PlacedMonitor, withFreeId } from "./existing.ts"
 import { hasLevels, withFormerLimits } from "./former-limits.ts"
-import { floods, isNoisy } from "./noise.ts"
+import { floods, isBrief, isNoisy } from "./noise.ts"
 import { withoutGap, withoutOverlaps } from "./overlaps.ts"
 
 /* What `add` and the console offer for an address. */
@@ -40,6 +40,8 @@ export interface OfferedMonitor extends PlacedMonitor {
   readonly isNoise: boolean
   /** False if the node did not serve its past blocks. */
   readonly isCounted: boolean
+  /** Whether the node served too few blocks to show that it is quiet. */
+  readonly isBrief?: boolean
 }
 
 export interface Offer extends Candidate {
@@ -198,18 +200,21 @@ interface Trial {
   readonly candidate: Candidate
   readonly counts: Counts
   readonly countedAs: (monitor: PlacedMonitor) => string
+  /** Whether the monitors run already, so that only a count can change them. */
+  readonly needsCount: boolean
 }
 
 const firedIn = ({ counts, countedAs }: Trial, monitors: ReadonlyArray<PlacedMonitor>): string | null =>
   monitors.some(isDue) ? counts.of(monitors.filter(isDue).map(countedAs)) : null
 
-const those = (test: typeof floods, { candidate, counts, countedAs }: Trial) =>
+const those = (test: typeof floods, { candidate, counts, countedAs, needsCount }: Trial) =>
   (mayBeNoise(candidate) ? candidate.monitors : []).filter((monitor) => {
     if (monitor.state !== "new") return false
     const { severity, gate } = monitor.definition
     const firings = counts.firings(countedAs(monitor))
     // A gate bounds what could not be counted.
-    return (firings !== null || gate === undefined) && test(hasLevels({ gate }) ? "critical" : severity, firings)
+    if (firings === null && (needsCount || gate !== undefined)) return false
+    return test(hasLevels({ gate }) ? "critical" : severity, firings)
   })
 
 /**
@@ -276,6 +281,7 @@ const offerOf = (usual: Trial, best: Trial, advice: PresetAdvice | null): Offer 
       fired: firedIn(best, [one]),
       isNoise: noise.includes(one),
       isCounted: !isDue(one) || isCounted(one),
+      isBrief: isDue(one) && isBrief(best.counts.firings(best.countedAs(one))),
     })),
     fired: firedIn(best, monitors),
     widened:
@@ -287,15 +293,21 @@ const offerOf = (usual: Trial, best: Trial, advice: PresetAdvice | null): Offer 
   }
 }
 
-/** Backtests the candidates, and widens or leaves out what would fire all the time. */
+/**
+ * Backtests the candidates, and widens or leaves out what would fire all the time.
+ *
+ * @param upTo for the running monitors of a watch: the last primary to count
+ */
 export const makeOffers = Effect.fnUntraced(function* (
   subject: Subject<Generator>,
   candidates: ReadonlyArray<Candidate>,
   onProgress?: (progress: BacktestProgress) => Effect.Effect<void>,
+  upTo?: number,
 ) {
   const count = (monitors: ReadonlyArray<PlacedMonitor>, countedAs: Trial["countedAs"]) => {
     const definitions = monitors.map((monitor) => ({ ...monitor.definition, id: countedAs(monitor) }))
-    return Effect.map(countRecent(subject.resources, definitions, onProgress), (counts) => ({ counts, countedAs }))
+    const counting = countRecent(subject.resources, definitions, onProgress, upTo)
+    return Effect.map(counting, (counts) => ({ counts, countedAs, needsCount: upTo !== undefined }))
   }
   const counted = candidates.filter((candidate) => optInOffer(subject, candidate) === null)
   const first = yield* count(distinct(counted.flatMap(({ monitors }) => monitors).filter(isDue)), idOf)

@@ -344,7 +344,7 @@ describe("coverage begins when a watch is stored", () => {
     }),
   )
 
-  it.live("in the seeds of a new database, for a token that is gone and for monitors that wait for a backtest", () =>
+  it.live("in the seeds of a new database, for a token that is gone and for monitors that may be noise", () =>
     Effect.gen(function* () {
       const { chain, contracts, node, told, start } = yield* startMiningChain
       const [token, feed] = [yield* wait(() => contracts.token()), yield* wait(() => contracts.deploy("Feed"))]

@@ -11,50 +11,6 @@ import { startMiningChain } from "./mining-chain.ts"
 const at = (address: string, rest = {}) => ({ network: "n", address, ...rest })
 
 describe("a watch", () => {
-  it.live("widens or leaves out what would fire all the time, once, unless it is asked for", () =>
-    Effect.gen(function* () {
-      const { chain, node, contracts, start } = yield* startMiningChain
-      const [safe, token] = yield* Effect.promise(async () => {
-        const all = [await contracts.safe("1.4.1"), await contracts.token()] as const
-        await contracts.send(all[1], "mint(address,uint256)", ACCOUNT, 10n ** 12n)
-        for (let hour = 0; hour < 14; hour++) {
-          await chain.client.increaseTime({ seconds: 7200 })
-          await chain.mine(1)
-          await chain.client.increaseTime({ seconds: 120 })
-          await contracts.send(
-            all[1],
-            `${hour % 2 === 0 ? "mint" : "burn"}(address,uint256)`,
-            ACCOUNT,
-            15n * 10n ** 10n,
-          )
-          for (let i = 0; i < 2; i++) await contracts.execute(all[0], ACCOUNT, "0x")
-        }
-        return all
-      })
-      const { resources, monitor, monitors, addresses } = yield* start()
-      yield* resources.putWatch({ id: "w", addresses: [at(safe), at(token)] })
-      const wide = yield* monitor("supply-changed")
-      assert.include(wide.predicate, "* 25")
-      const [ofSafe, ofToken] = yield* waitFor("both have a note", addresses, (all) =>
-        all.every(({ notes }) => notes.length > 0),
-      )
-      assert.match(ofSafe!.notes.join(), /safe-executed is left out: it would have fired 28 times/)
-      assert.include(ofToken!.notes.join(), "supply-changed has percent=25")
-
-      node.fateOf = () => "fail"
-      yield* resources.putWatch({ id: "w", addresses: [at(safe, { name: "Treasury" }), at(token, { name: "Ours" })] })
-      assert.strictEqual((yield* monitor("supply-changed", (json) => json.includes("Ours"))).predicate, wide.predicate)
-      assert.notInclude([...(yield* monitors).keys()].join(), "safe-executed")
-      const presets = { "safe-executed": true, "supply-changed": { percent: 5 } }
-      yield* resources.putWatch({ id: "w", presets, addresses: [at(safe), at(token)] })
-      yield* monitor("safe-executed")
-      assert.include((yield* monitor("supply-changed")).predicate, "* 5")
-      yield* resources.putWatch({ id: "w", addresses: [at(safe), at(token)] })
-      yield* waitFor("it is left out again", monitors, (all) => ![...all.keys()].join().includes("safe-executed"))
-      assert.strictEqual((yield* monitor("supply-changed")).revision, wide.revision)
-    }),
-  )
-
   it.live("derives nothing before its runtime starts, and then all but the address that hangs, also look-alikes", () =>
     Effect.gen(function* () {
       const { node, start } = yield* startMiningChain

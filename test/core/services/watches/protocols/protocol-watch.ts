@@ -3,9 +3,7 @@ import { Context, Effect } from "effect"
 import type { Address, TransactionReceipt } from "viem"
 import { Feed } from "../../../../../core/index.ts"
 import type { Message } from "../../../../../core/plugin/index.ts"
-import { stateOf } from "../../../../../core/services/watches/state.ts"
 import { Deployer, startSourcify } from "../../../../support/protocols/deployer.ts"
-import { openStorage } from "../../../../support/runtime.ts"
 import { wait, waitFor } from "../../../../support/wait.ts"
 import { networkOf, startWatchHarness } from "../../../../support/watch-harness.ts"
 
@@ -23,7 +21,6 @@ const isOfSettings = ({ monitor }: Message) => monitor.includes("setting-changed
 export const startProtocolWatch = Effect.gen(function* () {
   const harness = yield* startWatchHarness()
   const deployer = new Deployer(harness.chain)
-  const storage = yield* openStorage(harness.path)
   const abi_services = { sourcify_url: yield* startSourcify(deployer) }
   yield* harness.resources().putNetwork(networkOf(harness.node.url, { abi_services }))
 
@@ -59,11 +56,6 @@ export const startProtocolWatch = Effect.gen(function* () {
     /** Watches contracts by their names, with the defaults. */
     watch: Effect.fnUntraced(function* (contracts: Readonly<Record<string, { readonly address: Address }>>) {
       yield* harness.putWatch(Object.entries(contracts).map(([name, { address }]) => ({ name, address })))
-      yield* harness.until("no preset waits for a backtest", () =>
-        Effect.map(storage.resources, ({ derivations }) =>
-          derivations.every((derivation) => stateOf(derivation).uncounted.length === 0),
-        ),
-      )
       assert.deepStrictEqual((yield* newMessages).map(wording), [])
     }),
     /** Checks that each act gives one warning of `setting-changed`, which matches the pattern and names the sender. */
