@@ -74,7 +74,7 @@ export {
   type WrittenSource,
 } from "./contract/source.ts"
 export { HEAD_AGE } from "../model/block-time.ts"
-export { NoteProgress } from "./progress.ts"
+export { makeStallTimeout, NoteProgress } from "./progress.ts"
 export { Confirmations } from "../model/confirmations.ts"
 export { compareCursors, Cursor, endOf, isAfter, MAX_SECONDARY, nextOf, startOf } from "../model/cursor.ts"
 export {

@@ -8,6 +8,8 @@ export const NoteProgress = Context.Reference<Effect.Effect<void>>("blockwatcher
 /**
  * Makes a timeout that starts again with each answer of a node. Works that share a node's rate can share the timeout, so
  * that none fails because it waits for the others.
+ *
+ * @internal
  */
 export const makeStallTimeout = <Stalled>(ms: number, stalled: () => Stalled) => {
   let answeredAt = -Infinity

@@ -1,5 +1,5 @@
 import { Cause, Effect } from "effect"
-import { makeStallTimeout } from "../../../../core/plugin/progress.ts"
+import { makeStallTimeout } from "../../../../core/plugin/index.ts"
 
 /**
  * Limits the time of one inspection's search for controllers, and records why that search is unfinished.

@@ -107,7 +107,8 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     return yield* new SourceUnavailable({ reason: staleness })
   const reverts = { earlier: new Set(earlier?.memory.reverted), now: new Set<string>() }
   const timer = new ControlTimer(refresh !== undefined)
-  const reader = makeReader(nodes, { head, reverts, timer })
+  const grantsTimer = new ControlTimer(timer.isPatient)
+  const reader = makeReader(nodes, { head, reverts, timer: grantsTimer })
   const access = makeAccessSearch(
     nodes,
     reader,
@@ -174,6 +175,11 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     holdings,
     settings,
   }
+  // Unread grants hide no controller if a contract has listed its admins in another way.
+  const needsGrants =
+    examined.some((one) => one.facts.hidesRoles) ||
+    Object.values(access.found).some(({ possible }) => possible.length > 0)
+  const unfinishedControl = timer.unfinished ?? (needsGrants ? grantsTimer.unfinished : undefined)
   const hasSafe = [own, ...control.controllers].some((one) => one.facts.kinds.includes("safe"))
   return {
     address,
@@ -208,7 +214,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     unwatched: (holdings.surplus ?? []).map(describeToken),
     isPartial: isPartial(earlier?.memory, found),
     isWorthRepeating: refresh === undefined && (holdings.isUnsearched === true || found.haveServicesFailed),
-    ...(timer.unfinished !== undefined && { unfinishedControl: timer.unfinished }),
+    ...(unfinishedControl !== undefined && { unfinishedControl }),
     hasUnreadClues: holdings.hasUnreadClues === true,
     ...(deployedIn != null && { since: deployedIn }),
     ...(earlier?.undoneFrom !== undefined && { undoneFrom: earlier.undoneFrom }),

@@ -134,6 +134,7 @@ interface SharedByReads {
   /** The head when the inspection began. Without it, each read asks for the head. */
   readonly head?: Header | null
   readonly reverts?: Reverts
+  /** The timer of `allLogs`. */
   readonly timer?: ControlTimer
 }
 

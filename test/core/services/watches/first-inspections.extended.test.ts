@@ -116,10 +116,15 @@ it.live("an unfinished search for controllers is continued, becomes a fault, and
     yield* wait(() => contracts.send(ours, "grantRole(bytes32,address)", zeroHash, safe.address))
     const granted = toEventSelector("RoleGranted(bytes32,address,address)")
     node.fateOf = (request) => (request.includes(granted) && request.includes('"toBlock":"latest"') ? "fail" : "answer")
+    yield* pass(600)
     yield* watch([ours])
     yield* safe.addOwner(THIEF)
     const fault = Effect.map(faults, (all) => all.find(({ kind }) => kind === "watch"))
     assert.include((yield* until("it is a fault", () => fault)).text, "search for its controllers does not finish")
+    assert.deepStrictEqual(
+      server.pages().map(({ text }) => text),
+      [],
+    )
 
     yield* server.stop
     node.fateOf = () => "answer"
