@@ -62,9 +62,12 @@ export interface Inspection<Facts = unknown> {
   /** The blind spots that an address has only outside a watch, word for word. */
   readonly closedByWatch?: ReadonlyArray<string>
   /**
-   * The holdings for which the inspection had no room, worded as a monitor's `covers`. A watch names them in a note.
+   * The holdings for which the inspection had no room, worded as a monitor's `covers`. A watch names them in a note, and
+   * in a notice when the first appears.
    */
   readonly unwatched?: ReadonlyArray<string>
+  /** @internal The holdings that have given up their places, worded alike. Their monitors end once no alert is open. */
+  readonly displaced?: ReadonlyArray<string>
   /** What messages could call the addresses that were found, as in a network's `names`. */
   readonly names?: Readonly<Record<string, string>>
   /**
@@ -136,6 +139,10 @@ export interface InspectOptions {
    * source inspects them all, so it can search their past together.
    */
   readonly cohort?: ReadonlyArray<string> | undefined
+  /** @internal Gives the `abi` of the last inspection of a watched address, by its canonical form. */
+  readonly lastAbiOf?: (address: string) => ReadonlyArray<Json> | undefined
+  /** @internal The canonical addresses among the values of its presets, such as listed and excluded tokens. */
+  readonly chosen?: ReadonlyArray<string>
 }
 
 /** A watched address, as `findArrivals` gets it. */

@@ -175,6 +175,7 @@ export const inspection = struct({
   blindSpots: optional(texts),
   closedByWatch: optional(texts),
   unwatched: optional(texts),
+  displaced: optional(texts),
   doubt: optional(text),
   unfinishedControl: optional(text),
   names: optional(recordOf(text)),

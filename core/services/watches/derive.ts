@@ -178,7 +178,8 @@ export const deriveAddress = Effect.fnUntraced(function* (
     if (!isNew || old === undefined || refusals.has(old.preset)) return yield* keep(id, stored, old)
     const fresh = versions.get(id)?.find(({ from }) => from === inspectedAt)
     const revised = revise(old, stored, fresh, [inspectedAt, newest])
-    if (revised !== null || (yield* draft.hasOpenAlert(id))) yield* keep(id, stored, revised ?? old)
+    if (revised !== null || (yield* draft.hasOpenAlert(id)))
+      yield* keep(id, stored, revised ?? { goneAt: inspectedAt, ...old })
   })
 
   const addition = isNew && newest.primary !== undefined ? { added: { primary: newest.primary } } : {}
@@ -240,12 +241,15 @@ export const deriveAddress = Effect.fnUntraced(function* (
     ...listed.filter((id) => draft.isChangedFirst(id)),
     ...[...storedIds].filter((id) => !listed.includes(id) && !draft.isShared(id)),
   ]
-  const covered = new Set(Object.values(derivedMonitors).flatMap(({ covers = [] }) => covers))
+  const covered = new Set(
+    Object.values(derivedMonitors).flatMap(({ covers = [], warnsOnly }) => (warnsOnly ? [] : covers)),
+  )
   const isGuarded = Object.values(derivedMonitors).some(({ reveals }) => reveals === "outflow")
   const unwatched = isGuarded ? (newest.unwatched ?? []).filter((one) => !covered.has(one)) : []
   if (unwatched.length > 0) notes.add(unwatchedNote(unwatched))
-  const notice =
-    isNew && previous?.inspectedAt != null ? refreshNotice(target, before.monitors, derivedMonitors, changed) : null
+  const isFull = newest.unwatched === undefined ? before.isFull : unwatched.length > 0
+  const news = isNew && previous?.inspectedAt != null ? changed : []
+  const notice = refreshNotice(target, before.monitors, derivedMonitors, news, before.isFull ? [] : unwatched)
   if (notice !== null) draft.notices.push(notice)
   draft.derive(listed)
 
@@ -276,6 +280,9 @@ export const deriveAddress = Effect.fnUntraced(function* (
     marks: marks ?? before.marks,
     recheckAt: !isNew ? before.recheckAt : notice !== null || newest.isWorthRepeating ? now + RECHECK_MS : null,
     ...(unfinishedSearch && { unfinishedSearch }),
+    ...(isFull && { isFull }),
+    // New choices may have made room.
+    ...(isFull && before.isFull && before.choices !== target.revision && { recheckAt: now }),
   }
   for (const [preset, values] of Object.entries(widened)) {
     if (choices[preset] === undefined)

@@ -1,4 +1,4 @@
-import { Effect, Predicate } from "effect"
+import { Clock, Effect, Predicate } from "effect"
 import {
   firstFew,
   formatAmount,
@@ -11,7 +11,7 @@ import { SOL_DECIMALS } from "./address.ts"
 import { canHaveKey, TOKEN_PROGRAMS } from "./associated-accounts.ts"
 import { readCount, readObject } from "./block.ts"
 import { findHoldings, type Holdings, readTokenAccount, type Token } from "./funds/holdings.ts"
-import { judgeHoldings } from "./funds/new-tokens.ts"
+import { judgeHoldings, settledMints } from "./funds/new-tokens.ts"
 import { DOLLARS, WRAPPED_SOL } from "./funds/tokens.ts"
 import { PARSED } from "./rpc.ts"
 
@@ -97,8 +97,15 @@ export const inspect = Effect.fnUntraced(function* (
     nodes.use(({ client }) => client.getWith(call, (answer) => readAccount(answer, address))),
   )
   const found =
-    facts.kind === "wallet" ? yield* findHoldings(nodes, address, options.vouched !== undefined) : facts.holdings
-  const { holdings, unwatched, memory } = judgeHoldings(found, facts.kind === "wallet", options)
+    facts.kind === "wallet"
+      ? yield* findHoldings(nodes, address, options.vouched !== undefined, settledMints(options))
+      : facts.holdings
+  const { holdings, ...forWatch } = judgeHoldings(
+    found,
+    facts.kind === "wallet",
+    options,
+    yield* Clock.currentTimeMillis,
+  )
   const sol = Number.isInteger(lamports) ? [`${formatAmount(BigInt(lamports as number), SOL_DECIMALS)} SOL`] : []
   return {
     address,
@@ -116,8 +123,7 @@ export const inspect = Effect.fnUntraced(function* (
     blindSpots: [...holdings.blindSpots, ...(BLIND_SPOTS[facts.kind] ?? []), ...(facts.hasKey ? [] : [NO_CONTROLLER])],
     closedByWatch: [LATER_TOKENS],
     names: Object.fromEntries([...DOLLARS].filter(([mint]) => holdings.watched.some((token) => token.mint === mint))),
-    unwatched,
-    memory,
+    ...forWatch,
     facts: { ...facts, holdings },
   }
 })

@@ -25,12 +25,14 @@ const onlyIn = (ids: ReadonlyArray<string>, monitors: Monitors, others: Monitors
  *
  * @param changed the ids of the monitors that the refresh has added, replaced or removed. One that another address has too
  * is not among them, so that the new owner of twenty contracts is one message.
+ * @param unwatched the holdings without room, if the address has only now run out of it
  */
 export const refreshNotice = (
   { network, written: { address, name } }: WatchTarget,
   before: Monitors,
   after: Monitors,
   changed: ReadonlyArray<string>,
+  unwatched: ReadonlyArray<string>,
 ): Notice | null => {
   const present = changed.filter((id) => id in after)
   const { paging = [], warning = [] } = Object.groupBy(present, (id) => (after[id]!.warnsOnly ? "warning" : "paging"))
@@ -45,16 +47,21 @@ export const refreshNotice = (
   const sentences = parts.flatMap(([what, items]) =>
     items.length === 0 ? [] : `${what}: ${firstFew([...new Set(items)], SHOWN, (one) => defang(one, MAX_LENGTH))}.`,
   )
+  if (unwatched.length > 0) sentences.push(unwatchedNote(unwatched, SHOWN))
   if (sentences.length === 0) return null
   const isControlNew = present.some((id) => after[id]!.reveals === "control")
   const caveat = isControlNew ? ["Being watched does not mean that a controller or its code is trusted."] : []
   const subject = name === undefined ? address : `${name} (${address})`
   return {
     title: `The watch of ${name ?? address} was updated`,
-    text: [`${subject} on ${network} was inspected again.`, ...sentences, ...caveat].join(" "),
+    text: [
+      `${subject} on ${network} was inspected${Object.keys(before).length > 0 ? " again" : ""}.`,
+      ...sentences,
+      ...caveat,
+    ].join(" "),
   }
 }
 
 /** Writes the note that names the holdings for which an address has no room. */
-export const unwatchedNote = (holdings: ReadonlyArray<string>): string =>
-  `These are not watched, because the address has too many that strangers may have sent: ${holdings.map((one) => defang(one, MAX_LENGTH)).join(", ")}. List those that matter under tokens of the preset funds-leaving.`
+export const unwatchedNote = (holdings: ReadonlyArray<string>, shown = Infinity): string =>
+  `The address has no room for more tokens, so these are not watched, or cannot page: ${firstFew(holdings, shown, (one) => defang(one, MAX_LENGTH))}. In the preset funds-leaving, list those that matter under tokens, or make room with exclude.`

@@ -1,12 +1,14 @@
 import { Clock, Effect, FiberHandle, Struct } from "effect"
+import { pastedId } from "../../../base/explorer-link.ts"
 import { pluginOfNetwork } from "../../../definitions/network-plugin.ts"
 import type { NetworkDefinition } from "../../../model/resource.ts"
 import { Plugins } from "../../../plugin/registry.ts"
-import type { Derivation } from "../../../model/watch.ts"
+import { addressKey, type Derivation } from "../../../model/watch.ts"
 import type { Refresh } from "../../../plugin/contract/preset.ts"
 import { Engine } from "../../../runtime/engine/engine.ts"
 import { IDLE_MONITOR } from "../../../storage/operations/monitor-activity.ts"
 import { Storage } from "../../../storage/storage.ts"
+import { unpack } from "../packing.ts"
 import { type Marks, stateOf } from "../state.ts"
 import type { WatchTarget } from "../targets.ts"
 import type { MonitorGenerator } from "../monitor-generator.ts"
@@ -193,6 +195,11 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
     return causes.length > 0 && retry === undefined ? "look" : null
   }
 
+  const lastAbiOf = (address: string) => {
+    const [, stored] = unpack(stateOf(catalog.watches.derivations.get(addressKey({ network, address }))).findings)
+    return stored.inspections.values().next().value?.abi ?? undefined
+  }
+
   /** Inspects an address with the clues that it has gathered. Returns the inspection, and the marks to store with it. */
   const inspect = Effect.fnUntraced(function* (
     generator: MonitorGenerator,
@@ -220,6 +227,8 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
     )
     const found = yield* generator.inspect(address, {
       vouched,
+      chosen: generator.valueAddresses(target.choices).map((text) => generator.plugin.address.parse(pastedId(text))!),
+      lastAbiOf,
       abis: Object.fromEntries(targets().flatMap((one) => (one.written.abi ? [[one.address, one.written.abi]] : []))),
       ...(isFirst ? { since, cohort } : { refresh: { ...refreshOf(last!, triggers), changes } }),
     })

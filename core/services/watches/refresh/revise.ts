@@ -24,7 +24,7 @@ export const revise = (
   made: DerivedMonitor,
   stored: MonitorDefinition,
   fresh: Version | undefined,
-  [now, { isPartial = false, undoneFrom = Infinity }]: readonly [number, Inspection],
+  [now, { isPartial = false, undoneFrom = Infinity, displaced = [] }]: readonly [number, Inspection],
 ): DerivedMonitor | null => {
   if (fresh !== undefined) {
     // Release 0.5.0 did not mark the monitor of a watched timelock or governor as one of plans.
@@ -34,6 +34,9 @@ export const revise = (
         : made.warnsOnly === true && fresh.monitor.upkeep?.warnsOnly !== true
     return { ...Struct.omit(made, ["goneAt"]), ...(isReplaced && { from: fresh.from, isStale: true }) }
   }
+  // A holding has `goneAt` if an open alert has kept it from being retired.
+  if (!isOfControl(made) && (made.goneAt !== undefined || made.covers?.some((one) => displaced.includes(one))))
+    return null
   if (isPartial) return made
   // A reorganisation has undone the block in which the monitor's subject was found.
   if ((made.added?.primary ?? -1) >= undoneFrom) return null

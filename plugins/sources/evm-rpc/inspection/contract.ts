@@ -3,7 +3,7 @@ import type { Egress, SourceError } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { addressesIn, canVanish } from "../wire/code.ts"
 import type { AbiEntry } from "./abi.ts"
-import { misfitOf } from "./given-abi.ts"
+import { misfitOf, withDeployed } from "./given-abi.ts"
 import { type Powers, powersOver } from "./powers.ts"
 import { followProxies, type Route, showsAllCode } from "./proxies.ts"
 import type { Reader } from "./reader.ts"
@@ -65,6 +65,7 @@ export const examine = Effect.fnUntraced(function* (
   lookUp: LookUp,
   address: string,
   known?: KnownRoles,
+  lastAbi?: unknown,
 ): Effect.fn.Return<Examined, SourceError, Egress> {
   let route = yield* followProxies(reader, address)
   const named = route.unexplained && route.proxies.length === 0 ? yield* lookUp.implementationOf(address) : undefined
@@ -77,8 +78,9 @@ export const examine = Effect.fnUntraced(function* (
     (running) => verified?.unverified.includes(running) ?? true,
   )
   const unverifiedCodes = unverified.flatMap((running) => codes.get(running) ?? [])
-  const abiMisfit = verified?.isGiven && unverified.length > 0 ? misfitOf(verified.abi!, unverifiedCodes) : null
-  const abi = verified?.abi ?? []
+  // A user who removes the only ABI wants it forgotten.
+  const abi = verified?.abi != null || lookUp.hasFailed() ? withDeployed(verified?.abi ?? [], lastAbi, route) : []
+  const abiMisfit = verified?.isGiven && unverified.length > 0 ? misfitOf(abi, unverifiedCodes) : null
   const holders = yield* findRoleHolders(reader, { address, route, kinds: recognised.kinds, abi }, known)
   return {
     address: evmAddress.format(address),
@@ -93,7 +95,7 @@ export const examine = Effect.fnUntraced(function* (
       abi,
       sourceName: verified?.name ?? null,
     },
-    hasAbi: verified?.abi != null,
+    hasAbi: verified?.abi != null || abi.length > 0,
     hasAbiOfCode: verified?.abi != null && (verified.isGiven ? abiMisfit === null : unverified.length === 0),
     abiMisfit,
     notes: [

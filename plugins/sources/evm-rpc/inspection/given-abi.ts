@@ -8,6 +8,7 @@ import { Tokens } from "../selectors/solidity.ts"
 import { hashOfText } from "../wire/calls/arguments.ts"
 import { holdsHash, outlineOf } from "../wire/code.ts"
 import { type AbiEntry, mergeAbis, readAbi } from "./abi.ts"
+import type { Route } from "./proxies.ts"
 
 /** The most items of an ABI. The largest diamonds have about a thousand. */
 const MAX_ITEMS = 5000
@@ -55,6 +56,18 @@ export const abiProblems = (written: unknown): ReadonlyArray<Problem> => {
 /** Reads the events and functions of a given ABI. Its `json` is an item in JSON, also where a signature was written. */
 export const readGivenAbi = (written: unknown): ReadonlyArray<AbiEntry> =>
   mergeAbis([readAbi(jsonItemsOf(written, [])) ?? []])
+
+/**
+ * Adds to an ABI those entries of the last one that the code still has. A file is often rebuilt long before the upgrade,
+ * and would otherwise hide the deployed events. If some code was not read, as that of a library, all events stay.
+ */
+export const withDeployed = (abi: ReadonlyArray<AbiEntry>, last: unknown, { codes, unexplained }: Route) => {
+  const deployed = (readAbi(last) ?? []).filter(({ item: { type }, signature }) => {
+    const hash = hashOfText(signature).slice(0, type === "event" ? undefined : 10)
+    return (type === "event" && unexplained) || codes.values().some((code) => holdsHash(code, hash))
+  })
+  return mergeAbis([abi, deployed.slice(0, MAX_ITEMS)])
+}
 
 /** Says why an ABI does not describe some bytecodes, or returns null if it does. */
 export const misfitOf = (abi: ReadonlyArray<AbiEntry>, codes: ReadonlyArray<Buffer>): string | null => {

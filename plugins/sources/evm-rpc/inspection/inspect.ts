@@ -95,7 +95,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
   nodes: Nodes,
   config: Config,
   canonical: string,
-  { brief, refresh, since, vouched, abis, cohort }: InspectOptions = { brief: false },
+  { brief, refresh, since, vouched, abis, chosen = [], lastAbiOf, cohort }: InspectOptions = { brief: false },
 ): Effect.fn.Return<Inspected, SourceError, Egress | Secrets> {
   const lookUp = yield* makeLookUp(config, abis)
   const retrying = withRetries(nodes)
@@ -113,7 +113,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     nodes,
     reader,
     timer,
-    (address) => examine(reader, lookUp, address, earlier?.roles),
+    (address) => examine(reader, lookUp, address, earlier?.roles, lastAbiOf?.(address)),
     earlier?.memory.access,
   )
   const alone = yield* access.examineOnce(canonical)
@@ -132,6 +132,7 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
               head: head.number,
               coveredFrom: coveredFrom!,
               vouched: vouched ?? null,
+              chosen,
               earlier,
               cohort: cohort && { head, addresses: cohort },
             }),
@@ -211,7 +212,8 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
     names: { ...namesOf(own, known), ...holdings.names },
     ...(vocabularies && { vocabularies }),
     ...(head && { primary: head.number, memory }),
-    unwatched: (holdings.surplus ?? []).map(describeToken),
+    unwatched: [...new Set([...(holdings.lowered ?? []), ...(holdings.surplus ?? [])].map(describeToken))],
+    displaced: (holdings.displaced ?? []).map(describeToken),
     isPartial: isPartial(earlier?.memory, found),
     isWorthRepeating: refresh === undefined && (holdings.isUnsearched === true || found.haveServicesFailed),
     ...(unfinishedControl !== undefined && { unfinishedControl }),

@@ -13,7 +13,7 @@ import { DOLLARS, WRAPPED_SOL } from "./tokens.ts"
  * tokens are found by the wallet's signatures.
  */
 const MAX_TOKENS = 12
-/** The most tokens that are examined, besides the major ones. Each takes up to two requests. */
+/** The most new tokens that are examined, besides the major ones. Each takes up to two requests. */
 const MAX_CANDIDATES = 40
 /**
  * How many of a token's fullest accounts are named, besides those with a delegate. Anyone can give a wallet further
@@ -42,6 +42,8 @@ export interface Holdings {
   readonly watched: ReadonlyArray<Token>
   /** The tokens that their makers can take back. Only a watch guards them, with warnings. */
   readonly revocable?: ReadonlyArray<Token>
+  /** The first tokens with a balance that were too many to examine. */
+  readonly unexamined?: ReadonlyArray<Token>
   readonly blindSpots: ReadonlyArray<string>
   /** Set if the node did not list the wallet's token accounts. */
   readonly isUnlisted?: boolean
@@ -113,6 +115,7 @@ export const findHoldings = Effect.fnUntraced(function* (
   nodes: Nodes,
   owner: string,
   isWatch: boolean,
+  settled: ReadonlyArray<string>,
 ): Effect.fn.Return<Holdings> {
   const listed = yield* Effect.result(
     Effect.forEach(TOKEN_PROGRAMS, (program) => nodes.use(({ client }) => getAccounts(client, owner, program))),
@@ -143,9 +146,10 @@ export const findHoldings = Effect.fnUntraced(function* (
     return isFrozen || decimals > MAX_DECIMALS || (decimals === 0 && amount <= 1n) ? "odd" : "other"
   })
   const room = MAX_TOKENS - major.length
+  const beyond = new Set(other.filter(({ mint }) => !settled.includes(mint)).slice(MAX_CANDIDATES))
   // A token about which the node says nothing more is watched.
   const candidates = yield* Effect.forEach(
-    other.slice(0, MAX_CANDIDATES),
+    other.filter((token) => !beyond.has(token)),
     Effect.fnUntraced(function* (token) {
       const delegate = nodes.use(({ client }) => hasPermanentDelegate(client, token.mint))
       const activity = nodes.use(({ client }) => getActivity(client, token.address))
@@ -165,12 +169,13 @@ export const findHoldings = Effect.fnUntraced(function* (
   return {
     all,
     revocable,
+    unexamined: [...beyond].filter(({ amount }) => amount > 0n).slice(0, MAX_CANDIDATES),
     watched: [...major, ...ranked.slice(0, room), ...further],
     blindSpots: [
       ...leftOut(odd, "that are frozen, NFTs or only dust"),
       ...leftOut(isWatch ? [] : revocable, "that their makers can take back"),
       ...leftOut(further, `beyond the first ${MAX_TOKENS}`, "watched for a delegate's transfers"),
-      ...leftOut(other.slice(MAX_CANDIDATES), `beyond the first ${major.length + MAX_CANDIDATES}`),
+      ...leftOut([...beyond], `beyond the first ${major.length + candidates.length}`),
     ],
   }
 })

@@ -4,23 +4,30 @@
  * unless its mint is in the watch.
  */
 import { Effect, Option, Schema } from "effect"
-import type { Arrival, InspectOptions, Json, SourceError, WatchedHolder } from "../../../../core/plugin/index.ts"
+import type {
+  Arrival,
+  Inspection,
+  InspectOptions,
+  Json,
+  SourceError,
+  WatchedHolder,
+} from "../../../../core/plugin/index.ts"
 import { type Nodes, orUnavailable } from "../../../shared/json-rpc/index.ts"
+import { shareRoom, TOKEN_ROOM } from "../../../shared/token-room.ts"
 import { TOKEN_PROGRAMS } from "../associated-accounts.ts"
 import { getAccounts, type Holdings, type Token } from "./holdings.ts"
 import { DOLLARS, WRAPPED_SOL } from "./tokens.ts"
 
-/** The most tokens that a watch adds although a stranger may have sent them. */
-const MAX_LATER = 20
+/** How many later tokens are kept, counting empty ones. Most of them page, so an empty one stays as long as it can. */
+const PLACES = 2 * TOKEN_ROOM
 
 const Memory = Schema.Struct({
-  /**
-   * The mints that do not count towards `MAX_LATER`: those of the first inspection, the major ones and those in the
-   * watch.
-   */
+  /** The mints that take no place: those of the first inspection, the major ones and those in the watch. */
   first: Schema.Array(Schema.String),
   /** The other mints that are watched. */
   later: Schema.Array(Schema.String),
+  /** Since when some of those are empty, in ms since 1970. Release 0.7.0 did not store it. */
+  emptyAt: Schema.optionalKey(Schema.Record(Schema.String, Schema.Finite)),
   /** Whether the address can get further tokens. Release 0.5.0 did not store it. */
   isWallet: Schema.optionalKey(Schema.Boolean),
 })
@@ -28,23 +35,46 @@ const Memory = Schema.Struct({
 const readMemory = (stored: Json | undefined) => Option.getOrNull(Schema.decodeUnknownOption(Memory)(stored))
 
 /** Names a token in a sentence. */
-export const describeToken = ({ mint }: Token): string => `the token ${mint}`
+export const describeToken = ({ mint }: Pick<Token, "mint">): string => `the token ${mint}`
+
+/** Lists the mints that need no place from an inspection, because they have one or the user has decided about them. */
+export const settledMints = ({ refresh, chosen = [] }: Partial<InspectOptions>): ReadonlyArray<string> => {
+  const { first = [], later = [] } = readMemory(refresh?.memory) ?? {}
+  return [...first, ...later, ...chosen]
+}
 
 /** Chooses the tokens that a watch or `add` guards, for the first inspection and every refresh. */
 export const judgeHoldings = (
   found: Holdings,
   isWallet: boolean,
-  { refresh, vouched }: Pick<InspectOptions, "refresh" | "vouched">,
-): { holdings: Holdings; unwatched: ReadonlyArray<string>; memory: Json } => {
+  { refresh, vouched, chosen = [] }: Partial<InspectOptions>,
+  now: number,
+): { holdings: Holdings; memory: Json } & Pick<Inspection, "unwatched" | "displaced"> => {
   const before = readMemory(refresh?.memory)
-  if (found.isUnlisted) return { holdings: found, unwatched: [], memory: before }
+  if (found.isUnlisted) return { holdings: found, memory: before }
   const isVouched = ({ mint }: Token) => DOLLARS.has(mint) || WRAPPED_SOL.has(mint) || vouched?.includes(mint) === true
   const revocable = vouched === undefined ? [] : (found.revocable ?? [])
   const tokens = [...found.watched, ...revocable.map((token) => ({ ...token, warnsOnly: !isVouched(token) }))]
   const roomless = tokens.filter((token) => isVouched(token) || (before === null && !token.warnsOnly))
   const first = new Set([...(before?.first ?? []), ...roomless.map(({ mint }) => mint)])
-  const others = tokens.map(({ mint }) => mint).filter((mint) => !first.has(mint))
-  const later = [...new Set([...(before?.later ?? []), ...others])].slice(0, MAX_LATER)
+  const held = new Set(found.all.flatMap(({ mint, amount }) => (amount > 0n ? mint : [])))
+  const known = (before?.later ?? []).filter((mint) => !first.has(mint))
+  const kept = known
+    .filter((mint) => !chosen.includes(mint))
+    .map((mint) => ({ mint, emptyAt: held.has(mint) ? undefined : (before?.emptyAt?.[mint] ?? now) }))
+  const lacksPlace = ({ mint }: Token) => !first.has(mint) && !known.includes(mint) && !chosen.includes(mint)
+  const waiting = tokens.filter((token) => lacksPlace(token) && held.has(token.mint))
+  const { admitted, displaced } = shareRoom(kept, waiting, now, PLACES)
+  // An empty account may be filled again, but gets only a place that nothing else wants.
+  const empty = tokens.filter((token) => lacksPlace(token) && !held.has(token.mint))
+  const added = [...admitted, ...empty.slice(0, Math.max(0, TOKEN_ROOM - kept.length - admitted.length))]
+  const later = [
+    ...known.filter((mint) => !displaced.some((one) => one.mint === mint)),
+    ...added.map(({ mint }) => mint),
+  ]
+  const emptyAt = Object.fromEntries(
+    kept.flatMap((one) => (one.emptyAt === undefined ? [] : [[one.mint, one.emptyAt]])),
+  )
   const watched = tokens.flatMap((token) => {
     if (first.has(token.mint)) return [token]
     // Each account that a monitor names costs a call at every poll.
@@ -52,8 +82,9 @@ export const judgeHoldings = (
   })
   return {
     holdings: { ...found, watched },
-    unwatched: tokens.filter(({ mint }) => !first.has(mint) && !later.includes(mint)).map(describeToken),
-    memory: { first: [...first], later, isWallet },
+    unwatched: [...waiting.slice(admitted.length), ...(found.unexamined ?? [])].map(describeToken),
+    displaced: displaced.map(describeToken),
+    memory: { first: [...first], later, emptyAt, isWallet },
   }
 }
 

@@ -10,8 +10,10 @@ const holding = (...mints: ReadonlyArray<string>) => {
   return { all, watched: all, blindSpots: [] }
 }
 
+const airdropsOf = (day: number) => Array.from({ length: 20 }, (_, i) => `airdrop ${i} of day ${day}`)
+
 const judge = (found: Parameters<typeof judgeHoldings>[0], memory: Json, vouched: ReadonlyArray<string> = []) =>
-  judgeHoldings(found, true, { refresh: { memory, clues: [] }, vouched })
+  judgeHoldings(found, true, { refresh: { memory, clues: [] }, vouched }, 0)
 
 it("a flood of later tokens stays bounded, displaces no major token, and is named", () => {
   const dollar = DOLLARS.keys().next().value!
@@ -24,7 +26,27 @@ it("a flood of later tokens stays bounded, displaces no major token, and is name
     [...spam.slice(0, 20), "own", dollar],
   )
   assert.deepStrictEqual(second.unwatched, ["the token spam20"])
-  assert.isEmpty(judge(holding(...spam.slice(30)), second.memory).holdings.watched)
+  assert.isEmpty(judge(holding(...spam), second.memory).holdings.watched.slice(20))
+})
+
+it("later tokens that are gone or excluded make room, and their monitors stay bounded", () => {
+  let memory = judge(holding(), null).memory
+  const refresh = (day: number, mints: ReadonlyArray<string>, chosen: ReadonlyArray<string> = []) => {
+    const judged = judgeHoldings(holding(...mints), true, { refresh: { memory, clues: [] }, chosen }, day * 86_400_000)
+    memory = judged.memory
+    return judged
+  }
+  const monitors = new Set<string>()
+  for (let day = 0; day < 9; day++) {
+    const { holdings, displaced = [] } = refresh(day, airdropsOf(day))
+    assert.lengthOf(holdings.watched, 20)
+    for (const { mint } of holdings.watched) monitors.add(`the token ${mint}`)
+    for (const token of displaced) monitors.delete(token)
+    assert.isAtMost(monitors.size, 40)
+  }
+  const mints = [...airdropsOf(8), "grant"]
+  assert.deepStrictEqual(refresh(9, mints).unwatched, ["the token grant"])
+  assert.deepInclude(refresh(9, mints, [mints[0]!]).holdings.watched, tokenOf("grant"))
 })
 
 it("before the watch and after it, a token only warns if its maker can take it back and it is not in the watch", () => {

@@ -1,6 +1,7 @@
-import { BigInt as BigInts, Effect } from "effect"
+import { BigInt as BigInts, Clock, Effect } from "effect"
 import { type Clue, firstFew, formatAmount, formatCount, type SourceError } from "../../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../../shared/evm-address.ts"
+import { TOKEN_ROOM } from "../../../../shared/token-room.ts"
 import type { Payout } from "../../../../shared/trusted.ts"
 import type { Nodes } from "../../rpc/nodes.ts"
 import { CHAINS } from "../../wording/chains.ts"
@@ -37,6 +38,10 @@ export interface Holdings {
   readonly names: Readonly<Record<string, string>>
   /** The tokens that would be watched if there were room, the newest first. */
   readonly surplus?: ReadonlyArray<Pick<Token, "address" | "symbol">>
+  /** The tokens that have just given up their places. */
+  readonly displaced?: ReadonlyArray<Token>
+  /** The new tokens that would page if there were room. */
+  readonly lowered?: ReadonlyArray<Token>
   /** Whether the search of transfers failed, or that among the addresses of the watch. */
   readonly isUnsearched?: boolean
   readonly hasUnreadClues?: boolean
@@ -181,6 +186,8 @@ export interface HoldingsQuery {
   readonly coveredFrom: number
   /** The addresses for which the watch vouches; null if there is no watch. */
   readonly vouched: ReadonlyArray<string> | null
+  /** The tokens that the user lists or excludes. */
+  readonly chosen: ReadonlyArray<string>
   /** What the last inspection knew; null for the first. */
   readonly earlier: Earlier | null
   readonly cohort: Cohort | undefined
@@ -190,7 +197,7 @@ export interface HoldingsQuery {
 export const findHoldings = Effect.fnUntraced(function* (
   nodes: Nodes,
   reader: Reader,
-  { chainId, holder, head, coveredFrom, vouched: ofWatch, earlier, cohort }: HoldingsQuery,
+  { chainId, holder, head, coveredFrom, vouched: ofWatch, chosen, earlier, cohort }: HoldingsQuery,
 ): Effect.fn.Return<Holdings, SourceError> {
   const { memory, clues = [], undoneFrom = Infinity } = earlier ?? {}
   const hasSearched = memory !== undefined && memory.searchedTo >= 0
@@ -256,12 +263,14 @@ export const findHoldings = Effect.fnUntraced(function* (
     })
   const trustsHeld = !hasSearched && (ofWatch === null || !executesTransactions(holder))
   const circumstances = { head, coveredFrom, isWatch: ofWatch !== null, isFirst: memory === undefined, trustsHeld }
-  const { watched, forged, dust, surplus } = judgeHoldings(evidence, circumstances)
+  const judged = judgeHoldings(evidence, { ...circumstances, chosen, now: yield* Clock.currentTimeMillis })
+  const { watched, forged, dust, surplus, displaced, lowered, isFull } = judged
 
   const coin = CHAINS.get(chainId)?.coin ?? null
   const isMajor = ({ address }: Token) => major.includes(address.toLowerCase())
-  // A token that was named as unwatched stays so when it is gone, because it may have been stolen.
-  const unwatched = [...surplus, ...(memory?.surplus ?? [])]
+  // Until there is room again, a token that was named as unwatched stays so when it is gone. It may have been stolen.
+  const unwatched = [...surplus, ...((isFull && memory?.surplus) || [])]
+    .filter(({ address }) => !chosen.includes(address.toLowerCase()))
     .filter(({ address }) => !watched.some((token) => token.address === address))
     .map(({ address, symbol }) => [address, { address, symbol }] as const)
   return {
@@ -276,6 +285,8 @@ export const findHoldings = Effect.fnUntraced(function* (
       watched.filter(isMajor).flatMap(({ address, symbol }) => (symbol ? [[address, symbol]] : [])),
     ),
     surplus: [...new Map(unwatched).values()].slice(0, MAX_SURPLUS),
+    displaced,
+    lowered,
     blindSpots: [
       ...(watched.length > 0 ? [FREEZE] : []),
       ...(ofWatch === null ? [LATER_TOKENS, BEFORE_MONITORS] : [FOUND_LATE]),
@@ -288,7 +299,7 @@ export const findHoldings = Effect.fnUntraced(function* (
       ...leftOut(forged, "that look forged"),
       ...leftOut(debts, "that stand for a debt"),
       ...leftOut(dust, "of which it holds only dust or nothing"),
-      ...leftOut(surplus, `beyond the first ${ofWatch === null ? ROOM.held : `${ROOM.warning} that only warn`}`),
+      ...leftOut(surplus, `beyond the first ${ofWatch === null ? ROOM.held : `${TOKEN_ROOM} that only warn`}`),
     ],
     isUnsearched: history.isUnsearched() || watchBalances === null,
     hasUnreadClues: history.hasUnreadClues(),

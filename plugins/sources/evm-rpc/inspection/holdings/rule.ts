@@ -8,8 +8,11 @@
  *   migration can keep the symbol.
  * - The address executes no transactions, and held it when it was added. `add` grants this to every address.
  *
- * Other tokens warn. A token that is watched stays watched, and one that pages never goes back to warning.
+ * Other tokens warn, and an empty one of them gives up its place when that is needed. A token that pages stays watched,
+ * and never goes back to warning.
  */
+import { shareRoom } from "../../../../shared/token-room.ts"
+import { idPartOf } from "../../selectors/watched-in.ts"
 import { gainOf, type Movement } from "./history.ts"
 import { advertises, type Candidate, copiesSymbol, dustOf, type Token } from "./tokens.ts"
 
@@ -35,14 +38,21 @@ export interface Circumstances {
   readonly isFirst: boolean
   /** Whether the tokens that the address held at `coveredFrom` page. */
   readonly trustsHeld: boolean
+  /** The tokens that the user lists or excludes, in lower case. They take no place. */
+  readonly chosen: ReadonlyArray<string>
+  /** The time in ms since 1970. */
+  readonly now: number
 }
 
-/** The most tokens of each class. Each has its own room, so that what strangers send displaces nothing. */
-export const ROOM = { used: 150, held: 50, warning: 20 }
+/** The most tokens of each class that pages. Those that warn have their own room, so that they displace none of these. */
+export const ROOM = { used: 150, held: 50 }
+
+/** The most empty tokens that page without taking a place. */
+const MAX_EMPTY = 150
 
 export type Held = Token & Pick<Candidate, "balance">
 
-type Class = "vouched" | keyof typeof ROOM | "forged" | "dust" | "unused"
+type Class = "vouched" | keyof typeof ROOM | "warning" | "forged" | "dust" | "unused"
 
 const sum = (movements: ReadonlyArray<Movement>): bigint => movements.reduce((total, one) => total + gainOf(one), 0n)
 
@@ -80,9 +90,11 @@ const blockBeforeLoss = ({ movements }: Evidence, coveredFrom: number): number |
   return loss && loss.block - 1
 }
 
+const isEmpty = (token: Held): boolean => token.balance <= dustOf(token)
+
 /** Sorts tokens into those that are watched and those that are left out. Where room is short, earlier ones are preferred. */
 export const judgeHoldings = (all: ReadonlyArray<Evidence>, circumstances: Circumstances) => {
-  const { head, coveredFrom, isFirst } = circumstances
+  const { head, coveredFrom, isFirst, isWatch, chosen, now } = circumstances
   const models = all.filter((one) => one.isVouched || isUsed(one) || (one.known && !one.known.warnsOnly))
   const isCopy = ({ token }: Evidence) => models.some((model) => copiesSymbol(token, model.token))
   const judged = all.map((one) => ({ ...one, class: classOf(one, isCopy(one), circumstances) }))
@@ -97,19 +109,31 @@ export const judgeHoldings = (all: ReadonlyArray<Evidence>, circumstances: Circu
     const isRaised = known.warnsOnly === true && ["vouched", "used", "held"].includes(one.class)
     const isUnverified = known.isUnverified === true && !isVerified(one)
     const raised = isRaised && { warnsOnly: false, since: blockBeforeLoss(one, coveredFrom) }
-    return [{ ...known, balance: token.balance, isUnverified, ...raised }]
+    const wasRefilled = (one.peak?.amount ?? 0n) > dustOf(known)
+    const emptyAt = token.balance > dustOf(known) ? undefined : wasRefilled ? now : (known.emptyAt ?? now)
+    return [{ ...known, balance: token.balance, emptyAt, isUnverified, ...raised }]
   })
   const fresh = Object.groupBy(
     judged.filter(({ known }) => known === undefined),
     (one) => one.class,
   )
   const { vouched = [], used = [], held = [], warning = [], forged = [], dust = [] } = fresh
-  const warners = kept.filter(({ warnsOnly }) => warnsOnly).length
-  const roomToPage = Math.max(0, ROOM.used - (kept.length - warners))
+  const needsPlace = ({ address }: Token) => !chosen.includes(address.toLowerCase())
+  const pagers = kept.filter((token) => !token.warnsOnly && needsPlace(token))
+  const roomToPage = Math.max(0, ROOM.used - pagers.length + Math.min(MAX_EMPTY, pagers.filter(isEmpty).length))
   const paging = [...vouched, ...used.slice(0, roomToPage), ...held.slice(0, ROOM.held)]
-  const others = [...used.slice(roomToPage), ...held.slice(ROOM.held), ...warning]
-  const waiting = others.toSorted((a, b) => Number(isCopy(a)) - Number(isCopy(b)))
-  const roomToWarn = circumstances.isWatch ? Math.max(0, ROOM.warning - warners) : 0
+  const lowered = [...used.slice(roomToPage), ...held.slice(ROOM.held)]
+  const waiting = [...lowered, ...warning].toSorted(
+    (a, b) => Number(isEmpty(a.token)) - Number(isEmpty(b.token)) || Number(isCopy(a)) - Number(isCopy(b)),
+  )
+  // A token whose address begins and ends like another's keeps its place, or the other would get its monitor's id.
+  const byId = Map.groupBy(all, ({ token }) => idPartOf(token.address))
+  const warners = kept
+    .filter((token) => token.warnsOnly && needsPlace(token))
+    .map((token) => (byId.get(idPartOf(token.address))!.length > 1 ? { ...token, emptyAt: undefined } : token))
+  const unplaced = waiting.filter(({ token }) => needsPlace(token))
+  const { admitted, displaced, isFull } = shareRoom(warners, isWatch ? unplaced : [], now)
+  const surplus = unplaced.slice(admitted.length)
   const added = (warnsOnly: boolean) => (one: Judged) => ({
     ...one.token,
     ...(!isFirst && { foundAt: head }),
@@ -119,10 +143,18 @@ export const judgeHoldings = (all: ReadonlyArray<Evidence>, circumstances: Circu
   })
   const tokensOf = (some: ReadonlyArray<Judged>) => some.map(({ token }) => token)
   return {
-    watched: [...kept, ...paging.map(added(false)), ...waiting.slice(0, roomToWarn).map(added(true))],
+    watched: [
+      ...kept.filter((token) => !displaced.includes(token)),
+      ...paging.map(added(false)),
+      ...waiting.filter((one) => !surplus.includes(one)).map(added(true)),
+    ],
+    displaced,
+    isFull,
+    /** The tokens that would page if there were room. */
+    lowered: isWatch ? tokensOf(lowered) : [],
     forged: tokensOf(forged),
     dust: tokensOf(dust),
     /** The tokens for which there is no room. */
-    surplus: tokensOf(waiting.slice(roomToWarn)),
+    surplus: tokensOf(surplus),
   }
 }

@@ -13,6 +13,8 @@ export interface Token extends Pick<Recognised, "symbol" | "decimals" | "totalSu
   readonly address: string
   /** The block of the refresh that found it; absent if the first inspection did. */
   readonly foundAt?: number
+  /** The time since which refreshes have found at most dust of it, in ms since 1970. */
+  readonly emptyAt?: number | undefined
   /** Set if a stranger may have sent it to raise false alarms. Its loss must never page. */
   readonly warnsOnly?: boolean
   /** Set while nothing vouches for it, so that its symbol may be forged. */
