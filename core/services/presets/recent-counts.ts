@@ -22,6 +22,9 @@ const WATCH_PATIENCE = 3
 const MAX_EVENTS = 100
 const MAX_PROBLEMS = 3
 
+/** A time for deadlines, which a step of the system's clock does not cut short. */
+const elapsedMs = Effect.map(Clock.monotonicTimeNanos, (nanos) => Number(nanos / 1_000_000n))
+
 export const NOT_COUNTED = "not counted"
 
 interface Firing {
@@ -118,10 +121,10 @@ const longest = Effect.fnUntraced(function* (
   limitMs: number,
   upTo: number | undefined,
 ) {
-  const deadline = (yield* Clock.currentTimeMillis) + limitMs
+  const deadline = (yield* elapsedMs) + limitMs
   let best: Result | undefined
   for (const last of upTo === undefined ? PERIODS : WATCH_PERIODS) {
-    const leftMs = deadline - (yield* Clock.currentTimeMillis)
+    const leftMs = deadline - (yield* elapsedMs)
     const result = yield* backtest(resources, definitions, last, upTo, onProgress).pipe(
       // A reorganisation.
       Effect.retry({ times: 2, while: ({ _tag }) => _tag === "Conflict" }),
@@ -215,10 +218,10 @@ export const countRecent = Effect.fnUntraced(function* (
     const result = yield* longest(resources, group, onProgress, limitMs, upTo)
     for (const { id } of group) byId.set(id, result)
   })
-  const [deadline, eachMs] = [(yield* Clock.currentTimeMillis) + TOTAL_MS * patience, LIMIT_MS * patience]
+  const [deadline, eachMs] = [(yield* elapsedMs) + TOTAL_MS * patience, LIMIT_MS * patience]
   yield* Effect.all([count(logs, eachMs), count(blocks, eachMs)], { concurrency: "unbounded" })
   // Samples are many, and would use up the node's rate.
-  yield* count(samples, Math.min(eachMs, deadline - (yield* Clock.currentTimeMillis)))
+  yield* count(samples, Math.min(eachMs, deadline - (yield* elapsedMs)))
   return {
     of: (ids) => textOf(ids.map((id) => [id, byId.get(id)!])),
     firings: (id) => firingsOf(id, byId.get(id)!),

@@ -17,7 +17,7 @@ import type { MonitorGenerator } from "./monitor-generator.ts"
 
 /** A monitor keeps firing if it has so many matches within these days. At a lower rate it would be no noise. */
 export const KEEPS_FIRING = { matches: 5, days: { info: 1, warning: 5, critical: 5 } }
-/** A backtest that could not count is repeated when the matches have grown by this factor: at 20 and at 80, and then no more. */
+/** A backtest that read too little is repeated when the matches have grown by this factor: at 20 and at 80, and then no more. */
 const REPEAT = { factor: 4, belowMatches: 80 }
 const POLL_MS = 2000
 
@@ -118,7 +118,7 @@ export const decide = (
       widened[old.preset] = offer.values
       sentences.add(`${offer.widened} For another limit, give the preset its values in the watch.`)
     } else if (!isCounted || isBrief) {
-      if (!isCounted && matches < REPEAT.belowMatches) monitors[id] = { ...old, backtestAfter: matches * REPEAT.factor }
+      if (matches < REPEAT.belowMatches) monitors[id] = { ...old, backtestAfter: matches * REPEAT.factor }
       if (old.backtestAfter === KEEPS_FIRING.matches)
         sentences.add(
           `Too few of those blocks could be read, so ${old.preset} stays as it is. If its messages are harmless, give the preset a wider limit in the watch, or set it to false.`,

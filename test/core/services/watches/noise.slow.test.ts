@@ -27,6 +27,7 @@ it.live.each([undefined, "alchemy", "publicnode"] as const)(
       yield* repeat(28, trade)
       yield* mint(bot.address, 1000)
       yield* bot.execute(token, "transfer(address,uint256)", ACCOUNT, usd(1))
+      yield* pass(20)
       yield* harness.putWatch([{ ...bot, presets: { "funds-leaving": { tokens: token } } }, idle])
       const executed = Effect.map(harness.monitors, (all) => all.filter(({ id }) => id.endsWith("safe-executed")))
       assert.lengthOf(yield* executed, 2)
@@ -37,16 +38,14 @@ it.live.each([undefined, "alchemy", "publicnode"] as const)(
       yield* repeat(5, trade)
       const isLeftOut = (preset: string) => harness.notices().some((text) => text.match(`${preset}.* is left out`))
       yield* harness.untilStill("its transactions are left out", () => isLeftOut("safe-executed"))
-      // That node serves no logs without an address, and so no approvals.
-      if (plan !== "publicnode")
-        yield* harness.untilStill("its approvals are left out", () => isLeftOut("unlimited-approval"))
+      yield* harness.untilStill("its approvals are left out", () => isLeftOut("unlimited-approval"))
       assert.lengthOf(yield* executed, 1)
 
       yield* repeat(3, trade)
       yield* bot.execute(token, "transfer(address,uint256)", THIEF, usd(999))
       yield* harness.expectPage(/is leaving/)
       assert.lengthOf(messagesOf("safe-executed"), 5)
-      assert.isAtMost(messagesOf("unlimited-approval").length, 5)
+      assert.lengthOf(messagesOf("unlimited-approval"), 5)
       assert.isDefined(yield* monitor("unlimited-approval"), "the idle Safe keeps it")
     }),
 )
