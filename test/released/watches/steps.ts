@@ -30,7 +30,7 @@ export const startBeforeUpgrade = Effect.gen(function* () {
   /** Fills the database, and returns what the steps after the upgrade need. Only the release runs this. */
   const fill = Effect.fnUntraced(function* (program: Program) {
     const { matches, levels, nextBlock, untilGaps, untilInspected, untilMatch } = questionsTo(program, services)
-    // These monitors come last, because they wait for a backtest. The event in the gap is for one of them.
+    // Up to release 0.7.0, these monitors waited for a backtest. The event in the gap is for one of them.
     const executions = Effect.map(levels, (all) => Object.keys(all).filter((id) => id.endsWith("safe-executed")))
     yield* waitFor("both Safes have all monitors", executions, ({ length }) => length === 2, 3 * PATIENCE_MS)
     yield* untilInspected("2026-01-01")

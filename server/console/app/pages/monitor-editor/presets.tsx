@@ -209,7 +209,7 @@ export const Presets = ({ inspection, watches, onOpen, ...props }: PresetsProps)
         <>
           <Section
             title="Presets"
-            description="With how often each would have fired lately."
+            description="With how often each would have fired lately. A watch widens or leaves out a noisy preset only after its first few messages."
             actions={
               <Button
                 variant="quiet"
