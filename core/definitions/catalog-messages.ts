@@ -4,6 +4,7 @@ import type { MatchOrigin } from "../flow/message/render.ts"
 import type { Cursor } from "../model/cursor.ts"
 import { levelsOf, severityOf } from "../model/resource.ts"
 import type { Match } from "../model/sink-event.ts"
+import { addressKey } from "../model/watch.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { StorageError } from "../storage/error.ts"
 import type { Storage } from "../storage/storage.ts"
@@ -82,6 +83,10 @@ export const catalogMessages = (
             vocabularyOf: vocabulariesOn(catalog.watches, match.network),
             isDerived: catalog.watches.ownersOf(match.monitor).length > 0,
             controlled: catalog.watches.controlledThrough(match.monitor),
+            foundWith: (address) =>
+              Object.keys(
+                catalog.watches.derivations.get(addressKey({ network: match.network, address }))?.names ?? {},
+              ),
             source: network && pluginOfNetwork(plugins, network),
             // The matches of a tested monitor are not stored.
             publicUrl: options.monitor === undefined ? publicUrl : undefined,

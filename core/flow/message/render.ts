@@ -1,3 +1,4 @@
+import { Array as Arrays, Order } from "effect"
 import { formatAmount, formatDuration, formatTime } from "../../base/format.ts"
 import { defang, oneLine } from "../../base/defang.ts"
 import { firstFew } from "../../base/text.ts"
@@ -134,21 +135,44 @@ const linksOf = ({ links = [] }: WordedEvent, own: ReadonlyArray<URL>): Readonly
   return all.slice(0, LIMITS.links)
 }
 
+/** The most characters for several names in a title. A single name always fits. */
+const NAMES_LENGTH = 120
+
 /**
- * The monitor's title, followed by the addresses whose controller it watches. The controller is not named after them,
- * because it may be a thief. A step of a plan, such as a proposal, need not affect their control.
+ * The end of a title, which names the addresses whose controller the monitor watches. Those that the event concerns come
+ * first, such as the vault whose beacon it upgrades. The controller is not named after them, because it may be a thief.
+ * A step of a plan, such as a proposal, need not affect their control.
  */
-const titleOf = ({ monitor, controlled = [] }: MatchOrigin, { label }: Words, { isProgress }: WordedEvent): string =>
-  controlled.length === 0 || monitor?.title === undefined
-    ? (monitor?.title ?? "")
-    : `${monitor.title} (${isProgress ? "which" : "affects who"} controls ${firstFew(controlled, 3, label)})`
+const controlledText = (
+  { monitor, controlled = [], foundWith }: MatchOrigin,
+  { label }: Words,
+  worded: WordedEvent,
+): string => {
+  if (controlled.length === 0 || monitor?.title === undefined) return ""
+  const values = (worded.fields ?? []).map(({ value }) => value.toLowerCase()).join()
+  const mentionsOf = (address: string) =>
+    [address, ...(foundWith?.(address) ?? [])].filter((one) => values.includes(one.toLowerCase())).length
+  const ordered = Arrays.sortWith(controlled, (address) => -mentionsOf(address), Order.Number)
+  const count = [3, 2].find((few) => firstFew(ordered, few, label).length <= NAMES_LENGTH) ?? 1
+  return ` (${worded.isProgress ? "which" : "affects who"} controls ${firstFew(ordered, count, label)})`
+}
 
-/** The most characters of a headline. It leaves room for the monitor's title. */
-const HEADLINE_LENGTH = 110
+/** Cuts a part of a title after a word, so that no number or address is cut. */
+const cutAtWord = (text: string, length: number): string =>
+  text.length <= length ? text : `${text.slice(0, Math.max(0, length - 1)).replace(/\S*$/, "")}…`
 
-/** What goes before a title, so that a payroll and a theft in the same queue do not look alike. */
-const headlineOf = ({ isDerived }: MatchOrigin, words: Words, { headline }: WordedEvent): string =>
-  isDerived && headline ? `${words.defang(headline, HEADLINE_LENGTH)}: ` : ""
+/**
+ * The title of a message. That of a derived monitor begins with the event's headline, so that a payroll and a theft in
+ * the same queue do not look alike. Its last part names the watched address, so the other parts are shortened first.
+ */
+const titleOf = (origin: MatchOrigin, words: Words, worded: WordedEvent): string => {
+  const headline = origin.isDerived && worded.headline ? words.defang(worded.headline, LIMITS.title) : ""
+  const end = controlledText(origin, words, worded)
+  const room = LIMITS.title - end.length - ": ".length
+  const whole = origin.monitor?.title ?? ""
+  const title = end === "" ? whole : cutAtWord(whole, Math.max(room - headline.length, room / 3))
+  return oneLine((headline && `${cutAtWord(headline, room - title.length)}: `) + title + end, LIMITS.title)
+}
 
 /**
  * Whether `origin.monitor` can describe an alert. It cannot if it comes from the edit that ended the alert, because its
@@ -175,7 +199,7 @@ export const renderMessage = (
   const testMark = test ? "Test: " : ""
   const links = linksOf(worded, ownUrlsIn(sentence, origin.monitor))
   return {
-    title: testMark + (oneLine(headlineOf(origin, words, worded) + titleOf(origin, words, worded), LIMITS.title) || id),
+    title: testMark + (titleOf(origin, words, worded) || id),
     severity: alert?.severity ?? severityOf(origin.monitor),
     text: testMark + marksOf(match, time, retracted, worded) + (sentence || words.defang(worded.text, LIMITS.text)),
     fields: fieldsOf(worded, words),

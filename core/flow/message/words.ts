@@ -27,6 +27,8 @@ export interface MatchOrigin {
   readonly isDerived?: boolean
   /** The addresses whose controller the monitor watches. */
   readonly controlled?: ReadonlyArray<string> | undefined
+  /** Gives the addresses that the inspection of one of those has named, such as its beacon and its timelock. */
+  readonly foundWith?: (address: string) => ReadonlyArray<string>
   readonly network?: NetworkDefinition | undefined
   /** Looks up the vocabulary of a canonical address of that network. */
   readonly vocabularyOf?: ((address: string) => Json | undefined) | undefined

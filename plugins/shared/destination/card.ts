@@ -81,6 +81,15 @@ export const shorten = (text: string, limit: number): string => {
   return `${text.slice(0, end).replace(/[\ud800-\udbff]$/, "")}…`
 }
 
+/** Shortens a title in its middle, because its start says what happened and its end names the contract. */
+export const shortenTitle = (title: string, limit: number): string => {
+  if (title.length <= limit) return title
+  const lastWords = title.slice(-Math.ceil(limit / 2)).replace(/^\S*/, "")
+  return shorten(title, limit - lastWords.length) + lastWords
+}
+
+/** Room for the 200 characters of a message's title, and for the marks before it. */
+const MAX_TITLE_LENGTH = 220
 const MAX_FIELDS = 20
 const MAX_LINKS = 6
 const MAX_URL_LENGTH = 400
@@ -93,16 +102,20 @@ const safeUrl = (text: string | null): string | null => {
   return href.length <= MAX_URL_LENGTH ? href : null
 }
 
-/** Cuts a card's texts, fields and links to their limits. The limits of the texts are divided by `divisor`. */
+/**
+ * Cuts a card's texts, fields and links to their limits. The limits of the texts are divided by `divisor`. A title, which
+ * is also the name of a combined card's field, stays whole until the other texts are down to a quarter.
+ */
 const shortenCard = (card: Card, divisor: number): Card => {
   const cut = (text: string, limit: number) => shorten(text, Math.floor(limit / divisor)).toWellFormed()
+  const cutTitle = (title: string) => shortenTitle(title, MAX_TITLE_LENGTH / Math.max(1, divisor / 4)).toWellFormed()
   const shown = card.fields.slice(0, MAX_FIELDS)
   return {
     ...card,
-    title: cut(card.title, 140),
+    title: cutTitle(card.title),
     text: cut(card.text, 1_000),
     note: card.note === null ? null : cut(card.note, 400),
-    fields: shown.map(({ name, value, url }) => ({ name: cut(name, 140), value: cut(value, 400), url: safeUrl(url) })),
+    fields: shown.map(({ name, value, url }) => ({ name: cutTitle(name), value: cut(value, 400), url: safeUrl(url) })),
     omitted: card.omitted + card.fields.length - shown.length,
     links: card.links.slice(0, Math.floor(MAX_LINKS / divisor)).flatMap((link) => {
       const url = safeUrl(link.url)

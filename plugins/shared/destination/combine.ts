@@ -1,7 +1,7 @@
 /* Shows many items in one message. */
 import { Array, Order, Schema } from "effect"
 import { type DeliveryItem, formatCount, Severity } from "../../../core/plugin/index.ts"
-import { type Card, cardOf, headingOf, shorten, stateOf } from "./card.ts"
+import { type Card, cardOf, headingOf, shorten, shortenTitle, stateOf } from "./card.ts"
 
 /** The items of a backlog that are about the same match or alert, in order. */
 export type Group = Array.NonEmptyReadonlyArray<DeliveryItem>
@@ -149,7 +149,7 @@ const COUNTS_LENGTH = 800
 const countsOf = (monitors: ReadonlyArray<Array.NonEmptyArray<Entry>>): string => {
   const counts: Array<string> = []
   for (const entries of monitors) {
-    const count = `${shorten(entries[0].card.title, 60)}: ${tally(entries)}`
+    const count = `${shortenTitle(entries[0].card.title, 60)}: ${tally(entries)}`
     if ([...counts, count].join("; ").length > COUNTS_LENGTH) break
     counts.push(count)
   }

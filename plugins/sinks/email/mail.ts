@@ -2,7 +2,7 @@
 import { identity } from "effect"
 import { type Card, fitted, headingOf, omissionOf, plainLines, shorten, VIEW } from "../../shared/destination/card.ts"
 
-const MAX_SUBJECT_LENGTH = 160
+const SUBJECT_LENGTH = 160
 /** The most bytes of a mail's HTML. Gmail hides what is beyond 102 kB. */
 const MAX_HTML_BYTES = 100_000
 
@@ -67,16 +67,18 @@ const textOf = (card: Card): string => {
 
 const ENDINGS = { active: "", resolved: "[Resolved] ", ended: "[Ended] ", retracted: "[Retracted] " }
 
-/** A card's subject line. Its state and title come first, because an inbox shows only the start. */
-const subjectOf = (card: Card): string =>
-  `${headingOf({ ...card, title: ENDINGS[card.state] + card.title })}: ${card.text}`
+/** A card's subject line. Its state and title come first, because an inbox shows only the start. Only its text is cut. */
+const subjectOf = (card: Card): string => {
+  const heading = headingOf({ ...card, title: ENDINGS[card.state] + card.title })
+  return shorten(`${heading}: ${card.text}`, Math.max(SUBJECT_LENGTH, heading.length + 1))
+}
 
 export const mailOf = (card: Card) =>
   fitted(
     card,
     (card) => ({
       // A client would decode `=?…?=` as an encoded word, which can hold any character.
-      subject: shorten(subjectOf(card).replaceAll("=?", "= ?"), MAX_SUBJECT_LENGTH),
+      subject: subjectOf(card).replaceAll("=?", "= ?"),
       text: textOf(card),
       html: htmlOf(card),
     }),
