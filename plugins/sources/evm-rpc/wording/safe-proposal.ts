@@ -6,7 +6,7 @@ import { wordCalls } from "./calls.ts"
 import type { Context } from "./context.ts"
 import type { WaitingEvent } from "./event.ts"
 import { schedulingIn, wordContent } from "./waiting-content.ts"
-import { announcedText, dueText, ENDINGS as IN_TIMELOCK, idText } from "./waiting.ts"
+import { announcedText, cancellerFields, dueText, ENDINGS as IN_TIMELOCK, idText } from "./waiting.ts"
 
 /** The JSON of `waiting.details`. */
 type Details = {
@@ -91,6 +91,7 @@ const wordScheduled = (event: WaitingEvent, ids: ReadonlyArray<string>, context:
       safe,
       timelock,
       ...whole.values(),
+      ...cancellerFields(event, waiting.executor, context),
     ],
   }
 }

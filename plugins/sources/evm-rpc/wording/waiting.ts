@@ -57,6 +57,13 @@ export const idText = (ids: ReadonlyArray<string>, queue: string, context: Conte
   return cancellers.length === 0 ? named : `${named}, and it can be cancelled by ${firstFew(cancellers, 3)}`
 }
 
+/** The fields of the first few who can cancel a call that still waits at a contract. The console looks for their name. */
+export const cancellerFields = ({ waiting }: WaitingEvent, queue: string, context: Context) => {
+  const all = waiting.ended === null ? cancellersOf(queue, context) : []
+  const shown = all.slice(0, 3).map((address) => addressValue("Canceller", address, context))
+  return all.length > 3 ? [...shown, plainValue("Canceller", `and ${all.length - 3} more`)] : shown
+}
+
 /** The sentence that ties the alarms of a call's run to its story; none if the call did not page, or its run is not known. */
 export const announcedText = ({ waiting, transaction }: WaitingEvent): ReadonlyArray<string> =>
   waiting.ended === "run" && waiting.pages && !waiting.is_new && transaction
@@ -119,6 +126,12 @@ export const wordWaiting = (event: WaitingEvent, context: Context): WordedEvent 
       ...(typeof title === "string" ? ownWords(title) : []),
     ].join(". "),
     ...content.marks,
-    fields: [contract, plainValue("Id", harmless(key, 100)), ...senders, ...whole.values()],
+    fields: [
+      contract,
+      plainValue("Id", harmless(key, 100)),
+      ...senders,
+      ...whole.values(),
+      ...cancellerFields(event, waiting.address, context),
+    ],
   }
 }

@@ -26,6 +26,8 @@ export const StoryMatch = graphql(`
         asset
       }
       fields {
+        name
+        value
         url
       }
     }

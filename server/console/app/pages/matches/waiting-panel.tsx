@@ -1,7 +1,40 @@
 import { Status } from "../../ui/badge.tsx"
+import { Identifier, WordedValue } from "../../ui/identifiers.tsx"
+import { Facts } from "../../ui/page.tsx"
 import { formatTime, useNow, visible } from "../../ui/values.tsx"
 import { Figure, Party, type Story } from "./story.tsx"
-import { changeOf, endingOf, stagesOf, timeLeftOf, waitingOf } from "./waiting.ts"
+import { changeOf, endingOf, isInSafe, stagesOf, timeLeftOf, waitingOf } from "./waiting.ts"
+
+/** Who can cancel a call in the queues whose messages name nobody. */
+const CANCELLERS: Readonly<Record<string, string>> = {
+  safe: "The Safe's owners, by running another transaction with its nonce",
+  "access-manager": "Whoever scheduled it, the manager's admins, and the guardians of its role",
+}
+
+/** Shows what it takes to stop a call: who sent it, who can cancel it, and its id. */
+const CallFacts = ({ story }: { readonly story: Story }) => {
+  const { key, waiting } = waitingOf(story.at(-1)!)!
+  // Once a Safe has scheduled its proposal, the calls have the timelock's ids.
+  const operations = waiting.details["operations"] as ReadonlyArray<string> | null | undefined
+  const sender = operations ? waiting.address : waiting.sender
+  const cancellers = story
+    .at(-1)!
+    .message.fields.filter(({ name }) => name === "Canceller")
+    .map((field) => <WordedValue key={field.value} {...field} />)
+  const unnamed = (!operations && CANCELLERS[waiting.queue]) || "Not known"
+  return (
+    <Facts
+      items={[
+        [
+          isInSafe(waiting) || waiting.queue === "governor" ? "Proposed by" : "Scheduled by",
+          sender ? <Party key="sender" address={sender} story={story} /> : "Not known",
+        ],
+        ["Who can cancel", waiting.ended === null && (cancellers.length > 0 ? cancellers : unnamed)],
+        ...(operations ?? [key]).map((id) => ["Id", <Identifier key={id} value={id} />] as const),
+      ]}
+    />
+  )
+}
 
 /** Shows how long there is until a call can run, its stages on a time line, and what it would change. */
 export const WaitingPanel = ({ story, isFollowed }: { readonly story: Story; readonly isFollowed: boolean }) => {
@@ -53,6 +86,7 @@ export const WaitingPanel = ({ story, isFollowed }: { readonly story: Story; rea
           )}
         </ul>
       </div>
+      <CallFacts story={story} />
     </section>
   )
 }

@@ -9,6 +9,7 @@ type Waiting = Readonly<Record<"runs_from" | "runs_until", number | null>> & {
   readonly queue: string
   readonly address: string
   readonly executor: string
+  readonly sender: string | null
   readonly stage: "proposed" | "approved" | "scheduled" | "ready"
   readonly ended: string | null
   readonly details: Readonly<Record<string, unknown>>
@@ -23,6 +24,7 @@ type Finding = Readonly<Record<"name" | "to" | "token" | "amount" | "unit", stri
   }
 
 export interface WaitingEvent {
+  readonly key: string
   readonly waiting: Waiting
   readonly calls: ReadonlyArray<{
     readonly via: string
@@ -37,7 +39,7 @@ export const waitingOf = ({ event }: { readonly event: unknown }): WaitingEvent 
   (event as Partial<WaitingEvent>).waiting?.details === undefined ? undefined : (event as WaitingEvent)
 
 /** Whether a call is still a Safe's proposal, which has scheduled nothing in a timelock. */
-const isInSafe = ({ queue, details }: Waiting) => queue === "safe" && !details["operations"]
+export const isInSafe = ({ queue, details }: Waiting) => queue === "safe" && !details["operations"]
 
 /** Whether the panel says all that matters about a call. Signers need the message for its hashes and decoded calls. */
 export const isShownWhole = ({ waiting, verdict }: WaitingEvent): boolean =>
