@@ -58,3 +58,17 @@ it("marks every way of a single key, and none that waits or needs a second key",
   const others = [owned("a", "k"), owned("b", "k"), owned("t", "k", 60), safe("s", 2, "k", "l"), key("k"), key("l")]
   assert.sameMembers(immediateLinksOf([party("v", { powers }), ...others]).map(String), ["a,v", "b,v", "k,a", "k,b"])
 })
+
+it("puts a holder of which nothing is known before a slower way, and those who were not found last", () => {
+  const powers = ["t", "h"].map((holder) => ({ holder, role: "admin", delay: 0 }))
+  const known = [
+    party("v", { powers, mayObeyOthers: true }),
+    owned("t", "s", 60),
+    safe("s", 2, "k", "l"),
+    key("k"),
+    key("l"),
+  ]
+  const rest = ["SIGNERS s: after 1 min", "OTHERS v: unknown delay"]
+  assert.deepEqual(told(...known), ["HOLDER h: no delay", ...rest])
+  assert.deepEqual(told(...known, unknownParty("h")), ["UNKNOWN h: unknown delay", ...rest])
+})

@@ -1,8 +1,9 @@
 import type { Locator, Page } from "playwright-core"
 import { assert, beforeAll, it } from "vitest"
+import { addressOf } from "../../server/devnet/simulated/transfer.ts"
 import { ACCOUNT } from "../support/anvil.ts"
 import { assertAccessible, assertFitsPhone, cardOf, fill, press, rowOf, useConsole } from "./support.ts"
-import { ALICE, allInspected, controlOptions, HOSTILE } from "./support/control.ts"
+import { ALICE, allInspected, controlOptions, HOSTILE, MINTERS, PAUSER } from "./support/control.ts"
 
 const app = useConsole(controlOptions)
 
@@ -56,7 +57,6 @@ it("tells on its first screen which key could take the vault, and loads its layo
     await page.setViewportSize(viewport)
     const { y, height } = (await key.boundingBox())!
     assert.isBelow(y + height, viewport.height)
-    assert.strictEqual(await page.getByText("The picture scrolls sideways").isVisible(), viewport.width === 390)
   }
 
   await press(entryOf(page, "Vault"), "link", "Vault")
@@ -66,18 +66,17 @@ it("tells on its first screen which key could take the vault, and loads its layo
 it("shows no contract as safer than it is, and names as text", async () => {
   const page = await app.open("/contracts?map=doubts", "read")
   const expected = {
-    // It has roles that are not followed.
-    [SHOWN_HOSTILE]: ["One key, no delay", "Maybe others, unknown delay"],
+    [SHOWN_HOSTILE]: ["One key, no delay"],
     Cycle: ["No controller was found"],
     // One key is an owner, and also commands a second owner.
     Nested: ["One key, no delay", "2 signers, no delay"],
-    Managed: ["One key, unknown delay", "Maybe others, unknown delay"],
+    Managed: ["One key, unknown delay"],
     Delayed: ["One key, after 24 h", "2 signers, after 2 d"],
     // The owner of a Delay module can remove its cooldown.
     Undelayed: ["One key, no delay", "One key, after 24 h"],
     Voted: ["A vote, after 2 d or more"],
     Opaque: ["Unknown, after 2 d or more"],
-    Unset: ["Anybody, no delay", "Maybe others, unknown delay"],
+    Unset: ["Anybody, no delay"],
   }
   for (const [name, verdicts] of Object.entries(expected)) {
     assert.deepEqual(await verdictsIn(entryOf(page, name)), verdicts, name)
@@ -109,6 +108,53 @@ it("stays usable with 300 addresses, among them controllers that all own each ot
   assert.strictEqual(await pictureOf(page).locator(".map-box").count(), 21)
   await fill(page, "Search", (1000 + 298).toString(16).padStart(8, "0"))
   assert.match(await boxOf(page, "Pool 298").innerText(), /One key, no delay/)
+})
+
+it("opens a map of 16 addresses fitted, and enlarges it on request", async () => {
+  const page = await app.open("/contracts?map=markets", "read")
+  const hiddenPixels = () =>
+    pictureOf(page).evaluate((frame) => frame.scrollWidth - frame.clientWidth + frame.scrollHeight - frame.clientHeight)
+  for (const width of [1280, 390]) {
+    await page.setViewportSize({ width, height: 720 })
+    assert.strictEqual(await hiddenPixels(), 0)
+    assert.isBelow((await pictureOf(page).boundingBox())!.height, 720)
+  }
+  await press(page, "button", "Full size")
+  assert.closeTo((await boxOf(page, "Market 16").boundingBox())!.width, 200, 1)
+  await assertFitsPhone(page)
+})
+
+it("leads with a holder that was not inspected, names its role, and says calmly that others may exist", async () => {
+  for (const [view, find] of [
+    ["map", entryOf],
+    ["watch", rowOf],
+  ] as const) {
+    const page = await app.open(`/contracts?${view}=markets`, "read")
+    assert.deepEqual(await verdictsIn(find(page, "Market 1")), ["One holder, no delay", "2 signers, after 2 d"])
+    assert.match(await find(page, "Market 1").innerText(), /pending owner[^]*These are the known ones/)
+    assert.deepEqual(await verdictsIn(find(page, "Market 10")), ["2 signers, after 2 d"])
+    assert.notMatch(await page.locator("main").innerText(), /Maybe others|somebody unknown/)
+  }
+})
+
+it("stays short with a thousand role holders, shows the rare role at once, and finds every holder", async () => {
+  const last = addressOf(MINTERS.at(-1)!)
+  for (const view of ["watch=token", `map=token&search=${last}`]) {
+    const page = await app.open(`/contracts?${view}`, "read")
+    await page
+      .locator("p:visible", { hasText: addressOf(PAUSER) })
+      .getByText("PAUSER_ROLE")
+      .waitFor()
+    assert.isBelow(await page.locator("main *").count(), 1000)
+    await assertAccessible(page)
+    await assertFitsPhone(page)
+    if (view !== "watch=token") assert.include(await boxOf(page, "1,000 known holders").innerText(), "Can act alone")
+    await page
+      .getByRole("button", { name: /^Show \d+ more$/ })
+      .last()
+      .click()
+    await page.locator("p:visible", { hasText: last }).getByText("MINTER_ROLE").waitFor()
+  }
 })
 
 it("opens the card for links to one address, and says that a watch does not exist", async () => {

@@ -7,7 +7,7 @@ import { idOf } from "../../definitions/monitor-table.ts"
 import { namedNetwork } from "../../definitions/watches/names.ts"
 import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
 import { namesOf } from "../../flow/message/words.ts"
-import { severityOf } from "../../model/resource.ts"
+import { levelsOf, severityOf } from "../../model/resource.ts"
 import { addressKey } from "../../model/watch.ts"
 import { type SourceError, SourceUnavailable } from "../../plugin/contract/error.ts"
 import type { Party } from "../../plugin/contract/preset.ts"
@@ -43,8 +43,10 @@ export interface ContractView {
 export interface ContractSearch {
   readonly network?: string
   readonly watch?: string
-  /** Lists the addresses with an open alert first, and then those of watches. */
+  /** Lists the addresses with a loss first, then those with another alarm, and then those of watches. */
   readonly firingFirst?: boolean
+  /** The monitors with unacknowledged critical matches, which count as alarms although no alert may be open. */
+  readonly unacknowledged?: ReadonlyArray<string>
   /** A part of a name or address, in any case, an explorer's link, or the id of a monitor. */
   readonly search?: string
   readonly first: number
@@ -183,6 +185,27 @@ export const makeContractQueries = Effect.fnUntraced(function* (
     return codes.some((code) => format.parse(code) === canonical) ? proxy : null
   })
 
+  /**
+   * Ranks the monitors that have an alarm, with a digit that is 0 for the worst. A monitor of losses is known by its gate's
+   * `incident`. As on the overview, an open loss comes before any other alarm, even if it only warns.
+   */
+  const alarmRanks = Effect.fnUntraced(function* (unacknowledged: ReadonlySet<string>) {
+    const firing = yield* storage.firingMonitors()
+    const ranks = new Map<string, number>()
+    for (const id of unacknowledged.union(firing)) {
+      const definition = monitors.get(id)?.stored.definition
+      if (definition === undefined) continue
+      const isLoss = "incident" in (definition.gate ?? {})
+      const isCritical =
+        unacknowledged.has(id) ||
+        severityOf(definition) === "critical" ||
+        (levelsOf(definition).length > 1 && (yield* storage.criticalAlerts(id, 1)).length > 0)
+      if (isLoss && firing.has(id)) ranks.set(id, isCritical ? 0 : 1)
+      else ranks.set(id, isLoss ? 2 : isCritical ? 3 : 4)
+    }
+    return ranks
+  })
+
   const holdingsAt = yield* makeHoldings
   const keyOf = ({ network, address }: Pick<ContractView, "network" | "address">): string => {
     const definition = networks.get(network)?.definition
@@ -204,18 +227,24 @@ export const makeContractQueries = Effect.fnUntraced(function* (
         .toSorted(largestFirst)
         .slice(0, count)
     }),
-    contracts: Effect.fnUntraced(function* ({ network: only, watch, firingFirst, search = "", first, after }) {
+    contracts: Effect.fnUntraced(function* ({
+      network: only,
+      watch,
+      firingFirst,
+      unacknowledged = [],
+      search = "",
+      first,
+      after,
+    }) {
       if (only !== undefined) yield* known(only)
       const last = after === undefined ? "" : keyOfPageCursor("contract", after)
       if (last === null) return yield* new InvalidPosition({ reason: "it is not a cursor of contracts" })
       const pasted = pastedId(search)
-      const firing = firingFirst === true ? yield* storage.firingMonitors() : null
-      const rankOf = (one: WatchedAddress): string => {
-        if (firing === null) return ""
-        const ids = one.monitors.filter((id) => firing.has(id))
-        if (ids.length === 0) return one.watch === null ? "3" : "2"
-        return ids.some((id) => severityOf(monitors.get(id)?.stored.definition) === "critical") ? "0" : "1"
-      }
+      const ranks = firingFirst === true ? yield* alarmRanks(new Set(unacknowledged)) : null
+      const rankOf = (one: WatchedAddress): string =>
+        ranks === null
+          ? ""
+          : `${one.monitors.flatMap((id) => ranks.get(id) ?? []).toSorted()[0] ?? "9"}${Number(one.watch === null)}`
       const selected: Array<{ key: string; network: string; one: WatchedAddress; watched: Watched }> = []
       for (const network of only === undefined ? [...networks.keys()] : [only]) {
         const watched = yield* watchedOn(network)

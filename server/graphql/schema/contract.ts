@@ -2,6 +2,7 @@ import { Effect } from "effect"
 import type { ContractPage, ContractView, Coverage } from "../../../core/services/contracts/contracts.ts"
 import { lastMatches } from "../../../core/services/contracts/last-matches.ts"
 import type { MissingPreset } from "../../../core/services/contracts/missing-presets.ts"
+import { Feed } from "../../../core/services/feed.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import type { ProfileView } from "../../../core/services/watches/profile.ts"
 import { batched, READS_DATABASE } from "../batches.ts"
@@ -204,7 +205,8 @@ builder.queryField("contracts", (t) =>
       watch: t.arg.id({ required: false, description: "Only the addresses of this watch." }),
       firingFirst: t.arg.boolean({
         required: false,
-        description: "Puts those with an open alert first, and then those of watches.",
+        description:
+          "Puts those with a loss first, then those with another open alert or an unacknowledged critical match, and then those of watches.",
       }),
       search: t.arg.string({
         required: false,
@@ -219,7 +221,11 @@ builder.queryField("contracts", (t) =>
       const search = { ...defined(filter), first: pageSize(first) }
       return run(
         context,
-        Resources.use(({ contracts }) => contracts(search)),
+        Effect.gen(function* () {
+          const groups = filter.firingFirst ? (yield* (yield* Feed).unacknowledged()).groups : []
+          const unacknowledged = groups.map(({ newest }) => newest.match.monitor)
+          return yield* (yield* Resources).contracts({ ...search, unacknowledged })
+        }),
       )
     },
   }),

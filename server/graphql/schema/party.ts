@@ -31,7 +31,8 @@ export const PartyType = builder.objectRef<Party & { readonly name: string | nul
     threshold: t.exposeInt("threshold", { nullable: true, description: "How many signers must agree, if known." }),
     powers: t.expose("powers", { type: [PowerType], description: "Who can act on it alone." }),
     mayObeyOthers: t.exposeBoolean("mayObeyOthers", {
-      description: "Whether there is a sign that it also obeys somebody who was not found.",
+      description:
+        "Whether it may also obey somebody who was not found. That is so unless its standard is known whole.",
     }),
   }),
 })

@@ -1,4 +1,4 @@
-/* Watches for the map of control: one of real contracts, and one of 300 addresses. */
+/* Watches for the map of control: some of real contracts, and some with made-up parties. */
 import { Effect, Schema, Stream } from "effect"
 import { type Address, zeroAddress } from "viem"
 import { type Party, SourcePlugin, startOf } from "../../../core/plugin/index.ts"
@@ -98,13 +98,17 @@ const partyAt = (number: number, more: Partial<Party>): Party => ({
   ...more,
 })
 
-const ownedBy = (...holders: ReadonlyArray<number>) => ({
-  powers: holders.map((holder) => ({ holder: addressOf(holder), role: "owner", delay: 0 })),
-})
+const powerOf = (holder: number, role: string, delay = 0) => ({ holder: addressOf(holder), role, delay })
+
+const ownedBy = (...holders: ReadonlyArray<number>) => ({ powers: holders.map((holder) => powerOf(holder, "owner")) })
+
+export const MINTERS = Array.from({ length: 1000 }, (_, i) => 10_000 + i)
+export const PAUSER = 20_000
 
 /**
  * Of 300 addresses, 200 have a ProxyAdmin each behind one multisig, 98 have a key each, one has 16 controllers that all
- * own each other, and one has no parties, as after an inspection by release 0.6.0.
+ * own each other, and one has no parties, as after an inspection by release 0.6.0. Beyond them, a token has a thousand
+ * minters, of which every second is known to be a key, and 16 markets share its timelock.
  */
 const partiesOf = (number: number): ReadonlyArray<Party> | undefined => {
   const own = 1000 + number
@@ -113,9 +117,31 @@ const partiesOf = (number: number): ReadonlyArray<Party> | undefined => {
   const safe = partyAt(2000, { noun: "Safe", rule: "needs 2 of 3 owners", threshold: 2, signers })
   const ring = Array.from({ length: 16 }, (_, i) => 3000 + i)
   if (number <= 200)
-    return [partyAt(number, ownedBy(own)), partyAt(own, { noun: "ProxyAdmin", ...ownedBy(2000) }), safe, ...keys]
+    return [
+      partyAt(number, ownedBy(own)),
+      partyAt(own, { noun: "ProxyAdmin", mayObeyOthers: true, ...ownedBy(2000) }),
+      safe,
+      ...keys,
+    ]
   if (number <= 298) return [partyAt(number, ownedBy(own)), partyAt(own, { noun: "account", obeys: "key" })]
   if (number === 300) return undefined
+  const timelock = partyAt(4000, {
+    noun: "timelock",
+    rule: "delays calls by 2 d",
+    powers: [powerOf(2000, "proposer", 2 * DAY)],
+  })
+  const governed = (...others: Party["powers"]) => [
+    partyAt(number, { mayObeyOthers: true, powers: [powerOf(4000, "owner"), ...others] }),
+    timelock,
+    safe,
+    ...keys,
+  ]
+  if (number === 301)
+    return [
+      ...governed(...MINTERS.map((minter) => powerOf(minter, "MINTER_ROLE")), powerOf(PAUSER, "PAUSER_ROLE")),
+      ...MINTERS.filter((minter) => minter % 2 === 0).map((key) => partyAt(key, { noun: "account", obeys: "key" })),
+    ]
+  if (number > 301) return number === 302 ? governed(powerOf(PAUSER, "pending owner")) : governed()
   return [
     partyAt(number, ownedBy(3000)),
     ...ring.map((member) => partyAt(member, ownedBy(...ring, 2000))),
@@ -168,6 +194,11 @@ export const controlOptions = Effect.gen(function* () {
     address: addressOf(i + 1),
     name: `Pool ${i + 1}`,
   }))
+  const [token, ...markets] = Array.from({ length: 17 }, (_, i) => ({
+    network: "many",
+    address: addressOf(301 + i),
+    name: i === 0 ? "Token" : `Market ${i}`,
+  }))
   const networks = [
     { id: "local", module: "evm-rpc", names: { [ACCOUNT]: "Deployer" }, config },
     { id: "many", module: "fleet", config: {} },
@@ -179,7 +210,12 @@ export const controlOptions = Effect.gen(function* () {
       networks,
       sinks: [{ id: "chat", module: "chat", config: {} }],
       routes: [{ id: "all", match: {}, sinks: ["chat"] }],
-      watches: [...watches, { id: "fleet", addresses: fleet }],
+      watches: [
+        ...watches,
+        { id: "fleet", addresses: fleet },
+        { id: "token", addresses: [token!] },
+        { id: "markets", addresses: markets },
+      ],
     },
   }
 })

@@ -103,10 +103,17 @@ export const silencesInForce = ({ silences }: Incidents): number => silences.fil
 
 export type Unseen = Incidents["unacknowledged"]["groups"][number]
 
-/** Counts the unacknowledged critical matches, as in `101+`. Those of open alerts count too. */
-export const unseenAmount = ({ unacknowledged }: Incidents): string | undefined => {
-  const { groups } = unacknowledged
+/** Picks the groups of some monitors from the open alerts or the unacknowledged matches. */
+export const groupsOf = <Group extends { readonly monitor: string }>(
+  monitors: ReadonlyArray<{ readonly id: string }>,
+  all: { readonly groups: ReadonlyArray<Group> } | undefined,
+) => all?.groups.filter(({ monitor }) => monitors.some(({ id }) => id === monitor)) ?? []
+
+/** Counts unacknowledged critical matches, as in `101+`. Those of open alerts count too. */
+export const unseenIn = (groups: ReadonlyArray<Unseen>, hasMoreGroups = false): string | undefined => {
   const count = groups.reduce((sum, group) => sum + group.count, 0)
-  const hasMore = [unacknowledged, ...groups].some((part) => part.hasMore)
+  const hasMore = hasMoreGroups || groups.some((group) => group.hasMore)
   return count === 0 ? undefined : `${count.toLocaleString("en-US")}${hasMore ? "+" : ""}`
 }
+
+export const unseenAmount = ({ unacknowledged: { groups, hasMore } }: Incidents) => unseenIn(groups, hasMore)

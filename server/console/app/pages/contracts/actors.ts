@@ -13,8 +13,12 @@ export interface Party {
   readonly mayObeyOthers: boolean
 }
 
-/** The kinds of actors. Among those with the same delay, the earlier one is the greater danger. */
-const KINDS = ["ANYBODY", "KEY", "SIGNERS", "VOTES", "UNKNOWN"] as const
+/**
+ * The kinds of actors. Among those with the same delay, the earlier one is the greater danger. A `HOLDER` has a role and
+ * was not inspected, so it may be a key. `UNKNOWN` stands behind an address of which no controller was found, and
+ * `OTHERS` behind one whose known controllers may not be all.
+ */
+const KINDS = ["ANYBODY", "KEY", "HOLDER", "SIGNERS", "VOTES", "UNKNOWN", "OTHERS"] as const
 
 /** Somebody at whom a chain of control begins, with the fastest way from there. */
 export interface Actor {
@@ -59,15 +63,25 @@ const soonerFirst = (a: Actor, b: Actor): number => a.delay - b.delay || Number(
 
 const idOf = ({ kind, party }: Actor): string => `${kind} ${party.address}`
 
+/** Whether nothing is known of whom a party obeys. */
+export const isOpaque = (party: Party): boolean =>
+  party.mayObeyOthers && party.obeys === null && linksOf(party).every(({ holder }) => holder === party.address)
+
+export const isUnknown = ({ kind }: Pick<Actor, "kind">): boolean => kind === "UNKNOWN" || kind === "OTHERS"
+
+const actorAt = (party: Party, kind: Actor["kind"]): Actor => {
+  const isExact = kind !== "VOTES" && !isUnknown({ kind })
+  return { kind, party, delay: 0, isExact, path: [party.address] }
+}
+
 const ownActors = (party: Party): ReadonlyArray<Actor> => {
-  const { obeys, threshold, signers, mayObeyOthers, address } = party
+  const { obeys, threshold, signers, mayObeyOthers } = party
   const kinds = [
     obeys,
-    (threshold ?? 0) > 1 ? "SIGNERS" : null,
-    mayObeyOthers || (threshold === null && signers.length > 0) ? "UNKNOWN" : null,
+    (threshold ?? 0) > 1 && "SIGNERS",
+    isOpaque(party) || (threshold === null && signers.length > 0) ? "UNKNOWN" : mayObeyOthers && "OTHERS",
   ] as const
-  const isExact = (kind: Actor["kind"]) => kind !== "VOTES" && kind !== "UNKNOWN"
-  return kinds.flatMap((kind) => (kind ? { kind, party, delay: 0, isExact: isExact(kind), path: [address] } : []))
+  return kinds.flatMap((kind) => (kind ? actorAt(party, kind) : []))
 }
 
 /**
@@ -78,6 +92,8 @@ export const actorsOf = (parties: ReadonlyArray<Party>): ReadonlyArray<Actor> =>
   const all = byAddress(parties)
   const found = new Map(all.keys().map((address) => [address, new Map<string, Actor>()]))
   const at = (address: string) => [...found.get(address)!.values()]
+  const inspected = new Set(parties.map(({ address }) => address))
+  const behind = (holder: string) => (inspected.has(holder) ? at(holder) : [actorAt(all.get(holder)!, "HOLDER")])
   // A way is only ever replaced by a faster one, so cycles come to rest.
   for (let hasChanged = true; hasChanged;) {
     hasChanged = false
@@ -91,14 +107,14 @@ export const actorsOf = (parties: ReadonlyArray<Party>): ReadonlyArray<Actor> =>
       })
       const open = signers.flatMap((signer) => at(signer).find(({ kind }) => kind === "ANYBODY") ?? [])
       const signed = [...Map.groupBy(signers.flatMap(at), idOf).values()].flatMap((ways) => {
-        const needed = ways[0]!.kind === "UNKNOWN" ? 1 : Math.max(1, (threshold ?? 1) - open.length)
+        const needed = isUnknown(ways[0]!) ? 1 : Math.max(1, (threshold ?? 1) - open.length)
         const isAlone = ways[0]!.kind !== "ANYBODY" || open.length >= (threshold ?? 1)
         return isAlone ? (ways.toSorted(soonerFirst)[needed - 1] ?? []) : []
       })
       const known = found.get(address)!
       for (const actor of [
         ...ownActors(party),
-        ...powers.flatMap(({ holder, delay }) => at(holder).map((way) => step(way, delay))),
+        ...powers.flatMap(({ holder, delay }) => behind(holder).map((way) => step(way, delay))),
         ...signed.map((way) => step(way, 0)),
       ]) {
         const before = known.get(idOf(actor))
@@ -110,10 +126,15 @@ export const actorsOf = (parties: ReadonlyArray<Party>): ReadonlyArray<Actor> =>
   }
   const actors = at(parties[0]!.address)
   const rank = ({ kind }: Actor) => KINDS.indexOf(kind)
-  // An unknown actor comes last, so that it hides none that was found.
+  // Those who may not exist come last, so that they hide none that was found.
   const order = (a: Actor, b: Actor) =>
-    Number(a.kind === "UNKNOWN") - Number(b.kind === "UNKNOWN") || a.delay - b.delay || rank(a) - rank(b)
-  return actors.length > 0 ? actors.toSorted(order) : ownActors(unknownParty(parties[0]!.address))
+    Number(a.kind === "OTHERS") - Number(b.kind === "OTHERS") ||
+    a.delay - b.delay ||
+    rank(a) - rank(b) ||
+    (a.party.threshold ?? 0) - (b.party.threshold ?? 0)
+  return actors.some(({ kind }) => kind !== "OTHERS")
+    ? actors.toSorted(order)
+    : ownActors(unknownParty(parties[0]!.address))
 }
 
 /** Whether one key, or anybody, may be able to act before anyone can respond. */
@@ -139,6 +160,19 @@ export const immediateLinksOf = (parties: ReadonlyArray<Party>): ReadonlyArray<r
       reached.add(holder)
     }
   return links
+}
+
+/** Groups by role, the rarest role first, so that a thousand minters do not hide one pauser. */
+export const byRole = <A extends { readonly role: string }>(all: ReadonlyArray<A>): ReadonlyArray<ReadonlyArray<A>> =>
+  [...Map.groupBy(all, ({ role }) => role).values()].toSorted((a, b) => a.length - b.length)
+
+/** Gives actors the names of the roles that they hold on their way or at its end, the rarest first. */
+export const withRoles = (actors: ReadonlyArray<Actor>, parties: ReadonlyArray<Party>) => {
+  const powers = parties.flatMap(({ address, powers: own }) => own.map((power) => ({ ...power, address })))
+  const held = Map.groupBy(powers, ({ holder }) => holder)
+  const rolesOf = ({ path: [holder, ...way] }: Actor) =>
+    new Set(held.get(holder!)?.flatMap(({ address, role }) => (way.includes(address) ? role : [])))
+  return byRole(actors.map((actor) => ({ ...actor, role: [...rolesOf(actor)].join(", ") }))).flat()
 }
 
 export const delayText = ({ delay, isExact }: Actor): string => {

@@ -1,9 +1,11 @@
 /* Says who can act on an address, in the same words in the table and on the map. */
+import { type ReactNode, useState } from "react"
 import { MAX_NAME_LENGTH, oneLine } from "../../../../../core/base/defang.ts"
 import { graphql } from "../../api/graphql.ts"
 import { Status, type Tone } from "../../ui/badge.tsx"
+import { Button } from "../../ui/button.tsx"
 import { shortHex, visible } from "../../ui/values.tsx"
-import { type Actor, delayText, isImmediate, type Party } from "./actors.ts"
+import { type Actor, actorsOf, delayText, isImmediate, type Party, withRoles } from "./actors.ts"
 
 export const PartyFields = graphql(`
   fragment PartyFields on Party {
@@ -31,34 +33,69 @@ export const andMore = (count: number): string => (count > 0 ? ` and ${count} mo
 
 export const toneOf = (actor: Actor): Tone => {
   if (isImmediate(actor)) return "bad"
-  return actor.kind === "UNKNOWN" ? "warning" : "neutral"
+  return actor.kind === "UNKNOWN" || (actor.kind === "HOLDER" && actor.delay === 0) ? "warning" : "neutral"
 }
 
 /** Who an actor is and how soon it can act, as in `One key, no delay`. `isOnly` tells that no other actor was found. */
 const verdictOf = (actor: Actor, isOnly: boolean): string => {
   const { kind, party } = actor
   if (kind === "UNKNOWN" && isOnly && actor.path.length === 1) return "No controller was found"
-  const who = { ANYBODY: "Anybody", KEY: "One key", SIGNERS: `${party.threshold} signers`, VOTES: "A vote" }
-  if (kind !== "UNKNOWN") return `${who[kind]}, ${delayText(actor)}`
-  return `${isOnly ? "Unknown" : "Maybe others"}, ${delayText(actor)}`
+  if (kind === "UNKNOWN" || kind === "OTHERS") return `Unknown, ${actor.delay ? delayText(actor) : "no known delay"}`
+  const who = { ANYBODY: "Anybody", KEY: "One key", HOLDER: "One holder", VOTES: "A vote" }
+  return `${kind === "SIGNERS" ? `${party.threshold} signers` : who[kind]}, ${delayText(actor)}`
 }
 
-/** Sorts actors into those with the same verdict, the soonest first. */
+/** Sorts the actors that were found into those with the same verdict, the soonest first. */
 export const byVerdict = (actors: ReadonlyArray<Actor>): ReadonlyArray<readonly [string, ReadonlyArray<Actor>]> => {
-  const isOnly = actors[0]!.kind === "UNKNOWN"
-  return [...Map.groupBy(actors, (actor) => verdictOf(actor, isOnly))]
+  const found = actors.filter(({ kind }) => kind !== "OTHERS")
+  return [...Map.groupBy(found, (actor) => verdictOf(actor, found.length === 1))]
 }
 
-/** The actors of an address in a few lines. */
-export const Verdicts = ({ actors }: { readonly actors: ReadonlyArray<Actor> }) =>
-  byVerdict(actors).map(([verdict, [first, ...others]]) => (
-    <div key={verdict}>
-      <Status tone={toneOf(first!)}>{verdict}</Status>{" "}
-      {first!.kind !== "UNKNOWN" && first!.path.length + others.length > 1 && (
-        <span className="muted">
-          (<bdi>{titleOf(first!.party)}</bdi>
-          {andMore(others.length)})
-        </span>
+/** Says that a list of actors may be incomplete. That is true of most contracts, so it is no warning. */
+export const KnownOnes = ({ actors }: { readonly actors: ReadonlyArray<Actor> }) =>
+  actors.some(({ kind }) => kind === "OTHERS") && <p className="hint">These are the known ones.</p>
+
+/** How many verdicts or holders are shown at first. */
+export const FEW = 5
+
+/** Shows the first few of its children, and the others on request. */
+export const Few = ({ children }: { readonly children: ReadonlyArray<ReactNode> }) => {
+  const [isExpanded, setExpanded] = useState(false)
+  return (
+    <>
+      {children.slice(0, FEW)}
+      {children.length > FEW && (
+        <Button variant="quiet" aria-expanded={isExpanded} onPress={() => setExpanded(!isExpanded)}>
+          {isExpanded ? "Show fewer" : `Show ${children.length - FEW} more`}
+        </Button>
       )}
-    </div>
-  ))
+      {isExpanded && children.slice(FEW)}
+    </>
+  )
+}
+
+/** The actors of an address in a few lines. A role is named if it is held at the address itself. */
+export const Verdicts = ({ parties }: { readonly parties: ReadonlyArray<Party> }) => {
+  const actors = actorsOf(parties)
+  const lines = byVerdict(actors).map(([verdict, alike]) => {
+    const [first, ...others] = withRoles(alike, parties.slice(0, 1))
+    return (
+      <div key={verdict}>
+        <Status tone={toneOf(first!)}>{verdict}</Status>{" "}
+        {first!.path.length + others.length > 1 && (
+          <span className="muted control-actor">
+            (<bdi>{titleOf(first!.party)}</bdi>
+            {first!.role && ` as ${visible(first!.role)}${others.length > 0 ? ";" : ""}`}
+            {andMore(others.length)})
+          </span>
+        )}
+      </div>
+    )
+  })
+  return (
+    <>
+      <Few>{lines}</Few>
+      <KnownOnes actors={actors} />
+    </>
+  )
+}

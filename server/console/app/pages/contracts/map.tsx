@@ -15,8 +15,8 @@ import { nextOf, Pager, usePaging } from "../../ui/pager.tsx"
 import { Table } from "../../ui/table.tsx"
 import { useSettled } from "../../ui/typing.ts"
 import { counted, shortHex, Time, visible } from "../../ui/values.tsx"
-import { actorsOf, byAddress, isImmediate, type Party, unknownParty } from "./actors.ts"
-import { andMore, byVerdict, PartyFields, titleOf, toneOf } from "./control.tsx"
+import { actorsOf, byAddress, isImmediate, isOpaque, isUnknown, type Party, unknownParty, withRoles } from "./actors.ts"
+import { andMore, byVerdict, Few, KnownOnes, PartyFields, titleOf, toneOf } from "./control.tsx"
 import { type Mapped, Picture } from "./picture.tsx"
 import { Control } from "./profile.tsx"
 import "./map.css"
@@ -60,7 +60,7 @@ const NAMED = 6
 /** Tells addresses with the same control from others. Contracts that only pass control on, such as ProxyAdmins, count as alike. */
 const patternOf = ({ network, parties }: Mapped): string => {
   const nameless = parties.filter(
-    ({ obeys, rule, mayObeyOthers }, i) => obeys === null && rule === null && (i === 0 || !mayObeyOthers),
+    (party, i) => party.obeys === null && party.rule === null && (i === 0 || !isOpaque(party)),
   )
   const places = new Map(nameless.map(({ address }, i) => [address, i]))
   return JSON.stringify([network, parties], (key, value) => (key === "name" ? null : (places.get(value) ?? value)))
@@ -69,7 +69,7 @@ const patternOf = ({ network, parties }: Mapped): string => {
 /** Orders addresses by their danger: a single key without a delay, then what is unknown, then the shortest delay. */
 const dangerOf = ({ actors: [first] }: Mapped): number => {
   if (isImmediate(first!)) return -2
-  return first!.kind === "UNKNOWN" ? -1 : first!.delay
+  return toneOf(first!) === "warning" ? -1 : first!.delay
 }
 
 const firstOf = ([first, ...others]: ReadonlyArray<Mapped>): string =>
@@ -100,28 +100,35 @@ const Names = ({ group }: { readonly group: ReadonlyArray<Mapped> }) => {
 }
 
 const Actors = ({ group }: { readonly group: ReadonlyArray<Mapped> }) => {
-  const { parties, actors, steps, isKnown } = group[0]!
+  const { network, parties, actors, steps, isKnown } = group[0]!
   const all = byAddress(parties)
   if (!isKnown) return <Status tone="warning">Control is unknown</Status>
   return (
     <>
-      {byVerdict(actors).map(([verdict, alike]) => (
-        <Fragment key={verdict}>
-          <Status tone={toneOf(alike[0]!)}>{verdict}</Status>
-          {alike.map(({ kind, party, path }) => {
-            const passed = path.slice(1, -1).map((address) => inBrief(all.get(address)!))
-            return (
-              (kind !== "UNKNOWN" || path.length > 1) && (
-                <p key={party.address} className="map-actor">
-                  {kind === "UNKNOWN" && "Behind "}
-                  {party.name !== null && <bdi>{titleOf(party)}</bdi>} <Address value={party.address} />{" "}
-                  {passed.length > 0 && <span className="muted">through {passed.join(", then ")}</span>}
-                </p>
-              )
-            )
-          })}
-        </Fragment>
-      ))}
+      <Few>
+        {byVerdict(actors).map(([verdict, alike]) => (
+          <Fragment key={verdict}>
+            <Status tone={toneOf(alike[0]!)}>{verdict}</Status>
+            <Few>
+              {withRoles(alike, parties).map(({ kind, party, path, role }) => {
+                const passed = path.slice(1, -1).map((address) => inBrief(all.get(address)!))
+                return (
+                  (kind !== "UNKNOWN" || path.length > 1) && (
+                    <p key={party.address} className="map-actor">
+                      {kind === "UNKNOWN" && "Behind "}
+                      {party.name !== null && <bdi>{titleOf(party)}</bdi>}{" "}
+                      <Address value={party.address} network={party.name === null ? network : undefined} />{" "}
+                      {role && <span>as&nbsp;{visible(role)} </span>}
+                      {passed.length > 0 && <span className="muted">through {passed.join(", then ")}</span>}
+                    </p>
+                  )
+                )
+              })}
+            </Few>
+          </Fragment>
+        ))}
+      </Few>
+      <KnownOnes actors={actors} />
       {steps.length > 0 && (
         <details>
           <summary>Each step{group.length > 1 && ` for ${titleOf(parties[0]!)}`}</summary>
@@ -142,7 +149,9 @@ const ControlMap = ({ contracts }: { readonly contracts: Contracts }) => {
     })
     const found = all
       .filter(({ parties }) =>
-        parties.some(({ address, name }) => `${address} ${name ?? ""}`.toLowerCase().includes(wanted)),
+        byAddress(parties)
+          .values()
+          .some(({ address, name }) => `${address} ${name ?? ""}`.toLowerCase().includes(wanted)),
       )
       .toSorted((a, b) => dangerOf(a) - dangerOf(b))
     const groups = [...Map.groupBy(found, patternOf).values()]
@@ -155,7 +164,7 @@ const ControlMap = ({ contracts }: { readonly contracts: Contracts }) => {
     }
   }, [contracts, wanted])
   const exposed = found.filter(({ actors }) => actors.some(isImmediate))
-  const unknown = found.filter(({ actors }) => actors[0]!.kind === "UNKNOWN")
+  const unknown = found.filter(({ actors }) => actors.every(isUnknown))
   const undrawn = found.length - drawn.flat().length
   return (
     <div className="section map">
@@ -177,7 +186,6 @@ const ControlMap = ({ contracts }: { readonly contracts: Contracts }) => {
         {unknown.length > 0 && <Status tone="warning">No controller is known for {firstOf(unknown)}</Status>}
         {undrawn > 0 && `The picture leaves out ${undrawn} that the table has. Search to draw them.`}
       </p>
-      {found.length > 0 && <p className="hint map-hint">The picture scrolls sideways if it does not fit.</p>}
       {found.length > 0 && <Picture groups={drawn} />}
       {found.length > 0 && (
         <Table
@@ -204,7 +212,7 @@ export const MapPage = ({ watch }: { readonly watch: string }) => {
       parent={{ href: paths.contracts({ watch }), title: "Contracts" }}
       description={
         <>
-          The map leaves out who controls the tokens and other contracts that these addresses rely on. Oldest
+          The map has the known controllers of these addresses, but not of the contracts that they rely on. Oldest
           inspection: <Time value={oldest} missing="none yet" />.
         </>
       }

@@ -4,8 +4,8 @@ import { graphql, type ResultOf } from "../../api/graphql.ts"
 import { Status } from "../../ui/badge.tsx"
 import { Address } from "../../ui/identifiers.tsx"
 import { shortHex, visible } from "../../ui/values.tsx"
-import type { Party } from "./actors.ts"
-import { titleOf } from "./control.tsx"
+import { byRole, type Party } from "./actors.ts"
+import { Few, titleOf } from "./control.tsx"
 
 export const ProfileFields = graphql(`
   fragment ProfileFields on ContractProfile {
@@ -25,7 +25,7 @@ type Profile = ResultOf<typeof ProfileFields>
 interface ControlProps {
   readonly control: ReadonlyArray<string> | null
   /** The addresses that its steps name. */
-  readonly parties: ReadonlyArray<Pick<Party, "address" | "name">>
+  readonly parties: ReadonlyArray<Party>
 }
 
 /** One step of control. An address in it is shown whole, after its name unless that only repeats it. */
@@ -41,11 +41,28 @@ const Step = ({ text, parties }: Pick<ControlProps, "parties"> & { readonly text
     )
   })
 
+/** The holders of roles that no step names, such as minters. */
+const OtherHolders = ({ control, parties }: ControlProps) => {
+  const powers = parties
+    .flatMap((party, i) => party.powers.map((power) => ({ ...power, at: i === 0 ? "" : ` of ${titleOf(party)}` })))
+    .filter(({ holder, role }) => !control?.some((step) => step.includes(holder) && step.includes(role)))
+  const lines = byRole(powers)
+    .flat()
+    .map(({ holder, role, at }, i) => (
+      <p key={i} className="control-holder">
+        <span className="muted">{visible(role) + at}:</span> <Step text={holder} parties={parties} />
+      </p>
+    ))
+  return <Few>{lines}</Few>
+}
+
 export const Control = ({ control, ...props }: ControlProps) => (
   <section aria-label="Control">
     <h3>Who controls it</h3>
-    {control === null && <p>Controllers are not looked up on this kind of chain.</p>}
-    {control?.length === 0 && <Status tone="warning">No controller was found</Status>}
+    {control === null && props.parties.length === 0 && <p>Controllers are not looked up on this kind of chain.</p>}
+    {control?.length === 0 && !props.parties[0]?.powers.length && (
+      <Status tone="warning">No controller was found</Status>
+    )}
     {control !== null && control.length > 0 && (
       <ol className="contract-sentences">
         {control.map((text) => (
@@ -55,6 +72,7 @@ export const Control = ({ control, ...props }: ControlProps) => (
         ))}
       </ol>
     )}
+    <OtherHolders control={control} {...props} />
   </section>
 )
 

@@ -1,11 +1,13 @@
 /* The table of addresses. A row opens the address's card. */
 import { type ReactNode, useState } from "react"
-import { useKnownIncidents } from "../../api/incidents.ts"
-import { Status, type Tone } from "../../ui/badge.tsx"
+import { Link } from "wouter"
+import { groupsOf, useKnownIncidents } from "../../api/incidents.ts"
+import { paths } from "../../shell/paths.ts"
+import { Badge, Status, type Tone } from "../../ui/badge.tsx"
 import { type Column, Table } from "../../ui/table.tsx"
 import { counted, sentence, shortHex, useNow, visible } from "../../ui/values.tsx"
-import { notableStates } from "../monitors/state.ts"
-import { actorsOf } from "./actors.ts"
+import { alarmStates, healthStates } from "../monitors/state.ts"
+import { urgencyOf, worstFirst } from "../overview/urgency.ts"
 import { Card, type Contract } from "./card.tsx"
 import { andMore, titleOf, Verdicts } from "./control.tsx"
 import { eachOnce } from "./funds.ts"
@@ -42,25 +44,52 @@ const whatItHolds = ({ contract: { holdings, profile } }: Row): ReactNode => {
 }
 
 const whoControlsIt = ({ contract: { parties }, watched }: Row): ReactNode =>
-  parties?.length ? <Verdicts actors={actorsOf(parties)} /> : watched && <Status tone="warning">Unknown</Status>
+  parties?.length ? <Verdicts parties={parties} /> : watched && <Status tone="warning">Unknown</Status>
 
-/** What is the matter with an address and its monitors. It tells the three worst states. */
+/** Names the worst of the open alerts and unacknowledged matches of some monitors. */
+const WorstAlarm = ({ monitors }: Pick<Contract, "monitors">) => {
+  const incidents = useKnownIncidents()
+  const open = groupsOf(monitors, incidents?.firing).flatMap(({ alerts }) => alerts)
+  const [worst] = open
+    .map((match) => ({ ...(match.lastUpdate ?? match), firing: true }))
+    .concat(groupsOf(monitors, incidents?.unacknowledged).map(({ newest }) => newest))
+    .map((match) => ({ ...match, ...urgencyOf(match, match.firing) }))
+    .toSorted(worstFirst)
+  if (worst === undefined) return null
+  const { id, kind, severity, message } = worst
+  return (
+    <Link className="contract-alarm" href={paths.match(id)} title={message.title}>
+      {(kind === "open loss" || kind === "loss") && (
+        <Badge tone={severity === "CRITICAL" ? "bad" : "warning"}>Loss</Badge>
+      )}{" "}
+      {message.title}
+    </Link>
+  )
+}
+
+/** What is the matter with an address and its monitors. It tells their alarms, and the three worst other states. */
 const State = ({ contract: { monitors, monitorCount }, watched }: Row) => {
   const incidents = useKnownIncidents()
   const now = useNow(10_000)
-  const states: Array<readonly [Tone, string]> = monitors.flatMap((monitor) => notableStates(monitor, incidents, now))
+  const states: Array<readonly [Tone, string]> = monitors.flatMap(healthStates)
   if (watched?.entry.error != null) states.unshift(["bad", "Has a problem"])
   else if (watched?.entry.inspectedAt === null) states.unshift(["warning", "Not inspected yet"])
   const ordered = (["bad", "warning", "neutral"] as const).flatMap((wanted) =>
     states.filter(([tone]) => tone === wanted),
   )
-  const shown = [...Map.groupBy(ordered, ([, name]) => name).values()].map(([state]) => state!)
+  const distinct = [...Map.groupBy(ordered, ([, name]) => name).values()].map(([state]) => state!)
+  const shown = [...alarmStates(monitors, incidents, now), ...distinct.slice(0, 3)]
   if (shown.length === 0) return <span className="muted unbroken">{counted(monitorCount, "monitor")}</span>
-  return shown.slice(0, 3).map(([tone, name]) => (
-    <div key={name}>
-      <Status tone={tone}>{name}</Status>
-    </div>
-  ))
+  return (
+    <>
+      <WorstAlarm monitors={monitors} />
+      {shown.map(([tone, name]) => (
+        <div key={name}>
+          <Status tone={tone}>{name}</Status>
+        </div>
+      ))}
+    </>
+  )
 }
 
 interface Props {

@@ -1,7 +1,6 @@
 import { type ReactNode, useState } from "react"
 import { Link } from "wouter"
-import { percentLost } from "../../../loss.ts"
-import type { ResultOf, Severity } from "../../api/graphql.ts"
+import type { ResultOf } from "../../api/graphql.ts"
 import { type Incidents, type ShownMatch, startsLater } from "../../api/incidents.ts"
 import { useApi } from "../../api/queries.ts"
 import { paths } from "../../shell/paths.ts"
@@ -11,45 +10,20 @@ import { byResource, type Fault, FaultRow } from "../../ui/faults.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Section } from "../../ui/page.tsx"
 import { Time, visible } from "../../ui/values.tsx"
-import { dueAt, waitingOf } from "../matches/waiting.ts"
 import { idsOf, MatchInWords, selectsAll } from "../routes/match.tsx"
 import { SILENCES } from "../silences/operations.ts"
 import { AlertRow, UnseenRow } from "./alert-row.tsx"
+import { isOpenLoss, type Urgency, urgencyOf, worstFirst } from "./urgency.ts"
 
 /** How many rows are shown beside those that are never folded away. */
 const FEW = 5
 
-const SEVERITIES: ReadonlyArray<Severity> = ["CRITICAL", "WARNING", "INFO"]
-const KINDS = ["open loss", "loss", "match", "waiting call", "fault", "silence", "planned silence"] as const
-
-interface Item {
-  readonly severity: Severity
-  readonly kind: (typeof KINDS)[number]
-  /** Orders the items of one kind. Equal ones keep their order, so that a noisy monitor does not move the buttons about. */
-  readonly order?: number
-  readonly row: ReactNode
-}
-
-const isOpenLoss = ({ kind, severity }: Item): boolean => kind === "open loss" && severity !== "INFO"
+type Item = Urgency & { readonly row: ReactNode }
 
 const mayBeFolded = (item: Item): boolean =>
   item.severity !== "CRITICAL" && item.kind !== "waiting call" && !isOpenLoss(item)
 
-const worstFirst = (a: Item, b: Item): number =>
-  Number(isOpenLoss(b)) - Number(isOpenLoss(a)) ||
-  SEVERITIES.indexOf(a.severity) - SEVERITIES.indexOf(b.severity) ||
-  KINDS.indexOf(a.kind) - KINDS.indexOf(b.kind) ||
-  (a.order ?? 0) - (b.order ?? 0) ||
-  0
-
-const matchItem = (match: ShownMatch, isOpen: boolean, row: ReactNode): Item => {
-  const { severity } = match.message
-  const call = waitingOf(match)
-  if (isOpen && call) return { severity, kind: "waiting call", order: dueAt(call), row }
-  const percent = percentLost(match)
-  if (percent === undefined) return { severity, kind: "match", row }
-  return { severity, kind: isOpen ? "open loss" : "loss", order: -percent, row }
-}
+const matchItem = (match: ShownMatch, isOpen: boolean, row: ReactNode): Item => ({ ...urgencyOf(match, isOpen), row })
 
 /** The open alerts and the unacknowledged matches. Those of a monitor join the alert to which their newest belongs. */
 const matchItems = ({ firing, unacknowledged: { groups, cursor } }: Incidents): ReadonlyArray<Item> => {
