@@ -28,6 +28,12 @@ export const OVERDUE_MS = 600_000
 const OUTDATED_AFTER = 4
 /** How often refused choices are tried again. The cause may pass, such as a list that is missing. */
 const RETRY_REFUSAL_MS = 300_000
+/**
+ * From so many new `addresses` on, first inspections are committed in groups. The monitors of each commit read the blocks
+ * since their addresses were added, which would leave a limited node no room for the other inspections. An address waits at
+ * most as long again as it has waited for its turn: if that came after 10 s, it is committed after 20 s.
+ */
+const GROUPING = { addresses: 4, longestMs: 120_000 }
 
 export const makeCommitter = Effect.fnUntraced(function* (options: {
   readonly network: string
@@ -131,6 +137,21 @@ export const makeCommitter = Effect.fnUntraced(function* (options: {
     }
   })
 
+  /** The addresses whose first inspections wait for others, by `GROUPING`. */
+  const heldBackAt = (now: number): ReadonlySet<WatchTarget> => {
+    const { finished = [], unread = [] } = Object.groupBy(
+      targets().filter((target) => derivationOf(target)?.inspectedAt == null && failureOf(target) === undefined),
+      (target) => (progress.of(target, now).inspected ? "finished" : "unread"),
+    )
+    const mayWait = finished.every((target) => {
+      const { since, inspected } = progress.of(target, now)
+      const [startedAt] = inspected!
+      return now - startedAt < Math.min(GROUPING.longestMs, startedAt - since)
+    })
+    const isGroup = unread.length > 0 && finished.length + unread.length >= GROUPING.addresses
+    return new Set(mayWait && isGroup ? finished : [])
+  }
+
   const commitAll = (due: ReadonlyArray<WatchTarget>) =>
     Effect.forEach(Arrays.chunksOf(due, BATCH), (batch) =>
       engine.asServer(commit(new Set(batch.map(({ key }) => key)))),
@@ -139,7 +160,9 @@ export const makeCommitter = Effect.fnUntraced(function* (options: {
   return {
     /** Commits the addresses that can be derived, or have a new problem. */
     commitDue: Effect.fnUntraced(function* (now: number) {
+      const heldBack = heldBackAt(now)
       const due = yield* Effect.filter(targets(), (target) => {
+        if (heldBack.has(target)) return Effect.succeed(false)
         const pending = progress.of(target, now)
         return newProblemOf(target, pending, now) === null ? isDerivable(target, pending, now) : Effect.succeed(true)
       })

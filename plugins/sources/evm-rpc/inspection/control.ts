@@ -129,7 +129,7 @@ export const followControl = Effect.fnUntraced(function* (
   /** Runs a read within what is left of the time for the walk. */
   const inTime = <A>(read: Effect.Effect<A, SourceError, Egress>) =>
     Effect.map(Effect.timed(timer.limit(read, leftMs)), ([spent, value]) => {
-      if (!timer.isPatient) leftMs = Math.max(0, leftMs - Duration.toMillis(spent))
+      leftMs = Math.max(0, leftMs - Duration.toMillis(spent))
       return value
     })
 
@@ -166,7 +166,7 @@ export const followControl = Effect.fnUntraced(function* (
   }).pipe(Effect.catchTag("TimeoutError", () => Effect.succeed(false)))
   if (!isComplete)
     blindSpots.push(
-      `Control was followed for only ${WALK_S} s, so some who control it may be missing. A watch continues the search; otherwise try again with a faster node.`,
+      "The search for its controllers ran out of time, so some may be missing. A watch continues the search; otherwise try again with a faster node.",
     )
   if (beyond.size > 0)
     blindSpots.push(

@@ -80,7 +80,7 @@ export interface Reader {
 }
 
 /** How long a node may take for all past logs of a contract, such as its grants of roles. */
-const ALL_LOGS_MS = { usual: 5_000, patient: 15_000 }
+const ALL_LOGS_MS = { usual: 5_000, patient: 40_000 }
 
 const readCode = (answer: unknown): Buffer => {
   if (typeof answer === "string" && answer.startsWith("0x") && areDigits(answer, 2))
@@ -165,8 +165,9 @@ export const makeReader = (
       timer
         .limit(
           readAllLogs(nodes, timer, { address: [address], topics }),
+          ALL_LOGS_MS.usual,
           // A node that hangs for all such requests must leave time for the controllers that getters name.
-          timer.isPatient && timer.unfinished === undefined ? ALL_LOGS_MS.patient : ALL_LOGS_MS.usual,
+          timer.unfinished === undefined ? ALL_LOGS_MS.patient : ALL_LOGS_MS.usual,
         )
         .pipe(Effect.orElseSucceed(() => null)),
     ask: Effect.fnUntraced(function* <Name extends string>(questions: Readonly<Record<Name, Question>>) {

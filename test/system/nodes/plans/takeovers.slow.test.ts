@@ -26,7 +26,9 @@ const outcomeOn = (plan: string) => outcomes.find((outcome) => outcome.plan === 
 it.each(TRIED)("a watch gets the monitors of an unlimited node, and each of six takeovers pages, on %s", (plan) => {
   const { differing, faults, pages } = outcomeOn(plan)
   assert.deepStrictEqual({ differing, faults }, { differing: [], faults: [] })
-  assert.lengthOf(pages, 6, pages.join("\n"))
+  // If a limited node serves the logs too late, the monitor of values pages too, as the manual says.
+  const taken = new Set(pages.flatMap((page) => /Owner of ProxyAdmin (\S+) changed/.exec(page)?.[1] ?? []))
+  assert.strictEqual(taken.size, 6, pages.join("\n"))
 })
 
 it.each(["alchemy", "infura", "quicknode"])("the blocks that were searched in time count, on %s", (plan) => {

@@ -23,9 +23,10 @@ export interface Searched {
 
 /**
  * A search of the past ends at the timeout, or when an address has enough logs. Where logs come from receipts, which take a
- * call for each block, it reads only `receiptBlocks`.
+ * call for each block, it reads only `receiptBlocks`. The blocks since an earlier search get longer, because a gap before
+ * them would void that search.
  */
-const PAST = { timeout: "10 seconds", enoughLogs: 10_000, receiptBlocks: 250 } as const
+const PAST = { timeout: "10 seconds", sinceSearch: "30 seconds", enoughLogs: 10_000, receiptBlocks: 250 } as const
 
 /** Reads the newest blocks of a range, as many as a node serves in one request. */
 const readNewest = Effect.fnUntraced(function* (
@@ -76,7 +77,7 @@ export const searchBack = Effect.fnUntraced(function* (
       if (next !== undefined) [filters, limits] = [next, newLimits()]
       to = from - 1
     }
-  }).pipe(Effect.timeout(PAST.timeout), Effect.result)
+  }).pipe(Effect.timeout(first === 0 ? PAST.timeout : PAST.sinceSearch), Effect.result)
   const failure = Result.isFailure(ended) ? ended.failure : null
   const hasFailed = failure?._tag === "RpcFailure" ? isTransient(failure) : failure !== null && to === head
   return { from: to + 1, hasFailed, isRefused: failure === null ? needsReceipts() : failure._tag === "RpcFailure" }

@@ -49,7 +49,7 @@ type FiltersOf = (addresses: ReadonlyArray<string>) => ReadonlyArray<LogFilter>
 const addressesIn = ({ address, topics }: Log): ReadonlySet<string> =>
   new Set([address, ...topics.slice(1, 3).map((topic) => `0x${topic.slice(-40).toLowerCase()}`)])
 
-/** Adds the blocks from `first` to `last` to the shares. */
+/** Adds the blocks from `first` to `last` to the shares. Returns false if an outage has left an earlier search as it was. */
 const extend = Effect.fnUntraced(function* (
   nodes: Nodes,
   shares: ReadonlyMap<string, Share>,
@@ -72,10 +72,12 @@ const extend = Effect.fnUntraced(function* (
       return quiet.size < size ? filtersOf([...quiet.keys()]) : undefined
     },
   )
+  if (hasFailed && reached.size === 0 && first > 0) return false
   for (const [address, share] of shares) {
     const from = reached.get(address) ?? last + 1
     if (from > first) Object.assign(share, { from, continuesAlone: isRefused || hasFailed || !quiet.has(address) })
   }
+  return true
 })
 
 const isOnChain = (nodes: Nodes, { number, hash }: Header, head: Header): Effect.Effect<boolean> =>
@@ -99,6 +101,7 @@ export const searchPastTogether = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Searched> {
   if (!searches.has(nodes)) searches.set(nodes, { mutex: Semaphore.makeUnsafe(1), shares: new Map(), usedAt: 0 })
   const search = searches.get(nodes)!
+  const alone: Share = { logs: [], from: head.number + 1, continuesAlone: true }
   const { logs, from, continuesAlone } = yield* Effect.gen(function* () {
     const { shares, head: before, usedAt } = search
     const isRecent = before !== undefined && (yield* Clock.currentTimeMillis) < usedAt + KEEP_MS
@@ -108,18 +111,18 @@ export const searchPastTogether = Effect.fnUntraced(function* (
       const at = addresses.indexOf(address)
       const next = [address, ...shares.keys().filter((one) => addresses.includes(one)), ...addresses.slice(at + 1)]
       const chosen = [...new Set([...next, ...addresses.toReversed()])].slice(0, MOST.addresses)
-      if (chosen.length === 1) return { logs: [], from: head.number + 1, continuesAlone: true }
+      if (chosen.length === 1) return alone
       shares.clear()
       for (const one of chosen) shares.set(one, { logs: [], from: 0, continuesAlone: false })
     }
     // An interruption must not leave shares that look complete.
     delete search.head
-    yield* extend(nodes, shares, filtersOf, [isReused ? before.number + 1 : 0, head.number])
-    search.head = isReused && before.number > head.number ? before : head
+    const isExtended = yield* extend(nodes, shares, filtersOf, [isReused ? before.number + 1 : 0, head.number])
+    search.head = isReused && (!isExtended || before.number > head.number) ? before : head
     search.usedAt = yield* Clock.currentTimeMillis
     const share = shares.get(address)!
     shares.delete(address)
-    return share
+    return isExtended ? share : alone
   }).pipe(search.mutex.withPermits(1))
   const rest = continuesAlone
     ? yield* searchPast(nodes, own, head.number, from - 1)
