@@ -15,6 +15,7 @@ export const SOURCES = [
   "../test/support/contracts/Payments.sol",
   "../test/support/contracts/Permissions.sol",
   "../test/support/contracts/Puppet.sol",
+  "../test/support/contracts/Roles.sol",
   "../test/support/contracts/Settings.sol",
   "../test/support/contracts/Standard.sol",
   "../test/support/contracts/Scripted.sol",
@@ -37,11 +38,10 @@ const readImport = (path: string) => ({ contents: readFileSync(require.resolve(p
 
 const solc: { readonly compile: (input: string, read: { import: typeof readImport }) => string } = require("solc")
 
-/** The JSON file of a source, and what it should contain. */
-export const compile = (path: string): readonly [URL, string] => {
-  const content = readFileSync(new URL(path, import.meta.url), "utf8")
+/** Compiles a text, and returns its contracts by name. */
+export const compileText = (content: string, language = "Solidity"): Record<string, { readonly bytecode: string }> => {
   const input = {
-    language: path.endsWith(".yul") ? "Yul" : "Solidity",
+    language,
     sources: { source: { content } },
     settings: {
       // Later versions use PUSH0, which some chains lack. OpenZeppelin's contracts need MCOPY.
@@ -57,10 +57,14 @@ export const compile = (path: string): readonly [URL, string] => {
     name,
     { bytecode: `0x${evm.bytecode.object}` },
   ])
-  return [
-    new URL(path.replace(/\w+$/, "json"), import.meta.url),
-    `${JSON.stringify(Object.fromEntries(compiled), null, 2)}\n`,
-  ]
+  return Object.fromEntries(compiled)
+}
+
+/** The JSON file of a source, and what it should contain. */
+export const compile = (path: string): readonly [URL, string] => {
+  const content = readFileSync(new URL(path, import.meta.url), "utf8")
+  const compiled = compileText(content, path.endsWith(".yul") ? "Yul" : "Solidity")
+  return [new URL(path.replace(/\w+$/, "json"), import.meta.url), `${JSON.stringify(compiled, null, 2)}\n`]
 }
 
 if (import.meta.main) for (const path of SOURCES) writeFileSync(...compile(path))

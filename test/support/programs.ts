@@ -115,6 +115,10 @@ export const PROGRAMS = {
   "aave-v3": npmPackage("@aave/core-v3", "1.19.3"),
   "uniswap-v3": npmPackage("@uniswap/v3-core", "1.0.1"),
   "uniswap-v4": npmPackage("@uniswap/v4-core", "1.0.2"),
+  // Libraries of roles. The first two have only sources, which the tests compile.
+  solmate: npmPackage("solmate", "6.8.0"),
+  solady: npmPackage("solady", "0.1.26"),
+  "aragon-osx": npmPackage("@aragon/osx-ethers", "1.4.0"),
   "graphql-http": npmPackage("graphql-http", "1.23.1"),
   // The ends of the range in package.json.
   "graphql-oldest": npmPackage("graphql", "16.10.0"),

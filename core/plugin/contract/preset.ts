@@ -24,7 +24,7 @@ export type Party = {
   readonly threshold: number | null
   /** The roles whose holders act on it alone, each with the seconds that a call waits; null if that is not known. */
   readonly powers: ReadonlyArray<{ readonly holder: string; readonly role: string; readonly delay: number | null }>
-  /** Whether there is a sign that it also obeys somebody who was not found. */
+  /** Whether it may also obey somebody who was not found. That is so unless its standard is known whole. */
   readonly mayObeyOthers: boolean
 }
 

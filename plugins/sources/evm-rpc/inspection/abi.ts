@@ -67,7 +67,7 @@ const returnsHash = ({ json: { outputs } }: AbiEntry): boolean =>
 
 /** Lists the names of the getters that may return the id of a role. */
 export const roleGettersIn = (abi: ReadonlyArray<AbiEntry>): ReadonlyArray<string> =>
-  abi.some(({ item }) => /role/i.test(item.name))
+  abi.some(({ item }) => /role|_PERMISSION_ID$/i.test(item.name))
     ? abi
         .filter((entry) => entry.item.inputs.length === 0 && isView(entry) && returnsHash(entry))
         .map(({ item }) => item.name)

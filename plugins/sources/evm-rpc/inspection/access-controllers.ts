@@ -14,6 +14,7 @@ import { toFunctionSelector } from "viem/utils"
 import { type Egress, firstFew, shortHex, type SourceError } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import type { Nodes } from "../rpc/nodes.ts"
+import { HOLDERS } from "../standards/holders.ts"
 import { hasTrait } from "../standards/index.ts"
 import type { Contract, Examined } from "./contract.ts"
 import type { ControlTimer } from "./control-timer.ts"
@@ -71,9 +72,11 @@ const reachOf = (touched: Touched, candidate: string): number =>
 
 const keyOf = ({ holder, pointer }: Link): string => (pointer ? pointer.contract + pointer.slot : holder)
 
-/** Whether a contract's own code names somebody whom it obeys. */
+/** Whether a contract's own code names somebody whom it obeys. A `dao()` may only be where its fees go. */
 export const namesController = ({ facts }: Contract): boolean =>
-  facts.powers.some(({ isOverProxy }) => !isOverProxy) || facts.signers.length > 0 || hasTrait(facts, "selfGoverned")
+  facts.powers.some(({ isOverProxy, role }) => !isOverProxy && role !== HOLDERS["dao"]!.role) ||
+  facts.signers.length > 0 ||
+  hasTrait(facts, "selfGoverned")
 
 /** Makes the search of one inspection. Its `withAccess` adds a contract's access controllers to its powers. */
 export const makeAccessSearch = (

@@ -212,9 +212,13 @@ const UNSEEN: ReadonlyArray<Unseen> = [
     (which) => `The admins of ${which} could not all be listed; add those that you know.`,
   ],
   [
-    (facts) => standardsOf(facts).some(({ roles }) => roles !== undefined),
+    (facts) => standardsOf(facts).some(({ roles, traits }) => roles !== undefined && !traits.includes("oneRole")),
     (which) =>
-      `Of the roles of ${which}, only the holders of the default admin role, ADMIN_ROLE, PROPOSER_ROLE and UPGRADER_ROLE are followed. If a Safe with another role, such as that of a risk admin, gets new owners, that is not seen unless you watch the Safe. Nor is a role that is granted without an event.`,
+      `Of the roles of ${which}, only those that the standard gives control are followed, such as the default admin role, ADMIN_ROLE, PROPOSER_ROLE and UPGRADER_ROLE. If a Safe with another role, such as that of a risk admin, gets new owners, that is not seen unless you watch the Safe. Nor is a role that is granted without an event.`,
+  ],
+  [
+    ({ version }) => /^(?:0|1\.0)\./.test(version ?? ""),
+    (which) => `A Safe before 1.1 logs no successful transaction, so those of ${which} are seen only by their effects.`,
   ],
   ...KINDS.flatMap((kind): ReadonlyArray<Unseen> => {
     const { text, unless } = STANDARDS[kind].control?.blindSpot ?? {}

@@ -1,11 +1,13 @@
 /* Describes control as data. What is in doubt is marked as unknown, so that no contract looks safer than it is. */
 import type { Party } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
+import { PENDING_HOLDERS } from "../standards/holders.ts"
 import { hasTrait, standardsOf } from "../standards/index.ts"
 import { namesController } from "./access-controllers.ts"
 import type { Contract } from "./contract.ts"
 import { nounOf } from "./names.ts"
 import type { Power } from "./powers.ts"
+import { isSet } from "./reader.ts"
 
 const obeyedBy = ({ facts }: Contract): Party["obeys"] => {
   const isWallet = hasTrait(facts, "wallet")
@@ -18,10 +20,16 @@ const obeyedBy = ({ facts }: Contract): Party["obeys"] => {
 /** The most roles that one party shows besides those that are followed. */
 const MAX_OTHER_POWERS = 50
 
+const PENDING = "pending "
+
 /** Returns the powers over a contract whose holders are shown, but get no monitors. */
 const otherPowersOver = ({ facts }: Contract): ReadonlyArray<Power> => {
   const powerless = new Set(standardsOf(facts).flatMap(({ control }) => control?.powerlessRoles ?? []))
-  return facts.members.filter(({ id, isFollowed }) => !isFollowed && !powerless.has(id))
+  const pending = Object.entries(PENDING_HOLDERS).flatMap(([getter, role]) => {
+    const holder = facts.answers[getter]
+    return isSet(holder) ? { role: PENDING + role, holder } : []
+  })
+  return [...pending, ...facts.members.filter(({ id, isFollowed }) => !isFollowed && !powerless.has(id))]
 }
 
 /** Lists the holders that the party of a contract shows besides its controllers. */
@@ -39,7 +47,7 @@ export const partyOf = (contract: Contract, rule: string | null, maxSigners: num
   const isUpgradeable = facts.proxies.some(({ kind }) => kind !== "eip-1167")
   const others = otherPowersOver(contract)
   const powers = [...facts.powers, ...others.slice(0, MAX_OTHER_POWERS)].map(({ holder, role, isOverProxy }) => {
-    const delay = isOverProxy || delayOf === undefined ? 0 : delayOf(role, answers, isUpgradeable)
+    const delay = isOverProxy || delayOf === undefined ? 0 : delayOf(role.replace(PENDING, ""), answers, isUpgradeable)
     return { holder: evmAddress.format(holder), role, delay: Number.isFinite(delay) ? delay : null }
   })
   const threshold = answers.getThreshold ?? answers.required
@@ -52,14 +60,15 @@ export const partyOf = (contract: Contract, rule: string | null, maxSigners: num
     threshold: signers.length > 0 && threshold !== undefined ? Math.min(Number(threshold), signers.length) : null,
     powers,
     mayObeyOthers:
+      !hasTrait(facts, "knownWhole") ||
+      facts.proxies[0]?.kind === "eip-7702" ||
       !namesController(contract) ||
       facts.hidesRoles ||
       facts.unexplained ||
       facts.hidesMembers ||
       others.length > MAX_OTHER_POWERS ||
       signers.length > maxSigners ||
-      powers.some(({ delay }) => delay === null) ||
-      controls.some(({ blindSpot }) => blindSpot?.unless !== undefined && !(blindSpot.unless in answers)),
+      powers.some(({ delay }) => delay === null),
   }
 }
 

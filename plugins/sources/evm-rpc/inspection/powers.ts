@@ -1,12 +1,12 @@
 import { Effect, Predicate } from "effect"
 import type { FieldValue, SourceError } from "../../../../core/plugin/index.ts"
-import { HOLDERS } from "../standards/holders.ts"
+import { HOLDERS, PENDING_HOLDERS } from "../standards/holders.ts"
 import { changesOf, standardsOf } from "../standards/index.ts"
 import { MODULES, safe } from "../standards/safe.ts"
-import { type Answers, type Getter, getter } from "../standards/standard.ts"
+import { type Answers, type Getter, getter, rare, roleNamed } from "../standards/standard.ts"
 import { timelock } from "../standards/timelock.ts"
 import type { AbiEntry } from "./abi.ts"
-import { ADMIN_SLOTS, hasFunction, type Route } from "./proxies.ts"
+import { ADMIN_SLOTS, hasFunction, type Route, worthAsking } from "./proxies.ts"
 import { inSlot, isSet, type Question, questionOf, type Reader } from "./reader.ts"
 import type { Recognised } from "./recognise.ts"
 import type { RoleHolders } from "./roles.ts"
@@ -15,7 +15,8 @@ import type { RoleHolders } from "./roles.ts"
 
 /** The getters of control that every contract is asked, besides those that its standards declare. */
 const GETTERS = [
-  ...Object.keys(HOLDERS).map((name) => getter(`${name}()`, "address")),
+  ...Object.entries(HOLDERS).map(([name, { onlyWith }]) => ({ ...getter(`${name}()`, "address"), onlyWith })),
+  ...Object.keys(PENDING_HOLDERS).map((name) => rare(getter(`${name}()`, "address"))),
   safe.probes.getOwners,
   safe.probes.getThreshold,
   getter("required()", "uint256"),
@@ -45,9 +46,13 @@ export interface Powers {
 }
 
 /** Returns those who can cancel a call that waits at a contract, as far as its standard says who they are. */
-export const cancellersOf = (facts: Recognised & Powers & RoleHolders): ReadonlyArray<string> => {
+export const cancellersOf = (
+  facts: Recognised & Powers & RoleHolders & { readonly codes: ReadonlyArray<Buffer> },
+): ReadonlyArray<string> => {
   const declared = standardsOf(facts).flatMap(({ queues = [] }) => queues.flatMap(({ canceller }) => canceller ?? []))
-  const role = declared.find((canceller) => "role" in canceller)?.role
+  const names = declared.find((canceller) => "roles" in canceller)?.roles
+  const name = names?.find((one) => facts.codes.some((code) => hasFunction(code, `${one}()`))) ?? names?.[0]
+  const role = name && roleNamed(name)
   return role === undefined || standardsOf(facts).every(({ roles }) => roles === undefined)
     ? declared.flatMap((canceller) => ("getter" in canceller ? addressesOf(facts.answers[canceller.getter]) : []))
     : facts.members.flatMap(({ id, holder }) => (id === role ? holder : []))
@@ -111,7 +116,10 @@ export const powersOver = Effect.fnUntraced(function* (
   if (code.length === 0) return { answers: {}, powers: [], signers: [], safeLikeValues: [] }
   const adminSlot = adminSlotOf(route)
   const values = changesOf({ kinds }).flatMap(({ value }) => value ?? [])
-  const questions = [...GETTERS, ...values.flatMap(({ from }) => (typeof from === "string" ? [] : from))]
+  const questions = [
+    ...worthAsking(route, GETTERS),
+    ...values.flatMap(({ from }) => (typeof from === "string" ? [] : from)),
+  ]
     .filter(({ signature }) => !answersEverything || route.codes.values().some((part) => hasFunction(part, signature)))
     .map((asked): [string, Question] => [asked.name, questionOf(address, asked)])
   if (adminSlot !== undefined) questions.push(["proxyAdmin", inSlot(address, adminSlot)])
@@ -137,7 +145,9 @@ export const powersOver = Effect.fnUntraced(function* (
   const powers = [
     ...overProxy.map((power): Power => ({ ...power, isOverProxy: true })),
     ...Object.entries(HOLDERS).flatMap(([name, { role }]) => held(role, answers[name])),
-    ...members.flatMap(({ role, holder, isFollowed }) => (isFollowed ? { role, holder } : [])),
+    ...new Map(
+      members.filter(({ isFollowed }) => isFollowed).map(({ role, holder }) => [role + holder, { role, holder }]),
+    ).values(),
     ...held("module", answers.getModulesPaginated ?? answers.getModules),
     ...values.flatMap(({ from, role }) =>
       role === undefined ? [] : held(role, answers[typeof from === "string" ? from : getterAmong(from, answers).name]),

@@ -1,6 +1,7 @@
 import { Effect } from "effect"
 import { hexToString, keccak256, toFunctionSelector, toHex } from "viem/utils"
 import type { SourceError } from "../../../../core/plugin/index.ts"
+import type { Getter } from "../standards/standard.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { canDelegate, delegateIn, holdsHash } from "../wire/code.ts"
 import { inSlot, isSet, type Reader, view } from "./reader.ts"
@@ -77,6 +78,10 @@ export const hasFunction = (code: Buffer, signature: string): boolean => holdsHa
 /** Whether the code that runs for a contract holds a function, or is not all known. */
 export const mayHaveFunction = ({ codes, unexplained }: Route, signature: string): boolean =>
   unexplained === true || codes.values().some((code) => hasFunction(code, signature))
+
+/** Leaves out the rare getters that a contract cannot have. */
+export const worthAsking = (route: Route, getters: ReadonlyArray<Getter>): ReadonlyArray<Getter> =>
+  getters.filter(({ onlyWith }) => onlyWith === undefined || mayHaveFunction(route, onlyWith))
 
 /** Reads Optimism's ResolvedDelegateProxy, which asks a manager for a name. The proxy keeps both in mappings, under its own address. */
 const resolvedAt = Effect.fnUntraced(function* (

@@ -5,7 +5,7 @@ import { type Kind, KINDS, STANDARDS } from "../standards/index.ts"
 import { priceFeed } from "../standards/price-feed.ts"
 import { safe } from "../standards/safe.ts"
 import { type Getter, getter } from "../standards/standard.ts"
-import { hasFunction, type Route } from "./proxies.ts"
+import { hasFunction, type Route, worthAsking } from "./proxies.ts"
 import { isSet, questionOf, type Reader, view } from "./reader.ts"
 
 /** What a token says of itself. */
@@ -108,10 +108,11 @@ const unitAt = Effect.fnUntraced(function* (reader: Reader, address: string) {
 export const recognise = Effect.fnUntraced(function* (
   reader: Reader,
   address: string,
-  { codes, proxies }: Route,
+  route: Route,
 ): Effect.fn.Return<Recognised, SourceError> {
+  const { codes, proxies } = route
   const hasCode = codes.get(address)!.length > 0
-  const probed = hasCode ? yield* probe(reader, address, PROBES) : null
+  const probed = hasCode ? yield* probe(reader, address, worthAsking(route, PROBES)) : null
   const answersEverything = probed?.answersEverything === true
   const holds = (signature: string) => codes.values().some((code) => hasFunction(code, signature))
   const evidenceOf = <Probe extends string>(probes: Readonly<Record<Probe, Getter>>) => {

@@ -3,8 +3,9 @@ import { Effect, Result } from "effect"
 import type { Hex } from "viem"
 import { decodeEventLog, parseAbi, toEventSelector, toHex } from "viem/utils"
 import { type FieldValue, harmless, shortHex, type SourceError } from "../../../../core/plugin/index.ts"
+import { evmAddress } from "../../../shared/evm-address.ts"
 import { ALL_ROLES, standardsOf } from "../standards/index.ts"
-import type { Grant, Roles } from "../standards/standard.ts"
+import { type Grant, type Roles, unpadded } from "../standards/standard.ts"
 import type { Log } from "../wire/logs.ts"
 import { withRoleName } from "../wording/roles.ts"
 import { type AbiEntry, roleGettersIn } from "./abi.ts"
@@ -60,6 +61,11 @@ interface Subject {
   readonly abi: ReadonlyArray<AbiEntry>
 }
 
+/** Returns the id of a role without the contract for which it holds. */
+const unscoped = (id: string): string => id.split("@")[0]!
+
+const checkOf = (roles: Roles, [id, holder]: Grant) => roles.check(holder, ...id.split("@"))
+
 /** Decodes the logs that have one of an event's forms, with the arguments in their order. */
 const decoded = (logs: ReadonlyArray<Log>, forms: ReadonlyArray<string>) =>
   parseAbi(forms.map((form): string => `event ${form}`)).flatMap((event) => {
@@ -94,7 +100,7 @@ const readLogged = Effect.fnUntraced(function* (
     ({ args: [id, label] }) => [String(id), `${harmless(String(label), MAX_LABEL_LENGTH)} (role ${id})`] as const,
   )
   const isInitial = ({ block, grant: [role] }: (typeof logged)[number]) =>
-    block === logged[0]!.block && (roles.initial?.includes(role) ?? true)
+    block === logged[0]!.block && (roles.initial?.includes(unscoped(role)) ?? true)
   const grants = logged.map(({ grant }) => grant).toReversed()
   return { grants, labels, hasAllRoles: all !== null, hasStart: logged.some(isInitial) }
 })
@@ -114,7 +120,7 @@ const readListed = Effect.fnUntraced(function* (
   )
   const holders = yield* askEach(reader, places, (place) => questionOf(address, list.at(...place)))
   return {
-    grants: places.map(([id], i): Grant => [id, String(holders[i])]),
+    grants: places.map(([id], i): Grant => [id, unpadded(String(holders[i]))]),
     cutRoles: ids.filter((_, i) => Number(counts[i]) > MAX.listed),
   }
 })
@@ -126,9 +132,11 @@ const readNames = Effect.fnUntraced(function* (reader: Reader, { address, abi }:
   return new Map(ids.flatMap((id, i) => (typeof id === "string" ? [[id, names[i]!] as const] : [])))
 })
 
-const nameOf = (id: string, names: ReadonlyMap<string, string>): string => {
+const nameOf = (scoped: string, names: ReadonlyMap<string, string>): string => {
+  const [id = "", contract] = scoped.split("@")
   const short = names.get(id) ?? `role ${id.startsWith("0x") ? shortHex(id) : id}`
-  return withRoleName({ name: "role", value: id, short, isOpaque: true }).short
+  const name = withRoleName({ name: "role", value: id, short, isOpaque: true }).short
+  return contract === undefined ? name : `${name} on ${shortHex(evmAddress.format(contract))}`
 }
 
 /** Whether the answer to a check confirms a holder. */
@@ -148,7 +156,7 @@ const holdersOf = Effect.fnUntraced(function* (
     ...roles.followed.keys(),
     ...standardsOf(subject).flatMap(({ control }) => control?.powerlessRoles ?? []),
   ]
-  const isFollowed = ([id]: Grant) => roles.followed.has(id)
+  const isFollowed = ([id]: Grant) => roles.followed.has(unscoped(id))
   const byImportance = (grants: ReadonlyArray<Grant>) =>
     [...Map.groupBy(grants, ([id]) => id).values()]
       .toSorted((a, b) => Number(isFollowed(b[0]!)) - Number(isFollowed(a[0]!)) || a.length - b.length)
@@ -161,9 +169,9 @@ const holdersOf = Effect.fnUntraced(function* (
   const found = [...(listed?.grants ?? []), ...logged.grants]
   const guessed = (known?.controllers ?? []).flatMap((holder) => needed.map((id): Grant => [id, holder.toLowerCase()]))
   const candidates = byImportance(distinctGrants([...before.held, ...found, ...before.former, ...guessed]))
-  // A contract can log what is no address, or a role that does not fit its type.
+  // A contract can log what is no address, or a role that does not fit its type. A guess lacks the contract of its role.
   const checks = candidates.slice(0, MAX.checked).flatMap((grant) => {
-    const question = Result.getOrNull(Result.try(() => questionOf(address, roles.check(...grant))))
+    const question = Result.getOrNull(Result.try(() => questionOf(address, checkOf(roles, grant))))
     return question !== null && isSet(grant[1]) ? [{ grant, question }] : []
   })
   const answers = yield* askEach(reader, checks, ({ question }) => question)
@@ -190,8 +198,8 @@ const holdersOf = Effect.fnUntraced(function* (
     members: kept.map(([id, holder]) => ({
       id,
       holder,
-      role: roles.followed.get(id) ?? nameOf(id, names),
-      isFollowed: roles.followed.has(id),
+      role: roles.followed.get(unscoped(id)) ?? nameOf(id, names),
+      isFollowed: isFollowed([id, holder]),
     })),
     hidesRoles: roles.followed.size > 0 && (isInDoubt || lacksFollowed || leftOut.some(isFollowed)),
     hidesMembers: isInDoubt || !logged.hasAllRoles || !logged.hasStart || unlogged.length + leftOut.length > 0,
@@ -206,9 +214,10 @@ export const findRoleHolders = Effect.fnUntraced(function* (
   known: KnownRoles | undefined,
 ): Effect.fn.Return<RoleHolders, SourceError> {
   // A contract whose probes fail is not recognised, but its roles last as long as its code has their check.
-  const remembered = ALL_ROLES.filter((roles) => {
+  // Of two standards with the same event, the later one is the more general.
+  const remembered = ALL_ROLES.toReversed().filter((roles) => {
     const [grant] = known?.grants[grantsKey(subject.address, roles)]?.held ?? []
-    return grant !== undefined && mayHaveFunction(subject.route, roles.check(...grant).signature)
+    return grant !== undefined && mayHaveFunction(subject.route, checkOf(roles, grant).signature)
   })
   const declared = Map.groupBy(
     [...standardsOf(subject).flatMap(({ roles = [] }) => roles), ...remembered],

@@ -64,6 +64,9 @@ export const timelockScheduled = preset({
 
 const PROPOSED = STANDARDS.governor.queues!.map(({ added }) => added)
 
+/** Venus's event. The type chooses one of several timelocks, so such a proposal is judged only once it waits there. */
+const TYPED_PROPOSAL = PROPOSED[0]!.replace(")", ", uint8 proposalType)")
+
 export const proposalCreated = preset({
   name: "proposal-created",
   essential: true,
@@ -72,7 +75,8 @@ export const proposalCreated = preset({
   generate: (governor) => {
     if (is(governor, "governor") && isFollowable(governor, PROPOSED[0]!))
       return [waitingCalls(governor, "governor", `Proposal in ${labelOf(governor)}`)]
-    const selector = { ...alarmSelector(governor, PROPOSED), include: ["calls"] }
+    const forms = mayEmit(governor, [TYPED_PROPOSAL]) ? [TYPED_PROPOSAL] : PROPOSED
+    const selector = { ...alarmSelector(governor, forms), include: ["calls"] }
     return [{ title: `New proposal in ${labelOf(governor)}`, severity: "info", selector, message: DEFAULT_SENTENCE }]
   },
 })

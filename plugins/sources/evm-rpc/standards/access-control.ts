@@ -10,7 +10,7 @@ export const ROLE_CHANGED = {
     "the role {0} is now managed by {2}, was {1}",
 }
 
-const check = (role: string, holder: string) => getter("hasRole(bytes32,address)", "bool", role, holder)
+const check = (holder: string, role: string) => getter("hasRole(bytes32,address)", "bool", role, holder)
 
 const ADMINS = new Map([
   [ZERO_WORD, "role admin"],
@@ -18,7 +18,7 @@ const ADMINS = new Map([
   [roleNamed("ADMIN_ROLE"), "admin"],
 ])
 
-const ROLES: Roles = {
+export const ROLES: Roles = {
   granted: [GRANTED],
   check,
   followed: new Map([...ADMINS, [roleNamed("PROPOSER_ROLE"), "proposer"], [roleNamed("UPGRADER_ROLE"), "upgrader"]]),
@@ -33,7 +33,7 @@ const ROLES: Roles = {
 export const accessControl = standard({
   description: "roles",
   noun: null,
-  probes: { hasRole: check(ZERO_WORD, SOMEBODY), getRoleAdmin: getter("getRoleAdmin(bytes32)", "bytes32", ZERO_WORD) },
+  probes: { hasRole: check(SOMEBODY, ZERO_WORD), getRoleAdmin: getter("getRoleAdmin(bytes32)", "bytes32", ZERO_WORD) },
   traits: ["feature"],
   control: { changes: { "role-changed": [{ events: ROLE_CHANGED }] }, blindSpot: null },
   roles: [ROLES],

@@ -42,7 +42,7 @@ export const accessManager = standard({
     {
       granted: [GRANTED],
       // Unlike `hasRole`, this knows a member whose grant is delayed. No event tells when that delay ends.
-      check: (role, holder) => getter("getAccess(uint64,address)", "uint48", role, holder),
+      check: (holder, role) => getter("getAccess(uint64,address)", "uint48", role, holder),
       followed: new Map([["0", "role admin"]]),
       initial: ["0"],
       labelled: "RoleLabel(uint64 indexed roleId, string label)",

@@ -6,6 +6,6 @@ export const account = standard({
   noun: "account",
   probes: {},
   matches: ({ hasCode, proxies }) => !hasCode || proxies[0]?.kind === "eip-7702",
-  traits: ["wallet", "executes", "selfGoverned", "knownSettings", "noOtherSettings"],
+  traits: ["knownWhole", "wallet", "executes", "selfGoverned", "knownSettings", "noOtherSettings"],
   control: { rule: () => "obeys a single key", changes: {}, blindSpot: null },
 })

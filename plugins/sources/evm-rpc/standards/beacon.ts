@@ -6,7 +6,7 @@ export const beacon = standard({
   noun: "beacon",
   probes: { implementation: getter("implementation()", "address") },
   matches: ({ has, holds, proxies }) => proxies.length === 0 && has("implementation") && holds("upgradeTo(address)"),
-  traits: ["knownSettings", "plumbing"],
+  traits: ["knownWhole", "knownSettings", "plumbing"],
   control: { changes: {}, blindSpot: null },
   controlEvents: UPGRADED,
 })

@@ -9,14 +9,18 @@ const ADMIN_CHANGED = {
 
 /**
  * The getters that return an address with power over a contract, each with its role and the events of a new holder. One
- * that returns a number, as MetaMorpho's `timelock()` does, names no controller, and its change is a setting.
+ * that returns a number, as MetaMorpho's `timelock()` does, names no controller, and its change is a setting. A getter
+ * with `onlyWith` is asked only if the code holds that function.
  */
-export const HOLDERS: Readonly<Record<string, { readonly role: string; readonly events: Events }>> = {
+export const HOLDERS: Readonly<
+  Record<string, { readonly role: string; readonly events: Events; readonly onlyWith?: string }>
+> = {
   owner: {
     role: "owner",
     events: {
       "OwnerChanged(address indexed previousOwner, address indexed newOwner)": null,
       "OwnerUpdated(address indexed user, address indexed newOwner)": null,
+      "SetOwner(address indexed newOwner)": "the owner is now {0}",
       "LogSetOwner(address indexed newOwner)": "the owner is now {0}",
     },
   },
@@ -41,10 +45,29 @@ export const HOLDERS: Readonly<Record<string, { readonly role: string; readonly 
   guardian: { role: "guardian", events: {} },
   masterMinter: { role: "master minter", events: { "MasterMinterChanged(address indexed newMasterMinter)": null } },
   kernel: { role: "kernel", events: {} },
+  acl: { role: "ACL", events: {}, onlyWith: "setApp(bytes32,bytes32,address)" },
+  dao: { role: "DAO", events: {}, onlyWith: "dao()" },
+  getAuthorizer: {
+    role: "authorizer",
+    events: { "AuthorizerChanged(address indexed newAuthorizer)": "the authorizer is now {0}" },
+    // Balancer's pools only repeat the answer of their vault, and would each page for its change.
+    onlyWith: "setAuthorizer(address)",
+  },
+  feeToSetter: { role: "fee setter", events: {}, onlyWith: "feeToSetter()" },
   accessControlManager: {
     role: "access control manager",
     events: { "NewAccessControlManager(address oldAccessControlManager, address newAccessControlManager)": null },
   },
+}
+
+/** The getters that return an address which can take a role whenever it likes, each with that role. */
+export const PENDING_HOLDERS = {
+  pendingOwner: "owner",
+  nominatedOwner: "owner",
+  pendingAdmin: "admin",
+  pendingDefaultAdmin: "role admin",
+  pendingGovernance: "governance",
+  pendingGovernor: "governor",
 }
 
 export const HOLDER_PROPOSED = {
@@ -77,6 +100,8 @@ export const holders: Terms = {
   functions: {
     control: {
       "setOwner(address)": "hands the ownership of {to} to {0}",
+      "setAuthorizer(address)": "makes {0} the authorizer of {to}",
+      "setFeeToSetter(address)": "makes {0} the fee setter of {to}",
       "setAdmin(address)": "makes {0} the admin of {to}",
       "setPendingAdmin(address)": "lets {0} become the admin of {to}",
       "_setPendingAdmin(address)": "lets {0} become the admin of {to}",

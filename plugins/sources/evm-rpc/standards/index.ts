@@ -3,21 +3,28 @@ import type { QueueName } from "../selectors/queue.ts"
 import { accessControl } from "./access-control.ts"
 import { accessManager } from "./access-manager.ts"
 import { account } from "./account.ts"
+import { aragonAcl, aragonDao } from "./aragon.ts"
 import { beacon } from "./beacon.ts"
+import { curated } from "./curated.ts"
 import { erc20 } from "./erc20.ts"
 import { erc4626 } from "./erc4626.ts"
 import { erc721 } from "./erc721.ts"
 import { governor } from "./governor.ts"
 import { holders } from "./holders.ts"
+import { multiOwnable } from "./multi-ownable.ts"
+import { ownableRoles } from "./ownable-roles.ts"
 import { ownable } from "./ownable.ts"
 import { pausable } from "./pausable.ts"
 import { priceFeed } from "./price-feed.ts"
 import { proxies } from "./proxies.ts"
 import { proxyAdmin } from "./proxy-admin.ts"
+import { rolesAuthority } from "./roles-authority.ts"
 import { safe } from "./safe.ts"
 import { smartAccount } from "./smart-account.ts"
 import type { Change, ControlPreset, Standard, Terms, Trait } from "./standard.ts"
 import { timelock } from "./timelock.ts"
+import { upgradeExecutor } from "./upgrade-executor.ts"
+import { wards } from "./wards.ts"
 import { zodiacDelay } from "./zodiac-delay.ts"
 import { zodiacModule } from "./zodiac-module.ts"
 
@@ -35,9 +42,17 @@ const TABLE = {
   "proxy-admin": proxyAdmin,
   beacon,
   "access-manager": accessManager,
+  "aragon-acl": aragonAcl,
+  "aragon-dao": aragonDao,
+  "roles-authority": rolesAuthority,
+  "upgrade-executor": upgradeExecutor,
   "price-feed": priceFeed,
   ownable,
   "access-control": accessControl,
+  "ownable-roles": ownableRoles,
+  "multi-ownable": multiOwnable,
+  wards,
+  curated,
   pausable,
 }
 

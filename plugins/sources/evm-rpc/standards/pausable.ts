@@ -1,9 +1,9 @@
 import { firstFew } from "../../../../core/plugin/index.ts"
-import { type Sentence, getter, standard, withUnindexed } from "./standard.ts"
+import { bitsIn, type Sentence, getter, standard, withUnindexed } from "./standard.ts"
 
 /** Names the bits that are set in a mask of pause switches, as EigenLayer has them. */
 const switchesIn = (bits: bigint): string => {
-  const on = [...bits.toString(2)].toReversed().flatMap((bit, i) => (bit === "1" ? [`${i}`] : []))
+  const on = bitsIn(bits)
   return on.length === 256 ? "everything" : `the switch${on.length === 1 ? "" : "es"} ${firstFew(on, 8)}`
 }
 

@@ -7,7 +7,7 @@ export const proxyAdmin = standard({
   noun: "ProxyAdmin",
   probes: ownable.probes,
   matches: ({ has, holds }) => has("owner") && holds("upgradeAndCall(address,address,bytes)"),
-  traits: ["knownSettings", "plumbing"],
+  traits: ["knownWhole", "knownSettings", "plumbing"],
   control: { changes: {}, blindSpot: null },
   functions: {
     upgrade: {

@@ -29,7 +29,7 @@ export const safe = standard({
   matches: ({ has, value, proxies }) =>
     has("getThreshold", "version") &&
     (has("getOwners") || (value("getThreshold") === 0n && proxies.some(({ kind }) => kind === "safe"))),
-  traits: ["wallet", "executes", "actsWhenCalled", "relaysControl", "knownSettings", "noOtherSettings"],
+  traits: ["knownWhole", "wallet", "executes", "actsWhenCalled", "relaysControl", "knownSettings", "noOtherSettings"],
   control: {
     rule: ({ getThreshold }) => (getThreshold === 0n ? "is not set up, so anybody can become its owner" : null),
     changes: {

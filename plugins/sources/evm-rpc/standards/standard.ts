@@ -10,6 +10,13 @@ export const ZERO_WORD = `0x${"0".repeat(64)}`
 /** Returns the usual id of a role, which is the hash of its name. */
 export const roleNamed = (name: string): string => keccak256(stringToBytes(name))
 
+/** Lists the places of the bits that are set in a mask: 0 and 2 for the mask 5. */
+export const bitsIn = (mask: bigint): ReadonlyArray<string> =>
+  [...mask.toString(2)].toReversed().flatMap((bit, i) => (bit === "1" ? [`${i}`] : []))
+
+/** Returns the address in a word of 32 bytes, and any other text as it is. */
+export const unpadded = (hex: string): string => hex.replace(/^0x0{24}(?=[\da-f]{40}$)/, "0x")
+
 /** Declares a call of a view function, such as `getter("balanceOf(address)", "uint256", SOMEBODY)`. */
 export const getter = (signature: string, returns: string, ...args: ReadonlyArray<string | number>) => ({
   name: signature.split("(")[0]!,
@@ -17,7 +24,10 @@ export const getter = (signature: string, returns: string, ...args: ReadonlyArra
   returns,
   args,
 })
-export type Getter = ReturnType<typeof getter>
+export type Getter = ReturnType<typeof getter> & { readonly onlyWith?: string | undefined }
+
+/** Marks a getter that is asked only if the code holds a function, by default itself. Without state overrides, each revert costs a call. */
+export const rare = (asked: Getter, onlyWith = asked.signature): Getter => ({ ...asked, onlyWith })
 
 /** The values of control that a contract has answered, by the name of the getter or by the slot. */
 export type Answers = Readonly<Partial<Record<string, FieldValue>>>
@@ -27,6 +37,12 @@ export type Answers = Readonly<Partial<Record<string, FieldValue>>>
  * position, because contracts name them as they like. With null, a message lists them.
  */
 export type Sentence = string | null | ((args: ReadonlyArray<Value>) => string | null)
+
+/** Chooses between two sentences by an event's last argument, which is a flag. */
+export const byFlag =
+  (ifSet: string, otherwise: string): Sentence =>
+  (args) =>
+    args.at(-1)!.value === "true" ? ifSet : otherwise
 
 /** Events with their sentences. Keep their order, because it enters generated monitors. */
 export type Events = Readonly<Record<string, Sentence>>
@@ -72,6 +88,8 @@ export interface ControlValue {
 export interface Change {
   readonly value?: ControlValue
   readonly events: Events
+  /** Whether only some versions log the events. The others get no monitor for this change. */
+  readonly isOptional?: true
 }
 
 /** The presets that page for the changes which standards declare. */
@@ -98,11 +116,11 @@ export interface Queue {
   /** The names of the events of a call's later steps. The monitor of the waiting calls tells all of these. */
   readonly steps: ReadonlyArray<string>
   readonly cancellations: Functions
-  /** Who can cancel any call: the holders of a role, or the address that a getter of controllers returns. */
-  readonly canceller?: { readonly role: string } | { readonly getter: string }
+  /** Who can cancel any call: the holders of the first of these roles that its code has, or the address that a getter of controllers returns. */
+  readonly canceller?: { readonly roles: ReadonlyArray<string> } | { readonly getter: string }
 }
 
-/** The id of a role and the address of its holder, both in lower case. */
+/** The id of a role and the address of its holder, both in lower case. A role that holds for one contract is `ID@CONTRACT`. */
 export type Grant = readonly [role: string, holder: string]
 
 /** How the holders of roles are found. Logs and lists only name candidates, and `check` decides. */
@@ -112,7 +130,7 @@ export interface Roles {
   /** Reads the grants from that event's arguments, which are lower-case text. Without this, they begin with the role, which is indexed, and the holder. */
   readonly grantsIn?: (args: ReadonlyArray<string>) => ReadonlyArray<Grant>
   /** A call that answers true, a number other than zero or the holder's own address, as long as the holder has the role. */
-  readonly check: (role: string, holder: string) => Getter
+  readonly check: (holder: string, ...partsOfRole: ReadonlyArray<string>) => Getter
   /** The roles whose holders are controllers and get monitors, by id, each with its name. Other holders are only shown. */
   readonly followed: ReadonlyMap<string, string>
   /** The roles of which a deployment grants one. Logs that begin without such a grant are the rest of a pruned past. */
@@ -126,6 +144,8 @@ export interface Roles {
 export type Trait =
   /** It is a part of other contracts, as in "a token with an owner". */
   | "feature"
+  /** Its only role is followed, so it has no holders without monitors. */
+  | "oneRole"
   | "wallet"
   /** It executes transactions of its owners. A vault, a bridge or an escrow does not. */
   | "executes"
@@ -135,6 +155,8 @@ export type Trait =
   | "relaysControl"
   /** It obeys a key or voters, so it needs no other controller. */
   | "selfGoverned"
+  /** We know all its code, so it obeys nobody whom its getters and roles do not name. */
+  | "knownWhole"
   /** The presets know its usual settings without an ABI. */
   | "knownSettings"
   /** It has no settings besides those, whatever its ABI says. */
@@ -160,7 +182,7 @@ export interface Standard<Probe extends string = string> extends Terms {
   readonly noun: string | null
   /** The kind that it extends, and that goes without saying beside it. */
   readonly refines?: string
-  /** The calls that recognise it. Every inspected contract is asked them, so keep them few. */
+  /** The calls that recognise it. Every inspected contract is asked those that are not `rare`, so keep them few. */
   readonly probes: Readonly<Record<Probe, Getter>>
   /** Whether an address follows the standard. By default, it must answer all probes. */
   readonly matches?: (evidence: Evidence<NoInfer<Probe>>) => boolean

@@ -3,7 +3,6 @@ import { getter, roleNamed, standard, withUnindexed, ZERO_WORD } from "./standar
 
 const MIN_DELAY = getter("getMinDelay()", "uint256")
 const DELAY = getter("delay()", "uint256")
-const CANCELLER = roleNamed("CANCELLER_ROLE")
 
 export const delayRule = (seconds: number): string =>
   seconds === 0 ? "has no delay" : `delays calls by ${formatDuration(Math.min(seconds, 1e12) * 1000)}`
@@ -19,7 +18,7 @@ export const timelock = standard({
     queuedTransactions: getter("queuedTransactions(bytes32)", "bool", ZERO_WORD),
   },
   matches: ({ has }) => has("getMinDelay", "isOperation") || has("delay", "queuedTransactions"),
-  traits: ["executes", "relaysControl", "knownSettings"],
+  traits: ["knownWhole", "executes", "relaysControl", "knownSettings"],
   control: {
     rule: ({ getMinDelay, delay }) => delayRule(Number(getMinDelay ?? delay)),
     // An admin can only appoint proposers, unless it can replace the code. Any other role may bypass the delay.
@@ -27,7 +26,7 @@ export const timelock = standard({
       role === "proposer" || (!isUpgradeable && role === (getMinDelay === undefined ? "admin" : "role admin"))
         ? Number(getMinDelay ?? delay)
         : null,
-    powerlessRoles: [roleNamed("EXECUTOR_ROLE"), CANCELLER],
+    powerlessRoles: [roleNamed("EXECUTOR_ROLE"), roleNamed("CANCELLER_ROLE")],
     changes: {
       "delay-changed": [
         {
@@ -52,7 +51,8 @@ export const timelock = standard({
         "CallScheduled(bytes32 indexed id, uint256 indexed index, address target, uint256 value, bytes data, bytes32 predecessor, uint256 delay)",
       steps: ["CallSalt", "CallExecuted", "Cancelled"],
       cancellations: { "cancel(bytes32)": "cancels the operation {0:hash} of {to}" },
-      canceller: { role: CANCELLER },
+      // Early versions, such as 3.4, have no cancellers.
+      canceller: { roles: ["CANCELLER_ROLE", "PROPOSER_ROLE"] },
     },
     {
       name: "compound-timelock",

@@ -9,7 +9,7 @@ export const zodiacDelay = standard({
   noun: "Delay module",
   refines: "zodiac-module",
   probes: { txCooldown: COOLDOWN, queueNonce: getter("queueNonce()", "uint256") },
-  traits: [],
+  traits: ["knownWhole"],
   control: {
     rule: ({ txCooldown }) => delayRule(Number(txCooldown)),
     // Its owner can remove the cooldown at once.

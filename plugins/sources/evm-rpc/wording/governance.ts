@@ -47,7 +47,7 @@ const sentenceOf = (log: Log, place: string, that: string, context: Context): st
     case "QueueTransaction":
       return `${place} scheduled a call ${that}. It can run ${dueText(log, BigInt(args.at(-1)!))}`
     case "ProposalCreated":
-      return [`${short(args[1]!)} made a proposal to ${place} ${that}`, ...ownWords(args.at(-1)!)].join(". ")
+      return [`${short(args[1]!)} made a proposal to ${place} ${that}`, ...ownWords(args[8]!)].join(". ")
     default:
       return `${place} ran a call ${that}`
   }

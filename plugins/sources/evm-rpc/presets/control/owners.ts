@@ -14,7 +14,10 @@ const NEW_ROLE = Object.keys(ROLE_CHANGED)
 
 const rare = (subject: Contract, events: Events) => ifPresent(subject, Object.keys(events).flatMap(orUnindexed))
 
-const hasChanges = ({ facts }: Contract, name: ControlPreset): boolean => changesOf(facts, name).length > 0
+const hasChanges = (subject: Contract, name: ControlPreset): boolean =>
+  changesOf(subject.facts, name).some(
+    ({ events, isOptional }) => !isOptional || subject.facts.unexplained || mayEmit(subject, Object.keys(events)),
+  )
 
 const holdersOf = (subject: Contract): Record<string, Guarded> => {
   const { address, facts } = subject

@@ -60,6 +60,7 @@ const EVENTS: Readonly<Record<string, Read>> = {
   "QueueTransaction(bytes32,address,uint256,string,bytes,uint256)": ofCompound,
   "ExecuteTransaction(bytes32,address,uint256,string,bytes,uint256)": ofCompound,
   "ProposalCreated(uint256,address,address[],uint256[],string[],bytes[],uint256,uint256,string)": ofProposal,
+  "ProposalCreated(uint256,address,address[],uint256[],string[],bytes[],uint256,uint256,string,uint8)": ofProposal,
 }
 
 export const announcesCalls = (signature: string): boolean => signature in EVENTS

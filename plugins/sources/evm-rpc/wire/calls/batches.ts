@@ -134,6 +134,7 @@ export const forwarderOf = byFunction<Forward>({
   ...SCHEDULING,
   ...RUNNING,
   "execute(address,uint256,bytes)": one,
+  "executeCall(address,bytes)": ofManager,
   "relay(address,uint256,bytes)": one,
   [MULTICALL]: (args, { to }) => args.list(0, (items, i) => ({ ...plainCall(to, 0n, items.bytes(i)), through: to })),
 })

@@ -7,24 +7,11 @@ import { ACCOUNT, type Anvil } from "../../../../support/anvil.ts"
 import { DAY, HOUR, THIEF, WALLET } from "../../../../support/constants.ts"
 import own from "../../../../support/contracts/Controllers.json" with { type: "json" }
 import published from "../../../../support/contracts/published.json" with { type: "json" }
+import standIns from "../../../../support/contracts/Roles.json" with { type: "json" }
 import { type Artifact, callData, openZeppelin, StandardContracts } from "../../../../support/standard-contracts.ts"
 import { DELAY, deployGovernor, VOTE } from "../waiting/queues.ts"
-
-/** A change of control, after the pattern of its page. It is a call of the controller, or any other action. */
-export type Step =
-  | readonly [page: RegExp, sender: Address, signature: string, ...args: ReadonlyArray<unknown>]
-  | readonly [page: RegExp, action: () => Promise<unknown>]
-
-/** Deploys a controller. The test watches a contract that it owns, and takes the steps in their order. */
-export type Case = (
-  contracts: StandardContracts,
-  chain: Anvil,
-) => Promise<{
-  readonly address: Address
-  readonly steps: ReadonlyArray<Step>
-  /** What the watch must name as unseen. */
-  readonly blindSpot?: RegExp
-}>
+import type { Case, Step } from "./case.ts"
+import { LIBRARY_CASES } from "./library-cases.ts"
 
 /** The head of the linked lists of owners and modules. */
 const HEAD = pad("0x1", { size: 20 })
@@ -64,6 +51,7 @@ export const safeLookalike: Case = async (contracts) => ({
 
 /** The cases of each standard. Only one whose `control` is null has none. */
 export const CASES: Readonly<Record<Kind, ReadonlyArray<Case>>> = {
+  ...LIBRARY_CASES,
   account: [
     async (_, { client }) => {
       const key = privateKeyToAccount(keccak256(toHex("an owner")))
@@ -236,6 +224,10 @@ export const CASES: Readonly<Record<Kind, ReadonlyArray<Case>>> = {
   ],
   "price-feed": [],
   ownable: [
+    async (contracts) => {
+      const address = await contracts.deploy(standIns.Backdoor, "address", THIEF)
+      return { address, steps: [], guarded: [[address, "sweep()"]], hasHiddenActors: true }
+    },
     async (contracts) => ({
       address: await contracts.token(),
       steps: [

@@ -3,21 +3,25 @@ import { Effect } from "effect"
 import { parseAbi } from "viem"
 import { effectOf } from "../../../../../plugins/sources/evm-rpc/standards/effects.ts"
 import { changesOf, KINDS, STANDARDS } from "../../../../../plugins/sources/evm-rpc/standards/index.ts"
+import { forwarderOf } from "../../../../../plugins/sources/evm-rpc/wire/calls/batches.ts"
 import { ACCOUNT } from "../../../../support/anvil.ts"
-import { DAY, ETHER, THIEF } from "../../../../support/constants.ts"
+import { DAY, THIEF } from "../../../../support/constants.ts"
 import own from "../../../../support/contracts/Controllers.json" with { type: "json" }
 import governance from "../../../../support/contracts/Governance.json" with { type: "json" }
+import standIns from "../../../../support/contracts/Roles.json" with { type: "json" }
 import { callData } from "../../../../support/standard-contracts.ts"
 import { wait } from "../../../../support/wait.ts"
 import { startWatchHarness } from "../../../../support/watch-harness.ts"
-import { deployDelay } from "../waiting/queues.ts"
-import { type Case, CASES, safeLookalike } from "./cases.ts"
+import { deployDelay, deployTimelock } from "../waiting/queues.ts"
+import { type Case, takeStep } from "./case.ts"
+import { CASES, safeLookalike } from "./cases.ts"
+import { LIBRARY_CASES, optionsFor } from "./library-cases.ts"
 
 /** Watches a contract that a case's controller owns, and checks that each step pages. */
 const play = Effect.fnUntraced(function* (deploy: Case) {
   const { chain, contracts, watch, resources, pages, until, monitorsOf } = yield* startWatchHarness()
-  const { address, steps, blindSpot } = yield* wait(() => deploy(contracts, chain))
-  const owned = yield* wait(() => contracts.deploy(governance.Exchange, "address", address))
+  const { address, steps, blindSpot, governed } = yield* wait(() => deploy(contracts, chain))
+  const owned = governed ?? (yield* wait(() => contracts.deploy(governance.Exchange, "address", address)))
   yield* watch([owned])
   const { kinds } = yield* resources().inspectAddress("n", address)
   const { blindSpots = [] } = yield* resources().inspectAddress("n", owned)
@@ -27,15 +31,17 @@ const play = Effect.fnUntraced(function* (deploy: Case) {
     [],
   )
 
-  for (const [page, actor, signature, ...args] of steps) {
+  assert.deepStrictEqual(
+    pages().map(({ text }) => text),
+    [],
+    "old grants do not page",
+  )
+
+  for (const step of steps) {
+    const [page, , signature, ...args] = step
     const before = pages().length
     const data = signature === undefined ? undefined : callData(signature, ...args)
-    yield* wait(async () => {
-      if (typeof actor === "function") return actor()
-      await chain.client.impersonateAccount({ address: actor })
-      await chain.client.setBalance({ address: actor, value: ETHER })
-      return contracts.transact({ account: actor, to: address, data: data! })
-    })
+    yield* wait(() => takeStep(chain, address, step))
     yield* until(`a page says ${page}`, () =>
       Effect.sync(() =>
         pages()
@@ -44,7 +50,8 @@ const play = Effect.fnUntraced(function* (deploy: Case) {
       ),
     )
     // Where a waiting call cannot be run ahead of time, it pages only if it is decoded.
-    if (data !== undefined) assert.oneOf(effectOf(data)?.[1].kind, ["control", "upgrade"], `the kind of ${signature}`)
+    if (data !== undefined && !forwarderOf(data))
+      assert.oneOf(effectOf(data)?.[1].kind, ["control", "upgrade"], `the kind of ${signature}`)
   }
   if (blindSpot !== undefined) assert.match(blindSpots.join("\n"), blindSpot)
   const reads = monitors.flatMap(({ selector }) => Object.keys((selector as { reads?: object }).reads ?? {}))
@@ -56,26 +63,47 @@ it("exactly the standards that can control a contract have cases", () => {
 })
 
 for (const kind of KINDS.filter((name) => CASES[name].length > 0))
-  it.live(`${kind}: each declared change of control pages, and its blind spot is named`, () =>
-    Effect.gen(function* () {
-      const results = yield* Effect.forEach(CASES[kind], (deploy) => play(deploy))
-      for (const { kinds } of results) assert.include(kinds, kind)
-      const paged = results.flatMap(({ texts }) => texts).join("\n")
-      assert.isNotEmpty(paged)
-      const { control, controlEvents = {} } = STANDARDS[kind]
-      for (const { events, value } of [...changesOf({ kinds: [kind] }), { events: controlEvents }]) {
-        const names = Object.keys(events).map((form) => form.split("(")[0])
-        for (const name of names) assert.match(paged, new RegExp(`\\b${name} on `), `no step has caused ${name}`)
-        if (value === undefined) continue
-        assert.include(
-          results.flatMap(({ reads }) => reads),
-          value.name,
-        )
-        if (names.length === 0) assert.include(paged, value.name, `no step has changed ${value.name}`)
-      }
-      const unseen = results.flatMap(({ blindSpots }) => blindSpots).join("\n")
-      for (const part of control?.blindSpot?.text("\n").split("\n") ?? []) assert.include(unseen, part)
-    }),
+  it.live(
+    `${kind}: each declared change of control pages, and its blind spot is named`,
+    () =>
+      Effect.gen(function* () {
+        const results = yield* Effect.forEach(CASES[kind], (deploy) => play(deploy))
+        for (const { kinds } of results) assert.include(kinds, kind)
+        const paged = results.flatMap(({ texts }) => texts).join("\n")
+        assert.isNotEmpty(paged)
+        const { control, controlEvents = {} } = STANDARDS[kind]
+        for (const { events, value } of [...changesOf({ kinds: [kind] }), { events: controlEvents }]) {
+          const names = Object.keys(events).map((form) => form.split("(")[0])
+          for (const name of names) assert.match(paged, new RegExp(`\\b${name} on `), `no step has caused ${name}`)
+          if (value === undefined) continue
+          assert.include(
+            results.flatMap(({ reads }) => reads),
+            value.name,
+          )
+          if (names.length === 0) assert.include(paged, value.name, `no step has changed ${value.name}`)
+        }
+        const unseen = results.flatMap(({ blindSpots }) => blindSpots).join("\n")
+        for (const part of control?.blindSpot?.text("\n").split("\n") ?? []) assert.include(unseen, part)
+      }),
+    optionsFor(kind),
+  )
+
+for (const [kind, [deploy]] of Object.entries<ReadonlyArray<Case>>(LIBRARY_CASES))
+  it.live(
+    `${kind}: a thief's role pages while it waits in a timelock`,
+    () =>
+      Effect.gen(function* () {
+        const { chain, contracts, watch, expectPage, monitorsOf } = yield* startWatchHarness()
+        const { address, governed = address, steps, empower } = yield* wait(() => deploy!(contracts, chain))
+        const timelock = yield* wait(() => deployTimelock(chain))
+        yield* wait(() => empower!(timelock.address))
+        yield* watch([governed])
+        assert.isNotEmpty(yield* monitorsOf(timelock.address))
+        const [, , signature, ...args] = steps[0]!
+        yield* wait(() => timelock.schedule({ to: address, data: callData(signature!, ...args) }))
+        yield* expectPage(/0x90F7…b906/)
+      }),
+    optionsFor(kind),
   )
 
 it.live("the modules and the threshold of a multisig that is no Safe are watched too", () => play(safeLookalike))
@@ -125,4 +153,50 @@ it.live("the ABI tells numbers and flags from small addresses, which stay contro
       ["Its owner", "Its timelock"],
     )
   }),
+)
+
+it.live("a proposal with a type, as Venus logs it, is told with its calls", () =>
+  Effect.gen(function* () {
+    const { contracts, token, watch, told } = yield* startWatchHarness()
+    const governor = yield* wait(() => contracts.deploy(standIns.TypedGovernor))
+    yield* watch([governor])
+    yield* wait(() => contracts.send(governor, "add(address,bytes)", token, callData("setOwner(address)", THIEF)))
+    yield* wait(() => contracts.send(governor, "propose()"))
+    yield* told(/made a proposal .* hands the ownership .*Tidy up/)
+  }),
+)
+
+it.live("a stored watch gains a standard at its next inspection, without a page or a reset alert", () =>
+  Effect.gen(function* () {
+    const { chain, contracts, node, watch, told, refreshAfter, sampled, deliveries, pages, expectPage } =
+      yield* startWatchHarness()
+    const vault = yield* wait(() => contracts.deploy(standIns.Wards))
+    const timelock = yield* wait(() => deployTimelock(chain, 30 * DAY))
+    // Until this ends, the server knows no wards, like release 0.7.0.
+    node.rewrite = (request) => request.replaceAll(callData("wards(address)", THIEF).slice(2, 10), "ffffffff")
+    yield* watch([vault, timelock.address])
+    yield* wait(() => contracts.send(vault, "rely(address)", timelock.address))
+    yield* wait(() => timelock.schedule({ to: ACCOUNT, data: "0x" }))
+    yield* told(/^warning: .*empty call/)
+    delete node.rewrite
+    yield* refreshAfter(DAY)
+    yield* sampled
+    assert.isEmpty(pages())
+    assert.lengthOf(
+      deliveries().filter(({ message }) => message.text.includes("empty call")),
+      1,
+    )
+    yield* wait(() => contracts.send(vault, "rely(address)", THIEF))
+    yield* expectPage(/0x90F7…b906 is now a ward/)
+  }),
+)
+
+it.live("a new authorizer of Balancer and a new fee setter of Uniswap V2 page", () =>
+  play(async (contracts) => ({
+    address: await contracts.deploy(standIns.Authorized),
+    steps: [
+      [/the authorizer is now/, ACCOUNT, "setAuthorizer(address)", THIEF],
+      [/feeToSetter is 0x90F7…b906/, ACCOUNT, "setFeeToSetter(address)", THIEF],
+    ],
+  })),
 )
