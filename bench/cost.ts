@@ -11,7 +11,7 @@
  * spend until those monitors run which the watch gets on an unlimited node.
  *
  * The monitors of `setting-changed` share the calls of the others, and add nothing measurable. A daily inspection takes
- * about 60 calls, or 110 with access controllers, and a fall of a balance that is no alarm takes about six.
+ * about 30 calls without access controllers, and a fall of a balance that is no alarm takes about six.
  */
 import { writeFileSync } from "node:fs"
 import { join } from "node:path"
@@ -26,9 +26,10 @@ import { TRANSFER } from "../server/devnet/simulated/transfer.ts"
 import { call } from "../test/incidents/chain.ts"
 import { ACCOUNT, Anvil } from "../test/support/anvil.ts"
 import { type Plan, type PlanName, PLANS } from "../test/support/plans.ts"
-import { serve, setUp, startNode } from "../test/support/plans/newcomer.ts"
+import { configureNetwork, provide, serve, setUp, startNode } from "../test/support/plans/newcomer.ts"
 import type { Scene } from "../test/support/plans/paced-chain.ts"
 import { startWatch, UNLIMITED } from "../test/support/plans/start.ts"
+import { Traffic } from "../test/support/plans/traffic.ts"
 import { VirtualTime } from "../test/support/plans/virtual-time.ts"
 import { type ChainName, deployContracts, PACES, USD, type Deployment } from "../test/support/plans/deployment.ts"
 import { temporaryFolder } from "../test/support/process.ts"
@@ -40,7 +41,18 @@ const MEASURED_MS = 10 * MINUTE
 
 const PRICED = ["alchemy", "infura", "quicknode", "drpc"] as const
 
-type Case = readonly [ChainName, string, { safes: number; vaults: number; hasAbis?: true } | "viem"]
+/**
+ * The logs of strangers in each block. They matter because the source reads a block with a full bloom in one call, and
+ * others in one call for each filter. Both are estimates, and Arbitrum's assumes about 25 transactions a second.
+ */
+const LOGS_PER_BLOCK: Readonly<Record<ChainName, number>> = { Ethereum: 500, Arbitrum: 20 }
+
+/** A row of a table. Its `firstNode` stands before the measured plan in the network's `urls`. */
+type Case = readonly [
+  ChainName,
+  string,
+  { safes: number; vaults: number; hasAbis?: true; firstNode?: PlanName } | "viem",
+]
 
 const CASES: ReadonlyArray<Case> = [
   ["Ethereum", "one vault", { safes: 0, vaults: 1 }],
@@ -48,6 +60,7 @@ const CASES: ReadonlyArray<Case> = [
   ["Ethereum", "the same, with the vaults' settings", { safes: 10, vaults: 20, hasAbis: true }],
   ["Ethereum", "viem `watchEvent`", "viem"],
   ["Arbitrum", "one vault", { safes: 0, vaults: 1 }],
+  ["Arbitrum", "the same, with a public node first", { safes: 0, vaults: 1, firstNode: "arb1" }],
   ["Arbitrum", "viem `watchEvent`", "viem"],
 ]
 
@@ -92,10 +105,14 @@ const settle = Effect.fnUntraced(function* (resources: Resources["Service"]) {
   throw new Error("the watch has not settled in six hours")
 })
 
-const measure = Effect.fnUntraced(function* (name: ChainName, deployment: Deployment, plan: PlanName, isViem: boolean) {
-  const { url, meter } = yield* startNode(time, plan, name, deployment)
-  if (isViem) yield* watchWithViem(name, url, deployment)
-  else yield* settle(Context.get((yield* serve(time, url)).engine, Resources))
+const measure = Effect.fnUntraced(function* ([name, , watched]: Case, deployment: Deployment, plan: PlanName) {
+  const { chain, url, meter } = yield* startNode(time, plan, name, deployment)
+  if (watched === "viem") yield* watchWithViem(name, url, deployment)
+  else {
+    if (watched.firstNode)
+      configureNetwork({ url: undefined, urls: [(yield* provide(time, watched.firstNode, chain)).url, url] })
+    yield* settle(Context.get((yield* serve(time, url)).engine, Resources))
+  }
   yield* Effect.sleep(WARM_UP_MS)
   meter.reset()
   meter.spent = 0
@@ -124,7 +141,7 @@ const report = Effect.fnUntraced(function* ([name, what, watched]: Case, deploym
   const options = watched !== "viem" && watched.hasAbis ? ["--abi", abi] : []
   const calls = [["watch", ...deployment.safes.map(({ address }) => address), ...deployment.vaults, ...options]]
   if (watched !== "viem") yield* setUp((yield* startNode(time, "alchemy", name, deployment)).url, calls)
-  const results = yield* Effect.forEach(plans, (plan) => measure(name, deployment, plan, watched === "viem"))
+  const results = yield* Effect.forEach(plans, (plan) => measure([name, what, watched], deployment, plan))
   const costs = results.map((meter, i) => {
     const daily = perDay(meter.spent)
     return `${rounded(daily / 1e6)} M: ${howLong(PLANS[plans[i]!].quota, daily)}`
@@ -184,7 +201,8 @@ const reportRefresh = Effect.fnUntraced(function* ([name, what]: Case, deploymen
 const inDeployment = async ([name, , watched]: Case, use: (deployment: Deployment) => Promise<unknown>) => {
   const node = await Anvil.start()
   try {
-    await use(await deployContracts(node, name, watched === "viem" ? { safes: 0, vaults: 0 } : watched))
+    const deployment = await deployContracts(node, name, watched === "viem" ? { safes: 0, vaults: 0 } : watched)
+    await use({ ...deployment, traffic: new Traffic(LOGS_PER_BLOCK[name]) })
   } finally {
     await node.stop()
   }
@@ -211,7 +229,7 @@ if (tables.includes("cost")) {
 
 if (tables.includes("start")) {
   table("start: time and units until all monitors run", ["", "plan", "in all", "the commands", "monitors", "calls"])
-  for (const one of cases.filter(([, , watched]) => watched !== "viem" && !watched.hasAbis))
+  for (const one of cases.filter(([, , watched]) => watched !== "viem" && !watched.hasAbis && !watched.firstNode))
     await inDeployment(one, (deployment) => time.run(reportStart(one, deployment)))
 }
 

@@ -4,6 +4,7 @@ import { call, type Call, Chain } from "../../incidents/chain.ts"
 import { ACCOUNT, type Anvil } from "../anvil.ts"
 import { callData } from "../standard-contracts.ts"
 import type { Contents, Pace, Scene } from "./paced-chain.ts"
+import type { Traffic } from "./traffic.ts"
 
 export const PACES = {
   Ethereum: { chainId: 1, blockMs: 12_000, usdc: "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48", transfers: 3 },
@@ -63,4 +64,7 @@ export const deployContracts = async (node: Anvil, name: ChainName, counts: Reco
   return { url: node.url, base: Number(await node.client.getBlockNumber()), usual, token, safes, vaults, stage }
 }
 
-export type Deployment = Awaited<ReturnType<typeof deployContracts>>
+export type Deployment = Awaited<ReturnType<typeof deployContracts>> & {
+  /** What strangers add to each block. Without it, blocks are nearly empty. */
+  readonly traffic?: Traffic
+}

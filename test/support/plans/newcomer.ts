@@ -21,6 +21,13 @@ import type { VirtualTime } from "./virtual-time.ts"
 const LATENCY_MS = 60
 const SEEDS = "my-seeds"
 
+/** Starts a provider before a chain, for the scope. */
+export const provide = (time: Pick<VirtualTime, "now" | "delayRequest">, plan: PlanName | Plan, chain: PacedChain) =>
+  Effect.acquireRelease(
+    Effect.promise(() => startProvider(plan, chain.serve, time.now, () => time.delayRequest(LATENCY_MS))),
+    ({ stop }) => Effect.promise(stop),
+  )
+
 /** A chain of that pace behind a provider. */
 export const startNode = Effect.fnUntraced(function* (
   time: Pick<VirtualTime, "now" | "delayRequest">,
@@ -29,10 +36,7 @@ export const startNode = Effect.fnUntraced(function* (
   deployment: Deployment,
 ) {
   const chain = new PacedChain(PACES[name], deployment, time.now)
-  const { url, meter } = yield* Effect.acquireRelease(
-    Effect.promise(() => startProvider(plan, chain.serve, time.now, () => time.delayRequest(LATENCY_MS))),
-    ({ stop }) => Effect.promise(stop),
-  )
+  const { url, meter } = yield* provide(time, plan, chain)
   return { chain, url, meter }
 })
 
@@ -42,6 +46,16 @@ const withEnv = (variables: Readonly<Record<string, string>>) =>
     ConfigProvider.layer(ConfigProvider.fromEnvRecord({ BLOCKWATCHER_PORT: "0", ...variables })),
   ])
 
+/** Sets keys of the network that `init` has written. An undefined value removes its key. */
+export const configureNetwork = (config: Readonly<Record<string, unknown>>): void => {
+  const [network] = globSync(`${SEEDS}/networks/*`) as [string]
+  const seed = parseDocument(readFileSync(network, "utf8"))
+  for (const [key, value] of Object.entries(config))
+    if (value === undefined) seed.deleteIn(["config", key])
+    else seed.setIn(["config", key], value)
+  writeFileSync(network, String(seed))
+}
+
 /** Runs `init --for alerts`, and these calls of `watch` and `add` with `--yes`, in a new working directory. Returns what they print. */
 export const setUp = Effect.fnUntraced(function* (url: string, calls: ReadonlyArray<ReadonlyArray<string>>) {
   process.chdir(yield* temporaryFolder)
@@ -50,10 +64,7 @@ export const setUp = Effect.fnUntraced(function* (url: string, calls: ReadonlyAr
   yield* Effect.gen(function* () {
     yield* Command.runWith(init, { version: "" })(["--rpc-url", "env:RPC_URL", "--for", "alerts", "--yes"])
     // The chain has a public id, so its ABIs would be looked up on the internet.
-    const [network] = globSync(`${SEEDS}/networks/*`) as [string]
-    const seed = parseDocument(readFileSync(network, "utf8"))
-    seed.setIn(["config", "abi_services"], false)
-    writeFileSync(network, String(seed))
+    configureNetwork({ abi_services: false })
     const commands = Command.make("blockwatcher").pipe(Command.withSubcommands([watch, add]))
     for (const call of calls) yield* Command.runWith(commands, { version: "" })([...call, "--yes", "--seeds", SEEDS])
   }).pipe(withEnv({ RPC_URL: url }), Effect.provideService(Console.Console, { ...console, log: print, error: print }))

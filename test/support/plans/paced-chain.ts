@@ -9,6 +9,7 @@ import { answer, hex, type MethodAnswer } from "../../../server/devnet/simulated
 import { TransactionPool, type TransactionSpec } from "../../../server/devnet/simulated/pool.ts"
 import { blockIndexOf, STATE_METHODS } from "../../../server/devnet/simulated/state.ts"
 import { ChainView, type LogSpec, type SimulatedBlock } from "../../../server/devnet/simulated/view.ts"
+import type { Traffic } from "./traffic.ts"
 
 /** What a block holds. */
 export interface Contents {
@@ -51,11 +52,19 @@ export class PacedChain extends ChainView {
   /** The block of anvil whose state holds from each of these blocks on, oldest first. */
   readonly #states: Array<{ readonly from: number; readonly of: number }>
   readonly #played = new Map<number, ReturnType<typeof withBloom>>()
+  readonly #traffic: Traffic | undefined
+  /** Set during a search of logs that cannot find any traffic. Without that traffic, a search of many blocks is quick. */
+  #hidesTraffic = false
 
   /** @param deployment `usual` is in every block and changes no state. `base` is the block of anvil whose state has always held. */
   constructor(
     { chainId, blockMs, firstHead = 1_000_000 }: Pace,
-    deployment: { readonly url: string; readonly base: number; readonly usual: Contents },
+    deployment: {
+      readonly url: string
+      readonly base: number
+      readonly usual: Contents
+      readonly traffic?: Traffic | undefined
+    },
     now: () => number,
   ) {
     super(chainId, [], new Map(), { safe: null, finalized: null, pool: new TransactionPool() })
@@ -64,6 +73,7 @@ export class PacedChain extends ChainView {
     this.#now = now
     this.#genesisAt = Math.floor(now() / 1000) * 1000 - firstHead * blockMs
     this.#usual = withBloom(deployment.usual)
+    this.#traffic = deployment.traffic
     this.#states = [{ from: 0, of: deployment.base }]
   }
 
@@ -79,7 +89,9 @@ export class PacedChain extends ChainView {
 
   override at(number: number): SimulatedBlock | undefined {
     if (!(number >= 0 && number <= this.#height)) return undefined
-    const { logs, logsBloom, transactions } = this.#played.get(number) ?? this.#usual
+    const own = this.#played.get(number) ?? this.#usual
+    const { logs, logsBloom, transactions } =
+      this.#traffic && !this.#hidesTraffic ? this.#traffic.addTo(own, number) : own
     return {
       number,
       hash: hashOf(number),
@@ -116,7 +128,11 @@ export class PacedChain extends ChainView {
     this.finalized = this.safe = this.#height - Math.ceil(FINALITY_MS / this.#blockMs)
     // The simulated node searches a transaction from its head downwards.
     const lag = /Transaction/.test(method) ? this.#height - blockIn(params[0]) : 0
-    return lag >= 0 ? answer({ chain: this, lag, blockTimestamps: true, tags: true }, method, params) : { result: null }
+    if (!(lag >= 0)) return { result: null }
+    this.#hidesTraffic = method === "eth_getLogs" && this.#traffic?.mayPass(params[0]) === false
+    const answered = answer({ chain: this, lag, blockTimestamps: true, tags: true }, method, params)
+    this.#hidesTraffic = false
+    return answered
   }
 
   async #askAnvil(method: string, params: ReadonlyArray<any>): Promise<MethodAnswer> {
