@@ -178,7 +178,7 @@ export interface Upkeep {
   /**
    * What its matches tell:
    * - `control`: the code or control has changed, so the address is inspected again.
-   * - `plan`: a controller announces a change. Only these two kinds are ever retired.
+   * - `plan`: nothing that needs an inspection, such as an announced change. Each refresh renews or retires these two kinds.
    * - `outflow`: funds have left, so the address is inspected again. Every fall of its first sampled number is a clue too.
    * - `activity`: the address has acted. Each match is a clue.
    */

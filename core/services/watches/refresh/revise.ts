@@ -8,8 +8,14 @@ import type { Version } from "../versions.ts"
 import { leavesOf } from "../vouched.ts"
 import { RETIRE_AFTER_MS } from "./pace.ts"
 
-const selectsAllOf = (stored: MonitorDefinition, { monitor }: Version): boolean =>
-  new Set(leavesOf(monitor.definition.selector)).isSupersetOf(new Set(leavesOf(stored.selector)))
+/**
+ * Whether a partial inspection may replace a monitor: it loses nothing, or finds something new at the address itself.
+ * Every inspection of an address with too many controllers is partial, and its monitors must still follow an upgrade.
+ */
+const isImprovedBy = (stored: MonitorDefinition, { monitor: { definition, upkeep } }: Version): boolean => {
+  const [before, after] = [new Set(leavesOf(stored.selector)), new Set(leavesOf(definition.selector))]
+  return after.isSupersetOf(before) || (!upkeep?.isOfController && !after.isSubsetOf(before))
+}
 
 /** Whether a monitor watches code, control or a controller's plans. Such a monitor has no limits that a replacement could change. */
 export const isOfControl = ({ reveals }: Pick<Upkeep, "reveals">): boolean =>
@@ -30,7 +36,7 @@ export const revise = (
     // Release 0.5.0 did not mark the monitor of a watched timelock or governor as one of plans.
     const isReplaced =
       isOfControl(made) || fresh.monitor.upkeep?.reveals === "plan"
-        ? !matchesAlike(stored, fresh.monitor.definition) && (!isPartial || selectsAllOf(stored, fresh))
+        ? !matchesAlike(stored, fresh.monitor.definition) && (!isPartial || isImprovedBy(stored, fresh))
         : made.warnsOnly === true && fresh.monitor.upkeep?.warnsOnly !== true
     return { ...Struct.omit(made, ["goneAt"]), ...(isReplaced && { from: fresh.from, isStale: true }) }
   }

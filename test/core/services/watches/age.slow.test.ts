@@ -1,13 +1,15 @@
 /* Only the chain's state ends what a watch knows, and a limit counts what is there now. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { type Address, concat, keccak256, pad } from "viem"
+import { type Address, concat, keccak256, pad, toHex } from "viem"
 import { DAY, THIEF, usd } from "../../../support/constants.ts"
+import control from "../../../support/contracts/Control.json" with { type: "json" }
 import market from "../../../support/contracts/Market.json" with { type: "json" }
 import settings from "../../../support/contracts/Settings.json" with { type: "json" }
-import { callData } from "../../../support/standard-contracts.ts"
+import { prunedBefore } from "../../../support/pruning.ts"
+import { callData, openZeppelin } from "../../../support/standard-contracts.ts"
 import { wait } from "../../../support/wait.ts"
-import { startWatchHarness } from "../../../support/watch-harness.ts"
+import { QUIET, startWatchHarness } from "../../../support/watch-harness.ts"
 
 /** Watches a Safe whose room is filled by twenty airdrops. */
 const startFullSafe = Effect.gen(function* () {
@@ -115,6 +117,75 @@ describe("an ABI that is rebuilt before any upgrade", () => {
       assert.notInclude(selectors, "LimitSet")
       yield* wait(() => contracts.send(address, "setMoodAndFee(uint256,uint256)", 1n, 77n))
       yield* told(/^warning: Setting of Ours changed. FeeSet on Ours: fee 77/)
+    }),
+  )
+})
+
+describe("a refresh", () => {
+  it.live("follows an ABI although the search for controllers is always cut short", () =>
+    Effect.gen(function* () {
+      const { contracts, putWatch, refreshAfter, monitors } = yield* startWatchHarness()
+      const keys = Array.from({ length: 17 }, (_, i) => `0x${`${10 + i}`.repeat(20)}`)
+      const owner = yield* wait(() => contracts.deploy(control.Listed, "address[]", keys))
+      const code = yield* wait(() => contracts.deploy(settings.Settings))
+      const proxy = openZeppelin("TransparentUpgradeableProxy")
+      const address = yield* wait(() =>
+        contracts.deploy(proxy, "address, address, bytes", code, owner, callData("slack()")),
+      )
+      for (const event of ["LimitSet", "FeeSet"])
+        yield* putWatch([{ address, abi: [`event ${event}(uint256 value)`] }], QUIET)
+      yield* refreshAfter(DAY)
+      assert.include(JSON.stringify(yield* monitors), "FeeSet")
+    }),
+  )
+
+  it.live("learns a seventh administrator of settings", () =>
+    Effect.gen(function* () {
+      const { chain, contracts, node, watch, refreshAfter, sampled, monitors } = yield* startWatchHarness()
+      const address = yield* wait(() => contracts.deploy(settings.Settings))
+      yield* watch([{ address, abi: ["event RecipientSet(uint256 id)", "event Tuned(uint256 level)"] }])
+      for (const account of (yield* wait(() => chain.client.getAddresses())).slice(1, 8)) {
+        const sent = yield* wait(() =>
+          contracts.transact({ account, to: address, data: callData("setRecipient(uint256)", 1n) }),
+        )
+        yield* sampled
+        node.intercept = prunedBefore(Number(sent.blockNumber), true)
+        yield* refreshAfter(DAY)
+        assert.include((yield* monitors).map(({ predicate }) => predicate).join(), account)
+      }
+    }),
+  )
+
+  it.live("finds a token although the node refuses the oldest blocks since the last one", () =>
+    Effect.gen(function* () {
+      const { chain, node, token, deploy, watch, mint, sampled, refreshAfter, monitorsOf } = yield* startWatchHarness()
+      const { address: safe } = yield* deploy.safe()
+      yield* watch([safe])
+      const first = Number(yield* wait(() => chain.client.getBlockNumber()))
+      yield* Effect.all([wait(() => chain.mine(100)), sampled, mint(safe, 1000)])
+      node.intercept = prunedBefore(first, false)
+      yield* refreshAfter(DAY)
+      assert.isNotEmpty(yield* monitorsOf(token))
+    }),
+  )
+
+  it.live("lets pauses follow an upgrade, and approvals a token that was acquired", () =>
+    Effect.gen(function* () {
+      const { chain, contracts, token, deploy, watch, refreshAfter, monitors } = yield* startWatchHarness()
+      const { address: safe, execute } = yield* deploy.safe()
+      const proxy = yield* wait(() => contracts.behind("eip-1967", token, callData("initialize(string)", "OURS")))
+      yield* watch([safe, proxy], { paused: true, "unlimited-approval": true })
+      const value = pad(yield* wait(() => contracts.deploy(control.Switches)))
+      const index = toHex(BigInt(keccak256(toHex("eip1967.proxy.implementation"))) - 1n)
+      yield* wait(() => chain.client.setStorageAt({ address: proxy, index, value }))
+      yield* Effect.all([
+        execute(token, "mint(address,uint256)", safe, usd(1000)),
+        refreshAfter(DAY),
+        refreshAfter(DAY),
+      ])
+      const all = yield* monitors
+      const has = (id: string, text: string) => all.some((one) => one.id.endsWith(id) && one.predicate!.includes(text))
+      assert.deepStrictEqual([has("-paused", "switches"), has("-unlimited-approval", token)], [true, true])
     }),
   )
 })

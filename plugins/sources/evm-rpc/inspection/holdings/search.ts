@@ -131,5 +131,10 @@ export const searchRecent = Effect.fnUntraced(function* (
     }),
   )
   const ended = yield* Effect.result(Effect.timeout(retryTransient(searching), RECENT_TIMEOUT))
+  const isMissing = Result.isFailure(ended) && ended.failure._tag === "RpcFailure" && ended.failure.kind === "missing"
+  // A node that has pruned a part of the range may serve its newer half. The whole is tried again next time.
+  const half = Math.floor(Math.min(size, head - first + 1) / 2)
+  if (isMissing && found.length === 0 && half > 0 && maxRanges > 1)
+    return { ...(yield* searchRecent(nodes, filters, [head - half + 1, head], maxRanges)), hasFailed: true }
   return { logs: found.flat(), from: to + 1, hasFailed: Result.isFailure(ended) && found.length === 0 }
 })

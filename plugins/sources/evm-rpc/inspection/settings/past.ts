@@ -105,7 +105,7 @@ export const readSettingsPast = Effect.fnUntraced(function* (
   const senders = asked.length === 0 ? new Map<string, Sent>() : yield* readSenders(nodes, asked)
 
   const traffic = Object.entries(before.traffic).filter(([, seenAt]) => now - seenAt < KEEPS_TRAFFIC_MS)
-  const administrators = new Set(before.administrators)
+  const active = new Set<string>()
   for (const { event, own, hashes, isClear, sampled } of seen) {
     const strangers = new Set(
       sampled
@@ -119,8 +119,10 @@ export const readSettingsPast = Effect.fnUntraced(function* (
       ? hashes.length >= (isCrowd ? TRANSACTIONS.ofCrowd : isHabit ? TRANSACTIONS.ofHabit : TRANSACTIONS.ofAny)
       : isCrowd || hashes.length >= TRANSACTIONS.ofHabit
     if (isTraffic) traffic.push([event.name, now])
-    else if (isClear && strangers.size === 1 && hashes.length < TRANSACTIONS.ofCrowd)
-      administrators.add([...strangers][0]!)
+    else if (isClear && strangers.size === 1 && hashes.length < TRANSACTIONS.ofCrowd) active.add([...strangers][0]!)
   }
-  return { traffic: Object.fromEntries(traffic), administrators: [...administrators].slice(0, MAX_ADMINISTRATORS) }
+  const all = [...new Set([...before.administrators, ...active])]
+  const displaced = all.filter((one) => !active.has(one)).slice(0, Math.max(0, all.length - MAX_ADMINISTRATORS))
+  const administrators = all.filter((one) => !displaced.includes(one)).slice(0, MAX_ADMINISTRATORS)
+  return { traffic: Object.fromEntries(traffic), administrators }
 })

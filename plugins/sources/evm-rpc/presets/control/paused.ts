@@ -45,6 +45,8 @@ const byEvents = (subject: Contract, event: ReadonlyArray<string>): Draft => {
 export const paused = preset({
   name: "paused",
   description: "A contract is paused, or its pause ends.",
+  // A refresh then follows an upgrade, but no match causes one.
+  reveals: "plan",
   misfit: (subject) => unless(is(subject, "pausable") || declares(subject, USUAL), subject, "pausable"),
   generate: (subject) => {
     const event = alarmsOf(subject, [
