@@ -2,6 +2,7 @@ import { fork } from "node:child_process"
 import { availableParallelism } from "node:os"
 import { parseArgs } from "node:util"
 import { Postgres } from "../support/postgres.ts"
+import { playAge } from "./age/play.ts"
 import { MUTANTS } from "./mutants.ts"
 import { playOperator } from "./operators/play.ts"
 import { allowsRouting } from "./routing/routing.ts"
@@ -22,6 +23,7 @@ import { playWatch } from "./watches/play.ts"
  * plugin's function; --postgres uses PostgreSQL.
  *
  * --watches plays the life of a watch instead, which watches/oracle.ts judges. It takes none of the flags that add to a seed.
+ * --age plays a year of a watch on anvil instead, which age/oracle.ts judges. It takes none of them either.
  * --operators plays an operator's changes to a ledger instead, which operators/oracle.ts judges. It also takes --postgres.
  */
 
@@ -42,6 +44,7 @@ const { values } = parseArgs({
     functions: { type: "boolean", default: false },
     postgres: { type: "boolean", default: false },
     watches: { type: "boolean", default: false },
+    age: { type: "boolean", default: false },
     operators: { type: "boolean", default: false },
     workers: { type: "string" },
   },
@@ -56,13 +59,16 @@ if (needsPlainSeed && (needsRules || (values.seed !== undefined && !allowsRoutin
     "--routing, --backfills, --repairs and --confirmations need a seed with one node and no rules, such as 1, 6, 7, 8 or 12",
   )
 
-if (values.watches && (needsRules || needsPlainSeed || values.postgres || (values.mutant ?? values.only) !== undefined))
-  throw new Error("--watches can be combined only with --seed, --seeds, --from, --repeat and --workers")
+if ([values.watches, values.age, values.operators].filter(Boolean).length > 1)
+  throw new Error("give only one of --watches, --age and --operators")
 
 if (
-  values.operators &&
-  (needsRules || needsPlainSeed || values.watches || (values.mutant ?? values.only) !== undefined)
+  (values.watches || values.age) &&
+  (needsRules || needsPlainSeed || values.postgres || (values.mutant ?? values.only) !== undefined)
 )
+  throw new Error("--watches and --age can be combined only with --seed, --seeds, --from, --repeat and --workers")
+
+if (values.operators && (needsRules || needsPlainSeed || (values.mutant ?? values.only) !== undefined))
   throw new Error("--operators can be combined only with --seed, --seeds, --from, --repeat, --workers and --postgres")
 
 const options = {
@@ -87,9 +93,11 @@ const play = async (seed: number, trace?: (text: string) => void): Promise<Playe
   const startedAt = performance.now()
   const violations = await (values.watches
     ? playWatch(seed, trace)
-    : values.operators
-      ? playOperator(seed, options.postgres, trace)
-      : runSeed(seed, trace === undefined ? options : { ...options, trace }))
+    : values.age
+      ? playAge(seed, trace)
+      : values.operators
+        ? playOperator(seed, options.postgres, trace)
+        : runSeed(seed, trace === undefined ? options : { ...options, trace }))
   return { seed, ms: Math.round(performance.now() - startedAt), violations }
 }
 
