@@ -24,6 +24,12 @@ const PEAK_MS = 15_000
 const IDLE_MS = 3000
 const SPARE_WHILE_IDLE = 1 / 4
 
+/**
+ * How long a borrower waits for one call under a learned rate. A network can fill a very low rate for an hour, as with the
+ * past of new monitors, and no inspection would finish meanwhile.
+ */
+const LONGEST_SPARE_WAIT_MS = 5000
+
 /** How often a borrower looks whether its share has grown. */
 const SPARE_CHECK_MS = 100
 
@@ -151,7 +157,7 @@ export class RateLimit {
 
   /**
    * Waits until a backtest may send a request, and returns how many of the `wanted` calls it may contain. It gets what
-   * the network has not needed lately, and nothing while that catches up.
+   * the network has not needed lately, and next to nothing while that catches up.
    */
   takeSpare(wanted: number): Effect.Effect<number> {
     return this.#spareMutex.withPermit(this.#takeSpare(wanted))
@@ -181,9 +187,10 @@ export class RateLimit {
   }
 
   readonly #takeSpare = Effect.fnUntraced(function* (this: RateLimit, wanted: number) {
+    const overdueAt = (yield* Clock.currentTimeMillis) + LONGEST_SPARE_WAIT_MS
     for (;;) {
       const now = yield* Clock.currentTimeMillis
-      const spare = this.#spareAt(now)
+      const spare = Math.max(this.#spareAt(now), now >= overdueAt && this.isLearned(now) ? 1 : 0)
       const calls = Math.min(wanted, spare)
       const dueIn = this.#spareNotBefore - now
       if (dueIn > 0) yield* Effect.sleep(dueIn)

@@ -2,7 +2,7 @@ import { join } from "node:path"
 import { Effect } from "effect"
 import { assert, beforeAll, it } from "vitest"
 import { MINUTE_MS } from "../../../support/constants.ts"
-import { PLAN_NAMES } from "../../../support/plans.ts"
+import { PLAN_NAMES, PLANS } from "../../../support/plans.ts"
 import { launchNode } from "../../../support/process.ts"
 import type { Outcome } from "./takeovers.ts"
 
@@ -24,11 +24,10 @@ beforeAll(async () => void (outcomes = await Effect.runPromise(Effect.scoped(pla
 const outcomeOn = (plan: string) => outcomes.find((outcome) => outcome.plan === plan)!
 
 it.each(TRIED)("a watch gets the monitors of an unlimited node, and each of six takeovers pages, on %s", (plan) => {
-  const { differing, faults, pages } = outcomeOn(plan)
-  assert.deepStrictEqual({ differing, faults }, { differing: [], faults: [] })
-  // If a limited node serves the logs too late, the monitor of values pages too, as the manual says.
-  const taken = new Set(pages.flatMap((page) => /Owner of ProxyAdmin (\S+) changed/.exec(page)?.[1] ?? []))
-  assert.strictEqual(taken.size, 6, pages.join("\n"))
+  const { differing, faults, paged, minutes } = outcomeOn(plan)
+  assert.deepStrictEqual({ differing, faults, paged }, { differing: [], faults: [], paged: 6 })
+  // Following the chain takes most of the slowest node's rate.
+  if (plan in PLANS) assert.isAtMost(minutes, 3)
 })
 
 it.each(["alchemy", "infura", "quicknode"])("the blocks that were searched in time count, on %s", (plan) => {

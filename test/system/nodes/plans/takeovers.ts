@@ -18,10 +18,13 @@ export interface Outcome {
   /** The ids of the monitors that run on an unlimited node and not here, or the reverse. */
   readonly differing: ReadonlyArray<string>
   readonly faults: ReadonlyArray<string>
-  readonly pages: ReadonlyArray<string>
+  /** How many takeovers have paged, and within how many minutes. */
+  readonly paged: number
+  readonly minutes: number
 }
 
 const THIEF = "0x000000000000000000000000000000000000dEaD"
+const PAGE = /^\[critical\] Owner of ProxyAdmin (\S+) changed.*0x0000…dEaD/
 
 const ALL_PLANS: Readonly<Record<string, Plan>> = {
   ...PLANS,
@@ -43,13 +46,17 @@ try {
     const started = yield* startWatch(time, ALL_PLANS[plan]!, "Ethereum", deployment, expected)
     const found = yield* Effect.provideContext(faults, started.engine)
     for (const scene of takeovers) started.chain.play(scene)
-    yield* Effect.sleep("3 minutes")
+    // If a limited node serves the logs too late, the monitor of values pages too, as the manual says.
+    const paged = () => new Set(started.messages.flatMap(({ line }) => PAGE.exec(line)?.[1] ?? [])).size
+    let minutes = 0
+    for (; paged() < takeovers.length && minutes < 30; minutes++) yield* Effect.sleep("1 minute")
     return {
       plan,
       printed: started.printed,
       differing: [...new Set(expected).symmetricDifference(new Set(started.running))],
       faults: found.flatMap(({ kind, text }) => (kind === "watch" ? text : [])),
-      pages: started.messages.flatMap(({ line }) => (/^\[critical\].*0x0000…dEaD/.test(line) ? line : [])),
+      paged: paged(),
+      minutes,
     } satisfies Outcome
   }, Effect.scoped)
 
