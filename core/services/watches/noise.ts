@@ -2,8 +2,9 @@
  * Widens or drops the monitors of a watch that fire all the time, by the rule of `add`. A monitor's own matches only cause its
  * backtest. The evidence is the blocks from before its address was added, so an attack cannot silence what reports it.
  */
-import { Effect, Record, Struct } from "effect"
+import { Effect, Record, Result, Struct } from "effect"
 import type { Catalog } from "../../definitions/catalog.ts"
+import { isCatchingUp } from "../../flow/pipeline/watch-start.ts"
 import type { Notice } from "../../model/notice.ts"
 import type { Derivation } from "../../model/watch.ts"
 import { Storage } from "../../storage/storage.ts"
@@ -59,11 +60,17 @@ export const makeFiringFinder = (catalog: Catalog, network: string) => {
     ;[seen, polledAt] = [next, now]
   })
 
+  /** Whether a monitor still reads the blocks since its address was added. Its replacement would not read the rest. */
+  const readsPast = (id: string): boolean => {
+    const active = catalog.monitors.get(id)?.active
+    return active !== undefined && Result.isSuccess(active) && active.success.compiled.skipped.all.some(isCatchingUp)
+  }
+
   const of = (target: WatchTarget): Firing =>
     new Map(
       undecidedOf(target).flatMap(([id, { backtestAfter }]) => {
         const { matches = 0, isFrequent } = seen.get(id) ?? {}
-        return isFrequent && matches >= backtestAfter! ? [[id, matches]] : []
+        return isFrequent && matches >= backtestAfter! && !readsPast(id) ? [[id, matches]] : []
       }),
     )
 

@@ -14,7 +14,7 @@ import { ZERO_ADDRESS } from "../wire/values.ts"
 import type { Contract, Examined } from "./contract.ts"
 import type { ControlTimer } from "./control-timer.ts"
 import { nounOf } from "./names.ts"
-import { otherHoldersOf, partyOf, partyOfKey, partyOfUnfollowed } from "./parties.ts"
+import { MAX_OTHER_POWERS, otherHoldersOf, otherPowersOver, partyOf, partyOfKey, partyOfUnfollowed } from "./parties.ts"
 import type { Reader } from "./reader.ts"
 
 /* Follows who can change an address, and who can change those. */
@@ -215,6 +215,11 @@ const UNSEEN: ReadonlyArray<Unseen> = [
     (facts) => standardsOf(facts).some(({ roles, traits }) => roles !== undefined && !traits.includes("oneRole")),
     (which) =>
       `Of the roles of ${which}, only those that the standard gives control are followed, such as the default admin role, ADMIN_ROLE, PROPOSER_ROLE and UPGRADER_ROLE. If a Safe with another role, such as that of a risk admin, gets new owners, that is not seen unless you watch the Safe. Nor is a role that is granted without an event.`,
+  ],
+  [
+    (facts) => otherPowersOver({ facts }).length > MAX_OTHER_POWERS,
+    (which) =>
+      `The map shows only ${MAX_OTHER_POWERS} holders of the other roles of ${which}, those of the rarest roles first.`,
   ],
   [
     ({ version }) => /^(?:0|1\.0)\./.test(version ?? ""),

@@ -18,12 +18,12 @@ const obeyedBy = ({ facts }: Contract): Party["obeys"] => {
 }
 
 /** The most roles that one party shows besides those that are followed. */
-const MAX_OTHER_POWERS = 50
+export const MAX_OTHER_POWERS = 50
 
 const PENDING = "pending "
 
 /** Returns the powers over a contract whose holders are shown, but get no monitors. */
-const otherPowersOver = ({ facts }: Contract): ReadonlyArray<Power> => {
+export const otherPowersOver = ({ facts }: Pick<Contract, "facts">): ReadonlyArray<Power> => {
   const powerless = new Set(standardsOf(facts).flatMap(({ control }) => control?.powerlessRoles ?? []))
   const pending = Object.entries(PENDING_HOLDERS).flatMap(([getter, role]) => {
     const holder = facts.answers[getter]

@@ -262,6 +262,9 @@ describe("coverage begins when a watch is stored", () => {
       )
       const isUnjudged = (faults: string) => faults.includes("between the start of its watch and its first")
       yield* waitFor("the fault shows", remedies, isUnjudged)
+      // Events and values each have such a fault, and the day of each begins when it shows.
+      yield* waitFor("both show", remedies, (faults) => /^(?=.*start_unread).*start_unsampled/.test(faults))
+      yield* harness.sampled
       yield* harness.pass(25 * HOUR)
       yield* waitFor("the fault ends", remedies, (faults) => !isUnjudged(faults))
     }),

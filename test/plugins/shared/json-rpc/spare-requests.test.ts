@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Clock, Effect } from "effect"
+import { Clock, Effect, Exit } from "effect"
 import { TestClock } from "effect/testing"
 import { inBackground, RateLimit } from "../../../../plugins/shared/json-rpc/index.ts"
 
@@ -44,6 +44,21 @@ describe("the requests that a network spares", () => {
       const { own, lent } = yield* run(30, catchingUp, true)
       assert.deepStrictEqual(own, (yield* run(30, catchingUp, false)).own)
       assert.isEmpty(lent)
+    }),
+  )
+
+  it.effect("are a few even then, if the rate was learned from refusals", () =>
+    Effect.gen(function* () {
+      const limit = new RateLimit()
+      for (const now of [-2000, 0]) {
+        limit.answered(1, now)
+        limit.refused(now)
+      }
+      yield* Effect.forkScoped(Effect.forever(limit.take(1)))
+      yield* TestClock.adjust("2 seconds")
+      const borrower = yield* Effect.forkScoped(limit.takeSpare(2))
+      yield* TestClock.adjust("6900 millis")
+      assert.deepStrictEqual(borrower.pollUnsafe(), Exit.succeed(1))
     }),
   )
 
