@@ -137,6 +137,8 @@ export interface InspectOptions {
   /**
    * For the first inspection of a watched address: the canonical addresses of the network that wait for theirs. One
    * source inspects them all, so it can search their past together.
+   *
+   * @internal
    */
   readonly cohort?: ReadonlyArray<string> | undefined
   /** @internal Gives the `abi` of the last inspection of a watched address, by its canonical form. */
@@ -169,7 +171,7 @@ export interface Refresh {
   readonly memory: Json
   /** The clues to what the address may have got, the most telling first. */
   readonly clues: ReadonlyArray<Clue>
-  /** The events that its monitors of control have matched since. A node may no longer have them, and a fork may have undone some. */
+  /** @internal The events that its monitors of control have matched since. A node may no longer have them, and a fork may have undone some. */
   readonly changes?: ReadonlyArray<JsonObject>
 }
 

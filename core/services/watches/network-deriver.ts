@@ -100,11 +100,15 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
 
   /** Backtests the monitors of an address that keep firing. What was counted is decided, and the rest is tried again. */
   const count = Effect.fnUntraced(function* (target: WatchTarget, pending: AddressProgress, firing: Firing) {
-    const offers = yield* countPast(yield* currentGenerator, catalog, derivationOf(target)!, firing).pipe(
-      Effect.catch(({ message }) => Effect.as(Effect.logWarning(`could not ${toCount(target)}: ${message}`), [])),
-    )
     const tries = (attempts.failureOf(toCount(target))?.count ?? 0) + 1
     const isLast = tries >= (isHealthy() ? COUNT_TRIES.whileHealthy : COUNT_TRIES.atMost)
+    const offers = yield* countPast(yield* currentGenerator, catalog, derivationOf(target)!, firing).pipe(
+      Effect.catch((error) =>
+        isLast
+          ? Effect.as(Effect.logWarning(`could not ${toCount(target)}: ${error.message}`), [])
+          : Effect.fail(error),
+      ),
+    )
     const unread = offers.filter((offer) => !isLast && !isWhollyCounted(offer)).flatMap(({ monitors }) => monitors)
     const decided = new Map(firing.entries().filter(([id]) => unread.every(({ definition }) => definition.id !== id)))
     if (decided.size > 0) pending.backtested = { firing: decided, offers }

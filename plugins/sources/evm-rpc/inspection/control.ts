@@ -15,15 +15,18 @@ import type { Contract, Examined } from "./contract.ts"
 import type { ControlTimer } from "./control-timer.ts"
 import { nounOf } from "./names.ts"
 import { MAX_OTHER_POWERS, otherHoldersOf, otherPowersOver, partyOf, partyOfKey, partyOfUnfollowed } from "./parties.ts"
+import type { Power } from "./powers.ts"
 import type { Reader } from "./reader.ts"
 
 /* Follows who can change an address, and who can change those. */
 
 /** The most controllers of one address that are followed. The inspection says so if it stops there. */
 const MAX_CONTROLLERS = 16
+/** So many holders of one contract's roles are followed last, or they would leave no place for the Safe behind its ProxyAdmin. */
+const CROWD = 4
 const MAX_SIGNERS = 50
-/** The most holders of roles that are not followed whose code is read, to tell keys from contracts. */
-const MAX_OTHER_HOLDERS = 50
+/** The most holders of roles that are not followed whose code is read, to tell keys from contracts. Alarms wait for a first inspection. */
+const MAX_OTHER_HOLDERS = { first: 10, later: 50 }
 /** The seconds after which the search for controllers stops, as `ControlTimer` counts them. */
 const WALK_S = 35
 
@@ -124,6 +127,7 @@ export const followControl = Effect.fnUntraced(function* (
   const blindSpots: Array<string> = []
   const beyond = new Set<string>()
   const keys = new Set<string>()
+  let crowds: Array<{ readonly one: Contract; readonly powers: ReadonlyArray<Power> }> = []
 
   let leftMs = WALK_S * 1000
   /** Runs a read within what is left of the time for the walk. */
@@ -145,6 +149,17 @@ export const followControl = Effect.fnUntraced(function* (
       blindSpots.push(`Only the first ${MAX_SIGNERS} owners of ${inShort(one)} were followed.`)
     if (one !== subject && powers.length === 0 && ruleOf(one) === null && !one.facts.hidesRoles)
       blindSpots.push(`Who controls ${inShort(one)} was not found out, so a change of that is not seen.`)
+    const members = new Set(one.facts.members.flatMap(({ isFollowed, holder }) => (isFollowed ? holder : [])))
+    const isOfCrowd = ({ holder, role }: Power) =>
+      members.size >= CROWD && one.facts.members.some((member) => member.holder === holder && member.role === role)
+    yield* follow(
+      one,
+      powers.filter((power) => !isOfCrowd(power)),
+    )
+    if (members.size >= CROWD) crowds.push({ one, powers: powers.filter(isOfCrowd) })
+  })
+
+  const follow = Effect.fnUntraced(function* (one: Contract, powers: ReadonlyArray<Power>) {
     for (const [holder, held] of Map.groupBy(powers, (power) => power.holder)) {
       const known = found.get(holder)
       if (known === undefined && found.size > MAX_CONTROLLERS) {
@@ -161,7 +176,14 @@ export const followControl = Effect.fnUntraced(function* (
 
   const isComplete = yield* Effect.gen(function* () {
     // The loop also visits the controllers that are added to the map while it runs.
-    for (const one of found.values()) yield* visit(one)
+    for (const one of found.values()) {
+      yield* visit(one)
+      while (crowds.length > 0 && one === [...found.values()].at(-1)) {
+        const [smallest, ...rest] = crowds.toSorted((a, b) => a.powers.length - b.powers.length)
+        crowds = rest
+        yield* follow(smallest!.one, smallest!.powers)
+      }
+    }
     return true
   }).pipe(Effect.catchTag("TimeoutError", () => Effect.succeed(false)))
   if (!isComplete)
@@ -177,7 +199,7 @@ export const followControl = Effect.fnUntraced(function* (
   const others: Array<Party> = []
   // No alarm depends on these parties, and a holder without one is shown as unknown.
   yield* Effect.gen(function* () {
-    for (const holder of unfollowed.values().take(MAX_OTHER_HOLDERS))
+    for (const holder of unfollowed.values().take(MAX_OTHER_HOLDERS[timer.isPatient ? "later" : "first"]))
       others.push(isContract(yield* reader.code(holder)) ? partyOfUnfollowed(holder) : partyOfKey(holder))
   }).pipe(Effect.timeout("15 seconds"), Effect.ignore)
   return {
@@ -220,6 +242,11 @@ const UNSEEN: ReadonlyArray<Unseen> = [
     (facts) => otherPowersOver({ facts }).length > MAX_OTHER_POWERS,
     (which) =>
       `The map shows only ${MAX_OTHER_POWERS} holders of the other roles of ${which}, those of the rarest roles first.`,
+  ],
+  [
+    (facts) =>
+      standardsOf(facts).some(({ roles }) => roles?.some(({ followed, initial }) => followed.size > 0 && !initial)),
+    (which) => `An admin of ${which} is not found if the node had pruned its grant before the first inspection.`,
   ],
   [
     ({ version }) => /^(?:0|1\.0)\./.test(version ?? ""),

@@ -6,7 +6,7 @@ import { entriesOf, ITEM_TYPES } from "../selectors/json-abi.ts"
 import { returnsOfText } from "../selectors/reads/signature.ts"
 import { Tokens } from "../selectors/solidity.ts"
 import { hashOfText } from "../wire/calls/arguments.ts"
-import { holdsHash, outlineOf } from "../wire/code.ts"
+import { addressesIn, canDelegate, holdsHash, outlineOf } from "../wire/code.ts"
 import { type AbiEntry, mergeAbis, readAbi } from "./abi.ts"
 import type { Route } from "./proxies.ts"
 
@@ -62,9 +62,13 @@ export const readGivenAbi = (written: unknown): ReadonlyArray<AbiEntry> =>
  * and would otherwise hide the deployed events. If some code was not read, as that of a library, all events stay.
  */
 export const withDeployed = (abi: ReadonlyArray<AbiEntry>, last: unknown, { codes, unexplained }: Route) => {
+  // Code that delegates for a known reason, such as an upgrade, may be linked to a library too.
+  const running = [...codes.values()].at(-1)!
+  const hasUnreadCode =
+    unexplained !== false || (canDelegate(running) && addressesIn(running).some((one) => !codes.has(one)))
   const deployed = (readAbi(last) ?? []).filter(({ item: { type }, signature }) => {
     const hash = hashOfText(signature).slice(0, type === "event" ? undefined : 10)
-    return (type === "event" && unexplained) || codes.values().some((code) => holdsHash(code, hash))
+    return (type === "event" && hasUnreadCode) || codes.values().some((code) => holdsHash(code, hash))
   })
   return mergeAbis([abi, deployed.slice(0, MAX_ITEMS)])
 }

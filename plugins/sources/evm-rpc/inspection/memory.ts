@@ -63,7 +63,7 @@ const Memory = Schema.Struct({
   named: Addresses,
   /** The grants of roles. Release 0.7.0 did not store them, and drops them. */
   grants: Schema.optionalKey(KnownGrants),
-  /** The address and its controllers, except those whose holders of roles were never listed. Release 0.7.0 needs this. */
+  /** The address and its controllers, except those whose holders of roles were never listed. */
   withRoles: Addresses,
   /** Whether an inspection had all the answers of the ABI services. */
   hadServices: Schema.Boolean,

@@ -77,7 +77,7 @@ export const hasFunction = (code: Buffer, signature: string): boolean => holdsHa
 
 /** Whether the code that runs for a contract holds a function, or is not all known. */
 export const mayHaveFunction = ({ codes, unexplained }: Route, signature: string): boolean =>
-  unexplained === true || codes.values().some((code) => hasFunction(code, signature))
+  unexplained !== false || codes.values().some((code) => hasFunction(code, signature))
 
 /** Leaves out the rare getters that a contract cannot have. */
 export const worthAsking = (route: Route, getters: ReadonlyArray<Getter>): ReadonlyArray<Getter> =>

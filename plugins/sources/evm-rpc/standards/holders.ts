@@ -46,7 +46,7 @@ export const HOLDERS: Readonly<
   masterMinter: { role: "master minter", events: { "MasterMinterChanged(address indexed newMasterMinter)": null } },
   kernel: { role: "kernel", events: {} },
   acl: { role: "ACL", events: {}, onlyWith: "setApp(bytes32,bytes32,address)" },
-  dao: { role: "DAO", events: {}, onlyWith: "dao()" },
+  dao: { role: "DAO", events: {}, onlyWith: "hasPermission(address,address,bytes32,bytes)" },
   getAuthorizer: {
     role: "authorizer",
     events: { "AuthorizerChanged(address indexed newAuthorizer)": "the authorizer is now {0}" },

@@ -1,6 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Address, concat, pad, toEventSelector, toFunctionSelector, toHex, zeroHash } from "viem"
+import { ADMIN_SLOTS, SLOTS } from "../../../../plugins/sources/evm-rpc/inspection/proxies.ts"
 import { TRANSFER_TOPIC } from "../../../../server/devnet/simulated/transfer.ts"
 import { ACCOUNT } from "../../../support/anvil.ts"
 import { THIEF } from "../../../support/constants.ts"
@@ -132,5 +133,28 @@ it.live("an unfinished search for controllers is continued, becomes a fault, and
     yield* server.restart
     yield* expectPage(/0x90F7…b906 is now an owner/)
     assert.isUndefined(yield* fault)
+  }),
+)
+
+it.live("many admins leave a place for the Safe behind a ProxyAdmin", () =>
+  Effect.gen(function* () {
+    const { chain, contracts, deploy, resources } = yield* startWatchHarness()
+    const safe = yield* deploy.safe()
+    const ours = yield* wait(async () => {
+      const address = await contracts.deploy(compiled.Roles, "address", ACCOUNT)
+      for (let i = 1; i <= 16; i++)
+        await contracts.send(address, "grantRole(bytes32,address)", zeroHash, toHex(0xad00 + i, { size: 20 }))
+      const [code, admin] = [
+        await contracts.deploy(compiled.Roles, "address", ACCOUNT),
+        await contracts.deploy(compiled.Bystander),
+      ]
+      await chain.client.setStorageAt({ address, index: SLOTS["eip-1967"], value: pad(code) })
+      await chain.client.setStorageAt({ address, index: ADMIN_SLOTS["eip-1967"], value: pad(admin) })
+      await contracts.send(admin, "transferOwnership(address)", safe.address)
+      return address
+    })
+    const { control, blindSpots } = yield* resources().inspectAddress("n", ours)
+    assert.include(control!.join(), safe.address)
+    assert.include(blindSpots!.join(), "Control was followed to only 16 addresses")
   }),
 )

@@ -162,7 +162,8 @@ it.live("a thousand holders of one role hide no other role, and cost few calls",
         Array.from({ length: 200 }, (_, i) => keyOf(first + i)),
       )
     node.asked.length = 0
-    const { parties = [], memory } = yield* inspect(manager)
+    const { parties = [], memory, blindSpots } = yield* inspect(manager)
+    assert.include(blindSpots!.join(), "The map shows only 50 holders")
     assert.deepStrictEqual(
       [ACCOUNT, THIEF].flatMap((holder) => rolesOf(holder, parties)),
       ["role admin", "role 7"],
