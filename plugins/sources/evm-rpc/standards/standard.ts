@@ -155,7 +155,7 @@ export type Trait =
   | "relaysControl"
   /** It obeys a key or voters, so it needs no other controller. */
   | "selfGoverned"
-  /** We know all its code, so it obeys nobody whom its getters and roles do not name. */
+  /** Its standard is a whole contract and no part of one, so it obeys nobody whom its getters and roles do not name. */
   | "knownWhole"
   /** The presets know its usual settings without an ABI. */
   | "knownSettings"
