@@ -122,7 +122,9 @@ export const readSettingsPast = Effect.fnUntraced(function* (
     else if (isClear && strangers.size === 1 && hashes.length < TRANSACTIONS.ofCrowd) active.add([...strangers][0]!)
   }
   const all = [...new Set([...before.administrators, ...active])]
-  const displaced = all.filter((one) => !active.has(one)).slice(0, Math.max(0, all.length - MAX_ADMINISTRATORS))
-  const administrators = all.filter((one) => !displaced.includes(one)).slice(0, MAX_ADMINISTRATORS)
+  const displaced = new Set(
+    all.filter((one) => !active.has(one)).slice(0, Math.max(0, all.length - MAX_ADMINISTRATORS)),
+  )
+  const administrators = all.filter((one) => !displaced.has(one)).slice(0, MAX_ADMINISTRATORS)
   return { traffic: Object.fromEntries(traffic), administrators }
 })
