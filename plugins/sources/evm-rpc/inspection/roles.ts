@@ -194,8 +194,17 @@ const holdersOf = Effect.fnUntraced(function* (
   const isInDoubt = answers.includes(null)
   const lacksFollowed =
     listed?.cutRoles.some((id) => roles.followed.has(id)) ?? (!logged.hasStart || unlogged.some(isFollowed))
+  // Sentences name controllers and cancellers in the order of their grants.
+  const oldestFirst = [...(listed?.grants ?? []), ...logged.grants.toReversed()].map(String)
+  const places = new Map(
+    kept.map((grant) => [
+      grant,
+      needed.includes(grant[0]) || isFollowed(grant) ? oldestFirst.indexOf(String(grant)) : oldestFirst.length,
+    ]),
+  )
+  const ordered = kept.toSorted((a, b) => places.get(a)! - places.get(b)!)
   return {
-    members: kept.map(([id, holder]) => ({
+    members: ordered.map(([id, holder]) => ({
       id,
       holder,
       role: roles.followed.get(unscoped(id)) ?? nameOf(id, names),
