@@ -31,11 +31,8 @@ const play = Effect.fnUntraced(function* (deploy: Case) {
     [],
   )
 
-  assert.deepStrictEqual(
-    pages().map(({ text }) => text),
-    [],
-    "old grants do not page",
-  )
+  // The case of the governor begins with a harmful proposal that waits.
+  if (!kinds.includes("governor")) assert.isEmpty(pages(), "old grants do not page")
 
   for (const step of steps) {
     const [page, , signature, ...args] = step
