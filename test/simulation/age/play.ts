@@ -85,12 +85,13 @@ export const playAge = (seed: number, trace?: (text: string) => void): Promise<R
     const old = yield* harness.monitors
     const fresh = yield* monitorsOfNewWatch(node.url, watched("deployed"))
 
-    // The chat gets messages in order, so the treasury's page comes after those of the holders.
     const holders = protocol.holders()
     for (const safe of [...holders, watched("file")[0]!.address])
       yield* wait(() => contracts.execute(safe, safe, callData("addOwnerWithThreshold(address,uint256)", THIEF, 1n)))
     yield* harness.expectPage(/Treasury.* is now an owner/)
-    const paged = harness.pages().map(({ title }) => title)
+    // A match whose reads were slow comes after later ones. The page of a sample does not count, as it would hide a lost log.
+    yield* Effect.all([sampled, sampled])
+    const paged = harness.pages().flatMap(({ title, text }) => (text.startsWith("AddedOwner") ? title : []))
     drainChat()
     trace?.(`The old watch has ${old.length} monitors, and a new one ${fresh.length}`)
     return judge({ old, fresh, holders, formerHolders: protocol.formerHolders(), paged })
