@@ -231,7 +231,8 @@ const UNSEEN: ReadonlyArray<Unseen> = [
   ],
   [
     ({ hidesRoles }) => hidesRoles,
-    (which) => `The admins of ${which} could not all be listed; add those that you know.`,
+    (which) =>
+      `The admins of ${which} could not all be listed; add those that you know. The usual cause is a node that does not serve all its past logs in one request.`,
   ],
   [
     (facts) => standardsOf(facts).some(({ roles, traits }) => roles !== undefined && !traits.includes("oneRole")),

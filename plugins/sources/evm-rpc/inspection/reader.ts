@@ -18,6 +18,7 @@ import type { Header } from "../wire/header.ts"
 import { type Log, readLogs } from "../wire/logs.ts"
 import { areDigits, MalformedAnswer, show, ZERO_ADDRESS } from "../wire/values.ts"
 import { ControlTimer } from "./control-timer.ts"
+import { searchRecent } from "./holdings/search.ts"
 import { nodesToTry, retryTransient, withRetries } from "./retry.ts"
 
 /** A read, and how to decode its answer. The value is null if the call reverts or the answer has another type. */
@@ -74,6 +75,8 @@ export interface Reader {
   readonly runsOnly: (address: string, codes: ReadonlyArray<Buffer>) => void
   /** A contract's logs since the first block; null if no node gives them in one quick answer. */
   readonly allLogs: (address: string, topics: LogFilter["topics"]) => Effect.Effect<ReadonlyArray<Log> | null>
+  /** A contract's logs in the newest blocks, as far as a few calls reach. It is for nodes that refuse `allLogs`. */
+  readonly recentLogs: (address: string, topics: LogFilter["topics"]) => Effect.Effect<ReadonlyArray<Log>>
   readonly ask: <Name extends string>(
     questions: Readonly<Record<Name, Question>>,
   ) => Effect.Effect<Record<Name, FieldValue>, SourceError>
@@ -81,6 +84,9 @@ export interface Reader {
 
 /** How long a node may take for all past logs of a contract, such as its grants of roles. */
 const ALL_LOGS_MS = { usual: 5_000, patient: 40_000 }
+
+/** The ranges of `recentLogs`. With 10,000 blocks each, they are four days of Ethereum. */
+const RECENT_RANGES = 3
 
 const readCode = (answer: unknown): Buffer => {
   if (typeof answer === "string" && answer.startsWith("0x") && areDigits(answer, 2))
@@ -170,6 +176,13 @@ export const makeReader = (
           timer.unfinished === undefined ? ALL_LOGS_MS.patient : ALL_LOGS_MS.usual,
         )
         .pipe(Effect.orElseSucceed(() => null)),
+    recentLogs: (address, topics) =>
+      head && timer.unfinished === undefined
+        ? Effect.map(
+            searchRecent(nodes, [{ address: [address], topics }], [0, head.number], RECENT_RANGES),
+            ({ logs }) => logs.toSorted((a, b) => a.block - b.block),
+          )
+        : Effect.succeed([]),
     ask: Effect.fnUntraced(function* <Name extends string>(questions: Readonly<Record<Name, Question>>) {
       const asked = Object.entries<Question>(questions)
       const requests = asked.map(([, { request }]) => request)

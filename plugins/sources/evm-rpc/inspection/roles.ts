@@ -79,7 +79,7 @@ const decoded = (logs: ReadonlyArray<Log>, forms: ReadonlyArray<string>) =>
     })
   })
 
-/** Reads the logged grants, the newest first. If a node refuses all, as for a long allowlist, it is asked for those of `needed`. */
+/** Reads the logged grants, the newest first. If a node refuses all, as for a long allowlist, it is asked for those of `needed`, and then for recent ones. */
 const readLogged = Effect.fnUntraced(function* (
   reader: Reader,
   address: string,
@@ -89,20 +89,21 @@ const readLogged = Effect.fnUntraced(function* (
   const labelled = roles.labelled === undefined ? [] : [roles.labelled]
   const events = [roles.granted[0]!, ...labelled].map((form) => toEventSelector(form))
   const all = yield* reader.allLogs(address, [events])
-  const logs =
+  const sinceStart =
     all === null && roles.grantsIn === undefined && needed.length > 0
       ? yield* reader.allLogs(address, [events, needed.map((role) => toHex(BigInt(role), { size: 32 }))])
       : all
-  const logged = decoded(logs ?? [], roles.granted).flatMap(({ block, args }) =>
+  const logs = sinceStart ?? (yield* reader.recentLogs(address, [events]))
+  const logged = decoded(logs, roles.granted).flatMap(({ block, args }) =>
     grantsIn(roles, args).map((grant) => ({ block, grant })),
   )
-  const labels = decoded(logs ?? [], labelled).map(
+  const labels = decoded(logs, labelled).map(
     ({ args: [id, label] }) => [String(id), `${harmless(String(label), MAX_LABEL_LENGTH)} (role ${id})`] as const,
   )
   const isInitial = ({ block, grant: [role] }: (typeof logged)[number]) =>
     block === logged[0]!.block && (roles.initial?.includes(unscoped(role)) ?? true)
   const grants = logged.map(({ grant }) => grant).toReversed()
-  return { grants, labels, hasAllRoles: all !== null, hasStart: logged.some(isInitial) }
+  return { grants, labels, hasAllRoles: all !== null, hasStart: sinceStart !== null && logged.some(isInitial) }
 })
 
 /** Reads the holders of some roles from a contract's own lists. Returns null if it has none. */

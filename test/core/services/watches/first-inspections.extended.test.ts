@@ -6,6 +6,7 @@ import { TRANSFER_TOPIC } from "../../../../server/devnet/simulated/transfer.ts"
 import { ACCOUNT } from "../../../support/anvil.ts"
 import { THIEF } from "../../../support/constants.ts"
 import compiled from "../../../support/contracts/Permissions.json" with { type: "json" }
+import { prunedBefore } from "../../../support/pruning.ts"
 import type { RpcCall } from "../../../support/rpc-proxy.ts"
 import { wait } from "../../../support/wait.ts"
 import { startWatchHarness } from "../../../support/watch-harness.ts"
@@ -156,5 +157,18 @@ it.live("many admins leave a place for the Safe behind a ProxyAdmin", () =>
     const { control, blindSpots } = yield* resources().inspectAddress("n", ours)
     assert.include(control!.join(), safe.address)
     assert.include(blindSpots!.join(), "Control was followed to only 16 addresses")
+  }),
+)
+
+it.live("a recent admin is found on a node that refuses old logs, and the rest is named as unknown", () =>
+  Effect.gen(function* () {
+    const { chain, node, contracts, deploy, resources } = yield* startWatchHarness()
+    const safe = yield* deploy.safe()
+    const ours = yield* wait(() => contracts.deploy(compiled.Roles, "address", ACCOUNT))
+    node.intercept = prunedBefore(Number(yield* wait(() => chain.client.getBlockNumber())) + 1, false)
+    yield* wait(() => contracts.send(ours, "grantRole(bytes32,address)", zeroHash, safe.address))
+    const { control, blindSpots } = yield* resources().inspectAddress("n", ours)
+    assert.include(control!.join(), safe.address)
+    assert.match(blindSpots!.join(), /could not all be listed.*logs/)
   }),
 )
