@@ -81,7 +81,8 @@ export const playAge = (seed: number, trace?: (text: string) => void): Promise<R
     // With more airdrops than places, the two watches could rightly choose different ones.
     yield* perform(() => acts.takeBack(Math.max(0, protocol.heldAirdrops() + 2 - MAX_AIRDROPS)))
     yield* perform(() => acts.airdrop(2))
-    yield* Effect.all([skip(1), skip(8), sampled])
+    // A token keeps its monitor while its alert is open, so the last losses must be seen, and end, between the jumps.
+    yield* Effect.all([sampled, skip(1), sampled, skip(8), sampled])
     const old = yield* harness.monitors
     const fresh = yield* monitorsOfNewWatch(node.url, watched("deployed"))
 
