@@ -4,7 +4,7 @@
  */
 import { Effect, Record, Result, Struct } from "effect"
 import type { Catalog } from "../../definitions/catalog.ts"
-import { isCatchingUp } from "../../flow/pipeline/watch-start.ts"
+import { agedAt, isCatchingUp } from "../../flow/pipeline/watch-start.ts"
 import type { Notice } from "../../model/notice.ts"
 import type { Derivation } from "../../model/watch.ts"
 import { Storage } from "../../storage/storage.ts"
@@ -63,7 +63,8 @@ export const makeFiringFinder = (catalog: Catalog, network: string) => {
   /** Whether a monitor still reads the blocks since its address was added. Its replacement would not read the rest. */
   const readsPast = (id: string): boolean => {
     const active = catalog.monitors.get(id)?.active
-    return active !== undefined && Result.isSuccess(active) && active.success.compiled.skipped.all.some(isCatchingUp)
+    const ranges = active !== undefined && Result.isSuccess(active) ? active.success.compiled.skipped.all : []
+    return ranges.flatMap((range) => agedAt(range, polledAt) ?? []).some(isCatchingUp)
   }
 
   const of = (target: WatchTarget): Firing =>

@@ -62,7 +62,7 @@ const start = Effect.fnUntraced(function* (past: ReadonlyArray<number>, keys: ob
     currentTimeMillis: Effect.sync(now),
   })
   const until = <V, E>(what: string, read: Effect.Effect<V, E>, holds: (value: V) => boolean) =>
-    waitFor(what, read, (value) => (skippedMs += 100) > 0 && holds(value), 30_000)
+    waitFor(what, read, (value) => (skippedMs += 100) > 0 && holds(value))
   const path = yield* databaseFile
   const resources = {
     networks: [{ ...NETWORK, config: { start: past.length + 1 } }],
@@ -95,6 +95,7 @@ const start = Effect.fnUntraced(function* (past: ReadonlyArray<number>, keys: ob
     limitBecomes,
     choose,
     texts,
+    skip: (ms: number) => void (skippedMs += ms),
     beginsAfter: (primary: number) =>
       until("it is in effect", server.resources.monitors, (all) =>
         all.some(({ id, effectiveFrom }) => id === ID && effectiveFrom?.primary === primary),
@@ -200,7 +201,9 @@ describe("a plugin's preset in a watch", () => {
 
   it.live("starts where release 0.7.0 held it back, and is backtested on the blocks before that", () =>
     Effect.gen(function* () {
-      const { mine, readAll, beginsAfter, restart, limit, limitBecomes, nextBacktestIs } = yield* start(times(10, 0))
+      const { mine, skip, readAll, beginsAfter, restart, limit, limitBecomes, nextBacktestIs } = yield* start(
+        times(10, 0),
+      )
       yield* restart({ leftOut: { [ID]: { reason: "", isCounted: true } } })
       mine(times(60, 5))
       yield* readAll
@@ -209,6 +212,8 @@ describe("a plugin's preset in a watch", () => {
       yield* limitBecomes("1")
       mine(times(5, 5))
       yield* beginsAfter(11)
+      // This source has no recheck, so the backtest waits until the blocks before the monitor are overdue.
+      skip(BLOCK_MS)
       yield* nextBacktestIs(undefined)
       assert.strictEqual(yield* limit, "1")
     }),
