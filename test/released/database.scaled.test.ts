@@ -81,6 +81,9 @@ const describeEachCase = (declare: (name: keyof typeof OPEN, release: Release) =
   }
 }
 
+/** Each release adds steps, and on a busy machine those of the latest take over five minutes. */
+const UPGRADE_TIMEOUT_MS = 900_000
+
 describeEachCase((name, release) => {
   const recording = readFileSync(recorded(release, `${name.split(" ")[0]}.json`), "utf8")
   const { before, after: released }: { before: BeforeUpgrade; after: AfterUpgrade } = JSON.parse(recording)
@@ -90,7 +93,7 @@ describeEachCase((name, release) => {
     today = await Effect.gen(function* () {
       return yield* afterUpgrade(release, yield* OPEN[name](release), before, released.rules)
     }).pipe(Effect.scoped, Effect.runPromise)
-  })
+  }, UPGRADE_TIMEOUT_MS)
 
   it("shows the same resources, matches, dead letters, action deliveries and pages", () => {
     assert.deepStrictEqual(today.stored, released.stored)
