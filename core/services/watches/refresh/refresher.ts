@@ -219,7 +219,11 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
     const after = stateOf(last).marks?.changesTo ?? 0
     const { changes, changesTo } = yield* readChanges(network, revealingOf(last), after, read.position).pipe(
       Effect.provideService(Storage, storage),
-      // The mark stays, so the next inspection gets them.
+      Effect.tapError(({ message }) =>
+        Effect.logWarning(
+          `the reported changes of ${address} were not read, and wait for its next inspection; check the database: ${message}`,
+        ),
+      ),
       Effect.orElseSucceed(() => ({ changes: [], changesTo: after })),
     )
     const cohort = targets().flatMap((one) =>
