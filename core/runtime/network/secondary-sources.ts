@@ -27,7 +27,7 @@ export interface SecondarySources {
     network: string,
     use: (source: Source<unknown>) => Effect.Effect<A, E, R>,
   ) => Effect.Effect<A, E | SourceUnavailable, R>
-  /** Gives the source of `useLasting`. */
+  /** Gives the source that is kept between calls, so that the first inspections of a watch can share one search. */
   readonly lasting: SecondarySources["build"]
   readonly usePeer: UsePeer
   /** Asks a network that runs in this process for spare requests. */

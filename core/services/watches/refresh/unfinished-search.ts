@@ -31,6 +31,7 @@ export const searchAfter = (
     : { reason, tries, since: before && tries <= OWED_TRIES ? before.since : since }
 }
 
+/** Returns the wait in ms before a search is continued: 30 s after its first try, and 60 s after its second. */
 export const waitToContinue = ({ tries }: UnfinishedSearch): number => backoff(WAIT.firstMs, WAIT.longestMs, tries)
 
 /** Returns the text of a search's fault; undefined while it is none. */

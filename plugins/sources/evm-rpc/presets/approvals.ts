@@ -101,7 +101,7 @@ const byWallet = (wallet: Inspected): ReadonlyArray<Draft> => {
 export const unlimitedApproval = preset({
   name: "unlimited-approval",
   description: "A holder of a token, or a wallet, lets somebody spend without limit.",
-  // A refresh then follows the tokens of a wallet, but no match causes one.
+  // With "plan", each inspection updates the monitor's tokens, and its matches cause no inspection.
   reveals: "plan",
   optIn: (subject) => (isWallet(subject) ? null : "it reports the approvals of all the token's holders"),
   misfit: (subject) => unless(is(subject, "erc20", "erc721") || isWallet(subject), subject, "a token or a wallet"),

@@ -37,7 +37,7 @@ interface SharedSearch {
 
 const searches = new WeakMap<Nodes, SharedSearch>()
 
-/** The first inspection of a watched address, with the addresses of its network that wait for theirs. */
+/** The addresses of a network that wait for their first inspection, and the head up to which one of them searches. */
 export interface Cohort {
   readonly head: Header
   readonly addresses: ReadonlyArray<string>

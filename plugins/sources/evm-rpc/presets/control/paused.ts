@@ -45,7 +45,7 @@ const byEvents = (subject: Contract, event: ReadonlyArray<string>): Draft => {
 export const paused = preset({
   name: "paused",
   description: "A contract is paused, or its pause ends.",
-  // A refresh then follows an upgrade, but no match causes one.
+  // With "plan", an inspection updates the monitor after an upgrade, and its matches cause no inspection.
   reveals: "plan",
   misfit: (subject) => unless(is(subject, "pausable") || declares(subject, USUAL), subject, "pausable"),
   generate: (subject) => {
