@@ -12,10 +12,7 @@ import { type Entry, listCalls, type Listing } from "../../waiting/listing.ts"
 import { linkToOperations, refreshOperations, isTimelock, scheduledIn } from "../../waiting/stages.ts"
 import type { QueueRequest, WaitingCall } from "../../waiting/waiting-call.ts"
 import { withRunsMarked } from "./announced-runs.ts"
-import { waitingIn, type WatchQueues } from "./watch-queues.ts"
-
-/** The options for listing the queue of another monitor, which asks no service and reports nothing. */
-const IN_PASSING = { isLive: false, warn: () => Effect.void }
+import { IN_PASSING, waitingIn, type WatchQueues } from "./watch-queues.ts"
 
 /** Lists what waits in a queue. A Safe's proposal that has scheduled calls in a timelock of the watch waits as long as they do. */
 export const listStories = Effect.fnUntraced(function* (

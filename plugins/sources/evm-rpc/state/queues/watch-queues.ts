@@ -1,4 +1,4 @@
-import type { Effect } from "effect"
+import { Effect } from "effect"
 import type { Chain } from "../../reading/chain.ts"
 import type { StateRoute } from "../../routing/state-route.ts"
 import type { Entry, Listing } from "../../waiting/listing.ts"
@@ -13,6 +13,9 @@ export interface WatchQueues {
   /** Finds a monitor's newest listing up to the block. */
   readonly listingOf: (route: StateRoute) => Effect.Effect<Listing | null>
 }
+
+/** The options for listing the queue of another monitor, which asks no service and reports nothing. */
+export const IN_PASSING = { isLive: false, warn: () => Effect.void }
 
 /** Returns the entries of a listing whose calls have not ended. */
 export const waitingIn = (listing: Listing | null): ReadonlyArray<Entry> =>

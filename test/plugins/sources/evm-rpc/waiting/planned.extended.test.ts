@@ -271,6 +271,24 @@ it.live("the run of an announced payment does not count it twice, even after som
   }),
 )
 
+it.live("the run of a payment that a key has scheduled does not count it twice either", () =>
+  Effect.gen(function* () {
+    const { ask, pay, story, incidents, sendAs, ...plan } = yield* startPlan()
+    const payment = pay(CAROL.address, 400)
+    const { logs } = yield* sendAs(THIEF.address, payment.schedule)
+    const operation = { id: logs[0]!.topics[1]! }
+    yield* story(operation, "warning")
+    const run = yield* ask(payment.run)
+    assert.include(yield* story(run, "warning"), "only runs a call that was announced")
+    // The Safe is listed before the timelock, whose last listing still has the payment.
+    yield* wait(() => plan.chain.client.increaseTime({ seconds: DELAY }))
+    yield* sendAs(CAROL.address, payment.run)
+    yield* story(operation, "warning", "resolved")
+    yield* incidents(0, 0)
+    yield* story(run, "warning")
+  }),
+)
+
 it.live("a thief's copy of a planned upgrade is a story of its own, and the timelock takes over from the Safe", () =>
   Effect.gen(function* () {
     const { ask, execute, upgrade, story, incidents, sendAs, ...plan } = yield* startPlan()
