@@ -288,6 +288,8 @@ export const deriveAddress = Effect.fnUntraced(function* (
     if (choices[preset] === undefined)
       notes.add(`${preset} has ${valuesText(values)}: with its defaults, it would have fired too often.`)
   }
+  for (const caution of listed.flatMap((id) => versions.get(id)?.[0]?.monitor.caution ?? []))
+    notes.add(`Warning: ${caution}.`)
   if (newest.isWorthRepeating) notes.add("Some requests of its inspection failed, so it is inspected again soon.")
   if (unfinishedSearch)
     notes.add(`The search for its controllers has stopped early, and will be continued: ${unfinishedSearch.reason}.`)

@@ -237,7 +237,7 @@ const UNSEEN: ReadonlyArray<Unseen> = [
   [
     (facts) => standardsOf(facts).some(({ roles, traits }) => roles !== undefined && !traits.includes("oneRole")),
     (which) =>
-      `Of the roles of ${which}, only those that the standard gives control are followed, such as the default admin role, ADMIN_ROLE, PROPOSER_ROLE and UPGRADER_ROLE. If a Safe with another role, such as that of a risk admin, gets new owners, that is not seen unless you watch the Safe. Nor is a role that is granted without an event.`,
+      `Of the roles of ${which}, only those that the standard gives control are followed, such as the default admin role, ADMIN_ROLE, PROPOSER_ROLE and UPGRADER_ROLE. If a Safe with another role, such as that of a risk admin, gets new owners, or a timelock with one schedules a call, that is not seen unless you watch that holder. Nor is a role that is granted without an event.`,
   ],
   [
     (facts) => otherPowersOver({ facts }).length > MAX_OTHER_POWERS,

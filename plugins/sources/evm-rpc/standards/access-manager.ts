@@ -1,11 +1,16 @@
-import { getter, SOMEBODY, standard } from "./standard.ts"
+import { getter, type Sentence, SOMEBODY, standard } from "./standard.ts"
 
 const GRANTED =
   "RoleGranted(uint64 indexed roleId, address indexed account, uint32 delay, uint48 since, bool newMember)"
 
+const roleChanged =
+  (verb: string): Sentence =>
+  ([role]) =>
+    `{1} ${verb} the role {0}${role!.quantity === 0n ? " (ADMIN_ROLE)" : ""}`
+
 const ACCESS_CHANGED = {
-  [GRANTED]: "{1} got the role {0}",
-  "RoleRevoked(uint64 indexed roleId, address indexed account)": "{1} lost the role {0}",
+  [GRANTED]: roleChanged("got"),
+  "RoleRevoked(uint64 indexed roleId, address indexed account)": roleChanged("lost"),
   "RoleAdminChanged(uint64 indexed roleId, uint64 indexed admin)": null,
   "RoleGuardianChanged(uint64 indexed roleId, uint64 indexed guardian)": null,
   "RoleGrantDelayChanged(uint64 indexed roleId, uint32 delay, uint48 since)": null,

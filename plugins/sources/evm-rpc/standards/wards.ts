@@ -1,7 +1,7 @@
 import { getter, orUnindexed, rare, SOMEBODY, standard, withUnindexed } from "./standard.ts"
 
 const RELY = "Rely(address indexed usr)"
-const CHANGED = withUnindexed({ [RELY]: "{0} is now a ward", "Deny(address indexed usr)": null })
+const CHANGED = withUnindexed({ [RELY]: "{0} is now a ward", "Deny(address indexed usr)": "{0} is no longer a ward" })
 
 const check = (holder: string) => getter("wards(address)", "uint256", holder)
 

@@ -161,6 +161,16 @@ it.live("a user adds settings, leaves them out, and makes them page", () =>
   }),
 )
 
+it.live("a watch says when another preset reports an event under page too", () =>
+  Effect.gen(function* () {
+    const { address, putWatch, resources } = yield* startSettingsWatch
+    const abi = ["event OwnershipTransferred(address indexed from, address indexed to)", "event FeeSet(uint256 fee)"]
+    yield* putWatch([{ address, abi, presets: { "setting-changed": { page: "OwnershipTransferred, FeeSet" } } }])
+    const [watch] = yield* resources.watches
+    assert.match(watch!.addresses[0]!.notes.join(), /another preset reports OwnershipTransferred too.*"page"/)
+  }),
+)
+
 it.live("a watched address that gets the preset later says so once, and reports nothing old", () =>
   Effect.gen(function* () {
     const { address, resources, watch, sampled, send, sendAs, told, drain, notices } = yield* startSettingsWatch

@@ -27,6 +27,8 @@ export interface SettingEvent extends Setting {
   readonly item: AbiEvent
   /** The event as a selector takes it. */
   readonly form: string
+  /** Whether another preset reports it too. */
+  readonly isDoubled: boolean
 }
 
 export type SettingGetter = Setting & Getter
@@ -103,10 +105,12 @@ const clearFirst = (a: Setting, b: Setting): number => RANKS.indexOf(a.likeness)
  */
 export const chooseSettings = (subject: Inspected, values: Values): Choice => {
   const { getters: changeable = [], traffic = {}, restricted = [] } = subject.facts.settings ?? {}
+  const others = watchedByOthers(subject)
   const events = declaredEvents(subject.facts)
     .filter(({ item }) => /^[A-Za-z_]\w{0,99}$/.test(item.name))
     .map(({ item, signature }) => ({ name: item.name, item, signature, form: `event ${formOf(item)}` }))
     .filter(({ form }) => form.length <= MAX_SIGNATURE)
+    .map((event) => ({ ...event, isDoubled: others.signatures.has(event.signature) }))
   const getters = gettersOf(subject)
   const existing = new Set([...events, ...getters].map(({ name }) => name))
   const [also, ignored, paging] = ["also", "ignore", "page"].map((parameter) => readNames(values, parameter, existing))
@@ -118,9 +122,8 @@ export const chooseSettings = (subject: Inspected, values: Values): Choice => {
       message: `has ${firstFew(both, 3, (name) => oneLine(name, 60))}, which "also" or "page" has too; list each name once`,
     })
 
-  const others = watchedByOthers(subject)
-  const isElsewhere = ({ item, signature }: (typeof events)[number]) =>
-    others.signatures.has(signature) || others.getters.some((getter) => isSetterOf(getter, item))
+  const isElsewhere = ({ item, isDoubled }: (typeof events)[number]) =>
+    isDoubled || others.getters.some((getter) => isSetterOf(getter, item))
   const choose = <A extends { readonly name: string }>(all: ReadonlyArray<A>, usual: (one: A) => Likeness) =>
     all
       .flatMap((one) => {
@@ -141,8 +144,6 @@ export const chooseSettings = (subject: Inspected, values: Values): Choice => {
       return setsGetter && likeness !== "clear" ? "likely" : likeness
     }),
     getters: chosenGetters,
-    dealtWith: events.filter(
-      ({ name, signature }) => ignored!.has(name) || (others.signatures.has(signature) && !wanted.has(name)),
-    ),
+    dealtWith: events.filter(({ name, isDoubled }) => ignored!.has(name) || (isDoubled && !wanted.has(name))),
   }
 }

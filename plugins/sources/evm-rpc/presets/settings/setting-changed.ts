@@ -1,5 +1,5 @@
 /* The preset that reports changes of a contract's own settings, by the events and address getters of its ABI. */
-import type { PresetParameter } from "../../../../../core/plugin/index.ts"
+import { inWords, type PresetParameter } from "../../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../../shared/evm-address.ts"
 import { Values } from "../../../../shared/preset-values.ts"
 import type { Inspected } from "../../inspection/inspect.ts"
@@ -81,8 +81,12 @@ const eventMonitors = (subject: Inspected, events: ReadonlyArray<SettingEvent>):
     const event = group.map(({ form }) => form)
     const doubtful = group.filter(({ likeness }) => likeness === "doubtful")
     const digits = `[${LOGGED}]\n.map(s, ${digitsOf(group.map(isLogged))})`
+    const doubled = new Set(group.flatMap(({ name, isDoubled }) => (isDoubled ? name : [])))
     return {
       ...draftOf(subject, group, index),
+      ...(doubled.size > 0 && {
+        caution: `another preset reports ${inWords(doubled)} too, unless you have switched it off; to get one message instead of two, shorten "${group[0]!.pages ? "page" : "also"}" of setting-changed`,
+      }),
       selector: {
         kind: "event",
         address,

@@ -139,7 +139,7 @@ it.live("the contracts of other makers are recognised and watched", () =>
       `The role admin of the AccessManager ${shortHex(access)} is the account ${ACCOUNT}, which obeys a single key`,
     ])
     yield* send(access, "grantRole(uint64,address,uint32)", 0n, OTHER, 0)
-    yield* alarms(`RoleGranted on ${access}: ${OTHER} got the role 0, ${BY_ACCOUNT}`)
+    yield* alarms(`RoleGranted on ${access}: ${OTHER} got the role 0 (ADMIN_ROLE), ${BY_ACCOUNT}`)
 
     const simple = yield* deploy(
       createRequire(import.meta.url)("@account-abstraction/contracts/artifacts/SimpleAccount.json"),

@@ -208,7 +208,7 @@ export const LIBRARY_CASES = {
         steps: [
           [/0x90F7…b906 is now a ward/, ACCOUNT, "rely(address)", THIEF],
           // Blocklists have a function of this name, so it is not decoded as a change of control.
-          [/Deny on/, () => contracts.send(address, "deny(address)", THIEF)],
+          [/is no longer a ward/, () => contracts.send(address, "deny(address)", THIEF)],
         ],
       }
     },
