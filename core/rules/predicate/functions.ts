@@ -148,7 +148,13 @@ const OVERLOADS: ReadonlyArray<Overload> = [
     STRING,
     ascii(/[a-z]+/g, (part) => part.toUpperCase()),
   ),
-  methodOf("trim", ["string"], STRING, (text: string) => text.trim()),
+  // CEL trims Unicode's white space, which unlike JavaScript's has U+0085 and lacks U+FEFF.
+  methodOf(
+    "trim",
+    ["string"],
+    STRING,
+    (text: string) => /\P{White_Space}(?:.*\P{White_Space})?/su.exec(text)?.[0] ?? "",
+  ),
   functionOf("int", "int", INT, (value: Int) => value),
   functionOf("int", "double", INT, integerOfDouble),
   functionOf("int", "string", INT, integerOfText),

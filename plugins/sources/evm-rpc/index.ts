@@ -48,7 +48,7 @@ import { forgetFork, makeNodes } from "./rpc/nodes.ts"
 import { followSubscription } from "./rpc/subscription.ts"
 import { runChain } from "./run.ts"
 import { scanChain } from "./scan.ts"
-import { describeSelector, Selector } from "./selectors/selector.ts"
+import { describeSelector, hashWarnings, Selector } from "./selectors/selector.ts"
 import { subjectsIn, watchedIn } from "./selectors/watched-in.ts"
 import { resolveStart } from "./start.ts"
 import { withoutRepeatedChanges } from "./state/gap-changes.ts"
@@ -103,6 +103,7 @@ export default SourcePlugin.make({
     ...ledgerWarnings(config, monitor?.ledgerKeepers, monitor?.isDerived),
     ...coinAsTokenWarnings(selector, config.chain_id, monitor),
     ...oldListWarnings(selector, config),
+    ...hashWarnings(selector),
   ],
   overlapOf: (selector, config, predicate) => coinOverlapOf(selector, config.chain_id, predicate),
   make: Effect.fn("evm-rpc.make")(function* (config) {

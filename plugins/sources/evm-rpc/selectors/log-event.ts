@@ -17,6 +17,8 @@ export interface WatchedEvent {
   /** The values that each topic may have; null for any. */
   readonly filter: ReadonlyArray<ReadonlyArray<string> | null>
   readonly lists: ReadonlyArray<TopicList>
+  /** The indexed strings and bytes whose required value looks like a hash already. */
+  readonly hashedTwice: ReadonlyArray<string>
 }
 
 /** The most topics of a log. The first is the signature's hash, unless the event is anonymous. */
@@ -34,6 +36,7 @@ export const ANY_LOGS: ReadonlyArray<WatchedEvent> = Array.from({ length: MAX_TO
   topics,
   filter: Array.from({ length: topics }, () => null),
   lists: [],
+  hashedTwice: [],
 }))
 
 const readFilter = (
@@ -72,6 +75,8 @@ const readFilter = (
   })
 }
 
+const looksLikeHash = (value: unknown): boolean => typeof value === "string" && /^0x[\da-f]{64}$/i.test(value)
+
 /** Reads an event whose indexed arguments must have the values in `args`. */
 export const readEvent = (item: Item<"event">, args: ArgumentFilter, problems: Array<Problem>): WatchedEvent => {
   const { path, abi, signature, hash, parameters } = item
@@ -97,5 +102,8 @@ export const readEvent = (item: Item<"event">, args: ArgumentFilter, problems: A
       anonymous ? 0 : 1,
       args,
     ),
+    hashedTwice: parameters
+      .filter(({ name, type }) => (type === "string" || type === "bytes") && [args[name]].flat().some(looksLikeHash))
+      .map(({ name }) => name),
   }
 }

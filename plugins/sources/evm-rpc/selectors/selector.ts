@@ -52,6 +52,19 @@ export const readSelector = oncePerObject(
   },
 )
 
+/** Warns of each indexed string or bytes that a selector, or its factory, seems to give as its hash. */
+export const hashWarnings = (selector: Selector): ReadonlyArray<string> => {
+  const watched = readSelector(selector)
+  const factory = "factory" in watched ? watched.factory : null
+  const paths = [
+    ...("events" in watched ? watched.events : []).flatMap((event) => event.hashedTwice.map((name) => `args.${name}`)),
+    ...(factory?.event.hashedTwice ?? []).map((name) => `factory.args.${name}`),
+  ]
+  return [...new Set(paths)].map(
+    (path) => `${path} looks like a hash, which would be hashed again and never match; give the value itself`,
+  )
+}
+
 const describe = (watched: Watched): SelectorDescription => {
   switch (watched.kind) {
     case "event":

@@ -18,6 +18,7 @@ describe("what predicates say", () => {
     "name.startsWith('Tra') && name.endsWith('fer') && name.contains('ans')",
     "name + '!' == 'Transfer!' && size(name) == 8 && name.size() == 8",
     "name.lowerAscii() == 'transfer' && name.upperAscii() == 'TRANSFER' && ' a '.trim() == 'a'",
+    "'\u0085\u3000a b\u00a0\u0085'.trim() == 'a b' && size(' \ufeffa\ufeff '.trim()) == 3 && ' \u0085'.trim() == ''",
     "name.substring(5) == 'fer' && name.substring(0, 3) == 'Tra' && name.indexOf('s') == 4 - 1 + 1",
     "size('\u{1F600}') == 1",
     "'a' < 'b' && 'b' >= 'b'",
