@@ -1,7 +1,7 @@
 import { Result } from "effect"
 import { oneLine } from "../base/defang.ts"
 import { hostOf, readPrefixed } from "../base/explorer-link.ts"
-import { decodeConfig } from "../plugin/config/decode-config.ts"
+import { decodeWithoutSecrets } from "../plugin/config/plugin-config.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { NetworkSource } from "./network-plugin.ts"
 
@@ -12,7 +12,7 @@ type NamedNetwork = NetworkSource & { readonly id: string }
 /** Whether a network reads the chain of a name, which may also be its own id. Undefined if nobody knows the name. */
 export const readsChain = (plugins: Plugins["Service"], { id, module, config }: NamedNetwork, name: string) => {
   const plugin = plugins.source(module)
-  const decoded = plugin?.readsChain && Result.getOrUndefined(decodeConfig(plugin.config, config, plugin.sensitive))
+  const decoded = plugin?.readsChain && Result.getOrUndefined(decodeWithoutSecrets(plugin, config))
   const verdict = decoded === undefined ? undefined : plugin!.readsChain!(decoded, name)
   const isOwn = [id, module.replace(/-rpc$/, "")].some((own) => own.toLowerCase() === name.toLowerCase())
   return isOwn && verdict !== "no" ? "yes" : verdict

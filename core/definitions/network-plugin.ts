@@ -2,7 +2,7 @@ import { Result } from "effect"
 import type { Confirmations } from "../model/confirmations.ts"
 import type { NetworkDefinition } from "../model/resource.ts"
 import { covers } from "../model/wait-order.ts"
-import { decodeConfig } from "../plugin/config/decode-config.ts"
+import { decodeWithoutSecrets } from "../plugin/config/plugin-config.ts"
 import type { SourcePlugin } from "../plugin/contract/source.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { ExtendedSource } from "../plugin/config/decode-selector.ts"
@@ -23,8 +23,7 @@ export const pluginOfNetwork = (plugins: Plugins["Service"], network: NetworkSou
   const { reports } = plugins
   if (narrowed.get(network)?.reports !== reports) {
     const own =
-      from.forNetwork &&
-      Result.getOrUndefined(Result.map(decodeConfig(from.config, network.config, from.sensitive), from.forNetwork))
+      from.forNetwork && Result.getOrUndefined(Result.map(decodeWithoutSecrets(from, network.config), from.forNetwork))
     const findExtension = plugins.extensionsFor(network.module)
     // A class instance has members that a spread leaves out.
     const plugin = own || findExtension ? Object.setPrototypeOf({ ...from, ...own, findExtension }, from) : from
@@ -38,7 +37,7 @@ const configs = new WeakMap<NetworkDefinition, { plugin: SourcePlugin; config: R
 /** The decoded config of a network. It is kept, so that it is not decoded again for each of the network's monitors. */
 export const decodedConfigOf = (plugin: SourcePlugin, network: NetworkDefinition): Result.Result<unknown, unknown> => {
   if (configs.get(network)?.plugin.config !== plugin.config) {
-    configs.set(network, { plugin, config: decodeConfig(plugin.config, network.config, plugin.sensitive) })
+    configs.set(network, { plugin, config: decodeWithoutSecrets(plugin, network.config) })
   }
   return configs.get(network)!.config
 }

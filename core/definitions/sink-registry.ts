@@ -6,7 +6,7 @@ import { makeSinkMetrics } from "../flow/sinks/sink-metrics.ts"
 import { SinkSecret } from "../flow/sinks/sink-secret.ts"
 import { SinkHandle, type SinkRuntime } from "../flow/sinks/sink-handle.ts"
 import { Turns } from "../flow/sinks/turns.ts"
-import { decodeConfig } from "../plugin/config/decode-config.ts"
+import { decodeWithSecrets } from "../plugin/config/plugin-config.ts"
 import type { Egress } from "../plugin/egress.ts"
 import { makeSink } from "../plugin/build.ts"
 import { Plugins } from "../plugin/registry.ts"
@@ -51,12 +51,12 @@ const buildRuntime = Effect.fnUntraced(function* (
   const plugins = yield* Plugins
   const plugin = plugins.sink(definition.module)
   if (plugin === undefined) return { runtime: null, error: whyMissing(plugins.reports, "sink", definition.module) }
-  const config = decodeConfig(plugin.config, definition.config, plugin.sensitive)
-  if (Result.isFailure(config)) {
-    return { runtime: null, error: problemsText(under("config", config.failure)) }
+  const decoded = yield* Effect.result(decodeWithSecrets(plugin, definition.config))
+  if (Result.isFailure(decoded)) {
+    return { runtime: null, error: problemsText(under("config", decoded.failure)) }
   }
   const { retry, throttle, aggregate } = definition
-  const built = yield* Effect.result(makeSink(plugin, config.success, definition.config))
+  const built = yield* Effect.result(makeSink(plugin, decoded.success.config, decoded.success.resolved))
   if (Result.isFailure(built)) return { runtime: null, error: built.failure.reason }
   const sink = built.success
   const metrics = yield* makeSinkMetrics(definition, sink.timeoutMs)

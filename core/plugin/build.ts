@@ -1,5 +1,6 @@
 /* Builds a plugin's sink or source for the runtime. A plugin may hang, throw, return anything, or quote a secret in an error. */
 import { Cause, Effect, identity, Predicate, Redacted, Scope, Stream } from "effect"
+import { redactedTexts } from "./config/plugin-config.ts"
 import { Egress } from "./egress.ts"
 import { PluginRefused } from "./contract/error.ts"
 import { awaitable } from "./guard/awaitable.ts"
@@ -159,7 +160,12 @@ const build = Effect.fnUntraced(function* <Built>(
   guard: Guard<Built>,
   wrap: (built: Built, mask: Mask) => Built,
 ) {
-  if (plugin.masksSecrets === true) return yield* makeGuarded(plugin, config, guard)
+  const [service, redacted] = [yield* Secrets, redactedTexts(plugin, written)]
+  // A plugin for 0.7.0 may pass a `Redacted` value to `resolve`, although its reference is now resolved already.
+  const resolve: typeof service.resolve = (name) =>
+    redacted.includes(name) ? Effect.succeed(Redacted.make(name)) : service.resolve(name)
+  if (plugin.masksSecrets === true)
+    return yield* Effect.provideService(makeGuarded(plugin, config, guard), Secrets, { resolve })
   let secrets: ReadonlyArray<string> = []
   const add = (more: ReadonlyArray<string>) => {
     secrets = [...new Set([...secrets, ...more])]
@@ -167,7 +173,7 @@ const build = Effect.fnUntraced(function* <Built>(
   }
   for (const [path, value] of sensitiveStrings(written, plugin.sensitive))
     if (!isSecretReference(value)) add(secretsOf({ values: { [path.at(-1) ?? ""]: value } }))
-  const { resolve } = yield* Secrets
+  add(secretsOf({ secrets: redacted }))
   const remember = (secret: Redacted.Redacted) =>
     Effect.sync(() => add(secretsOf({ secrets: [Redacted.value(secret)] })))
   const mask: Mask = (value) => (secrets.length === 0 ? value : maskIn(value, secrets))

@@ -1,4 +1,4 @@
-import { Config, ConfigProvider, Context, Effect, FileSystem, Layer, Redacted, Schema } from "effect"
+import { Config, ConfigProvider, Context, Effect, FileSystem, Layer, Redacted, Schema, type SchemaAST } from "effect"
 
 /** A secret reference could not be resolved. Names the reference, never a value. */
 export class SecretUnavailable extends Schema.TaggedError<SecretUnavailable>()("SecretUnavailable", {
@@ -14,6 +14,10 @@ export class SecretUnavailable extends Schema.TaggedError<SecretUnavailable>()("
 export const SecretReference = Schema.String.check(
   Schema.isPattern(/^(env:[A-Za-z_][A-Za-z0-9_]*|file:.+)$/, { expected: "a reference: env:NAME or file:PATH" }),
 )
+
+/** Whether a schema is `SecretReference`, perhaps with further checks. */
+export const isReferenceSchema = ({ checks }: SchemaAST.AST): boolean =>
+  checks?.includes(SecretReference.ast.checks![0]) === true
 
 const isReference = Schema.is(SecretReference)
 

@@ -127,11 +127,11 @@ const ofLists = Effect.fnUntraced(function* (
 function* apartFromLists({ catalog, sinks, plugins }: Resources, changes: ResourceChanges): Generator<Difference> {
   const maskNetwork = (network: NetworkDefinition) => ({
     ...network,
-    config: shownConfig(network.config, plugins.source(network.module)?.sensitive),
+    config: shownConfig(network.config, plugins.source(network.module)),
   })
   const maskSink = (sink: SinkDefinition) => ({
     ...sink,
-    config: shownConfig(sink.config, plugins.sink(sink.module)?.sensitive),
+    config: shownConfig(sink.config, plugins.sink(sink.module)),
   })
   const { networks, monitors, routes, silences, watches } = catalog
   yield* ofKind("Network", (id) => networks.get(id), maskNetwork, changes.putNetworks, changes.deleteNetworks)

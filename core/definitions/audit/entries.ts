@@ -2,6 +2,9 @@ import { Clock, Effect, Struct } from "effect"
 import { backgroundJob } from "../../plugin/background-job.ts"
 import { InvalidPosition, Refused } from "../error.ts"
 import type { Json, JsonObject } from "../../model/fields.ts"
+import { isPlainObject } from "../../model/input.ts"
+import type { Plugins } from "../../plugin/registry.ts"
+import { shownConfig } from "../../plugin/secrets/mask.ts"
 import type { StorageError } from "../../storage/error.ts"
 import type { AuditFilter, AuditOutcome, AuditRow } from "../../storage/operations/audit.ts"
 import type { Storage } from "../../storage/storage.ts"
@@ -62,6 +65,16 @@ const entryOf = ({ seq, details, code, ...row }: AuditRow & { readonly seq: numb
   error: errorOf({ outcome: row.outcome, code }),
 })
 
+/** Masks the configs in an entry again, because releases up to 0.7.0 stored the `Redacted` values of plugins. */
+const maskedAgain = (plugins: Plugins["Service"], entry: AuditEntry): AuditEntry => {
+  const masked = (definition: unknown) => {
+    if (!isPlainObject(definition) || !isPlainObject(definition["config"])) return definition
+    const plugin = plugins[entry.kind === "sink" ? "sink" : "source"](String(definition["module"]))
+    return plugin ? { ...definition, config: shownConfig(definition["config"], plugin) } : definition
+  }
+  return { ...entry, before: masked(entry.before) as Json, after: masked(entry.after) as Json }
+}
+
 const filterOf = ({ actor, resource }: AuditPageRequest): AuditFilter["by"] => {
   if (actor !== undefined) return { column: "actor", value: actor }
   return resource === undefined ? null : { column: "resource", value: resource }
@@ -69,6 +82,7 @@ const filterOf = ({ actor, resource }: AuditPageRequest): AuditFilter["by"] => {
 
 export const readEntries = Effect.fnUntraced(function* (
   storage: Storage["Service"],
+  plugins: Plugins["Service"],
   request: AuditPageRequest,
 ): Effect.fn.Return<AuditPage, Refused | InvalidPosition | StorageError> {
   const { last = 50, changesOnly = false } = request
@@ -87,7 +101,7 @@ export const readEntries = Effect.fnUntraced(function* (
     const rows = yield* storage.auditRows({ by, changesOnly }, { before, limit })
     for (const row of rows) {
       if (entries.length >= last || bytes > MAX_PAGE_BYTES) return { entries: entries.toReversed(), hasOlder: true }
-      entries.push(entryOf(row))
+      entries.push(maskedAgain(plugins, entryOf(row)))
       bytes += row.details.length
       before = row.seq
     }

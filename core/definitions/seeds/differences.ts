@@ -68,7 +68,7 @@ export const differencesOf = (
     if (kind !== "network" && kind !== "sink") return definition
     const { module, config } = definition as NetworkDefinition | SinkDefinition
     const plugin = kind === "sink" ? plugins.sink(module) : plugins.source(module)
-    return { ...definition, config: shownConfig(config, plugin?.sensitive) }
+    return { ...definition, config: shownConfig(config, plugin) }
   }
   return changedValues(masked(before), masked(after)).map(differenceOf)
 }

@@ -4,7 +4,7 @@ import { revisionOf } from "../../model/canonical.ts"
 import { defaultRetry } from "../../model/policy.ts"
 import type { NetworkDefinition, ResourceKind, SinkDefinition } from "../../model/resource.ts"
 import { decodeConfig } from "../../plugin/config/decode-config.ts"
-import { replaceSecrets } from "../../plugin/secrets/mask.ts"
+import { isSensitive, replaceSecrets, sensitiveIn } from "../../plugin/secrets/mask.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import { isDurableByDefault } from "../../plugin/contract/sink.ts"
 import type { DefinedKind, Definition } from "../stored-definitions.ts"
@@ -71,12 +71,13 @@ export const exportDefinition = (
     )
     return (
       plugin !== undefined &&
+      isSensitive(path, plugin.sensitive) &&
       !isDeepStrictEqual(tried, config) &&
       Result.isSuccess(decodeConfig<unknown>(plugin.config, tried))
     )
   }
   // Without the plugin, any field may be a secret, and the default buffer is unknown.
-  const safe = replaceSecrets(config, plugin?.sensitive ?? ["*"], referenceFor, takesReference)
+  const safe = replaceSecrets(config, plugin ? sensitiveIn(plugin, config) : ["*"], referenceFor, takesReference)
   const defaults = plugin?.kind === "sink" ? { buffer: isDurableByDefault(plugin) ? "DURABLE" : "MEMORY" } : {}
   return {
     kind,

@@ -5,7 +5,7 @@ import { firstFew } from "../../base/text.ts"
 import type { Json, JsonObject } from "../../model/fields.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../../model/resource.ts"
 import { unshared } from "../../model/shared-json.ts"
-import { decodeConfig } from "../../plugin/config/decode-config.ts"
+import { decodeWithoutSecrets } from "../../plugin/config/plugin-config.ts"
 import { decodeSelector } from "../../plugin/config/decode-selector.ts"
 import type { SourcePlugin } from "../../plugin/contract/source.ts"
 import {
@@ -86,7 +86,7 @@ const cached = <Part extends object, A>(derive: (source: SourcePlugin, part: Par
   }
 }
 const selectorOf = cached((source, json) => Result.getOrUndefined(decodeSelector<unknown>(source, unshared(json))))
-const configOf = cached((source, json) => Result.getOrUndefined(decodeConfig<unknown>(source.config, json)))
+const configOf = cached((source, json) => Result.getOrUndefined(decodeWithoutSecrets(source, json)))
 /** A network's names by canonical address. */
 export const namesOf = cached(
   ({ address }, names: Readonly<Record<string, string>>) =>

@@ -6,7 +6,7 @@ import { decodeDefinition } from "../../definitions/decode-definition.ts"
 import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
 import { under } from "../../model/problem.ts"
 import { MonitorDefinition, NetworkDefinition } from "../../model/resource.ts"
-import { decodeConfig } from "../../plugin/config/decode-config.ts"
+import { decodeWithoutSecrets } from "../../plugin/config/plugin-config.ts"
 import { Plugins } from "../../plugin/registry.ts"
 import type { Problems, TestSetting } from "./subject.ts"
 
@@ -24,7 +24,7 @@ export const networkOf = Effect.fnUntraced(function* (
   if (network === null) return yield* Effect.fail(problems)
   const plugin = pluginOfNetwork(plugins, network)
   if (plugin === undefined) return yield* Effect.fail([missingPlugin(plugins, "source", network.module)])
-  const config = decodeConfig(plugin.config, network.config, plugin.sensitive)
+  const config = decodeWithoutSecrets(plugin, network.config)
   const wrong = [
     ...("config" in input && Result.isFailure(config) ? under("config", config.failure) : []),
     ...nameProblems(plugin, network.names),

@@ -7,7 +7,7 @@ import { type Cursor, endOf } from "../../model/cursor.ts"
 import type { Fields, FieldValue } from "../../model/fields.ts"
 import { DEFAULT_START, EntryKeys, type MonitorTest, offsetOf, type TestEntry } from "../../model/monitor-test.ts"
 import { MAX_PROBLEMS, type Problem, under } from "../../model/problem.ts"
-import { decodeConfig } from "../../plugin/config/decode-config.ts"
+import { decodeWithoutSecrets } from "../../plugin/config/plugin-config.ts"
 import type { SourceEvent } from "../../plugin/contract/source.ts"
 import type { TestEvent } from "../../plugin/contract/test-events.ts"
 import { guardTestEvents } from "../../plugin/guard/test-events.ts"
@@ -92,7 +92,7 @@ export const timelineOf = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Timeline, Problems> {
   const { definition, active, plugin, network } = subject
   const interest = interestOf(active)
-  const config = Result.getOrUndefined(decodeConfig<unknown>(plugin.config, network.config))
+  const config = Result.getOrUndefined(decodeWithoutSecrets(plugin, network.config))
   const needsGaps = !sparse && definition.gate?.type === "absence"
   const times = [Date.parse(start)]
   const timeOf = ({ at }: TestEntry) => (at === undefined ? times.at(-1)! : times[0]! + offsetOf(at))

@@ -3,9 +3,10 @@ import { errorText } from "../../base/error-text.ts"
 import { shortened } from "../../base/text.ts"
 import { firstProblems, MAX_PROBLEMS, moreProblems, type Problem } from "../../model/problem.ts"
 import { alternatives, discriminator, expected } from "./decode-expected.ts"
-import { isSensitive, maskKey, maskMisplaced, sensitiveStrings } from "../secrets/mask.ts"
+import { isSensitive, maskKey, maskMisplaced, type Sensitive, sensitiveStrings } from "../secrets/mask.ts"
 import { maskSecrets } from "../secrets/excerpt.ts"
-import { SecretReference } from "../secrets.ts"
+import { isRedacted, lettersOf } from "../secrets/redacted.ts"
+import { isReferenceSchema } from "../secrets.ts"
 
 /**
  * Decodes user-written JSON: a plugin's config or selector, or a resource definition. Refuses unknown keys and reports
@@ -16,14 +17,14 @@ import { SecretReference } from "../secrets.ts"
 export const decodeConfig = <A>(
   schema: Schema.Codec<A, any>,
   input: unknown,
-  sensitive: ReadonlyArray<string> = [],
+  sensitive: Sensitive = [],
 ): Result.Result<A, ReadonlyArray<Problem>> => decode(schema, input, sensitive, (problems) => problems)
 
 /** What is wrong with a file of another program, which may have further keys. Only those that look misspelt are named. */
 export const problemsOfForeign = (
   schema: Schema.Codec<unknown, any>,
   input: unknown,
-  sensitive: ReadonlyArray<string>,
+  sensitive: Sensitive,
 ): ReadonlyArray<Problem> => {
   const decoded = decode(schema, input, sensitive, (all) => {
     const wrong = all.filter(({ isForeignKey }) => isForeignKey !== true)
@@ -35,7 +36,7 @@ export const problemsOfForeign = (
 const decode = <A>(
   schema: Schema.Codec<A, any>,
   input: unknown,
-  sensitive: ReadonlyArray<string>,
+  sensitive: Sensitive,
   select: (problems: ReadonlyArray<DecodingProblem>) => ReadonlyArray<DecodingProblem>,
 ): Result.Result<A, ReadonlyArray<Problem>> => {
   const place: Place = { input, sensitive, path: [], ast: schema.ast, hidden: false }
@@ -82,13 +83,11 @@ const unknownKey = (key: string, ast: SchemaAST.AST): Pick<DecodingProblem, "mes
 /** The known key that differs from `key` only in case, separators or up to two letters. */
 export const nearest = (key: string, known: ReadonlyArray<string>): string | undefined => {
   const [best] = known
-    .map((name) => ({ name, distance: editDistance(letters(key), letters(name)) }))
+    .map((name) => ({ name, distance: editDistance(lettersOf(key), lettersOf(name)) }))
     .filter(({ name, distance }) => distance <= Math.min(2, Math.floor(name.length / 3)))
     .toSorted((a, b) => a.distance - b.distance)
   return best?.name
 }
-
-const letters = (name: string): string => name.toLowerCase().replaceAll(/[-_]/g, "")
 
 const editDistance = (a: string, b: string): number => {
   if (Math.abs(a.length - b.length) > 2) return 3
@@ -112,7 +111,7 @@ const explainEmpty = (place: Place): ReadonlyArray<DecodingProblem> => {
 /** The current position while walking a schema issue. */
 interface Place {
   readonly input: unknown
-  readonly sensitive: ReadonlyArray<string>
+  readonly sensitive: Sensitive
   readonly path: ReadonlyArray<string>
   /** The schema of the value at `path`. Directly after a pointer, the schema of its parent. */
   readonly ast: SchemaAST.AST
@@ -252,11 +251,7 @@ const valueAt = ({ input, path }: Place): unknown => {
 const isSecret = (ast: SchemaAST.AST): boolean => {
   if (ast._tag === "Union") return ast.types.some(isSecret)
   if (ast._tag === "Arrays") return ast.rest.some(isSecret)
-  const representation = ast.annotations?.["representation"] as { readonly id?: unknown } | undefined
-  return (
-    representation?.id === "effect/schema/Redacted" ||
-    (ast.checks ?? []).some((check) => SecretReference.ast.checks?.includes(check) === true)
-  )
+  return isRedacted(ast) || isReferenceSchema(ast)
 }
 
 const annotated = (annotations: object | undefined, key: "message" | "expected"): string | undefined => {

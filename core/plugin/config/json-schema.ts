@@ -1,6 +1,7 @@
 import { Option, Predicate, Result, Schema, SchemaAST } from "effect"
 import type { Json, JsonObject } from "../../model/fields.ts"
 import { sensitiveBelow } from "../secrets/mask.ts"
+import { holdsRedacted, isRedacted } from "../secrets/redacted.ts"
 
 type AST = SchemaAST.AST
 
@@ -109,7 +110,7 @@ const objectOf = ({ propertySignatures, indexSignatures }: SchemaAST.Objects, pl
     if (typeof name !== "string") throw new TypeError("a key of JSON is a string")
     const { default: value, ...schema }: JsonObject = { ...defaultOf(property), ...convert(type, at(place, name)) }
     // A plugin may take the default of a secret from its environment.
-    const isShown = value !== undefined && (isEmpty(value) || !holdsSecret(schema))
+    const isShown = value !== undefined && (isEmpty(value) || !(holdsSecret(schema) || holdsRedacted(type)))
     return [name, isShown ? { ...schema, default: value } : schema] as const
   })
   const required = propertySignatures.filter(({ type }) => !SchemaAST.isOptional(SchemaAST.toEncoded(type)))
@@ -152,10 +153,6 @@ const shapeOf = (ast: AST, place: Place): JsonObject => {
       return { ...patternOf(ast), ...converted(ast), ...(ast.annotations?.["jsonSchema"] as JsonObject | undefined) }
   }
 }
-
-const isRedacted = ({ annotations }: AST): boolean =>
-  Predicate.hasProperty(annotations?.["representation"], "id") &&
-  annotations["representation"].id === "effect/schema/Redacted"
 
 const convert = (ast: AST, place: Place, isWhole = true): JsonObject => {
   const isSecret = isRedacted(ast) || (isWhole && place.sensitive.some((rest) => rest.every((key) => key === "*")))

@@ -1,9 +1,23 @@
-import { Result } from "effect"
+import { Result, type Schema } from "effect"
+import { canonicalJson } from "../../model/canonical.ts"
 import type { JsonObject } from "../../model/fields.ts"
 import type { Problem } from "../../model/problem.ts"
 import { isSecretReference } from "../secrets.ts"
+import { redactedIn } from "./redacted.ts"
 
 type Path = ReadonlyArray<string>
+
+/** Patterns of the paths of secrets, each as a text such as `urls.*`, or as its keys. */
+export type Sensitive = ReadonlyArray<string | Path>
+
+/** What a sink or source plugin declares about its config. */
+export type ConfigOwner = { readonly config: Schema.Codec<any, any>; readonly sensitive: ReadonlyArray<string> }
+
+/** Where a config has secrets: at the paths that its plugin lists, and wherever its schema has a `Redacted`. */
+export const sensitiveIn = (plugin: ConfigOwner, config: unknown): Sensitive => [
+  ...plugin.sensitive,
+  ...redactedIn(plugin.config, config).map(({ path }) => path),
+]
 
 const MASK = "***"
 
@@ -34,7 +48,8 @@ const maskValue = (value: unknown): unknown => {
   return typeof value === "string" ? maskString(value) : MASK
 }
 
-const segments = (patterns: ReadonlyArray<string>): ReadonlyArray<Path> => patterns.map((pattern) => pattern.split("."))
+const segments = (patterns: Sensitive): ReadonlyArray<Path> =>
+  patterns.map((pattern) => (typeof pattern === "string" ? pattern.split(".") : pattern))
 
 /** The rest of each pattern whose first segment matches `key`. */
 const below = (patterns: ReadonlyArray<Path>, key: string): ReadonlyArray<Path> =>
@@ -53,7 +68,7 @@ const endsHere = (patterns: ReadonlyArray<Path>): boolean => patterns.some((patt
  * Whether the value at `path` may be sensitive: the path matches a pattern (`url`, `urls.*`, `headers.*`), or is a
  * descendant or ancestor of one that does.
  */
-export const isSensitive = (path: ReadonlyArray<string>, patterns: ReadonlyArray<string>): boolean =>
+export const isSensitive = (path: ReadonlyArray<string>, patterns: Sensitive): boolean =>
   segments(patterns).some((pattern) =>
     path.every((key, i) => i >= pattern.length || pattern[i] === "*" || pattern[i] === key),
   )
@@ -61,7 +76,7 @@ export const isSensitive = (path: ReadonlyArray<string>, patterns: ReadonlyArray
 /** The strings at and below the sensitive paths of a config, each with its path. */
 export const sensitiveStrings = (
   config: unknown,
-  sensitive: ReadonlyArray<string>,
+  sensitive: Sensitive,
 ): ReadonlyArray<readonly [path: Path, value: string]> => {
   const find = (value: unknown, path: Path, patterns: ReadonlyArray<Path>): ReadonlyArray<readonly [Path, string]> => {
     if (typeof value === "string") return endsHere(patterns) ? [[path, value]] : []
@@ -74,11 +89,7 @@ export const sensitiveStrings = (
 }
 
 /** Refuses each new masked URL that somebody has added to. Stored, it would look the same as the URL that it replaced. */
-export const editedMaskProblems = (
-  config: unknown,
-  stored: unknown,
-  sensitive: ReadonlyArray<string>,
-): ReadonlyArray<Problem> => {
+export const editedMaskProblems = (config: unknown, stored: unknown, sensitive: Sensitive): ReadonlyArray<Problem> => {
   const known = new Set(sensitiveStrings(stored, sensitive).map(([, text]) => text))
   return sensitiveStrings(config, sensitive)
     .filter(([, text]) => !known.has(text) && !isMask(text) && URL.parse(text)?.pathname.split("/").includes(MASK))
@@ -89,14 +100,12 @@ export const editedMaskProblems = (
 }
 
 /** Copies a config, masking the values at the sensitive paths. */
-export const maskConfig = <Config>(config: Config, sensitive: ReadonlyArray<string>): Config =>
+export const maskConfig = <Config>(config: Config, sensitive: Sensitive): Config =>
   mask(config, segments(sensitive)) as Config
 
 /** A config as users see it. Without the plugin the sensitive fields are unknown, so every top-level field is masked. */
-export const shownConfig = (
-  config: Readonly<Record<string, unknown>>,
-  sensitive: ReadonlyArray<string> | undefined,
-): JsonObject => maskConfig(config, sensitive ?? Object.keys(config)) as JsonObject
+export const shownConfig = (config: Readonly<Record<string, unknown>>, plugin: ConfigOwner | undefined): JsonObject =>
+  maskConfig(config, plugin ? sensitiveIn(plugin, config) : Object.keys(config)) as JsonObject
 
 const mask = (value: unknown, patterns: ReadonlyArray<Path>): unknown => {
   if (patterns.length === 0) return value
@@ -113,7 +122,7 @@ const mask = (value: unknown, patterns: ReadonlyArray<Path>): unknown => {
  */
 export const replaceSecrets = (
   config: unknown,
-  sensitive: ReadonlyArray<string>,
+  sensitive: Sensitive,
   replacement: (path: Path) => string,
   isOneSecret: (path: Path) => boolean,
 ): unknown => {
@@ -131,73 +140,82 @@ export const replaceSecrets = (
 }
 
 /**
- * Replaces masks in an input with the stored values, so that clients can send back what they were shown. In a list,
- * uses the entry at the same index, or else an unused entry with the same mask. Reports every mask that has no stored
- * value.
+ * Replaces masks in an input with the stored values, so that clients can send back what they were shown. Reports every
+ * mask that has no stored value, or may stand for several.
  */
 export const unmaskConfig = <Config>(
-  input: Config,
-  stored: unknown,
-  sensitive: ReadonlyArray<string>,
+  config: Config,
+  storedConfig: unknown,
+  sensitive: Sensitive,
+  sensitiveStored = sensitive,
 ): Result.Result<Config, ReadonlyArray<Problem>> => {
   const problems: Array<Problem> = []
-  const config = unmask(input, stored, segments(sensitive), [], problems) as Config
-  return problems.length === 0 ? Result.succeed(config) : Result.fail(problems)
-}
-
-const unmask = (
-  input: unknown,
-  stored: unknown,
-  patterns: ReadonlyArray<Path>,
-  path: Path,
-  problems: Array<Problem>,
-): unknown => {
-  if (patterns.length === 0) return input
-  if (endsHere(patterns)) return unmaskValue(input, stored, path, problems)
-  if (Array.isArray(input)) return unmaskList(input, Array.isArray(stored) ? stored : [], patterns, path, problems)
-  if (!isRecord(input)) return input
-  const before = isRecord(stored) ? stored : {}
-  return mapRecord(input, (element, key) =>
-    unmask(
-      element,
-      Object.hasOwn(before, key) ? before[key] : undefined,
-      below(patterns, key),
-      [...path, key],
-      problems,
-    ),
-  )
-}
-
-const unmaskValue = (input: unknown, stored: unknown, path: Path, problems: Array<Problem>): unknown => {
-  if (stored !== undefined && stored !== null && input === maskValue(stored)) return stored
-  if (isMask(input))
-    problems.push({
-      path: path.join("."),
-      message: `${JSON.stringify(input)} is a mask for a stored value, and none is stored here; write the value itself`,
-    })
-  return input
-}
-
-const unmaskList = (
-  input: ReadonlyArray<unknown>,
-  stored: ReadonlyArray<unknown>,
-  patterns: ReadonlyArray<Path>,
-  path: Path,
-  problems: Array<Problem>,
-): unknown => {
-  const stays = (i: number) => i < stored.length && input[i] === maskValue(stored[i])
-  const taken = new Set(input.keys().filter(stays))
-  const origin = (element: unknown, i: number): number => {
-    if (!isMask(element) || stays(i) || !endsHere(below(patterns, `${i}`))) return i
-    const same = stored.flatMap((value, at) => (maskValue(value) === element ? [at] : []))
-    const from = same.find((at) => !taken.has(at)) ?? same[0] ?? i
-    taken.add(from)
-    return from
+  const shown = maskConfig(storedConfig, sensitiveStored)
+  /** `origin` is the path of the stored value that `input` stands for, or null if that could only be guessed. */
+  const unmask = (input: unknown, patterns: ReadonlyArray<Path>, path: Path, origin: Path | null): unknown => {
+    const stored = origin?.reduce(partOf, storedConfig)
+    if (endsHere(patterns) && isMask(input)) {
+      if (input === maskValue(stored)) return stored
+      const why =
+        origin === null
+          ? ", and it is unclear which stored value it stands for"
+          : " for a stored value, and none is stored here"
+      problems.push({
+        path: path.join("."),
+        message: `${JSON.stringify(input)} is a mask${why}; write the value itself`,
+      })
+    }
+    if (patterns.length === 0 || endsHere(patterns) || !isRecord(input)) return input
+    const inner = (part: unknown, key: string, from: string | number | null = key) =>
+      unmask(part, below(patterns, key), [...path, key], origin && from !== null ? [...origin, `${from}`] : null)
+    if (!Array.isArray(input)) return mapRecord(input, inner)
+    const list = origin?.reduce(partOf, shown)
+    const origins = Array.isArray(stored) && Array.isArray(list) ? originsOf(input, stored, list) : []
+    return input.map((entry, i) => inner(entry, `${i}`, origins[i]))
   }
-  return input.map((element, i) =>
-    unmask(element, stored[origin(element, i)], below(patterns, `${i}`), [...path, `${i}`], problems),
-  )
+  const unmasked = unmask(config, segments(sensitive), [], []) as Config
+  return problems.length === 0 ? Result.succeed(unmasked) : Result.fail(problems)
 }
+
+/** The most changed entries of a list, old and new, that are compared with each other. */
+const MAX_COMPARED = 200
+
+/**
+ * The index of the stored entry that each entry of a list stands for, or null. An unchanged entry may move, but entries
+ * that look alike must all come back. An edited entry must keep its place, and have more in common with the stored entry
+ * there than either has with any other edited or removed entry.
+ */
+const originsOf = (input: ReadonlyArray<unknown>, stored: ReadonlyArray<unknown>, shown: ReadonlyArray<unknown>) => {
+  const [sent, known] = [placesByLook(input), placesByLook(shown)]
+  const edited = [...sent].flatMap(([look, places]) => (known.has(look) ? [] : places))
+  const gone = [...known].flatMap(([look, places]) => (sent.get(look)?.length === places.length ? [] : places))
+  return input.map((entry, i) => {
+    const [alike, returned] = [known.get(canonicalJson(entry)), sent.get(canonicalJson(entry))!]
+    if (alike?.length === returned.length) return alike[returned.indexOf(i)]!
+    if (alike !== undefined) {
+      const isOneValue = new Set(alike.map((at) => canonicalJson(stored[at]))).size === 1
+      // A further object with a mask may be another entry that was edited to look like this one.
+      return isOneValue && (!isRecord(entry) || returned.indexOf(i) < alike.length) ? alike[0]! : null
+    }
+    if (!isRecord(entry)) return i
+    if (edited.length + gone.length > MAX_COMPARED) return null
+    const own = equalKeys(entry, shown[i])
+    const isWorse = (keys: Path) => keys.length < own.length && keys.every((key) => own.includes(key))
+    const isClear =
+      gone.includes(i) &&
+      gone.every((at) => at === i || isWorse(equalKeys(entry, shown[at]))) &&
+      edited.every((at) => at === i || isWorse(equalKeys(input[at], shown[i])))
+    return isClear ? i : null
+  })
+}
+
+const placesByLook = (list: ReadonlyArray<unknown>) => Map.groupBy(list.keys(), (i) => canonicalJson(list[i]))
+
+const equalKeys = (one: unknown, other: unknown): Path =>
+  Object.keys(one ?? {}).filter((key) => canonicalJson(partOf(one, key)) === canonicalJson(partOf(other, key)))
+
+const partOf = (value: unknown, key: string): unknown =>
+  isRecord(value) && Object.hasOwn(value, key) ? value[key] : undefined
 
 const isRecord = (value: unknown): value is { readonly [key: string]: unknown } =>
   typeof value === "object" && value !== null

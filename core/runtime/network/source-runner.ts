@@ -25,7 +25,7 @@ import { withAnswers } from "../../flow/pipeline/answers.ts"
 import { noteFinding } from "../../flow/pipeline/findings.ts"
 import type { Pipeline } from "../../flow/pipeline/pipeline.ts"
 import { makeSource } from "../../plugin/build.ts"
-import { decodeConfig } from "../../plugin/config/decode-config.ts"
+import { decodeWithSecrets } from "../../plugin/config/plugin-config.ts"
 import { PluginRefused, type SourceRefused } from "../../plugin/contract/error.ts"
 import { whyMissing } from "../../plugin/loader/missing.ts"
 import { Plugins } from "../../plugin/registry.ts"
@@ -60,12 +60,12 @@ export const buildSource = Effect.fnUntraced(function* (definition: NetworkDefin
   if (plugin === undefined) {
     return yield* new PluginRefused({ reason: whyMissing(plugins.reports, "source", definition.module) })
   }
-  const config = decodeConfig(plugin.config, definition.config, plugin.sensitive)
-  if (Result.isFailure(config)) {
-    const reason = problemsText(under("config", config.failure))
+  const decoded = yield* Effect.result(decodeWithSecrets(plugin, definition.config))
+  if (Result.isFailure(decoded)) {
+    const reason = problemsText(under("config", decoded.failure))
     return yield* new PluginRefused({ reason })
   }
-  return yield* makeSource(plugin, config.success, definition.config)
+  return yield* makeSource(plugin, decoded.success.config, decoded.success.resolved)
 })
 
 /** Builds the source, and records which secret files to watch. */

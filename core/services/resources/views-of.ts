@@ -58,7 +58,7 @@ export const networkView = (
   deadLetterCount: number,
 ): NetworkView => ({
   ...definition,
-  config: shownConfig(definition.config, plugins.source(definition.module)?.sensitive),
+  config: shownConfig(definition.config, plugins.source(definition.module)),
   revision,
   ...activityView(activity),
   deadLetterCount,
@@ -99,7 +99,7 @@ export const sinkView = (
   const warning = joined(confirmationsWarnings(catalog, definition))
   return {
     ...definition,
-    config: shownConfig(definition.config, plugins.sink(definition.module)?.sensitive),
+    config: shownConfig(definition.config, plugins.sink(definition.module)),
     revision,
     ...sinkState(sinkConditions(sinks.handle(definition.id))),
     ...(warning !== null && { warning }),

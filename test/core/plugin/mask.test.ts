@@ -77,12 +77,35 @@ describe("unmaskConfig", () => {
   })
 
   it("finds the entries of a list that were moved, each once", () => {
-    expect(unmask({ urls: ["https://b/***", "https://a/***"] })).toStrictEqual(
-      Result.succeed({ urls: ["https://b/2", "https://a/1"] }),
-    )
+    expect(unmask({ urls: ["https://b/***"] })).toStrictEqual(Result.succeed({ urls: ["https://b/2"] }))
     expect(unmask({ urls: ["https://new/", "https://a/***", "https://a/***", "https://b/***"] })).toStrictEqual(
       Result.succeed({ urls: ["https://new/", "https://a/1", "https://a/3", "https://b/2"] }),
     )
+  })
+
+  it.each([[["https://a/***"]], [["https://a/***", "https://b/***", "https://a/4"]], [Array(3).fill("https://a/***")]])(
+    "refuses %j, in which a mask fits two stored values",
+    (urls) => {
+      const result = unmask({ urls })
+      expect(Result.isFailure(result) && result.failure[0]?.message).toMatch(/which stored.*write the value itself/)
+    },
+  )
+
+  it("keeps the secrets of entries that were moved, or edited in their places", () => {
+    const [a, b] = [
+      { host: "a", key: "1" },
+      { host: "b", key: "2" },
+    ]
+    for (const deep of [
+      [b],
+      [b, a],
+      [a, { ...b, host: "c" }],
+      [
+        { ...a, port: 1 },
+        { ...b, port: 1 },
+      ],
+    ])
+      expect(unmask(maskConfig({ deep }, sensitive), { deep: [a, b] })).toStrictEqual(Result.succeed({ deep }))
   })
 
   it("refuses masks of nothing stored, all at once, without sending them on", () => {

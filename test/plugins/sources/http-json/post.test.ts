@@ -110,7 +110,7 @@ it.effect("a wrong body is refused without showing it, and a reference may hold 
 
 it("a body is masked, and exported as one reference so that its numbers stay numbers", () => {
   const config = { url: "env:URL", body: { key: "s3cret", first: 5 } }
-  assert.deepStrictEqual(shownConfig(config, plugin.sensitive), { url: "env:URL", body: "***" })
+  assert.deepStrictEqual(shownConfig(config, plugin), { url: "env:URL", body: "***" })
   const network = { id: "api", module: "http-json", config }
   const { definition } = exportDefinition({ source: () => plugin } as any, "network", network as any)
   assert.deepStrictEqual(definition["config"], { url: "env:URL", body: "env:NETWORK_API__BODY" })
