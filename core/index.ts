@@ -154,6 +154,7 @@ export type {
 export type { BackfillOptions } from "./services/resources/backfills.ts"
 export type { RereadView } from "./services/resources/reread-view.ts"
 export type { RecheckRange } from "./services/resources/rechecks.ts"
+export type { WatchEdit } from "./definitions/watches/edit.ts"
 export type { ListEdit, ListSummary } from "./services/resources/lists.ts"
 export type { GeneratedMonitor, InspectionView, PresetView, Suggestion } from "./services/presets/presets.ts"
 export type { ChangeType, ResourceChange } from "./services/resources/changes.ts"

@@ -120,6 +120,7 @@ const OPERATIONS = {
     watches: local,
     putWatch: everywhere,
     updateWatch: everywhere,
+    changeWatch: everywhere,
     deleteWatch: everywhere,
     lists: local,
     putList: { ...everywhere, keepsBigints: true },

@@ -65,10 +65,16 @@ const assumedLength = ({ name }: Field, args: Arguments, outer: Arguments): numb
 const predictedResult = async (
   { views }: GraphqlContext,
   { name, type }: Field,
-  { id, input }: Arguments,
+  { id, input, add }: Arguments,
 ): Promise<unknown> => {
   const kind = KINDS[getNamedType(type).name]
   if (kind === undefined || kind === "lists") return UNKNOWN
+  if (name === "changeWatch") {
+    const watch = await views.use("watches", (all) => all.get(String(id)))
+    const grown = { ...watch, id, addresses: [watch?.addresses ?? [], add ?? []].flat() }
+    views.assume(kind, grown as never)
+    return grown
+  }
   if (!Predicate.isObject(input)) return { id }
   const key = String(input["id"])
   const stored = () => (kind === "monitors" ? views.monitor(key) : views.use(kind, (all) => all.get(key)))

@@ -6,8 +6,8 @@ import { isPlainObject, type PlainObject } from "../../core/model/input.ts"
 import { Resources } from "../../core/services/resources.ts"
 import type { GraphqlContext } from "./builder.ts"
 import { defined } from "./input.ts"
+import { missingKeysOf, withoutUnsetKeys } from "./missing-variables.ts"
 import type { Verb } from "./plugin-inputs/input-types.ts"
-import { withoutUnsetKeys } from "./scalars.ts"
 
 /** The input of a put or an update. */
 export interface ResourceInput extends PlainObject {
@@ -53,11 +53,27 @@ const respell = Effect.fnUntraced(function* (
 /** Nested inputs in which null means absent. JSON values (`config`, `selector`) are passed on unchanged. */
 const NESTED = new Set(["gate", "retry", "throttle", "aggregate", "match"])
 
-/** Converts the input of a put to a definition. A field that is null counts as omitted. */
-export const toDefinition = (context: GraphqlContext, kind: DefinedKind, input: ResourceInput) =>
-  Effect.map(respell(context, "put", kind, input), (keys: PlainObject): PlainObject =>
-    Record.map(defined(keys), (value, key) => (NESTED.has(key) && isPlainObject(value) ? defined(value) : value)),
-  )
+/** Whether a value in a matcher is no condition, as null and `labels: {}` are. */
+const isNoCondition = (value: unknown) => value === null || (isPlainObject(value) && Object.keys(value).length === 0)
+
+/**
+ * Converts the input of a put to a definition. A field that is null counts as omitted. A matcher that missing variables
+ * leave empty is refused.
+ */
+export const toDefinition = Effect.fnUntraced(function* (
+  context: GraphqlContext,
+  kind: DefinedKind,
+  input: ResourceInput,
+) {
+  const { id, match } = input
+  if (isPlainObject(match) && Object.values(match).every(isNoCondition)) {
+    const message = "has a variable without a value, so every monitor would be selected; set it, or write match: {}"
+    const problems = missingKeysOf(match).map((key) => ({ path: `match.${key}`, message }))
+    if (problems.length > 0) return yield* new Refused({ resource: `${kind} "${id}"`, problems })
+  }
+  const keys: PlainObject = yield* respell(context, "put", kind, input)
+  return Record.map(defined(keys), (value, key) => (NESTED.has(key) && isPlainObject(value) ? defined(value) : value))
+})
 
 /** Converts the input of an update, and keeps its nulls. */
 export const toUpdate = (context: GraphqlContext, kind: DefinedKind, input: ResourceInput) =>

@@ -55,7 +55,8 @@ export const pluginFields = (example: string): Record<"module" | "config", Input
   },
 })
 
-const MERGING = "An omitted key stays, null resets it, objects merge, and lists are replaced."
+const MERGING =
+  "An omitted key stays, null resets it, objects merge, and lists are replaced. So `{}` changes nothing: to clear a key, set it to null, as in `match: { severity: null }` or `config: { headers: null }`."
 
 const REPLACED_WHOLE: Partial<Record<DefinedKind, string>> = {
   network: "Another plugin replaces the whole config.",

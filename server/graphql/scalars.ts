@@ -1,6 +1,5 @@
 import { GraphQLError, Kind, type ValueNode } from "graphql"
 import type { Json } from "../../core/model/fields.ts"
-import { isPlainObject, type PlainObject } from "../../core/model/input.ts"
 import { normaliseTime, parseTime } from "../../core/model/time.ts"
 import { builder } from "./builder.ts"
 
@@ -32,20 +31,7 @@ builder.scalarType("BigInt", {
   parseLiteral: (node) => toBigInt(node.kind === Kind.INT || node.kind === Kind.STRING ? node.value : null, node),
 })
 
-/** For each object of a JSON literal, the keys that are null only because their variable has no value. */
-const unsetKeys = new WeakMap<object, ReadonlyArray<string>>()
-
-/**
- * Omits the keys of JSON literals whose variable has no value, because an update would reset them. A put needs them as
- * nulls, so that a forgotten `address: $token` is refused instead of selecting every contract.
- */
-export const withoutUnsetKeys = (input: PlainObject): PlainObject =>
-  Object.fromEntries(
-    Object.entries(input)
-      .filter(([key]) => !unsetKeys.get(input)?.includes(key))
-      .map(([key, value]) => [key, isPlainObject(value) ? withoutUnsetKeys(value) : value]),
-  )
-
+/** Reads a JSON literal. An unset variable is null, so that a put refuses a forgotten `address: $token`. */
 const literal = (node: ValueNode, variables: Readonly<Record<string, unknown>> | null | undefined): Json => {
   switch (node.kind) {
     case Kind.NULL:
@@ -65,17 +51,8 @@ const literal = (node: ValueNode, variables: Readonly<Record<string, unknown>> |
       return Number(node.value)
     case Kind.LIST:
       return node.values.map((item) => literal(item, variables))
-    case Kind.OBJECT: {
-      const object = Object.fromEntries(node.fields.map(({ name, value }) => [name.value, literal(value, variables)]))
-      const unset = node.fields.filter(
-        ({ value }) => value.kind === Kind.VARIABLE && variables?.[value.name.value] === undefined,
-      )
-      unsetKeys.set(
-        object,
-        unset.map(({ name }) => name.value),
-      )
-      return object
-    }
+    case Kind.OBJECT:
+      return Object.fromEntries(node.fields.map(({ name, value }) => [name.value, literal(value, variables)]))
     case Kind.VARIABLE:
       return (variables?.[node.name.value] ?? null) as Json
   }

@@ -1,5 +1,6 @@
 import { builder } from "./builder.ts"
 import "./scalars.ts"
+import { notingMissingVariables } from "./missing-variables.ts"
 import { withScopes } from "./scopes.ts"
 import "./schema/caller.ts"
 import "./schema/cursor.ts"
@@ -55,4 +56,4 @@ builder.subscriptionType({
 })
 
 /** The executable schema, without the typed inputs of plugins. */
-export const schema = withScopes(builder.toSchema({ sortSchema: true }))
+export const schema = withScopes(notingMissingVariables(builder.toSchema({ sortSchema: true })))

@@ -23,12 +23,14 @@ interface PlannedDefinitions {
   readonly deletedWatches: ReadonlySet<string>
 }
 
+export type KnownNetworks = Omit<PlannedDefinitions, "deletedWatches">
+
 /**
  * The source of a network, or a text that says why it cannot have watched addresses. Null if the network has its own
  * problems.
  */
 const sourceOf = Effect.fnUntraced(function* (
-  { catalog, plugins, networks }: PlannedDefinitions,
+  { catalog, plugins, networks }: KnownNetworks,
   id: string,
 ): Effect.fn.Return<WatchableSource | string | null> {
   const network = networks.get(id)
@@ -44,6 +46,25 @@ const sourceOf = Effect.fnUntraced(function* (
   if (presets.length > 0) return { module, format: plugin.address, presets, abiProblems: plugin.abiProblems }
   return `network "${id}" is read by ${module}, which cannot inspect addresses; write monitors for it instead`
 })
+
+/** The result of `sourceOf` for each network that the entries name. */
+export const sourcesOf = Effect.fnUntraced(function* (known: KnownNetworks, entries: ReadonlyArray<WatchedAddress>) {
+  const sources = new Map<string, WatchableSource | string | null>()
+  for (const { network } of entries) if (!sources.has(network)) sources.set(network, yield* sourceOf(known, network))
+  return sources
+})
+
+/** The canonical form of an entry's address, or a text that says why it is no address of its network. */
+export const canonicalAddress = (
+  known: KnownNetworks,
+  source: WatchableSource,
+  entry: WatchedAddress,
+): Result.Result<string, string> => {
+  const address = source.format.parse(pastedId(entry.address))
+  if (address === null) return Result.fail(addressMessage(source, entry.address))
+  const doubt = chainDoubt(known.plugins, { ...known.networks.get(entry.network)!, id: entry.network }, entry.address)
+  return doubt?.isOther ? Result.fail(doubt.text) : Result.succeed(address)
+}
 
 /**
  * Checks one watch, and returns it as it is stored.
@@ -66,8 +87,7 @@ const checkWatch = Effect.fnUntraced(function* (
   const { definition, fields, problems: wrong } = decodeDefinition(WatchDefinition, input)
   const { id: watch = "", addresses: given = [] } = fields
   const problems = [...wrong]
-  const sources = new Map<string, WatchableSource | string | null>()
-  for (const { network } of given) if (!sources.has(network)) sources.set(network, yield* sourceOf(planned, network))
+  const sources = yield* sourcesOf(planned, given)
   const addresses: Array<WatchedAddress> = []
   const canonical: Array<string> = []
   yield* forEachYielding(given, (entry, index) => {
@@ -80,10 +100,9 @@ const checkWatch = Effect.fnUntraced(function* (
     for (const { path, message } of choiceProblems(entry.presets, [source])) report(`presets.${path}`, message)
     if (entry.abi !== undefined) for (const { path, message } of checkAbi(source, entry.abi)) report(path, message)
     const bare = pastedId(entry.address)
-    const address = source.format.parse(bare)
-    if (address === null) return report("address", addressMessage(source, entry.address))
-    const doubt = chainDoubt(planned.plugins, { ...planned.networks.get(network)!, id: network }, entry.address)
-    if (doubt?.isOther) return report("address", doubt.text)
+    const parsed = canonicalAddress(planned, source, entry)
+    if (Result.isFailure(parsed)) return report("address", parsed.failure)
+    const address = parsed.success
     const key = addressKey({ network, address })
     const first = taken.get(key)
     if (first === undefined) taken.set(key, { watch, index })

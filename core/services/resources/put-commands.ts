@@ -9,6 +9,7 @@ import type { PutInputs } from "../../definitions/put-inputs.ts"
 import { type DefinedKind, type Definition, storedOf } from "../../definitions/stored-definitions.ts"
 import { withSubscribedSinks } from "../../definitions/subscribers.ts"
 import type { MonitorView, NetworkView, RouteView, SilenceView, SinkView, WatchView } from "../../definitions/views.ts"
+import { editAddresses, type WatchEdit } from "../../definitions/watches/edit.ts"
 import { requireUnderived } from "../../definitions/watches/guard.ts"
 import type { Patch } from "../../model/input.ts"
 import { type NetworkDefinition, pluralOf, type ResourceKind } from "../../model/resource.ts"
@@ -67,6 +68,8 @@ export interface PutCommands {
   readonly updateRoute: Update<PutInputs["route"], RouteView>
   readonly updateSilence: Update<PutInputs["silence"], SilenceView>
   readonly updateWatch: Update<PutInputs["watch"], WatchView>
+  /** Adds and removes addresses of a watch, and leaves its other addresses as they are. It is safe to repeat. */
+  readonly changeWatch: (id: string, edit: WatchEdit) => PutEffect<WatchView, NotFound>
 }
 
 const labelOf = (kind: ResourceKind, input: unknown): string =>
@@ -166,6 +169,16 @@ export const makePutCommands = Effect.fnUntraced(function* (
   const silence = ({ silences }: Saved) => Effect.succeed(ruleViews(catalog, silences)[0]!)
   const watch = ({ watches }: Saved) => Effect.succeed(watchView(catalog, watches[0]!))
 
+  const changeWatch = Effect.fn("Resources.changeWatch")(function* (id: string, edit: WatchEdit) {
+    yield* engine.sync
+    const check = Effect.flatMap(editAddresses(engine, id, edit), ({ addresses, locate }) =>
+      checkUpdate(engine, "watch", { id, addresses }, (merged) =>
+        checkStrictly(engine, "watch", merged).pipe(Effect.map(Result.mapError((problems) => problems.map(locate)))),
+      ),
+    )
+    return yield* watch(yield* save("watch", check, {}))
+  })
+
   return {
     putNetwork: put("network", network),
     putMonitor: put("monitor", monitor),
@@ -179,5 +192,6 @@ export const makePutCommands = Effect.fnUntraced(function* (
     updateRoute: update("route", route),
     updateSilence: update("silence", silence),
     updateWatch: update("watch", watch),
+    changeWatch,
   }
 })

@@ -7,6 +7,7 @@ import type { Shape } from "../../../core/plugin/config/json-schema.ts"
 import { isBuiltInPath } from "../../../core/plugin/loader/builtin.ts"
 import type { PluginReport } from "../../../core/plugin/registry.ts"
 import type { PluginDescription } from "../../../core/services/resources/descriptions.ts"
+import { withMissingAsNull } from "../missing-variables.ts"
 import { membersOf } from "./descriptions.ts"
 import { type Define, fieldNameOf, inputTypeOf, isName, quoted, typeNameOf, type Verb } from "./input-types.ts"
 
@@ -55,23 +56,40 @@ const kindOf = ({ properties }: Shape): string => {
   return typeof kind === "string" && others.length === 0 ? kind : ""
 }
 
+const EVM_NON_FILTERS = ["event", "function", "abi", "include", "reads", "logs", "depth", "delegate"]
+
+/**
+ * By source, the keys of selectors whose omission never selects more. Every other key counts as a filter, also each key
+ * of a user's plugin.
+ */
+const NON_FILTERS = new Map([
+  ["evm-rpc", [...EVM_NON_FILTERS, "each", "every", "ago", "window", "long_window"]],
+  ["evm-mempool", EVM_NON_FILTERS],
+  ["bitcoin-rpc", ["include", "coinbase"]],
+  ["solana-rpc", ["include", "long_window", "trusted"]],
+])
+
+/** Makes a put pass on a filter with a missing variable as null, so that it is refused as it is in `selector`. */
+const keepingFilters = (source: string, option: Option): Option => ({
+  ...option,
+  read: (input, verb) =>
+    Result.map(option.read(input, verb), (selector) =>
+      verb === "put" ? (withMissingAsNull(selector, input, NON_FILTERS.get(source)) as PlainObject) : selector,
+    ),
+})
+
 /** The option for the selectors of a source. If each has its own `kind`, it is a choice among those. */
 const selectorOption = (define: Define, { name, selectorSchema }: DescribedPlugin): Option => {
   const typeName = `Select${typeNameOf(fieldNameOf(name))}`
   const members = membersOf(selectorSchema ?? {})
   if (new Set(members.map(kindOf).map(fieldNameOf).filter(isName)).size < members.length)
-    return optionOf(define, name, typeName, `a selector of ${name}`, selectorSchema ?? {})
+    return keepingFilters(name, optionOf(define, name, typeName, `a selector of ${name}`, selectorSchema ?? {}))
   const kinds = members.map((member) => {
     const kind = kindOf(member)
     const { kind: tag, ...properties } = member.properties!
     const shape = { ...member, ...Struct.pick(tag!, ["description"]), properties }
-    return optionOf(
-      define,
-      kind,
-      typeName + typeNameOf(fieldNameOf(kind)),
-      `the \`${kind}\` selector of ${name}`,
-      shape,
-    )
+    const kindTypeName = typeName + typeNameOf(fieldNameOf(kind))
+    return keepingFilters(name, optionOf(define, kind, kindTypeName, `the \`${kind}\` selector of ${name}`, shape))
   })
   const { type, read } = choiceOf(define, `${typeName}Input`, "kind of selector", kinds)
   return {

@@ -41,7 +41,7 @@ const MatcherType = builder.objectRef<SilenceMatch>("Matcher").implement({
 })
 
 export const MatcherInput = builder.inputType("MatcherInput", {
-  description: MATCH.type,
+  description: `${MATCH.type} In an update, \`{}\` changes nothing: to clear a field, set it to null.`,
   fields: (t) =>
     ({
       severity: t.field({ type: [SeverityType], required: false, description: MATCH.severity }),

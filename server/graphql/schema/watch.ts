@@ -1,9 +1,10 @@
 import { Effect, Struct } from "effect"
 import { withStoredAbis } from "../../../core/definitions/merge.ts"
+import type { WatchEdit } from "../../../core/definitions/watches/edit.ts"
 import { WatchDefinition, WatchedAddress } from "../../../core/model/watch.ts"
 import { Resources, type WatchedAddressView, type WatchView } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
-import type { InputFields } from "../input.ts"
+import { defined, type InputFields } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
 import { type InputField, inputTypes, resourceMutations } from "../resource-mutations.ts"
 import { MonitorType } from "./refs.ts"
@@ -116,7 +117,7 @@ resourceMutations<WatchDefinition & { keepAbis: boolean }>({
       type: [ADDRESS_INPUTS.type],
       updateType: [ADDRESS_INPUTS.updateType],
       required: true,
-      description: `${WATCH.addresses} An update replaces the whole list, but an address without \`abi\` keeps its ABI.`,
+      description: `${WATCH.addresses} An update replaces the whole list, but an address without \`abi\` keeps its ABI. \`changeWatch\` adds and removes single addresses.`,
     },
     presets: { type: "JSON", description: WATCH.presets },
     keepAbis: {
@@ -134,6 +135,21 @@ resourceMutations<WatchDefinition & { keepAbis: boolean }>({
       watch,
     )
   }),
+})
+
+const addressesArg = (description: string) => arg({ type: [ADDRESS_INPUTS.type], required: false, description })
+
+mutation("changeWatch", {
+  scope: "admin",
+  type: WatchType,
+  description: "Adds and removes addresses. The others keep their monitors and open alerts. It is safe to repeat.",
+  args: {
+    id: arg.id({ description: "The watch's id." }),
+    add: addressesArg("The addresses to add. For one that the watch has, a given key is replaced, and the rest stay."),
+    remove: addressesArg("The addresses to remove, with all their monitors. Only `network` and `address` count."),
+  },
+  resolve: ({ id, ...edit }) =>
+    Resources.use((resources) => resources.changeWatch(id, defined(edit) as unknown as WatchEdit)),
 })
 
 mutation("deleteWatch", {

@@ -240,6 +240,22 @@ describe("an update", () => {
     }),
   )
 
+  it.live("changes nothing for an empty object, and its description says how to clear a key", () =>
+    Effect.gen(function* () {
+      const api = yield* startApi()
+      const [route, sink] = [yield* api.read("route"), yield* api.update("sink", { config: { headers: { a: "1" } } })]
+      assert.deepStrictEqual(yield* api.update("route", { match: {} }), route)
+      assert.deepStrictEqual(yield* api.update("sink", { config: { headers: {} } }), sink)
+      assert.deepStrictEqual((yield* api.update("route", { match: { severity: null } })).input.match, {})
+      assert.notProperty((yield* api.update("sink", { config: { headers: null } })).input.config, "headers")
+      for (const [name, example] of [
+        ["Route", "match: { severity: null }"],
+        ["Sink", "config: { headers: null }"],
+      ])
+        assert.include((yield* api.query(`__type(name: "${name}UpdateInput") { description }`)).description, example)
+    }),
+  )
+
   it.live("says which stored keys to set to null, and only those", () =>
     Effect.gen(function* () {
       const api = yield* startApi()

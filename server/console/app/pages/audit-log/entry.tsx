@@ -51,7 +51,8 @@ const stepOf = ({ operation, before, after, arguments: args }: Entry): string =>
  * Whether an entry's `before` and `after` are definitions. For a list and for a bulk operation, `after` holds numbers
  * instead.
  */
-const hasDefinitions = ({ operation, kind }: Entry) => kind !== "list" && /^(put|update|delete|apply)/.test(operation)
+const hasDefinitions = ({ operation, kind }: Entry) =>
+  kind !== "list" && /^(put|update|change|delete|apply)/.test(operation)
 
 const Details = ({ entry }: { readonly entry: Entry }) => {
   const { operation, kind, resource, actor, before, after, outcome, error } = entry

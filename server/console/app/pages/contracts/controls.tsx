@@ -1,6 +1,5 @@
 import { useState } from "react"
 import { useChange } from "../../api/queries.ts"
-import { request } from "../../api/request.ts"
 import { WithScope } from "../../shell/caller.tsx"
 import { Button } from "../../ui/button.tsx"
 import { ConfirmButton, Dialog } from "../../ui/dialog.tsx"
@@ -9,7 +8,7 @@ import { toast } from "../../ui/toast.tsx"
 import { EVERY_MONITOR, type Matcher } from "../routes/match.tsx"
 import { SilenceForm } from "../silences/silence-form.tsx"
 import { TuneButton } from "./tune.tsx"
-import { findWatched, isAt, type Place, PUT_WATCH, type Watch, WATCHES, watchInput } from "./watch.ts"
+import { CHANGE_WATCH, type Place, type Watch } from "./watch.ts"
 
 export const SilenceButton = ({ title, match }: { readonly title: string; readonly match: Partial<Matcher> }) => {
   const [isOpen, setOpen] = useState(false)
@@ -34,13 +33,9 @@ interface Props {
 }
 
 const RemoveButton = ({ place, title, watch }: Props & { readonly watch: Watch }) => {
-  const put = useChange(PUT_WATCH)
-  // It removes the address from the watch as that is now, so other people's edits stay.
+  const change = useChange(CHANGE_WATCH)
   const remove = async () => {
-    const found = findWatched((await request(WATCHES, {})).watches, place)
-    if (found?.watch.id !== watch.id) throw new Error(`Someone has removed it from the watch ${watch.id}.`)
-    const input = watchInput(found.watch)
-    await put.mutateAsync({ input: { ...input, addresses: input.addresses.filter((one) => !isAt(one, place)) } })
+    await change.mutateAsync({ id: watch.id, remove: [{ network: place.network, address: place.address }] })
     toast(`${title} is removed from the watch ${watch.id}.`)
   }
   return (

@@ -1,4 +1,4 @@
-/* Reads and changes watches. A watch is put whole, so every change names the revision that it starts from. */
+/* Reads and changes watches. A put replaces the whole watch, so it names the revision that it starts from. */
 import { graphql, type ResultOf, type VariablesOf } from "../../api/graphql.ts"
 
 export const WATCHES = graphql(`
@@ -27,6 +27,14 @@ export const WATCHES = graphql(`
 export const PUT_WATCH = graphql(`
   mutation PutWatch($input: WatchInput!) {
     putWatch(input: $input) {
+      id
+    }
+  }
+`)
+
+export const CHANGE_WATCH = graphql(`
+  mutation ChangeWatch($id: ID!, $add: [WatchedAddressInput!], $remove: [WatchedAddressInput!]) {
+    changeWatch(id: $id, add: $add, remove: $remove) {
       id
     }
   }

@@ -3,7 +3,15 @@ import { request } from "../../api/request.ts"
 import { useParameters } from "../../shell/location.ts"
 import { NEW, WatchSeedNotice } from "../../ui/editing.tsx"
 import { Select, TextField } from "../../ui/fields.tsx"
-import { type Choices, orNoChoice, type Place, PUT_WATCH, type Watch, WATCHES, watchInput } from "../contracts/watch.ts"
+import {
+  CHANGE_WATCH,
+  type Choices,
+  orNoChoice,
+  type Place,
+  PUT_WATCH,
+  type Watch,
+  WATCHES,
+} from "../contracts/watch.ts"
 
 /** The watch that gets an address, and the address's name there. */
 export interface WatchChoice {
@@ -23,12 +31,13 @@ export const useTarget = (watches: ReadonlyArray<Watch>) => {
   return useState<WatchChoice>({ watch: usual?.id ?? OWN_WATCH, name: "" })
 }
 
-/** Adds to the watch as it is now, so that no edit since the inspection is lost. */
+/** Adds an address to a watch, which it creates if need be. */
 export const addToWatch = async ({ watch: id, name }: WatchChoice, place: Place, choices: Choices): Promise<void> => {
-  const watch = (await request(WATCHES, {})).watches.find((one) => one.id === id)
-  const input = watch ? watchInput(watch) : { id, addresses: [], ifRevision: NEW }
-  const entry = { ...place, name: name.trim() || null, presets: orNoChoice(choices) }
-  await request(PUT_WATCH, { input: { ...input, addresses: [...input.addresses, entry] } })
+  const exists = (await request(WATCHES, {})).watches.some((one) => one.id === id)
+  const presets = orNoChoice(choices)
+  const addresses = [{ ...place, ...(name.trim() !== "" && { name: name.trim() }), ...(presets && { presets }) }]
+  if (exists) await request(CHANGE_WATCH, { id, add: addresses })
+  else await request(PUT_WATCH, { input: { id, addresses, ifRevision: NEW } })
 }
 
 interface Props {
