@@ -199,6 +199,11 @@ export interface Upkeep {
    * `since`, even while its alert is open.
    */
   readonly warnsOnly?: boolean | undefined
+  /**
+   * @internal The addresses without which its selector misses losses. A stored monitor that lacks one is replaced once
+   * no alert is open. That can empty its window, so a stranger must not be able to add to them.
+   */
+  readonly mustName?: ReadonlyArray<string> | undefined
   /** The primary after which the monitor judges events if a refresh adds it, if that is not the inspection's. */
   readonly since?: number | undefined
 }

@@ -33,6 +33,7 @@ import { type DerivedMonitor, type Marks, type State, stateOf } from "./state.ts
 import type { WatchTarget } from "./targets.ts"
 import type { MonitorGenerator } from "./monitor-generator.ts"
 import { areSameValues, generateVersions, type Version } from "./versions.ts"
+import { leavesOf } from "./vouched.ts"
 import { waitOf, waitText } from "./wait.ts"
 
 export interface DerivationInputs {
@@ -73,6 +74,10 @@ const withoutPendingChange = (derived: DerivedMonitor): DerivedMonitor => Struct
  * the matches of an adopted monitor go.
  */
 const routingOf = ({ sinks, labels }: MonitorDefinition) => ({ ...(sinks && { sinks }), ...(labels && { labels }) })
+
+/** The addresses that a version of a monitor must name, and that the stored one lacks. */
+const unnamedIn = ({ selector }: MonitorDefinition, version: Version | undefined): ReadonlyArray<string> =>
+  version?.monitor.upkeep?.mustName?.filter((address) => !leavesOf(selector).includes(address)) ?? []
 
 /**
  * Derives the monitors of one address. It adds their changes to the draft, and returns the derivation that must be
@@ -177,6 +182,10 @@ export const deriveAddress = Effect.fnUntraced(function* (
   const refresh = Effect.fnUntraced(function* (id: string, stored: MonitorDefinition, old: DerivedMonitor | undefined) {
     if (!isNew || old === undefined || refusals.has(old.preset)) return yield* keep(id, stored, old)
     const fresh = versions.get(id)?.find(({ from }) => from === inspectedAt)
+    // An adopted monitor that no inspection generates has the user's own limits, which a replacement would lose.
+    const isGenerated = () => versions.get(id)!.some(({ monitor }) => matchesAlike(stored, monitor.definition))
+    if (unnamedIn(stored, fresh).length > 0 && isGenerated() && (old.warnsOnly || !fresh!.monitor.upkeep!.warnsOnly))
+      return yield* keep(id, stored, { ...Struct.omit(old, ["goneAt"]), from: inspectedAt, isStale: true })
     const revised = revise(old, stored, fresh, [inspectedAt, newest])
     if (revised !== null || (yield* draft.hasOpenAlert(id)))
       yield* keep(id, stored, revised ?? { goneAt: inspectedAt, ...old })
@@ -236,6 +245,13 @@ export const deriveAddress = Effect.fnUntraced(function* (
   for (const id of storedIds) yield* refresh(id, draft.stored(id)!, before.monitors[id])
   for (const [id, [version]] of versions) {
     if (!storedIds.has(id) && version!.from === inspectedAt) yield* add(id, version!)
+  }
+  for (const id of listed) {
+    const unnamed = unnamedIn(draft.stored(id)!, versions.get(id)?.[0]).join(", ")
+    if (unnamed !== "")
+      notes.add(
+        `The monitor ${id} can miss losses from ${unnamed}. It is replaced when its alert ends or, if it has limits of its own, when you give its preset those values in the watch.`,
+      )
   }
   const changed = [
     ...listed.filter((id) => draft.isChangedFirst(id)),

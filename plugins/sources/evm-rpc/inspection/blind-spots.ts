@@ -1,7 +1,9 @@
 /* The blind spots that follow from what an address is. Those of its control and its holdings are found with them. */
+import { firstFew } from "../../../../core/plugin/index.ts"
+import { evmAddress } from "../../../shared/evm-address.ts"
 import { hasTrait } from "../standards/index.ts"
 import { validatorSignatures } from "../standards/smart-account.ts"
-import type { Contract, Examined } from "./contract.ts"
+import { type Contract, type Examined, MAX_LIBRARIES } from "./contract.ts"
 import { hasFunction } from "./proxies.ts"
 
 const NO_ABI =
@@ -22,6 +24,9 @@ const unseenSettings = ({ hasAbiOfCode, abiMisfit, facts }: Examined): string =>
   return `Changes of its settings, such as a fee, a limit or an oracle, can go unseen, because the given ABI does not fit the code: ${abiMisfit}. Give the whole ABI of ${wanted}.`
 }
 
+const uncheckedLibraries = (addresses: ReadonlyArray<string>): string =>
+  `Only the first ${MAX_LIBRARIES} addresses in its code were checked for libraries that can destroy themselves. Add any of the others that is one: ${firstFew(addresses, 8, evmAddress.format)}.`
+
 const validates = ({ facts: { codes } }: Contract, name: Parameters<typeof validatorSignatures>[0]): boolean => {
   const has = (signature: string) => codes.some((code) => hasFunction(code, signature))
   // The EntryPoint holds these selectors too, because it calls them.
@@ -39,5 +44,6 @@ const usesEntryPoint = (own: Contract, controllers: ReadonlyArray<Contract>): bo
 /** Lists what stays unseen of an address's settings, of the contracts that it relies on, and of its funds at the EntryPoint. */
 export const blindSpotsOf = (own: Examined, controllers: ReadonlyArray<Contract>): ReadonlyArray<string> => [
   ...(hasTrait(own.facts, "knownSettings") ? [] : [unseenSettings(own), RELIED_ON]),
+  ...(own.facts.unreadLibraries?.length ? [uncheckedLibraries(own.facts.unreadLibraries)] : []),
   ...(usesEntryPoint(own, controllers) ? [ENTRY_POINT] : []),
 ]

@@ -17,6 +17,8 @@ export interface OwnFacts extends Recognised, Powers, RoleHolders, Pick<Route, "
   readonly codes: ReadonlyArray<Buffer>
   /** The contracts whose code it needs, and that may be able to destroy themselves. */
   readonly fragile: ReadonlyArray<string>
+  /** The possible libraries that were too many to check for that. */
+  readonly unreadLibraries?: ReadonlyArray<string>
   /** Whether it can run other code whose address cannot be read. */
   readonly unexplained: boolean
   /** The events and functions of its ABI, as the user gave it and as the services know it; empty if none was found. */
@@ -40,7 +42,7 @@ export interface Examined extends Contract {
   readonly notes: ReadonlyArray<string>
 }
 
-const MAX_LIBRARIES = 8
+export const MAX_LIBRARIES = 8
 
 const UNEXPLAINED =
   "its code can delegate calls, as to a library or as a proxy of an unknown kind; the code that runs then was not inspected"
@@ -48,9 +50,10 @@ const UNEXPLAINED =
 const fragileIn = Effect.fnUntraced(function* (reader: Reader, { codes, unexplained }: Route) {
   const needed = new Map(codes)
   const constants = unexplained === true ? addressesIn([...codes.values()].at(-1)!) : []
-  for (const library of new Set(constants).values().take(MAX_LIBRARIES))
-    needed.set(library, yield* reader.code(library))
-  return [...needed].flatMap(([address, code]) => (canVanish(code) ? [address] : []))
+  const libraries = [...new Set(constants)]
+  for (const library of libraries.slice(0, MAX_LIBRARIES)) needed.set(library, yield* reader.code(library))
+  const fragile = [...needed].flatMap(([address, code]) => (canVanish(code) ? [address] : []))
+  return { fragile, unreadLibraries: libraries.slice(MAX_LIBRARIES) }
 })
 
 /** Lists the contracts whose code a contract needs. Reading code can be costly, so of a diamond's facets only those that can destroy themselves are listed. */
@@ -90,7 +93,7 @@ export const examine = Effect.fnUntraced(function* (
       ...(yield* powersOver(reader, address, route, recognised, abi, holders)),
       proxies,
       codes: [...codes.values()],
-      fragile: yield* fragileIn(reader, route),
+      ...(yield* fragileIn(reader, route)),
       unexplained: unexplained || proxies.some(({ kind, pointer }) => kind === "custom" && pointer === undefined),
       abi,
       sourceName: verified?.name ?? null,

@@ -23,6 +23,7 @@ import { blindSpotsOf } from "./blind-spots.ts"
 import { type Contract, examine, neededCodeOf, type OwnFacts } from "./contract.ts"
 import { ControlTimer } from "./control-timer.ts"
 import { followControl, NO_CONTROL, LATER_CONTROL } from "./control.ts"
+import { approvalBlindSpots } from "./holdings/approvers.ts"
 import { BEFORE_MONITORS, findHoldings, type Holdings, NO_HOLDINGS, LATER_TOKENS } from "./holdings/holdings.ts"
 import { describeToken } from "./holdings/tokens.ts"
 import { coverageStart, isPartial, recall, remember } from "./memory.ts"
@@ -33,7 +34,7 @@ import { withRetries } from "./retry.ts"
 import { makeLookUp } from "./services.ts"
 import { findSettings, mayHaveSettings, type Settings, settingsBlindSpots } from "./settings/settings.ts"
 import { findDeployment, findUndeployed } from "./undeployed.ts"
-import { vocabulariesOf } from "./vocabulary.ts"
+import { vocabulariesOf, vocabularyBlindSpots } from "./vocabulary.ts"
 
 /** What presets know of an address. */
 export interface Facts extends OwnFacts {
@@ -207,6 +208,8 @@ export const inspect = Effect.fn("evm-rpc.inspect")(function* (
       ...blindSpotsOf(own, control.controllers),
       ...settingsBlindSpots(settings, access.found[canonical]?.possible),
       ...holdings.blindSpots,
+      ...(hasTrait(facts, "wallet") ? approvalBlindSpots(holdings) : []),
+      ...(vocabularies ? vocabularyBlindSpots(examined) : []),
     ],
     closedByWatch: [LATER_CONTROL, LATER_TOKENS, BEFORE_MONITORS],
     names: { ...namesOf(own, known), ...holdings.names },

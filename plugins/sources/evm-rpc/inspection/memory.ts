@@ -8,6 +8,7 @@ import { Access } from "./access-controllers.ts"
 import { type Contract, neededCodeOf } from "./contract.ts"
 import type { Control } from "./control.ts"
 import { KnownGrants, mergeGrants, withReported } from "./grants.ts"
+import type { Lowered } from "./holdings/rule.ts"
 import type { Token } from "./holdings/tokens.ts"
 import type { KnownRoles } from "./roles.ts"
 
@@ -30,6 +31,10 @@ const Memory = Schema.Struct({
   surplus: Schema.optionalKey(
     Schema.Array(Schema.Struct({ address: Schema.String, symbol: Schema.NullOr(Schema.String) })),
   ),
+  /** Why each token that waits for room to page may do so. Release 0.7.0 stored neither this nor the next key. */
+  lowered: Schema.optionalKey(Schema.Record(Schema.String, Schema.Literals(["used", "held"]))),
+  /** Whether an inspection has ever met more tokens than it could check or remember. */
+  hasSkippedTokens: Schema.optionalKey(Schema.Boolean),
   /** The watched tokens as they first described themselves, so that none can move its own limit of dust. */
   tokens: Schema.Array(
     Schema.Struct({
@@ -138,6 +143,8 @@ interface InspectionFacts {
   readonly holdings: {
     readonly tokens: ReadonlyArray<Token>
     readonly surplus?: NonNullable<Memory["surplus"]>
+    readonly lowered?: ReadonlyArray<Lowered>
+    readonly hasSkippedTokens?: boolean
     readonly isUnsearched?: boolean
   }
   readonly reverted: ReadonlySet<string>
@@ -174,6 +181,8 @@ export const remember = (
     }),
     kinds: own.facts.kinds,
     surplus: holdings.surplus ?? [],
+    lowered: Object.fromEntries((holdings.lowered ?? []).map(({ address, claim }) => [address, claim])),
+    hasSkippedTokens: holdings.hasSkippedTokens === true,
     tokens: holdings.tokens.map((token) => ({
       address: token.address,
       symbol: token.symbol,

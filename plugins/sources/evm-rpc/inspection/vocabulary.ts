@@ -24,6 +24,8 @@ const MAX_SYNONYMS = 3
 /** Matches a type whose values take no space. A few bytes could claim a list of billions of them. */
 const EMPTY_TYPE = /[(,]\(\)|\[0+\]/
 
+const isShort = (text: string): boolean => text.length <= MAX_FUNCTION_LENGTH
+
 const parametersText = (parameters: ReadonlyArray<AbiParameter>): string => {
   const texts = parameters.map((one) => {
     const type = "components" in one ? parametersText(one.components) + one.type.slice("tuple".length) : one.type
@@ -42,8 +44,19 @@ const functionsIn = (abi: ReadonlyArray<AbiEntry>): ReadonlyArray<readonly [sele
     if (other !== undefined || isView(entry!) || EMPTY_TYPE.test(entry!.signature)) return []
     const text = entry!.item.name + parametersText(entry!.item.inputs)
     const isWellKnown = EFFECT_SIGNATURES.includes(effectOf(selector)?.[0] ?? "") || forwarderOf(selector) !== undefined
-    return text.length > MAX_FUNCTION_LENGTH || isWellKnown ? [] : [[selector, text]]
+    return isWellKnown ? [] : [[selector, text]]
   })
+}
+
+const UNNAMED =
+  "It and its controllers have more functions or roles than a watch can name, so messages show some only by their hashes."
+
+/** The blind spot of contracts whose names do not all fit into their vocabularies. */
+export const vocabularyBlindSpots = (contracts: ReadonlyArray<Contract>): ReadonlyArray<string> => {
+  const texts = contracts.flatMap(({ facts }) => functionsIn(facts.abi).map(([, text]) => text))
+  const roles = contracts.flatMap(({ facts }) => roleGettersIn(facts.abi))
+  const isTooLong = texts.join("").length > MAX_FUNCTIONS_LENGTH || !texts.every(isShort)
+  return isTooLong || roles.length > MAX_ROLES ? [UNNAMED] : []
 }
 
 /**
@@ -74,7 +87,9 @@ export const vocabulariesOf = Effect.fnUntraced(function* (
   }
   let length = 0
   const vocabularies = Array.from(abis, ([address, abi]) => {
-    const functions = functionsIn(abi).filter(([, text]) => (length += text.length) <= MAX_FUNCTIONS_LENGTH)
+    const functions = functionsIn(abi).filter(
+      ([, text]) => isShort(text) && (length += text.length) <= MAX_FUNCTIONS_LENGTH,
+    )
     const own = answered.filter((getter) => getter.address === address)
     const roles = Array.from(
       Map.groupBy(own, ({ hash }) => hash),

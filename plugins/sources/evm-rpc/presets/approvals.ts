@@ -1,6 +1,7 @@
+import { knownApprovers, MAX_APPROVERS } from "../inspection/holdings/approvers.ts"
 import type { Inspected } from "../inspection/inspect.ts"
 import { EXECUTIONS } from "../standards/safe.ts"
-import { PERMIT2, UNLIMITED } from "../wire/approvals.ts"
+import { UNLIMITED } from "../wire/approvals.ts"
 import { eventSelector } from "./events.ts"
 import { DEFAULT_SENTENCE, type Draft, is, isWallet, labelOf, preset, unless } from "./preset.ts"
 import { TRANSFER } from "./tokens.ts"
@@ -21,12 +22,6 @@ const LIMIT_COMMENT =
  */
 const IS_NEW =
   "(args.value + 1) % 0x100000000 <= 1 || !has(logs._transfers) || !logs._transfers.exists(l, l.args.from == args.owner)"
-
-/**
- * The most known tokens that the predicate lists, which keeps it within its limit. Permit2 comes first, then the tokens
- * that the wallet held, and then the major ones.
- */
-const MAX_KNOWN = 72
 
 const events = (...forms: ReadonlyArray<string>) => forms.map((form) => `event ${form}`)
 
@@ -61,17 +56,13 @@ const byWallet = (wallet: Inspected): ReadonlyArray<Draft> => {
       }),
     },
   }
-  const { tokens, major } = facts.holdings
-  const known = [
-    ...new Set([...PERMIT2, ...tokens.flatMap((token) => (token.warnsOnly ? [] : token.address)), ...major]),
-  ]
   const isUnlimited = `(has(args.approved) ? args.approved : (${IS_UNLIMITED}) && (${IS_NEW}))`
   // A Safe has made a transaction if it logged an execution in it, and any other wallet if it is the sender or receiver.
   const isGenuine = [
     is(wallet, "safe")
       ? "!has(logs._executions) || size(logs._executions) > 0"
       : "transaction.from == args.owner || (has(transaction.to) && transaction.to == args.owner)",
-    `address in ['${known.slice(0, MAX_KNOWN).toSorted().join("', '")}']`,
+    `address in ['${knownApprovers(facts.holdings).slice(0, MAX_APPROVERS).toSorted().join("', '")}']`,
   ].join(" || ")
   const comment = `${LIMIT_COMMENT} What is left after a transfer is no new approval.`
   return [

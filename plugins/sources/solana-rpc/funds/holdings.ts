@@ -32,6 +32,8 @@ export interface Token {
    * wallet.
    */
   readonly accounts: ReadonlyArray<string>
+  /** Those of them that have a delegate, whose transfers do not list the wallet. Only the wallet can approve one. */
+  readonly delegated?: ReadonlyArray<string>
   /** Set if a stranger may have sent it to raise false alarms. Its loss must never page. */
   readonly warnsOnly?: boolean
 }
@@ -42,6 +44,8 @@ export interface Holdings {
   readonly watched: ReadonlyArray<Token>
   /** The tokens that their makers can take back. Only a watch guards them, with warnings. */
   readonly revocable?: ReadonlyArray<Token>
+  /** The new tokens that may be revocable, because their mints could not be read. */
+  readonly unread?: ReadonlyArray<Token>
   /** The first tokens with a balance that were too many to examine. */
   readonly unexamined?: ReadonlyArray<Token>
   readonly blindSpots: ReadonlyArray<string>
@@ -127,16 +131,16 @@ export const findHoldings = Effect.fnUntraced(function* (
   const fullestFirst = listed.success
     .flatMap(({ accounts }) => accounts)
     .toSorted((a, b) => BigInts.Order(b.amount, a.amount))
-  const all = Array.from(Map.groupBy(fullestFirst, ({ mint }) => mint).values(), (accounts) => ({
-    ...accounts[0]!,
-    amount: BigInts.sumAll(accounts.map(({ amount }) => amount)),
-    // A delegate's transfer does not list the wallet.
-    accounts: accounts
-      .filter(({ hasDelegate }, i) => i < MAX_ACCOUNTS || hasDelegate)
-      .slice(0, 2 * MAX_ACCOUNTS)
-      .map(({ address }) => address),
-    hasDelegate: accounts.some(({ hasDelegate, amount }) => hasDelegate && amount > 0n),
-  }))
+  const all = Array.from(Map.groupBy(fullestFirst, ({ mint }) => mint).values(), (accounts) => {
+    const named = accounts.filter(({ hasDelegate }, i) => i < MAX_ACCOUNTS || hasDelegate).slice(0, 2 * MAX_ACCOUNTS)
+    return {
+      ...accounts[0]!,
+      amount: BigInts.sumAll(accounts.map(({ amount }) => amount)),
+      accounts: named.map(({ address }) => address),
+      delegated: named.flatMap(({ address, hasDelegate }) => (hasDelegate ? address : [])),
+      hasDelegate: accounts.some(({ hasDelegate, amount }) => hasDelegate && amount > 0n),
+    }
+  })
   const {
     major = [],
     odd = [],
@@ -147,7 +151,6 @@ export const findHoldings = Effect.fnUntraced(function* (
   })
   const room = MAX_TOKENS - major.length
   const beyond = new Set(other.filter(({ mint }) => !settled.includes(mint)).slice(MAX_CANDIDATES))
-  // A token about which the node says nothing more is watched.
   const candidates = yield* Effect.forEach(
     other.filter((token) => !beyond.has(token)),
     Effect.fnUntraced(function* (token) {
@@ -155,25 +158,29 @@ export const findHoldings = Effect.fnUntraced(function* (
       const activity = nodes.use(({ client }) => getActivity(client, token.address))
       return {
         ...token,
-        isRevocable: token.programId !== TOKEN_PROGRAMS[0] && (yield* Effect.orElseSucceed(delegate, () => false)),
+        isRevocable: token.programId !== TOKEN_PROGRAMS[0] && (yield* Effect.orElseSucceed(delegate, () => null)),
         activity: other.length > room ? yield* Effect.orElseSucceed(activity, () => 1) : 1,
       }
     }),
     { concurrency: 4 },
   )
   const ranked = candidates
-    .filter(({ isRevocable }) => !isRevocable)
+    .filter(({ isRevocable }) => isRevocable === false)
     .toSorted((a, b) => emptyLast(a, b) || Number(b.hasDelegate) - Number(a.hasDelegate) || b.activity - a.activity)
-  const further = ranked.slice(room).map((token) => ({ ...token, accounts: [] }))
+  const further = ranked.slice(room).map((token) => ({ ...token, accounts: [], delegated: [] }))
   const revocable = candidates.filter(({ isRevocable }) => isRevocable)
+  // A known token whose mint could not be read is in no list, so its monitor stays as it is.
+  const unread = candidates.filter(({ isRevocable, mint }) => isRevocable === null && !settled.includes(mint))
   return {
     all,
     revocable,
+    unread,
     unexamined: [...beyond].filter(({ amount }) => amount > 0n).slice(0, MAX_CANDIDATES),
     watched: [...major, ...ranked.slice(0, room), ...further],
     blindSpots: [
       ...leftOut(odd, "that are frozen, NFTs or only dust"),
       ...leftOut(isWatch ? [] : revocable, "that their makers can take back"),
+      ...leftOut(unread, "whose mints could not be read", "able to page"),
       ...leftOut(further, `beyond the first ${MAX_TOKENS}`, "watched for a delegate's transfers"),
       ...leftOut([...beyond], `beyond the first ${major.length + candidates.length}`),
     ],

@@ -1,7 +1,7 @@
 /*
  * The rule for holdings on Solana. A token leaves a wallet only in a transaction that the wallet signed, or through a
  * delegate that it approved. So every token pages, except one whose maker is its permanent delegate. That one only warns,
- * unless its mint is in the watch.
+ * unless its mint is in the watch. A token that pages stays watched.
  */
 import { Effect, Option, Schema } from "effect"
 import type {
@@ -13,20 +13,19 @@ import type {
   WatchedHolder,
 } from "../../../../core/plugin/index.ts"
 import { type Nodes, orUnavailable } from "../../../shared/json-rpc/index.ts"
-import { shareRoom, TOKEN_ROOM } from "../../../shared/token-room.ts"
+import { MAX_EMPTY, shareRoom, TOKEN_ROOM } from "../../../shared/token-room.ts"
 import { TOKEN_PROGRAMS } from "../associated-accounts.ts"
 import { getAccounts, type Holdings, type Token } from "./holdings.ts"
 import { DOLLARS, WRAPPED_SOL } from "./tokens.ts"
-
-/** How many later tokens are kept, counting empty ones. Most of them page, so an empty one stays as long as it can. */
-const PLACES = 2 * TOKEN_ROOM
 
 const Memory = Schema.Struct({
   /** The mints that take no place: those of the first inspection, the major ones and those in the watch. */
   first: Schema.Array(Schema.String),
   /** The other mints that are watched. */
   later: Schema.Array(Schema.String),
-  /** Since when some of those are empty, in ms since 1970. Release 0.7.0 did not store it. */
+  /** Those of them that only warn. Release 0.7.0 stored neither this nor the next key. */
+  warning: Schema.optionalKey(Schema.Array(Schema.String)),
+  /** Since when some of those are empty, in ms since 1970. */
   emptyAt: Schema.optionalKey(Schema.Record(Schema.String, Schema.Finite)),
   /** Whether the address can get further tokens. Release 0.5.0 did not store it. */
   isWallet: Schema.optionalKey(Schema.Boolean),
@@ -49,25 +48,32 @@ export const judgeHoldings = (
   isWallet: boolean,
   { refresh, vouched, chosen = [] }: Partial<InspectOptions>,
   now: number,
-): { holdings: Holdings; memory: Json } & Pick<Inspection, "unwatched" | "displaced"> => {
+): { holdings: Holdings; memory: Json } & Pick<Inspection, "unwatched" | "displaced" | "isWorthRepeating"> => {
   const before = readMemory(refresh?.memory)
   if (found.isUnlisted) return { holdings: found, memory: before }
   const isVouched = ({ mint }: Token) => DOLLARS.has(mint) || WRAPPED_SOL.has(mint) || vouched?.includes(mint) === true
-  const revocable = vouched === undefined ? [] : (found.revocable ?? [])
-  const tokens = [...found.watched, ...revocable.map((token) => ({ ...token, warnsOnly: !isVouched(token) }))]
+  const { revocable = [], unread = [] } = found
+  const doubtful = vouched === undefined ? unread : [...unread, ...revocable]
+  const tokens = [...found.watched, ...doubtful.map((token) => ({ ...token, warnsOnly: !isVouched(token) }))]
   const roomless = tokens.filter((token) => isVouched(token) || (before === null && !token.warnsOnly))
   const first = new Set([...(before?.first ?? []), ...roomless.map(({ mint }) => mint)])
   const held = new Set(found.all.flatMap(({ mint, amount }) => (amount > 0n ? mint : [])))
   const known = (before?.later ?? []).filter((mint) => !first.has(mint))
-  const kept = known
-    .filter((mint) => !chosen.includes(mint))
-    .map((mint) => ({ mint, emptyAt: held.has(mint) ? undefined : (before?.emptyAt?.[mint] ?? now) }))
+  const warns = (mint: string) => {
+    const token = tokens.find((one) => one.mint === mint)
+    return token === undefined ? before?.warning?.includes(mint) : token.warnsOnly
+  }
+  const counted = known.filter((mint) => !chosen.includes(mint))
+  const emptyPagers = new Set(counted.filter((mint) => !held.has(mint) && !warns(mint)).slice(0, MAX_EMPTY))
+  const kept = counted
+    .filter((mint) => !emptyPagers.has(mint))
+    .map((mint) => ({ mint, emptyAt: held.has(mint) || !warns(mint) ? undefined : (before?.emptyAt?.[mint] ?? now) }))
   const lacksPlace = ({ mint }: Token) => !first.has(mint) && !known.includes(mint) && !chosen.includes(mint)
   const waiting = tokens.filter((token) => lacksPlace(token) && held.has(token.mint))
-  const { admitted, displaced } = shareRoom(kept, waiting, now, PLACES)
+  const { admitted, displaced } = shareRoom(kept, waiting, now)
   // An empty account may be filled again, but gets only a place that nothing else wants.
   const empty = tokens.filter((token) => lacksPlace(token) && !held.has(token.mint))
-  const added = [...admitted, ...empty.slice(0, Math.max(0, TOKEN_ROOM - kept.length - admitted.length))]
+  const added = [...admitted, ...empty.slice(0, Math.max(0, TOKEN_ROOM - counted.length - admitted.length))]
   const later = [
     ...known.filter((mint) => !displaced.some((one) => one.mint === mint)),
     ...added.map(({ mint }) => mint),
@@ -78,13 +84,14 @@ export const judgeHoldings = (
   const watched = tokens.flatMap((token) => {
     if (first.has(token.mint)) return [token]
     // Each account that a monitor names costs a call at every poll.
-    return later.includes(token.mint) ? [{ ...token, accounts: [] }] : []
+    return later.includes(token.mint) ? [{ ...token, accounts: token.delegated ?? [] }] : []
   })
   return {
     holdings: { ...found, watched },
     unwatched: [...waiting.slice(admitted.length), ...(found.unexamined ?? [])].map(describeToken),
     displaced: displaced.map(describeToken),
-    memory: { first: [...first], later, emptyAt, isWallet },
+    isWorthRepeating: unread.some(({ mint }) => later.includes(mint)),
+    memory: { first: [...first], later, warning: later.filter(warns), emptyAt, isWallet },
   }
 }
 

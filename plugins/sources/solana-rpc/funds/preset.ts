@@ -27,6 +27,7 @@ interface Asset {
   readonly decimals: number
   readonly dust: bigint
   readonly token?: Token
+  readonly delegated: Token["delegated"]
 }
 
 const dustOf = ({ mint, decimals }: Token): bigint => {
@@ -42,6 +43,7 @@ const tokenAsset = (token: Token, owner: JsonObject): Asset => ({
   decimals: token.decimals,
   dust: dustOf(token),
   token,
+  delegated: token.delegated,
 })
 
 const assetsOf = (
@@ -68,9 +70,10 @@ const assetsOf = (
   })
   const tokens = [...new Map([...watched, ...given].map((token) => [token.mint, token])).values()]
   const wrapped = tokens.flatMap(({ mint, accounts }) => (WRAPPED_SOL.has(mint) ? accounts : []))
+  const delegated = tokens.flatMap((token) => (WRAPPED_SOL.has(token.mint) && token.delegated) || [])
   const keys = { owner, ...(wrapped.length > 0 && { account: wrapped }) }
   return [
-    { variant: "coin", label: "SOL", keys, decimals: SOL_DECIMALS, dust: SOL_DUST },
+    { variant: "coin", label: "SOL", keys, decimals: SOL_DECIMALS, dust: SOL_DUST, delegated },
     ...tokens.filter(({ mint }) => !WRAPPED_SOL.has(mint)).map((token) => tokenAsset(token, { owner })),
   ]
 }
@@ -119,7 +122,7 @@ export const fundsLeaving: Preset<Facts> = {
       const assets = assetsOf(holder, itemsOf(inspected, "tokens"), values).filter(
         ({ token }) => token === undefined || !excluded.has(token.mint),
       )
-      return assets.map(({ variant, label, keys, decimals, dust, token }): MonitorDraft => {
+      return assets.map(({ variant, label, keys, decimals, dust, token, delegated }): MonitorDraft => {
         const least = `units('${formatAmount(dust, decimals)}', ${decimals})`
         const isLarge = (loss: string) => `${loss} > ${least} && ${isReachedBy(loss, "highest.value")}`
         const hasLevels = values.text("percent") === undefined && !token?.warnsOnly
@@ -143,7 +146,12 @@ export const fundsLeaving: Preset<Facts> = {
           title: `${label} is leaving ${holder.labels?.[holder.address] ?? shortAddress(holder.address)}`,
           caution: cautionAbout(itemsOf(inspected, "trusted"), isWallet),
           severity: hasLevels || token?.warnsOnly ? "warning" : "critical",
-          upkeep: { reveals: "outflow", covers: token && [describeToken(token)], warnsOnly: token?.warnsOnly },
+          upkeep: {
+            reveals: "outflow",
+            covers: token && [describeToken(token)],
+            warnsOnly: token?.warnsOnly,
+            mustName: delegated,
+          },
           message: "{{ message.text }}",
           selector: {
             kind: "funds",

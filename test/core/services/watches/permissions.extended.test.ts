@@ -120,6 +120,8 @@ it.live("a stored watch gains its controller without a page, and follows it when
     const next = yield* harness.create("Roles", THIEF)
     yield* sendAs(ACCOUNT, ours, "setRoles(address)", next)
     yield* told(new RegExp(`Now watched: .*the controller ${next}`))
+    yield* refreshAfter(8 * DAY)
+    yield* told(new RegExp(`No longer watched: .*the controller ${roles}`))
   }),
 )
 

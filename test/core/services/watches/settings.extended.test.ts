@@ -4,6 +4,7 @@ import { type Address, parseAbi, toEventSelector, toFunctionSelector, toHex } fr
 import { ACCOUNT } from "../../../support/anvil.ts"
 import { DAY, THIEF, WALLET } from "../../../support/constants.ts"
 import compiled from "../../../support/contracts/Settings.json" with { type: "json" }
+import { prunedBefore } from "../../../support/pruning.ts"
 import { callData } from "../../../support/standard-contracts.ts"
 import { wait, waitFor } from "../../../support/wait.ts"
 import { startWatchHarness } from "../../../support/watch-harness.ts"
@@ -97,7 +98,8 @@ it.live("each transaction that changes settings warns once, with all changes and
 
 it.live("traffic that begins after the inspection is muted, hides no change, and is then left out with a notice", () =>
   Effect.gen(function* () {
-    const { watch, sampled, send, sendAs, pass, told, drain, refreshAfter, notices } = yield* startSettingsWatch
+    const { chain, node, watch, sampled, send, sendAs, pass, told, drain, refreshAfter, notices } =
+      yield* startSettingsWatch
     yield* watch()
     yield* sampled
     for (let i = 0; i < 40; i++) {
@@ -123,6 +125,11 @@ it.live("traffic that begins after the inspection is muted, hides no change, and
     yield* drain
     yield* sendAs(WALLET, "setRecipient(uint256)", 1n)
     assert.isEmpty(yield* drain)
+
+    // A week after the traffic was last seen, its events are settings again.
+    node.intercept = prunedBefore(Number(yield* wait(() => chain.client.getBlockNumber())), true)
+    for (const days of [1, 8]) yield* refreshAfter(days * DAY)
+    yield* told(/Now watched: .*the setting RecipientSet/)
   }),
 )
 

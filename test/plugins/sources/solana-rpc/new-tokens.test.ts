@@ -29,10 +29,11 @@ it("a flood of later tokens stays bounded, displaces no major token, and is name
   assert.isEmpty(judge(holding(...spam), second.memory).holdings.watched.slice(20))
 })
 
-it("later tokens that are gone or excluded make room, and their monitors stay bounded", () => {
+it("tokens that only warn make room when they are gone or excluded, and their monitors stay bounded", () => {
   let memory = judge(holding(), null).memory
   const refresh = (day: number, mints: ReadonlyArray<string>, chosen: ReadonlyArray<string> = []) => {
-    const judged = judgeHoldings(holding(...mints), true, { refresh: { memory, clues: [] }, chosen }, day * 86_400_000)
+    const found = { ...holding(...mints), watched: [], revocable: mints.map(tokenOf) }
+    const judged = judgeHoldings(found, true, { refresh: { memory, clues: [] }, vouched: [], chosen }, day * 86_400_000)
     memory = judged.memory
     return judged
   }
@@ -46,7 +47,22 @@ it("later tokens that are gone or excluded make room, and their monitors stay bo
   }
   const mints = [...airdropsOf(8), "grant"]
   assert.deepStrictEqual(refresh(9, mints).unwatched, ["the token grant"])
-  assert.deepInclude(refresh(9, mints, [mints[0]!]).holdings.watched, tokenOf("grant"))
+  assert.deepInclude(refresh(9, mints, [mints[0]!]).holdings.watched, { ...tokenOf("grant"), warnsOnly: true })
+})
+
+it("an empty token that pages is never displaced, and takes no place until there are 150", () => {
+  let { memory } = judge(holding(), null)
+  for (const [day, unwatched] of [0, 0, 0, 0, 0, 0, 0, 0, 10, 20].entries()) {
+    const judged = judgeHoldings(
+      holding(...airdropsOf(day)),
+      true,
+      { refresh: { memory, clues: [] } },
+      day * 86_400_000,
+    )
+    assert.isEmpty(judged.displaced)
+    assert.lengthOf(judged.unwatched!, unwatched)
+    memory = judged.memory
+  }
 })
 
 it("before the watch and after it, a token only warns if its maker can take it back and it is not in the watch", () => {

@@ -12,7 +12,7 @@ import { withRetries } from "../retry.ts"
 import { findSightings, readBalances, type Sighting } from "./balances.ts"
 import { executesTransactions, type Holder } from "./executed.ts"
 import { gainOf, type Movement, readHistory } from "./history.ts"
-import { type Evidence, type Held, judgeHoldings, ROOM } from "./rule.ts"
+import { type Evidence, type Held, judgeHoldings, type Lowered, ROOM } from "./rule.ts"
 import type { Cohort } from "./shared-search.ts"
 import { askHolder, askTokens, type Candidate, dustOf, type Token } from "./tokens.ts"
 
@@ -40,8 +40,10 @@ export interface Holdings {
   readonly surplus?: ReadonlyArray<Pick<Token, "address" | "symbol">>
   /** The tokens that have just given up their places. */
   readonly displaced?: ReadonlyArray<Token>
-  /** The new tokens that would page if there were room. */
-  readonly lowered?: ReadonlyArray<Token>
+  /** The tokens that would page if there were room. */
+  readonly lowered?: ReadonlyArray<Lowered>
+  /** Whether this inspection or an earlier one has met more tokens than it could check or remember. */
+  readonly hasSkippedTokens?: boolean
   /** Whether the search of transfers failed, or that among the addresses of the watch. */
   readonly isUnsearched?: boolean
   readonly hasUnreadClues?: boolean
@@ -161,6 +163,8 @@ const FOUND_LATE =
 const WATCH_BALANCES_UNREAD =
   "The nodes did not tell whether it holds a token that is itself in the watch. If it does and that token is not listed, give its address as the parameter tokens."
 
+const SKIPPED_TOKENS = `It has had more tokens than the ${MAX_ASKED} that are checked at once, or the ${MAX_SURPLUS} that can wait for room. The others are not watched, unless you give them as tokens.`
+
 const NEVER_SEEN = [
   "Funds that arrive and leave between two readings are not seen. With every=1s, funds-leaving reads each block, up to one a second.",
   "NFTs, and funds that it has lent or staked without getting a token for them, are not watched.",
@@ -259,7 +263,8 @@ export const findHoldings = Effect.fnUntraced(function* (
       const [peak] = [...seen, ...pastBalances(token, movements, coveredFrom)]
         .filter(({ amount }) => amount > 0n && amount >= balance)
         .toSorted((a, b) => BigInts.Order(b.amount, a.amount) || a.block - b.block)
-      return [{ token, known: known.get(canonical), isVouched: isVouched(token), isNamed, movements, peak }]
+      const claim = memory?.lowered?.[token.address]
+      return [{ token, known: known.get(canonical), claim, isVouched: isVouched(token), isNamed, movements, peak }]
     })
   const trustsHeld = !hasSearched && (ofWatch === null || !executesTransactions(holder))
   const circumstances = { head, coveredFrom, isWatch: ofWatch !== null, isFirst: memory === undefined, trustsHeld }
@@ -273,6 +278,8 @@ export const findHoldings = Effect.fnUntraced(function* (
     .filter(({ address }) => !chosen.includes(address.toLowerCase()))
     .filter(({ address }) => !watched.some((token) => token.address === address))
     .map(({ address, symbol }) => [address, { address, symbol }] as const)
+  const roomless = [...new Map(unwatched).values()]
+  const hasSkippedTokens = memory?.hasSkippedTokens || moved.length > MAX_ASKED || roomless.length > MAX_SURPLUS
   return {
     coin,
     tokens: watched,
@@ -284,7 +291,8 @@ export const findHoldings = Effect.fnUntraced(function* (
     names: Object.fromEntries(
       watched.filter(isMajor).flatMap(({ address, symbol }) => (symbol ? [[address, symbol]] : [])),
     ),
-    surplus: [...new Map(unwatched).values()].slice(0, MAX_SURPLUS),
+    surplus: roomless.slice(0, MAX_SURPLUS),
+    hasSkippedTokens,
     displaced,
     lowered,
     blindSpots: [
@@ -293,9 +301,7 @@ export const findHoldings = Effect.fnUntraced(function* (
       ...NEVER_SEEN,
       ...(history.searchedBlocks === null ? [] : [unsearched(history.searchedBlocks)]),
       ...(watchBalances === null ? [WATCH_BALANCES_UNREAD] : []),
-      ...(moved.length > MAX_ASKED
-        ? [`Of the tokens in its transfers, only the ${MAX_ASKED} most frequent were checked.`]
-        : []),
+      ...(hasSkippedTokens ? [SKIPPED_TOKENS] : []),
       ...leftOut(forged, "that look forged"),
       ...leftOut(debts, "that stand for a debt"),
       ...leftOut(dust, "of which it holds only dust or nothing"),

@@ -9,9 +9,9 @@
  * - The address executes no transactions, and held it when it was added. `add` grants this to every address.
  *
  * Other tokens warn, and an empty one of them gives up its place when that is needed. A token that pages stays watched,
- * and never goes back to warning.
+ * and never goes back to warning. One that finds no room to page warns until there is some.
  */
-import { shareRoom } from "../../../../shared/token-room.ts"
+import { MAX_EMPTY, shareRoom } from "../../../../shared/token-room.ts"
 import { idPartOf } from "../../selectors/watched-in.ts"
 import { gainOf, type Movement } from "./history.ts"
 import { advertises, type Candidate, copiesSymbol, dustOf, type Token } from "./tokens.ts"
@@ -21,6 +21,8 @@ export interface Evidence {
   readonly token: Candidate
   /** How an earlier inspection watched it. */
   readonly known: Token | undefined
+  /** The class in which it would have paged, if the last inspection had had room. */
+  readonly claim: Lowered["claim"] | undefined
   /** Whether it is major, is named by a getter, or is in the watch. */
   readonly isVouched: boolean
   readonly isNamed: boolean
@@ -47,12 +49,14 @@ export interface Circumstances {
 /** The most tokens of each class that pages. Those that warn have their own room, so that they displace none of these. */
 export const ROOM = { used: 150, held: 50 }
 
-/** The most empty tokens that page without taking a place. */
-const MAX_EMPTY = 150
-
 export type Held = Token & Pick<Candidate, "balance">
 
+/** A token that would page if there were room, with the class that gives it that right. */
+export type Lowered = Token & { readonly claim: keyof typeof ROOM }
+
 type Class = "vouched" | keyof typeof ROOM | "warning" | "forged" | "dust" | "unused"
+
+const PAGING: ReadonlySet<Class> = new Set(["vouched", "used", "held"])
 
 const sum = (movements: ReadonlyArray<Movement>): bigint => movements.reduce((total, one) => total + gainOf(one), 0n)
 
@@ -97,7 +101,12 @@ export const judgeHoldings = (all: ReadonlyArray<Evidence>, circumstances: Circu
   const { head, coveredFrom, isFirst, isWatch, chosen, now } = circumstances
   const models = all.filter((one) => one.isVouched || isUsed(one) || (one.known && !one.known.warnsOnly))
   const isCopy = ({ token }: Evidence) => models.some((model) => copiesSymbol(token, model.token))
-  const judged = all.map((one) => ({ ...one, class: classOf(one, isCopy(one), circumstances) }))
+  const judged = all.map((one) => {
+    const found = classOf(one, isCopy(one), circumstances)
+    // A refresh no longer sees the transfers on which an earlier claim rests. A new reason to page replaces the claim.
+    const claim = PAGING.has(found) ? undefined : one.claim
+    return { ...one, claim, class: claim ?? found }
+  })
   type Judged = (typeof judged)[number]
   // A thief can hand a forgery back in the address's own transaction.
   const isVerified = (one: Judged) =>
@@ -106,30 +115,33 @@ export const judgeHoldings = (all: ReadonlyArray<Evidence>, circumstances: Circu
   const kept = judged.flatMap((one): ReadonlyArray<Held> => {
     const { known, token } = one
     if (known === undefined) return []
-    const isRaised = known.warnsOnly === true && ["vouched", "used", "held"].includes(one.class)
+    const isRaised = known.warnsOnly === true && PAGING.has(one.class) && one.claim === undefined
     const isUnverified = known.isUnverified === true && !isVerified(one)
     const raised = isRaised && { warnsOnly: false, since: blockBeforeLoss(one, coveredFrom) }
     const wasRefilled = (one.peak?.amount ?? 0n) > dustOf(known)
     const emptyAt = token.balance > dustOf(known) ? undefined : wasRefilled ? now : (known.emptyAt ?? now)
     return [{ ...known, balance: token.balance, emptyAt, isUnverified, ...raised }]
   })
-  const fresh = Object.groupBy(
-    judged.filter(({ known }) => known === undefined),
+  const isNew = ({ known }: Judged) => known === undefined
+  const unsettled = Object.groupBy(
+    judged.filter((one) => isNew(one) || one.claim !== undefined),
     (one) => one.class,
   )
-  const { vouched = [], used = [], held = [], warning = [], forged = [], dust = [] } = fresh
+  const { vouched = [], used = [], held = [], warning = [], forged = [], dust = [] } = unsettled
   const needsPlace = ({ address }: Token) => !chosen.includes(address.toLowerCase())
   const pagers = kept.filter((token) => !token.warnsOnly && needsPlace(token))
   const roomToPage = Math.max(0, ROOM.used - pagers.length + Math.min(MAX_EMPTY, pagers.filter(isEmpty).length))
-  const paging = [...vouched, ...used.slice(0, roomToPage), ...held.slice(0, ROOM.held)]
-  const lowered = [...used.slice(roomToPage), ...held.slice(ROOM.held)]
-  const waiting = [...lowered, ...warning].toSorted(
+  const roomForHeld = Math.max(0, ROOM.held - pagers.filter((token) => token.isUnverified && !isEmpty(token)).length)
+  const paging = [...vouched, ...used.slice(0, roomToPage), ...held.slice(0, roomForHeld)]
+  const hasGotRoom = ({ address }: Token) => paging.some(({ token }) => token.address === address)
+  const lowered = [...used.slice(roomToPage), ...held.slice(roomForHeld)]
+  const waiting = [...lowered.filter(isNew), ...warning].toSorted(
     (a, b) => Number(isEmpty(a.token)) - Number(isEmpty(b.token)) || Number(isCopy(a)) - Number(isCopy(b)),
   )
   // A token whose address begins and ends like another's keeps its place, or the other would get its monitor's id.
   const byId = Map.groupBy(all, ({ token }) => idPartOf(token.address))
   const warners = kept
-    .filter((token) => token.warnsOnly && needsPlace(token))
+    .filter((token) => token.warnsOnly && needsPlace(token) && !hasGotRoom(token))
     .map((token) => (byId.get(idPartOf(token.address))!.length > 1 ? { ...token, emptyAt: undefined } : token))
   const unplaced = waiting.filter(({ token }) => needsPlace(token))
   const { admitted, displaced, isFull } = shareRoom(warners, isWatch ? unplaced : [], now)
@@ -144,14 +156,17 @@ export const judgeHoldings = (all: ReadonlyArray<Evidence>, circumstances: Circu
   const tokensOf = (some: ReadonlyArray<Judged>) => some.map(({ token }) => token)
   return {
     watched: [
-      ...kept.filter((token) => !displaced.includes(token)),
-      ...paging.map(added(false)),
+      ...kept
+        .filter((token) => !displaced.includes(token))
+        .map((token) => (hasGotRoom(token) ? { ...token, warnsOnly: false } : token)),
+      ...paging.filter(isNew).map(added(false)),
       ...waiting.filter((one) => !surplus.includes(one)).map(added(true)),
     ],
     displaced,
     isFull,
-    /** The tokens that would page if there were room. */
-    lowered: isWatch ? tokensOf(lowered) : [],
+    lowered: lowered
+      .filter(({ token }) => isWatch && needsPlace(token))
+      .map((one): Lowered => ({ ...(one.known ?? one.token), claim: one.class === "used" ? "used" : "held" })),
     forged: tokensOf(forged),
     dust: tokensOf(dust),
     /** The tokens for which there is no room. */

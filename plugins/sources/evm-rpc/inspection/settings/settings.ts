@@ -24,6 +24,8 @@ export interface Settings extends Remembered {
   readonly hidesMembers?: boolean
   /** The names of the address getters that answer, and whose values are not fixed by the code. */
   readonly getters: ReadonlyArray<string>
+  /** The names of the address getters that were too many to read. */
+  readonly unreadGetters?: ReadonlyArray<string>
   /** The addresses that getters such as `curator()` return, in lower case. */
   readonly officers: ReadonlyArray<string>
   /** The contracts that such getters return, even fixed ones, and that are no controllers. Inspections of 0.6.0 lack this. */
@@ -130,7 +132,7 @@ export const findSettings = Effect.fnUntraced(function* (
   const names = gettersOf(own)
     .filter(({ type }) => type === "address")
     .map(({ name }) => name)
-    .slice(0, MAX_GETTERS)
+  const unreadGetters = names.splice(MAX_GETTERS)
   const questions = names.map((name) => [name, view(own.address.toLowerCase(), `${name}()`, "address")] as const)
   const values = names.length === 0 ? {} : yield* reader.ask(Object.fromEntries(questions))
   const changeable = Object.entries(values).filter(
@@ -151,14 +153,14 @@ export const findSettings = Effect.fnUntraced(function* (
   const hidesMembers = !isComplete || all.size > MAX_MEMBERS
   const unwatchedOfficers = yield* findUnwatchedOfficers(reader, values, [own, ...controllers])
   const getters = changeable.map(([name]) => name)
-  return { ...past, getters, officers, unwatchedOfficers, members, hidesMembers, restricted }
+  return { ...past, getters, unreadGetters, officers, unwatchedOfficers, members, hidesMembers, restricted }
 })
 
 const HIDDEN_MEMBERS =
   'Not all holders of its roles are known. If one of the others changes a setting whose event does not look like one, that can go unseen; list such events under "also" of setting-changed.'
 
 /**
- * The blind spots that name the events which were left out as traffic, unknown holders of roles, and unwatched officers.
+ * The blind spots that name the events left out as traffic, unread getters, unknown holders of roles, and unwatched officers.
  *
  * @param possible the possible access controllers, which have a blind spot of their own
  */
@@ -170,8 +172,11 @@ export const settingsBlindSpots = (
   const traffic = `Events that were its ordinary traffic lately are not reported as settings, unless you list them under "also" of setting-changed: ${firstFew(names, 8)}.`
   const officers = (settings?.unwatchedOfficers ?? []).filter((address) => !possible.includes(address))
   const unwatched = `Its getters name contracts that may have power over it, but whose takeover is not seen. Add any that has: ${firstFew(officers, MAX_OFFICERS, evmAddress.format)}.`
+  const getters = settings?.unreadGetters ?? []
+  const unread = `Only its first ${MAX_GETTERS} address getters are read, unless you list others under "also" of setting-changed: ${firstFew(getters, 8)}.`
   return [
     ...(names.length > 0 ? [traffic] : []),
+    ...(getters.length > 0 ? [unread] : []),
     ...(settings?.hidesMembers ? [HIDDEN_MEMBERS] : []),
     ...(officers.length > 0 ? [unwatched] : []),
   ]
