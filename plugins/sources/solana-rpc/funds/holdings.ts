@@ -139,8 +139,11 @@ export const findHoldings = Effect.fnUntraced(function* (
       accounts: named.map(({ address }) => address),
       delegated: named.flatMap(({ address, hasDelegate }) => (hasDelegate ? address : [])),
       hasDelegate: accounts.some(({ hasDelegate, amount }) => hasDelegate && amount > 0n),
+      hasUnnamedDelegate: accounts.some((account) => account.hasDelegate && !named.includes(account)),
     }
   })
+  const crowded = all.flatMap(({ mint, hasUnnamedDelegate }) => (hasUnnamedDelegate ? mint : []))
+  const ofCrowded = `Tokens with too many accounts are watched for a delegate's transfers in only ${2 * MAX_ACCOUNTS}, so list their other accounts yourself: ${firstFew(crowded, 5)}.`
   const {
     major = [],
     odd = [],
@@ -182,6 +185,7 @@ export const findHoldings = Effect.fnUntraced(function* (
       ...leftOut(isWatch ? [] : revocable, "that their makers can take back"),
       ...leftOut(unread, "whose mints could not be read", "able to page"),
       ...leftOut(further, `beyond the first ${MAX_TOKENS}`, "watched for a delegate's transfers"),
+      ...(crowded.length > 0 ? [ofCrowded] : []),
       ...leftOut([...beyond], `beyond the first ${major.length + candidates.length}`),
     ],
   }

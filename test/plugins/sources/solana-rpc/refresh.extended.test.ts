@@ -128,3 +128,19 @@ it.live("a token beyond the 40 that one inspection examines is named, and watche
     assert.isDefined(yield* monitorOf(named[0]!))
   }),
 )
+
+it.live("a token with more delegated accounts than a monitor names is a blind spot", () =>
+  Effect.gen(function* () {
+    const { ledger, give, resources } = yield* start
+    const mint = ledger.createMint("first", 2)
+    yield* give(mint)
+    for (let i = 0; i < 8; i++) {
+      const source = addressOf(`side ${i}`)
+      ledger.send(ledger.openAccount(source, alice, mint))
+      ledger.send([getApproveInstruction({ source, delegate: thief, owner: signer(alice), amount: 1n })])
+    }
+    ledger.mine()
+    const { blindSpots } = yield* resources.inspectAddress("sol", alice)
+    assert.match(blindSpots!.join(), /with too many accounts.*delegate/)
+  }),
+)
