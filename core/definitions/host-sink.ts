@@ -1,11 +1,16 @@
-import { Context, Effect, Schema, Struct } from "effect"
+import { Effect, Schema, Struct } from "effect"
 import type { Json } from "../model/fields.ts"
 import type { SinkDefinition } from "../model/resource.ts"
 import type { ResetEvent, SinkEvent } from "../model/sink-event.ts"
 import type { DeliveryError } from "../plugin/contract/error.ts"
-import { effectOf, memberOf } from "../plugin/guard/call.ts"
-import { HookCall } from "../plugin/guard/hook-call.ts"
-import { type Delivery, type SendingHooks, SinkPlugin, type Waiting } from "../plugin/contract/sink.ts"
+import { memberOf } from "../plugin/guard/call.ts"
+import {
+  type Delivery,
+  type SendingHooks,
+  SinkPlugin,
+  type Waiting,
+  type WrittenSink,
+} from "../plugin/contract/sink.ts"
 
 /** A sink's delivery policies as input. Omitted fields use their defaults. */
 type Policies = Pick<
@@ -44,47 +49,20 @@ const moduleOf = ({ id }: Pick<HostSink, "id">): string => `host:${id}`
 
 export const isHostDefinition = (definition: SinkDefinition): boolean => definition.module === moduleOf(definition)
 
-/** Runs calls with the program's services and the runtime's. A replay runs in its caller's fiber, which may lack them. */
-const makeAttempt = Effect.fnUntraced(function* (ofRuntime: () => Context.Context<never>) {
-  const services = yield* Effect.context()
-  // Merging copies every service, which is too slow to repeat for each delivery.
-  const merged = new WeakMap<Context.Context<never>, Context.Context<never>>()
-  const withServices = (current: Context.Context<never>): Context.Context<never> => {
-    let context = merged.get(current)
-    if (context === undefined) {
-      const both = Context.mergeAll(services, current, ofRuntime())
-      // A worker's context already has every service. Returning that same object lets Effect skip the update.
-      context = both.mapUnsafe.entries().every(([key, service]) => current.mapUnsafe.get(key) === service)
-        ? current
-        : both
-      merged.set(current, context)
-    }
-    return context
-  }
-  return (hook: string, call: () => unknown) => {
-    // If the guard of the plugin's hook has all services, a second guard would add nothing.
-    const given = HookCall.servicesOf(hook)
-    const isGuarded = given !== undefined && withServices(given) === given
-    return (isGuarded ? call() : Effect.updateContext(effectOf(hook, call), withServices)) as Effect.Effect<never>
-  }
-})
-
 /** Wraps a host sink as a plugin. A runtime that lacks the function shows the stored sink as FAILED. */
-export const hostPlugin = (sink: HostSink, ofRuntime = Context.empty): SinkPlugin =>
+export const hostPlugin = (sink: HostSink): SinkPlugin =>
   SinkPlugin.make({
     name: moduleOf(sink),
     config: Schema.Struct({}),
     make: () =>
-      Effect.map(makeAttempt(ofRuntime), (attempt) => ({
-        deliver: (event, delivery) => attempt("deliver", () => sink.deliver(event, delivery)),
-        ...(sink.reset === undefined
-          ? {}
-          : { reset: (event, delivery) => attempt("reset", () => sink.reset!(event, delivery)) }),
-        ...(sink.deliverMany && { deliverMany: (backlog) => attempt("deliverMany", () => sink.deliverMany!(backlog)) }),
-        ...(sink.ready && { ready: attempt("ready", memberOf(sink, "ready")) }),
-        ...(sink.refresh && { refresh: (receipts) => attempt("refresh", () => sink.refresh!(receipts)) }),
+      Effect.succeed({
+        deliver: (event, delivery) => sink.deliver(event, delivery),
+        ...(sink.reset && { reset: (event, delivery) => sink.reset!(event, delivery) }),
+        ...(sink.deliverMany && { deliverMany: (backlog) => sink.deliverMany!(backlog) }),
+        ...(sink.ready && { ready: memberOf(sink, "ready") }),
+        ...(sink.refresh && { refresh: (receipts) => sink.refresh!(receipts) }),
         timeoutMs: sink.timeoutMs ?? 30_000,
-      })),
+      } as WrittenSink),
   })
 
 export const hostDefinition = (sink: HostSink): unknown => {

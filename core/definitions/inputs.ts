@@ -1,8 +1,8 @@
-import type { Effect } from "effect"
 import type { Input } from "../model/input.ts"
 import type { ListDefinition, MonitorDefinition, NetworkDefinition, SinkDefinition } from "../model/resource.ts"
 import type { RouteDefinition, SilenceDefinition } from "../model/routing.ts"
 import type { WatchDefinition } from "../model/watch.ts"
+import type { HookServices } from "../plugin/contract/hook.ts"
 import type { AsyncHostSink, HostSink } from "./host-sink.ts"
 
 type PluginJson = NetworkDefinition["config"]
@@ -44,16 +44,8 @@ type PluginSink = Widened<typeof SinkDefinition.Encoded> & { readonly [K in Call
 type FunctionSink<R> = Widened<Omit<HostSink, Callback | "timeoutMs">> &
   Pick<AsyncHostSink<R>, Callback | "timeoutMs"> & { readonly module?: never; readonly config?: never }
 
-type ServicesOf<F> = unknown extends F
-  ? never
-  : F extends Effect.Effect<unknown, unknown, infer R>
-    ? R
-    : F extends (...args: never) => infer Result
-      ? Effect.Services<Result | Awaited<Result>>
-      : never
-
 /** The services that the host sinks among `S` use. */
-export type SinkServices<S> = S extends object ? ServicesOf<S[keyof S & Callback]> : never
+export type SinkServices<S> = S extends object ? HookServices<S[keyof S & Callback]> : never
 
 /**
  * A type that is always `never`, but lets TypeScript infer `S`. A plain `S` would turn off the check for unknown keys.

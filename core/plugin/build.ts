@@ -1,11 +1,12 @@
 /* Builds a plugin's sink or source for the runtime. A plugin may hang, throw, return anything, or quote a secret in an error. */
-import { Cause, Effect, identity, Predicate, Redacted, Scope, Stream } from "effect"
+import { Cause, Context, Effect, identity, Predicate, Redacted, Scope, Stream } from "effect"
 import { redactedTexts } from "./config/plugin-config.ts"
 import { Egress } from "./egress.ts"
 import { PluginRefused } from "./contract/error.ts"
 import { awaitable } from "./guard/awaitable.ts"
 import { callHook, pluginScope } from "./guard/call.ts"
 import { asRefusal } from "./guard/failures.ts"
+import { provideHooks } from "./guard/services.ts"
 import { guardSink } from "./guard/sink.ts"
 import { guardSource } from "./guard/source.ts"
 import type { Located, Malformed } from "./contract/locate.ts"
@@ -134,9 +135,10 @@ export const makeGuarded = Effect.fnUntraced(function* <Built>(
   mask: Mask = identity,
 ): Effect.fn.Return<Built, PluginRefused, Scope.Scope | Egress | Secrets> {
   const [services, egress, secrets] = [yield* Effect.context<never>(), yield* Egress, yield* Secrets]
+  const own = Context.make(Egress, egress).pipe(Context.add(Secrets, secrets))
   const openScope = pluginScope(plugin.name, mask)
   return yield* callHook("make", () => plugin.make(config), Effect.failCause).pipe(
-    Effect.map((built) => guard(built, openScope)),
+    Effect.map((built) => provideHooks(guard(built, openScope), plugin, own)),
     Effect.catchCause(whileBuilt),
     Effect.timeoutOrElse({
       duration: LIMIT_MS,

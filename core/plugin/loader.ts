@@ -4,6 +4,7 @@ import { createRequire } from "node:module"
 import { dirname, extname, join } from "node:path"
 import { fileURLToPath, pathToFileURL } from "node:url"
 import { type Duration, Effect, Semaphore } from "effect"
+import { placesIn } from "./guard/place.ts"
 import { checkPlugin, remedy } from "./loader/check.ts"
 import { listEntries, type PluginEntry } from "./loader/entry.ts"
 import { stampOf } from "./loader/stamp.ts"
@@ -115,12 +116,7 @@ const placeIn = (error: Error, folder: string): string | undefined => {
   const lines = withoutVersion(error.stack ?? "").split("\n")
   const heading = /^(?:file:\/\/)?(\/.*|[A-Za-z]:\\.*):(\d+)$/.exec(lines[0] ?? "")
   if (heading !== null) return `${decodeURI(heading[1]!)}:${heading[2]}`
-  const prefix = pathToFileURL(`${folder}/`).href
-  for (const line of lines) {
-    const frame = /(file:\/\/\S+):(\d+):\d+\)?$/.exec(line)
-    if (frame?.[1]?.startsWith(prefix) === true) return `${fileURLToPath(frame[1])}:${frame[2]}`
-  }
-  return undefined
+  return placesIn(error).find((place) => place.startsWith(join(folder, "/")))
 }
 
 /** Finds the file and line of a JavaScript syntax error with `node --check`, since Node reports them only on stderr. */

@@ -1,4 +1,6 @@
 import { Context, Effect, Layer, Scope } from "effect"
+import { oncePerObject } from "../base/shared-values.ts"
+import { type AddServices, withServices } from "./guard/services.ts"
 import { type LoadedEntry, loadDirectory, type PluginDirectory, reloadableDirectory } from "./loader.ts"
 import { builtInDirectories, RESERVED_NAMES } from "./loader/builtin.ts"
 import { changesOf } from "./loader/changes.ts"
@@ -12,10 +14,12 @@ import { makeTrouble, type SetTrouble } from "./trouble.ts"
 
 /** Where plugins come from: values of the host program, then directories (paths or file URLs), in this order. */
 export interface PluginOrigins {
-  readonly plugins: ReadonlyArray<AnyPlugin>
+  readonly plugins: ReadonlyArray<AnyPlugin<unknown>>
   readonly directories: ReadonlyArray<string | URL>
   /** Whether to follow changes in the directories. */
   readonly reload?: boolean
+  /** Adds the services that their hooks may use. */
+  readonly services?: AddServices
 }
 
 /** Plugins that are imported, but not in effect yet. */
@@ -103,9 +107,15 @@ const make = Effect.fnUntraced(function* (origins: PluginOrigins) {
     return { added, replacing, commit }
   }
 
+  const served = oncePerObject((plugin: Plugin) => (origins.services ? withServices(plugin, origins.services) : plugin))
+  const find = (kind: Plugin["kind"], name: string) => {
+    const active = current.active.get(keyOf({ kind, name }))
+    return active && served(active.plugin as Plugin)
+  }
+
   return Plugins.of({
-    source: (name) => current.active.get(keyOf({ kind: "source", name }))?.plugin as SourcePlugin | undefined,
-    sink: (name) => current.active.get(keyOf({ kind: "sink", name }))?.plugin as SinkPlugin | undefined,
+    source: (name) => find("source", name) as SourcePlugin | undefined,
+    sink: (name) => find("sink", name) as SinkPlugin | undefined,
     extension: (name) => current.active.get(keyOf({ kind: "extension", name }))?.plugin as ExtensionPlugin | undefined,
     extensionsFor: (source) => extensionFinder(current, source),
     get reports() {
@@ -157,7 +167,7 @@ const logNewProblems = Effect.fnUntraced(function* (
   for (const warning of warnings) if (!known.warnings.includes(warning)) yield* Effect.logWarning(warning)
 })
 
-const embedded = (plugin: AnyPlugin): LoadedEntry => {
+const embedded = (plugin: AnyPlugin<unknown>): LoadedEntry => {
   const checked = checkPlugin(plugin, "a value that was passed in plugins")
   const name: unknown = plugin?.name
   return { source: "embedded", name: typeof name === "string" ? name : "embedded", plugin: checked }

@@ -7,9 +7,10 @@ import type { ClusterOptions } from "../runtime/cluster/options.ts"
 import type { Conflict, Refused } from "../definitions/error.ts"
 import type { HostSink } from "../definitions/host-sink.ts"
 import type { ResourceInputs, SinkServices } from "../definitions/inputs.ts"
-import type { EgressPolicy, EgressPolicyInvalid } from "../plugin/egress.ts"
+import type { Egress, EgressPolicy, EgressPolicyInvalid } from "../plugin/egress.ts"
 import type { HookValue } from "../plugin/contract/hook.ts"
-import type { AnyPlugin } from "../plugin/contract/sink.ts"
+import type { AnyPlugin, PluginServices } from "../plugin/contract/sink.ts"
+import type { Secrets } from "../plugin/secrets.ts"
 import type { Trouble } from "../plugin/trouble.ts"
 import type { StorageError } from "../storage/error.ts"
 import type { Storage } from "../storage/storage.ts"
@@ -25,18 +26,32 @@ import type { EngineSettings } from "../runtime/engine/settings.ts"
 
 export type { Health }
 
-/** The services that a runtime provides: to its program, and to the program's function sinks and actions. */
+/** The services that a runtime provides: to its program, and to the program's plugins, function sinks and actions. */
 export type RuntimeServices = Blockwatcher | Resources | Seeds | Feed | DeadLetters | Activity | Actions | EventStore
+
+/** The services that a runtime needs from its program: those that its parts use, except those that it gives them. */
+export type ProgramServices<A extends Action, OfEventStore, Sinks, Plugins, OfStorage> =
+  | Exclude<Requirements<A> | SinkServices<Sinks> | PluginServices<Plugins>, RuntimeServices>
+  | Exclude<OfEventStore, Storage>
+  | Exclude<OfStorage, Egress | Secrets>
 
 /** A running runtime, for programs without Effect. */
 export interface Started extends StartedWith<Blockwatcher> {}
 
 /** The options of `Blockwatcher.layer`. */
-export interface RuntimeOptions<E, A extends Action = never, E2 = never, R2 = never, S = never> {
+export interface RuntimeOptions<
+  E,
+  A extends Action = never,
+  E2 = never,
+  R2 = never,
+  S = never,
+  P extends ReadonlyArray<AnyPlugin<unknown>> = ReadonlyArray<AnyPlugin>,
+  R3 = never,
+> {
   /** The database: `layerSqlite({ path })` or `layerPostgres({ url })`. The path ":memory:" keeps nothing. */
-  readonly storage: Layer.Layer<Storage, E>
+  readonly storage: Layer.Layer<Storage, E, R3>
   /** Plugins of the host program. None is loaded by default, not even a built-in one. */
-  readonly plugins?: ReadonlyArray<AnyPlugin>
+  readonly plugins?: P
   /** Folders to load more plugins from. */
   readonly pluginDirectories?: ReadonlyArray<string | URL>
   /** Whether to load new and changed plugins from those folders while running. Default: false. */
@@ -87,12 +102,20 @@ export class Blockwatcher extends Context.Service<
    * drains them. Services that are given the same layer share one runtime. Call this again for another runtime in the
    * same process, which shares nothing with the first.
    */
-  static readonly layer = <E, A extends Action = never, E2 = never, R2 = never, S = never>(
-    options: RuntimeOptions<E, A, E2, R2, S>,
+  static readonly layer = <
+    E,
+    A extends Action = never,
+    E2 = never,
+    R2 = never,
+    S = never,
+    P extends ReadonlyArray<AnyPlugin<unknown>> = ReadonlyArray<AnyPlugin>,
+    R3 = never,
+  >(
+    options: RuntimeOptions<E, A, E2, R2, S, P, R3>,
   ): Layer.Layer<
     RuntimeServices,
     E | E2 | EgressPolicyInvalid | DefinitionInvalid | Refused | Conflict | StorageError,
-    Exclude<Requirements<A> | SinkServices<S>, RuntimeServices> | Exclude<R2, Storage>
+    ProgramServices<A, R2, S, P[number], R3>
   > => Layer.unwrap(Effect.promise(async () => (await import("./runtime-layer.ts")).layerRuntime(options)))
 
   /** Starts a runtime in a program without Effect. Rejects if it cannot start. */
@@ -102,7 +125,9 @@ export class Blockwatcher extends Context.Service<
       Action<unknown, Scope.Scope | RuntimeServices>,
       unknown,
       Storage,
-      HostSink<RuntimeServices>
+      HostSink<RuntimeServices>,
+      ReadonlyArray<AnyPlugin<RuntimeServices>>,
+      Egress | Secrets
     >,
   ): Promise<Started> => (await import("./promises/started.ts")).startLayer(Blockwatcher.layer(options), Blockwatcher)
 }

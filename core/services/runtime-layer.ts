@@ -1,6 +1,6 @@
 import * as NodeFileSystem from "@effect/platform-node/NodeFileSystem"
 import { Cause, Context, Effect, Latch, Layer, Metric } from "effect"
-import type { Action, Requirements } from "../actions/action.ts"
+import type { Action } from "../actions/action.ts"
 import { Actions } from "../actions/actions.ts"
 import { watchForBlindActions } from "../actions/blind.ts"
 import type { DefinitionInvalid } from "../actions/error.ts"
@@ -16,14 +16,13 @@ import { Cluster, standalone } from "../runtime/cluster/cluster.ts"
 import type { ClusterOptions } from "../runtime/cluster/options.ts"
 import { type Conflict, Refused } from "../definitions/error.ts"
 import { hostPlugin, isHostSink } from "../definitions/host-sink.ts"
-import type { SinkServices } from "../definitions/inputs.ts"
 import { FeedHub } from "../history/feed/hub.ts"
 import { parsePublicUrl } from "../flow/message/console-links.ts"
 import { Egress, type EgressPolicyInvalid } from "../plugin/egress.ts"
 import { effectOf, memberOf } from "../plugin/guard/call.ts"
 import { Plugins } from "../plugin/registry.ts"
 import { Secrets } from "../plugin/secrets.ts"
-import { ServerCount } from "../plugin/contract/sink.ts"
+import { type AnyPlugin, ServerCount } from "../plugin/contract/sink.ts"
 import { currentTroubles } from "../plugin/trouble.ts"
 import type { StorageError } from "../storage/error.ts"
 import { Storage } from "../storage/storage.ts"
@@ -50,7 +49,7 @@ import { layerSeeds } from "./seeds/layer.ts"
 import { deriveWatches } from "./watches/deriver.ts"
 import { layerCurrentVariables } from "../base/variables.ts"
 import { defaultSettings } from "../runtime/engine/settings.ts"
-import { Blockwatcher, type RuntimeOptions, type RuntimeServices } from "./blockwatcher.ts"
+import { Blockwatcher, type ProgramServices, type RuntimeOptions, type RuntimeServices } from "./blockwatcher.ts"
 
 /** Provides `Cluster`, `Placement` and `ServerCount`. Without options nothing more is loaded, or inherited from another runtime. */
 const layerCluster = (options: ClusterOptions | undefined): Layer.Layer<never, Refused, Storage | Secrets> =>
@@ -86,24 +85,37 @@ class Begin extends Context.Service<
   (own: Context.Context<never>) => Effect.Effect<void, Conflict | StorageError>
 >()("blockwatcher/Begin") {}
 
-const pickRuntimeServices = Context.pick(
-  Blockwatcher,
-  Resources,
-  Seeds,
-  Feed,
-  DeadLetters,
-  Activity,
-  Actions,
-  EventStore,
-)
+const RUNTIME_SERVICES = [Blockwatcher, Resources, Seeds, Feed, DeadLetters, Activity, Actions, EventStore] as const
+
+const pickRuntimeServices = Context.pick(...RUNTIME_SERVICES)
+
+/** Stand-ins that forward to the runtime's services. A plugin's `make` can take one before the services are built. */
+const standInsFor = (built: () => Context.Context<never>): Context.Context<never> => {
+  const standIn = (key: string) => {
+    const get = (_: object, member: PropertyKey) => {
+      if (built().mapUnsafe.has(key)) return built().mapUnsafe.get(key)[member]
+      throw new Error(`${key} cannot be used before the runtime has started; use it in a hook, not in make`)
+    }
+    return new Proxy({}, { get })
+  }
+  return Context.makeUnsafe(new Map(RUNTIME_SERVICES.map(({ key }) => [key, standIn(key)])))
+}
 
 /** `Blockwatcher.layer`. It imports the layer of each service itself, so that all their code is loaded before any starts. */
-export const layerRuntime = <E, A extends Action = never, E2 = never, R2 = never, S = never>(
-  options: RuntimeOptions<E, A, E2, R2, S>,
+export const layerRuntime = <
+  E,
+  A extends Action = never,
+  E2 = never,
+  R2 = never,
+  S = never,
+  P extends ReadonlyArray<AnyPlugin<unknown>> = ReadonlyArray<AnyPlugin>,
+  R3 = never,
+>(
+  options: RuntimeOptions<E, A, E2, R2, S, P, R3>,
 ): Layer.Layer<
   RuntimeServices,
   E | E2 | EgressPolicyInvalid | DefinitionInvalid | Refused | Conflict | StorageError,
-  Exclude<Requirements<A> | SinkServices<S>, RuntimeServices> | Exclude<R2, Storage>
+  ProgramServices<A, R2, S, P[number], R3>
 > => {
   const startAfter = memberOf(options, "startAfter")
   const settings = { ...defaultSettings, ...options.settings }
@@ -117,23 +129,26 @@ export const layerRuntime = <E, A extends Action = never, E2 = never, R2 = never
     ...action,
     run: (context) => Effect.flatMap(hasBegun.await, () => Effect.provideContext(action.run(context), own)),
   })
-  // A function sink keeps a service that the program provides to this layer, such as that of another runtime.
+  const standIns = standInsFor(() => own)
   const plugins = Effect.map(Effect.context(), (provided) =>
     Plugins.layer({
       plugins: [
         ...(programActions.length === 0 ? [] : [actionsPlugin]),
         ...(options.plugins ?? []),
-        ...hosts.map((sink) => hostPlugin(sink, () => Context.merge(own, pickRuntimeServices(provided)))),
+        ...hosts.map(hostPlugin),
       ],
       directories: options.pluginDirectories ?? [],
       reload: options.reloadPlugins ?? false,
+      // A hook keeps a runtime's service that the program provides to this layer, such as that of another runtime.
+      services: (caller) => Context.mergeAll(provided, caller, standIns, own, pickRuntimeServices(provided)),
     }),
   )
   const foundation = Layer.mergeAll(
     programActions.length === 0 ? options.storage : Layer.provide(withOutbox(programActions), options.storage),
     Layer.unwrap(plugins),
-    Egress.layer(options.egress ?? { loopback: true, allow: [] }),
-    Layer.provide(Secrets.layer, NodeFileSystem.layer),
+  ).pipe(
+    Layer.provideMerge(Egress.layer(options.egress ?? { loopback: true, allow: [] })),
+    Layer.provideMerge(Layer.provide(Secrets.layer, NodeFileSystem.layer)),
   )
   const cluster = layerCluster(options.cluster)
   const engine = Effect.map(checkPublicUrl(options.publicUrl), (publicUrl) => Engine.layer(settings, publicUrl)).pipe(
@@ -192,7 +207,7 @@ export const layerRuntime = <E, A extends Action = never, E2 = never, R2 = never
   return closingWithin(Layer.fresh(runtime), settings.drainTimeoutMs) as Layer.Layer<
     Layer.Success<typeof runtime>,
     Layer.Error<typeof runtime>,
-    Exclude<Requirements<A> | SinkServices<S>, RuntimeServices> | Exclude<R2, Storage>
+    ProgramServices<A, R2, S, P[number], R3>
   >
 }
 

@@ -1,5 +1,5 @@
 import { Cause, Effect, Exit, Fiber, type Tracer } from "effect"
-import { errorText } from "../../base/error-text.ts"
+import { thrownText } from "../../plugin/guard/place.ts"
 import { type DeliveryError, Transient } from "../../plugin/contract/error.ts"
 import { inSpan, isTraced, type SpanOptions } from "../../plugin/tracing.ts"
 import type { SinkRuntime } from "../sinks/sink-handle.ts"
@@ -101,7 +101,7 @@ const failureOf = (cause: Cause.Cause<DeliveryError>): DeliveryError => {
   const failure = Cause.findErrorOption(cause)
   if (failure._tag === "Some") return failure.value
   const error = Cause.squash(cause)
-  return new Transient({ reason: `defect in the sink: ${errorText(error)}` })
+  return new Transient({ reason: `defect in the sink: ${thrownText(error)}` })
 }
 
 let lastAttemptAt = -Infinity

@@ -1,4 +1,4 @@
-import { errorText } from "../../base/error-text.ts"
+import { thrownText } from "../../plugin/guard/place.ts"
 import type { CompiledGate, Observation } from "../../rules/gates/observation.ts"
 import type { MonitorLists } from "../lists/monitor-lists.ts"
 import { type Cursor, isAfter } from "../../model/cursor.ts"
@@ -103,7 +103,7 @@ const signalOf = (
 /** Skips an event that does not decode. A plugin that breaks its contract would lose them all, so it stops its network. */
 const skip = (monitor: CompiledMonitor | undefined, level: Finding["level"], error: unknown) => {
   if (error instanceof WrongResult) throw error
-  monitor?.findings.note(`fields ${level}`, { level, problem: `an event was skipped: ${errorText(error)}` })
+  monitor?.findings.note(`fields ${level}`, { level, problem: `an event was skipped: ${thrownText(error)}` })
 }
 
 const show = (monitor: CompiledMonitor, { cursor, index }: SourceEvent, fields: Fields, report: MatchReport) => {
@@ -112,7 +112,7 @@ const show = (monitor: CompiledMonitor, { cursor, index }: SourceEvent, fields: 
   } catch (error) {
     // The fields do not have the types that the selector declares.
     skip(monitor, "error", error)
-    report.undecodable.push(errorText(error))
+    report.undecodable.push(thrownText(error))
     return null
   }
 }
@@ -245,7 +245,7 @@ export const matchEvents = (
           fields = checked("the result of fields", object, event.fields())
         } catch (error) {
           for (const id of event.interests) skip(monitors.get(id), "warning", error)
-          report.undecodable.push(errorText(error))
+          report.undecodable.push(thrownText(error))
           break
         }
       }

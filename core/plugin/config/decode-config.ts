@@ -1,5 +1,5 @@
 import { Cause, Predicate, Result, Schema, type SchemaAST, type SchemaIssue } from "effect"
-import { errorText } from "../../base/error-text.ts"
+import { thrownText } from "../guard/place.ts"
 import { shortened } from "../../base/text.ts"
 import { firstProblems, MAX_PROBLEMS, moreProblems, type Problem } from "../../model/problem.ts"
 import { alternatives, discriminator, expected } from "./decode-expected.ts"
@@ -55,7 +55,9 @@ const decode = <A>(
     // A filter or transformation of a plugin's schema has thrown.
     const thrown = error instanceof Error && Cause.isCause(error.cause) ? Cause.squash(error.cause) : error
     const secrets = sensitiveStrings(input, sensitive).map(([, value]) => value)
-    return Result.fail([{ path: "", message: `its schema threw an error: ${maskSecrets(errorText(thrown), secrets)}` }])
+    return Result.fail([
+      { path: "", message: `its schema threw an error: ${maskSecrets(thrownText(thrown), secrets)}` },
+    ])
   }
 }
 

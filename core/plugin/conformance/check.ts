@@ -19,11 +19,11 @@ export class ConformanceFailure extends Schema.TaggedError<ConformanceFailure>()
 
 /**
  * One rule of the contract. Run `effect` as a test called `name`, with the real clock. It succeeds or fails with
- * `ConformanceFailure`; a defect comes from the plugin.
+ * `ConformanceFailure`; a defect comes from the plugin. `R` is the services of the plugin that `environment` lacks.
  */
-export interface ConformanceCheck {
+export interface ConformanceCheck<R = never> {
   readonly name: string
-  readonly effect: Effect.Effect<void, ConformanceFailure>
+  readonly effect: Effect.Effect<void, ConformanceFailure, R>
 }
 
 /** The services that the plugin gets during checks. */
@@ -33,13 +33,17 @@ export type ConformanceEnvironment = Layer.Layer<Egress | Secrets, unknown>
  * What an embedded runtime gives a plugin by default: connections to public and loopback addresses, and secrets from
  * variables and files. The file system is imported on demand, because every plugin loads this module.
  */
-export const defaultEnvironment: ConformanceEnvironment = Layer.merge(
+const defaultEnvironment: ConformanceEnvironment = Layer.merge(
   Egress.layer({ loopback: true, allow: [] }),
   Layer.provide(
     Secrets.layer,
     Layer.unwrap(Effect.promise(async () => (await import("@effect/platform-node/NodeFileSystem")).layer)),
   ),
 ).pipe(Layer.provide(layerCurrentVariables))
+
+/** The default environment, with the services that a test adds or replaces. */
+export const environmentWith = (given: Layer.Layer<never, unknown> = Layer.empty): ConformanceEnvironment =>
+  Layer.provideMerge(given, defaultEnvironment)
 
 /** The timeout of one check. */
 const LIMIT = "30 seconds"

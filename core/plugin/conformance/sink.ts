@@ -7,8 +7,7 @@ import {
   broken,
   check,
   type ConformanceCheck,
-  type ConformanceEnvironment,
-  defaultEnvironment,
+  environmentWith,
   describe,
   interruptPromptly,
   must,
@@ -18,15 +17,16 @@ import {
 import { Deliveries, firingOf, matchOf, resolving } from "./deliveries.ts"
 import { Egress } from "../egress.ts"
 import type { DeliveryError } from "../contract/error.ts"
-import { MAX_RECEIPT_BYTES, type Sink, type SinkPlugin, type Waiting } from "../contract/sink.ts"
+import type { Secrets } from "../secrets.ts"
+import { MAX_RECEIPT_BYTES, type PluginServices, type Sink, type SinkPlugin, type Waiting } from "../contract/sink.ts"
 
-export interface SinkConformance {
-  readonly plugin: SinkPlugin
+export interface SinkConformance<R = never, Given = Egress | Secrets> {
+  readonly plugin: SinkPlugin<any, R>
   /**
-   * Provides `Egress` and `Secrets`. By default, the plugin reaches public and loopback addresses, and its secrets come
-   * from variables and files.
+   * Provides the services that the plugin uses. Unless it replaces `Egress` and `Secrets`, the plugin reaches public and
+   * loopback addresses, and its secrets come from variables and files.
    */
-  readonly environment?: ConformanceEnvironment
+  readonly environment?: Layer.Layer<Given, unknown>
   /** The JSON of a config whose receiver accepts everything. */
   readonly config: unknown
   /** Configs that the schema or `make` must refuse. */
@@ -50,8 +50,11 @@ export interface SinkConformance {
  * The contract of sinks, as checks for any test runner. They cover each kind of event, failures, receipts and the
  * optional hooks. A sink must also cope with another plugin's receipt, which it gets if a user changes its `module`.
  */
-export const sinkConformance = (options: SinkConformance): ReadonlyArray<ConformanceCheck> => {
-  const { plugin, environment = defaultEnvironment, config, stalled } = options
+export const sinkConformance = <R = never, Given = never>(
+  options: SinkConformance<R, Given>,
+): ReadonlyArray<ConformanceCheck<Exclude<PluginServices<SinkPlugin<any, R>>, Given>>> => {
+  const [plugin, environment] = [options.plugin as SinkPlugin, environmentWith(options.environment)]
+  const { config, stalled } = options
   const { refusedConfigs = [], failures = [], secrets = [] } = options
 
   const build = (json: unknown) =>

@@ -1,4 +1,4 @@
-import { Effect, Stream } from "effect"
+import { Effect, type Layer, Stream } from "effect"
 import type { HookValue, Written } from "../contract/hook.ts"
 import { effectOf, memberOf } from "../guard/call.ts"
 import { endOf, formatCursor, isAfter, startOf } from "../../model/cursor.ts"
@@ -8,7 +8,7 @@ import {
   check,
   type ConformanceCheck,
   type ConformanceEnvironment,
-  defaultEnvironment,
+  environmentWith,
   must,
   problemsWith,
   promptly,
@@ -28,17 +28,20 @@ import {
   storedUpTo,
   waitsWhileFull,
 } from "./run.ts"
+import type { PluginServices } from "../contract/sink.ts"
+import type { Egress } from "../egress.ts"
+import type { Secrets } from "../secrets.ts"
 import { makeGuarded } from "../build.ts"
 import { guardSource } from "../guard/source.ts"
 import type { InterestSet, Source, SourcePlugin } from "../contract/source.ts"
 
-export interface SourceConformance {
-  readonly plugin: SourcePlugin
+export interface SourceConformance<R = never, Given = Egress | Secrets> {
+  readonly plugin: SourcePlugin<any, any, R>
   /**
-   * Provides `Egress` and `Secrets`. By default, the plugin reaches public and loopback addresses, and its secrets come
-   * from variables and files.
+   * Provides the services that the plugin uses. Unless it replaces `Egress` and `Secrets`, the plugin reaches public and
+   * loopback addresses, and its secrets come from variables and files.
    */
-  readonly environment?: ConformanceEnvironment
+  readonly environment?: Layer.Layer<Given, unknown>
   /** The JSON of a working config. */
   readonly config: unknown
   /** Configs that the schema or `make` must refuse. */
@@ -62,8 +65,11 @@ export interface SourceConformance {
  * Batches must leave no gaps, events must fit `describe` and keep their ids, and `scan` must agree with `run`. A run
  * must resume exactly after its cursor, wait while `emit` waits, and stop promptly.
  */
-export const sourceConformance = (options: SourceConformance): ReadonlyArray<ConformanceCheck> => {
-  const { plugin, environment = defaultEnvironment, config, selectors, range, grow } = options
+export const sourceConformance = <R = never, Given = never>(
+  options: SourceConformance<R, Given>,
+): ReadonlyArray<ConformanceCheck<Exclude<PluginServices<SourcePlugin<any, any, R>>, Given>>> => {
+  const [plugin, environment] = [options.plugin as SourcePlugin, environmentWith(options.environment)]
+  const { config, selectors, range, grow } = options
   const { refusedConfigs = [], refusedSelectors = [] } = options
 
   const build = accepted("the config", plugin.config, config, plugin.sensitive).pipe(
@@ -250,7 +256,7 @@ const resumableChecks = (
   ]
 }
 
-const growthOf = (options: SourceConformance): Effect.Effect<Growth> =>
+const growthOf = (options: Pick<SourceConformance, "grow">): Effect.Effect<Growth> =>
   Effect.map(Effect.orDie(effectOf("grow", memberOf(options, "grow"))), (grown: Written<Growth>) => ({
     from: grown.from,
     to: grown.to,

@@ -4,7 +4,7 @@ import { Predicate, Schema } from "effect"
 /** An extension's secrets as `env:NAME` or `file:PATH`, by the name that its code uses. */
 export type SecretReferences = Readonly<Record<string, string>>
 
-export interface ExtensionPlugin<Content = unknown> {
+export interface ExtensionPlugin<Content = unknown, R = never> {
   readonly kind: "extension"
   readonly name: string
   /** The name of the source plugin. */
@@ -14,6 +14,8 @@ export interface ExtensionPlugin<Content = unknown> {
   readonly secrets: SecretReferences
   /** What the extension gives its source, which must check it, because plugins are not type-checked. */
   readonly content: Content
+  /** The services of the program that it uses. Only the compiler knows this key. */
+  readonly "~services"?: () => R
 }
 
 /** Makes an extension. A source calls it in the function with which its users define one. */

@@ -4,10 +4,11 @@ import type { Json, JsonObject } from "../../model/fields.ts"
 import type { Message } from "../../model/message.ts"
 import type { Problem } from "../../model/problem.ts"
 import type { Match, ResetEvent, SinkEvent } from "../../model/sink-event.ts"
-import { type Builder, makeOf } from "./builder.ts"
+import { type AllowedServices, type Builder, type FromProgram, makeOf, type MakeServices } from "./builder.ts"
 import type { Egress } from "../egress.ts"
 import type { DeliveryError, PluginRefused } from "./error.ts"
-import type { Awaitable, HookResult, HookValue, WithAwaitables } from "./hook.ts"
+import type { ExtensionPlugin } from "./extension.ts"
+import type { Awaitable, HookResult, HookServices, HookValue, WithAwaitables } from "./hook.ts"
 import type { Secrets } from "../secrets.ts"
 
 /** The most bytes of a receipt as JSON. A larger one is not stored, and the log says so. */
@@ -176,11 +177,13 @@ export interface SendingHooks<E = DeliveryError, R = never, Event = JsonObject> 
 }
 
 /** What a plugin's `make` may return. */
-export interface WrittenSink extends SendingHooks, Omit<Sink, keyof SendingHooks | "check"> {
-  readonly check?: HookValue<SinkCheck>
+export interface WrittenSink<R = never>
+  extends SendingHooks<DeliveryError, R>, Omit<Sink, keyof SendingHooks | "check"> {
+  readonly check?: HookValue<SinkCheck, never, R>
 }
 
-export interface SinkPlugin<Config = any> {
+/** A kind of sink. `R` is the services of the program that it uses, in `make` or in any hook. */
+export interface SinkPlugin<Config = any, R = never> {
   readonly kind: "sink"
   /** The `module` by which definitions name it. */
   readonly name: string
@@ -198,7 +201,7 @@ export interface SinkPlugin<Config = any> {
   /** Set this to make `DURABLE` the default buffer of a sink that is no destination. */
   readonly durable?: boolean
   /** Builds the sink. Validate as much as possible here, but send nothing. */
-  readonly make: (config: Config) => Effect.Effect<Sink, PluginRefused, Scope.Scope | Egress | Secrets>
+  readonly make: (config: Config) => Effect.Effect<Sink, PluginRefused, Scope.Scope | Egress | Secrets | R>
 }
 
 export const isDurableByDefault = (plugin: SinkPlugin | undefined): boolean =>
@@ -206,11 +209,11 @@ export const isDurableByDefault = (plugin: SinkPlugin | undefined): boolean =>
 
 /** Defines a sink plugin. Make the result the file's default export. */
 export const SinkPlugin = {
-  make: <Config>(
+  make: <Config, Made = undefined>(
     definition: Pick<SinkPlugin<Config>, "name" | "config"> &
-      Builder<Config, WrittenSink> &
+      Builder<Config, WrittenSink<AllowedServices<Made, Sink>>, AllowedServices<Made, Sink>, Made> &
       Partial<Pick<SinkPlugin<Config>, "sensitive" | "masksSecrets" | "destination" | "durable">>,
-  ): SinkPlugin<Config> => ({
+  ): SinkPlugin<Config, MakeServices<Made, Sink>> => ({
     kind: "sink",
     sensitive: [],
     ...definition,
@@ -218,7 +221,14 @@ export const SinkPlugin = {
   }),
 }
 
-export type Plugin = SinkPlugin | import("./source.ts").SourcePlugin
+export type Plugin<R = never> = SinkPlugin<any, R> | import("./source.ts").SourcePlugin<any, any, R>
 
 /** Whatever can be loaded: a sink, a source, or an extension of a source. */
-export type AnyPlugin = Plugin | import("./extension.ts").ExtensionPlugin
+export type AnyPlugin<R = never> = Plugin<R> | ExtensionPlugin<unknown, R>
+
+/** The services that the plugins `P` need from their program. */
+export type PluginServices<P> = P extends { readonly make: infer Make }
+  ? Exclude<HookServices<Make>, Scope.Scope | Egress | Secrets>
+  : P extends ExtensionPlugin<unknown, infer R>
+    ? FromProgram<R>
+    : never

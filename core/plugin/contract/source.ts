@@ -4,7 +4,7 @@ import type { Cursor } from "../../model/cursor.ts"
 import type { AddressFormat, FieldHints, RecordType } from "../../model/fields.ts"
 import type { Problem } from "../../model/problem.ts"
 import type { Answers } from "./answers.ts"
-import { type Builder, makeOf } from "./builder.ts"
+import { type AllowedServices, type Builder, type FromProgram, makeOf, type MakeServices } from "./builder.ts"
 import type { SourceRecord, SourceBatch } from "./batch.ts"
 import type {
   ConfiguredStart,
@@ -115,7 +115,8 @@ export interface SelectorDescription {
   readonly tolerated?: ReadonlyArray<Problem>
 }
 
-export interface SourcePlugin<Config = any, Selector = any>
+/** A kind of source. `R` is the services of the program that it uses, in `make` or in any hook. */
+export interface SourcePlugin<Config = any, Selector = any, R = never>
   extends TimedBlocks, Journaling, Guidance<Config, Selector>, Testing<Config, Selector> {
   readonly kind: "source"
   /** The `module` by which definitions name it. */
@@ -150,7 +151,7 @@ export interface SourcePlugin<Config = any, Selector = any>
    */
   readonly forNetwork?: (config: Config) => Pick<SourcePlugin<Config, Selector>, "address" | "describe">
   /** Builds the source. Validate and acquire resources here, but emit nothing and change nothing external. */
-  readonly make: (config: Config) => Effect.Effect<Source<Selector>, PluginRefused, Scope.Scope | Egress | Secrets>
+  readonly make: (config: Config) => Effect.Effect<Source<Selector>, PluginRefused, Scope.Scope | Egress | Secrets | R>
 }
 
 const plainAddress: AddressFormat = { parse: (text) => text, format: (canonical) => canonical }
@@ -169,20 +170,26 @@ export interface AwaitableRun<Selector> extends WithAwaitables<Omit<SourceRun<Se
 type AwaitableRead<Request> = WithAwaitables<Omit<Request, "answers">> & Pick<AwaitableRun<unknown>, "answers">
 
 /** What a plugin's `make` may return. */
-export interface WrittenSource<Selector> extends Written<
-  Omit<Source<Selector>, "run" | "scan" | "recheck" | "locate">
+export interface WrittenSource<Selector, R = never> extends Written<
+  Omit<Source<Selector>, "run" | "scan" | "recheck" | "locate">,
+  R
 > {
   // From the parameter of a method, TypeScript would infer a wider selector than that of the schema.
-  scan(range: NoInfer<AwaitableRead<Parameters<Source<Selector>["scan"]>[0]>>): HookStream<SourceBatch, SourceError>
-  recheck?(request: NoInfer<AwaitableRead<RecheckRequest<Selector>>>): HookStream<RecheckedPiece, SourceError>
+  scan(range: NoInfer<AwaitableRead<Parameters<Source<Selector>["scan"]>[0]>>): HookStream<SourceBatch, SourceError, R>
+  recheck?(request: NoInfer<AwaitableRead<RecheckRequest<Selector>>>): HookStream<RecheckedPiece, SourceError, R>
   readonly locate?: (
     ...args: Parameters<NonNullable<Source<Selector>["locate"]>>
-  ) => HookResult<Written<Located>, SourceError>
-  readonly run: (run: AwaitableRun<Selector>) => HookResult<SourceOutcome, SourceError, Scope.Scope>
+  ) => HookResult<Written<Located, R>, SourceError, R>
+  readonly run: (run: AwaitableRun<Selector>) => HookResult<SourceOutcome, SourceError, Scope.Scope | R>
 }
 
 /** A source that is not resumable, and so needs no `scan`. */
-type LiveSource<Selector> = Omit<WrittenSource<Selector>, "scan"> & Partial<Pick<WrittenSource<Selector>, "scan">>
+type LiveSource<Selector, R = never> = Omit<WrittenSource<Selector, R>, "scan"> &
+  Partial<Pick<WrittenSource<Selector, R>, "scan">>
+
+type SourceBuilder<Config, Selector, Made, R = AllowedServices<Made, Source<unknown>>> =
+  | Builder<Config, WrittenSource<Selector, R>, R, Made>
+  | (Builder<Config, LiveSource<Selector, R>, R, Made> & { readonly resumable: false })
 
 const withScan = <Selector>(name: string, source: LiveSource<Selector>): Source<Selector> => {
   const scan = () => Stream.fail(new SourceRefused({ reason: `${name} cannot read the past: it has no scan` }))
@@ -192,15 +199,12 @@ const withScan = <Selector>(name: string, source: LiveSource<Selector>): Source<
 
 /**
  * Defines a source plugin. Make the result the file's default export. If TypeScript takes the selector in your hooks for
- * `unknown`, give `make` the types of the config and the selector.
+ * `unknown`, give your `make` a parameter without a type, as in `(_config) =>`. Type arguments rule out services.
  */
 export const SourcePlugin = {
-  make: <Config, Selector>(
+  make: <Config, Selector, Made = undefined, OfPresets = never, OfRecognise = never>(
     definition: Pick<SourcePlugin<Config, Selector>, "name" | "config" | "selector" | "describe"> &
-      (
-        | Builder<Config, WrittenSource<Selector>>
-        | (Builder<Config, LiveSource<Selector>> & { readonly resumable: false })
-      ) &
+      SourceBuilder<Config, Selector, Made> &
       Partial<
         Pick<
           SourcePlugin<Config, Selector>,
@@ -228,8 +232,13 @@ export const SourcePlugin = {
           | "testEvents"
         >
       > &
-      Written<Pick<SourcePlugin, "presets" | "recognise">>,
-  ): SourcePlugin<Config, Selector> => ({
+      Written<Pick<SourcePlugin, "presets">, OfPresets> &
+      Written<Pick<SourcePlugin, "recognise">, OfRecognise>,
+  ): SourcePlugin<
+    Config,
+    Selector,
+    MakeServices<Made, Source<unknown>> | FromProgram<OfPresets> | FromProgram<OfRecognise>
+  > => ({
     kind: "source",
     sensitive: [],
     fixed: [],

@@ -1,6 +1,7 @@
 /* Calls a plugin's hooks, whatever they return, throw or leave behind. */
 import { Cause, Effect, Exit, Fiber, Predicate, Scope, Stream } from "effect"
-import { errorText } from "../../base/error-text.ts"
+import { maskPluginSecrets } from "../secrets/known.ts"
+import { placeOfBug, thrownText } from "./place.ts"
 import { type CallOptions, HookCall } from "./hook-call.ts"
 import { anything, checked, ignoreRejection, isThenable, type Shape, shape } from "./shape.ts"
 
@@ -65,6 +66,17 @@ const inOwnFiber = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
     (fiber) => fiber.pollUnsafe() ?? Effect.onInterrupt(Fiber.join(fiber), () => Fiber.interrupt(fiber)),
   )
 
+const loggedBugs = new Set<string>()
+
+/** Logs a bug of a hook once, because the failure of a request is otherwise told only to its caller. */
+const logBug = (hook: string, cause: Cause.Cause<unknown>): Effect.Effect<void> => {
+  const error = Cause.squash(cause)
+  const place = placeOfBug(error)
+  if (place === undefined || loggedBugs.has(hook + place)) return Effect.void
+  loggedBugs.add(hook + place)
+  return Effect.logWarning(`a plugin's ${hook} threw an error: ${maskPluginSecrets(thrownText(error))}`)
+}
+
 /** Calls a hook, and checks its value. */
 export const callHook = <E>(
   hook: string,
@@ -75,7 +87,7 @@ export const callHook = <E>(
   const result = inOwnFiber(effectOf(hook, call))
   return Effect.catchCause(
     expected === anything ? result : Effect.map(result, (value) => checked(`the result of ${hook}`, expected, value)),
-    classify,
+    (cause) => Effect.andThen(logBug(hook, cause), classify(cause)),
   )
 }
 
@@ -114,7 +126,7 @@ export const streamHook = <E>(
   }).pipe(
     Stream.unwrap,
     Stream.map((element) => checked(`an element of ${hook}`, expected, element)),
-    Stream.catchCause((cause) => Stream.fromEffect(classify(cause))),
+    Stream.catchCause((cause) => Stream.fromEffect(Effect.andThen(logBug(hook, cause), classify(cause)))),
   )
 
 /** How long a plugin's finalizers may take, in ms. A change of the resources may be waiting for them. */
@@ -135,6 +147,6 @@ export const pluginScope = (
         (yield* Effect.timeoutOrElse(Fiber.await(closing), { duration: CLOSE_MS, orElse: () => Effect.succeed(null) }))
       if (closed === null) yield* Effect.logWarning(`plugin ${plugin} was not closed within ${CLOSE_MS} ms`)
       else if (Exit.isFailure(closed))
-        yield* Effect.logWarning(`plugin ${plugin} failed to close: ${mask(errorText(Cause.squash(closed.cause)))}`)
+        yield* Effect.logWarning(`plugin ${plugin} failed to close: ${mask(thrownText(Cause.squash(closed.cause)))}`)
     }),
   )

@@ -1,6 +1,6 @@
 /* The hooks of a source plugin itself. They run while definitions are loaded and shown, where a throw would stop others. */
 import { Effect, Result } from "effect"
-import { errorText } from "../../base/error-text.ts"
+import { thrownText } from "./place.ts"
 import { oncePerObject } from "../../base/shared-values.ts"
 import type { AddressFormat } from "../../model/fields.ts"
 import type { ListUse } from "../../model/lists.ts"
@@ -30,7 +30,7 @@ const pure = <A, B>(hook: string, expected: Shape, call: () => A, orElse: (reaso
     return checked(`the result of ${hook}`, expected, call())
   } catch (error) {
     return orElse(
-      error instanceof WrongResult ? error.message : `the plugin's ${hook} threw an error: ${errorText(error)}`,
+      error instanceof WrongResult ? error.message : `the plugin's ${hook} threw an error: ${thrownText(error)}`,
     )
   }
 }

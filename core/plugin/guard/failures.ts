@@ -1,6 +1,6 @@
 /* A plugin can fail with any value. The runtime gets only the errors of the contract, and defects that are Errors. */
 import { Cause, Effect, Result } from "effect"
-import { errorText } from "../../base/error-text.ts"
+import { thrownText } from "./place.ts"
 import {
   type DeliveryError,
   Permanent,
@@ -22,12 +22,12 @@ const reading = <A>(read: () => A, orElse: () => A): A => Result.getOrElse(Resul
 const unwrapped = (error: unknown): unknown =>
   Cause.isUnknownError(error) && error.cause !== undefined ? unwrapped(error.cause) : error
 
-const reasonOf = (error: any): string => errorText(error?._tag && error.reason ? error.reason : error) || String(error)
+const reasonOf = (error: any): string => thrownText(error?._tag && error.reason ? error.reason : error) || String(error)
 
 const defectOf = (cause: Cause.Cause<unknown>): Error => {
   if (Cause.hasInterruptsOnly(cause)) return new Error("the plugin interrupted itself")
   const defect = Cause.squash(cause)
-  return defect instanceof Error ? defect : new Error(errorText(defect))
+  return defect instanceof Error ? defect : new Error(thrownText(defect))
 }
 
 /** Turns every failure into a defect, for a hook that has no errors. */
@@ -41,13 +41,13 @@ const classifier =
     return Effect.fail(
       reading(
         () => convert(unwrapped(failure.error)),
-        () => convert(errorText(failure.error)),
+        () => convert(thrownText(failure.error)),
       ),
     )
   }
 
 /** Turns every failure into its reason as text, for a hook whose failures are all alike. */
-export const asReason = classifier(reasonOf, (cause) => Effect.fail(errorText(defectOf(cause))))
+export const asReason = classifier(reasonOf, (cause) => Effect.fail(thrownText(defectOf(cause))))
 
 const blamed = listOf(struct({ id: text, reason: text }))
 
@@ -98,14 +98,14 @@ export const asRunError = classifier(sourceErrorOf, asDefect)
  */
 export const asSourceError = classifier(sourceErrorOf, (failure) => {
   const cause = defectOf(failure)
-  return new SourceUnavailable({ reason: `defect in the source: ${errorText(cause)}`, cause })
+  return new SourceUnavailable({ reason: `defect in the source: ${thrownText(cause)}`, cause })
 })
 
 const refusalOf = (error: any): PluginRefused => {
   // A refusal with an empty list of problems would pass for an acceptance.
   if (error instanceof PluginRefused && error.problems?.length !== 0) return error
   return new PluginRefused({
-    reason: error instanceof Error ? errorText(error) : reasonOf(error),
+    reason: error instanceof Error ? thrownText(error) : reasonOf(error),
     ...(problems(error?.problems) === null && error.problems.length > 0 && { problems: error.problems }),
     ...(error?.isOtherKind === true && { isOtherKind: true }),
   })
@@ -115,5 +115,5 @@ const refusalOf = (error: any): PluginRefused => {
 export const asRefusal = (during: string): Classify<PluginRefused> =>
   classifier(refusalOf, (failure) => {
     const cause = defectOf(failure)
-    return new PluginRefused({ reason: `the plugin crashed while ${during}: ${errorText(cause)}`, cause })
+    return new PluginRefused({ reason: `the plugin crashed while ${during}: ${thrownText(cause)}`, cause })
   })

@@ -1,4 +1,4 @@
-import { Effect, type Scope, Stream } from "effect"
+import { type Context, Effect, type Scope, Stream } from "effect"
 import type { Answers } from "../contract/answers.ts"
 import type { Located } from "../contract/locate.ts"
 import type { RecheckRequest, Source, SourceRun } from "../contract/source.ts"
@@ -29,11 +29,11 @@ const read = <Request extends Pick<SourceRun<unknown>, "answers" | "waiting"> & 
     return streamHook(hook, () => call(given), asSourceError, expected)
   }).pipe(Stream.unwrap)
 
-const guardLocated = (located: Located): Located => {
+const guardLocated = (located: Located, services: Context.Context<never>): Located => {
   if (located._tag === "Malformed") return located
   const includes: typeof located.includes = (event) => immediate("includes", located.includes(event))
   if (located._tag === "Absent") return { _tag: "Absent", reason: located.reason, includes }
-  const contents = ask("contents", texts, memberOf(located, "contents"))
+  const contents = Effect.provideContext(ask("contents", texts, memberOf(located, "contents")), services)
   return { _tag: "Found", primary: located.primary, hash: located.hash, includes, contents }
 }
 
@@ -62,7 +62,9 @@ export const guardSource = (
     }),
     ...(source.locate && {
       locate: (subject, interest) =>
-        ask("locate", shapes.located, () => source.locate!(subject, interest)).pipe(Effect.map(guardLocated)),
+        ask("locate", shapes.located, () => source.locate!(subject, interest)).pipe(
+          Effect.zipWith(Effect.context<never>(), guardLocated),
+        ),
     }),
     ...(source.transaction && {
       transaction: (...args) => ask("transaction", shapes.transaction, () => source.transaction!(...args)),

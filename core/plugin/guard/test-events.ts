@@ -1,5 +1,5 @@
 import { Cause, Effect } from "effect"
-import { errorText } from "../../base/error-text.ts"
+import { thrownText } from "./place.ts"
 import type { Fields } from "../../model/fields.ts"
 import type { Problem } from "../../model/problem.ts"
 import type { SourcePlugin } from "../contract/source.ts"
@@ -17,7 +17,7 @@ export const guardTestEvents = ({ name, testEvents: hooks }: SourcePlugin) => {
   const call = <A>(hook: string, expected: Shape, run: () => unknown): Effect.Effect<A, ReadonlyArray<Problem>> => {
     const fail = (reason: string) =>
       Effect.fail([{ path: "", message: `testEvents.${hook} of the plugin ${name} failed: ${reason}` }])
-    const classify = (cause: Cause.Cause<unknown>) => fail(errorText(Cause.squash(cause)))
+    const classify = (cause: Cause.Cause<unknown>) => fail(thrownText(Cause.squash(cause)))
     return Effect.timeoutOrElse(
       callHook(hook, async () => run(), classify, expected),
       {

@@ -31,7 +31,7 @@
  * a state can be left at any point and entered again, even by another process.
  */
 import { Cause, Clock, Effect, Exit, Fiber, Option, Semaphore } from "effect"
-import { errorText } from "../../base/error-text.ts"
+import { thrownText } from "../../plugin/guard/place.ts"
 import { Shutdown } from "../../base/shutdown.ts"
 import { Placement } from "../cluster/advice.ts"
 import { beforeAll } from "../../flow/delivery/draining.ts"
@@ -421,7 +421,7 @@ export const makeLifecycle = Effect.gen(function* () {
       if (Exit.isSuccess(exit) && condition.ending === null) continue
       if (Exit.isSuccess(exit)) return
       condition.rollback = null
-      condition.fault = errorText(Cause.squash(exit.cause))
+      condition.fault = thrownText(Cause.squash(exit.cause))
       if (condition.ending !== null) return yield* Effect.logError("the network failed while stopping", exit.cause)
       const fence = fenceOf(exit.cause)
       if (fence !== null) {

@@ -1,5 +1,5 @@
 import { Cause, Clock, Effect, Exit, FiberHandle, type Scope, type Semaphore } from "effect"
-import { errorText } from "../../base/error-text.ts"
+import { thrownText } from "../../plugin/guard/place.ts"
 import { FeedHub } from "../../history/feed/hub.ts"
 import type { Cursor } from "../../model/cursor.ts"
 import { sourceRevisionOf } from "../../model/resource.ts"
@@ -192,7 +192,7 @@ const startRun = Effect.fnUntraced(function* (pipeline: Pipeline) {
       return yield* fail(error.value.reason)
     }
     status.reading = false
-    status.source = errorText(Cause.squash(exit.cause))
+    status.source = thrownText(Cause.squash(exit.cause))
     yield* error._tag === "Some"
       ? Effect.logWarning(`the source stopped: ${status.source}; restarting it`)
       : Effect.logError("the source crashed; restarting it", exit.cause)

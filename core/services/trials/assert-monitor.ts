@@ -14,7 +14,7 @@ export interface MonitorAssertion extends Omit<MonitorTest, "monitor"> {
    */
   readonly network?: NonNullable<ResourceInputs["networks"]>[number] | { readonly module: string }
   /** The plugins to load; by default the built-in sources. */
-  readonly plugins?: ReadonlyArray<AnyPlugin>
+  readonly plugins?: ReadonlyArray<AnyPlugin<unknown>>
 }
 
 /** A monitor did not do what a test expects, or the test is not valid. */

@@ -1,6 +1,6 @@
 import { randomBytes } from "node:crypto"
 import { Cause, Clock, Effect } from "effect"
-import { errorText } from "../../base/error-text.ts"
+import { thrownText } from "../../plugin/guard/place.ts"
 import { NotFound } from "../../definitions/error.ts"
 import { sendDirectly } from "../../flow/delivery/sink-calls.ts"
 import { renderMessage } from "../../flow/message/render.ts"
@@ -48,7 +48,7 @@ export const makeSinkTrials = Effect.gen(function* () {
           duration: timeoutMs,
           orElse: () => Effect.succeed(unknown(`no answer within ${timeoutMs} ms`)),
         }),
-        Effect.catchCause((cause) => Effect.succeed(unknown(`defect in the sink: ${errorText(Cause.squash(cause))}`))),
+        Effect.catchCause((cause) => Effect.succeed(unknown(`defect in the sink: ${thrownText(Cause.squash(cause))}`))),
       )
     })
 

@@ -1,7 +1,8 @@
 /* Makes a destination of the few functions that a user writes. */
 import { Effect, identity, Schema, type Scope } from "effect"
+import type { AllowedServices, Inferring, MakeServices } from "../../../core/plugin/index.ts"
 import type { DeliveryError, HookResult, PluginTools, Secrets } from "../../../core/plugin/index.ts"
-import { effectOf, Egress, errorText, runEffect, secretsOf, SinkPlugin } from "../../../core/plugin/index.ts"
+import { effectOf, Egress, thrownText, runEffect, secretsOf, SinkPlugin } from "../../../core/plugin/index.ts"
 import { Permanent, PluginRefused, pluginTools, RateLimited, TooLarge, Transient } from "../../../core/plugin/index.ts"
 import type { Card } from "./card.ts"
 import { checkBy, makeClient, type Request, unproven } from "./client.ts"
@@ -12,15 +13,15 @@ const MessageId = Schema.Union([Schema.String, Schema.Finite])
 type MessageId = typeof MessageId.Type
 
 /** The calls of a service. Each waits for the rate, and fails like a sink's `deliver`. */
-export interface Destination {
+export interface Destination<R = never> {
   /** Where messages go, such as a URL. After it changes, earlier messages are no longer edited or replied to. */
   readonly address: string
   /** Posts one message, and returns its id if the service gives one. Leave out all markup if `plain` is set. */
-  readonly post: (post: Pick<Post<MessageId>, "card" | "key" | "parent" | "plain">) => HookResult<unknown, unknown>
+  readonly post: (post: Pick<Post<MessageId>, "card" | "key" | "parent" | "plain">) => HookResult<unknown, unknown, R>
   /** Replaces a message. A correction is posted in either case. The card's `note` says what became of the match. */
-  readonly edit?: (id: MessageId, card: Card, plain: boolean) => HookResult<unknown, unknown>
+  readonly edit?: (id: MessageId, card: Card, plain: boolean) => HookResult<unknown, unknown, R>
   /** Verifies the credentials without posting. */
-  readonly check?: () => HookResult<unknown, unknown>
+  readonly check?: () => HookResult<unknown, unknown, R>
 }
 
 export interface DestinationTools extends PluginTools {
@@ -31,13 +32,16 @@ export interface DestinationTools extends PluginTools {
   readonly send: (request: Partial<Omit<Request, "url">> & { readonly url: URL | string }) => Promise<any>
 }
 
-interface Definition<Config> extends Pick<SinkPlugin<Config>, "name" | "config" | "sensitive"> {
+interface Definition<Config, Made, R = AllowedServices<Made, Destination>> extends Pick<
+  SinkPlugin<Config>,
+  "name" | "config" | "sensitive"
+> {
   /** What the service allows. Default: one request a second. */
   readonly rate?: { readonly requests: number; readonly windowMs: number }
   readonly make: (
     config: Config,
     tools: DestinationTools,
-  ) => HookResult<Destination, unknown, Egress | Secrets | Scope.Scope>
+  ) => HookResult<Destination<R>, unknown, R | Egress | Secrets | Scope.Scope> | Inferring<Made>
 }
 
 const Positive = Schema.Int.check(Schema.isGreaterThan(0))
@@ -78,7 +82,7 @@ const sinkOf = (destination: Destination, rate: Rate) => {
   const call = (hook: string, body: () => unknown) =>
     rate.spend(
       Effect.mapError(effectOf(hook, body), (error) =>
-        isDeliveryError(error) ? error : new Transient({ reason: errorText(error) }),
+        isDeliveryError(error) ? error : new Transient({ reason: thrownText(error) }),
       ),
     )
   return channelSink<MessageId>({
@@ -100,11 +104,11 @@ const sinkOf = (destination: Destination, rate: Rate) => {
 
 /** Defines a destination, which paces, combines and corrects its messages. Make the result the file's default export. */
 export const DestinationPlugin = {
-  make: <Config>({
+  make: <Config, Made = undefined>({
     rate: limit = { requests: 1, windowMs: 1000 },
     make,
     ...plugin
-  }: Definition<Config>): SinkPlugin<Config> => {
+  }: Definition<Config, Made>): SinkPlugin<Config, MakeServices<Made, Destination>> => {
     if (!Schema.is(Limit)(limit))
       throw new TypeError(`the rate of ${plugin.name} must be like { requests: 30, windowMs: 60000 }`)
     return SinkPlugin.make({

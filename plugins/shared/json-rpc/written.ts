@@ -1,7 +1,7 @@
 /* The client as users get it: every function that they pass may return a promise instead of an Effect. */
 import { Effect } from "effect"
-import type { HookResult, HookValue, SourceRun } from "../../../core/plugin/index.ts"
-import { effectOf, errorText, immediate, SourceRefused } from "../../../core/plugin/index.ts"
+import type { HookResult, HookValue, SourceError, SourceOutcome, SourceRun } from "../../../core/plugin/index.ts"
+import { effectOf, thrownText, immediate, SourceRefused } from "../../../core/plugin/index.ts"
 import type { RpcClient } from "./client.ts"
 import type { Start } from "./config.ts"
 import type { NodeConfig } from "./endpoints.ts"
@@ -18,11 +18,11 @@ type Ask<Of, A> = (of: Of) => HookResult<A, RpcFailure>
  * Runs a plugin's read. Any error but an `RpcFailure` or a `SourceRefused` counts as a bad answer, so the next node is
  * asked.
  */
-const reading = <A, E>(hook: string, read: () => HookResult<A, E>): Effect.Effect<A, E | RpcFailure> =>
+const reading = <A, E>(hook: string, read: () => HookResult<A, E, unknown>): Effect.Effect<A, E | RpcFailure> =>
   Effect.mapError(effectOf(hook, read), (error) =>
     error instanceof RpcFailure || error instanceof SourceRefused
       ? (error as E)
-      : new RpcFailure({ kind: "malformed", reason: `${hook} failed: ${errorText(error)}` }),
+      : new RpcFailure({ kind: "malformed", reason: `${hook} failed: ${thrownText(error)}` }),
   )
 
 const asking =
@@ -30,8 +30,9 @@ const asking =
   (of: Of) =>
     reading<A, RpcFailure>(hook, () => ask(of))
 
-const valueOf = <A>(hook: string, read: HookValue<A, Failure>): Effect.Effect<A, Failure> =>
-  typeof read === "function" ? reading<A, Failure>(hook, read) : read
+/** The Effect of a read. It runs with the services of its caller, whose type must require them. */
+const valueOf = <A>(hook: string, read: HookValue<A, Failure, unknown>): Effect.Effect<A, Failure> =>
+  typeof read === "function" ? reading<A, Failure>(hook, read) : (read as Effect.Effect<A, Failure>)
 
 export interface WrittenChainCheck extends Omit<ChainCheck, "identify" | "head"> {
   readonly identify: Ask<RpcClient, string | number>
@@ -75,16 +76,18 @@ export const connectNodes = (config: NodeConfig, dialect: Dialect, chain: Writte
  * Retries a read, and gives up after a few attempts. It is for a read that somebody waits for, such as a piece of a
  * scan.
  */
-export const retryBriefly = <A>(read: HookValue<A, Failure>) => source.retryBriefly(valueOf<A>("a read", read))
+export const retryBriefly = <A, R = never>(read: HookValue<A, Failure, R>): Effect.Effect<A, SourceError, R> =>
+  source.retryBriefly(valueOf<A>("a read", read))
 
 /** A source's `run`: repeats `step`, and waits for `intervalMs` when it is idle. A step that fails is reported and tried again. */
-export const pollNodes = (
+export const pollNodes = <R = never>(
   nodes: Pick<Nodes, "list">,
   run: Pick<SourceRun<unknown>, "trouble">,
   intervalMs: number,
-  step: HookValue<source.Step, Failure>,
+  step: HookValue<source.Step, Failure, R>,
   trouble: () => string | null = () => null,
-) => source.pollNodes(nodes, run, intervalMs, valueOf<source.Step>("step", step), () => immediate("trouble", trouble()))
+): Effect.Effect<SourceOutcome, SourceRefused, R> =>
+  source.pollNodes(nodes, run, intervalMs, valueOf<source.Step>("step", step), () => immediate("trouble", trouble()))
 
 /** The lowest block that any node has. */
 export const findEarliest = <Node>(

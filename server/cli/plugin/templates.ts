@@ -84,13 +84,13 @@ const read = (from: number, to: number, set: InterestSet<typeof Selector.Type>) 
     return { events, upTo: endOf(to), resume: [], interests: set.version }
   })
 
-// With these type arguments, the hooks know the type of the selector however you write them.
-export default SourcePlugin.make<typeof Config.Type, typeof Selector.Type>({
+export default SourcePlugin.make({
   name: "${name}",
   config: Config,
   selector: Selector,
   // The fields that predicates can read, and those that identify an event.
   describe: () => ({ fields: { kind: "record", fields: { tick: { kind: "number" } } }, identity: ["tick"] }),
+  // Keep this parameter even if it is unused: without it, TypeScript does not know the selector's type in the hooks.
   make: ({ poll_interval_ms = 500 }) =>
     Effect.succeed({
       start: Effect.map(newest, endOf),

@@ -7,6 +7,7 @@ import { COMMIT_SIZE } from "../../../core/flow/pipeline/chunks.ts"
 import { makeSink, makeSource } from "../../../core/plugin/build.ts"
 import { denyAll } from "../../support/deny-all.ts"
 import { guardDefinition } from "../../../core/plugin/guard/definition.ts"
+import { thrownText } from "../../../core/plugin/guard/place.ts"
 import { recorder } from "../../support/host-sinks.ts"
 import { networkNow, resourcesOf, type Runtime, startRuntime } from "../../support/runtime.ts"
 import { definitions, transfer } from "../../support/scripted-network.ts"
@@ -15,7 +16,7 @@ import { choices, isLong, seed } from "../../support/seed.ts"
 import { turns } from "../../support/test-clock.ts"
 import { waitFor, waitUntil } from "../../support/wait.ts"
 import { batchAt, DESCRIPTION, merged, monitorOf, resourceOf, running, sinkWith, sourceWith } from "./untyped.ts"
-import { FAILURES, JUNK, LATE, NOTHING, SUCCESSES, THROWS, VALUES, type Wrong } from "./wrong-results.ts"
+import { BUG, FAILURES, JUNK, LATE, NOTHING, SUCCESSES, THROWS, VALUES, type Wrong } from "./wrong-results.ts"
 
 interface Host {
   readonly id: string
@@ -208,9 +209,14 @@ const namesCause = (told: unknown, hook: string, { name, cause }: Wrong) =>
 
 const random = choices(43)
 
-/** All in the suite `slow`. */
+/** All in the suite `slow`. A bug that is thrown or rejected with is always among them. */
 const someOf = (wrongs: ReadonlyArray<Wrong>) =>
-  isLong ? wrongs : [0, 1].map(() => wrongs[random.between(0, wrongs.length - 1)]!)
+  isLong
+    ? wrongs
+    : [
+        ...[0, 1].map(() => wrongs[random.between(0, wrongs.length - 1)]!),
+        ...wrongs.filter(({ cause }) => cause === BUG.cause).slice(0, 2),
+      ]
 
 describe("a plugin's wrong result", () => {
   it.live.each(HOOKS.map(([hook, wrongs, define, use]) => ({ hook, wrongs: someOf(wrongs), define, use })))(
@@ -254,7 +260,8 @@ describe("a plugin's wrong result", () => {
         const call = built[hook]([], 1)
         const exit = yield* Effect.exit<unknown, unknown, never>(hook === "recheck" ? Stream.runDrain(call) : call)
         assert(Exit.isFailure(exit), wrong.name)
-        namesCause((Cause.squash(exit.cause) as Error).message, hook, wrong)
+        assert.instanceOf(Cause.squash(exit.cause), Error)
+        namesCause(thrownText(Cause.squash(exit.cause)), hook, wrong)
       }
     }).pipe(Effect.provide(denyAll)),
   )

@@ -36,7 +36,14 @@ export const JUNK: ReadonlyArray<Wrong> = [
 
 export const VALUES = [...NOTHING, ...JUNK, { name: "a string", result: () => "odd" }]
 
+export const BUG: Wrong = {
+  name: "a TypeError",
+  result: () => new TypeError("boom"),
+  cause: /boom \(.+wrong-results\.ts:\d+\)/,
+}
+
 const ERRORS: ReadonlyArray<Wrong> = [
+  BUG,
   { name: "an Error", result: () => new Error("boom"), cause: /boom/ },
   { name: "a string", result: () => "boom", cause: /boom/ },
   { name: "an object", result: () => ({ code: "boom" }), cause: /boom/ },

@@ -1,5 +1,5 @@
 import { Effect, Predicate, Schema } from "effect"
-import { type RecordType, type Source, SourcePlugin } from "../../../../core/plugin/index.ts"
+import { type FromProgram, type RecordType, type Source, SourcePlugin } from "../../../../core/plugin/index.ts"
 import * as Rpc from "../../json-rpc/api.ts"
 import { between, orElse, urgently } from "../../json-rpc/index.ts"
 import { followBlocks } from "../follow.ts"
@@ -12,8 +12,11 @@ import { ANY_ADDRESS, selectionOf, type Selector } from "./selection.ts"
  * What a plugin's author gives to define the source of a chain of blocks. Set `address` if one address has several
  * spellings. Without it, only the case of `0x` hex is ignored.
  */
-export interface BlocksDefinition
-  extends WrittenReads, Partial<Pick<SourcePlugin, "address" | "wording">>, Partial<Pick<Rpc.Dialect, "classify">> {
+export interface BlocksDefinition<R1 = never, R2 = R1, R3 = R1>
+  extends
+    WrittenReads<R1, R2, R3>,
+    Partial<Pick<SourcePlugin, "address" | "wording">>,
+    Partial<Pick<Rpc.Dialect, "classify">> {
   readonly name: string
   /** The fields of an event, to which `block` is added. Each of kind `address` becomes a key of the selector. */
   readonly fields: RecordType["fields"]
@@ -53,7 +56,7 @@ const checkDefinition = Schema.decodeUnknownSync(
 /** A head that stands for so many usual blocks, and at least so long, is the network's error. */
 const STANDSTILL = { blocks: 20, leastMs: 300_000 }
 
-const configOf = ({ blockMs, confirmations }: BlocksDefinition) =>
+const configOf = ({ blockMs, confirmations }: BlocksDefinition<unknown>) =>
   Schema.Struct({
     chain: ChainId.annotateKey({ description: "The chain that the nodes must serve." }),
     ...Rpc.nodeFields,
@@ -69,14 +72,16 @@ const configOf = ({ blockMs, confirmations }: BlocksDefinition) =>
  * config takes `chain`, the keys of `nodeFields`, `start`, `confirmations` and `poll_interval_ms`.
  */
 export const BlocksPlugin = {
-  make: (definition: BlocksDefinition): SourcePlugin => {
+  make: <R1 = never, R2 = never, R3 = never>(
+    definition: BlocksDefinition<R1, R2, R3>,
+  ): SourcePlugin<any, any, FromProgram<R1> | FromProgram<R2> | FromProgram<R3>> => {
     checkDefinition(definition)
     const { name, address = ANY_ADDRESS, wording, classify = () => null, firstBlock = 0 } = definition
     const { selector, event, describe, select, testEvents } = selectionOf(definition.fields, address)
     const reads = checkedReads(definition, event)
     const dialect = { trivialCall: { method: definition.ping, params: [] }, classify }
     const standstillMs = Math.max(STANDSTILL.blocks * definition.blockMs, STANDSTILL.leastMs)
-    return SourcePlugin.make({
+    return SourcePlugin.make<ReturnType<typeof configOf>["Type"], Selector>({
       name,
       config: configOf(definition),
       sensitive: Rpc.NODE_SECRETS,

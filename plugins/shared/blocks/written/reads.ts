@@ -1,6 +1,6 @@
 /* Calls the functions with which a user reads one node, and checks what they return. */
 import { Effect, Schema } from "effect"
-import { effectOf, errorText, type Fields, type HookResult, runEffect } from "../../../../core/plugin/index.ts"
+import { effectOf, thrownText, type Fields, type HookResult, runEffect } from "../../../../core/plugin/index.ts"
 import { type RpcClient, RpcFailure } from "../../json-rpc/index.ts"
 
 /** Sends one JSON-RPC call to the chosen node, and returns its result. */
@@ -21,12 +21,12 @@ export interface Block {
 }
 
 /** The functions with which a plugin reads its chain from a node. If one of them fails, the next node is asked. */
-export interface WrittenReads {
+export interface WrittenReads<R1 = never, R2 = R1, R3 = R1> {
   /** The chain that the node serves. It must equal the config key `chain`. */
-  readonly identify: (call: CallNode) => HookResult<string | number, unknown>
+  readonly identify: (call: CallNode) => HookResult<string | number, unknown, R1>
   /** The number of the node's newest block. */
-  readonly latest: (call: CallNode) => HookResult<number, unknown>
-  readonly block: (call: CallNode, number: number) => HookResult<Block, unknown>
+  readonly latest: (call: CallNode) => HookResult<number, unknown, R2>
+  readonly block: (call: CallNode, number: number) => HookResult<Block, unknown, R3>
 }
 
 export const ChainId = Schema.Union([Schema.NonEmptyString, Schema.Int])
@@ -37,7 +37,7 @@ const ask = <A>(client: RpcClient, hook: string, schema: Schema.Decoder<A>, read
     Effect.mapError((error) =>
       error instanceof RpcFailure
         ? error
-        : client.failure("malformed", `the plugin's ${hook} gave no usable result: ${errorText(error)}`),
+        : client.failure("malformed", `the plugin's ${hook} gave no usable result: ${thrownText(error)}`),
     ),
   )
 
@@ -51,7 +51,7 @@ export interface Reads {
  * Wraps a plugin's reads so that their results are checked.
  * @param event what routing needs of an event. One that lacked it would silently match no monitor.
  */
-export const checkedReads = (written: WrittenReads, event: Schema.Decoder<unknown>): Reads => {
+export const checkedReads = (written: WrittenReads<unknown>, event: Schema.Decoder<unknown>): Reads => {
   const Block = Schema.Struct({
     number: Schema.Int,
     hash: Schema.NonEmptyString,

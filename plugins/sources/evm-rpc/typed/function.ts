@@ -1,6 +1,12 @@
 import type { Effect } from "effect"
 import type { AbiParameter, AbiParameterToPrimitiveType, Hex, PublicClient } from "viem"
-import { ExtensionPlugin, type ExtensionTools, PluginRefused, type Problem } from "../../../../core/plugin/index.ts"
+import {
+  ExtensionPlugin,
+  type ExtensionTools,
+  type FromProgram,
+  PluginRefused,
+  type Problem,
+} from "../../../../core/plugin/index.ts"
 import { parseFunction } from "../selectors/reads/signature.ts"
 import type { At, ItemOf, Returned } from "./abi.ts"
 
@@ -31,7 +37,7 @@ export type ResultOf<One, All = At<One, "outputs">> =
       ? AbiParameterToPrimitiveType<Only, "outputs">
       : Primitives<All> | Returned<One>
 
-export interface EvmFunctionDefinition<Signature extends string, SecretName extends string, Result> {
+export interface EvmFunctionDefinition<Signature extends string, SecretName extends string, Result, R = never> {
   /**
    * The function's signature, such as `function worth(address token) returns (uint256)`. It names the plugin, and types
    * `run`. After a change of its types or of the names of its results, stored values are no longer used.
@@ -50,10 +56,10 @@ export interface EvmFunctionDefinition<Signature extends string, SecretName exte
   readonly run: (
     args: ArgumentsOf<ItemOf<Signature>>,
     tools: EvmFunctionTools<SecretName>,
-  ) => Result | PromiseLike<Result> | Effect.Effect<Result, unknown>
+  ) => Result | PromiseLike<Result> | Effect.Effect<Result, unknown, R>
 }
 
-export interface EvmFunction<Signature extends string = string> extends ExtensionPlugin {
+export interface EvmFunction<Signature extends string = string, R = never> extends ExtensionPlugin<unknown, R> {
   readonly signature: Signature
 }
 
@@ -63,11 +69,12 @@ export const evmFunction = <
   SecretName extends string = never,
   // Without it, the compiler would widen a returned tuple before it knows the signature.
   const Result extends ResultOf<ItemOf<Signature>> = ResultOf<ItemOf<Signature>>,
+  R = never,
 >({
   signature,
   secrets,
   run,
-}: EvmFunctionDefinition<Signature, SecretName, Result>): EvmFunction<Signature> => {
+}: EvmFunctionDefinition<Signature, SecretName, Result, R>): EvmFunction<Signature, FromProgram<R>> => {
   const problems: Array<Problem> = []
   const parsed = parseFunction("signature", typeof signature === "string" ? signature : "", problems)
   if (parsed === null) throw new PluginRefused({ reason: `evmFunction: signature: ${problems[0]!.message}` })

@@ -10,7 +10,7 @@ import type { EvmFunction } from "./function.ts"
 type OrFunction<Read> =
   Read extends ReadonlyArray<unknown>
     ? Read
-    : { [K in keyof Read]: K extends "plugin" ? Read[K] | EvmFunction : Read[K] }
+    : { [K in keyof Read]: K extends "plugin" ? Read[K] | EvmFunction<string, unknown> : Read[K] }
 
 type EachOrFunction<Reads> = { [Name in keyof Reads]: OrFunction<Reads[Name]> }
 

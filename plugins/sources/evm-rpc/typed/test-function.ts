@@ -1,4 +1,4 @@
-import { Effect, Redacted, Result } from "effect"
+import { Effect, Layer, Redacted, Result } from "effect"
 import type { Hex, PublicClient } from "viem"
 import { decodeAbiParameters, encodeAbiParameters } from "viem/utils"
 import { callExtension, Egress, Secrets } from "../../../../core/plugin/index.ts"
@@ -16,6 +16,8 @@ export interface TestTools {
   readonly fetch?: (request: Request) => Response | Promise<Response>
   /** The values, by the names in the plugin's `secrets`. */
   readonly secrets?: Readonly<Record<string, string>>
+  /** The services of the program that it uses. */
+  readonly environment?: Layer.Layer<never, unknown>
 }
 
 const BLOCK = { number: 1000n, hash: `0x${"11".repeat(32)}` as Hex, timestamp: 1_700_000_000n }
@@ -26,11 +28,11 @@ const missing = (what: string): never => {
 
 /** Runs a function once, without a node or the web. Rejects if it throws, hangs or returns another type than it declares. */
 export const testFunction = async <Signature extends string>(
-  plugin: EvmFunction<Signature>,
+  plugin: EvmFunction<Signature, unknown>,
   args: ArgumentsOf<ItemOf<Signature>>,
-  { client = {}, block, fetch = () => missing("fetch"), secrets = {} }: TestTools = {},
+  { client = {}, block, fetch = () => missing("fetch"), secrets = {}, environment = Layer.empty }: TestTools = {},
 ): Promise<ResultOf<ItemOf<Signature>>> => {
-  const parsed = functionOf(plugin)
+  const parsed = functionOf(plugin as EvmFunction<Signature>)
   if (typeof parsed === "string") throw new TypeError(parsed)
   const { name, abi, outputs, run } = parsed
   // As in a monitor, addresses arrive checksummed and small integers as numbers.
@@ -46,9 +48,10 @@ export const testFunction = async <Signature extends string>(
     fetch: async (input: string | URL | Request, init?: RequestInit) => fetch(new Request(input, init)),
   }
   const limits = { ...LIMITS, timeoutMs: OWN_TIME_MS }
-  const { value } = await callExtension(plugin, limits, (tools) => run(decoded, { ...tools, ...given })).pipe(
+  const { value } = await callExtension(parsed.extension, limits, (tools) => run(decoded, { ...tools, ...given })).pipe(
     Effect.provideService(Egress, { request: () => missing("fetch"), openSocket: () => missing("socket") }),
     Effect.provideService(Secrets, { resolve: (reference) => Effect.succeed(Redacted.make(values.get(reference)!)) }),
+    Effect.provide(environment),
     Effect.runPromise,
   )
   const answer = encodeResult(outputs, value)
