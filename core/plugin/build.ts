@@ -131,11 +131,16 @@ const whileBuilt = asRefusal("it was being built")
 export const makeGuarded = Effect.fnUntraced(function* <Built>(
   plugin: Plugin,
   config: unknown,
+  written: unknown,
   guard: Guard<Built>,
   mask: Mask = identity,
 ): Effect.fn.Return<Built, PluginRefused, Scope.Scope | Egress | Secrets> {
   const [services, egress, secrets] = [yield* Effect.context<never>(), yield* Egress, yield* Secrets]
-  const own = Context.make(Egress, egress).pipe(Context.add(Secrets, secrets))
+  const redacted = redactedTexts(plugin, written)
+  // A plugin for 0.7.0 may pass a `Redacted` value to `resolve`, although its reference is now resolved already.
+  const resolve: typeof secrets.resolve = (name) =>
+    redacted.includes(name) ? Effect.succeed(Redacted.make(name)) : secrets.resolve(name)
+  const own = Context.make(Egress, egress).pipe(Context.add(Secrets, { resolve }))
   const openScope = pluginScope(plugin.name, mask)
   return yield* callHook("make", () => plugin.make(config), Effect.failCause).pipe(
     Effect.map((built) => provideHooks(guard(built, openScope), plugin, own)),
@@ -145,7 +150,7 @@ export const makeGuarded = Effect.fnUntraced(function* <Built>(
       orElse: () => new PluginRefused({ reason: `the plugin was not built within ${LIMIT_MS} ms` }),
     }),
     Scope.provide(yield* openScope),
-    Effect.provideService(Secrets, { resolve: (name) => awaitable(secrets.resolve(name), services) }),
+    Effect.provideService(Secrets, { resolve: (name) => awaitable(resolve(name), services) }),
     Effect.provideService(Egress, {
       request: (request) => awaitable(egress.request(request), services),
       openSocket: (request) => egress.openSocket(request),
@@ -162,12 +167,7 @@ const build = Effect.fnUntraced(function* <Built>(
   guard: Guard<Built>,
   wrap: (built: Built, mask: Mask) => Built,
 ) {
-  const [service, redacted] = [yield* Secrets, redactedTexts(plugin, written)]
-  // A plugin for 0.7.0 may pass a `Redacted` value to `resolve`, although its reference is now resolved already.
-  const resolve: typeof service.resolve = (name) =>
-    redacted.includes(name) ? Effect.succeed(Redacted.make(name)) : service.resolve(name)
-  if (plugin.masksSecrets === true)
-    return yield* Effect.provideService(makeGuarded(plugin, config, guard), Secrets, { resolve })
+  if (plugin.masksSecrets === true) return yield* makeGuarded(plugin, config, written, guard)
   let secrets: ReadonlyArray<string> = []
   const add = (more: ReadonlyArray<string>) => {
     secrets = [...new Set([...secrets, ...more])]
@@ -175,11 +175,12 @@ const build = Effect.fnUntraced(function* <Built>(
   }
   for (const [path, value] of sensitiveStrings(written, plugin.sensitive))
     if (!isSecretReference(value)) add(secretsOf({ values: { [path.at(-1) ?? ""]: value } }))
-  add(secretsOf({ secrets: redacted }))
+  add(secretsOf({ secrets: redactedTexts(plugin, written) }))
+  const { resolve } = yield* Secrets
   const remember = (secret: Redacted.Redacted) =>
     Effect.sync(() => add(secretsOf({ secrets: [Redacted.value(secret)] })))
   const mask: Mask = (value) => (secrets.length === 0 ? value : maskIn(value, secrets))
-  const make = makeGuarded(plugin, config, guard, mask)
+  const make = makeGuarded(plugin, config, written, guard, mask)
   const tracked = Effect.provideService(make, Secrets, { resolve: (name) => Effect.tap(resolve(name), remember) })
   return yield* masked(mask, () => Effect.map(tracked, (built) => wrap(built, mask)))
 })

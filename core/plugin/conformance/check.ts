@@ -2,6 +2,7 @@ import { Effect, Fiber, Layer, Result, Schema, type Scope } from "effect"
 import { layerCurrentVariables } from "../../base/variables.ts"
 import type { Problem } from "../../model/problem.ts"
 import { decodeConfig } from "../config/decode-config.ts"
+import { decodeWithSecrets } from "../config/plugin-config.ts"
 import { Egress } from "../egress.ts"
 import type { PluginRefused } from "../contract/error.ts"
 import { Secrets } from "../secrets.ts"
@@ -83,11 +84,14 @@ export const accepted = <A>(
   what: string,
   schema: Schema.Codec<A, any>,
   json: unknown,
-  sensitive: ReadonlyArray<string> = [],
 ): Effect.Effect<A, ConformanceFailure> =>
-  Effect.fromResult(decodeConfig(schema, json, sensitive)).pipe(
+  Effect.fromResult(decodeConfig(schema, json)).pipe(
     Effect.mapError((problems) => broken(`${what} is refused: ${list(problems)}`)),
   )
+
+/** Decodes a config that the plugin must accept, with its secrets, as the runtime does. */
+export const acceptedConfig = (plugin: Plugin, json: unknown) =>
+  Effect.mapError(decodeWithSecrets(plugin, json), (problems) => broken(`the config is refused: ${list(problems)}`))
 
 /** Fails if any of the inputs is accepted, or is refused without a message. */
 export const refused = Effect.fnUntraced(function* (

@@ -3,7 +3,7 @@ import { makeGuarded } from "../build.ts"
 import { guardSink } from "../guard/sink.ts"
 import type { SinkEvent } from "../../model/sink-event.ts"
 import {
-  accepted,
+  acceptedConfig,
   broken,
   check,
   type ConformanceCheck,
@@ -58,8 +58,8 @@ export const sinkConformance = <R = never, Given = never>(
   const { refusedConfigs = [], failures = [], secrets = [] } = options
 
   const build = (json: unknown) =>
-    accepted("the config", plugin.config, json, plugin.sensitive).pipe(
-      Effect.flatMap((value) => makeGuarded(plugin, value, guardSink)),
+    acceptedConfig(plugin, json).pipe(
+      Effect.flatMap((value) => makeGuarded(plugin, value.config, value.resolved, guardSink)),
     )
 
   const showsNoSecret = (what: string, text: string) =>

@@ -4,6 +4,7 @@ import { effectOf, memberOf } from "../guard/call.ts"
 import { endOf, formatCursor, isAfter, startOf } from "../../model/cursor.ts"
 import {
   accepted,
+  acceptedConfig,
   broken,
   check,
   type ConformanceCheck,
@@ -72,8 +73,10 @@ export const sourceConformance = <R = never, Given = never>(
   const { config, selectors, range, grow } = options
   const { refusedConfigs = [], refusedSelectors = [] } = options
 
-  const build = accepted("the config", plugin.config, config, plugin.sensitive).pipe(
-    Effect.flatMap((value): ReturnType<SourcePlugin["make"]> => makeGuarded(plugin, value, guardSource)),
+  const build = acceptedConfig(plugin, config).pipe(
+    Effect.flatMap((value): ReturnType<SourcePlugin["make"]> =>
+      makeGuarded(plugin, value.config, value.resolved, guardSource),
+    ),
   )
 
   const prepare = Effect.gen(function* () {

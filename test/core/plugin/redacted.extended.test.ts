@@ -1,7 +1,8 @@
 import { assert, describe, it } from "@effect/vitest"
-import { ConfigProvider, Context, Effect, Predicate, Record, Redacted, Result, Schema } from "effect"
+import { ConfigProvider, Context, Effect, Layer, Predicate, Record, Redacted, Result, Schema } from "effect"
 import { AuditLog, type Resources } from "../../../core/index.ts"
-import { PluginRefused, SecretReference, Secrets, SinkPlugin } from "../../../core/plugin/index.ts"
+import { Egress, PluginRefused, SecretReference, Secrets, SinkPlugin } from "../../../core/plugin/index.ts"
+import { sinkConformance } from "../../../core/plugin/conformance/sink.ts"
 import type { Plugin } from "../../../core/plugin/registry.ts"
 import { SkipsSecrets } from "../../../core/plugin/secrets.ts"
 import evmRpc from "../../../plugins/sources/evm-rpc/index.ts"
@@ -227,8 +228,17 @@ describe("a Redacted value of a plugin's config", () => {
         sinkPlugin("instance", Schema.Redacted(Schema.String), built),
       ]
       const resources = resourcesOf(yield* start(plugins, { KEY: "hunter2" }))
-      for (const { name } of plugins) {
-        yield* put(resources, name, "env:KEY")
+      const environment = Layer.merge(
+        Egress.layer({ loopback: true, allow: [] }),
+        Layer.succeed(Secrets, {
+          resolve: (name) => Effect.succeed(Redacted.make(name === "env:KEY" ? "hunter2" : "")),
+        }),
+      )
+      for (const plugin of plugins) {
+        const checks = sinkConformance({ plugin, environment, config: { value: "env:KEY" } })
+        yield* checks.find(({ name }) => name.startsWith("delivers"))!.effect
+        assert.deepEqual(built.splice(0), [{ redacted: "hunter2" }])
+        yield* put(resources, plugin.name, "env:KEY")
         assert.deepEqual(built.splice(0).at(-1), { redacted: "hunter2" })
       }
     }),
