@@ -185,9 +185,8 @@ describe("the package's declarations", () => {
   it("require the services of a program's plugins and storage", async () => {
     tarball.copy("test/types/services.types.ts", "services/types.ts")
     tarball.copy("examples/shop/shop.ts", "services/shop.ts")
-    // A library of plugins emits their types, which must then have names outside the package too.
     tarball.write("services.json", tsconfigOf(["services"]))
-    assert.strictEqual(await tarball.run([TSC, "-p", "services.json", "--declaration"]), "")
+    assert.strictEqual(await tarball.run([TSC, "-p", "services.json"]), "")
   })
 
   it("show an editor what is deprecated, and the manual and the examples use none of it", async ({

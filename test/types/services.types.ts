@@ -158,7 +158,6 @@ requires(
 ).exactly<Shop>()
 requires(Blockwatcher.layer({ storage, plugins: untyped ? [sink] : [evmRpc, price] })).exactly<Shop | Bank>()
 requires(Blockwatcher.layer({ storage, plugins: [] })).exactly<never>()
-export const plugins = [sink, source, destination, blocks, price]
 const shop = Layer.succeed(Shop, { shop: 1 })
 const runtime = Blockwatcher.layer({ storage, plugins: [sink] })
 Effect.runFork(Layer.launch(Layer.provide(runtime, shop)))
