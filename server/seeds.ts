@@ -68,9 +68,21 @@ const withoutCompanions = Effect.fnUntraced(function* (content: SeedsDirectory) 
   }
 })
 
+/** How often a directory is read at most, so that a file that never stops changing cannot hold up a start. */
+const MAX_READS = 5
+
+/** Reads the directory again if it changed meanwhile, because old networks with new sinks may have no confirmations. */
+const readOneVersion = Effect.fnUntraced(function* (directory: string) {
+  for (let reads = 1; ; reads++) {
+    const before = yield* snapshotOf(directory, [])
+    const content = yield* readDirectory(directory)
+    if (reads === MAX_READS || before === (yield* snapshotOf(directory, []))) return content
+  }
+})
+
 /** Reads the directory, and logs the ignored files that are not `known` yet. */
 const read = Effect.fnUntraced(function* (directory: string, known: SeedsDirectory["ignored"], options?: ReadOptions) {
-  const all = yield* readDirectory(directory)
+  const all = yield* readOneVersion(directory)
   const content: SeedsDirectory = options?.skipsCompanions ? yield* withoutCompanions(all) : all
   const logged = new Set(known.map(({ message }) => message))
   for (const { message } of content.ignored) if (!logged.has(message)) yield* Effect.logWarning(message)

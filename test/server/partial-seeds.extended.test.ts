@@ -1,11 +1,11 @@
 import { rmSync } from "node:fs"
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer, Record } from "effect"
+import { Effect, FileSystem, Layer, Record } from "effect"
 import { MAX_DEFINITION_BYTES } from "../../core/model/resource.ts"
 import log from "../../plugins/sinks/log/index.ts"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
-import { followSeeds } from "../../server/seeds.ts"
+import { followSeeds, readSeeds } from "../../server/seeds.ts"
 import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { temporaryFolder, writeFiles } from "../support/process.ts"
@@ -25,7 +25,7 @@ const AT_NETWORK = { "networks/net.json": network(12), "sinks/ledger.yaml": ledg
 const IN_JSON = { "networks/net.json": network(12), "sinks/ledger.json": ledger() }
 
 /** Starts with some files, and returns how a later start with others ends, with the definitions before and after that. */
-const deploy = Effect.fnUntraced(function* (first: Files, second: Files) {
+const deploy = Effect.fnUntraced(function* (first: Files, second: Files, slip: Files = SLIP) {
   const directory = yield* temporaryFolder
   const { url } = yield* simulatedNode(new SimulatedChain().mine(20))
   const runtime = yield* startRuntime({ plugins: [evmRpc, log], startAfter: Effect.never })
@@ -39,14 +39,16 @@ const deploy = Effect.fnUntraced(function* (first: Files, second: Files) {
   }, Effect.scoped)
   const { exportSeeds } = resourcesOf(runtime)
   const before = yield* Effect.andThen(startWith(first), exportSeeds)
-  const refusal = yield* Effect.match(startWith({ ...second, ...SLIP }), {
+  const refusal = yield* Effect.match(startWith({ ...second, ...slip }), {
     onFailure: ({ message }) => message,
     onSuccess: () => null,
   })
   return { refusal, before, after: yield* exportSeeds }
 })
 
-const HALVES: Readonly<Record<string, readonly [Files, Files]>> = {
+type Deployments = Readonly<Record<string, readonly [first: Files, second: Files, slip?: Files]>>
+
+const HALVES: Deployments = {
   "a wait moves to a sink in YAML": [AT_NETWORK, { "networks/net.json": network(0), "sinks/ledger.yaml": ledger(12) }],
   "that sink's file has a slip too": [AT_NETWORK, { "networks/net.json": network(0), "sinks/ledger.yaml": "id: [" }],
   "that sink's file is new, and has a slip": [
@@ -79,10 +81,92 @@ const HALVES: Readonly<Record<string, readonly [Files, Files]>> = {
   ],
 }
 
+const [A, B, C] = ["1", "2", "3"].map((digit) => `0x${digit.repeat(40)}`)
+const tokens = (address: unknown, more: object = {}): Files => ({
+  ...IN_JSON,
+  "monitors/first.json": JSON.stringify({
+    id: "first",
+    network: "net",
+    selector: {
+      kind: "event",
+      address,
+      event: "event Transfer(address indexed from, address indexed to, uint256 value)",
+    },
+    sinks: ["ledger"],
+    ...more,
+  }),
+})
+const BOTH = tokens([A, B])
+const listed = (...values: Array<unknown>): Files => ({
+  ...tokens({ list: "tokens" }),
+  "lists/tokens.json": JSON.stringify({ id: "tokens", values }),
+})
+const watched = (...all: Array<unknown>): Files => ({
+  ...IN_JSON,
+  "watches/w.json": JSON.stringify({ id: "w", addresses: all.map((address) => ({ network: "net", address })) }),
+})
+const routed = (match: object, labels = { team: "a" }): Files => ({
+  ...tokens(A, { sinks: [], labels }),
+  "routes/r.json": JSON.stringify({ id: "r", match, sinks: ["ledger"] }),
+})
+const TEAM = { labels: { team: "a" } }
+const SINK_SLIP = { "sinks/draft.yaml": "id: [" }
+
+const NARROWED: Deployments = {
+  "a monitor loses a token": [BOTH, tokens(A)],
+  "a monitor of every token names some": [tokens(undefined), BOTH],
+  "a monitor gets a predicate": [BOTH, tokens([A, B], { predicate: "args.value > 5" })],
+  "a monitor loses its sink": [BOTH, tokens([A, B], { sinks: [] })],
+  "a monitor is disabled": [BOTH, tokens([A, B], { enabled: false })],
+  "a monitor leaves its route": [routed(TEAM), routed(TEAM, { team: "b" })],
+  "a route leaves its monitor": [routed(TEAM), routed({ severity: ["critical"] })],
+  "a list loses a token": [listed(A, B), listed(A)],
+  "a token moves to another list": [
+    listed(A, B),
+    { ...listed(A), "lists/next.yaml": `id: next\nvalues: [${B}]` },
+    SINK_SLIP,
+  ],
+  "a token moves to a valid monitor": [BOTH, { ...tokens(A), "monitors/next.yaml": monitor("next") }, SINK_SLIP],
+  "an address moves to a broken watch": [watched(A, B), watched(A), { "watches/draft.yaml": "id: next\naddresses: [" }],
+}
+
+const HARMLESS: Deployments = {
+  "a monitor gains a token": [BOTH, tokens([C, B, A])],
+  "a monitor gains a second token": [tokens(A), BOTH],
+  "a monitor loses its predicate": [tokens(A, { predicate: "args.value > 5" }), tokens(A)],
+  "a monitor gets a title and a severity": [BOTH, tokens([A, B], { title: "Paid", severity: "info" })],
+  "a list gains a token beside a new monitor": [listed(A), { ...listed(A, B), "monitors/m.json": monitor("m") }],
+  "a watch gains an address": [watched(A), watched(A, B)],
+  "a monitor loses a token beside the draft of a sink": [BOTH, { ...tokens(A), "monitors/empty.yaml": "" }, SINK_SLIP],
+}
+
+it.live("seeds that are replaced while they are read are not mixed", () =>
+  Effect.gen(function* () {
+    const directory = yield* temporaryFolder
+    yield* writeFiles(directory, { "networks/net.json": network(0), "sinks/ledger.json": ledger(12) })
+    const real = yield* FileSystem.FileSystem
+    const replaceOnce = yield* Effect.cached(writeFiles(directory, IN_JSON))
+    const readFile = (path: string) => Effect.tap(real.readFile(path), replaceOnce)
+    const files = yield* readSeeds(directory).pipe(
+      Effect.provideService(FileSystem.FileSystem, { ...real, readFile }),
+      Effect.provideContext(yield* startRuntime({ plugins: [] })),
+    )
+    assert.deepStrictEqual(Object.fromEntries(files.map(({ path, text }) => [path, text])), IN_JSON)
+  }).pipe(Effect.provide(NodeServices.layer)),
+)
+
 describe("a start with only the .json seeds", () => {
-  it.live.each(Object.keys(HALVES))("is refused if %s", (name) =>
+  it.live.each(Object.entries(HARMLESS))("succeeds if %s", ([, files]) =>
     Effect.gen(function* () {
-      const { refusal, before, after } = yield* deploy(...HALVES[name]!)
+      const { refusal, before, after } = yield* deploy(...files)
+      assert.isNull(refusal)
+      assert.notDeepEqual(after, before)
+    }),
+  )
+
+  it.live.each(Object.entries({ ...HALVES, ...NARROWED }))("is refused if %s", ([, files]) =>
+    Effect.gen(function* () {
+      const { refusal, before, after } = yield* deploy(...files)
       assert.deepStrictEqual(after, before)
       assert.match(refusal!, /draft\.yaml: invalid YAML[^]*not applied alone, because .*\.yaml/)
     }),

@@ -12,6 +12,7 @@ import { Conflict } from "../error.ts"
 import { shortensNetworkWait } from "../network-plugin.ts"
 import { storedOf } from "../stored-definitions.ts"
 import { idOf } from "./check.ts"
+import { mayNarrow } from "./narrowing.ts"
 import { fileOf } from "./origins.ts"
 import { readSeedFiles, type Seed, type SeedFile } from "./read.ts"
 
@@ -49,7 +50,8 @@ const changesWait = (catalog: Catalog, plugins: Plugins["Service"], seed: Seed):
 
 /**
  * Fails if a set may depend on a file that is left out. For example, the set lowers a network's confirmations to 0, and
- * the file gives the ledger's sink its 12. A draft that concerns no stored resource is no reason, unless it cannot be read.
+ * the file gives the ledger's sink its 12. Or the set takes a token from a monitor, and the file has that token's new monitor.
+ * Any other draft that concerns no stored resource is no reason, unless it cannot be read.
  */
 export const requireIndependent = Effect.fnUntraced(function* (
   current: CurrentDefinitions,
@@ -60,17 +62,19 @@ export const requireIndependent = Effect.fnUntraced(function* (
   const plugins = yield* Plugins
   const isShorter = shortensWait(catalog, plugins, set)
   const mayFeedSink = set.monitors.length + set.routes.length + set.watches.length > 0
-  const disablesMonitor = set.monitors.some(
-    ({ stored: { definition } }) =>
-      !definition.enabled && catalog.monitors.get(definition.id)?.stored.definition.enabled,
-  )
+  const isNarrower = mayNarrow(catalog, set)
   for (const file of omitted) {
     const { kind, path } = file
     const isUnread = file.text === null
     const text = file.text ?? ""
-    if (kind === "list" || kind === "silence") continue
+    if (kind === "silence") continue
     const { seeds, problems } = yield* readSeedFiles([{ ...file, text }])
     const changed = seeds.filter((seed) => catalog.seeds.recordOf(kind, idOf(seed))?.hash !== seed.hash)
+    const conflict = new Conflict({ reason: `without ${path}, their changes could send matches early or lose them` })
+    const mayTakeOver =
+      ["monitor", "watch", "list"].includes(kind) && (isUnread || problems.length + changed.length > 0)
+    if (isNarrower && mayTakeOver) return yield* conflict
+    if (kind === "list") continue
     const edits = changed.filter((seed) => storedOf(current, kind, idOf(seed)) !== undefined)
     const isBroken = problems.length > 0 || text === ""
     const mayEdit =
@@ -80,8 +84,8 @@ export const requireIndependent = Effect.fnUntraced(function* (
         text.split(/[\s"'[\]{},:]+/).some((word) => storedOf(current, kind, word) !== undefined))
     const mayNameWait = isUnread ? kind === "sink" || kind === "network" : text.includes("confirmations")
     const mayAddWait = (mayEdit && mayNameWait) || edits.some((seed) => changesWait(catalog, plugins, seed))
-    const mayReplace = kind === "monitor" && (mayEdit || changed.length > 0)
-    if ((isShorter && (mayEdit || edits.length > 0)) || (mayFeedSink && mayAddWait) || (disablesMonitor && mayReplace))
-      return yield* new Conflict({ reason: `without ${path}, their changes could send matches early or lose them` })
+    const mayReplace = isNarrower && kind === "monitor" && mayEdit
+    if ((isShorter && (mayEdit || edits.length > 0)) || (mayFeedSink && mayAddWait) || mayReplace)
+      return yield* conflict
   }
 })

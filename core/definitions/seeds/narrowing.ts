@@ -1,0 +1,43 @@
+import { isDeepStrictEqual } from "node:util"
+import { Array as Arrays } from "effect"
+import { revisionOf } from "../../model/canonical.ts"
+import type { StoredMonitor } from "../../storage/stored.ts"
+import type { Catalog } from "../catalog.ts"
+import type { CheckedSet } from "../check-definitions.ts"
+import { lostSinks } from "../lost-sinks.ts"
+import { changedKeys } from "../stored-definitions.ts"
+
+/** The keys of selectors under which a further value selects more. Under any other key, it might be an exclusion. */
+const ALTERNATIVES = new Set(["address", "from", "to", "event", "function", "owner", "account", "mint"])
+
+const hashesOf = (values: unknown) => new Set(Arrays.ensure(values).map((value) => revisionOf([value])))
+
+/** Whether `after` still has all that `before` has. Each is one value or an array of them. */
+const keepsAll = (before: unknown, after: unknown): boolean => hashesOf(before).isSubsetOf(hashesOf(after))
+
+/** Whether an edited monitor is certain to match all that it did, and to keep its own sinks. */
+const keepsMatches = ({ definition: before, matchRevision }: StoredMonitor, edited: StoredMonitor): boolean => {
+  const { enabled, sinks = [], network, gate, predicate, selector } = edited.definition
+  if (!enabled || !keepsAll(before.sinks ?? [], sinks)) return false
+  if (matchRevision === edited.matchRevision) return true
+  const isWider = (key: string) => ALTERNATIVES.has(key) && keepsAll(before.selector[key], selector[key])
+  return (
+    isDeepStrictEqual([network, gate], [before.network, before.gate]) &&
+    (predicate === null || predicate === before.predicate) &&
+    changedKeys(before.selector, selector).every(isWider)
+  )
+}
+
+/** Whether a set may take matches from a sink, by a change of a stored monitor, or of its watch, lists or routes. */
+export const mayNarrow = (catalog: Catalog, set: CheckedSet): boolean =>
+  set.monitors.some(({ stored }) => {
+    const before = catalog.monitors.get(stored.definition.id)?.stored
+    return before?.definition.enabled === true && !keepsMatches(before, stored)
+  }) ||
+  set.watches.some(({ definition }) => {
+    const before = catalog.watches.all.get(definition.id)?.definition ?? definition
+    const [was, is] = [before, definition].map(({ addresses }) => addresses.map((one) => ({ ...one, name: "" })))
+    return !keepsAll(was, is) || !isDeepStrictEqual(before.presets, definition.presets)
+  }) ||
+  set.lists.some(({ remove }) => remove.length > 0) ||
+  lostSinks(catalog, set, { route: new Set() }).length > 0
