@@ -54,6 +54,12 @@ export interface Variable {
   readonly comment?: string
 }
 
+/**
+ * Matches the values that we, Node, Compose or systemd would misread without quotes. No other value gets any, because
+ * `docker run --env-file` and kubectl take quotes as part of the value.
+ */
+const NEEDS_QUOTES = /^[ "'`]| $|[#$\\\p{Cc}]|[^\S ]/u
+
 const quoted = (value: string): string =>
   value.includes("'") ? `"${value.replaceAll(/["\\$]/g, "\\$&")}"` : `'${value}'`
 
@@ -64,7 +70,7 @@ export const dotEnvFile = (variables: ReadonlyArray<Variable>): NewFile => ({
   text: variables
     .flatMap(({ name, value, comment }) => [
       comment === undefined ? "" : commentText([comment]),
-      value === undefined ? `# ${name}=\n` : `${name}=${quoted(value)}\n`,
+      value === undefined ? `# ${name}=\n` : `${name}=${NEEDS_QUOTES.test(value) ? quoted(value) : value}\n`,
     ])
     .join(""),
 })

@@ -1,6 +1,7 @@
 import { mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { join } from "node:path"
+import { parseEnv } from "node:util"
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { Effect } from "effect"
 import { expect, it, onTestFinished } from "vitest"
@@ -35,6 +36,22 @@ it("writes a .env that reads back as its values", () => {
   const read = parseDotEnv(dotEnvFile([...variables, { name: "UNSET", value: undefined }]).text)
   expect(read).toEqual({ variables: new Map(variables.map(({ name, value }) => [name, value])), warnings: [] })
 })
+
+it.each(["", "my seeds", "https://u:p%40@[::1]:8545/v2?a=1&key=b_c", "1:A-b+/==", "it's", "é(*)!~;"])(
+  "writes %j without quotes, which Docker and kubectl would keep",
+  (value) => {
+    const { text } = dotEnvFile([{ name: "A", value }])
+    expect(text).toBe(`A=${value}\n`)
+    expect([parseDotEnv(text).variables.get("A"), parseEnv(text)["A"]]).toEqual([value, value])
+  },
+)
+
+it.each(["a$b", "a\\b", "a#b", "a ", " a", '"a"', "`a`"])(
+  "quotes %j, which Compose, systemd or Node would change",
+  (value) => {
+    expect(dotEnvFile([{ name: "A", value }]).text).toBe(`A='${value}'\n`)
+  },
+)
 
 it("creates all files or none, replaces none, and keeps secrets from other users", async () => {
   const directory = mkdtempSync(join(tmpdir(), "new-files-"))
