@@ -18,7 +18,10 @@ services:
       BLOCKWATCHER_DATABASE_URL: postgres://blockwatcher@postgres/blockwatcher
       PGPASSWORD: ${POSTGRES_PASSWORD:?set it in deploy/.env}
       BLOCKWATCHER_SEEDS_DIR: /seeds
-    volumes: ["./seeds:/seeds:ro"]
+    volumes:
+      - ./seeds:/seeds:ro
+      # The ABI files that seeds name as ../out/…. For Hardhat, mount ./artifacts at /artifacts.
+      - ./out:/out:ro
     depends_on:
       postgres:
         condition: service_healthy

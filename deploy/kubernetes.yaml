@@ -1,4 +1,4 @@
-# blockwatcher on an existing PostgreSQL database. docs/guides/deployment.md creates the Secret and the ConfigMaps.
+# blockwatcher on an existing PostgreSQL database. docs/guides/deployment.md creates the Secret and the ConfigMap.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -24,12 +24,21 @@ spec:
       containers:
         - name: blockwatcher
           image: registry.example.com/blockwatcher:0.7.0
+          # The seeds and their ABIs are one archive, so that they change in one step. A ConfigMap cannot hold folders.
+          command:
+            - sh
+            - -ec
+            - |
+              rm -rf /tmp/project
+              mkdir /tmp/project
+              tar -xzf /archive/seeds.tgz -C /tmp/project
+              exec blockwatcher serve
           ports:
             - { name: http, containerPort: 4000 }
           envFrom:
             - secretRef: { name: blockwatcher }
           env:
-            - { name: BLOCKWATCHER_SEEDS_DIR, value: /seeds }
+            - { name: BLOCKWATCHER_SEEDS_DIR, value: /tmp/project/my-seeds }
             # Named here too, so that the pod does not start without them.
             - name: BLOCKWATCHER_API_TOKEN
               valueFrom:
@@ -58,20 +67,10 @@ spec:
             capabilities: { drop: [ALL] }
           volumeMounts:
             - { name: tmp, mountPath: /tmp }
-            - { name: networks, mountPath: /seeds/networks }
-            - { name: monitors, mountPath: /seeds/monitors }
-            - { name: sinks, mountPath: /seeds/sinks }
-            - { name: routes, mountPath: /seeds/routes }
-            - { name: watches, mountPath: /seeds/watches }
-            - { name: lists, mountPath: /seeds/lists }
+            - { name: seeds, mountPath: /archive }
       volumes:
         - { name: tmp, emptyDir: {} }
-        - { name: networks, configMap: { name: blockwatcher-networks, optional: true } }
-        - { name: monitors, configMap: { name: blockwatcher-monitors, optional: true } }
-        - { name: sinks, configMap: { name: blockwatcher-sinks, optional: true } }
-        - { name: routes, configMap: { name: blockwatcher-routes, optional: true } }
-        - { name: watches, configMap: { name: blockwatcher-watches, optional: true } }
-        - { name: lists, configMap: { name: blockwatcher-lists, optional: true } }
+        - { name: seeds, configMap: { name: blockwatcher-seeds } }
 ---
 apiVersion: v1
 kind: Service

@@ -18,3 +18,9 @@ it("the deployment files use documented variables, and the Service reaches the i
   assert.strictEqual(service.ports[0].targetPort, port.name)
   assert.include(read("Dockerfile"), `BLOCKWATCHER_PORT=${port.containerPort} `)
 })
+
+it("the pod's seeds are one required ConfigMap, because Kubernetes updates each volume at its own time", () => {
+  const { volumes } = parseAllDocuments(read("deploy/kubernetes.yaml"))[0]!.toJS().spec.template.spec
+  const configMaps = volumes.flatMap(({ configMap }: { configMap?: object }) => configMap ?? [])
+  assert.deepEqual(configMaps, [{ name: "blockwatcher-seeds" }])
+})
