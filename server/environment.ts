@@ -5,7 +5,9 @@ import { readProxySettings, unusableProxy } from "../core/plugin/egress/proxy/se
 import { SkipsSecrets } from "../core/plugin/secrets.ts"
 import { readTokens } from "./access/tokens-file.ts"
 import { readCluster } from "./environment/cluster.ts"
+import { formerDatabase } from "./environment/former-database.ts"
 import { readVariable, type Variable } from "./environment/reader.ts"
+import { readSecret } from "./environment/secret-file.ts"
 import { isServiceLink } from "./environment/service-links.ts"
 import { parseTokenSetting } from "./environment/token-file.ts"
 import {
@@ -21,7 +23,7 @@ import {
   parseSecretUrl,
   parseTokensPath,
 } from "./environment/values.ts"
-import { defaultOf, type Name, PREFIX, VARIABLES, type WithDefault } from "./environment/variables.ts"
+import { defaultOf, type Name, PREFIX, SECRETS, VARIABLES, type WithDefault } from "./environment/variables.ts"
 import { parseOrigins } from "./http/origins.ts"
 import { readLogSettings } from "./logging/settings.ts"
 import { readTracing, type TracingEnvironment } from "./tracing/environment.ts"
@@ -57,6 +59,8 @@ export interface Environment {
   readonly tracing: TracingEnvironment | null
   /** The server's options for a cluster; absent outside one. */
   readonly cluster?: ClusterOptions | undefined
+  /** The variables that are set but not obeyed, each with its message; absent if there is none. */
+  readonly ignored?: ReadonlyMap<string, string>
 }
 
 /** Lists all invalid variables, without secrets. */
@@ -72,9 +76,15 @@ export class EnvironmentRefused extends Schema.TaggedError<EnvironmentRefused>()
 export interface EnvironmentDefaults {
   readonly database: Database
   readonly seedsDir: string | null
+  /** Set if the command uses the database, and so may look into it. */
+  readonly opensDatabase?: true
 }
 
-const serveDefaults: EnvironmentDefaults = { database: defaultOf("DATABASE_URL", parseDatabase), seedsDir: null }
+const serveDefaults: EnvironmentDefaults = {
+  database: defaultOf("DATABASE_URL", parseDatabase),
+  seedsDir: null,
+  opensDatabase: true,
+}
 
 /**
  * Reads the BLOCKWATCHER_ and OTEL_ variables from the ConfigProvider and reports all invalid values at once. Warns
@@ -88,19 +98,23 @@ export const readEnvironment = Effect.fnUntraced(function* (
 ) {
   const problems: Array<string> = []
   const invalid = new Set<string>()
+  const ignored = new Map<string, string>()
   const skipsSecrets = yield* SkipsSecrets
   yield* readLogSettings(problems)
 
-  const read = <A>(name: Name, parse: Variable<A>["parse"], byDefault: A) =>
-    readVariable(problems, {
+  const read = <A>(name: Name, parse: Variable<A>["parse"], byDefault: A) => {
+    const variable = {
       name: PREFIX + name,
       parse,
       byDefault,
-      shown: (text) => displayed(name, text),
+      shown: (text: string) => displayed(name, text),
       // Treating an empty token as unset would leave the server open to everyone.
       mayNotBeEmpty: !skipsSecrets && (name === "API_TOKEN" || name === "TOKENS_FILE"),
       onInvalid: () => invalid.add(name),
-    })
+      followsFile: name === "API_TOKEN",
+    }
+    return SECRETS.includes(name) ? readSecret<A>(problems, ignored, variable) : readVariable<A>(problems, variable)
+  }
 
   const withDefault = <A>(name: WithDefault, parse: Variable<A>["parse"]) => read(name, parse, defaultOf(name, parse))
 
@@ -116,8 +130,9 @@ export const readEnvironment = Effect.fnUntraced(function* (
       return path
     })
 
+  const former = defaults.opensDatabase ? yield* formerDatabase(problems, ignored, defaults.database) : null
   const environment: Environment = {
-    database: yield* read("DATABASE_URL", parseDatabase, defaults.database),
+    database: former ?? (yield* read("DATABASE_URL", parseDatabase, defaults.database)),
     host: yield* withDefault("HOST", parseHost),
     port: yield* withDefault("PORT", parseInteger(0, 65_535)),
     pluginsDir: yield* directory("PLUGINS_DIR", null),
@@ -154,10 +169,12 @@ export const readEnvironment = Effect.fnUntraced(function* (
   const { isOn, http, https } = yield* readProxySettings
   for (const proxy of [http, https]) if (isOn && proxy?.url === null) problems.push(unusableProxy(proxy))
 
-  const cluster = yield* readCluster(problems, invalid.has("DATABASE_URL") ? null : environment.database)
-  yield* warnOfUnknown([...Object.keys(VARIABLES).map((name) => PREFIX + name), ...DEVNET_URLS])
+  const cluster = yield* readCluster(problems, ignored, invalid.has("DATABASE_URL") ? null : environment.database)
+  const names = [...Object.keys(VARIABLES), ...SECRETS.map((name) => `${name}_FILE`)]
+  yield* warnOfUnknown([...names.map((name) => PREFIX + name), ...DEVNET_URLS])
+  for (const message of ignored.values()) yield* Effect.logWarning(message)
   if (problems.length > 0) return yield* new EnvironmentRefused({ problems })
-  const complete: Environment = cluster === undefined ? environment : { ...environment, cluster }
+  const complete: Environment = { ...environment, ...(cluster && { cluster }), ...(ignored.size > 0 && { ignored }) }
   return complete
 })
 

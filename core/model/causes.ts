@@ -223,6 +223,18 @@ export const TROUBLES = {
     remedy:
       "Repeat those changes: give changeList that time as `since`, and backfill the monitors that you put again. Networks read their lost blocks again by themselves. A receiver without `resets` must check the matches that it got since that time. Only synchronous replication loses nothing.",
   },
+  schema_ignored: {
+    severity: "critical",
+    action: null,
+    text: "it does not use the schema that its database URL names, and may share its data with another installation",
+    remedy:
+      "If this is the old installation that owns those tables, remove the schema from its URL. If it is a new one, replace `schema=NAME` with `options=-csearch_path%3DNAME`, connect without a pooler, and check the old one's definitions, which this one may have changed. Then restart.",
+  },
+  setting_ignored: {
+    ...warning,
+    text: "a setting is not obeyed",
+    remedy: "Correct or remove the setting, and restart.",
+  },
   stored_unreadable: {
     ...warning,
     text: "a value that it had stored is damaged, so it goes on from a new baseline",

@@ -24,6 +24,7 @@ import { loadServer } from "./serve.ts"
 const defaultsWith = (seeds: string): EnvironmentDefaults => ({
   database: { kind: "memory" },
   seedsDir: join(packageRoot, seeds),
+  opensDatabase: true,
 })
 
 /**

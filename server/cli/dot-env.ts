@@ -1,6 +1,6 @@
-import { readFileSync } from "node:fs"
+import { lstatSync, readFileSync } from "node:fs"
 import { join, resolve } from "node:path"
-import { ConfigProvider, Effect } from "effect"
+import { ConfigProvider, Effect, Result } from "effect"
 import { isProxySetting } from "../../core/plugin/egress/proxy/settings.ts"
 import { decodeText } from "../../core/base/decode-text.ts"
 
@@ -8,20 +8,29 @@ import { decodeText } from "../../core/base/decode-text.ts"
 const ENTRY =
   /^[^\S\n]*(?:export[^\S\n]+)?(?<name>[A-Za-z_][\w.-]*)[^\S\n]*=(?:[^\S\n]*(?:"(?<double>(?:\\[^]|[^"\\])*)"|'(?<single>[^']*)')[^\S\n]*(?:#.*)?|(?![^\S\n]*["'])(?<plain>.*))$|^.+$/gm
 
+interface DotEnv {
+  readonly variables: Map<string, string>
+  readonly warnings: ReadonlyArray<string>
+  /** Whether a part that was not read may set a token of the API. */
+  readonly mayHideToken?: boolean
+}
+
 /**
  * Parses a `.env` file. Node's `parseEnv` is not used, because it cuts a password at a `#` and drops malformed lines,
  * both silently. Warnings quote no values.
  */
-export const parseDotEnv = (content: string) => {
+export const parseDotEnv = (content: string): DotEnv => {
   const text = content.replaceAll(/\r\n?/g, "\n")
   const variables = new Map<string, string>()
   const warnings: Array<string> = []
+  let mayHideToken = false
   for (const match of text.matchAll(ENTRY)) {
     const { name, double, single, plain } = match.groups!
     const warn = (message: string) =>
       warnings.push(`.env line ${text.slice(0, match.index).split("\n").length} ${message}`)
     if (name === undefined) {
       if (!/^\s*(#|$)/.test(match[0])) warn("is ignored: expected NAME=value, with matching quotes if any")
+      mayHideToken ||= /^[^#]*BLOCKWATCHER_(API_TOKEN|TOKENS_FILE)/.test(match[0].replaceAll("\0", ""))
       continue
     }
     const value =
@@ -32,17 +41,23 @@ export const parseDotEnv = (content: string) => {
       warn(`uses \${...} in ${name}, which is not expanded; write the whole value`)
     variables.set(name, value)
   }
-  return { variables, warnings }
+  return { variables, warnings, ...(mayHideToken && { mayHideToken }) }
 }
 
-const readDotEnvIn = (directory: string): ReturnType<typeof parseDotEnv> => {
+const readDotEnvIn = (directory: string): DotEnv => {
   try {
     return parseDotEnv(decodeText(readFileSync(join(directory, ".env"))))
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
+    // A link whose target is not mounted counts as a file.
+    const exists = Result.isSuccess(Result.try(() => lstatSync(join(directory, ".env"))))
     // A folder of this name is usually a Python environment.
-    const isAbsent = code === "ENOENT" || code === "EISDIR"
-    return { variables: new Map(), warnings: isAbsent ? [] : [`.env is ignored: ${message}`] }
+    const isAbsent = (code === "ENOENT" && !exists) || code === "EISDIR"
+    return {
+      variables: new Map(),
+      warnings: isAbsent ? [] : [`.env is ignored: ${message}`],
+      mayHideToken: exists && !isAbsent,
+    }
   }
 }
 
@@ -76,6 +91,12 @@ export const followingDotEnv = (): ConfigProvider.ConfigProvider => {
 
 /** The warnings that `loadDotEnv` gives. */
 export const dotEnvWarnings = (): ReadonlyArray<string> => readDotEnvIn(".").warnings
+
+/** Why `./.env` was not read in full, if the rest may hold a token of the API. Otherwise null. */
+export const unreadDotEnv = (): string | null => {
+  const { warnings, mayHideToken } = readDotEnvIn(".")
+  return mayHideToken ? warnings.join("; ") : null
+}
 
 /** The seeds directory that a folder's `.env` names, even if the environment names another. */
 export const seedsOfDotEnv = (folder: string): string | undefined =>

@@ -7,6 +7,7 @@ import { builtInDirectories } from "../../core/plugin/loader/builtin.ts"
 import { attempt } from "../../core/storage/backup/error.ts"
 import { isStandardInput, temporaryPlace, workFile } from "../../core/storage/backup/file.ts"
 import { readEnvironment } from "../environment.ts"
+import { loadMaintenance } from "../environment/former-database.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { withHelp } from "./help.ts"
 import { isStandardOutput, onDisk } from "./output-path.ts"
@@ -23,7 +24,7 @@ const logsToStderr = Logger.layer([Logger.withConsoleError(Logger.formatLogFmt)]
 /** The environment without its seeds directory, which these commands do not read, and a new machine may not have yet. */
 const environmentWithoutSeeds = readEnvironment(undefined, "")
 
-/** The database of BLOCKWATCHER_DATABASE_URL. Its driver is loaded lazily to keep --help fast. */
+/** The database of BLOCKWATCHER_DATABASE_URL. */
 const loadDatabase = Effect.gen(function* () {
   const { database } = yield* environmentWithoutSeeds
   if (database.kind === "memory") {
@@ -31,11 +32,7 @@ const loadDatabase = Effect.gen(function* () {
       reason: "BLOCKWATCHER_DATABASE_URL is memory:. Name an SQLite file or a PostgreSQL database",
     })
   }
-  const loaded = yield* Effect.promise(async () =>
-    database.kind === "sqlite"
-      ? (await import("../../core/storage/backup/sqlite.ts")).sqliteDatabase(database.path)
-      : (await import("../../core/storage/backup/postgres.ts")).postgresDatabase(database.url),
-  )
+  const loaded = yield* loadMaintenance(database)
   // These commands are safe to kill. A graceful stop would wait for SQLite, and exit with 0 although nothing was done.
   process.removeAllListeners("SIGINT").removeAllListeners("SIGTERM")
   return loaded

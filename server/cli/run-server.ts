@@ -1,7 +1,8 @@
 import { Deferred, Effect, Fiber, Layer, Redacted } from "effect"
 import { longestStopMs, makeShutdown, Shutdown } from "../../core/base/shutdown.ts"
+import { makeTrouble } from "../../core/plugin/trouble.ts"
 import { shownAddress } from "../../core/storage/postgres/address.ts"
-import type { Environment } from "../environment.ts"
+import { type Environment, EnvironmentRefused } from "../environment.ts"
 import { tokenPath } from "../environment/token-file.ts"
 import type { Database } from "../environment/values.ts"
 import { GraphqlServer } from "../http.ts"
@@ -12,6 +13,7 @@ import { seedStatusLayer } from "../seeds/status.ts"
 import type { TracingEnvironment } from "../tracing/environment.ts"
 import { keepStatusLine } from "./devnet-status-line.ts"
 import type { Trial } from "./devnet-trial.ts"
+import { unreadDotEnv } from "./dot-env.ts"
 import type { Engine } from "./engine.ts"
 import { survivePluginErrors } from "./uncaught.ts"
 
@@ -43,6 +45,18 @@ const stoppingWithin = (drainTimeoutMs: number) =>
     )
   }, Effect.scoped)
 
+/** Shows ignored settings as faults. Fails instead if the API would be open only because `.env` was not read. */
+const reportIgnored = Effect.fnUntraced(function* (environment: Environment) {
+  const ignored = new Map(environment.ignored)
+  const unread = unreadDotEnv()
+  if (unread !== null && environment.apiToken === null && environment.tokensFile === null) {
+    const problem = `${unread}. It may hold the token, without which the API would be open. Correct the file or its permissions, or remove it`
+    return yield* new EnvironmentRefused({ problems: [problem] })
+  }
+  if (unread !== null) ignored.set(".env", unread)
+  for (const [setting, message] of ignored) (yield* makeTrouble({ setting }))("setting_ignored", message)
+})
+
 /** The database's location, without credentials. */
 const locationOf = (database: Database): string => {
   if (database.kind === "memory") return "in memory, lost on exit"
@@ -53,7 +67,7 @@ const locationOf = (database: Database): string => {
 const tokenInShell = (setting: Redacted.Redacted | null): string =>
   setting === null || tokenPath(setting) === null
     ? "$BLOCKWATCHER_API_TOKEN"
-    : `$(tr -cd '[:graph:]' < "\${BLOCKWATCHER_API_TOKEN#file:}")`
+    : `$(tr -cd '[:graph:]' < "\${BLOCKWATCHER_API_TOKEN_FILE:-\${BLOCKWATCHER_API_TOKEN#file:}}")`
 
 /** The chain of the `devnet` command. */
 export interface Demo {
@@ -145,6 +159,7 @@ export const runServer = <E>(
               ? Layer.empty
               : Layer.effectDiscard(survivePluginErrors(environment.pluginsDir)),
           ),
+          Layer.provide(Layer.effectDiscard(reportIgnored(environment))),
           // Closed last, so that the drain is traced too.
           Layer.provide(environment.tracing === null ? Layer.empty : loadTracing(environment.tracing)),
         ),

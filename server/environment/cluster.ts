@@ -1,7 +1,8 @@
 import { Effect, Redacted, Result } from "effect"
 import { SkipsSecrets } from "../../core/plugin/secrets.ts"
 import { checkSecret, type ClusterOptions, parseAddress, parseListen } from "../../core/runtime/cluster/options.ts"
-import { type Parsed, readVariable } from "./reader.ts"
+import { type Parsed, readVariable, type Variable } from "./reader.ts"
+import { readSecret } from "./secret-file.ts"
 import { currentToken } from "./token-file.ts"
 import type { Database } from "./values.ts"
 
@@ -16,20 +17,25 @@ const parseSecret = (text: string) => Result.flatMap(currentToken(Redacted.make(
  *
  * @param database null if its variable is invalid
  */
-export const readCluster = Effect.fnUntraced(function* (problems: Array<string>, database: Database | null) {
+export const readCluster = Effect.fnUntraced(function* (
+  problems: Array<string>,
+  ignored: Map<string, string>,
+  database: Database | null,
+) {
   const invalid = new Set<string>()
-  const read = (name: string, check: (text: string) => Parsed<unknown>) =>
-    readVariable<string | undefined>(problems, {
-      name,
-      parse: (text) => Result.map(check(text), () => text),
-      byDefault: undefined,
-      shown: (text) => (name === SECRET ? "a value that is not shown" : JSON.stringify(text)),
-      onInvalid: () => invalid.add(name),
-    })
-  const address = yield* read(ADDRESS, parseAddress)
-  const listen = yield* read(LISTEN, parseListen)
+  const variable = (name: string, check: (text: string) => Parsed<unknown>): Variable<string | undefined> => ({
+    name,
+    parse: (text) => Result.map(check(text), () => text),
+    byDefault: undefined,
+    shown: (text) => (name === SECRET ? "a value that is not shown" : JSON.stringify(text)),
+    onInvalid: () => invalid.add(name),
+  })
+  const address = yield* readVariable(problems, variable(ADDRESS, parseAddress))
+  const listen = yield* readVariable(problems, variable(LISTEN, parseListen))
   const skipsSecrets = yield* SkipsSecrets
-  const secret = skipsSecrets ? undefined : yield* read(SECRET, parseSecret)
+  const secret = skipsSecrets
+    ? undefined
+    : yield* readSecret(problems, ignored, { ...variable(SECRET, parseSecret), followsFile: true })
   if (address === undefined && !invalid.has(ADDRESS)) {
     if (listen !== undefined || secret !== undefined) {
       yield* Effect.logWarning(`this server does not join a cluster, because ${ADDRESS} is not set`)

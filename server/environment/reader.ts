@@ -12,6 +12,7 @@ export interface Variable<A> {
   readonly shown?: (text: string) => string
   /** Whether an empty value is parsed, instead of counting as unset. */
   readonly mayNotBeEmpty?: boolean
+  /** Called if the variable is set, but its value is invalid or cannot be known. */
   readonly onInvalid?: () => void
 }
 

@@ -1,5 +1,5 @@
-import { readFileSync } from "node:fs"
 import { Redacted, Result } from "effect"
+import { readSecretFile } from "./secret-file.ts"
 import { parseToken } from "./values.ts"
 
 /** The path in an API token of the form `file:PATH`; null for any other token. */
@@ -10,14 +10,8 @@ export const tokenPath = (token: Redacted.Redacted): string | null =>
 export const currentToken = (token: Redacted.Redacted): Result.Result<Redacted.Redacted, string> => {
   const path = tokenPath(token)
   if (path === null) return Result.succeed(token)
-  return Result.try({
-    try: () => readFileSync(path, "utf8").trim(),
-    catch: (cause) =>
-      `the file ${path} cannot be read (${(cause as NodeJS.ErrnoException).code}); check its path and permissions`,
-  }).pipe(
-    Result.flatMap((text) =>
-      Result.mapError(parseToken(text), () => `the file ${path} must hold one token of printable ASCII characters`),
-    ),
+  return Result.flatMap(readSecretFile(path), (text) =>
+    Result.mapError(parseToken(text), () => `the file ${path} must hold one token of printable ASCII characters`),
   )
 }
 

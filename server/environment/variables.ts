@@ -86,6 +86,9 @@ export const VARIABLES = {
 
 export type Name = keyof typeof VARIABLES
 
+/** The variables that hold a secret. Each can be given as `NAME_FILE` too. */
+export const SECRETS: ReadonlyArray<Name> = ["API_TOKEN", "CLUSTER_SECRET", "DATABASE_URL", "HEARTBEAT_URL"]
+
 export type WithDefault = { [One in Name]: (typeof VARIABLES)[One] extends { byDefault: string } ? One : never }[Name]
 
 export const defaultOf = <A>(name: WithDefault, parse: (text: string) => Parsed<A>): A =>

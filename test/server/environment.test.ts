@@ -1,7 +1,10 @@
+import { mkdtempSync, rmSync, writeFileSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
 import { inspect } from "node:util"
 import { NodeServices } from "@effect/platform-node"
 import { ConfigProvider, Effect, Layer, Logger, Option, Redacted } from "effect"
-import { assert, describe, it } from "vitest"
+import { assert, describe, it, onTestFinished } from "vitest"
 import { readAddress } from "../../server/cli/client/address.ts"
 import { readEnvironment } from "../../server/environment.ts"
 
@@ -25,6 +28,63 @@ const read = async (variables: Record<string, string>) => {
   )
   return { ...result, warnings }
 }
+
+const fileWith = (content: string | Buffer): string => {
+  const folder = mkdtempSync(join(tmpdir(), "blockwatcher-secret-"))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  writeFileSync(join(folder, "secret"), content)
+  return join(folder, "secret")
+}
+
+describe("a variable that ends in _FILE", () => {
+  it("gives each secret, also from a file that Windows wrote", async () => {
+    const secret = fileWith("0123456789abcdef".repeat(4))
+    const { environment, warnings } = await read({
+      BLOCKWATCHER_API_TOKEN: "",
+      BLOCKWATCHER_API_TOKEN_FILE: secret,
+      BLOCKWATCHER_CLUSTER_ADDRESS: "127.0.0.1:4100",
+      BLOCKWATCHER_CLUSTER_SECRET_FILE: secret,
+      BLOCKWATCHER_DATABASE_URL: `sqlite:${fileWith("")}`,
+      BLOCKWATCHER_DATABASE_URL_FILE: fileWith("\ufeffpostgres://db.test/db\r\n"),
+      BLOCKWATCHER_HEARTBEAT_URL_FILE: fileWith(Buffer.from("\ufeffhttps://ping.test/a\r\n", "utf16le")),
+    })
+    assert.isEmpty(warnings)
+    assert.strictEqual(Redacted.value(environment!.apiToken!), `file:${secret}`)
+    assert.strictEqual(Redacted.value(environment!.heartbeatUrl!).href, "https://ping.test/a")
+    assert.strictEqual(environment!.database.kind, "postgres")
+    assert.isDefined(environment!.cluster)
+  })
+
+  it.each(["API_TOKEN", "CLUSTER_SECRET", "DATABASE_URL", "HEARTBEAT_URL"])(
+    "refuses a bad file of %s",
+    async (name) => {
+      const twoLines = ["postgres", "https"].map((scheme) => fileWith(`${scheme}://a.test/s3cret\nmore`))
+      for (const path of [fileWith("\n"), fileWith("a s3cret"), `${fileWith("")}.missing`, ...twoLines]) {
+        const { problems } = await read({ BLOCKWATCHER_DATABASE_URL: "memory:", [`BLOCKWATCHER_${name}_FILE`]: path })
+        assert.match(problems.join(), new RegExp(`^BLOCKWATCHER_${name}_FILE (?!.*s3cret)`))
+      }
+    },
+  )
+
+  it("does not leave the API open if it is empty", async () => {
+    assert.lengthOf((await read({ BLOCKWATCHER_API_TOKEN_FILE: "" })).problems, 1)
+    assert.isEmpty((await read({ BLOCKWATCHER_API_TOKEN_FILE: "", BLOCKWATCHER_API_TOKEN: "a" })).problems)
+  })
+
+  it("warns of a plain variable with another value", async () => {
+    const file = { BLOCKWATCHER_API_TOKEN_FILE: fileWith("new\n") }
+    assert.isEmpty((await read({ ...file, BLOCKWATCHER_API_TOKEN: "new" })).warnings)
+    assert.match((await read({ ...file, BLOCKWATCHER_API_TOKEN: "old" })).warnings.join(), /API_TOKEN is ignored/)
+  })
+
+  it("is not preferred to a database that may hold definitions", async () => {
+    const { problems } = await read({
+      BLOCKWATCHER_DATABASE_URL: `sqlite:${fileWith("damaged".repeat(100))}`,
+      BLOCKWATCHER_DATABASE_URL_FILE: fileWith("memory:"),
+    })
+    assert.match(problems.join(), /may hold your definitions/)
+  })
+})
 
 describe("the environment", () => {
   it("has a default for every variable, also for one that is set to nothing", async () => {

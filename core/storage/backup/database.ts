@@ -8,6 +8,8 @@ export type MaintenanceError = MaintenanceFailed | OpenError
 export interface Database {
   /** The database's address, without secrets. */
   readonly name: string
+  /** Whether it exists and holds a resource. Asking creates and migrates nothing. */
+  readonly hasDefinitions: Effect.Effect<boolean, MaintenanceError>
   /** Writes a backup, also while a server runs. Returns the tables of other programs that it leaves out. */
   readonly backUp: (
     file: string,

@@ -15,15 +15,15 @@ import { column, migrationsOf, query, SEE_ALL_ROWS, tablesOf } from "./postgres-
 import { checkPrivileges } from "./postgres-privileges.ts"
 import { exportRows, importRows } from "./postgres-rows.ts"
 import { tablesOf as tablesOfFile, useFile } from "./sqlite-file.ts"
-import { BEFORE_UPGRADE, CLUSTER_TABLES, isForeign, TABLES } from "./tables.ts"
+import { anyDefinition, BEFORE_UPGRADE, CLUSTER_TABLES, isForeign, TABLES } from "./tables.ts"
 import { refuseUnreadable } from "./unreadable.ts"
 
 export const postgresDatabase = (url: Redacted.Redacted): Database => {
   const name = shownAddress(Redacted.value(url))
 
   /** Opens a connection for the scope. Closing it ends its transaction and releases its locks. */
-  const session = Effect.gen(function* () {
-    const { orm, pool } = yield* connect(yield* openEndpoint(url), "migrations")
+  const session = Effect.fnUntraced(function* (createsSchema: boolean = false) {
+    const { orm, pool } = yield* connect(yield* openEndpoint(url, { createsSchema }), "migrations")
     const client = yield* Effect.acquireRelease(
       Effect.tryPromise({ try: () => pool.connect(), catch: (cause) => unusable(Redacted.value(url), cause) }),
       (acquired) => Effect.sync(() => acquired.release(true)),
@@ -33,17 +33,18 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
     return { orm, client }
   })
 
-  const lock = Effect.tap(session, ({ client }) =>
-    attempt(`lock ${name}`, async () => {
-      // A server that starts meanwhile waits for this lock.
-      const [locked] = await column<number>(client, `SELECT pg_try_advisory_lock(${MIGRATING})::integer`)
-      return locked === 1 && (await query(client, SERVER_SESSIONS)).length === 0
-    }).pipe(
-      // The connections of a server that has just exited take a moment to close.
-      Effect.repeat({ until: (isAlone) => isAlone, schedule: Schedule.passthrough(Schedule.spaced(100)), times: 20 }),
-      Effect.flatMap((isAlone) => (isAlone ? Effect.void : Effect.fail(inUse(name)))),
-    ),
-  )
+  const lock = ({ createsSchema = false } = {}) =>
+    Effect.tap(session(createsSchema), ({ client }) =>
+      attempt(`lock ${name}`, async () => {
+        // A server that starts meanwhile waits for this lock.
+        const [locked] = await column<number>(client, `SELECT pg_try_advisory_lock(${MIGRATING})::integer`)
+        return locked === 1 && (await query(client, SERVER_SESSIONS)).length === 0
+      }).pipe(
+        // The connections of a server that has just exited take a moment to close.
+        Effect.repeat({ until: (isAlone) => isAlone, schedule: Schedule.passthrough(Schedule.spaced(100)), times: 20 }),
+        Effect.flatMap((isAlone) => (isAlone ? Effect.void : Effect.fail(inUse(name)))),
+      ),
+    )
 
   /** Reads the database's migrations. Fails unless the role sees all that a backup holds. */
   const readMigrations = (client: NativeClient, prefix = "") =>
@@ -75,7 +76,7 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
   const lockForRestore = Effect.fnUntraced(function* (
     keepAs: string,
   ): Effect.fn.Return<RestoreTarget, MaintenanceError, Scope.Scope> {
-    const { orm, client } = yield* lock
+    const { orm, client } = yield* lock({ createsSchema: true })
     const isEmpty = (yield* readMigrations(client)).length === 0
     if (!isEmpty) {
       yield* writeBackup(keepAs, (work) => copyTo(client, "", work)).pipe(
@@ -101,7 +102,7 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
   })
 
   const vacuum = Effect.gen(function* () {
-    const { client } = yield* lock
+    const { client } = yield* lock()
     const tables = (yield* attempt(`read ${name}`, () => tablesOf(client))).filter((table) => TABLES.includes(table))
     if (tables.length === 0) return yield* missing(name)
     const size = async () => (await column<number>(client, "SELECT pg_database_size(current_database())"))[0]!
@@ -114,8 +115,11 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
 
   return {
     name,
+    hasDefinitions: Effect.flatMap(session(), ({ client }) =>
+      attempt(`read ${name}`, async () => (await query(client, anyDefinition(await tablesOf(client)))).length > 0),
+    ).pipe(Effect.scoped),
     backUp: Effect.fnUntraced(function* (file, { beforeUpgrade }) {
-      const { client } = yield* session
+      const { client } = yield* session()
       return yield* writeBackup(file, (work) =>
         Effect.flatMap(paceWrites(work), (pace) =>
           copyTo(client, beforeUpgrade ? BEFORE_UPGRADE : "", work, pace),
@@ -123,7 +127,7 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
       )
     }, Effect.scoped),
     downgrade: Effect.fnUntraced(function* (file) {
-      const { orm, client } = yield* lock
+      const { orm, client } = yield* lock()
       const to = yield* downgradeTarget(name, yield* readMigrations(client), file)
       yield* writeBackup(file, (work) => Effect.andThen(copyTo(client, "", work), refuseUnreadable(name, to, work)))
       yield* attempt(`downgrade ${name}`, async () => {

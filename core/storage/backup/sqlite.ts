@@ -22,7 +22,7 @@ import {
   tablesOf,
   useFile,
 } from "./sqlite-file.ts"
-import { COUNTS_TABLES, GENERATED_KEYS, isForeign, TABLES } from "./tables.ts"
+import { anyDefinition, COUNTS_TABLES, GENERATED_KEYS, isForeign, TABLES } from "./tables.ts"
 import { refuseUnreadable } from "./unreadable.ts"
 
 /**
@@ -197,6 +197,11 @@ const lockForRestore = Effect.fnUntraced(function* (
 
 export const sqliteDatabase = (path: string): Database => ({
   name: path,
+  hasDefinitions: Effect.gen(function* () {
+    if (!existsSync(path)) return false
+    const { native } = yield* useFile(path)
+    return yield* attempt(`read ${path}`, () => column(native, anyDefinition(tablesOf(native))).length > 0)
+  }).pipe(Effect.scoped),
   backUp: (file, { beforeUpgrade }) => {
     if (!beforeUpgrade) return backUp(path, file)
     const kept = beforeUpgradeFile(path)

@@ -98,3 +98,10 @@ export const SEQUENCES = [...COUNTERS.map(counterSequence), ...GENERATED_KEYS.ma
 export const isForeign = (table: string): boolean =>
   ![...TABLES, ...CLUSTER_TABLES, ...COUNTS_TABLES, MIGRATIONS_TABLE].includes(table) &&
   !table.startsWith(BEFORE_UPGRADE)
+
+/** A query that has a row if a database with these tables is ours, and holds a resource. */
+export const anyDefinition = (tables: ReadonlyArray<string>): string => {
+  const ofResources = ["networks", "sinks", "routes", "silences", "watches", "list_entries", "seeds"]
+  const own = tables.includes("feed_trims") ? ofResources.filter((table) => tables.includes(table)) : []
+  return `SELECT 1 WHERE ${["false", ...own.map((table) => `EXISTS (SELECT 1 FROM ${table})`)].join(" OR ")}`
+}

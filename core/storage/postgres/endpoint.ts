@@ -4,10 +4,12 @@ import { Effect, Redacted, Result, type Scope } from "effect"
 import { Client, type ClientConfig } from "pg"
 import { DatabaseUnusable } from "../open-error.ts"
 import { onExpiry } from "../../base/shutdown.ts"
+import { makeTrouble, type TroubleCause } from "../../plugin/trouble.ts"
 import { databaseName, parseAddress, shownAddress, withHost } from "./address.ts"
 import { QueryFailed, queryFailed } from "./error.ts"
+import { ignoredSettings } from "./ignored-settings.ts"
+import { chooseSchema, connectingTo, createSchema } from "./named-schema.ts"
 import { directAddress, sharedBackend } from "./pooler.ts"
-import { SCHEMA_NAME } from "./schema.ts"
 import { probeOptions } from "./session.ts"
 import { sslMode, sslNegotiation, tlsOptions, withoutTlsParameters } from "./tls.ts"
 import { isTlsFailure, unusable } from "./unusable.ts"
@@ -45,14 +47,13 @@ const connect = (Bound: Endpoint["Client"]): Effect.Effect<Client, QueryFailed, 
     // A connection's error also fails its statement, which reports it.
     Effect.try({ try: () => new Bound(probeOptions).on("error", () => {}), catch: queryFailed }),
     (client) => Effect.sync(() => void client.end()),
-  ).pipe(Effect.tap((client) => Effect.tryPromise({ try: () => client.connect(), catch: queryFailed })))
+  ).pipe(Effect.tap((client) => ask(() => client.connect())))
 
-const schemaOf = (client: Client): Effect.Effect<string, QueryFailed> =>
-  Effect.tryPromise({
-    try: async () =>
-      (await client.query<{ name: string | null }>(`SELECT ${SCHEMA_NAME} AS name`)).rows[0]!.name ?? "public",
-    catch: queryFailed,
-  })
+const ask = <A>(work: () => Promise<A>) => Effect.tryPromise({ try: work, catch: queryFailed })
+
+/** Logs that a setting is not obeyed, and shows that as a fault until the scope closes. */
+const report = (setting: string, message: string, cause: TroubleCause = "setting_ignored") =>
+  Effect.map(Effect.andThen(Effect.logWarning(message), makeTrouble({ setting })), (set) => set(cause, message))
 
 /** Whether the other choice of TLS could succeed. PgBouncer refuses every login with 08P01. */
 const dependsOnTls = (failed: QueryFailed): boolean =>
@@ -65,9 +66,10 @@ const bothFailed = (first: QueryFailed, second: QueryFailed): QueryFailed => {
   return new QueryFailed({ code: first.code, reason: `${first.reason}; then ${second.reason}`, cause: first.cause })
 }
 
-/** Logs in once, to find out whether TLS is used and to refuse a pooler that shares sessions. */
+/** Logs in once, to find out whether TLS is used, to choose the schema, and to refuse a pooler that shares sessions. */
 export const openEndpoint = Effect.fnUntraced(function* (
   url: Redacted.Redacted,
+  { createsSchema = true } = {},
 ): Effect.fn.Return<Endpoint, DatabaseUnusable, Scope.Scope> {
   const text = Redacted.value(url)
   const refuse = (reason: string, advice: string, cause?: unknown) =>
@@ -92,6 +94,7 @@ export const openEndpoint = Effect.fnUntraced(function* (
     stream: yield* makeSockets,
   }
 
+  let searchPath: string | undefined
   const logIn = (usesTls: boolean) => {
     class Bound extends Client {
       constructor(options: ClientConfig) {
@@ -99,25 +102,44 @@ export const openEndpoint = Effect.fnUntraced(function* (
         if (usesTls) tls = Result.getOrElse(Result.try(readTls), () => tls)
         const sslnegotiation = usesTls && sslNegotiation(address!) === "direct" ? "direct" : "postgres"
         super({ ...options, ...shared, ssl: usesTls && tls, sslnegotiation })
+        if (searchPath !== undefined) this.connect = connectingTo(searchPath, this)
       }
     }
-    return Effect.map(connect(Bound), (client) => ({ client, Bound }))
+    return Effect.map(connect(Bound), (client) => ({ client, Bound, isEncrypted: usesTls }))
   }
 
   const triesTlsFirst = mode !== "disable" && mode !== "allow"
-  const { Bound, backend, schema } = yield* logIn(triesTlsFirst).pipe(
+  const { Bound, isEncrypted, backend, choice } = yield* logIn(triesTlsFirst).pipe(
     Effect.catchIf(
       (failed) => (mode === "allow" || mode === "prefer") && dependsOnTls(failed),
       (first) => Effect.mapError(logIn(!triesTlsFirst), (second) => bothFailed(first, second)),
     ),
     Effect.bind("backend", (login) => sharedBackend(login.client, connect(login.Bound))),
-    Effect.bind("schema", (login) => schemaOf(login.client)),
+    Effect.bind("choice", (login) => ask(() => chooseSchema(login.client, address))),
+    Effect.tap((login) =>
+      createsSchema && login.choice.isMissing && login.backend === null
+        ? ask(() => createSchema(login.client, login.choice.schema))
+        : Effect.void,
+    ),
     Effect.scoped,
     Effect.mapError((failed) => unusable(text, failed)),
   )
-  if (backend === null) return { url, schema, Client: Bound }
-  return yield* refuse(
-    "it is a connection pooler in transaction or statement mode, where LISTEN, locks and session settings do not work",
-    `Use the direct address, probably ${directAddress(address, backend)}, or a pooler in session mode.`,
-  )
+  if (backend !== null) {
+    return yield* refuse(
+      "it is a connection pooler in transaction or statement mode, where LISTEN, locks and session settings do not work",
+      `Use the direct address, probably ${directAddress(address, backend)}, or a pooler in session mode.`,
+    )
+  }
+  const { schema, needsSearchPath, ignored } = choice
+  if (needsSearchPath) searchPath = schema
+  for (const [setting, message] of ignoredSettings(address)) yield* report(setting, message)
+  if (shared.enableChannelBinding && !isEncrypted)
+    yield* report("channel_binding", "channel_binding needs TLS, which is not in use")
+  if (ignored !== undefined)
+    yield* report(
+      "schema",
+      `the tables in the schema "${schema}" stay in use, because "${ignored}" has none`,
+      "schema_ignored",
+    )
+  return { url, schema, Client: Bound }
 })

@@ -7,7 +7,7 @@ import { assignDatabaseId } from "../generation.ts"
 import { migrations, needsUpgrade, tooNew, unknownMigration } from "../migrations/index.ts"
 import { type SignOfLife, withoutOlderServers } from "../migrations/older-servers.ts"
 import { logUpgrade } from "../migrations/progress.ts"
-import { DatabaseTooNew, type DatabaseUnusable, type OpenError } from "../open-error.ts"
+import { DatabaseTooNew, DatabaseUnusable, type OpenError } from "../open-error.ts"
 import { databaseName, shownAddress } from "./address.ts"
 import { closeOrm } from "./orm.ts"
 import { type Endpoint, openEndpoint } from "./endpoint.ts"
@@ -15,7 +15,7 @@ import type { NativeClient, NativePool } from "./native.ts"
 import { inSchema } from "./schema.ts"
 import { clientOptions, type ClientUse, type OnConnect } from "./session.ts"
 import { signsOfLife } from "./signs-of-life.ts"
-import { unusable } from "./unusable.ts"
+import { OWN_SCHEMA_ADVICE, unusable } from "./unusable.ts"
 
 export interface Opened {
   readonly orm: MikroORM
@@ -68,6 +68,10 @@ const migrate = async (
     await lockHolder.query({ text: "SELECT pg_advisory_lock($1)", values: [MIGRATING] })
     const executed = (await orm.migrator.getExecuted()).map(({ name }) => name)
     const found = unknownMigration(executed)
+    if (found !== undefined && !executed.includes(migrations[0]!.name)) {
+      const reason = 'the table "mikro_orm_migrations" already exists'
+      throw new DatabaseUnusable({ database, reason, advice: OWN_SCHEMA_ADVICE })
+    }
     if (found !== undefined) throw tooNew(database, found)
     const isUpgrade = needsUpgrade(executed)
     const signs = isUpgrade ? await signsOfLife(lockHolder) : []
@@ -103,7 +107,10 @@ const migrated = Effect.fnUntraced(function* (endpoint: Endpoint) {
         shownAddress(Redacted.value(url)),
         Effect.tryPromise({
           try: () => migrate(opened, context),
-          catch: (cause) => (cause instanceof DatabaseTooNew ? cause : unusable(Redacted.value(url), cause)),
+          catch: (cause) =>
+            cause instanceof DatabaseTooNew || cause instanceof DatabaseUnusable
+              ? cause
+              : unusable(Redacted.value(url), cause),
         }),
       ),
     ),

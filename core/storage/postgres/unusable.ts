@@ -5,15 +5,19 @@ import { QueryFailed, queryFailed } from "./error.ts"
 
 export const isTlsFailure = ({ reason }: QueryFailed): boolean => /SSL|TLS|certificate/.test(reason)
 
+export const OWN_SCHEMA_ADVICE =
+  "Another application uses that name. Give blockwatcher a schema of its own: add options=-csearch_path%3Dblockwatcher to the URL's parameters."
+
 const advise = (failed: QueryFailed): string => {
   const { code, reason } = failed
+  if (code === "42P07" || code === "42710") return OWN_SCHEMA_ADVICE
   if (/^[^;]*(no encryption|SSL required)[^;]*$/.test(reason))
     return "The server may require TLS: set sslmode=require or verify-full. Otherwise check its pg_hba.conf."
   if (code.startsWith("28"))
     return "Check the user and the password, and that the server accepts this user from this host."
   if (code === "3D000") return "Create the database (CREATE DATABASE …), or name another one."
   if (code === "42501" || code === "3F000")
-    return "Let this user create tables in the database (GRANT CREATE ON SCHEMA public TO …), or give it a schema of its own (CREATE SCHEMA AUTHORIZATION …)."
+    return "Let this user create tables in the database (GRANT CREATE ON SCHEMA public TO …), or give it a schema of its own (CREATE SCHEMA AUTHORIZATION …). If the URL names a schema, this user must own it (CREATE SCHEMA … AUTHORIZATION …)."
   if (code === "53300")
     return "The server has no connection left: raise its max_connections, or close other connections."
   if (code === "53100") return "The server's disk is full: make room on it."

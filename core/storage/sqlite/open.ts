@@ -38,6 +38,7 @@ const advise = (code: string): string => {
   if (code.startsWith("SQLITE_FULL") || code.startsWith("SQLITE_IOERR")) {
     return "Check the disk: it is full or failing."
   }
+  if (code === "SQLITE_ERROR") return "If another application uses this file, give blockwatcher a file of its own."
   return "Check that the path is a file in a folder that this user may write to."
 }
 

@@ -1,6 +1,8 @@
-import { ConfigProvider, Console, Effect, Logger, LogLevel, Option, References } from "effect"
+import { ConfigProvider, Console, Effect, Logger, LogLevel, Option, References, Redacted } from "effect"
 import { counted } from "../../../core/base/format.ts"
 import { SkipsSecrets } from "../../../core/plugin/secrets.ts"
+import { parseAddress } from "../../../core/storage/postgres/address.ts"
+import { ignoredSettings } from "../../../core/storage/postgres/ignored-settings.ts"
 import { readEnvironment } from "../../environment.ts"
 import { failed } from "../client/command-failed.ts"
 import { dotEnvWarnings, secretsOfSeeds } from "../dot-env.ts"
@@ -27,7 +29,10 @@ const checkAll = Effect.fnUntraced(function* ({ directory, strict }: Options) {
   const named = Option.getOrUndefined(directory)
   const environment = yield* readEnvironment({ database: { kind: "memory" }, seedsDir: null }, named)
   const secrets = named === undefined ? {} : yield* open(named)
-  const { seedsDir } = environment
+  const { seedsDir, database } = environment
+  if (database.kind === "postgres")
+    for (const [, message] of ignoredSettings(parseAddress(Redacted.value(database.url))!))
+      yield* Effect.logWarning(message)
   // A pipeline that names no folder, or the wrong one, must not pass forever.
   if (strict && seedsDir === null) yield* Effect.logWarning("no seeds were checked; name their directory")
   if (seedsDir === null) return null

@@ -1,8 +1,9 @@
 import { isIPv6 } from "node:net"
-import { Config, Console, Effect, Option, Result } from "effect"
+import { Config, Console, Effect, Option, type Redacted, Result } from "effect"
 import { displayed, parseHost, parseInteger } from "../../environment/values.ts"
 import { EnvironmentRefused } from "../../environment.ts"
 import { currentToken, parseTokenSetting } from "../../environment/token-file.ts"
+import { readSecret } from "../../environment/secret-file.ts"
 import { ignoredServiceLink, isServiceLink } from "../../environment/service-links.ts"
 import { VARIABLES } from "../../environment/variables.ts"
 import type { Address } from "./ask.ts"
@@ -16,6 +17,15 @@ const reachable = (host: string): string => {
   if (host === "0.0.0.0") return "127.0.0.1"
   if (host === "::") return "[::1]"
   return isIPv6(host) ? `[${host}]` : host
+}
+
+const TOKEN = {
+  name: "BLOCKWATCHER_API_TOKEN",
+  parse: (text: string) => Result.flatMap(parseTokenSetting(text), currentToken),
+  byDefault: null,
+  shown: (text: string) => displayed("API_TOKEN", text),
+  mayNotBeEmpty: true,
+  followsFile: true,
 }
 
 const PROBE = operation("{ __typename }")
@@ -37,14 +47,14 @@ export const readAddress = Effect.fnUntraced(function* (url: Option.Option<strin
   const read = Effect.fnUntraced(function* <A>(name: string, parse: (text: string) => Result.Result<A, string>) {
     const variable = `BLOCKWATCHER_${name}`
     const text = Option.getOrNull(yield* Config.option(Config.String(variable)))
-    if (text === null || (text === "" && name !== "API_TOKEN")) return null
+    if (text === null || text === "") return null
     // Not logged, because stdout may be read as JSON.
     if (isServiceLink(variable, text)) return yield* Effect.as(Console.error(ignoredServiceLink(variable, text)), null)
     return take(variable, displayed(name, text), parse(text))
   })
-  const token = withToken
-    ? yield* read("API_TOKEN", (text) => Result.flatMap(parseTokenSetting(text), currentToken))
-    : null
+  const ignored = new Map<string, string>()
+  const token = withToken ? yield* readSecret<Redacted.Redacted | null>(problems, ignored, TOKEN) : null
+  for (const message of ignored.values()) yield* Console.error(`blockwatcher: ${message}`)
   if (Option.isSome(url)) {
     const named = take("--url", JSON.stringify(url.value), parseUrl(url.value))
     if (named !== null && problems.length === 0)

@@ -7,7 +7,7 @@ import { askText, askUntilAccepted } from "../questions.ts"
 const NAME = "BLOCKWATCHER_HEARTBEAT_URL"
 
 export const hasHeartbeat = (inFile: ReadonlyMap<string, string>): boolean =>
-  Boolean(process.env[NAME] || inFile.get(NAME))
+  Boolean(process.env[NAME] || process.env[`${NAME}_FILE`] || inFile.get(NAME))
 
 /**
  * Checks the form of a heartbeat's URL, and returns its variable. The URL is not requested: the service would start its
@@ -31,7 +31,7 @@ export const chooseHeartbeat = Effect.fnUntraced(function* (
     const variables = yield* checked(url)
     for (const [place, other] of [
       [".env", inFile.get(NAME)],
-      ["the environment", process.env[NAME]],
+      ["the environment", process.env[`${NAME}_FILE`] || process.env[NAME]],
     ]) {
       if (other && other !== url)
         return yield* failed(`${place} already has another ${NAME}, so nothing was written; change it there`)

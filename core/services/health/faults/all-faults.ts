@@ -27,7 +27,7 @@ const serverFaults = ({ storage, troubles }: Conditions): ReadonlyArray<Fault> =
   const fault = (trouble: Pick<Trouble, "cause" | "labels" | "detail"> & Pick<Fault, "since">): Fault => {
     // Only a network knows why a write failed.
     const detail = trouble.detail ?? (isOfDatabase(trouble) ? storage : null)
-    const { server: resource = null, plugin, task: subject = plugin } = trouble.labels
+    const { server: resource = null, plugin, setting, task: subject = plugin ?? setting } = trouble.labels
     return troubleFault({ ...trouble, detail }, { kind: "server", resource, ...(subject && { subject }) })
   }
   const own = troubles.filter(

@@ -27,20 +27,24 @@ const addresses = Effect.gen(function* () {
   }
 })
 
-it.live.each(["alone", "beside another installation", "chosen by the URL"])(
+it.live.each(["alone", "beside another installation", "chosen by the URL", "named as in Prisma"])(
   "a role with its own schema starts again, backs up, restores, downgrades and upgrades, %s",
   (setting) =>
     Effect.gen(function* () {
       const { inPublic, chosen, own } = yield* addresses
       if (setting !== "alone") {
         // It runs throughout, and has kept tables from an upgrade.
-        const other = onPostgres(inPublic)
+        const other = onPostgres(setting === "named as in Prisma" ? `${inPublic}?schema=staging` : inPublic)
         yield* Effect.scoped(Layer.build(other.storage))
         yield* other.downgrade(yield* newPath)
         yield* Layer.build(other.storage)
       }
       const { chain, run, messages } = yield* makeInstallation
-      const database = onPostgres(setting === "chosen by the URL" ? chosen : own)
+      const urls: Record<string, string> = {
+        "chosen by the URL": chosen,
+        "named as in Prisma": `${inPublic}?schema=Production`,
+      }
+      const database = onPostgres(urls[setting] ?? own)
       const runOn = Effect.suspend(() => (chain.mine(1, logs), run(database, () => backUp(database))))
       const file = yield* runOn
       yield* runOn
@@ -56,33 +60,39 @@ it.live.each(["alone", "beside another installation", "chosen by the URL"])(
     }),
 )
 
-it.live("two installations in one database hear neither of each other's feeds nor servers", () =>
-  Effect.gen(function* () {
-    const { inPublic, own } = yield* addresses
-    const [busy, quiet] = [yield* makeInstallation, yield* makeInstallation]
-    const joinCluster = Effect.fnUntraced(function* (url: string) {
-      const cluster = { address: `127.0.0.1:${yield* Effect.promise(freePort)}`, secret: SECRET }
-      const runtime = yield* Layer.build(Blockwatcher.layer({ storage: onPostgres(url).storage, plugins: [], cluster }))
-      return Context.get(runtime, Cluster).servers
-    })
-    yield* Effect.scoped(
-      Effect.gen(function* () {
-        const other = yield* joinCluster(inPublic)
-        const ours = [yield* joinCluster(own), yield* joinCluster(own)]
-        for (const servers of ours) yield* waitFor("they have met", servers, ({ length }) => length === 2, 30_000)
-        assert.lengthOf(yield* other, 1)
-      }),
-    )
+it.live.each(["role", "URL"])(
+  "two installations with a schema by %s hear neither of each other's feeds nor servers",
+  (way) =>
+    Effect.gen(function* () {
+      const { inPublic, own: ofRole } = yield* addresses
+      const own = way === "role" ? ofRole : `${inPublic}?schema=production`
+      const theirs = way === "role" ? inPublic : `${inPublic}?schema=staging`
+      const [busy, quiet] = [yield* makeInstallation, yield* makeInstallation]
+      const joinCluster = Effect.fnUntraced(function* (url: string) {
+        const cluster = { address: `127.0.0.1:${yield* Effect.promise(freePort)}`, secret: SECRET }
+        const runtime = yield* Layer.build(
+          Blockwatcher.layer({ storage: onPostgres(url).storage, plugins: [], cluster }),
+        )
+        return Context.get(runtime, Cluster).servers
+      })
+      yield* Effect.scoped(
+        Effect.gen(function* () {
+          const other = yield* joinCluster(theirs)
+          const ours = [yield* joinCluster(own), yield* joinCluster(own)]
+          for (const servers of ours) yield* waitFor("they have met", servers, ({ length }) => length === 2, 30_000)
+          assert.lengthOf(yield* other, 1)
+        }),
+      )
 
-    const heard: Array<number> = []
-    const { feedGrowth } = Context.get(yield* Layer.build(onPostgres(own).storage), Storage)
-    yield* Effect.forkScoped(Stream.runForEach(feedGrowth, ({ position }) => Effect.succeed(heard.push(position))))
-    busy.chain.mine(100, logs)
-    yield* Effect.tap(busy.start(onPostgres(inPublic)), busy.catchUp)
-    yield* Effect.tap(quiet.start(onPostgres(own)), quiet.catchUp)
-    yield* waitFor("its own feed is announced", Effect.succeed(heard), (positions) => positions.includes(5))
-    assert.strictEqual(Math.max(...heard), 5)
-  }),
+      const heard: Array<number> = []
+      const { feedGrowth } = Context.get(yield* Layer.build(onPostgres(own).storage), Storage)
+      yield* Effect.forkScoped(Stream.runForEach(feedGrowth, ({ position }) => Effect.succeed(heard.push(position))))
+      busy.chain.mine(100, logs)
+      yield* Effect.tap(busy.start(onPostgres(theirs)), busy.catchUp)
+      yield* Effect.tap(quiet.start(onPostgres(own)), quiet.catchUp)
+      yield* waitFor("its own feed is announced", Effect.succeed(heard), (positions) => positions.includes(5))
+      assert.strictEqual(Math.max(...heard), 5)
+    }),
 )
 
 const Deposit = defineEntity({ name: "Deposit", properties: { id: p.text().primary() } })

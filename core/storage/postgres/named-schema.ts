@@ -1,0 +1,66 @@
+import { callbackify } from "node:util"
+import type { Client } from "pg"
+import { SCHEMA_NAME } from "./schema.ts"
+
+/** The schema of an installation, and what its connections must do to use it. */
+export interface SchemaChoice {
+  readonly schema: string
+  /** Set if a connection does not find the schema by itself. */
+  readonly needsSearchPath?: true
+  readonly isMissing?: boolean
+  /** The schema that the URL names in vain. */
+  readonly ignored?: string
+}
+
+const FIRST_OF_PATH = /.*search[_-]path=(?:"(?<quoted>[^"]+)"|(?<plain>[^\s,\\]+))/i
+
+/** The first schema of the search path that libpq's `options` set. */
+export const schemaInOptions = ({ searchParams }: URL): string | undefined => {
+  const first = FIRST_OF_PATH.exec(searchParams.get("options") || process.env["PGOPTIONS"] || "")?.groups
+  return first?.["quoted"]?.replaceAll("\\", "") ?? first?.["plain"]?.toLowerCase()
+}
+
+const FACTS = `SELECT ${SCHEMA_NAME} AS found, to_regnamespace(quote_ident($1)) IS NULL AS "isMissing",
+  (SELECT source IN ('client', 'session') FROM pg_settings WHERE name = 'search_path') AS "hasOptions",
+  ARRAY(SELECT nspname::text FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
+    WHERE relname = 'blockwatcher_events' AND has_table_privilege(c.oid, 'SELECT')) AS installed`
+
+type Facts = { found: string | null; isMissing: boolean; hasOptions: boolean; installed: ReadonlyArray<string> }
+
+/**
+ * Chooses the schema that `options` or else Prisma's `schema` names. 0.7.0 ignored `schema`, and a pooler may
+ * drop `options`. Tables that were therefore made in the default schema stay in use until the named schema has its own.
+ */
+export const chooseSchema = async (client: Client, address: URL): Promise<SchemaChoice> => {
+  const inOptions = schemaInOptions(address)
+  const named = inOptions ?? address.searchParams.get("schema")
+  const { found, isMissing, hasOptions, installed } = (await client.query<Facts>(FACTS, [named || null])).rows[0]!
+  if (!named || named === "$user" || named === found) return { schema: found ?? "public" }
+  if (found !== null && inOptions !== undefined && hasOptions) return { schema: found }
+  if (found !== null && installed.includes(found) && !installed.includes(named))
+    return { schema: found, ignored: named }
+  return { schema: named, needsSearchPath: true, isMissing }
+}
+
+export const createSchema = (client: Client, schema: string): Promise<unknown> => {
+  const create = () => client.query(`CREATE SCHEMA IF NOT EXISTS ${client.escapeIdentifier(schema)}`)
+  // The first try fails if another server creates it at the same moment.
+  return create().catch(create)
+}
+
+/** Makes a client set its search path as part of connecting. A statement passes the poolers that refuse `options`. */
+export const connectingTo = (schema: string, client: Client): Client["connect"] => {
+  const logIn = client.connect.bind(client)
+  const connect = async () => {
+    await logIn()
+    // A lost connection also fails the statement, which reports it.
+    client.on("error", () => {})
+    await client.query(`SET search_path = ${client.escapeIdentifier(schema)}`).catch((error: unknown) => {
+      void client.end()
+      throw error
+    })
+    return client
+  }
+  return ((done?: (error: Error | null) => void) =>
+    done ? callbackify(connect)(done) : connect()) as Client["connect"]
+}
