@@ -20,7 +20,10 @@ type UsedServices<Made, Contract> = Exclude<HookServices<Made | HooksOf<HookSucc
 /** @internal Those of the services `R` that a program must provide. `any`, `unknown` and `{}` name none. */
 export type FromProgram<R> = R extends Egress | Secrets ? never : keyof R extends never ? never : Known<R>
 
-/** @internal The services that a plugin needs from its program, if its `make` returns `Made`. */
+/**
+ * @internal The services that a plugin needs from its program, if its `make` returns `Made`. Return it through an alias
+ * that is not exported, so that a user's declaration file lists the services instead of all of `Made`.
+ */
 export type MakeServices<Made, Contract> = FromProgram<UsedServices<Made, Contract>>
 
 /**

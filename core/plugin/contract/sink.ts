@@ -207,13 +207,15 @@ export interface SinkPlugin<Config = any, R = never> {
 export const isDurableByDefault = (plugin: SinkPlugin | undefined): boolean =>
   plugin?.destination === true || plugin?.durable === true
 
+type NeededServices<Made> = MakeServices<Made, Sink>
+
 /** Defines a sink plugin. Make the result the file's default export. */
 export const SinkPlugin = {
   make: <Config, Made = undefined>(
     definition: Pick<SinkPlugin<Config>, "name" | "config"> &
       Builder<Config, WrittenSink<AllowedServices<Made, Sink>>, AllowedServices<Made, Sink>, Made> &
       Partial<Pick<SinkPlugin<Config>, "sensitive" | "masksSecrets" | "destination" | "durable">>,
-  ): SinkPlugin<Config, MakeServices<Made, Sink>> => ({
+  ): SinkPlugin<Config, NeededServices<Made>> => ({
     kind: "sink",
     sensitive: [],
     ...definition,

@@ -187,6 +187,8 @@ export interface WrittenSource<Selector, R = never> extends Written<
 type LiveSource<Selector, R = never> = Omit<WrittenSource<Selector, R>, "scan"> &
   Partial<Pick<WrittenSource<Selector, R>, "scan">>
 
+type NeededServices<Made> = MakeServices<Made, Source<unknown>>
+
 type SourceBuilder<Config, Selector, Made, R = AllowedServices<Made, Source<unknown>>> =
   | Builder<Config, WrittenSource<Selector, R>, R, Made>
   | (Builder<Config, LiveSource<Selector, R>, R, Made> & { readonly resumable: false })
@@ -234,11 +236,7 @@ export const SourcePlugin = {
       > &
       Written<Pick<SourcePlugin, "presets">, OfPresets> &
       Written<Pick<SourcePlugin, "recognise">, OfRecognise>,
-  ): SourcePlugin<
-    Config,
-    Selector,
-    MakeServices<Made, Source<unknown>> | FromProgram<OfPresets> | FromProgram<OfRecognise>
-  > => ({
+  ): SourcePlugin<Config, Selector, NeededServices<Made> | FromProgram<OfPresets> | FromProgram<OfRecognise>> => ({
     kind: "source",
     sensitive: [],
     fixed: [],

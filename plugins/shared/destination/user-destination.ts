@@ -44,6 +44,8 @@ interface Definition<Config, Made, R = AllowedServices<Made, Destination>> exten
   ) => HookResult<Destination<R>, unknown, R | Egress | Secrets | Scope.Scope> | Inferring<Made>
 }
 
+type NeededServices<Made> = MakeServices<Made, Destination>
+
 const Positive = Schema.Int.check(Schema.isGreaterThan(0))
 const Limit = Schema.Struct({ requests: Positive, windowMs: Positive })
 
@@ -108,7 +110,7 @@ export const DestinationPlugin = {
     rate: limit = { requests: 1, windowMs: 1000 },
     make,
     ...plugin
-  }: Definition<Config, Made>): SinkPlugin<Config, MakeServices<Made, Destination>> => {
+  }: Definition<Config, Made>): SinkPlugin<Config, NeededServices<Made>> => {
     if (!Schema.is(Limit)(limit))
       throw new TypeError(`the rate of ${plugin.name} must be like { requests: 30, windowMs: 60000 }`)
     return SinkPlugin.make({
