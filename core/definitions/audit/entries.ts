@@ -70,7 +70,7 @@ const maskedAgain = (plugins: Plugins["Service"], entry: AuditEntry): AuditEntry
   const masked = (definition: unknown) => {
     if (!isPlainObject(definition) || !isPlainObject(definition["config"])) return definition
     const plugin = plugins[entry.kind === "sink" ? "sink" : "source"](String(definition["module"]))
-    return plugin ? { ...definition, config: shownConfig(definition["config"], plugin) } : definition
+    return { ...definition, config: shownConfig(definition["config"], plugin) }
   }
   return { ...entry, before: masked(entry.before) as Json, after: masked(entry.after) as Json }
 }

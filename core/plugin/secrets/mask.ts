@@ -105,7 +105,7 @@ export const maskConfig = <Config>(config: Config, sensitive: Sensitive): Config
 
 /** A config as users see it. Without the plugin the sensitive fields are unknown, so every top-level field is masked. */
 export const shownConfig = (config: Readonly<Record<string, unknown>>, plugin: ConfigOwner | undefined): JsonObject =>
-  maskConfig(config, plugin ? sensitiveIn(plugin, config) : Object.keys(config)) as JsonObject
+  maskConfig(config, plugin ? sensitiveIn(plugin, config) : ["*"]) as JsonObject
 
 const mask = (value: unknown, patterns: ReadonlyArray<Path>): unknown => {
   if (patterns.length === 0) return value

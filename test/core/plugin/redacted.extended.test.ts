@@ -253,6 +253,17 @@ describe("a Redacted value of a plugin's config", () => {
       assert.include(JSON.stringify(yield* entries()), '"config":{"value":"***"}')
     }),
   )
+
+  it.live.each(["password", "sasl.password"])("is masked at %s while its plugin is not loaded", (key) =>
+    Effect.gen(function* () {
+      const storage = yield* openStorage(":memory:")
+      const config: Codec = Schema.Struct({ [key]: Schema.String })
+      const before = runOver(storage, { plugins: [{ ...sinkPlugin("s", Schema.String), config }] })
+      const sink = { id: "s", module: "s", config: { [key]: "hunter2" } }
+      yield* Effect.scoped(Effect.flatMap(before, (runtime) => resourcesOf(runtime).putSink(sink)))
+      assert.notInclude(yield* everythingShown(yield* runOver(storage, { plugins: [] })), "hunter2")
+    }),
+  )
 })
 
 it.live("a program that gives a Redacted value is told to write a reference", () =>
