@@ -1,7 +1,9 @@
 import type { SchemaAST } from "effect"
+import { isRedacted } from "../secrets/redacted.ts"
 
 /** Describes what a schema accepts: `an integer between 1 and 100`, `"safe" or "finalized"`. */
 export const expected = (ast: SchemaAST.AST): string => {
+  if (isRedacted(ast) && ast.encoding !== undefined) return expected(ast.encoding.at(-1)!.to)
   // A description often says what a key is for, which does not fit after "must be". Only a declaration has no better noun.
   const own = ast.annotations?.["expected"] ?? (ast._tag === "Declaration" && ast.annotations?.["description"])
   const noun = typeof own === "string" ? own : nounOf(ast)

@@ -87,7 +87,7 @@ export const runExport = Effect.fnUntraced(function* (options: {
   const secrets = [
     "",
     colour.warning(
-      "Secrets were not exported. This server keeps them if you apply the seeds to it. On any other, set these variables:",
+      "Secrets were not exported. This server keeps them if you apply the seeds to it with the same configs. Otherwise, set these variables:",
     ),
     table(
       ["VARIABLE", "SECRET"].map((text) => [text, colour.heading] as const),

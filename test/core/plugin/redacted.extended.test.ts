@@ -281,3 +281,11 @@ it.live("a program that gives a Redacted value is told to write a reference", ()
     assert.notMatch(message, /hunter|not an object/)
   }),
 )
+
+it.live("a missing secret is described by what a user writes", () =>
+  Effect.gen(function* () {
+    const plugin = sinkPlugin("mail", Schema.Struct({ password: Schema.RedactedFromValue(Schema.String) }))
+    const { message } = yield* Effect.flip(put(resourcesOf(yield* start([plugin])), "mail", {}))
+    assert.include(message, "password: is missing; it must be a string")
+  }),
+)
