@@ -1,4 +1,4 @@
-import { ConfigProvider, Effect, FileSystem, Option, type Redacted, Result, Schema } from "effect"
+import { Config, ConfigProvider, Effect, FileSystem, Option, type Redacted, Result, Schema } from "effect"
 import type { ClusterOptions } from "../core/runtime/cluster/options.ts"
 import { parsePublicUrl } from "../core/flow/message/console-links.ts"
 import { readProxySettings, unusableProxy } from "../core/plugin/egress/proxy/settings.ts"
@@ -44,6 +44,8 @@ export interface Environment {
   readonly feedRetention: number
   readonly auditRetentionDays: number
   readonly apiToken: Redacted.Redacted | null
+  /** The file of a second admin token; absent unless API_TOKEN and API_TOKEN_FILE differ. */
+  readonly secondTokenFile?: string
   /** The file of named tokens. It was valid when the environment was read. */
   readonly tokensFile: string | null
   /** The origins whose pages may call the API. */
@@ -80,6 +82,8 @@ export interface EnvironmentDefaults {
   readonly opensDatabase?: true
 }
 
+const TOKEN_FILE = `${PREFIX}API_TOKEN_FILE`
+
 const serveDefaults: EnvironmentDefaults = {
   database: defaultOf("DATABASE_URL", parseDatabase),
   seedsDir: null,
@@ -111,7 +115,7 @@ export const readEnvironment = Effect.fnUntraced(function* (
       // Treating an empty token as unset would leave the server open to everyone.
       mayNotBeEmpty: !skipsSecrets && (name === "API_TOKEN" || name === "TOKENS_FILE"),
       onInvalid: () => invalid.add(name),
-      followsFile: name === "API_TOKEN",
+      isShared: name === "API_TOKEN",
     }
     return SECRETS.includes(name) ? readSecret<A>(problems, ignored, variable) : readVariable<A>(problems, variable)
   }
@@ -146,6 +150,7 @@ export const readEnvironment = Effect.fnUntraced(function* (
       skipsSecrets ? () => Result.succeed(null) : parseTokenSetting,
       null,
     ),
+    ...(ignored.has(TOKEN_FILE) && { secondTokenFile: yield* Config.String(TOKEN_FILE) }),
     tokensFile: yield* read<string | null>("TOKENS_FILE", parseTokensPath, null),
     allowedOrigins: yield* read("ALLOWED_ORIGINS", parseOrigins, []),
     publicUrl: yield* read<string | null>("PUBLIC_URL", parsePublicUrl, null),

@@ -43,6 +43,10 @@ export const apiToken = (setting: Redacted.Redacted): Tokens => {
   }
 }
 
+/** An `authenticate` function that accepts a file's current content as an admin token. */
+export const acceptingTokenIn = (path: string) => (token: Redacted.Redacted) =>
+  Effect.sync(() => apiToken(Redacted.make(`file:${path}`)).callerOf(sha256(Redacted.value(token))) ?? null)
+
 /**
  * The tokens of a tokens file. To empty or delete it removes them all, as whoever does so expects. A file that is
  * invalid is a trouble. It grants nothing new, and takes away only what it clearly no longer grants.

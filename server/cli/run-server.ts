@@ -2,6 +2,7 @@ import { Deferred, Effect, Fiber, Layer, Redacted } from "effect"
 import { longestStopMs, makeShutdown, Shutdown } from "../../core/base/shutdown.ts"
 import { makeTrouble } from "../../core/plugin/trouble.ts"
 import { shownAddress } from "../../core/storage/postgres/address.ts"
+import { acceptingTokenIn } from "../access/tokens.ts"
 import { type Environment, EnvironmentRefused } from "../environment.ts"
 import { tokenPath } from "../environment/token-file.ts"
 import type { Database } from "../environment/values.ts"
@@ -149,6 +150,7 @@ export const runServer = <E>(
           port: environment.port,
           token: environment.apiToken,
           tokensFile: environment.tokensFile,
+          authenticate: environment.secondTokenFile ? acceptingTokenIn(environment.secondTokenFile) : undefined,
           allowedOrigins: environment.allowedOrigins,
           closeTimeoutMs: environment.drainTimeoutMs * REQUEST_SHARE,
         }).pipe(

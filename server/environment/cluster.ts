@@ -35,7 +35,7 @@ export const readCluster = Effect.fnUntraced(function* (
   const skipsSecrets = yield* SkipsSecrets
   const secret = skipsSecrets
     ? undefined
-    : yield* readSecret(problems, ignored, { ...variable(SECRET, parseSecret), followsFile: true })
+    : yield* readSecret(problems, ignored, { ...variable(SECRET, parseSecret), isShared: true })
   if (address === undefined && !invalid.has(ADDRESS)) {
     if (listen !== undefined || secret !== undefined) {
       yield* Effect.logWarning(`this server does not join a cluster, because ${ADDRESS} is not set`)

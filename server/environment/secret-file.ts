@@ -19,13 +19,14 @@ export const readSecretFile = (path: string): Parsed<string> =>
 /**
  * Reads a secret from the file that `NAME_FILE` names, as Docker's images do, or else from the variable itself.
  *
- * @param ignored gets a message if the file overrides another value
- * @param variable with `followsFile`, it is parsed as `file:PATH`, so that the secret can be replaced without a restart
+ * @param ignored gets a message if the two differ
+ * @param variable `isShared` marks a secret that clients or other servers present. Its file is parsed as `file:PATH`, so
+ * that it can be replaced without a restart. A different plain value wins, because 0.7.0 ignored the file.
  */
 export const readSecret = Effect.fnUntraced(function* <A>(
   problems: Array<string>,
   ignored: Map<string, string>,
-  variable: Variable<A> & { readonly followsFile: boolean },
+  variable: Variable<A> & { readonly isShared: boolean },
 ) {
   const name = `${variable.name}_FILE`
   const plain = yield* Config.withDefault(Config.String(variable.name), "")
@@ -38,10 +39,16 @@ export const readSecret = Effect.fnUntraced(function* <A>(
   // A URL in place of the path is not shown, because it may hold a password.
   const isPath = path !== "" && !path.includes("://")
   const content: Parsed<string> = isPath ? readSecretFile(path) : Result.fail("name a file, or unset the variable")
+  const differs = !["", `file:${path}`, Result.getOrNull(content)].includes(plain)
+  if (differs && variable.isShared) {
+    const advice = Result.isFailure(content) ? content.failure : "their values differ, so unset one of them"
+    ignored.set(name, `${name} does not replace ${variable.name}, which stays in use: ${advice}`)
+    return yield* readVariable(problems, variable)
+  }
   // Our image and our unit always name an SQLite file.
-  if (!["", `file:${path}`, Result.getOrNull(content)].includes(plain) && !/^(sqlite|memory):/.test(plain))
+  if (differs && !/^(sqlite|memory):/.test(plain))
     ignored.set(variable.name, `${variable.name} is ignored, because ${name} is set`)
-  const parsed = Result.flatMap(content, (text) => variable.parse(variable.followsFile ? `file:${path}` : text))
+  const parsed = Result.flatMap(content, (text) => variable.parse(variable.isShared ? `file:${path}` : text))
   const shown = () => (isPath ? JSON.stringify(path) : "not a path")
   return yield* readVariable(problems, { ...variable, name, parse: () => parsed, shown })
 })

@@ -74,7 +74,25 @@ describe("a variable that ends in _FILE", () => {
   it("warns of a plain variable with another value", async () => {
     const file = { BLOCKWATCHER_API_TOKEN_FILE: fileWith("new\n") }
     assert.isEmpty((await read({ ...file, BLOCKWATCHER_API_TOKEN: "new" })).warnings)
-    assert.match((await read({ ...file, BLOCKWATCHER_API_TOKEN: "old" })).warnings.join(), /API_TOKEN is ignored/)
+    assert.match((await read({ ...file, BLOCKWATCHER_API_TOKEN: "old" })).warnings.join(), /does not replace/)
+  })
+
+  it("keeps the plain secrets that clients and servers of 0.7.0 use, even if its file is missing", async () => {
+    const plain = "a".repeat(32)
+    for (const path of [fileWith("b".repeat(32)), `${fileWith("")}.missing`]) {
+      const { environment } = await read({
+        BLOCKWATCHER_API_TOKEN: plain,
+        BLOCKWATCHER_API_TOKEN_FILE: path,
+        BLOCKWATCHER_CLUSTER_ADDRESS: "127.0.0.1:4100",
+        BLOCKWATCHER_CLUSTER_SECRET: plain,
+        BLOCKWATCHER_CLUSTER_SECRET_FILE: path,
+        BLOCKWATCHER_DATABASE_URL: "postgres://db.test/db",
+      })
+      const { apiToken, cluster, ignored } = environment!
+      assert.strictEqual(Redacted.value(cluster!.secret as Redacted.Redacted), plain)
+      assert.strictEqual(Redacted.value(apiToken!), plain)
+      assert.sameMembers([...ignored!.keys()], ["BLOCKWATCHER_API_TOKEN_FILE", "BLOCKWATCHER_CLUSTER_SECRET_FILE"])
+    }
   })
 
   it("is not preferred to a database that may hold definitions", async () => {

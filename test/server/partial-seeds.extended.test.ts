@@ -1,15 +1,21 @@
 import { rmSync } from "node:fs"
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, FileSystem, Layer, Record } from "effect"
+import { Deferred, Effect, FileSystem, Layer, Record } from "effect"
 import { MAX_DEFINITION_BYTES } from "../../core/model/resource.ts"
 import log from "../../plugins/sinks/log/index.ts"
+import webhook from "../../plugins/sinks/webhook/index.ts"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
 import { followSeeds, readSeeds } from "../../server/seeds.ts"
 import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
+import { addressOf, transfer, TRANSFER } from "../../server/devnet/simulated/transfer.ts"
+import { waitForCheckpoint } from "../support/network.ts"
 import { temporaryFolder, writeFiles } from "../support/process.ts"
-import { resourcesOf, startRuntime } from "../support/runtime.ts"
+import { startReceiver } from "../support/receiver.ts"
+import { messagesAt } from "../support/resetting-receiver.ts"
+import { databaseFile, resourcesOf, startRuntime } from "../support/runtime.ts"
+import { waitUntil } from "../support/wait.ts"
 
 type Files = Readonly<Record<string, string>>
 
@@ -114,6 +120,7 @@ const SINK_SLIP = { "sinks/draft.yaml": "id: [" }
 
 const NARROWED: Deployments = {
   "a monitor loses a token": [BOTH, tokens(A)],
+  "the broken file has none of our keys": [BOTH, tokens(A), { "monitors/draft.yaml": "[" }],
   "a monitor of every token names some": [tokens(undefined), BOTH],
   "a monitor gets a predicate": [BOTH, tokens([A, B], { predicate: "args.value > 5" })],
   "a monitor loses its sink": [BOTH, tokens([A, B], { sinks: [] })],
@@ -153,6 +160,44 @@ it.live("seeds that are replaced while they are read are not mixed", () =>
     )
     assert.deepStrictEqual(Object.fromEntries(files.map(({ path, text }) => [path, text])), IN_JSON)
   }).pipe(Effect.provide(NodeServices.layer)),
+)
+
+it.live("every payment arrives if a token moves to a broken file, which is mended after a restart", () =>
+  Effect.gen(function* () {
+    const [directory, path, receiver] = [yield* temporaryFolder, yield* databaseFile, yield* startReceiver()]
+    const chain = new SimulatedChain()
+    const { url } = yield* simulatedNode(chain)
+    const pay = (blocks: number) => chain.mine(blocks, (block) => [1, 2].map((token) => transfer(token, 3, 4, block)))
+    const paid = () => messagesAt(receiver.requests, "/ledger").filter(({ type }) => type === "match").length
+    const monitorOf = (id: string, ...held: Array<number>) => {
+      const selector = { kind: "event", address: held.map((token) => addressOf(token)), event: TRANSFER }
+      return JSON.stringify({ id, network: "net", selector, sinks: ["ledger"] })
+    }
+    const runWith = Effect.fnUntraced(function* (files: Files, payments: number) {
+      yield* writeFiles(directory, files)
+      const seeded = yield* Deferred.make<void>()
+      const runtime = yield* startRuntime({ path, plugins: [evmRpc, webhook], startAfter: Deferred.await(seeded) })
+      yield* Effect.provide(followSeeds(directory), Layer.merge(NodeServices.layer, Layer.succeedContext(runtime)))
+      yield* Deferred.succeed(seeded, undefined)
+      yield* waitForCheckpoint(runtime, "net", chain.head.number)
+      yield* waitUntil(`${payments} payments have arrived`, () => paid() >= payments)
+    }, Effect.scoped)
+
+    yield* writeFiles(directory, {
+      "networks/net.json": { id: "net", module: "evm-rpc", config: { chain_id: 1, url, confirmations: 0, start: 1 } },
+      "sinks/ledger.json": { id: "ledger", module: "webhook", config: { url: `${receiver.origin}/ledger` } },
+    })
+    pay(20)
+    yield* runWith({ "monitors/first.json": monitorOf("first", 1, 2) }, 40)
+    pay(12)
+    const second = monitorOf("second", 2)
+    yield* Effect.ignore(
+      runWith({ "monitors/first.json": monitorOf("first", 1), "monitors/second.yaml": `[${second}` }, 40),
+    )
+    pay(12)
+    yield* runWith({ "monitors/second.yaml": second }, 88)
+    assert.strictEqual(paid(), 88)
+  }),
 )
 
 describe("a start with only the .json seeds", () => {

@@ -45,6 +45,24 @@ it.live("the token of API_TOKEN_FILE protects the API, is sent by commands, and 
   }),
 )
 
+it.live("a plain token stays valid beside another in API_TOKEN_FILE, with a fault", () =>
+  Effect.gen(function* () {
+    const cwd = yield* temporaryFolder
+    yield* writeFiles(cwd, { token: "first\n" })
+    const { url } = yield* startServe({ API_TOKEN: "plain", API_TOKEN_FILE: "token", DATABASE_URL: "memory:" }, { cwd })
+    const statuses = Effect.forEach(["plain", "first", "second", "file:token", ""], (token) =>
+      Effect.promise(async () => (await graphql(url, STATE, {}, { authorization: `Bearer ${token}` })).status),
+    )
+    assert.deepEqual(yield* statuses, [200, 200, 401, 401, 401])
+    yield* writeFiles(cwd, { token: "second\n" })
+    assert.deepEqual(yield* statuses, [200, 401, 200, 401, 401])
+    yield* writeFiles(cwd, { token: "" })
+    assert.deepEqual(yield* statuses, [200, 401, 401, 401, 401])
+    const { faults } = yield* Effect.promise(() => graphqlData(url, STATE, {}, { authorization: "Bearer plain" }))
+    assert.deepEqual(faults, [IGNORED])
+  }),
+)
+
 it.live("a .env that cannot be read stops a server without a token, and is a fault of one with a token", () =>
   Effect.gen(function* () {
     const cwd = yield* temporaryFolder

@@ -18,12 +18,21 @@ import { tablesOf as tablesOfFile, useFile } from "./sqlite-file.ts"
 import { anyDefinition, BEFORE_UPGRADE, CLUSTER_TABLES, isForeign, TABLES } from "./tables.ts"
 import { refuseUnreadable } from "./unreadable.ts"
 
+/** An operation that replaces or drops data. */
+type Change = "restore" | "downgrade"
+
 export const postgresDatabase = (url: Redacted.Redacted): Database => {
   const name = shownAddress(Redacted.value(url))
 
   /** Opens a connection for the scope. Closing it ends its transaction and releases its locks. */
-  const session = Effect.fnUntraced(function* (createsSchema: boolean = false) {
-    const { orm, pool } = yield* connect(yield* openEndpoint(url, { createsSchema }), "migrations")
+  const session = Effect.fnUntraced(function* (change?: Change) {
+    const endpoint = yield* openEndpoint(url, { createsSchema: change === "restore" })
+    const { schema, ignoredSchema } = endpoint
+    if (change !== undefined && ignoredSchema !== undefined) {
+      const reason = `the URL of ${name} names the schema "${ignoredSchema}", but the ${change} would change the tables in "${schema}", which may be another installation's. Nothing was changed. To change those tables, remove the schema from the URL. To use "${ignoredSchema}", write options=-csearch_path%3D${ignoredSchema} instead, and connect without a pooler`
+      return yield* new MaintenanceFailed({ reason })
+    }
+    const { orm, pool } = yield* connect(endpoint, "migrations")
     const client = yield* Effect.acquireRelease(
       Effect.tryPromise({ try: () => pool.connect(), catch: (cause) => unusable(Redacted.value(url), cause) }),
       (acquired) => Effect.sync(() => acquired.release(true)),
@@ -33,8 +42,8 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
     return { orm, client }
   })
 
-  const lock = ({ createsSchema = false } = {}) =>
-    Effect.tap(session(createsSchema), ({ client }) =>
+  const lock = (change?: Change) =>
+    Effect.tap(session(change), ({ client }) =>
       attempt(`lock ${name}`, async () => {
         // A server that starts meanwhile waits for this lock.
         const [locked] = await column<number>(client, `SELECT pg_try_advisory_lock(${MIGRATING})::integer`)
@@ -76,7 +85,7 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
   const lockForRestore = Effect.fnUntraced(function* (
     keepAs: string,
   ): Effect.fn.Return<RestoreTarget, MaintenanceError, Scope.Scope> {
-    const { orm, client } = yield* lock({ createsSchema: true })
+    const { orm, client } = yield* lock("restore")
     const isEmpty = (yield* readMigrations(client)).length === 0
     if (!isEmpty) {
       yield* writeBackup(keepAs, (work) => copyTo(client, "", work)).pipe(
@@ -127,7 +136,7 @@ export const postgresDatabase = (url: Redacted.Redacted): Database => {
       )
     }, Effect.scoped),
     downgrade: Effect.fnUntraced(function* (file) {
-      const { orm, client } = yield* lock()
+      const { orm, client } = yield* lock("downgrade")
       const to = yield* downgradeTarget(name, yield* readMigrations(client), file)
       yield* writeBackup(file, (work) => Effect.andThen(copyTo(client, "", work), refuseUnreadable(name, to, work)))
       yield* attempt(`downgrade ${name}`, async () => {

@@ -19,6 +19,8 @@ export interface Endpoint {
   readonly url: Redacted.Redacted
   /** The schema that holds the tables, or will hold them. */
   readonly schema: string
+  /** The schema that the URL names, if the tables of the default schema are used instead. */
+  readonly ignoredSchema?: string | undefined
   /** The driver's client, bound to the address and its TLS settings. */
   readonly Client: new (options: ClientConfig) => Client
 }
@@ -96,20 +98,24 @@ export const openEndpoint = Effect.fnUntraced(function* (
 
   let searchPath: string | undefined
   const logIn = (usesTls: boolean) => {
+    let offersBinding = false
     class Bound extends Client {
       constructor(options: ClientConfig) {
         // Certificates are renewed while the process runs, and a file may be missing for a moment.
         if (usesTls) tls = Result.getOrElse(Result.try(readTls), () => tls)
         const sslnegotiation = usesTls && sslNegotiation(address!) === "direct" ? "direct" : "postgres"
         super({ ...options, ...shared, ssl: usesTls && tls, sslnegotiation })
+        this.connection.once("authenticationSASL", ({ mechanisms }: { mechanisms: ReadonlyArray<string> }) => {
+          offersBinding = mechanisms.includes("SCRAM-SHA-256-PLUS")
+        })
         if (searchPath !== undefined) this.connect = connectingTo(searchPath, this)
       }
     }
-    return Effect.map(connect(Bound), (client) => ({ client, Bound, isEncrypted: usesTls }))
+    return Effect.map(connect(Bound), (client) => ({ client, Bound, offersBinding }))
   }
 
   const triesTlsFirst = mode !== "disable" && mode !== "allow"
-  const { Bound, isEncrypted, backend, choice } = yield* logIn(triesTlsFirst).pipe(
+  const { Bound, offersBinding, backend, choice } = yield* logIn(triesTlsFirst).pipe(
     Effect.catchIf(
       (failed) => (mode === "allow" || mode === "prefer") && dependsOnTls(failed),
       (first) => Effect.mapError(logIn(!triesTlsFirst), (second) => bothFailed(first, second)),
@@ -133,13 +139,13 @@ export const openEndpoint = Effect.fnUntraced(function* (
   const { schema, needsSearchPath, ignored } = choice
   if (needsSearchPath) searchPath = schema
   for (const [setting, message] of ignoredSettings(address)) yield* report(setting, message)
-  if (shared.enableChannelBinding && !isEncrypted)
-    yield* report("channel_binding", "channel_binding needs TLS, which is not in use")
+  if (shared.enableChannelBinding && !offersBinding)
+    yield* report("channel_binding", "channel_binding is not in effect: it needs TLS and a login by SCRAM-SHA-256-PLUS")
   if (ignored !== undefined)
     yield* report(
       "schema",
       `the tables in the schema "${schema}" stay in use, because "${ignored}" has none`,
       "schema_ignored",
     )
-  return { url, schema, Client: Bound }
+  return { url, schema, ignoredSchema: ignored, Client: Bound }
 })

@@ -4,7 +4,8 @@ import { schemaInOptions } from "./named-schema.ts"
 /** The parameters that need no report, as patterns of `name=value`. */
 const ACCEPTED = [
   // These take effect.
-  /^(host|port|user|password|options|(fallback_)?application_name|(statement|query)_timeout|channel_binding)=/,
+  /^(host|port|user|password|options|(fallback_)?application_name|(statement|query)_timeout)=/,
+  /^channel_binding=(require|prefer|disable)$/,
   /^ssl(mode|rootcert|key|password|negotiation)?=/,
   // These tune timeouts, pools and the protocol, for which storage has its own values.
   /^(\w+_timeout|keepalives\w*|client_encoding|sslcompression|load_balance_hosts|max_protocol_version)=/,

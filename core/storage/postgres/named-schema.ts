@@ -8,7 +8,7 @@ export interface SchemaChoice {
   /** Set if a connection does not find the schema by itself. */
   readonly needsSearchPath?: true
   readonly isMissing?: boolean
-  /** The schema that the URL names in vain. */
+  /** The schema that the URL names, if the tables of the default schema are used instead. */
   readonly ignored?: string
 }
 

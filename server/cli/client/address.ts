@@ -25,7 +25,7 @@ const TOKEN = {
   byDefault: null,
   shown: (text: string) => displayed("API_TOKEN", text),
   mayNotBeEmpty: true,
-  followsFile: true,
+  isShared: true,
 }
 
 const PROBE = operation("{ __typename }")

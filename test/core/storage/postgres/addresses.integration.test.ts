@@ -1,8 +1,9 @@
 import { copyFileSync, rmSync } from "node:fs"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer, Redacted, Result } from "effect"
+import { Effect, Layer, Metric, Redacted, Result } from "effect"
 import { Client } from "pg"
 import { beforeAll } from "vitest"
+import { currentTroubles } from "../../../../core/plugin/trouble.ts"
 import { layerPostgres } from "../../../../core/storage/postgres/layer.ts"
 import { type Endpoint, openEndpoint } from "../../../../core/storage/postgres/endpoint.ts"
 import { directAddress } from "../../../../core/storage/postgres/pooler.ts"
@@ -158,6 +159,17 @@ describe("with TLS on the server,", () => {
     [`${IP}?sslmode=no-verify`, "encrypted"],
     [`${IP}?uselibpqcompat=true&sslmode=require`, "encrypted"],
   ])
+
+  it.live.each([
+    [`${TLS_ONLY}?channel_binding=require`, 0],
+    [`${TLS_ONLY}?channel_binding=required`, 1],
+    [`${IP}?sslmode=require&channel_binding=require`, 1],
+  ] as const)("channel binding is used or reported for %s", ([address, faults]) =>
+    Effect.gen(function* () {
+      yield* openEndpoint(Redacted.make(urlOf(address)))
+      assert.lengthOf(yield* currentTroubles, faults)
+    }).pipe(Effect.provideService(Metric.MetricRegistry, new Map())),
+  )
 
   it.live("the runtime and a program's ORM both use it", () =>
     storesMatches(urlOf(`${TLS_ONLY}?sslmode=require`), "tls"),

@@ -60,39 +60,40 @@ it.live.each(["alone", "beside another installation", "chosen by the URL", "name
     }),
 )
 
-it.live.each(["role", "URL"])(
-  "two installations with a schema by %s hear neither of each other's feeds nor servers",
-  (way) =>
-    Effect.gen(function* () {
-      const { inPublic, own: ofRole } = yield* addresses
-      const own = way === "role" ? ofRole : `${inPublic}?schema=production`
-      const theirs = way === "role" ? inPublic : `${inPublic}?schema=staging`
-      const [busy, quiet] = [yield* makeInstallation, yield* makeInstallation]
-      const joinCluster = Effect.fnUntraced(function* (url: string) {
-        const cluster = { address: `127.0.0.1:${yield* Effect.promise(freePort)}`, secret: SECRET }
-        const runtime = yield* Layer.build(
-          Blockwatcher.layer({ storage: onPostgres(url).storage, plugins: [], cluster }),
-        )
-        return Context.get(runtime, Cluster).servers
-      })
-      yield* Effect.scoped(
-        Effect.gen(function* () {
-          const other = yield* joinCluster(theirs)
-          const ours = [yield* joinCluster(own), yield* joinCluster(own)]
-          for (const servers of ours) yield* waitFor("they have met", servers, ({ length }) => length === 2, 30_000)
-          assert.lengthOf(yield* other, 1)
-        }),
-      )
+it.live.each(["role", "URL"])("two installations with a schema by %s share no feed, server or lease", (way) =>
+  Effect.gen(function* () {
+    const { inPublic, own: ofRole } = yield* addresses
+    const own = way === "role" ? ofRole : `${inPublic}?schema=production`
+    const theirs = way === "role" ? inPublic : `${inPublic}?schema=staging`
+    const [busy, quiet] = [yield* makeInstallation, yield* makeInstallation]
+    const joinCluster = Effect.fnUntraced(function* (url: string) {
+      const cluster = { address: `127.0.0.1:${yield* Effect.promise(freePort)}`, secret: SECRET }
+      const runtime = yield* Layer.build(Blockwatcher.layer({ storage: onPostgres(url).storage, plugins: [], cluster }))
+      return Context.get(runtime, Cluster).servers
+    })
+    yield* Effect.scoped(
+      Effect.gen(function* () {
+        const other = yield* joinCluster(theirs)
+        const ours = [yield* joinCluster(own), yield* joinCluster(own)]
+        for (const servers of ours) yield* waitFor("they have met", servers, ({ length }) => length === 2, 30_000)
+        assert.lengthOf(yield* other, 1)
+      }),
+    )
 
-      const heard: Array<number> = []
-      const { feedGrowth } = Context.get(yield* Layer.build(onPostgres(own).storage), Storage)
-      yield* Effect.forkScoped(Stream.runForEach(feedGrowth, ({ position }) => Effect.succeed(heard.push(position))))
-      busy.chain.mine(100, logs)
-      yield* Effect.tap(busy.start(onPostgres(theirs)), busy.catchUp)
-      yield* Effect.tap(quiet.start(onPostgres(own)), quiet.catchUp)
-      yield* waitFor("its own feed is announced", Effect.succeed(heard), (positions) => positions.includes(5))
-      assert.strictEqual(Math.max(...heard), 5)
-    }),
+    const heard: Array<number> = []
+    const { feedGrowth } = Context.get(yield* Layer.build(onPostgres(own).storage), Storage)
+    yield* Effect.forkScoped(Stream.runForEach(feedGrowth, ({ position }) => Effect.succeed(heard.push(position))))
+    busy.chain.mine(100, logs)
+    const busyRuntime = yield* Effect.tap(busy.start(onPostgres(theirs)), busy.catchUp)
+    const quietRuntime = yield* Effect.tap(quiet.start(onPostgres(own)), quiet.catchUp)
+    yield* waitFor("its own feed is announced", Effect.succeed(heard), (positions) => positions.includes(5))
+    assert.strictEqual(Math.max(...heard), 5)
+
+    // Both networks have the id "net", so a shared lease would stop one of them.
+    for (const { chain } of [busy, quiet]) chain.mine(1, logs)
+    yield* busy.catchUp(busyRuntime)
+    yield* quiet.catchUp(quietRuntime)
+  }),
 )
 
 const Deposit = defineEntity({ name: "Deposit", properties: { id: p.text().primary() } })

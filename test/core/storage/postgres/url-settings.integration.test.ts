@@ -2,10 +2,11 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Layer, Metric, Redacted } from "effect"
 import { layerPostgres } from "../../../../core/index.ts"
 import { currentTroubles } from "../../../../core/plugin/trouble.ts"
+import { restore } from "../../../../core/storage/backup/restore.ts"
 import { openEndpoint } from "../../../../core/storage/postgres/endpoint.ts"
 import { nameIn, postgres } from "../../../support/postgres.ts"
 import { newDatabase, sharedPostgres } from "../../../support/shared-postgres.ts"
-import { backUp, onPostgres } from "../backup/databases.ts"
+import { backUp, newPath, onPostgres } from "../backup/databases.ts"
 import { pgbouncer } from "./pgbouncer.ts"
 
 const troublesAfter = <E, R>(opening: Effect.Effect<unknown, E, R>) =>
@@ -39,6 +40,20 @@ it.live("tables that are only in the default schema stay in use, unless options 
     assert.deepEqual(yield* schemasIn(url), ["public"])
     assert.deepEqual(yield* open(`${url}?schema=other&options=-c%20search_path%3DStaging`), ["setting_ignored"])
     assert.isEmpty(yield* open(`${url}?schema=staging`))
+    assert.deepEqual(yield* schemasIn(url), ["public", "staging"])
+  }),
+)
+
+it.live("restore and downgrade refuse to change another schema than the URL names", () =>
+  Effect.gen(function* () {
+    const url = yield* newDatabase
+    yield* open(url)
+    const staging = onPostgres(`${url}?schema=staging`)
+    const file = yield* backUp(staging)
+    const remedy = /Nothing was changed.*remove the schema.*options=-csearch_path%3Dstaging/
+    assert.match((yield* Effect.flip(restore(staging, file, "new-generation"))).message, remedy)
+    assert.match((yield* Effect.flip(staging.downgrade(yield* newPath))).message, remedy)
+    yield* restore(onPostgres(`${url}?options=-csearch_path%3Dstaging`), file, "new-generation")
     assert.deepEqual(yield* schemasIn(url), ["public", "staging"])
   }),
 )
