@@ -126,6 +126,11 @@ export class RateLimit {
     return this.#isExhausted
   }
 
+  /** When the node last refused a call for its rate, in ms since 1970. */
+  get refusedAt(): number {
+    return this.#refusedAt
+  }
+
   /** Whether a learned rate applies. */
   isLearned(now: number): boolean {
     return Number.isFinite(this.#learnedAt(now))

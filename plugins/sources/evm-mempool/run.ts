@@ -34,6 +34,7 @@ export const runMempool = Effect.fnUntraced(function* (
     const events = pending.flatMap((one) => eventsOf(one, ++arrivals, transactions))
     yield* run.head(endOf(arrivals))
     yield* run.emit({ events, upTo: endOf(arrivals), resume: [], interests: version })
+    yield* Effect.yieldNow
   })
 
   let reported: string | null = null

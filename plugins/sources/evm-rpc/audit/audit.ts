@@ -30,10 +30,10 @@ import type { Log } from "../wire/logs.ts"
 import type { AuditPosition } from "./position.ts"
 import { AuditQueue, type DueBlocks, emittedRange, type EmittedRange, unemittedLogs } from "./queue.ts"
 
-/** How many blocks are audited at a time. The receipts of one block can take a megabyte. */
+/** How many blocks are asked for in one request. The receipts of one block can take a megabyte. */
 const AT_ONCE = 8
 
-/** Concurrent requests for receipts. */
+/** How many such requests are compared before the audit advances. */
 const REQUESTS = 4
 
 /** Blocks this close to the head are audited later: a node may have a block before it has its receipts. */
@@ -257,9 +257,7 @@ export class ReceiptAudit {
     for (let from = due.from; from <= due.to; from += most)
       groups.push({ piece, from, to: Math.min(due.to, from + most - 1) })
     const before = this.#made.length
-    const compared = yield* Effect.forEach(groups, (group) => this.#compareOn(group, routing), {
-      concurrency: REQUESTS,
-    })
+    const compared = yield* this.#chain.window.forEach("audit", groups, (group) => this.#compareOn(group, routing))
     // New children were found, so their logs in these blocks are wanted too.
     if (this.#made.length > before) return yield* this.#compareBlocks(due)
     const missed = compared.flatMap((one) => one.missed)

@@ -21,9 +21,6 @@ import type { Log } from "../wire/logs.ts"
 /** Blocks that are read together. */
 const BLOCKS = 32
 
-/** Concurrent requests for receipts. */
-const REQUESTS = 4
-
 /** How often a recheck tries a read. The number is small, because a user waits for the result. */
 const ATTEMPTS = 4
 
@@ -62,7 +59,7 @@ export const withAudit = (chain: Chain, problems: Map<number, string>): Chain =>
         return Effect.succeed(answered)
       })
     }
-    return { ...answer, logs: (yield* Effect.forEach(headers, complete, { concurrency: REQUESTS })).flat() }
+    return { ...answer, logs: (yield* chain.window.forEach("receipts", headers, complete)).flat() }
   }),
 })
 

@@ -89,6 +89,7 @@ const readBlocks = Effect.fnUntraced(function* (
     for (const one of some) {
       const answer = one.known === undefined ? answers[asked.indexOf(one)]! : Result.succeed(one.known)
       blocks.push(yield* readBlock(node, answer, one.number, routing))
+      yield* Effect.yieldNow
     }
   }
   return blocks

@@ -8,6 +8,7 @@ import { type Nodes, noteHead, type RpcNode } from "../rpc/nodes.ts"
 import type { StateAnswers } from "../selectors/reads/request.ts"
 import type { Header } from "../wire/header.ts"
 import { blockByNumber, latestHeader } from "./block-reads.ts"
+import { BlockWindow, MAX_WIDTH } from "./block-window.ts"
 import { type Block, blocksOfHeaders } from "./blocks.ts"
 import type { Draft } from "./details/draft.ts"
 import { makeRetrying, type Retrying } from "./details/retries.ts"
@@ -48,6 +49,7 @@ export interface Chain {
   readonly tokens: Tokens
   readonly tracer: Tracer
   readonly unserved: Unserved
+  readonly window: BlockWindow
   /** What work beside the network's own requests may use: `most`, or a quarter of `requests_per_second` if that is less. */
   readonly spareRate: (most: number) => number
   /** `spareRate` as a number of calls, which is at least one. */
@@ -120,6 +122,7 @@ export const makeChain = (
     tokens: new Tokens(nodes, chainId),
     tracer: new Tracer(nodes),
     unserved: new Unserved(nodes),
+    window: new BlockWindow(nodes, spareCalls(MAX_WIDTH)),
     spareRate,
     spareCalls,
     tagged: (tags, expected) => readHead(nodes, tags, expected),

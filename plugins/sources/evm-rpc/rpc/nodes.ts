@@ -3,6 +3,7 @@ import * as JsonRpc from "../../../shared/json-rpc/index.ts"
 import { readQuantity } from "../wire/values.ts"
 import { LogTraits } from "./log-traits.ts"
 import { RangeLimit } from "./range-size.ts"
+import { TraceQueue } from "./trace-queue.ts"
 
 export { isUsable, noteHead, OnSlowFailover } from "../../../shared/json-rpc/index.ts"
 
@@ -14,6 +15,7 @@ export interface RpcNode extends JsonRpc.RpcNode<number> {
   /** Whether it supports `eth_getLogs` by block hash. */
   logsByHash: boolean
   readonly logs: LogTraits
+  readonly traces: TraceQueue
   /** Whether it supports `eth_getBlockReceipts`. After one success, a refusal concerns only that request. */
   blockReceipts: "unknown" | "answers" | "lacks"
   /** Whether it supports the tags that `confirmations` needs. */
@@ -57,6 +59,7 @@ export const makeNodes = (
         unfilteredRange: new RangeLimit(maxRange),
         logsByHash: true,
         logs: new LogTraits(),
+        traces: new TraceQueue(),
         blockReceipts: "unknown",
         knowsTags: true,
         execution,

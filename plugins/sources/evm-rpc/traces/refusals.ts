@@ -37,6 +37,14 @@ export const isBusy = ({ kind, timedOut }: RpcFailure): boolean => kind === "quo
 export const isTooHeavy = (failure: RpcFailure): boolean =>
   exceedsLimit(failure) || failure.timedOut === true || says(failure, "timedOut")
 
+/** Whether the node may have refused only because it was tracing other blocks, and may be asked again at once. */
+export const mayBeFull = (failure: RpcFailure): boolean =>
+  ["outage", "unclear"].includes(refusalOf(failure)) &&
+  failure.kind !== "missing" &&
+  !isBusy(failure) &&
+  !isTooHeavy(failure) &&
+  failure.retryAfterMs === undefined
+
 /** Whether the node may have refused the request for its option `timeout`, which not all nodes know or allow. */
 export const mayRefuseTimeout = (failure: RpcFailure): boolean =>
   failure.code === INVALID_PARAMS ||

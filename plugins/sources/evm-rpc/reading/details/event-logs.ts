@@ -9,8 +9,6 @@ import type { Chain } from "../chain.ts"
 import { byBlock, contractOf, type Draft, fieldAt, placeholderOf } from "./draft.ts"
 import { contentOf, transactionLogs, type WantedLogs } from "./transaction-logs.ts"
 
-const BLOCKS_AT_ONCE = 8
-
 /** The most logs that one list of an event can have. */
 const MAX_LOGS = 1000
 
@@ -151,8 +149,7 @@ export const addLogs = (chain: Chain, drafts: ReadonlyArray<Draft>) => {
     }
     return failed
   })
-  return Effect.forEach(byBlock(drafts), (ofBlock) => chain.retrying("logs", ofBlock, readBlock), {
-    concurrency: BLOCKS_AT_ONCE,
-    discard: true,
-  })
+  return Effect.asVoid(
+    chain.window.forEach("logs", byBlock(drafts), (ofBlock) => chain.retrying("logs", ofBlock, readBlock)),
+  )
 }

@@ -11,9 +11,8 @@ import type { Chain } from "../chain.ts"
 import { receiptsOf } from "../receipts.ts"
 import { byBlock, type Draft, fieldAt } from "./draft.ts"
 
-/** Full blocks per request, and concurrent requests. */
+/** Full blocks per request. */
 const AT_ONCE = 8
-const REQUESTS = 4
 
 const hashOf = (draft: Draft) => fieldAt(draft, "transaction.hash") as string
 
@@ -70,7 +69,7 @@ const readOn = Effect.fnUntraced(function* (node: RpcNode, groups: ReadonlyArray
 
 /** Completes `transaction` in events. Nodes are asked only for the transactions that `blocks` lack. */
 export const addTransactions = Effect.fnUntraced(function* (
-  { nodes }: Chain,
+  { nodes, window }: Chain,
   drafts: ReadonlyArray<Draft>,
   blocks: ReadonlyArray<Block>,
 ) {
@@ -88,9 +87,7 @@ export const addTransactions = Effect.fnUntraced(function* (
     if (found === undefined) missing.push(draft)
     else include(draft, found.transaction, found.receipt)
   }
-  yield* Effect.forEach(
-    Arrays.chunksOf(byBlock(missing), AT_ONCE),
-    (groups) => nodes.use((node) => readOn(node, groups), { from: groups[0][0]!.block.number }),
-    { concurrency: REQUESTS, discard: true },
+  yield* window.forEach("transactions", Arrays.chunksOf(byBlock(missing), AT_ONCE), (groups) =>
+    nodes.use((node) => readOn(node, groups), { from: groups[0][0]!.block.number }),
   )
 })

@@ -36,8 +36,10 @@ export const logsOfReceipts = Effect.fnUntraced(function* (
     if (header.hash !== hashes.get(end)) return yield* changed(node, `the node has another block ${end}`)
   }
   const logs: Array<Log> = []
-  for (const [i, number] of numbers.entries())
+  for (const [i, number] of numbers.entries()) {
     logs.push(...(yield* blockLogs(node, answers[i]!, number, hashes.get(number))))
+    yield* Effect.yieldNow
+  }
   yield* checkEmpty(
     node,
     numbers.filter((_, i) => isEmptyList(Result.getOrNull(answers[i]!))),

@@ -225,6 +225,7 @@ export const withTransfersAndInnerCalls = Effect.fnUntraced(function* (
     const isNew = ({ interest }: Skipped) =>
       ![...untraced, ...(read?.skipped ?? [])].some((one) => one.interest === interest && one.from === header.number)
     skipped.push(untraced, unproven.filter(isNew))
+    yield* Effect.yieldNow
   }
   return {
     ...batch,

@@ -5,7 +5,7 @@ import type { RpcNode } from "../../rpc/nodes.ts"
 import { type BlockTrace, isWanted, toTracedTransaction, type TracedTransaction } from "../../traces/block-trace.ts"
 import type { Calls } from "../../traces/frames.ts"
 import type { TraceMethod, TransactionTrace } from "../../traces/methods.ts"
-import { exceedsLimit, mayRefuseTimeout } from "../../traces/refusals.ts"
+import { exceedsLimit, mayBeFull, mayRefuseTimeout } from "../../traces/refusals.ts"
 import type { Header } from "../../wire/header.ts"
 import { isPartlyReverted } from "../../wire/receipt.ts"
 import { readTransactions, type Transaction } from "../../wire/transactions.ts"
@@ -183,7 +183,7 @@ const assemble = Effect.fnUntraced(function* (
 /** Traces a block with one request. Transactions whose traces failed are asked for again, one by one. */
 export const traceBlock = Effect.fnUntraced(function* (node: RpcNode, method: TraceMethod, request: TraceRequest) {
   const { header, isFinal } = request
-  const answer = yield* requestTrace(node, method.ofBlock(header))
+  const answer = yield* node.traces.send(requestTrace(node, method.ofBlock(header)), mayBeFull)
   const answered = yield* node.client.read(() => method.readBlock(answer, header))
   if (answered.some(({ blockHash }) => (blockHash ?? header.hash) !== header.hash))
     return yield* changed(node, `${method.name} returned the trace of another block ${header.number}`)

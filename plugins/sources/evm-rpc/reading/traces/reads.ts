@@ -16,8 +16,8 @@ import type { LostReason } from "./tracer.ts"
 
 const KEY = ANSWERS.trace.key()
 
-/** Blocks that are traced concurrently. Each answer can take several megabytes. */
-const AT_ONCE = 4
+/** No further block is traced once the traces of this many are late. */
+const MAX_LATE = 4
 
 /** How often in a row every node must refuse a block before it is skipped. A URL may lead to several machines. */
 const ATTEMPTS = 4
@@ -77,7 +77,7 @@ const ask = Effect.fnUntraced(function* (
   const failures = new Map<Header, RpcFailure>()
   const read = Effect.fnUntraced(function* (header: ListedHeader) {
     // After one late trace, later blocks are still traced. An outage stops all of them.
-    if (failures.size >= AT_ONCE || failures.values().some(isTransient)) return
+    if (failures.size >= MAX_LATE || failures.values().some(isTransient)) return
     const stored = traces.checked.get(header.hash)
     const omitsWanted = wantingOmitted(routing, header.number, stored).size > 0
     const known = covers(stored, needed) && !omitsWanted ? stored! : null
@@ -96,7 +96,7 @@ const ask = Effect.fnUntraced(function* (
       yield* store(chain, header, isFirst ? withoutUnwantedCalls(routing, header.number, trace) : trace)
     }
   })
-  yield* Effect.forEach(headers, read, { concurrency: AT_ONCE, discard: true })
+  yield* chain.window.forEach("traces", headers, read, (header) => !failures.has(header) && !lost.has(header))
   const late = headers.find((header) => failures.has(header))
   return { lost, late: late && { number: late.number, failure: failures.get(late)! } }
 })
