@@ -80,6 +80,7 @@ const WORKLOADS = [
   "following",
   "solana",
   "cost",
+  "ledger",
 ]
 const chosen = process.argv.length > 3 ? process.argv.slice(3) : WORKLOADS
 if (!Number.isInteger(ROUNDS) || ROUNDS < 1 || chosen.some((name) => !WORKLOADS.includes(name))) {
@@ -297,7 +298,7 @@ try {
     console.error(`dead letters: ${LETTERS.join(" and ")}`)
     console.log(reportLetters((await letters()).times, LETTERS))
   }
-  for (const script of ["queries", "search", "cost"].filter((name) => isChosen(name))) {
+  for (const script of ["queries", "search", "cost", "ledger"].filter((name) => isChosen(name))) {
     execFileSync(process.execPath, [join(import.meta.dirname, `${script}.ts`)], { stdio: "inherit" })
   }
   for (const source of ["bitcoin", "solana"].filter((name) => isChosen(name))) {

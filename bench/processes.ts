@@ -15,7 +15,7 @@ export interface ServedChain extends ChainSize {
   readonly stop: () => void
 }
 
-const started = (file: string, task: object, { execArgv = process.execArgv, env }: Launch = {}): ChildProcess =>
+const started = (file: string, task: unknown, { execArgv = process.execArgv, env }: Launch = {}): ChildProcess =>
   fork(new URL(file, import.meta.url), [JSON.stringify(task)], {
     execArgv,
     env: { ...process.env, ...env },
@@ -33,10 +33,16 @@ const message = async <A>(child: ChildProcess, name: string): Promise<A> => {
   return result as A
 }
 
+/** Runs the node in `file` in a process of its own. */
+export const serveNode = async (file: string, task: unknown) => {
+  const child = started(file, task)
+  const { url } = await message<{ readonly url: string }>(child, file)
+  return { url, stop: () => child.disconnect() }
+}
+
 /** Serves a chain from a process of its own. */
 export const serveChain = async (size: ServeTask): Promise<ServedChain> => {
-  const child = started("chain.ts", size)
-  const { url } = await message<{ readonly url: string }>(child, "the chain's server")
+  const { url, stop } = await serveNode("chain.ts", size)
   return {
     ...size,
     url,
@@ -44,7 +50,7 @@ export const serveChain = async (size: ServeTask): Promise<ServedChain> => {
     reset: async () => {
       await (await fetch(url, { method: "DELETE" })).text()
     },
-    stop: () => child.disconnect(),
+    stop,
   }
 }
 
