@@ -176,7 +176,7 @@ export const readEnvironment = Effect.fnUntraced(function* (
 
   const cluster = yield* readCluster(problems, ignored, invalid.has("DATABASE_URL") ? null : environment.database)
   const names = [...Object.keys(VARIABLES), ...SECRETS.map((name) => `${name}_FILE`)]
-  yield* warnOfUnknown([...names.map((name) => PREFIX + name), ...DEVNET_URLS])
+  yield* warnOfUnknown([...names.map((name) => PREFIX + name), ...DEVNET_URLS], ignored)
   for (const message of ignored.values()) yield* Effect.logWarning(message)
   if (problems.length > 0) return yield* new EnvironmentRefused({ problems })
   const complete: Environment = { ...environment, ...(cluster && { cluster }), ...(ignored.size > 0 && { ignored }) }
@@ -203,14 +203,15 @@ const closest = (name: string, candidates: ReadonlyArray<string>): string | null
   return best !== undefined && best.edits <= 4 ? best.candidate : null
 }
 
-const warnOfUnknown = Effect.fnUntraced(function* (known: ReadonlyArray<string>) {
+/** Warns of unknown names. Those that seem to concern access or storage go into `ignored`, and so are faults too. */
+const warnOfUnknown = Effect.fnUntraced(function* (known: ReadonlyArray<string>, ignored: Map<string, string>) {
   const provider = yield* ConfigProvider.ConfigProvider
   for (const name of yield* namesUnder(provider, [PREFIX.slice(0, -1)])) {
     if (known.includes(name)) continue
     const suggestion = closest(name, known)
-    yield* Effect.logWarning(
-      `${name} is set but is not a known variable${suggestion === null ? "" : `; did you mean ${suggestion}?`}`,
-    )
+    const message = `${name} is set but is not a known variable${suggestion === null ? "" : `; did you mean ${suggestion}?`}`
+    if (/TOKEN|CLUSTER|DATABASE/.test(suggestion ?? "")) ignored.set(name, message)
+    else yield* Effect.logWarning(message)
   }
 })
 

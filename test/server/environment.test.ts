@@ -264,6 +264,11 @@ describe("the environment", () => {
     ])
   })
 
+  it("counts a misspelt variable of access as a setting that is not obeyed", async () => {
+    const { environment } = await read({ BLOCKWATCHER_TOKEN_FILE: "/run/secrets/token", BLOCKWATCHER_PROT: "1" })
+    assert.deepEqual([...environment!.ignored!.keys()], ["BLOCKWATCHER_TOKEN_FILE"])
+  })
+
   it("takes where traces go from the variables of OpenTelemetry, those of traces before those of all signals", async () => {
     const { environment } = await read({
       OTEL_EXPORTER_OTLP_ENDPOINT: "https://collector.example/otlp/",

@@ -16,11 +16,21 @@ export const parseAddress = (url: string): URL | null => URL.parse(withHost(url)
 export const hostOf = ({ hostname, searchParams }: URL): string =>
   searchParams.get("host") || unescape(hostname).replace(/^\[|\]$/g, "")
 
-/** The address for messages: host and database name, without user, password and parameters. */
+const FIRST_OF_PATH = /.*search[_-]path=(?:"(?<quoted>[^"]+)"|(?<plain>[^\s,\\]+))/i
+
+/** The first schema of the search path that libpq's `options` set. */
+export const schemaInOptions = ({ searchParams }: URL): string | undefined => {
+  const first = FIRST_OF_PATH.exec(searchParams.get("options") || process.env["PGOPTIONS"] || "")?.groups
+  return first?.["quoted"]?.replaceAll("\\", "") ?? first?.["plain"]?.toLowerCase()
+}
+
+/** The address for messages: host, database and the schema that it names, without user, password and other parameters. */
 export const shownAddress = (url: string): string => {
   const address = parseAddress(url)
   if (address === null) return "postgres:"
-  return `postgres://${address.searchParams.get("host") || address.host}${address.pathname}`
+  const { searchParams, host, pathname } = address
+  const schema = schemaInOptions(address) ?? searchParams.get("schema")
+  return `postgres://${searchParams.get("host") || host}${pathname}${schema ? `?schema=${schema}` : ""}`
 }
 
 /** The database name in a URL, or an empty string. */

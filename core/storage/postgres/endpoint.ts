@@ -136,7 +136,13 @@ export const openEndpoint = Effect.fnUntraced(function* (
       `Use the direct address, probably ${directAddress(address, backend)}, or a pooler in session mode.`,
     )
   }
-  const { schema, needsSearchPath, ignored } = choice
+  const { schema, needsSearchPath, ignored, lookalike } = choice
+  if (lookalike !== undefined) {
+    return yield* refuse(
+      `the schema "${schema}" does not exist, but "${lookalike}" holds an installation`,
+      `To use that one, name it only as schema=${lookalike}, because options lowers capitals. For a new one, choose another name.`,
+    )
+  }
   if (needsSearchPath) searchPath = schema
   for (const [setting, message] of ignoredSettings(address)) yield* report(setting, message)
   if (shared.enableChannelBinding && !offersBinding)

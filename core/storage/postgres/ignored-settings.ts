@@ -1,5 +1,4 @@
-import { databaseName } from "./address.ts"
-import { schemaInOptions } from "./named-schema.ts"
+import { databaseName, schemaInOptions } from "./address.ts"
 
 /** The parameters that need no report, as patterns of `name=value`. */
 const ACCEPTED = [

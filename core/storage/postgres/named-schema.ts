@@ -1,5 +1,6 @@
 import { callbackify } from "node:util"
 import type { Client } from "pg"
+import { schemaInOptions } from "./address.ts"
 import { SCHEMA_NAME } from "./schema.ts"
 
 /** The schema of an installation, and what its connections must do to use it. */
@@ -10,14 +11,8 @@ export interface SchemaChoice {
   readonly isMissing?: boolean
   /** The schema that the URL names, if the tables of the default schema are used instead. */
   readonly ignored?: string
-}
-
-const FIRST_OF_PATH = /.*search[_-]path=(?:"(?<quoted>[^"]+)"|(?<plain>[^\s,\\]+))/i
-
-/** The first schema of the search path that libpq's `options` set. */
-export const schemaInOptions = ({ searchParams }: URL): string | undefined => {
-  const first = FIRST_OF_PATH.exec(searchParams.get("options") || process.env["PGOPTIONS"] || "")?.groups
-  return first?.["quoted"]?.replaceAll("\\", "") ?? first?.["plain"]?.toLowerCase()
+  /** A schema with our tables whose name differs from the missing one only in case. */
+  readonly lookalike?: string
 }
 
 const FACTS = `SELECT ${SCHEMA_NAME} AS found, to_regnamespace(quote_ident($1)) IS NULL AS "isMissing",
@@ -39,6 +34,8 @@ export const chooseSchema = async (client: Client, address: URL): Promise<Schema
   if (found !== null && inOptions !== undefined && hasOptions) return { schema: found }
   if (found !== null && installed.includes(found) && !installed.includes(named))
     return { schema: found, ignored: named }
+  const lookalike = isMissing ? installed.find((name) => name.toLowerCase() === named.toLowerCase()) : undefined
+  if (lookalike !== undefined) return { schema: named, lookalike }
   return { schema: named, needsSearchPath: true, isMissing }
 }
 

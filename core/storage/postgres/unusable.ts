@@ -13,6 +13,8 @@ const advise = (failed: QueryFailed): string => {
   if (code === "42P07" || code === "42710") return OWN_SCHEMA_ADVICE
   if (/^[^;]*(no encryption|SSL required)[^;]*$/.test(reason))
     return "The server may require TLS: set sslmode=require or verify-full. Otherwise check its pg_hba.conf."
+  // The driver gives this failure no code.
+  if (reason.includes("client password must be")) return "Give a password in the URL, in PGPASSWORD or in PGPASSFILE."
   if (code.startsWith("28"))
     return "Check the user and the password, and that the server accepts this user from this host."
   if (code === "3D000") return "Create the database (CREATE DATABASE …), or name another one."

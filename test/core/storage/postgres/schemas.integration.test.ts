@@ -96,6 +96,15 @@ it.live.each(["role", "URL"])("two installations with a schema by %s share no fe
   }),
 )
 
+it.live("no second installation starts because options has lowered the capitals of a schema", () =>
+  Effect.gen(function* () {
+    const { inPublic } = yield* addresses
+    yield* Layer.build(onPostgres(`${inPublic}?schema=Live`).storage)
+    const { message } = yield* Effect.flip(Layer.build(onPostgres(`${inPublic}?options=-csearch_path%3DLive`).storage))
+    assert.match(message, /\?schema=live.*"Live" holds an installation/)
+  }),
+)
+
 const Deposit = defineEntity({ name: "Deposit", properties: { id: p.text().primary() } })
 
 it.live.each(["the runtime's database", "a store of its own"])("a program's tables open again in %s", (place) =>
