@@ -51,7 +51,7 @@ const endOfString = (text: string, start: number): number => {
  * because parsing megabytes of brackets takes fifty times their size.
  */
 export const isTextTooDeep = (text: string, limit = MAX_NESTING): boolean => {
-  if (!hasManyBrackets(text, limit)) return false
+  if (text.length <= limit || !hasManyBrackets(text, limit)) return false
   for (let at = 0, depth = 0; at < text.length; at++) {
     const code = text.charCodeAt(at)
     // The codes of square brackets and braces differ in one bit.

@@ -127,6 +127,10 @@ class Exchange implements Dispatcher.DispatchHandler {
     // The connection can keep this handler alive, which must not keep a second copy of the body.
     const chunks = this.#chunks.splice(0)
     const body = chunks.length === 1 && chunks[0] !== undefined ? chunks[0] : Buffer.concat(chunks)
+    // Unpacked chunks are freed at once, or they would cause a major collection every few large bodies. The last
+    // buffer stays, because zlib may still write to it.
+    for (const { buffer } of this.#gunzip === undefined ? [] : chunks)
+      if (buffer !== chunks.at(-1)!.buffer && buffer instanceof ArrayBuffer && !buffer.detached) buffer.transfer(0)
     this.#finish(Effect.succeed({ status: this.#status, headers: this.#headers, body }))
   }
 

@@ -20,6 +20,7 @@ import {
   standardKind,
   UnexpectedResult,
 } from "./errors.ts"
+import { makeGiveWay } from "./give-way.ts"
 
 export interface Call {
   readonly method: string
@@ -65,6 +66,9 @@ export interface Transport {
 
 const TIMEOUT_MS = 30_000
 const MAX_BYTES = 256 * 2 ** 20
+
+/** Parsing an answer of more bytes than this holds up the process for milliseconds. */
+const LARGE_BYTES = 512 * 1024
 const MAX_REASON = 400
 
 /** How many bytes are read of a body that is not JSON-RPC, to describe the failure. */
@@ -234,14 +238,17 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint, dia
     return Result.succeed(answers)
   }
 
+  const giveWay = makeGiveWay()
+
   const send = Effect.fnUntraced(function* (calls: ReadonlyArray<Call>): Effect.fn.Return<Unread> {
     const first = nextId
     nextId += calls.length
     const items = calls.map(({ method, params }, i) => ({ jsonrpc: "2.0", id: first + i, method, params }))
     const sent = yield* Effect.result(post(items.length === 1 ? items[0] : items, calls[0]?.timeoutMs))
-    return Effect.flatMap(Clock.currentTimeMillis, (now) =>
+    const read = Effect.flatMap(Clock.currentTimeMillis, (now) =>
       Effect.fromResult(Result.flatMap(sent, (response) => readBatch(calls, first, response, now))),
     )
+    return Result.isSuccess(sent) && sent.success.body.length > LARGE_BYTES ? Effect.andThen(giveWay, read) : read
   })
 
   return { send, failure, malformed }

@@ -220,6 +220,7 @@ export const changesOf = (transaction: Transaction): ReadonlyArray<Change> => {
   return changes
 }
 
+/** Reads a block. `parseBody` may have dropped logs, inner instructions, and all but the error of a failed transaction. */
 export const readBlock = (answer: unknown, slot: number): Block => {
   const header = readHeader(answer, slot)
   const changes: Array<Change> = []

@@ -2,6 +2,7 @@ import { Effect } from "effect"
 import type { Anchor, BlockTime, InterestSet, SourceError, SourceRun } from "../../../core/plugin/index.ts"
 import { noAnswers, oncePerObject, SourceRefused } from "../../../core/plugin/index.ts"
 import type { BlockChain, ReadBlock } from "../../shared/blocks/chain.ts"
+import { makeGiveWay } from "../../shared/json-rpc/give-way.ts"
 import { type Nodes, orUnavailable, RpcFailure, unavailable } from "../../shared/json-rpc/index.ts"
 import { type BlindSpot, makeWarn } from "./blind-spots.ts"
 import type { Block, Header } from "./block.ts"
@@ -9,7 +10,7 @@ import { Routing, timeOf } from "./events.ts"
 import { makeHead } from "./head.ts"
 import { makeReadWithMissed, type Reader } from "./missed-blocks.ts"
 import { makeFindOwned } from "./owned-accounts.ts"
-import { RecentBlocks } from "./recent-blocks.ts"
+import { RECENT_SLOTS, RecentBlocks, unpack } from "./recent-blocks.ts"
 import { type Fetch, getBlock, headerUpTo, NEWEST_VERSION, noBlock, UNSUPPORTED_VERSION } from "./rpc.ts"
 import type { Selector } from "./selector.ts"
 import { listSignatures, readBySignatures } from "./signatures.ts"
@@ -84,12 +85,14 @@ interface Chains {
 export const makeChains = (nodes: Nodes, mayUseSignatures: boolean): Chains => {
   const recent = new RecentBlocks()
   const head = makeHead(nodes)
+  const giveWay = makeGiveWay()
   let hasWarned = false
 
   const fetchFor = (routing: Routing): Fetch<Block> =>
     Effect.fnUntraced(function* (client, slot) {
-      const kept = recent.get(slot)
-      if (kept === "skipped") return yield* noBlock(client, slot)
+      const packed = recent.get(slot)
+      if (packed === "skipped") return yield* noBlock(client, slot)
+      const kept = packed && (yield* Effect.map(giveWay, () => unpack(packed)))
       if (kept !== undefined && routing.unknownIn(kept) === undefined) return kept
       const block = yield* getBlock(client, slot)
       const unknown = routing.unknownIn(block)
@@ -146,6 +149,7 @@ export const makeChains = (nodes: Nodes, mayUseSignatures: boolean): Chains => {
         return [...named.map((address) => ({ address })), ...owned]
       }),
       route: Effect.fnUntraced(function* (read) {
+        yield* Effect.yieldNow
         const { block, spots } = yield* withCredits({ changes: [], unknown: {}, ...read }, routing, history)
         const [events, steps] = [routing.eventsOf(block), routing.funds.stepsOf(block.changes)]
         // The links were checked with each node's answer, so that another node can take over.
@@ -155,7 +159,9 @@ export const makeChains = (nodes: Nodes, mayUseSignatures: boolean): Chains => {
         const chosen =
           asked && (yield* byIndex(nodes.use(({ client }) => readBySignatures(client, range, asked, fetch))))
         const read = chosen ?? { blocks: yield* wholeBlocks(range, fetch) }
-        if (keeps && routing.usesLists) for (const block of read.blocks) if ("changes" in block) recent.add(block)
+        for (const block of keeps && routing.usesLists ? read.blocks : [])
+          if ("changes" in block && range.to - block.slot < RECENT_SLOTS)
+            yield* Effect.map(giveWay, () => recent.add(block))
         return read
       }),
       wholeBlocks: (range) => wholeBlocks(range, fetch),

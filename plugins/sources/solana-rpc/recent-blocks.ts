@@ -6,6 +6,12 @@ import type { Block } from "./block.ts"
 const MAX_BYTES = 128 * 2 ** 20
 const MAX_BLOCKS = 4096
 
+/**
+ * How far a slot may be from the end of a read for its block to be kept. On mainnet, later blocks would push out an
+ * older one anyway, and packing it would slow down catching up by a fifth.
+ */
+export const RECENT_SLOTS = 500
+
 const FAST = { params: { [constants.ZSTD_c_compressionLevel]: 1 } }
 
 /** Compresses a block. The result is copied, because a small one is a view that would keep a larger buffer alive. */
@@ -28,10 +34,11 @@ export class RecentBlocks {
     for (const { packed } of this.#kept.splice(index, count)) this.#bytes -= packed.length
   }
 
-  get(slot: number): Block | "skipped" | undefined {
+  /** The packed block of a slot, if it is kept. */
+  get(slot: number): Uint8Array | "skipped" | undefined {
     const next = this.#kept[this.#indexOf(slot)]
     if (next === undefined || next.parentSlot >= slot) return undefined
-    return next.slot === slot ? unpack(next.packed) : "skipped"
+    return next.slot === slot ? next.packed : "skipped"
   }
 
   add(block: Block): void {

@@ -1,8 +1,9 @@
-import { Effect, Predicate, Result } from "effect"
+import { Effect, Result } from "effect"
 import { type Anchor, backoffSchedule } from "../../../core/plugin/index.ts"
 import type { Dialect, FailureKind, RpcClient } from "../../shared/json-rpc/index.ts"
-import { half, isTooLarge, LearnedLimit, namesQuota, parseJson, RpcFailure } from "../../shared/json-rpc/index.ts"
+import { half, isTooLarge, LearnedLimit, namesQuota, RpcFailure } from "../../shared/json-rpc/index.ts"
 import { type Block, type Header, readAddress, readBlock, readCount, readHeader, readList } from "./block.ts"
+import { parseBody } from "./body.ts"
 import { chainOf } from "./config.ts"
 
 /* What is asked of one node. */
@@ -31,26 +32,7 @@ const KINDS = new Map<number | null, FailureKind>([
   [ARCHIVE_UNREACHABLE, "overload"],
 ])
 
-/** Matches a list of balances in a body's text. It cannot match inside a string, where the quote would be escaped. */
-const BALANCES = /(?:pre|post)Balances"\s*:\s*\[[\d,\s]*\]/g
-
-const at = (value: unknown, key: string): unknown => (Predicate.isObject(value) ? value[key] : undefined)
-const some = (list: unknown, test: (item: unknown) => boolean) => Array.isArray(list) && list.some(test)
-const isRounded = (balance: unknown) => typeof balance === "number" && balance > Number.MAX_SAFE_INTEGER
-
-const hasRoundedBalance = (transaction: unknown): boolean =>
-  ["preBalances", "postBalances"].some((key) => some(at(at(transaction, "meta"), key), isRounded))
-
-/** Parses a body again, with long balances as strings, if one is above 2^53. A reviver would take six times as long. */
-export const parseExactly = (text: string): unknown => {
-  const body = parseJson(text)
-  if (!some(at(at(body, "result"), "transactions"), hasRoundedBalance)) return body
-  return parseJson(text.replace(BALANCES, (list) => list.replace(/\d{16,}/g, '"$&"')))
-}
-
 const GENESIS = { method: "getGenesisHash", params: [] }
-
-const LONGEST_ERROR = 64 * 1024
 
 export const dialect: Dialect = {
   trivialCall: GENESIS,
@@ -60,8 +42,7 @@ export const dialect: Dialect = {
     const kind = status === 429 || (code === -32005 && namesQuota(message)) ? undefined : KINDS.get(code)
     return kind === undefined ? null : { kind }
   },
-  // One character beyond Latin-1 in a program's log would double the cost of a block. All that is read of it is ASCII.
-  parse: (body) => parseExactly(body.toString(body.length > LONGEST_ERROR ? "latin1" : "utf8")),
+  parse: parseBody,
   maxBatch: 1,
 }
 

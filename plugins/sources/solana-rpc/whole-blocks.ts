@@ -6,6 +6,8 @@ import { brokenLink, type Fetch, headerAfter, lacks, mayBeSkipped } from "./rpc.
 
 /** The most blocks of one batch. */
 export const BATCH_BLOCKS = 32
+/** The most consecutive blocks of one batch. Mainnet's take about 10 MB of memory each until the batch is stored. */
+const CONSECUTIVE_BLOCKS = 16
 /** How many blocks are requested at once. Each answer takes about 7 MB. */
 export const BLOCKS_AT_ONCE = 8
 
@@ -28,7 +30,7 @@ export const readWholeBlocks = Effect.fnUntraced(function* (
   { from, to, last }: Range,
   fetch: Fetch<Block>,
 ): Effect.fn.Return<ReadonlyArray<Block | Header>, RpcFailure> {
-  const end = Math.min(to, from + BATCH_BLOCKS - 1)
+  const end = Math.min(to, from + CONSECUTIVE_BLOCKS - 1)
   const blocks: Array<Block> = []
   const absent = new Map<number, RpcFailure>()
 

@@ -387,6 +387,16 @@ describe("a response in gzip", () => {
       }),
   )
 
+  it.live("keeps every byte of a body that is unpacked in many chunks, also if it is cut", () =>
+    Effect.gen(function* () {
+      const plain = Buffer.from(Array.from({ length: 200_000 }, (_, i) => i).join())
+      for (const maxBytes of [2 ** 18, 2 ** 19, 2 ** 19 + 1, 2 ** 21]) {
+        const { body } = yield* receive(gzipSync(plain), { maxBytes, overflow: "truncate" })
+        assert.isTrue(plain.subarray(0, maxBytes).equals(body))
+      }
+    }),
+  )
+
   it.live("is refused or cut at the limit, without unpacking the rest", () =>
     Effect.gen(function* () {
       // 8 GB, and damage at the end that only a full read would find.

@@ -44,13 +44,15 @@ export const chainReader = ({ nodes, reads, select, confirmations, standstillMs 
           const read = yield* Effect.forEach(numbers, (number) => reads.block(client, number), {
             concurrency: "unbounded",
           })
-          const blocks = read.map((block): ReadBlock => ({
-            primary: block.number,
-            hash: block.hash,
-            time: block.time,
-            parent: { primary: block.number - 1, hash: block.parent },
-            events: select(block, interests),
-          }))
+          const blocks = yield* Effect.forEach(read, (block) =>
+            Effect.map(Effect.yieldNow, (): ReadBlock => ({
+              primary: block.number,
+              hash: block.hash,
+              time: block.time,
+              parent: { primary: block.number - 1, hash: block.parent },
+              events: select(block, interests),
+            })),
+          )
           yield* Effect.mapError(checkLinks(blocks, from, last), ({ reason }) => client.failure("missing", reason))
           return blocks
         }),

@@ -1,5 +1,6 @@
 import { assert, describe } from "@effect/vitest"
 import { Effect, Fiber, Logger, Result, Schema } from "effect"
+import { TestClock } from "effect/testing"
 import { Secrets } from "../../../../core/plugin/index.ts"
 import * as Rpc from "../../../../plugins/shared/json-rpc/api.ts"
 import { respond } from "../../../support/receiver.ts"
@@ -106,6 +107,24 @@ describe("on a chain that is not EVM,", () => {
       assert.strictEqual(block.amount, "18446744073709551615")
       const { answer } = node.requests.at(-1)!
       assert.isBelow(answer.kind === "respond" ? answer.body!.length : Infinity, 100_000)
+    }),
+  )
+
+  live(
+    "the event loop turns between large answers that are read together, even if the clock stands still",
+    Effect.gen(function* () {
+      const node = yield* ledgerNode()
+      node.fault = () => result("x".repeat(1_000_000))
+      const steps: Array<string> = []
+      const parse = (body: Buffer) => {
+        steps.push("parse")
+        setImmediate(() => steps.push("turn"))
+        return Rpc.parseJson(String(body))
+      }
+      const { client } = (yield* connect({ url: node.url }, { parse })).list[0]!
+      const unread = yield* Effect.forEach([1, 2, 3], (height) => client.ask([getBlock(height)]))
+      yield* Effect.provide(Effect.all(unread, { concurrency: "unbounded" }), TestClock.layer())
+      assert.deepStrictEqual(steps.slice(0, 5), ["parse", "turn", "parse", "turn", "parse"])
     }),
   )
 
