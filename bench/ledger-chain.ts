@@ -24,6 +24,7 @@ export const addressOf = (name: string): string => `0x${hash("sha1", name)}`
 const word = (value: string) => `0x${value.slice(2).padStart(64, "0")}`
 const data = (name: string, words: number) => `0x${hash("sha256", name).repeat(words)}`
 const hashOf = (name: string, number = NUMBER) => data(name, 1).slice(0, -number.length) + number
+const stemOf = (value: string) => value.slice(0, -NUMBER.length)
 export const numberInHash = (value: string): number => Number.parseInt(value.slice(-NUMBER.length), 16)
 
 const BLOOM = `0x${"f".repeat(512)}`
@@ -105,7 +106,6 @@ export const makeLedgerChain = (name: ChainName, endMs: number) => {
       return filled
     }
   }
-  const stemOf = (value: string) => value.slice(0, -NUMBER.length)
   const byHash = new Map(read.receipts.map((one) => [stemOf(one.transactionHash), template(one)]))
   return {
     head,

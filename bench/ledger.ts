@@ -41,6 +41,7 @@ const WORKLOADS: Record<string, Workload> = {
 
 const WARM_UP = 32
 const HOUR_MS = 3_600_000
+const PATIENCE_MS = 600_000
 const SLOT_MS = 250
 const endMs = Date.now()
 
@@ -153,7 +154,10 @@ const run = Effect.fnUntraced(function* (title: string, workload: Workload, chec
       BLOCKWATCHER_EGRESS_ALLOW: "127.0.0.1/32",
     },
   })
-  yield* server.waitUntil("the deposits have arrived", () => ledgers.every(({ marks }) => marks.length === 2))
+  const isDone = () => ledgers.every(({ marks }) => marks.length === 2)
+  const deadline = Date.now() + PATIENCE_MS
+  while (!isDone() && !server.hasEnded() && Date.now() < deadline) yield* Effect.sleep(100)
+  if (!isDone()) throw new Error(`${title}: deposits are missing\n${server.output.stdout}${server.output.stderr}`)
   const peak = memoryOf(server.pid, "VmHWM") / 1024
   yield* server.kill
   for (const { name, blocks, marks } of ledgers) {
