@@ -108,6 +108,8 @@ export class SolanaNode {
     switch (method) {
       case "getGenesisHash":
         return this.genesisHash
+      case "getHealth":
+        return "ok"
       case "getSlot":
         return this.#head
       case "getFirstAvailableBlock":

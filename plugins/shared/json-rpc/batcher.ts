@@ -1,5 +1,5 @@
 import { Clock, Effect, Result } from "effect"
-import { isLongQuota, isTooLarge, mayBeOutage, type RpcFailure, wordsOf } from "./errors.ts"
+import { isLongQuota, isTooLarge, mayBeOutage, mayPassAtOnce, type RpcFailure, wordsOf } from "./errors.ts"
 import { half, LearnedLimit, RepeatedFailures } from "./learned-limit.ts"
 import { type RateLimit, UnnamedQuota } from "./rate-limit.ts"
 import { type Answer, type Call, type Dialect, type Transport, type Unread } from "./transport.ts"
@@ -14,6 +14,12 @@ const MAX_PAUSES = 4
 
 /** How long an error is trusted without another check, after the call also got it when sent alone. */
 const CONFIRMED_MS = 60_000
+
+/** The waits before the repeats of a failed request. */
+const REPEAT_AFTER_MS = [0, 50, 200]
+
+/** A request that took this long to fail is not repeated, because it may be too much work for the node. */
+const SLOW_FAILURE_MS = 5000
 
 /** A call and its answer; null until the answer is final. */
 interface Slot {
@@ -33,6 +39,9 @@ interface Job {
   isRetrying: boolean
   /** How often the job has waited for the rate limit since the last answer. */
   pauses: number
+  /** How often a request was repeated as it was, since the last answer. */
+  repeats: number
+  sentAt: number
 }
 
 interface Suspect {
@@ -66,6 +75,8 @@ export class Batcher {
   readonly #limit = new LearnedLimit()
   readonly #repeated = new RepeatedFailures<string>()
   #largestServed = 1
+  /** Whether the node has served a call since repeats last failed. A node that is down gets none. */
+  #isUp = false
   #confirmed = { key: "", words: "", until: 0 }
 
   constructor(send: Transport["send"], rate: RateLimit, isOnlyNode: boolean, dialect: Dialect) {
@@ -104,7 +115,16 @@ export class Batcher {
     return Effect.suspend(() => {
       if (calls.length === 0) return Effect.succeed(Effect.succeed([]))
       const slots = calls.map((call): Slot => ({ call, answer: null }))
-      const job: Job = { slots, size: this.#maxBatch, suspect: null, refusal: null, isRetrying: false, pauses: 0 }
+      const job: Job = {
+        slots,
+        size: this.#maxBatch,
+        suspect: null,
+        refusal: null,
+        isRetrying: false,
+        pauses: 0,
+        repeats: 0,
+        sentAt: 0,
+      }
       return Effect.map(this.#sendNext(job), (read) => Effect.andThen(read, this.#finish(job)))
     })
   }
@@ -126,6 +146,7 @@ export class Batcher {
     const open = job.slots.filter(isOpen)
     const wanted = job.suspect === null ? this.#limit.take(Math.min(open.length, job.size)) : 1
     const slots = open.slice(0, yield* this.#rate.take(wanted))
+    job.sentAt = yield* Clock.currentTimeMillis
     return this.#read(job, slots, yield* this.#send(slots.map(({ call }) => call)))
   })
 
@@ -135,7 +156,17 @@ export class Batcher {
     const answers = Result.getOrElse(response, (failure) => slots.map((): Answer => Result.fail(failure)))
     const served = answers.filter(Result.isSuccess).length
     this.#rate.answered(served, now)
-    if (served > 0) this.#unnamed.answered()
+    if (served > 0) {
+      this.#unnamed.answered()
+      this.#isUp = true
+      job.repeats = 0
+    } else if (this.#mayRepeat(job, answers, now)) {
+      // One repeat is enough where another node or a shorter range may help.
+      const hasAlternative = !this.#isOnlyNode || slots.some(({ call }) => this.#dialect.spansBlocks?.(call))
+      const waitMs = hasAlternative && job.repeats > 0 ? undefined : REPEAT_AFTER_MS[job.repeats++]
+      if (waitMs !== undefined) return yield* waitMs === 0 ? Effect.void : Effect.sleep(waitMs)
+      this.#isUp = false
+    }
     if (served === slots.length) {
       this.#limit.accepted(served)
       this.#largestServed = Math.max(this.#largestServed, served)
@@ -160,6 +191,16 @@ export class Batcher {
     }
     job.suspect = { size: slots.length, served, failures, isWhole }
   })
+
+  /**
+   * Whether a failed request may succeed as it is, as when the node's work queue was full. Callers can only repeat a whole
+   * read, and one of three requests would never end at a node that refuses every third.
+   */
+  #mayRepeat(job: Job, answers: ReadonlyArray<Answer>, now: number): boolean {
+    const testsSize = job.isRetrying || job.refusal !== null || answers.length > this.#limit.known
+    if (!this.#isUp || testsSize || this.#unnamed.isRecognised(now) || now - job.sentAt >= SLOW_FAILURE_MS) return false
+    return answers.every((answer) => Result.isFailure(answer) && mayPassAtOnce(answer.failure))
+  }
 
   /**
    * Whether to send failed calls to this node again. If not, the caller reports the failure, and waits or asks another

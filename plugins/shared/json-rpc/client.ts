@@ -6,7 +6,7 @@ import { MalformedAnswer, type RpcFailure } from "./errors.ts"
 import { RateLimit } from "./rate-limit.ts"
 import { type Call, type Dialect, makeTransport, type Unread } from "./transport.ts"
 
-/** One node. A call is sent again only if a batch limit or a rate limit may have made it fail. */
+/** One node. A call is sent again only if a batch limit, a rate limit or a passing fault may have made it fail. */
 export interface RpcClient {
   readonly label: string
   readonly rate: RateLimit

@@ -156,6 +156,13 @@ export const isTooLarge = ({ kind }: RpcFailure): boolean => kind === "range" ||
 export const mayBeOutage = ({ kind }: RpcFailure): boolean =>
   kind === "unreachable" || kind === "overload" || kind === "malformed"
 
+/** Whether an outage may be over in a moment: the node did not hang, blame the request, or ask for a wait. */
+export const mayPassAtOnce = (failure: RpcFailure): boolean => {
+  const { timedOut, status = 200, batchLimit, retryAfterMs } = failure
+  const blamesRequest = (status >= 300 && status < 500) || batchLimit !== undefined
+  return mayBeOutage(failure) && !timedOut && !blamesRequest && retryAfterMs === undefined
+}
+
 /** Whether the response had this HTTP status, or quotes it, as a gateway does with that of its upstream. */
 export const hasStatus = (failure: RpcFailure, status: number): boolean =>
   (failure.said ?? failure).status === status || failure.said?.message.includes(`HTTP ${status}`) === true

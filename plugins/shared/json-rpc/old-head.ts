@@ -12,15 +12,23 @@ export interface NodeHead {
   readonly maxAgeMs?: number | undefined
   /** Whether the node follows a public chain. A time that is not credible needs evidence that it is not made up. */
   readonly isPublic: (isCredible: boolean) => Effect.Effect<boolean>
+  /** Whether the node says that it is behind, or null if it does not answer. A yes counts on any chain, but a no proves nothing. */
+  readonly saysBehind?: Effect.Effect<boolean | null>
 }
 
-/** Says how old a head is, if it is too old or from before the time `notBefore`. Otherwise the result is null. */
+/**
+ * Says how old a head is, if it is too old or from before the time `notBefore`, or if its node says that it is behind.
+ * Otherwise the result is null. A node with a new head is not asked, because some report a sync while they only build an index.
+ */
 export const stalenessOf = Effect.fnUntraced(function* (head: NodeHead, notBefore = 0) {
   const { number, timestamp, maxAgeMs = HEAD_AGE.oldestMs } = head
   if (timestamp === null) return null
   const ageMs = 1000 * Math.round((yield* Clock.currentTimeMillis) / 1000 - timestamp)
   const isOld = ageMs > maxAgeMs || timestamp * 1000 < notBefore
-  if (!isOld || !(yield* head.isPublic(ageMs <= HEAD_AGE.credibleMs))) return null
+  const isStale =
+    (isOld && (yield* head.isPublic(ageMs <= HEAD_AGE.credibleMs))) ||
+    (ageMs > HEAD_AGE.usualMs && head.saysBehind !== undefined && (yield* head.saysBehind))
+  if (!isStale) return null
   const age = timestamp === 0 ? "as old as the chain" : `${formatDuration(ageMs, 2)} old`
   return `the node's newest block, ${number}, is ${age}`
 })
@@ -40,10 +48,15 @@ export type StartCheck = (node: string, head: NodeHead) => Effect.Effect<number,
  */
 export const makeStartCheck = Effect.map(makeTrouble(), (setTrouble): StartCheck => {
   let notBefore: number | undefined
+  const lastSaid = new Map<string, boolean>()
   return Effect.fnUntraced(function* (node, head) {
-    // A sync takes days, and one call that fails must not make the node pass for a simulation.
+    // A sync takes days, and one call that fails must not make the node pass for a simulation, or for synced.
     const isPublic = (isCredible: boolean) => head.isPublic(isCredible || notBefore !== undefined)
-    const staleness = yield* stalenessOf({ ...head, isPublic }, notBefore)
+    const saysBehind = Effect.map(head.saysBehind ?? Effect.succeed(null), (said) => {
+      if (said !== null) lastSaid.set(node, said)
+      return lastSaid.get(node) ?? null
+    })
+    const staleness = yield* stalenessOf({ ...head, isPublic, saysBehind }, notBefore)
     setTrouble(staleness === null ? null : "head_old")
     if (staleness === null) return head.number
     if (head.maxAgeMs === undefined) notBefore ??= (yield* Clock.currentTimeMillis) - HEAD_AGE.usualMs

@@ -282,6 +282,10 @@ export class UnnamedQuota {
     this.#hasAnswered = true
   }
 
+  isRecognised(now: number): boolean {
+    return this.#error.isQuota && now < this.#error.until
+  }
+
   /** Returns the answer to a single call, with the kind `quota` if its error is such a rate limit. */
   readonly check = Effect.fnUntraced(function* (
     this: UnnamedQuota,

@@ -16,7 +16,7 @@
  * - The first block of a batch must continue the emitted hashes in `#known`. If it does not, `ForkDetector` decides.
  * - The follower rolls nothing back. It returns `Invalidated`, and the runtime starts a new run after the rollback.
  */
-import { Clock, Effect } from "effect"
+import { Effect } from "effect"
 import type {
   Cursor,
   RecordId,
@@ -235,7 +235,7 @@ export class Follower {
     // Not while catching up: the ranges that were read ahead may have an older version of the interests.
     if ((this.deferrals.hasChanges || this.audit?.hasProgress) && !this.#isDeep) yield* this.#emitRecords([])
     if (!this.#past.isKnown && this.#isAtStart) return yield* this.#readPast(latest, null)
-    if (this.#headFirst.polled(target, yield* Clock.currentTimeMillis)) return yield* this.#skipTo(poll)
+    if (yield* this.#headFirst.polled(target)) return yield* this.#skipTo(poll)
     if (this.#next > target && this.#ahead.isEmpty) {
       yield* this.#emitForPast()
       yield* this.#emitForAwaited()

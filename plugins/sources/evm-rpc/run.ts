@@ -26,8 +26,8 @@ export const runChain = Effect.fnUntraced(function* (
   filters: FilterCheck,
   run: SourceRun<Selector>,
 ): Effect.fn.Return<SourceOutcome, SourceRefused, Scope.Scope> {
-  const database = new DatabaseWaits(untracked.answers)
-  const chain = { ...untracked, answers: database.answers }
+  const database = new DatabaseWaits()
+  const chain = { ...untracked, answers: database.trackAnswers(untracked.answers) }
   announcements.runBegins()
   chain.readCheck.begin(run.report)
   const watch = yield* makeLagWatch(chain, config.chain_id, config.poll_interval_ms)
@@ -44,7 +44,7 @@ export const runChain = Effect.fnUntraced(function* (
     background,
     code,
     filters,
-    run,
+    run: database.trackRun(run),
   })
   yield* cutGaps(chain.answers, nextOf(run.resume.cursor))
   yield* follower.deferrals.resume

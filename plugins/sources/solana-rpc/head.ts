@@ -46,6 +46,10 @@ export const nodeHeadAt = (client: RpcClient, slot: number) =>
         onSuccess: (name) => isCredible && GENESIS_HASHES.has(name),
         onFailure: () => isCredible,
       }),
+    saysBehind: Effect.match(client.call({ method: "getHealth", params: [] }), {
+      onSuccess: () => false,
+      onFailure: ({ kind }) => (kind === "missing" ? true : null),
+    }),
   }))
 
 const stalenessAt = (nodes: Nodes, slot: number): Effect.Effect<string | null> =>

@@ -5,9 +5,10 @@ import { loadDirectory } from "../../../core/plugin/loader.ts"
 import { BlocksPlugin } from "../../../plugins/shared/blocks/api.ts"
 import * as Rpc from "../../../plugins/shared/json-rpc/api.ts"
 import { codeBlocks } from "../../support/code-blocks.ts"
-import { waitForCheckpoint } from "../../support/network.ts"
+import { checkpointOf, waitForCheckpoint } from "../../support/network.ts"
 import { temporaryFolder, writeFiles } from "../../support/process.ts"
 import { respond, startReceiver } from "../../support/receiver.ts"
+import { rpcProxy } from "../../support/rpc-proxy.ts"
 import { resourcesOf, type Runtime, startRuntime } from "../../support/runtime.ts"
 import { waitFor } from "../../support/wait.ts"
 import { outside, secretsFrom } from "../sources/evm-rpc/driver.ts"
@@ -52,6 +53,16 @@ const untilError = (runtime: Runtime, pattern: RegExp) =>
   waitFor(`the error ${pattern}`, resourcesOf(runtime).networks, ([network]) => pattern.test(network!.error ?? ""))
 
 describe("the manual's plugins from kits", () => {
+  it.live("read on although every third request is refused", () =>
+    Effect.gen(function* () {
+      const node = Object.assign(yield* chainNode(() => ["0xab"]), { height: 40 })
+      const proxy = yield* rpcProxy(node.url)
+      proxy.fateOf = () => (proxy.asked.length % 3 === 0 ? "fail" : "answer")
+      const runtime = yield* watch([proxy.url], { id: "ledger", deliver: () => Effect.void })
+      yield* waitFor("block 22 is read", resourcesOf(runtime).networks, ([network]) => checkpointOf(network!) >= 22)
+    }),
+  )
+
   it.live("conform as a source, also through reorganisations", () =>
     Effect.gen(function* () {
       const { plugin } = (yield* loadDirectory(yield* documented, "60 seconds"))[1]!

@@ -19,7 +19,7 @@ import { extended, startBitcoinNode } from "../../support/bitcoin-node.ts"
 import { DAY, HOUR } from "../../support/constants.ts"
 import { networkNow, resourcesOf, startRuntime } from "../../support/runtime.ts"
 import { SolanaLedger } from "../../support/solana-ledger.ts"
-import { solanaNode } from "../../support/solana-node.ts"
+import { NodeError, solanaNode } from "../../support/solana-node.ts"
 import { tick, tickUntil } from "../../support/test-clock.ts"
 
 const NOW = 1_790_000_000
@@ -117,6 +117,48 @@ describe("a node whose head is old", () => {
       assert.notInclude(yield* faultsAfter(60), "head_old")
       yield* reach(pay(age, 1))
       assert.deepStrictEqual(valuesIn(receiver), [1])
+    }).pipe(ownMetrics),
+  )
+
+  it.effect.each([
+    { chainId: 424_242, age: 30 * DAY },
+    { chainId: 1337, age: 900 * DAY },
+    { chainId: 424_242, age: 120 },
+  ])("holds up the start while it says that it is behind: chain $chainId, $age s", ({ chainId, age }) =>
+    Effect.gen(function* () {
+      const answers: Record<string, unknown> = { eth_syncing: { currentBlock: "0x9", highestBlock: "0xb" } }
+      const { pay, start } = yield* oldChain(age, answers, 9, chainId)
+      const { receiver, faultsAfter, reach } = yield* start()
+      assert.include(yield* faultsAfter(20), "head_old")
+      pay(age, 1)
+      delete answers["eth_syncing"]
+      assert.include(yield* faultsAfter(40), "head_old")
+      // The chain is idle, so its head stays old.
+      const head = pay(age, 2)
+      yield* faultsAfter(20)
+      answers["eth_syncing"] = false
+      yield* reach(head)
+      yield* tickUntil("a payment has come", () => valuesIn(receiver).length > 0)
+      assert.deepStrictEqual(valuesIn(receiver), [2])
+    }).pipe(ownMetrics),
+  )
+
+  it.effect("holds up the start while it says that it is behind: a private Solana cluster", () =>
+    Effect.gen(function* () {
+      const ledger = new SolanaLedger()
+      ledger.time = NOW - 30 * DAY
+      payAlice(ledger, 1)
+      const node = yield* solanaNode(ledger)
+      node.alter = ({ method }, result) => {
+        if (method === "getHealth") throw new NodeError(-32005)
+        return result
+      }
+      const { receiver, faultsAfter, reach } = yield* startNetwork("solana-rpc", node.config, toAlice)
+      const head = ledger.mine()
+      assert.include(yield* faultsAfter(20), "head_old")
+      node.alter = (_, result) => result
+      yield* reach(head)
+      assert.isEmpty(receiver.of("paid"))
     }).pipe(ownMetrics),
   )
 

@@ -8,12 +8,12 @@
  * Invariants:
  * - Without `head_first`, no attempt begins, so nothing is skipped.
  * - A read is never interrupted while it emits.
- * - The time in which the database does not answer a read is not counted, because the head could not be judged either.
+ * - All times are those of `DatabaseWaits.now`. While the database or the pipeline hangs, the head could not be judged either.
  *
  * Only the last block of a gap gets an anchor. A fork at or below it therefore rolls back to before the gap, where the
  * stored samples are those that events have shown.
  */
-import { Clock, Effect, Exit, Option, Semaphore } from "effect"
+import { Effect, Exit, Option, Semaphore } from "effect"
 import { endOf, type SourceBatch, type SourceRefused, type SourceRun } from "../../../../core/plugin/index.ts"
 import { type Config, NEAR_BLOCKS } from "../config.ts"
 import type { ReadBatch } from "../reading/batches.ts"
@@ -54,8 +54,8 @@ const REFUSALS = 2
 const PAUSE_MS = 20_000
 
 interface Attempt extends Range {
-  /** When the attempt began, plus the time for which the database has hung since. */
-  since: number
+  /** When the attempt began. */
+  readonly since: number
   /**
    * Whether the attempt has begun anew after a pause. It does so only once, so that a node that keeps asking for long
    * pauses cannot keep the network from the head.
@@ -103,7 +103,8 @@ export class HeadFirst {
   }
 
   /** Takes the newest confirmed block of a poll. Returns whether the blocks up to it are to be skipped. */
-  polled(target: number, now: number): boolean {
+  readonly polled = Effect.fnUntraced(function* (this: HeadFirst, target: number) {
+    const now = yield* this.#database.now
     const [from, last] = [this.#next(), this.#attempt]
     const isOpen = last !== null && from <= last.to
     const hasPaused = now - this.#readAt > PAUSE_MS
@@ -114,7 +115,7 @@ export class HeadFirst {
     else if (target - this.#target >= NEAR_BLOCKS) last.jumpedTo = target
     this.#target = target
     return this.#attempt !== null && isOverdue(this.#attempt, from, now)
-  }
+  })
 
   /** Gives up the overdue attempt. Returns the blocks that it has left, or null if the gap must reach the head. */
   giveUp(): Range | null {
@@ -143,8 +144,7 @@ export class HeadFirst {
     const attempt = this.#attempt
     if (attempt === null) return read
     const overdue = Effect.gen({ self: this }, function* () {
-      while (!isOverdue(attempt, this.#next(), yield* Clock.currentTimeMillis))
-        if (yield* this.#database.hangsFor(CHECK_MS)) attempt.since += CHECK_MS
+      while (!isOverdue(attempt, this.#next(), yield* this.#database.now)) yield* Effect.sleep(CHECK_MS)
       yield* this.#emitting.take(1)
       return null
     })
@@ -161,7 +161,7 @@ export class HeadFirst {
       Effect.flatMap(Effect.raceFirst(counted, overdue), (result) =>
         result === null ? orElse : Effect.succeed(result),
       ),
-      Effect.map(Clock.currentTimeMillis, (now) => {
+      Effect.map(this.#database.now, (now) => {
         this.#readAt = Math.min(now, attempt.since + PATIENCE_MS)
         this.#emitting = Semaphore.makeUnsafe(1)
       }),

@@ -49,7 +49,7 @@ export const minesOnDemand = (chainId: number, node: RpcNode): Effect.Effect<boo
 
 /**
  * Describes a node's head for the check of its age. Simulations and recordings also have a public chain's id and very old
- * times. So such a time counts only if the node names its client, syncs, or has only a block 0 without a time, as Ethereum's is.
+ * times. So such a time counts only if the node names its client, or has only a block 0 without a time, as Ethereum's is.
  *
  * @param from the node, or a function that calls one of its methods and gives null for a failure
  */
@@ -57,17 +57,20 @@ export const nodeHeadOf = (
   chainId: number,
   from: RpcNode | ((method: string) => Effect.Effect<unknown>),
   { number, timestamp }: Pick<Header, "number" | "timestamp">,
-): NodeHead => ({
-  number,
-  timestamp,
-  isPublic: Effect.fnUntraced(function* (isCredible) {
-    if (!CHAINS.has(chainId) || LOCAL_CHAINS.has(chainId)) return false
-    const ask = Predicate.isFunction(from) ? from : (method: string) => answerOf(from, method)
-    const client = yield* ask("web3_clientVersion")
-    if (isLocalChain(chainId, client)) return false
-    const isReal = isCredible || Predicate.isString(client) || (number === 0 && timestamp === 0)
-    return isReal
-      ? !Predicate.isBoolean(yield* ask("hardhat_getAutomine"))
-      : Predicate.isObject(yield* ask("eth_syncing"))
-  }),
-})
+): NodeHead => {
+  const ask = Predicate.isFunction(from) ? from : (method: string) => answerOf(from, method)
+  return {
+    number,
+    timestamp,
+    isPublic: Effect.fnUntraced(function* (isCredible) {
+      if (!CHAINS.has(chainId) || LOCAL_CHAINS.has(chainId)) return false
+      const client = yield* ask("web3_clientVersion")
+      if (isLocalChain(chainId, client)) return false
+      const isReal = isCredible || Predicate.isString(client) || (number === 0 && timestamp === 0)
+      return isReal && !Predicate.isBoolean(yield* ask("hardhat_getAutomine"))
+    }),
+    saysBehind: Effect.map(ask("eth_syncing"), (sync) =>
+      Predicate.isBoolean(sync) ? sync : Predicate.isObject(sync) || null,
+    ),
+  }
+}

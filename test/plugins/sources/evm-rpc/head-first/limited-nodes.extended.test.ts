@@ -108,6 +108,24 @@ it.effect("a database that hangs for over a minute causes no gap", () =>
   }).pipe(ownMetrics),
 )
 
+it.effect("a database that is locked during a catch-up causes no gap", () =>
+  Effect.gen(function* () {
+    const follower = yield* startFollower({ blockSeconds: 2, config: { max_block_range: 2 }, monitors: [transfers] })
+    yield* follower.commits.close
+    follower.sleep(240, watched)
+    yield* follower.pass(40)
+    yield* follower.commits.open
+    follower.chain.mine(1, watched(1_000_000))
+    yield* follower.until("all events", () => follower.receiver.of("transfers").length === 121)
+    // The events of a gap would come after newer ones.
+    const values = follower.receiver.of("transfers").map(({ args }) => Number(args.value))
+    assert.deepStrictEqual(
+      values,
+      values.toSorted((a, b) => a - b),
+    )
+  }).pipe(ownMetrics),
+)
+
 describe("behind a gateway whose logs lag, every event arrives", () => {
   const cases = [
     { lag: 2, blockSeconds: 2, isBusy: true },

@@ -132,13 +132,13 @@ describe("answers that are none", () => {
       Effect.gen(function* () {
         const chain = new SimulatedChain().mine(100, valued)
         const node = yield* simulatedNode(chain)
-        let left = 2
-        node.fault = (method) => (method === "eth_getLogs" && left-- > 0 ? fault : undefined)
+        node.fault = (method) => (method === "eth_getLogs" ? fault : undefined)
         const source = yield* makeSource({ ...quick, url: node.url })
         const { driven } = yield* drive(source)
+        yield* waitUntil("the failure is told", () => driven.troubles.length > 0)
+        node.fault = () => undefined
         yield* waitUntil("the head is reached", () => driven.upTo === 100)
         assert.deepStrictEqual(positions(driven.events), all(100))
-        assert.isAtLeast(driven.troubles.length, 1)
         assert.strictEqual(driven.trouble, null)
       }),
     )

@@ -70,6 +70,39 @@ const failsCalls = (count: number): NodeFault => ({
   answer: (_, __, given) => (count-- > 0 ? { error: { code: -32603, message: "internal error" } } : given()),
 })
 
+describe("a failed request", () => {
+  const busy = capacity.batchLimit(0, { form: "an error for each call", status: 200, message: "server is busy" })
+
+  for (const fault of [transport.badGateway(), transport.drops(), transport.cutBodies(), busy])
+    it.effect(`is repeated as it was: ${fault.name}`, () =>
+      Effect.gen(function* () {
+        const { node, headers } = yield* setUp(null)
+        node.fault = {
+          ...fault,
+          respond: (...sent) => (node.requests.length % 2 === 0 ? fault.respond!(...sent) : undefined),
+        }
+        yield* inTestTime(Effect.forEach([1, 5, 1], headers))
+        assert.deepStrictEqual(
+          node.requests.map(({ length }) => length),
+          [1, 5, 5, 1, 1],
+        )
+      }),
+    )
+
+  it.effect.each([
+    { when: "only when an outage begins", fault: transport.badGateway(), repeats: 3 },
+    { when: "never after a timeout", fault: transport.hangs(), repeats: 0 },
+  ])("is repeated $when", ({ fault, repeats }) =>
+    Effect.gen(function* () {
+      const { node, headers } = yield* setUp(null)
+      yield* headers(1)
+      node.fault = fault
+      yield* inTestTime(Effect.replicateEffect(Effect.flip(headers(1)), 5))
+      assert.strictEqual(node.refusals, 5 + repeats)
+    }),
+  )
+})
+
 describe("the batch size", () => {
   for (const form of capacity.REFUSAL_FORMS)
     it.effect(`is learned from ${form}, with any status and down to one call`, () =>
