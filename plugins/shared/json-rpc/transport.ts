@@ -66,9 +66,6 @@ export interface Transport {
 
 const TIMEOUT_MS = 30_000
 const MAX_BYTES = 256 * 2 ** 20
-
-/** Parsing an answer of more bytes than this holds up the process for milliseconds. */
-const LARGE_BYTES = 512 * 1024
 const MAX_REASON = 400
 
 /** How many bytes are read of a body that is not JSON-RPC, to describe the failure. */
@@ -248,7 +245,7 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint, dia
     const read = Effect.flatMap(Clock.currentTimeMillis, (now) =>
       Effect.fromResult(Result.flatMap(sent, (response) => readBatch(calls, first, response, now))),
     )
-    return Result.isSuccess(sent) && sent.success.body.length > LARGE_BYTES ? Effect.andThen(giveWay, read) : read
+    return Result.isSuccess(sent) ? Effect.andThen(giveWay(sent.success.body.length), read) : read
   })
 
   return { send, failure, malformed }

@@ -92,7 +92,7 @@ export const makeChains = (nodes: Nodes, mayUseSignatures: boolean): Chains => {
     Effect.fnUntraced(function* (client, slot) {
       const packed = recent.get(slot)
       if (packed === "skipped") return yield* noBlock(client, slot)
-      const kept = packed && (yield* Effect.map(giveWay, () => unpack(packed)))
+      const kept = packed && (yield* Effect.map(giveWay(), () => unpack(packed)))
       if (kept !== undefined && routing.unknownIn(kept) === undefined) return kept
       const block = yield* getBlock(client, slot)
       const unknown = routing.unknownIn(block)
@@ -161,7 +161,7 @@ export const makeChains = (nodes: Nodes, mayUseSignatures: boolean): Chains => {
         const read = chosen ?? { blocks: yield* wholeBlocks(range, fetch) }
         for (const block of keeps && routing.usesLists ? read.blocks : [])
           if ("changes" in block && range.to - block.slot < RECENT_SLOTS)
-            yield* Effect.map(giveWay, () => recent.add(block))
+            yield* Effect.map(giveWay(), () => recent.add(block))
         return read
       }),
       wholeBlocks: (range) => wholeBlocks(range, fetch),
