@@ -10,8 +10,6 @@ export interface LedgerNodeTask {
   readonly endMs: number
   /** What the node does with a trace while it works on two others. By default it works on all. */
   readonly third?: "queued" | "busy" | "429"
-  /** Whether the newest blocks have transactions. A network traces those before it catches up, which prolongs the run. */
-  readonly hasFullHead?: boolean
 }
 
 interface Call {
@@ -24,9 +22,11 @@ type Parts = ReadonlyArray<string | Buffer>
 
 const ROUND_TRIP_MS = 80
 const TRACE_MS = 300
+
+/** A network traces this many of the newest blocks before it catches up. They are empty, to keep a run short. */
 const RECENT_BLOCKS = 256
 
-const { name, endMs, third, hasFullHead } = JSON.parse(process.argv[2]!) as LedgerNodeTask
+const { name, endMs, third } = JSON.parse(process.argv[2]!) as LedgerNodeTask
 const chain = makeLedgerChain(name, endMs)
 
 const numberOf = (block: string): number =>
@@ -43,7 +43,7 @@ const resultOf = ({ method, params: [first, isFull] }: Call): Parts | null => {
     case "eth_getBlockByNumber":
     case "eth_getBlockByHash":
       if (numberOf(first) > chain.head) return ["null"]
-      if (numberOf(first) > chain.head - RECENT_BLOCKS && !hasFullHead) return [chain.emptyHeader(numberOf(first))]
+      if (numberOf(first) > chain.head - RECENT_BLOCKS) return [chain.emptyHeader(numberOf(first))]
       return [(isFull ? chain.block : chain.header)(numberOf(first))]
     case "eth_getBlockReceipts":
       return [chain.receipts(numberOf(first))]

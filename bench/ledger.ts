@@ -24,23 +24,23 @@ import { SERVER_MEMORY } from "./workloads.ts"
 
 type Network = ChainName | "solana"
 
-interface Workload extends Pick<LedgerNodeTask, "third" | "hasFullHead"> {
+interface Workload extends Pick<LedgerNodeTask, "third"> {
   /** The blocks that are timed on each network. Deposits arrive in batches of 32 blocks, so these are multiples of 32. */
   readonly blocks: Partial<Record<Network, number>>
 }
 
 const WORKLOADS: Record<string, Workload> = {
-  ethereum: { blocks: { ethereum: 96 } },
+  ethereum: { blocks: { ethereum: 64 } },
   base: { blocks: { base: 192 } },
-  bnb: { blocks: { bnb: 128 } },
-  together: { blocks: { ethereum: 64, base: 64, bnb: 64, solana: 32 }, hasFullHead: true },
+  bnb: { blocks: { bnb: 96 } },
+  together: { blocks: { ethereum: 32, base: 32, bnb: 32, solana: 32 } },
   "third-queued": { blocks: { base: 64 }, third: "queued" },
   "third-busy": { blocks: { base: 64 }, third: "busy" },
   "third-429": { blocks: { base: 64 }, third: "429" },
 }
 
 const WARM_UP = 32
-const HOUR_MS = 3_600_000
+const HOUR_MS = 3_300_000
 const PATIENCE_MS = 600_000
 const SLOT_MS = 250
 const endMs = Date.now()
@@ -140,7 +140,8 @@ const run = Effect.fnUntraced(function* (title: string, workload: Workload, chec
     response.end()
     const { blocks, deposits, marks } = ledgers[names.indexOf(network)]!
     if (marks.length === 2) return
-    if (deposits.push({ id, network, event }) === depositsIn(network, WARM_UP + marks.length * blocks))
+    // The first deposit of a batch shows when that was read. The last would add the time of the deliveries.
+    if (deposits.push({ id, network, event }) === 1 + depositsIn(network, WARM_UP + marks.length * blocks))
       marks.push({ ms: performance.now(), cpuMs: cpuMsOf(server.pid) })
   })
   // In a container of 1 GiB, Node limits its old generation to half of that.
