@@ -10,6 +10,7 @@ const GZIP = /^(x-)?gzip$/i
 const GZIP_FIRST_BYTE = 0x1f
 /**
  * The size in bytes of the chunks in which a gzip body is unpacked. Unpacking stops at most this far beyond the limit.
+ * It must be at least half of `Buffer.poolSize`: smaller chunks share their memory with other buffers, and cannot be freed.
  */
 const UNPACKED_CHUNK = 64 * 1024
 

@@ -24,6 +24,7 @@ import { tick, tickUntil } from "../../support/test-clock.ts"
 
 const NOW = 1_790_000_000
 const GETH = { web3_clientVersion: "Geth/v1.17.5-stable", eth_syncing: false }
+const INDEXING = { currentBlock: "0x0", highestBlock: "0x0", txIndexRemainingBlocks: "0x1" }
 
 /** Runs an effect while the test clock advances. */
 const ticking = Effect.fnUntraced(function* <A, E, R>(effect: Effect.Effect<A, E, R>) {
@@ -110,6 +111,7 @@ describe("a node whose head is old", () => {
     { name: "a fork that hides its name", age: 20 * DAY, answers: { hardhat_getAutomine: true }, chainId: 1 },
     { name: "a private chain", age: 20 * DAY, answers: GETH, chainId: 424_242 },
     { name: "a simulation", age: 900 * DAY, answers: {}, chainId: 1 },
+    { name: "geth --dev", age: 900 * DAY, answers: { eth_syncing: INDEXING }, chainId: 1337 },
   ])("holds up nothing on $name", ({ age, answers, chainId }) =>
     Effect.gen(function* () {
       const { pay, start } = yield* oldChain(age, answers, 9, chainId)

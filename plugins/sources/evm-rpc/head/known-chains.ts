@@ -69,8 +69,10 @@ export const nodeHeadOf = (
       const isReal = isCredible || Predicate.isString(client) || (number === 0 && timestamp === 0)
       return isReal && !Predicate.isBoolean(yield* ask("hardhat_getAutomine"))
     }),
-    saysBehind: Effect.map(ask("eth_syncing"), (sync) =>
-      Predicate.isBoolean(sync) ? sync : Predicate.isObject(sync) || null,
-    ),
+    saysBehind: Effect.map(ask("eth_syncing"), (sync) => {
+      if (!Predicate.isObject(sync)) return Predicate.isBoolean(sync) ? sync : null
+      // `geth --dev` reports a sync until its first block, which it mines only for a transaction.
+      return !(LOCAL_CHAINS.has(chainId) && sync["highestBlock"] === "0x0")
+    }),
   }
 }
