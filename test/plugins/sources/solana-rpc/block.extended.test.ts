@@ -160,6 +160,12 @@ describe("a block that is parsed by transaction", () => {
     }
   })
 
+  it("takes no payments from another list of transactions in the answer", () => {
+    const decoy = { transactions: transactions.map(({ json }) => json) }
+    const answer = nodeJson({ decoy, result: { ...header, transactions: [] }, padding })
+    assert.isEmpty(readBlock((parseBody(Buffer.from(answer)) as any).result, slot).changes)
+  })
+
   it.each([MAX_ANSWER_NESTING, MAX_ANSWER_NESTING + 1])("has the same limit of nesting, at %i levels", (levels) => {
     const failed = `{"meta":{"err":${"[".repeat(levels - 5)}${"]".repeat(levels - 5)}}}`
     const answer = `{"result":{"transactions":[${failed},{"meta":null}]},"padding":"${padding}"}`
