@@ -8,6 +8,7 @@ import bitcoinRpc from "../../../../plugins/sources/bitcoin-rpc/index.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import solanaRpc from "../../../../plugins/sources/solana-rpc/index.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
+import { inventedHead } from "../../../../server/devnet/simulated/faults/chain.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, transfer, TRANSFER } from "../../../../server/devnet/simulated/transfer.ts"
 import { payAlice, toAlice } from "../../../plugins/sources/solana-rpc/watch.ts"
@@ -75,16 +76,45 @@ const watching = Effect.fnUntraced(function* (
   }
 })
 
-/** Ethereum with a transfer in its newest block, and a ledger that waits for finality. */
-const ethereum = Effect.fnUntraced(function* (finalized: number | null) {
+/** Ethereum with a transfer in its newest block, and a ledger that waits, by default for finality. */
+const ethereum = Effect.fnUntraced(function* (
+  finalized: number | null,
+  wait: Confirmations = "finalized",
+  networkWait = 0,
+) {
   const chain = new SimulatedChain({ timestampOf: (block) => NOW + (block - 2001) * 12 }).mine(2000)
   chain.mine(1, [transfer(1, 2, 3, 4)])
   chain.finalized = finalized
-  const { url } = yield* simulatedNode(chain)
+  const node = yield* simulatedNode(chain)
   const selector = { kind: "event", address: [addressOf(1)], event: TRANSFER }
-  const watched = yield* watching(evmRpc, { chain_id: 1, url, confirmations: 0, start: 2000 }, selector, "finalized")
-  return { chain, ...watched }
+  const watched = yield* watching(
+    evmRpc,
+    { chain_id: 1, url: node.url, confirmations: networkWait, start: 2000 },
+    selector,
+    wait,
+  )
+  return { chain, node, ...watched }
 })
+
+it.effect("blocks that a node only claims to have are no confirmations", () =>
+  Effect.gen(function* () {
+    // Without a wait of its own, the network would follow the hashes down from the false head, and read nothing.
+    const { chain, node, got, untilGot } = yield* ethereum(2000, 50, 2)
+    chain.mine(2)
+    yield* untilGot("seen", 1)
+    // The 40 real blocks fill a batch, so a read succeeds while the node claims 60.
+    chain.mine(1, [transfer(1, 2, 3, 5)]).mine(39)
+    node.misbehave(inventedHead(20))
+    yield* untilGot("seen", 2)
+    node.faults.clear()
+    chain.mine(1, [transfer(1, 2, 3, 6)]).mine(2)
+    yield* untilGot("seen", 3)
+    assert.isEmpty(got.ledger)
+    chain.mine(5)
+    yield* untilGot("ledger", 1)
+    assert.deepStrictEqual(got.ledger, [got.seen[0]])
+  }).pipe(ownMetrics),
+)
 
 it.effect(
   "finality that stands still for a sink is a fault, and the sink gets its match when that moves without a block",
