@@ -96,7 +96,7 @@ export const unpausable =
 export const undeletable = `sink "${OUTBOX_SINK}" is built in and cannot be deleted while the program has actions`
 
 /** The terms for a network's events: its subscriptions, divided by whether the action waits for confirmations there. */
-const termsOn = (network: string, actions: ReadonlyArray<Subscriber>): EventTerms => {
+const termsOn = (network: string, actions: ReadonlyArray<Subscriber>): Required<Omit<EventTerms, "traceparent">> => {
   const isPrompt = ({ confirmations }: Subscriber) => confirmationsOn(confirmations, network) === 0
   return {
     actions: subscriptions(actions.filter(isPrompt)),

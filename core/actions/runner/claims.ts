@@ -137,7 +137,7 @@ export const makeClaim = (
   const take = async (
     session: Session,
     now: number,
-    heldElsewhere = async (): Promise<ReadonlyArray<HeldKey>> => [],
+    heldElsewhere: () => Promise<ReadonlyArray<HeldKey>>,
   ): Promise<Claims<Claimed>> => {
     const subscribers = registry.known.filter(({ action }) => slots.allows(action))
     if (subscribers.length === 0) return NOTHING
@@ -206,7 +206,7 @@ export const makeClaim = (
       }
       const run = Effect.runPromiseWith(yield* Effect.context<never>())
       if (store === written) {
-        const heldElsewhere = other && (() => run(other.read("read held keys", readHeldKeys)))
+        const heldElsewhere = async () => (other ? run(other.read("read held keys", readHeldKeys)) : [])
         return yield* inTransaction(store, async (session) =>
           number(session, await take(session, beginRead(), heldElsewhere)),
         )
@@ -218,7 +218,7 @@ export const makeClaim = (
           return number(session, await run(inTransaction(store, (own) => take(own, now, async () => held))))
         })
       }
-      const claims = yield* inTransaction(store, (session) => take(session, beginRead()))
+      const claims = yield* inTransaction(store, (session) => take(session, beginRead(), async () => []))
       if (claims.claimed.length === 0) return { ...claims, claimed: [] }
       return yield* inTransaction(written, (session) => number(session, claims))
     }).pipe(

@@ -72,7 +72,7 @@ export class Intake<E> {
     read: ReadBacklog<E>,
     rows: "enqueued" | "backlog" | "pulled",
     toItem: (row: DeliveryRow) => WorkItem,
-    holdsBacklog = () => false,
+    holdsBacklog: () => boolean,
   ) {
     this.#holdsBacklog = holdsBacklog
     this.#read = read

@@ -37,9 +37,9 @@ export interface SendOptions extends CallOptions {
   /** Whether more severe rows should go first. It is asked before each retry, and `send` then returns `GivenUp`. */
   readonly givesWay?: Effect.Effect<boolean, NetworkFault>
   /** Whether a refusal of `file:` secrets is retried until the wait for new ones ends, whatever `retry` says. */
-  readonly waitsForSecret?: boolean
+  readonly waitsForSecret: boolean
   /** Waits until the caller's failed retractions are stored, so that the resender knows them; null if they are. */
-  readonly untilFailuresStored?: () => Effect.Effect<void> | null
+  readonly untilFailuresStored: () => Effect.Effect<void> | null
   /** Chooses what each attempt offers, which starts with the rows. Without it, they are offered alone. */
   readonly collector?: Collector | undefined
 }
@@ -96,7 +96,7 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
 
   /** How many of the first envelopes may go together. No match may overtake a failed retraction of its own id. */
   const sizeBeforeHeldBack = ({ envelopes }: AttemptBatch, size: number, options: SendOptions): number => {
-    const areStored = (options.untilFailuresStored?.() ?? null) === null
+    const areStored = options.untilFailuresStored() === null
     if (size === 1 || (areStored && resender.isClear())) return size
     // `resendBefore` has run only if the first is a match.
     const isHeldBack = envelopes[0]!.event.type === "retracted" ? () => true : resender.heldBack()
@@ -152,7 +152,7 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
   /** Resends failed retractions before an attempt to deliver matches; null if there is nothing to do. */
   const resendBefore = (rows: ReadonlyArray<Row>, runtime: SinkRuntime, isLast: boolean, options: SendOptions) => {
     if (rows[0]!.kind === "retracted") return null
-    const stored = options.untilFailuresStored?.() ?? null
+    const stored = options.untilFailuresStored()
     if (stored === null && resender.isClear()) return null
     return Effect.andThen(stored ?? Effect.void, resender.before(rows, runtime, isLast))
   }
@@ -179,7 +179,7 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
         failure = answer
       }
       const { secret } = runtime
-      if (options.waitsForSecret === true && secret !== undefined && isUnauthorized(failure)) {
+      if (options.waitsForSecret && secret !== undefined && isUnauthorized(failure)) {
         const now = clock.currentTimeMillisUnsafe()
         secretDueAt ??= secret.waitUntil(now)
         if (now < secretDueAt) {

@@ -14,7 +14,7 @@ export const claimNetwork = (
   network: string,
   holder: string,
   longestAttemptMs: number,
-  presence?: Presence,
+  presence: Presence,
 ): Effect.Effect<ClaimedLease, StorageError | Held, Storage> =>
   Storage.use((storage) => {
     const lease = new HeldLease(longestAttemptMs, instant(), presence)

@@ -25,7 +25,7 @@ export interface Presence {
 const permanent = {}
 
 /** The presence outside a cluster, where a lease depends on time alone. */
-const alwaysPresent: Presence = { session: () => permanent, confirmed: Effect.succeed(permanent) }
+export const alwaysPresent: Presence = { session: () => permanent, confirmed: Effect.succeed(permanent) }
 
 /**
  * Tracks the time left on a network's lease. An owner that was suspended or disconnected finds it expired, and sends
@@ -44,7 +44,7 @@ export class HeldLease {
    * @param longestAttemptMs among the known sinks; a slower sink extends the lease later
    * @param since taken before the claim was sent, so that the time left is never overestimated
    */
-  constructor(longestAttemptMs: number, since: Instant, presence = alwaysPresent) {
+  constructor(longestAttemptMs: number, since: Instant, presence: Presence) {
     this.#presence = presence
     this.#session = presence.session()
     this.#ms = leaseMs(longestAttemptMs)

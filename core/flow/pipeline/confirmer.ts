@@ -36,7 +36,7 @@ const canWait = ({ hasSink }: NetworkMonitors["Service"], recipient: string): bo
 
 /** Whether a recipient has confirmations on this network. */
 export const hasWait = (monitors: NetworkMonitors["Service"], recipient: string): boolean =>
-  monitors.confirmationsOf !== undefined && canWait(monitors, recipient) && monitors.confirmationsOf(recipient) !== 0
+  canWait(monitors, recipient) && monitors.confirmationsOf(recipient) !== 0
 
 const warnOfRemoval = (recipient: string, primary: number) =>
   Effect.logWarning(
@@ -49,7 +49,7 @@ export const makeConfirmer = Effect.fnUntraced(function* (
 ) {
   const { network, owner, storage, status } = yield* OwnedNetwork
   const monitors = yield* NetworkMonitors
-  const { confirmationsOf = () => 0, networkWait = () => 0 } = monitors
+  const { confirmationsOf, networkWait } = monitors
   /** The source's last report, and the last whole primary that was committed then. */
   let known: { readonly depth: ChainDepth; readonly ofNetwork: NetworkDepth; readonly committed: number } | null = null
   /** The recipients that may have unconfirmed deliveries. */

@@ -51,7 +51,7 @@ export const makeCoverage = Effect.fnUntraced(function* (pending: PendingProgres
 
   /** Stores what suspended monitors miss. Returns those that take effect all the same, so that a recheck reaches that far. */
   const noteSuspended = Effect.fnUntraced(function* (batch: SourceBatch, monitors: Monitors, from: Cursor) {
-    const absent = new Map(suspended?.().flatMap((one) => (monitors.has(one.id) ? [] : [[one.id, one]])))
+    const absent = new Map(suspended().flatMap((one) => (monitors.has(one.id) ? [] : [[one.id, one]])))
     if (pending.position === null) yield* skipped.resume(absent, nextOf(from))
     yield* skipped.note(
       { get: (id) => absent.get(id) ?? monitors.get(id) },
@@ -92,7 +92,7 @@ export const makeCoverage = Effect.fnUntraced(function* (pending: PendingProgres
   const backdate = Effect.fnUntraced(function* (effective: Effective, monitors: Monitors) {
     const ranges: Array<Skipped> = []
     const backdated = effective.map(({ monitor, from }) => {
-      const since = monitors.get(monitor.id)!.samples === true ? undefined : sinceOf?.(monitor.id)
+      const since = monitors.get(monitor.id)!.samples === true ? undefined : sinceOf(monitor.id)
       if (since === undefined || since >= from.primary) return { monitor, from }
       ranges.push(rangeToCatchUp(monitor.id, since, from.primary))
       return { monitor, from: endOf(since) }

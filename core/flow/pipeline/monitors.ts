@@ -14,7 +14,7 @@ export class NetworkMonitors extends Context.Service<
     /** The newest revision of an enabled monitor, which may not be among the interests yet. */
     readonly currentOf: (monitor: string) => CompiledMonitor | undefined
     /** The enabled monitors that wait for an extension, and so are not among the interests. */
-    readonly suspended?: () => ReadonlyArray<TrackedMonitor>
+    readonly suspended: () => ReadonlyArray<TrackedMonitor>
     /** The sinks for people. A pipeline that delivers nothing, such as that of a backtest, has none. */
     readonly destinations?: {
       readonly all: () => ReadonlyArray<string>
@@ -23,12 +23,12 @@ export class NetworkMonitors extends Context.Service<
       /** Reports that notices may have been stored, so that they are sent. */
       readonly onNotices: () => void
     }
-    /** The confirmations that a sink or an action waits for, or null if they are unknown. Without it, none waits. */
-    readonly confirmationsOf?: (recipient: string) => Confirmations | null
+    /** The confirmations that a sink or an action waits for, or null if they are unknown. */
+    readonly confirmationsOf: (recipient: string) => Confirmations | null
     /** The confirmations that the network itself waits for, by its current definition. Null if they are unknown. */
-    readonly networkWait?: () => Confirmations | null
+    readonly networkWait: () => Confirmations | null
     /** For a new monitor of a watch, until it takes effect: the primary after which it must judge. */
-    readonly sinceOf?: (monitor: string) => number | undefined
+    readonly sinceOf: (monitor: string) => number | undefined
     readonly isDerived?: (monitor: string) => boolean
     /** Whether the matches of a monitor tell that the control or code of a watched address has changed. */
     readonly revealsControl?: (monitor: string) => boolean

@@ -78,11 +78,11 @@ export class SinkHandle {
   }
 
   remove(sink: string): void {
-    this.replace(null, `sink ${sink} does not exist`)
+    this.replace(null, `sink ${sink} does not exist`, false)
     this.#isMissing = true
   }
 
-  replace(runtime: SinkRuntime | null, error: string | null, isDurable = false): void {
+  replace(runtime: SinkRuntime | null, error: string | null, isDurable: boolean): void {
     this.#isMissing = false
     this.#isDurable = isDurable
     this.#runtime = runtime

@@ -8,6 +8,7 @@ import type { Cursor } from "../../model/cursor.ts"
 import { repeatOf } from "../../model/gate.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../../model/resource.ts"
 import { claimNetwork } from "../../flow/ownership/claim-lease.ts"
+import { alwaysPresent } from "../../flow/ownership/held-lease.ts"
 import { NetworkMetrics } from "../../flow/ownership/metrics.ts"
 import { OwnedNetwork } from "../../flow/ownership/owned-network.ts"
 import { NetworkStatus } from "../../flow/ownership/status.ts"
@@ -68,6 +69,10 @@ const monitorsOf = (
     repeatOf: (id) => repeatOf(gates.get(id)),
     isCritical: (id) => critical.has(id),
     isDestination: () => false,
+    confirmationsOf: () => 0,
+    networkWait: () => 0,
+    suspended: () => [],
+    sinceOf: () => undefined,
     silencesAt: () => null,
     hasSink: () => false,
     isEffective: (monitor) => effective.has(monitor),
@@ -99,7 +104,11 @@ export const openScratch = Effect.fnUntraced(function* (options: {
       effectiveFrom: null,
     })),
   })
-  const { owner, lease } = yield* Effect.provideService(claimNetwork(network, makeHolder(), 0), Storage, storage)
+  const { owner, lease } = yield* Effect.provideService(
+    claimNetwork(network, makeHolder(), 0, alwaysPresent),
+    Storage,
+    storage,
+  )
   const status = new NetworkStatus()
   const metrics = new NetworkMetrics(network, yield* Effect.context<never>())
   const monitors = monitorsOf(options.monitors, options.onFailure)

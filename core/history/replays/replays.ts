@@ -136,7 +136,16 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
       const onRetry = (reason: string, attempt: number) =>
         Effect.logWarning(`replay failed (attempt ${attempt} of ${retry.maxAttempts}): ${reason}`)
       const result = yield* Effect.raceFirst(
-        sender.send(rows, runtime, { retry, earlier: 0, progress, draining, nonce, onRetry }),
+        sender.send(rows, runtime, {
+          retry,
+          earlier: 0,
+          progress,
+          draining,
+          nonce,
+          onRetry,
+          waitsForSecret: false,
+          untilFailuresStored: () => null,
+        }),
         Effect.as(changed, "changed" as const),
       )
       if (result === "changed") continue

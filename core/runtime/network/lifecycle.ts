@@ -39,7 +39,7 @@ import { makeSenders, Senders } from "../../flow/delivery/senders.ts"
 import { FeedHub } from "../../history/feed/hub.ts"
 import type { Cursor } from "../../model/cursor.ts"
 import { claimNetwork, releaseNetwork } from "../../flow/ownership/claim-lease.ts"
-import type { HeldLease } from "../../flow/ownership/held-lease.ts"
+import { alwaysPresent, type HeldLease } from "../../flow/ownership/held-lease.ts"
 import { type NetworkFault, OwnedNetwork } from "../../flow/ownership/owned-network.ts"
 import { retryingStorage, untilStored } from "../../flow/ownership/until-stored.ts"
 import { readWaitingEvents, WaitingEvents } from "../../flow/ownership/waiting-events.ts"
@@ -202,7 +202,7 @@ export const makeLifecycle = Effect.gen(function* () {
   })
 
   const tryClaim = Effect.suspend(() =>
-    claimNetwork(network, self, sinks.longestAttemptMs(), placement?.presence),
+    claimNetwork(network, self, sinks.longestAttemptMs(), placement?.presence ?? alwaysPresent),
   ).pipe(untilStored(status), Effect.catchTag("Held", Effect.succeed))
 
   /**

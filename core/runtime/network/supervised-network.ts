@@ -6,7 +6,7 @@ import type { Messages } from "../../flow/message/messages.ts"
 import type { NetworkMetrics } from "../../flow/ownership/metrics.ts"
 import type { InterestVersions } from "../../flow/pipeline/interest-versions.ts"
 import type { StorageError } from "../../storage/error.ts"
-import type { PruneInput } from "../../storage/storage.ts"
+import type { Retention } from "./pruning.ts"
 import type { Mailbox } from "./mailbox.ts"
 import type { NetworkCondition } from "./network-condition.ts"
 import type { NetworkWaits } from "./waits.ts"
@@ -21,7 +21,7 @@ export interface SupervisorOptions {
   readonly drainTimeoutMs: number
   readonly journalDepth: () => number
   /** What pruning must keep. */
-  readonly retention: Effect.Effect<Omit<PruneInput, "limit">, StorageError>
+  readonly retention: Effect.Effect<Retention, StorageError>
   /** Reloads where the network's monitors took effect. Runs after a claim and after a rollback. */
   readonly reloadMonitors: Effect.Effect<void, StorageError>
   /** Applies the changes of other processes. It may wait for the network's mailbox to be read. */

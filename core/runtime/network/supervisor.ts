@@ -105,7 +105,7 @@ export const makeSupervisor = Effect.fnUntraced(function* (
   const retention = Effect.map(options.retention, (kept) => ({
     ...kept,
     journalDepth: journalDepth(),
-    keepFrom: Math.min(kept.keepFrom ?? Infinity, waits.lowestTagged - kept.journalDepth),
+    keepFrom: Math.min(kept.keepFrom, waits.lowestTagged - kept.journalDepth),
   }))
   const shared = { condition, mailbox, metrics, interests, publishInterests, waits, journalDepth, retention }
   const supervised = SupervisedNetwork.of({ ...options, ...shared })

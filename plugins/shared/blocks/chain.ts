@@ -66,11 +66,11 @@ export interface BlockChain<Selector> {
   readonly noteEmitted?: (newest: Anchor | undefined) => void
   /**
    * Whether another block has replaced this one, which is not after the last head. Fails if that cannot be told.
-   * Leave it out if only final blocks are read.
+   * It is undefined if only final blocks are read, and nothing is then retracted.
    *
    * @param newest the last block that was emitted
    */
-  readonly isOrphaned?: (anchor: Anchor, newest: Anchor) => Effect.Effect<boolean, SourceError>
+  readonly isOrphaned: ((anchor: Anchor, newest: Anchor) => Effect.Effect<boolean, SourceError>) | undefined
 }
 
 /** Takes the failed call out of an error, so that a retry waits as long as its node asks. */

@@ -101,7 +101,7 @@ const scanOnce = (
       return ahead.next({ from: next, to: sampler.limit(next, to) }, routing).pipe(
         Effect.tap((read) => checkLink(last, read.contents.begin.parentHash)),
         Effect.flatMap((read) =>
-          Effect.flatMap(deepBatch(chain, read, next, startOf(next), range.records && from), (deep) =>
+          Effect.flatMap(deepBatch(chain, read, next, startOf(next), range.records ? from : Infinity), (deep) =>
             withSamples(deep, startOf(next), [read.contents.end]),
           ),
         ),

@@ -221,7 +221,7 @@ const readPast = Effect.fnUntraced(function* (
   const ahead = new RangesAhead(chain, yield* Effect.scope)
   for (let at = from; at <= to;) {
     const read = yield* ahead.next({ from: at, to }, Effect.succeed(routing))
-    const { batch } = yield* deepBatch(chain, read, at, startOf(at))
+    const { batch } = yield* deepBatch(chain, read, at, startOf(at), Infinity)
     yield* take(batch)
     at = batch.upTo.primary + 1
   }

@@ -44,7 +44,7 @@ export const deepBatch = Effect.fnUntraced(function* (
   { routing, contents, span }: ReadRange,
   from: number,
   after: Cursor,
-  keptFrom = Number.POSITIVE_INFINITY,
+  keptFrom: number,
   anchored: ReadonlyArray<Header> = [],
 ) {
   const { logs, timestamps, end, by, records } = yield* followRange(chain, routing.logs, from, contents)

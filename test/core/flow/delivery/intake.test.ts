@@ -18,6 +18,7 @@ class Table {
         }),
       rows,
       (row) => ({ row, slot: null, span: null }),
+      () => false,
     )
 }
 

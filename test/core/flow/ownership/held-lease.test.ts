@@ -2,7 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber } from "effect"
 import { afterEach, beforeEach, vi } from "vitest"
 import { NotOwner, Storage, StorageError } from "../../../../core/index.ts"
-import { HeldLease, instant, leaseMs } from "../../../../core/flow/ownership/held-lease.ts"
+import { alwaysPresent, HeldLease, instant, leaseMs } from "../../../../core/flow/ownership/held-lease.ts"
 import { NetworkStatus } from "../../../../core/flow/ownership/status.ts"
 import { waitUntil } from "../../../support/wait.ts"
 
@@ -33,7 +33,7 @@ describe("a lease", () => {
 
   it("covers an attempt that ends within it, whichever clock went on", () => {
     for (const which of ["both", "monotonic", "wall"] as const) {
-      const lease = new HeldLease(1_000, instant())
+      const lease = new HeldLease(1_000, instant(), alwaysPresent)
       assert.isTrue(lease.covers(14_000))
       assert.isFalse(lease.covers(15_000))
       passed(10_000, which)
@@ -48,12 +48,12 @@ describe("a lease", () => {
   it("counts from before its claim was sent", () => {
     const since = instant()
     passed(14_500)
-    assert.isFalse(new HeldLease(1_000, since).covers(1_000))
+    assert.isFalse(new HeldLease(1_000, since, alwaysPresent).covers(1_000))
   })
 
   it.live("that ran out is renewed at once for whoever waits for it, and covers nothing before", () =>
     Effect.gen(function* () {
-      const lease = new HeldLease(1_000, instant())
+      const lease = new HeldLease(1_000, instant(), alwaysPresent)
       const renewals: Array<number> = []
       let answer: () => void = () => {}
       const storage = renewing((_, ms) =>
@@ -82,7 +82,7 @@ describe("a lease", () => {
 
   it.live("grows for a sink that takes longer than those it was taken for", () =>
     Effect.gen(function* () {
-      const lease = new HeldLease(1_000, instant())
+      const lease = new HeldLease(1_000, instant(), alwaysPresent)
       const renewals: Array<number> = []
       const storage = renewing((_, ms) => Effect.sync(() => void renewals.push(ms)))
       yield* Effect.forkScoped(lease.keep(owner, new NetworkStatus()).pipe(Effect.provideService(Storage, storage)))
@@ -95,7 +95,7 @@ describe("a lease", () => {
 
   it.live("is asked for again while the database does not answer, and that is shown", () =>
     Effect.gen(function* () {
-      const lease = new HeldLease(1_000, instant())
+      const lease = new HeldLease(1_000, instant(), alwaysPresent)
       const status = new NetworkStatus()
       let broken = true
       const storage = renewing(() =>
@@ -114,7 +114,7 @@ describe("a lease", () => {
 
   it.live("that another took over ends its keeping, and lets nobody through", () =>
     Effect.gen(function* () {
-      const lease = new HeldLease(1_000, instant())
+      const lease = new HeldLease(1_000, instant(), alwaysPresent)
       const storage = renewing(() => Effect.fail(new NotOwner({ network: "test" })))
       const keeping = yield* Effect.forkScoped(
         lease.keep(owner, new NetworkStatus()).pipe(Effect.provideService(Storage, storage)),

@@ -4,7 +4,7 @@ import { describe } from "vitest"
 import { retryingStorage } from "../../../../core/flow/ownership/until-stored.ts"
 import { CheckpointTracker } from "../../../../core/flow/delivery/checkpoint-tracker.ts"
 import { endOf, SourceUnavailable, Storage } from "../../../../core/index.ts"
-import { HeldLease, instant } from "../../../../core/flow/ownership/held-lease.ts"
+import { alwaysPresent, HeldLease, instant } from "../../../../core/flow/ownership/held-lease.ts"
 import { NetworkMetrics } from "../../../../core/flow/ownership/metrics.ts"
 import { OwnedNetwork } from "../../../../core/flow/ownership/owned-network.ts"
 import { NetworkStatus } from "../../../../core/flow/ownership/status.ts"
@@ -111,7 +111,7 @@ describe("a source", () => {
         Context.add(OwnedNetwork, {
           network: "test",
           owner: { network: "test", epoch: 1 },
-          lease: new HeldLease(0, instant()),
+          lease: new HeldLease(0, instant(), alwaysPresent),
           metrics: new NetworkMetrics("test", Context.empty()),
           storage: retryingStorage(Context.get(built, Storage), status),
           status,
@@ -128,6 +128,10 @@ describe("a source", () => {
           isCritical: () => false,
           repeatOf: () => null,
           isDestination: () => false,
+          confirmationsOf: () => 0,
+          networkWait: () => 0,
+          suspended: () => [],
+          sinceOf: () => undefined,
           silencesAt: () => null,
           hasSink: () => true,
           isEffective: () => true,

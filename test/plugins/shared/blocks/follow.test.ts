@@ -16,6 +16,7 @@ const following = Effect.fnUntraced(function* (latest: () => number) {
     head: Effect.sync(() => ({ latest: latest(), confirmed: 5, standstillMs: 60_000 })),
     read: () => Effect.die("no block is confirmed"),
     blockAt: () => Effect.die("no time is needed"),
+    isOrphaned: undefined,
   }
   const standstill = yield* watchStandstill({}, (error) => errors.push(error))
   const run: Partial<SourceRun<unknown>> = {
