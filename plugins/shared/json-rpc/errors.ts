@@ -158,8 +158,8 @@ export const mayBeOutage = ({ kind }: RpcFailure): boolean =>
 
 /** Whether an outage may be over in a moment: the node did not hang, blame the request, or ask for a wait. */
 export const mayPassAtOnce = (failure: RpcFailure): boolean => {
-  const { timedOut, status = 200, batchLimit, retryAfterMs } = failure
-  const blamesRequest = (status >= 300 && status < 500) || batchLimit !== undefined
+  const { timedOut, status = 200, code, batchLimit, retryAfterMs } = failure
+  const blamesRequest = (status >= 300 && status < 500) || code === INVALID_PARAMS || batchLimit !== undefined
   return mayBeOutage(failure) && !timedOut && !blamesRequest && retryAfterMs === undefined
 }
 
