@@ -15,8 +15,7 @@ export const makeGiveWay = () => {
   const mutex = Semaphore.makeUnsafe(1)
   return (bytes = Number.POSITIVE_INFINITY): Effect.Effect<void> => {
     const turns = Math.min(TURNS, Math.floor(bytes / BYTES_PER_TURN))
-    return turns === 0
-      ? Effect.void
-      : mutex.withPermit(Effect.replicateEffect(Effect.yieldNow, turns, { discard: true }))
+    // Less than half a megabyte is parsed within a few milliseconds.
+    return turns < 2 ? Effect.void : mutex.withPermit(Effect.replicateEffect(Effect.yieldNow, turns, { discard: true }))
   }
 }
