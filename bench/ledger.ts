@@ -40,7 +40,7 @@ const WORKLOADS: Record<string, Workload> = {
 }
 
 const WARM_UP = 32
-const HOUR_MS = 3_300_000
+const HOUR_MS = 3_600_000
 const PATIENCE_MS = 600_000
 const SLOT_MS = 250
 const endMs = Date.now()
