@@ -174,6 +174,17 @@ describe("a node whose head is old", () => {
     }).pipe(ownMetrics),
   )
 
+  it.effect("is not taken for synced when its first answer about that is useless", () =>
+    Effect.gen(function* () {
+      const { node, start } = yield* oldChain(30 * DAY, {}, 9, 424_242)
+      let asked = 0
+      const sync = { currentBlock: "0x9", highestBlock: "0xb" }
+      node.fault = (method) => (method === "eth_syncing" ? { result: asked++ === 0 ? null : sync } : undefined)
+      const { faultsAfter } = yield* start()
+      assert.include(yield* faultsAfter(20), "the network starts when it has caught up")
+    }).pipe(ownMetrics),
+  )
+
   it.effect("does not replace a newer inspection", () =>
     Effect.gen(function* () {
       const { node, pay } = yield* oldChain(20 * DAY, { ...GETH, eth_getCode: "0x" })
