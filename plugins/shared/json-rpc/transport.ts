@@ -48,6 +48,8 @@ export interface Dialect {
   readonly classify: (error: NodeError) => Classified | null
   /** Parses a response body in place of `parseJson`, and returns what that would. It must not keep the buffer. */
   readonly parse?: (body: Buffer) => unknown
+  /** @internal Like `parse`, but it may yield, so that a large body does not hold up other networks. */
+  readonly parseInSteps?: (body: Buffer) => Effect.Effect<unknown>
   /** False if answers are not to be requested in gzip. */
   readonly gzip?: boolean
   /** The most calls in one request; 100 by default. With 1, a list of calls of one method is sent four at a time. */
@@ -93,9 +95,10 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint, dia
 
   const classify = (error: NodeError): Classified => dialect.classify(error) ?? { kind: standardKind(error) }
 
-  const parse = ({ buffer, byteOffset, byteLength }: Uint8Array): unknown => {
+  const parse = ({ buffer, byteOffset, byteLength }: Uint8Array): Effect.Effect<unknown> => {
     const body = Buffer.from(buffer, byteOffset, byteLength)
-    return dialect.parse === undefined ? parseJson(body.toString("utf8")) : dialect.parse(body)
+    if (dialect.parseInSteps !== undefined) return dialect.parseInSteps(body)
+    return Effect.succeed(dialect.parse === undefined ? parseJson(body.toString("utf8")) : dialect.parse(body))
   }
 
   const clean = (text: string): string =>
@@ -204,9 +207,9 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint, dia
     calls: ReadonlyArray<Call>,
     first: number,
     response: HttpResponse,
+    body: unknown,
     now: number,
   ): Result.Result<ReadonlyArray<Answer>, RpcFailure> => {
-    const body = parse(response.body)
     const { method } = calls[0]!
     if (body === TOO_DEEP)
       return Result.fail(failure("malformed", `${method}: the answer ${tooDeep(MAX_ANSWER_NESTING)}`))
@@ -242,10 +245,12 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint, dia
     nextId += calls.length
     const items = calls.map(({ method, params }, i) => ({ jsonrpc: "2.0", id: first + i, method, params }))
     const sent = yield* Effect.result(post(items.length === 1 ? items[0] : items, calls[0]?.timeoutMs))
-    const read = Effect.flatMap(Clock.currentTimeMillis, (now) =>
-      Effect.fromResult(Result.flatMap(sent, (response) => readBatch(calls, first, response, now))),
-    )
-    return Result.isSuccess(sent) ? Effect.andThen(giveWay(sent.success.body.length), read) : read
+    return Effect.gen(function* () {
+      const response = yield* Effect.fromResult(sent)
+      yield* giveWay(response.body.length)
+      const body = yield* parse(response.body)
+      return yield* Effect.fromResult(readBatch(calls, first, response, body, yield* Clock.currentTimeMillis))
+    })
   })
 
   return { send, failure, malformed }

@@ -1,5 +1,5 @@
 import { randomUUID } from "node:crypto"
-import { Predicate } from "effect"
+import { Effect, Predicate } from "effect"
 import { isTextTooDeep } from "../../../core/plugin/index.ts"
 import { MAX_ANSWER_NESTING, parseJson } from "../../shared/json-rpc/body.ts"
 
@@ -40,6 +40,9 @@ const parseTransaction = (text: string): unknown => {
   }
 }
 
+/** So many transactions are parsed in about 5 ms. */
+const TRANSACTIONS_PER_TURN = 100
+
 const LIST = '"transactions":['
 
 /** Replaces the transactions that are cut out of a body. It is random, so no node can send it. */
@@ -50,7 +53,7 @@ const PLACEHOLDER = randomUUID()
  * is cut wherever an object starts like the first transaction. The cuts are right if every piece is JSON and the
  * placeholder opens the block's list in the remainder. Returns undefined otherwise.
  */
-const parseByTransaction = (body: Buffer): unknown => {
+const parseByTransaction = Effect.fnUntraced(function* (body: Buffer): Effect.fn.Return<unknown> {
   const start = body.indexOf(LIST) + LIST.length
   const opening = /^\{"\w+":/.exec(body.toString("latin1", start, start + 32))?.[0]
   if (start < LIST.length || opening === undefined) return undefined
@@ -60,7 +63,7 @@ const parseByTransaction = (body: Buffer): unknown => {
   for (let to: number; (to = body.indexOf(boundary, from) + 1) > 0; from = to + 1) {
     const transaction = parseTransaction(body.toString("latin1", from, to))
     if (transaction === undefined) return undefined
-    transactions.push(transaction)
+    if (transactions.push(transaction) % TRANSACTIONS_PER_TURN === 0) yield* Effect.yieldNow
   }
   const answer = parseExactly(`${body.toString("latin1", 0, start)}"${PLACEHOLDER}",${body.toString("latin1", from)}`)
   const block = at(answer, "result")
@@ -68,7 +71,7 @@ const parseByTransaction = (body: Buffer): unknown => {
   if (!Predicate.isObject(block) || !Array.isArray(remaining) || remaining[0] !== PLACEHOLDER) return undefined
   block["transactions"] = transactions.concat(remaining.slice(1))
   return answer
-}
+})
 
 const LONGEST_ERROR = 64 * 1024
 
@@ -76,7 +79,7 @@ const LONGEST_ERROR = 64 * 1024
  * Parses a response body. A long one is read as Latin-1, because one other character in a program's log would double
  * the cost of a block. All that is read of a block is ASCII.
  */
-export const parseBody = (body: Buffer): unknown =>
+export const parseBody = (body: Buffer): Effect.Effect<unknown> =>
   body.length > LONGEST_ERROR
-    ? (parseByTransaction(body) ?? parseExactly(body.toString("latin1")))
-    : parseExactly(body.toString("utf8"))
+    ? Effect.map(parseByTransaction(body), (answer) => answer ?? parseExactly(body.toString("latin1")))
+    : Effect.sync(() => parseExactly(body.toString("utf8")))

@@ -42,7 +42,7 @@ export const dialect: Dialect = {
     const kind = status === 429 || (code === -32005 && namesQuota(message)) ? undefined : KINDS.get(code)
     return kind === undefined ? null : { kind }
   },
-  parse: parseBody,
+  parseInSteps: parseBody,
   maxBatch: 1,
 }
 

@@ -1,4 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
+import { Effect } from "effect"
 import { MAX_ANSWER_NESTING, TOO_DEEP } from "../../../../plugins/shared/json-rpc/body.ts"
 import { MalformedAnswer } from "../../../../plugins/shared/json-rpc/index.ts"
 import { readBlock } from "../../../../plugins/sources/solana-rpc/block.ts"
@@ -126,6 +127,8 @@ const trickyAnswer = (random: Choices): string => {
 const replacer = (key: string, value: any) =>
   key === "lamports" || typeof value === "bigint" ? `${value}` : value instanceof Map ? [...value] : value
 
+const parseNow = (body: Buffer) => Effect.runSync(parseBody(body))
+
 const outcomeOf = (answer: any) => {
   try {
     return { block: JSON.stringify(readBlock(answer?.result, slot), replacer) }
@@ -140,7 +143,7 @@ describe("a block that is parsed by transaction", () => {
     const random = choices(3)
     const wereCut = Array.from({ length: 400 }, () => {
       const answer = trickyAnswer(random)
-      const [parsed, whole] = [parseBody(Buffer.from(answer)) as any, outcomeOf(parseExactly(answer))]
+      const [parsed, whole] = [parseNow(Buffer.from(answer)) as any, outcomeOf(parseExactly(answer))]
       assert.isObject(whole)
       assert.deepStrictEqual(outcomeOf(parsed), whole)
       return parsed.result.transactions.some(({ meta }: any) => meta?.logMessages === null)
@@ -156,19 +159,19 @@ describe("a block that is parsed by transaction", () => {
       const damaged = Buffer.from(
         answer.slice(0, at) + LOOKALIKES[i % LOOKALIKES.length] + answer.slice(at + random.between(0, 20)),
       )
-      assert.deepStrictEqual(outcomeOf(parseBody(damaged)), outcomeOf(parseExactly(damaged.toString("latin1"))))
+      assert.deepStrictEqual(outcomeOf(parseNow(damaged)), outcomeOf(parseExactly(damaged.toString("latin1"))))
     }
   })
 
   it("takes no payments from another list of transactions in the answer", () => {
     const decoy = { transactions: transactions.map(({ json }) => json) }
     const answer = nodeJson({ decoy, result: { ...header, transactions: [] }, padding })
-    assert.isEmpty(readBlock((parseBody(Buffer.from(answer)) as any).result, slot).changes)
+    assert.isEmpty(readBlock((parseNow(Buffer.from(answer)) as any).result, slot).changes)
   })
 
   it.each([MAX_ANSWER_NESTING, MAX_ANSWER_NESTING + 1])("has the same limit of nesting, at %i levels", (levels) => {
     const failed = `{"meta":{"err":${"[".repeat(levels - 5)}${"]".repeat(levels - 5)}}}`
     const answer = `{"result":{"transactions":[${failed},{"meta":null}]},"padding":"${padding}"}`
-    assert.strictEqual(parseBody(Buffer.from(answer)) === TOO_DEEP, levels > MAX_ANSWER_NESTING)
+    assert.strictEqual(parseNow(Buffer.from(answer)) === TOO_DEEP, levels > MAX_ANSWER_NESTING)
   })
 })
