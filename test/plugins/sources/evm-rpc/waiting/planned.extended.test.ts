@@ -139,9 +139,9 @@ const startPlan = Effect.fnUntraced(function* (kind: "OpenZeppelin" | "Compound"
       const triggered = () => pager.events.filter(({ event_action: action }) => action === "trigger")
       const count = () => new Set(triggered().map(({ dedup_key: key }) => key)).size
       yield* harness.sampled
-      yield* harness.untilStill(
-        "the pager has it",
-        () => count() > opened || (count() === opened && pager.open.size === open),
+      // Time must go on, because Safe's service is read apart from the samples, and its news need a later one.
+      yield* harness.until(`the pager has ${opened} incidents, of which ${open} are open`, () =>
+        Effect.sync(() => count() > opened || (count() === opened && pager.open.size === open)),
       )
       assert.strictEqual(count(), opened, JSON.stringify(triggered()))
     }),
