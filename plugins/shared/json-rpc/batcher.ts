@@ -77,6 +77,8 @@ export class Batcher {
   #largestServed = 1
   /** Whether the node has served a call since repeats last failed. A node that is down gets none. */
   #isUp = false
+  /** The methods whose repeats have failed since they were last served, as at a node whose tracer alone is down. */
+  readonly #downMethods = new Set<string>()
   #confirmed = { key: "", words: "", until: 0 }
 
   constructor(send: Transport["send"], rate: RateLimit, isOnlyNode: boolean, dialect: Dialect) {
@@ -156,16 +158,19 @@ export class Batcher {
     const answers = Result.getOrElse(response, (failure) => slots.map((): Answer => Result.fail(failure)))
     const served = answers.filter(Result.isSuccess).length
     this.#rate.answered(served, now)
+    const { method } = slots[0]!.call
     if (served > 0) {
       this.#unnamed.answered()
       this.#isUp = true
+      this.#downMethods.delete(method)
       job.repeats = 0
-    } else if (this.#mayRepeat(job, answers, now)) {
+    } else if (!this.#downMethods.has(method) && this.#mayRepeat(job, answers, now)) {
       // One repeat is enough where another node or a shorter range may help.
       const hasAlternative = !this.#isOnlyNode || slots.some(({ call }) => this.#dialect.spansBlocks?.(call))
       const waitMs = hasAlternative && job.repeats > 0 ? undefined : REPEAT_AFTER_MS[job.repeats++]
       if (waitMs !== undefined) return yield* waitMs === 0 ? Effect.void : Effect.sleep(waitMs)
       this.#isUp = false
+      this.#downMethods.add(method)
     }
     if (served === slots.length) {
       this.#limit.accepted(served)

@@ -4,6 +4,7 @@ import { TestClock } from "effect/testing"
 import { Secrets } from "../../../../core/plugin/index.ts"
 import * as Rpc from "../../../../plugins/shared/json-rpc/api.ts"
 import { respond } from "../../../support/receiver.ts"
+import { rpcProxy } from "../../../support/rpc-proxy.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { secretsFrom } from "../../sources/evm-rpc/driver.ts"
 import { live } from "../../sources/evm-rpc/live.ts"
@@ -36,6 +37,17 @@ const hashAt = (nodes: Rpc.Nodes, height: number) =>
 const benched = ({ list }: Rpc.Nodes) => list.map(({ health }) => health.benched)
 
 describe("on a chain that is not EVM,", () => {
+  live(
+    "a method that keeps failing is not repeated just because another one works",
+    Effect.gen(function* () {
+      const proxy = yield* rpcProxy((yield* ledgerNode()).url)
+      proxy.fateOf = (request) => (request.includes("getBlock") ? "fail" : "answer")
+      const { client } = (yield* connect({ url: proxy.url })).list[0]!
+      for (let i = 0; i < 10; i++) yield* Effect.andThen(head(client), Effect.flip(client.call(getBlock(3))))
+      assert.isBelow(proxy.asked.filter((request) => request.includes("getBlock")).length, 20)
+    }),
+  )
+
   live(
     "a node on another chain is asked for nothing else, and is refused if it is alone",
     Effect.gen(function* () {
