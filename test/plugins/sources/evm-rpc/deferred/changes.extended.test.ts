@@ -3,6 +3,7 @@ import { Effect, Fiber, Latch } from "effect"
 import evmRpc from "../../../../../plugins/sources/evm-rpc/index.ts"
 import { simulatedNode } from "../../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../../server/devnet/simulated/transfer.ts"
+import { ATTEMPTS_OF_CLIENT } from "../../../../support/repeats.ts"
 import { waitUntil } from "../../../../support/wait.ts"
 import { monitor, watch } from "../reading/details/watch.ts"
 import { live } from "../live.ts"
@@ -21,7 +22,8 @@ const setUp = Effect.fnUntraced(function* (
   const seen = { failures: 0, polls: 0, late: 0 }
   node.fault = (method, [first, block]) => {
     if (first === "latest") seen.polls++
-    if (method !== "eth_call" || chain.byHash(block.blockHash)!.number !== 2 || seen.failures++ > 0) return undefined
+    if (method !== "eth_call" || chain.byHash(block.blockHash)!.number !== 2 || seen.failures++ >= ATTEMPTS_OF_CLIENT)
+      return undefined
     return { error: { code: -32603, message: "internal error" } }
   }
   const make: typeof evmRpc.make = (config) =>

@@ -7,6 +7,7 @@ import { type InjectedAnswer, simulatedNode } from "../../../../../server/devnet
 import { addressOf, TRANSFER, transfer } from "../../../../../server/devnet/simulated/transfer.ts"
 import { memoryAnswers } from "../../../../support/memory-answers.ts"
 import { temporaryFolder } from "../../../../support/process.ts"
+import { ATTEMPTS_OF_CLIENT } from "../../../../support/repeats.ts"
 import { waitUntil } from "../../../../support/wait.ts"
 import { drive, makeSource, quick, scan, watching } from "../driver.ts"
 import { monitor, watch } from "../reading/details/watch.ts"
@@ -166,7 +167,8 @@ describe("reads that nodes do not answer", () => {
     "return to the batches once they work, although new blocks never pause",
     Effect.gen(function* () {
       const { chain, node, failed, breakReads } = yield* setUp
-      breakReads(BUSY, () => failed.length === 0)
+      let first: number | undefined
+      breakReads(BUSY, (block) => block === (first ??= block) && failed.length < ATTEMPTS_OF_CLIENT)
       const { fault } = node
       node.latencyMs = 5
       node.fault = (method, params) => {

@@ -3,6 +3,7 @@ import { Effect } from "effect"
 import { Egress } from "../../../../../core/plugin/egress.ts"
 import { simulatedNode } from "../../../../../server/devnet/simulated/node.ts"
 import { addressOf } from "../../../../../server/devnet/simulated/transfer.ts"
+import { ATTEMPTS_OF_CLIENT } from "../../../../support/repeats.ts"
 import { waitUntil } from "../../../../support/wait.ts"
 import { drive, makeSource, quick } from "../driver.ts"
 import { inRealTime } from "../live.ts"
@@ -77,7 +78,7 @@ describe("120 state monitors keep sharing their calls", () => {
     "after the node was busy",
     Effect.gen(function* () {
       const { node, next } = yield* start()
-      let failures = 4
+      let failures = ATTEMPTS_OF_CLIENT + 3
       node.fault = (method) =>
         method === "eth_call" && failures-- > 0 ? { error: { code: -32_603, message: "server is busy" } } : undefined
       for (let i = 0; i < 2; i++) assert.isBelow(yield* next(), FEW)

@@ -9,6 +9,7 @@ import { addressOf } from "../../../../../server/devnet/simulated/transfer.ts"
 import { backtest, feedOf } from "../../../../core/history/backtest/support.ts"
 import { FACTORY } from "../../../../support/factory.ts"
 import { temporaryFolder } from "../../../../support/process.ts"
+import { ATTEMPTS_OF_CLIENT } from "../../../../support/repeats.ts"
 import { waitFor } from "../../../../support/wait.ts"
 import { assetsOf, countStateRequests, monitorOf, Receiver, stateOf, watch } from "./watch.ts"
 
@@ -172,7 +173,7 @@ describe("members from the chain", () => {
       let failures = 0
       node.fault = (method, [, at]) => {
         const block = method === "eth_call" ? (chain.byHash(at.blockHash)?.number ?? Number(at)) : null
-        const fails = block === 4 || (block === 2 && failures++ === 0)
+        const fails = block === 4 || (block === 2 && failures++ < ATTEMPTS_OF_CLIENT)
         return fails ? { error: { code: -32603, message: "internal error" } } : undefined
       }
       yield* reached(chain.mine(1).head.number)

@@ -24,6 +24,7 @@ import { lacksMethod } from "../../../../../../server/devnet/simulated/faults/tr
 import { simulatedNode } from "../../../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../../../server/devnet/simulated/transfer.ts"
 import { created, CREATED, FACTORY } from "../../../../../support/factory.ts"
+import { ATTEMPTS_OF_CLIENT } from "../../../../../support/repeats.ts"
 import { waitUntil } from "../../../../../support/wait.ts"
 import { jsonOf, makeSource, quick, scan, watching } from "../../driver.ts"
 import { monitor, watch } from "./watch.ts"
@@ -192,7 +193,7 @@ describe("reads and include", () => {
     "are retried after a failure, but a node that never answers them stops no other monitor",
     Effect.gen(function* () {
       const { chain, node } = yield* setUp
-      let failures = 2
+      let failures = ATTEMPTS_OF_CLIENT + 1
       node.fault = (method) =>
         method === "eth_call" && failures-- > 0 ? { error: { code: -32603, message: "internal error" } } : undefined
       chain.mine(1, one)
