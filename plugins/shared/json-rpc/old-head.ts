@@ -53,13 +53,11 @@ export const makeStartCheck = Effect.map(makeTrouble(), (setTrouble): StartCheck
     // A sync takes days, and one call that fails must not make the node pass for a simulation, or for synced.
     const isPublic = (isCredible: boolean) => head.isPublic(isCredible || notBefore !== undefined)
     const ask = head.saysBehind ?? Effect.succeed(null)
-    const saysBehind = Effect.map(
-      Effect.flatMap(ask, (said) => (said === null ? ask : Effect.succeed(said))),
-      (said) => {
-        if (said !== null) lastSaid.set(node, said)
-        return lastSaid.get(node) ?? null
-      },
-    )
+    const saysBehind = Effect.gen(function* () {
+      const said = (yield* ask) ?? (yield* ask)
+      if (said !== null) lastSaid.set(node, said)
+      return lastSaid.get(node) ?? null
+    })
     const staleness = yield* stalenessOf({ ...head, isPublic, saysBehind }, notBefore)
     setTrouble(staleness === null ? null : "head_old")
     if (staleness === null) return head.number
