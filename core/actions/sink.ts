@@ -37,7 +37,7 @@ export const actionsPlugin: SinkPlugin = SinkPlugin.make({
 /** The built-in sink, as it is stored. */
 export const actionsDefinition = { id: OUTBOX_SINK, module: OUTBOX_SINK, config: {} }
 
-/** The built-in sink exists only in a program that has actions. A runtime uses a copy of each plugin, with the same schema. */
+/** Whether the program has actions, and so the built-in sink. Schemas are compared, because a runtime copies each plugin. */
 const hasActions = (plugins: Plugins["Service"]): boolean => plugins.sink(OUTBOX_SINK)?.config === actionsPlugin.config
 
 export const isBuiltInSink = (plugins: Plugins["Service"], id: string): boolean =>

@@ -66,6 +66,7 @@ const inOwnFiber = <A, E>(effect: Effect.Effect<A, E>): Effect.Effect<A, E> =>
     (fiber) => fiber.pollUnsafe() ?? Effect.onInterrupt(Fiber.join(fiber), () => Fiber.interrupt(fiber)),
   )
 
+/** The hook and place of each bug that was logged. */
 const loggedBugs = new Set<string>()
 
 /** Logs a bug of a hook once, because the failure of a request is otherwise told only to its caller. */

@@ -18,7 +18,7 @@ const CONFIRMED_MS = 60_000
 /** The waits before the repeats of a failed request. */
 const REPEAT_AFTER_MS = [0, 50, 200]
 
-/** A request that took this long to fail is not repeated, because it may be too much work for the node. */
+/** The time from which a failure is slow. Its request is not repeated, because it may be too much work for the node. */
 const SLOW_FAILURE_MS = 5000
 
 /** A call and its answer; null until the answer is final. */

@@ -40,7 +40,7 @@ const parseTransaction = (text: string): unknown => {
   }
 }
 
-/** So many transactions are parsed in about 5 ms. */
+/** How many transactions are parsed between two yields. That takes about 5 ms. */
 const TRANSACTIONS_PER_TURN = 100
 
 const LIST = '"transactions":['

@@ -20,6 +20,7 @@ export const MAX_WIDTH = 32
 const LEAST = { traces: 4, receipts: 4, audit: 4, transactions: 4, logs: 8 } as const
 type Kind = keyof typeof LEAST
 
+/** The most bytes that the reads in flight are expected to bring, judged by the earlier reads of their kinds. */
 const BUDGET = 16 * 2 ** 20
 
 /** The multiples of its usual time up to which a round widens the window, and above which it narrows it. */
@@ -36,6 +37,7 @@ const HOLD_MS = 60_000
 
 const newRound = () => ({ reads: 0, ms: 0, usualMs: 0 })
 
+/** The limit on concurrent reads of blocks that all parts of one network share. */
 export class BlockWindow {
   readonly #nodes: Nodes
   readonly #greatest: number
