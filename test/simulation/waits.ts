@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { DEFERRED } from "../../plugins/sources/evm-rpc/deferred/stored.ts"
+import { DEFERRED } from "../../plugins/sources/evm-rpc/following/slow-reads/stored.ts"
 import { steadyClock } from "./clock.ts"
 import { ledgerBacklog } from "./ledger.ts"
 import type { Life } from "./life.ts"

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { NetworkView, Storage } from "../../core/index.ts"
 import { compareCursors, endOf, MAX_SECONDARY } from "../../core/model/cursor.ts"
-import { DEFERRED } from "../../plugins/sources/evm-rpc/deferred/stored.ts"
+import { DEFERRED } from "../../plugins/sources/evm-rpc/following/slow-reads/stored.ts"
 import { graphqlData } from "./graphql.ts"
 import { networkNow, type Runtime } from "./runtime.ts"
 import { turns } from "./test-clock.ts"

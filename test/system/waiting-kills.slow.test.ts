@@ -2,8 +2,8 @@ import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Address, type Hex, toHex, zeroAddress, zeroHash } from "viem"
-import { DELAY, deployTimelock } from "../plugins/sources/evm-rpc/waiting/queues.ts"
-import { BOB, KEY, proposalsIn, THIEF } from "../plugins/sources/evm-rpc/waiting/safe/safe-watch.ts"
+import { DELAY, deployTimelock } from "../plugins/sources/evm-rpc/queues/queues.ts"
+import { BOB, KEY, proposalsIn, THIEF } from "../plugins/sources/evm-rpc/queues/safe/safe-watch.ts"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
 import control from "../support/contracts/Control.json" with { type: "json" }
 import governance from "../support/contracts/Governance.json" with { type: "json" }

@@ -45,7 +45,7 @@ export default SourcePlugin.make({
   watchedIn,
   subjectsIn,
   wording: evmWording,
-  testEvents: lazyTestEvents<Config, Selector>(() => import("../evm-rpc/test-events/events.ts")),
+  testEvents: lazyTestEvents<Config, Selector>(() => import("../evm-rpc/diagnostics/test-events/events.ts")),
   make: Effect.fn("evm-mempool.make")(function* (config) {
     const egress = yield* Egress
     const { nodes: endpoints, socket } = yield* resolveEndpoints(config)

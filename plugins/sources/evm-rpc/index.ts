@@ -19,24 +19,24 @@ import { configuredStart, spareRequestsOf, urgently } from "../../shared/json-rp
 import { makeStartCheck } from "../../shared/json-rpc/old-head.ts"
 import { lazyTestEvents } from "../../shared/test-events.ts"
 import { withReadableAnswers } from "../../shared/unreadable.ts"
-import { recheckChain } from "./audit/recheck.ts"
-import { spareRecheck } from "./audit/spare-recheck.ts"
-import { chainIdOf } from "./chain-names.ts"
+import { recheckChain } from "./following/audit/recheck.ts"
+import { spareRecheck } from "./following/audit/spare-recheck.ts"
+import { chainIdOf } from "./setup/chain-names.ts"
 import { Config, LOCAL_CHAINS, resolveEndpoints } from "./config.ts"
-import { Rereads } from "./deferred/deferrals.ts"
-import { deferralOf, DEFERRED } from "./deferred/stored.ts"
-import { forecast } from "./forecast.ts"
-import { HeadAnnouncements, headListener } from "./head/announcements.ts"
-import { readConfirmedHead } from "./head/confirmations.ts"
-import { ledgerWarnings } from "./head/head-first.ts"
-import { isLocalNode } from "./head/known-chains.ts"
-import { warnOfReplacedChain } from "./head/waiting.ts"
-import { missedPayments } from "./missed-payments.ts"
-import { ChainPeer } from "./peer/peer.ts"
+import { Rereads } from "./following/slow-reads/deferrals.ts"
+import { deferralOf, DEFERRED } from "./following/slow-reads/stored.ts"
+import { forecast } from "./setup/forecast.ts"
+import { HeadAnnouncements, headListener } from "./following/head/announcements.ts"
+import { readConfirmedHead } from "./following/head/confirmations.ts"
+import { ledgerWarnings } from "./following/head/head-first.ts"
+import { isLocalNode } from "./following/head/known-chains.ts"
+import { warnOfReplacedChain } from "./following/head/waiting.ts"
+import { missedPayments } from "./setup/missed-payments.ts"
+import { ChainPeer } from "./following/for-peers/peer.ts"
 import { abiProblems } from "./inspection/given-abi.ts"
 import { coinAsTokenWarnings, coinOverlapOf } from "./presets/mirrored-coin.ts"
 import { readBlockTime } from "./reading/block-times.ts"
-import { makeReader } from "./inspection/reader.ts"
+import { makeReader } from "./reading/questions.ts"
 import { ShownInQueue } from "./reading/details/shown-proposals.ts"
 import { makeChain } from "./reading/chain.ts"
 import { CodeCheck } from "./reading/code-check.ts"
@@ -46,16 +46,16 @@ import { ReadCheck } from "./reading/state/read-check.ts"
 import { makeClients } from "./rpc/client.ts"
 import { forgetFork, makeNodes } from "./rpc/nodes.ts"
 import { followSubscription } from "./rpc/subscription.ts"
-import { runChain } from "./run.ts"
-import { scanChain } from "./scan.ts"
+import { runChain } from "./following/run.ts"
+import { scanChain } from "./following/scan.ts"
 import { describeSelector, hashWarnings, Selector } from "./selectors/selector.ts"
 import { subjectsIn, watchedIn } from "./selectors/watched-in.ts"
-import { resolveStart } from "./start.ts"
-import { withoutRepeatedChanges } from "./state/gap-changes.ts"
-import { checkSample } from "./state/notes.ts"
+import { resolveStart } from "./following/start.ts"
+import { withoutRepeatedChanges } from "./sampling/gap-changes.ts"
+import { checkSample } from "./sampling/notes.ts"
 import { ANSWERS } from "./stored.ts"
-import { oldListWarnings } from "./waiting/safe/lists.ts"
-import { makeSafeService, SafeService } from "./waiting/safe/service.ts"
+import { oldListWarnings } from "./queues/safe/lists.ts"
+import { makeSafeService, SafeService } from "./queues/safe/service.ts"
 import { fingerprint } from "./wire/log-identity.ts"
 import { evmWording } from "./wording/wording.ts"
 
@@ -91,11 +91,11 @@ export default SourcePlugin.make({
   abiProblems,
   presetKeys: ["safe_service"],
   wording: evmWording,
-  testEvents: lazyTestEvents<Config, Selector>(() => import("./test-events/events.ts")),
+  testEvents: lazyTestEvents<Config, Selector>(() => import("./diagnostics/test-events/events.ts")),
   presets: Effect.promise(async () => (await import("./presets/presets.ts")).PRESETS),
   recognise: (url, purpose, mayTrade) =>
     Effect.flatMap(
-      Effect.promise(() => import("./recognise.ts")),
+      Effect.promise(() => import("./setup/recognise.ts")),
       (loaded) => loaded.recogniseEvm(url, purpose, mayTrade),
     ),
   warnings: (selector, config, monitor) => [
@@ -153,11 +153,11 @@ export default SourcePlugin.make({
       head: urgently(readConfirmedHead(chain, config.confirmations)),
       isLocal: Effect.flatMap(nodes.preferred, (node) => isLocalNode(config.chain_id, node)),
       locate: Effect.fnUntraced(function* (subject: Subject, interest: Interest<Selector>) {
-        const { locate } = yield* Effect.promise(() => import("./explain/locate.ts"))
+        const { locate } = yield* Effect.promise(() => import("./diagnostics/explain/locate.ts"))
         return yield* locate(chain, (range) => scanChain(chain, config, range), subject, interest)
       }),
       transaction: (hash: string, context: TransactionContext<Selector>) =>
-        Effect.promise(() => import("./transaction/transaction.ts")).pipe(
+        Effect.promise(() => import("./diagnostics/transaction/transaction.ts")).pipe(
           Effect.flatMap((loaded) => loaded.describeTransaction(chain, config, hash, context)),
           Effect.provideContext(services),
         ),

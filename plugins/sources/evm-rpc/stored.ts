@@ -1,9 +1,9 @@
-/* All that `evm-rpc` stores. What a sample holds besides its answers is declared in `state/notes.ts`. */
+/* All that `evm-rpc` stores. What a sample holds besides its answers is declared in `sampling/notes.ts`. */
 import { Schema } from "effect"
 import { UNAUDITED_KEY } from "../../../core/plugin/index.ts"
 import { BlockNumberText, format, jsonFormat } from "../../shared/stored.ts"
 import { FACTORY_KEY_PREFIX } from "./selectors/factory.ts"
-import { BlockTrace } from "./traces/block-trace.ts"
+import { BlockTrace } from "./reading/traces/parsing/block-trace.ts"
 
 const Time = Schema.NullOr(Schema.Number)
 const Text = Schema.NullOr(Schema.String)

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { deployGovernor, VOTE } from "../../plugins/sources/evm-rpc/waiting/queues.ts"
+import { deployGovernor, VOTE } from "../../plugins/sources/evm-rpc/queues/queues.ts"
 import { anvil } from "../../support/anvil.ts"
 import { THIEF, usd } from "../../support/constants.ts"
 import governance from "../../support/contracts/Governance.json" with { type: "json" }

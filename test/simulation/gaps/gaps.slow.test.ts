@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { ownMetrics } from "../../plugins/sources/evm-rpc/head-first/follower.ts"
+import { ownMetrics } from "../../plugins/sources/evm-rpc/following/head-first/follower.ts"
 import { isSoak, seed } from "../../support/seed.ts"
 import { play } from "./play.ts"
 

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import type { KeyState } from "../../../core/rules/gates/alert-state.ts"
-import { DEFERRED } from "../../../plugins/sources/evm-rpc/deferred/stored.ts"
+import { DEFERRED } from "../../../plugins/sources/evm-rpc/following/slow-reads/stored.ts"
 import type { Mutant } from "../mutants.ts"
 import { editsOnly, killsOnly } from "./scripts.ts"
 

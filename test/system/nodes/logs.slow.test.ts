@@ -10,7 +10,7 @@ import {
 import { countsSystemLogs, indexPerTransaction } from "../../../server/devnet/simulated/faults/numbering.ts"
 import { transfer } from "../../../server/devnet/simulated/transfer.ts"
 import { waitUntil } from "../../support/wait.ts"
-import { omit } from "../../plugins/sources/evm-rpc/audit/omitting.ts"
+import { omit } from "../../plugins/sources/evm-rpc/following/audit/omitting.ts"
 import { makeNodePool, scenario } from "./scenario.ts"
 import { TOKEN, type Traffic, TRANSFERS } from "./traffic.ts"
 

@@ -12,11 +12,11 @@ import { hasTrait, KINDS, STANDARDS, standardsOf } from "../standards/index.ts"
 import { delegateIn } from "../wire/code.ts"
 import { ZERO_ADDRESS } from "../wire/values.ts"
 import type { Contract, Examined } from "./contract.ts"
-import type { ControlTimer } from "./control-timer.ts"
+import type { ControlTimer } from "../reading/control-timer.ts"
 import { nounOf } from "./names.ts"
 import { MAX_OTHER_POWERS, otherHoldersOf, otherPowersOver, partyOf, partyOfKey, partyOfUnfollowed } from "./parties.ts"
 import type { Power } from "./powers.ts"
-import type { Reader } from "./reader.ts"
+import type { Reader } from "../reading/questions.ts"
 
 /* Follows who can change an address, and who can change those. */
 

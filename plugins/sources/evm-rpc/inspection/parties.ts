@@ -7,7 +7,7 @@ import { namesController } from "./access-controllers.ts"
 import type { Contract } from "./contract.ts"
 import { nounOf } from "./names.ts"
 import type { Power } from "./powers.ts"
-import { isSet } from "./reader.ts"
+import { isSet } from "../reading/questions.ts"
 
 const obeyedBy = ({ facts }: Contract): Party["obeys"] => {
   const isWallet = hasTrait(facts, "wallet")

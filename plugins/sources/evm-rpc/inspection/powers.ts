@@ -7,7 +7,7 @@ import { type Answers, type Getter, getter, rare, roleNamed } from "../standards
 import { timelock } from "../standards/timelock.ts"
 import type { AbiEntry } from "./abi.ts"
 import { ADMIN_SLOTS, hasFunction, type Route, worthAsking } from "./proxies.ts"
-import { inSlot, isSet, type Question, questionOf, type Reader } from "./reader.ts"
+import { inSlot, isSet, type Question, questionOf, type Reader } from "../reading/questions.ts"
 import type { Recognised } from "./recognise.ts"
 import type { RoleHolders } from "./roles.ts"
 

@@ -4,7 +4,7 @@ import type { SourceError } from "../../../../core/plugin/index.ts"
 import type { Getter } from "../standards/standard.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { canDelegate, delegateIn, holdsHash } from "../wire/code.ts"
-import { inSlot, isSet, type Reader, view } from "./reader.ts"
+import { inSlot, isSet, type Reader, view } from "../reading/questions.ts"
 
 /** Where proxies keep the address of their implementation, or of the beacon that knows it. */
 export const SLOTS = {

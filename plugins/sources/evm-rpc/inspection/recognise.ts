@@ -6,7 +6,7 @@ import { priceFeed } from "../standards/price-feed.ts"
 import { safe } from "../standards/safe.ts"
 import { type Getter, getter } from "../standards/standard.ts"
 import { hasFunction, type Route, worthAsking } from "./proxies.ts"
-import { isSet, questionOf, type Reader, view } from "./reader.ts"
+import { isSet, questionOf, type Reader, view } from "../reading/questions.ts"
 
 /** What a token says of itself. */
 export interface Unit {

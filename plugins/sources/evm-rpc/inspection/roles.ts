@@ -11,7 +11,7 @@ import { withRoleName } from "../wording/roles.ts"
 import { type AbiEntry, roleGettersIn } from "./abi.ts"
 import { distinctGrants, grantSignatureOf, grantsIn, grantsKey, type KnownGrants } from "./grants.ts"
 import { mayHaveFunction, type Route } from "./proxies.ts"
-import { askEach, isSet, questionOf, type Reader, view } from "./reader.ts"
+import { askEach, isSet, questionOf, type Reader, view } from "../reading/questions.ts"
 
 /** The limits for one contract. Followed roles come first within each, and then the roles with the fewest holders. */
 const MAX = {

@@ -7,7 +7,7 @@ import { executionError, revertData } from "../reading/state/calls.ts"
 import { isTransient, type RpcFailure } from "../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../rpc/nodes.ts"
 import type { Contract } from "./contract.ts"
-import { nodesToTry, retryTransient } from "./retry.ts"
+import { nodesToTry, retryTransient } from "../reading/retry.ts"
 
 /** An account that has no rights anywhere. */
 export const STRANGER = `0x${"5717".repeat(10)}`

@@ -8,7 +8,7 @@ import type { Nodes } from "../rpc/nodes.ts"
 import { stateRequest } from "../selectors/reads/request.ts"
 import type { Contract } from "./contract.ts"
 import { type Memory, readMemory } from "./memory.ts"
-import { retryTransient } from "./retry.ts"
+import { retryTransient } from "../reading/retry.ts"
 
 const isAccount = ({ facts }: Contract): boolean => facts.kinds.includes("account")
 

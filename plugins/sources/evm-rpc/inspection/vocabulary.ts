@@ -10,7 +10,7 @@ import { CANCELLERS, type Vocabulary } from "../wording/vocabulary.ts"
 import { type AbiEntry, isView, roleGettersIn } from "./abi.ts"
 import type { Contract } from "./contract.ts"
 import { cancellersOf } from "./powers.ts"
-import { type Reader, view } from "./reader.ts"
+import { type Reader, view } from "../reading/questions.ts"
 
 /** The most characters of functions that one address stores, together with its controllers. Aave's Pool needs 3,000. */
 const MAX_FUNCTIONS_LENGTH = 48_000

@@ -3,7 +3,14 @@ import { isListReference, type Overlap, type Repetition } from "../../../../core
 import { eventsOf } from "../selectors/event.ts"
 import type { WatchedEvent } from "../selectors/log-event.ts"
 import type { Selector } from "../selectors/selector.ts"
-import { ARC_CHAINS, ARC_TOKEN, BOOTLOADER, CELO_TOKENS, POLYGON_CHAINS, POLYGON_TOKEN } from "../traces/dialects.ts"
+import {
+  ARC_CHAINS,
+  ARC_TOKEN,
+  BOOTLOADER,
+  CELO_TOKENS,
+  POLYGON_CHAINS,
+  POLYGON_TOKEN,
+} from "../reading/traces/parsing/dialects.ts"
 import { SYSTEM_ADDRESS, ZK_BASE_TOKEN } from "../wire/coin-logs.ts"
 import { TRANSFER_TOPIC } from "../wire/token-transfer.ts"
 

@@ -108,7 +108,7 @@ interface Control {
   readonly blindSpot: { readonly text: (contracts: string) => string; readonly unless?: string } | null
 }
 
-/** A way in which calls wait at a contract. `waiting/` has the code that lists them. */
+/** A way in which calls wait at a contract. `queues/` has the code that lists them. */
 export interface Queue {
   readonly name: QueueName
   /** The event that adds a call. */

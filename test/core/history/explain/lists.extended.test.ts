@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { omit } from "../../../plugins/sources/evm-rpc/audit/omitting.ts"
+import { omit } from "../../../plugins/sources/evm-rpc/following/audit/omitting.ts"
 import { addresses, makeListNetwork, monitor, pay, payments, timeOf, TRANSFERS } from "../../flow/lists/list-network.ts"
 
 /** Account 2 is paid in block 2, and the network has read up to block 5. */

@@ -7,9 +7,9 @@ import type { Nodes } from "../../rpc/nodes.ts"
 import { logsCoin } from "../../wire/coin-logs.ts"
 import { type Log, transactionOf } from "../../wire/logs.ts"
 import { addressTopic, TRANSFER_TOPIC, transferIn } from "../../wire/token-transfer.ts"
-import { withRetries } from "../retry.ts"
+import { withRetries } from "../../reading/retry.ts"
 import { executesTransactions, type Holder, isOwnCall, logsOwnCalls, OWN_CALLS, readReceiptLogs } from "./executed.ts"
-import { searchPast, searchRecent } from "./search.ts"
+import { searchPast, searchRecent } from "../../reading/logs/search-back.ts"
 import { type Cohort, searchPastTogether } from "./shared-search.ts"
 
 /* Reads what has happened to the tokens of an address, and which of that it has done itself. */

@@ -9,8 +9,8 @@ import { type LogFilter, passes } from "../../routing/log-filter.ts"
 import type { Nodes } from "../../rpc/nodes.ts"
 import type { Header } from "../../wire/header.ts"
 import type { Log } from "../../wire/logs.ts"
-import { withRetries } from "../retry.ts"
-import { searchBack, type Searched, searchPast } from "./search.ts"
+import { withRetries } from "../../reading/retry.ts"
+import { searchBack, type Searched, searchPast } from "../../reading/logs/search-back.ts"
 
 /** The most addresses of one search, and the logs from which an address is busy. Together they bound its memory. */
 const MOST = { addresses: 100, logs: 500 }

@@ -3,7 +3,7 @@ import { harmless, type Upkeep } from "../../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../../shared/evm-address.ts"
 import { stateRequest } from "../../selectors/reads/request.ts"
 import { slotDecoder } from "../../selectors/reads/values.ts"
-import { type Question, type Reader, view } from "../reader.ts"
+import { type Question, type Reader, view } from "../../reading/questions.ts"
 import type { Recognised } from "../recognise.ts"
 
 /* Asks a holder and tokens about themselves, and judges the answers. */

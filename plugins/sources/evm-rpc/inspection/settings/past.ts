@@ -5,8 +5,8 @@ import type { Nodes } from "../../rpc/nodes.ts"
 import { type Log, transactionOf } from "../../wire/logs.ts"
 import { optionalAddress } from "../../wire/values.ts"
 import type { Contract } from "../contract.ts"
-import { searchRecent } from "../holdings/search.ts"
-import { withRetries } from "../retry.ts"
+import { searchRecent } from "../../reading/logs/search-back.ts"
+import { withRetries } from "../../reading/retry.ts"
 import { likenessOf } from "./rule.ts"
 
 /** What the past has shown. A watch remembers each item for a time, so that a quiet day does not change its monitors. */

@@ -1,7 +1,7 @@
 import type { Contract } from "../../inspection/contract.ts"
 import { hasFunction } from "../../inspection/proxies.ts"
 import { PAUSE_EVENTS } from "../../standards/pausable.ts"
-import { SILENTLY } from "../../state/gap-changes.ts"
+import { SILENTLY } from "../../sampling/gap-changes.ts"
 import { alarmsOf, declares, FORMS_COMMENT, mayEmit, nameOf, signatureOf } from "../events.ts"
 import { DEFAULT_SENTENCE, type Draft, is, labelOf, preset, unless } from "../preset.ts"
 import { ALSO_READ, changed, critical, getter, ifPresent, ONLY_READ, SAMPLED } from "./watch.ts"

@@ -3,7 +3,7 @@ import type { Contract } from "../../inspection/contract.ts"
 import { getterAmong } from "../../inspection/powers.ts"
 import { changesOf } from "../../standards/index.ts"
 import type { ControlPreset, ControlValue } from "../../standards/standard.ts"
-import { SILENTLY } from "../../state/gap-changes.ts"
+import { SILENTLY } from "../../sampling/gap-changes.ts"
 import { alarmsOf, FORMS_COMMENT, mayEmit, nameOf } from "../events.ts"
 import { DEFAULT_SENTENCE, type Draft } from "../preset.ts"
 

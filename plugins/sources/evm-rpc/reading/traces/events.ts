@@ -13,8 +13,8 @@ import {
   interestsIn,
   isWanted,
   type TracedTransaction,
-} from "../../traces/block-trace.ts"
-import { isDelegate, movesValue } from "../../traces/frames.ts"
+} from "./parsing/block-trace.ts"
+import { isDelegate, movesValue } from "./parsing/frames.ts"
 import type { Header } from "../../wire/header.ts"
 import type { Transaction } from "../../wire/transactions.ts"
 import { blockOf, callFields, FIRST_TRANSACTION, type CallSite, OWN_CALL, transactionFields } from "../block-events.ts"

@@ -1,9 +1,9 @@
 import { Effect, Result } from "effect"
 import type { RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
-import type { Calls } from "../../traces/frames.ts"
-import type { TraceCall, TraceMethod } from "../../traces/methods.ts"
-import { mayRefuseTimeout, refusalOf } from "../../traces/refusals.ts"
+import type { Calls } from "./parsing/frames.ts"
+import type { TraceCall, TraceMethod } from "./parsing/methods.ts"
+import { mayRefuseTimeout, refusalOf } from "./parsing/refusals.ts"
 import { callUnlessRefused } from "./refused-methods.ts"
 
 /** Concurrent requests for the traces of single transactions. */

@@ -3,7 +3,7 @@
  * reorganisations. Times are in ms since 1970.
  */
 import { BoundedMap } from "../../../../../core/base/bounded-map.ts"
-import { TRACE_METHODS, type TraceMethod } from "../../traces/methods.ts"
+import { TRACE_METHODS, type TraceMethod } from "./parsing/methods.ts"
 
 /** Whether a node can trace. Nothing waits for one that `lacks` traces, and it is asked last. */
 type Support = "unknown" | "lacks" | "traces"

@@ -8,7 +8,7 @@ import { simulatedNode } from "../../../../../server/devnet/simulated/node.ts"
 import { waitUntil } from "../../../../support/wait.ts"
 import { drive, makeSource, quick, watching } from "../driver.ts"
 import { live } from "../live.ts"
-import { DEPOSIT, expectedLines, lineOf, payingChain } from "../traces/payments.ts"
+import { DEPOSIT, expectedLines, lineOf, payingChain } from "./traces/payments.ts"
 
 /** Watches the transfers of transactions and withdrawals, with one node for each list of faults. */
 const follow = Effect.fnUntraced(function* (chain: SimulatedChain, ...faults: ReadonlyArray<ReadonlyArray<NodeFault>>) {

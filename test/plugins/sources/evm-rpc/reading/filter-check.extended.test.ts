@@ -2,8 +2,8 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { concat, pad, toEventSelector } from "viem"
 import { addressOf } from "../../../../../server/devnet/simulated/transfer.ts"
-import { ownMetrics, startFollower } from "../head-first/follower.ts"
-import { monitorOf } from "../state/watch.ts"
+import { ownMetrics, startFollower } from "../following/head-first/follower.ts"
+import { monitorOf } from "../sampling/watch.ts"
 
 const PAID = "event Paid(address indexed to, uint256 id)"
 const TOPIC = toEventSelector(PAID)

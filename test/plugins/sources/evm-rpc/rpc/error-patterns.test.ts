@@ -5,7 +5,11 @@ import { isLongQuota } from "../../../../../plugins/shared/json-rpc/errors.ts"
 import { makeTransport } from "../../../../../plugins/shared/json-rpc/index.ts"
 import { lacksState } from "../../../../../plugins/sources/evm-rpc/reading/state/refusals.ts"
 import { classify, hasStatus, isStatedQuota } from "../../../../../plugins/sources/evm-rpc/rpc/errors.ts"
-import { isTooHeavy, mayRefuseTimeout, refusalOf } from "../../../../../plugins/sources/evm-rpc/traces/refusals.ts"
+import {
+  isTooHeavy,
+  mayRefuseTimeout,
+  refusalOf,
+} from "../../../../../plugins/sources/evm-rpc/reading/traces/parsing/refusals.ts"
 import { respond, startReceiver } from "../../../../support/receiver.ts"
 import { live } from "../live.ts"
 

@@ -9,7 +9,7 @@ import own from "../../../../support/contracts/Controllers.json" with { type: "j
 import published from "../../../../support/contracts/published.json" with { type: "json" }
 import standIns from "../../../../support/contracts/Roles.json" with { type: "json" }
 import { type Artifact, callData, openZeppelin, StandardContracts } from "../../../../support/standard-contracts.ts"
-import { DELAY, deployGovernor, VOTE } from "../waiting/queues.ts"
+import { DELAY, deployGovernor, VOTE } from "../queues/queues.ts"
 import type { Case, Step } from "./case.ts"
 import { LIBRARY_CASES } from "./library-cases.ts"
 

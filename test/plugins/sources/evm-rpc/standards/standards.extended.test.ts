@@ -12,7 +12,7 @@ import standIns from "../../../../support/contracts/Roles.json" with { type: "js
 import { callData } from "../../../../support/standard-contracts.ts"
 import { wait } from "../../../../support/wait.ts"
 import { startWatchHarness } from "../../../../support/watch-harness.ts"
-import { deployDelay, deployTimelock } from "../waiting/queues.ts"
+import { deployDelay, deployTimelock } from "../queues/queues.ts"
 import { type Case, takeStep } from "./case.ts"
 import { CASES, safeLookalike } from "./cases.ts"
 import { LIBRARY_CASES, optionsFor } from "./library-cases.ts"

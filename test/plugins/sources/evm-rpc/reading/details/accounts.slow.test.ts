@@ -23,7 +23,7 @@ import standard from "../../../../../support/contracts/Standard.json" with { typ
 import { temporaryFolder } from "../../../../../support/process.ts"
 import { waitFor, waitUntil } from "../../../../../support/wait.ts"
 import { inRealTime, live } from "../../live.ts"
-import { countingChain } from "../../state/watch.ts"
+import { countingChain } from "../../sampling/watch.ts"
 import { monitor, watch } from "./watch.ts"
 
 /** The addresses in docs/reference/state.md. */

@@ -29,9 +29,9 @@ import { waitUntil } from "../../../../../support/wait.ts"
 import { jsonOf, makeSource, quick, scan, watching } from "../../driver.ts"
 import { monitor, watch } from "./watch.ts"
 import { live } from "../../live.ts"
-import { omit, three } from "../../audit/omitting.ts"
+import { omit, three } from "../../following/audit/omitting.ts"
 import { callData, TRANSFER_CALL } from "../../selectors/scanning.ts"
-import { countingChain } from "../../state/watch.ts"
+import { countingChain } from "../../sampling/watch.ts"
 
 const plus = (argument: unknown) => ({
   address: "$address",

@@ -16,11 +16,11 @@ import { addressOf, TRANSFER, transfer, transfer721 } from "../../../../../../se
 import type { LogSpec } from "../../../../../../server/devnet/simulated/view.ts"
 import { created, CREATED, FACTORY } from "../../../../../support/factory.ts"
 import { waitUntil } from "../../../../../support/wait.ts"
-import { omit, three } from "../../audit/omitting.ts"
+import { omit, three } from "../../following/audit/omitting.ts"
 import { jsonOf, makeSource, quick, scan, shapeOf, watching } from "../../driver.ts"
 import { live } from "../../live.ts"
 import { callData, TRANSFER_CALL } from "../../selectors/scanning.ts"
-import { nodeWith } from "../../traces/payments.ts"
+import { nodeWith } from "../traces/payments.ts"
 import { monitor, watch } from "./watch.ts"
 
 const paid = { address: addressOf(2), event: TRANSFER }

@@ -1,6 +1,6 @@
 import { assert, describe } from "@effect/vitest"
 import { Effect, Stream } from "effect"
-import { searchPast, searchRecent } from "../../../../../../plugins/sources/evm-rpc/inspection/holdings/search.ts"
+import { searchPast, searchRecent } from "../../../../../../plugins/sources/evm-rpc/reading/logs/search-back.ts"
 import { fetchLatestHeader } from "../../../../../../plugins/sources/evm-rpc/reading/block-reads.ts"
 import { makeClients } from "../../../../../../plugins/sources/evm-rpc/rpc/client.ts"
 import { makeNodes } from "../../../../../../plugins/sources/evm-rpc/rpc/nodes.ts"

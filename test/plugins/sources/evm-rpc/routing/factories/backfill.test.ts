@@ -4,7 +4,7 @@ import { SimulatedChain } from "../../../../../../server/devnet/simulated/chain.
 import { simulatedNode } from "../../../../../../server/devnet/simulated/node.ts"
 import { created } from "../../../../../support/factory.ts"
 import { waitFor, waitUntil } from "../../../../../support/wait.ts"
-import { monitorOf, Receiver, watch } from "../../state/watch.ts"
+import { monitorOf, Receiver, watch } from "../../sampling/watch.ts"
 import { moved, ofChildren } from "./children.ts"
 
 it.live("a backfill that finds a contract from before the network's start asks for factory.start, which helps", () =>

@@ -1,6 +1,6 @@
 import { assert, it } from "vitest"
 import { endOf } from "../../../../../../core/plugin/index.ts"
-import { recordOf } from "../../../../../../plugins/sources/evm-rpc/deferred/stored.ts"
+import { recordOf } from "../../../../../../plugins/sources/evm-rpc/following/slow-reads/stored.ts"
 import { Factories } from "../../../../../../plugins/sources/evm-rpc/routing/factories.ts"
 import { FACTORY_KEY_PREFIX } from "../../../../../../plugins/sources/evm-rpc/selectors/factory.ts"
 import { addressOf } from "../../../../../../server/devnet/simulated/transfer.ts"
