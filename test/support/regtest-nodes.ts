@@ -124,7 +124,7 @@ export interface NodeKind {
   readonly isMissing: boolean
 }
 
-/** Lists both programs. This runs `bitcoind` to ask for its version, so only slow tests may call it. */
+/** Lists both programs. This runs `bitcoind` to ask for its version, so only integration and slow tests may call it. */
 export const nodeKinds = (): ReadonlyArray<NodeKind> => [
   {
     title: "Litecoin",
