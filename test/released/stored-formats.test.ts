@@ -174,6 +174,18 @@ it("a cause of release 0.4.0 has no block", () =>
     '{"transaction":{"hash":"0xf5","from":null,"to":"0xaa","certain":false},"outflow":null}',
   ))
 
+it.each([
+  '{"hashes":["0x52"],"may_have_run":true}',
+  '{"title":"","vote_end":"9"}',
+  '{"caller":"0xdd"}',
+  '{"claimed_hash":null,"approver":null,"safe_nonce":"4","operations":["0x53"],"caller":null,"may_have_run":null}',
+  '{"approves":[{"hash":"0x53","safe":null,"calls":null,"verdict":null,"harmful":false}],"has_failed":true}',
+  '{"of_a_later_release":[1],"nonce":"3"}',
+])("a waiting call's details %s are written back as they were", (details) => {
+  const listing = NOTES.listing.decode(LISTING.replace('{"safe_nonce":"3"}', details))
+  assert.include(NOTES.listing.encode(listing), `"details":${details}`)
+})
+
 /** The texts in each row of a table in a dump of PostgreSQL. */
 const textsIn = (dump: string, table: string) =>
   Array.from(dump.matchAll(new RegExp(`^INSERT INTO public.${table} VALUES .*`, "gm")), ([row]) =>

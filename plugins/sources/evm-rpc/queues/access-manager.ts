@@ -88,7 +88,7 @@ export const accessManager: LoggedQueue = {
  * be refused.
  */
 export const waysToRun = ({ executor, calls, details: { caller } }: WaitingCall) => {
-  if (typeof caller !== "string") return null
+  if (caller == null) return null
   const executing = ({ to, input }: ContractCall) => {
     const args = encodeAbiParameters(parseAbiParameters("address, bytes"), [to as Hex, input as Hex])
     return plainCall(executor, 0n, selectorOf("execute(address,bytes)") + args.slice(2))
@@ -99,4 +99,4 @@ export const waysToRun = ({ executor, calls, details: { caller } }: WaitingCall)
 
 /** The time of an AccessManager's operation, which is refused before. Null if it has come, and for any other call. */
 export const timeOfOperation = ({ stage, runsFrom, details: { caller } }: WaitingCall): number | null =>
-  typeof caller === "string" && stage === "scheduled" ? runsFrom : null
+  caller != null && stage === "scheduled" ? runsFrom : null

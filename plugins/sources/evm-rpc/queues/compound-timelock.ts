@@ -26,7 +26,7 @@ const EXECUTED = "ExecuteTransaction(bytes32,address,uint256,string,bytes,uint25
 const IS_QUEUED = "queuedTransactions(bytes32)"
 
 /** The hashes under which the timelock has the calls, in their order. */
-const hashesOf = ({ details }: WaitingCall) => details["hashes"] as ReadonlyArray<string>
+const hashesOf = ({ details }: WaitingCall) => details.hashes!
 
 /**
  * Returns the batches that waited before, and the new ones. The timelock knows only single calls, so a batch is what one

@@ -1,10 +1,10 @@
 /* What a monitor knows of its queue at one block, as it is stored with its sample. */
 import { Effect, Schema } from "effect"
 import type { Chain } from "../reading/chain.ts"
+import { ShownCall } from "../selectors/queue-details.ts"
 import type { WatchedQueue } from "../selectors/queue.ts"
 import { CallVerdict } from "../selectors/verdict.ts"
 import { Digits, SampleBlock } from "../stored.ts"
-import { ContractCall } from "../wire/calls/announced.ts"
 import { hashOfText } from "../wire/calls/arguments.ts"
 import { recentLogs } from "./logs.ts"
 import { QUEUES } from "./queues.ts"
@@ -21,15 +21,11 @@ export const Judgement = Schema.Struct({
 })
 export type Judgement = typeof Judgement.Type
 
-const Text = Schema.NullOr(Schema.String)
-const Token = Schema.Struct({ symbol: Text, name: Text, decimals: Schema.NullOr(Schema.Number) })
-const ShownCall = Schema.Struct({ ...ContractCall.fields, value: Digits, token: Token })
-
 /** One call of a listing. */
 export const Entry = Schema.Struct({
   call: WaitingCall,
   /** Its calls as a message shows them: unpacked, and with their tokens. */
-  shown: Schema.NullOr(Schema.Array(ShownCall)),
+  shown: Schema.NullOr(Schema.Array(Schema.Struct({ ...ShownCall.fields, value: Digits }))),
   /** The verdict on the call; null if it was not judged, as when it had ended before it was seen. */
   judgement: Schema.NullOr(Judgement),
   /** Whether the call pages. Once it does, it does so until it ends. */

@@ -90,8 +90,8 @@ const asOperations = (
     details: {
       ...proposal.details,
       operations: told.map(({ id }) => id),
-      caller: first.details["caller"] ?? null,
-      may_have_run: first.details["may_have_run"] ?? null,
+      caller: first.details.caller ?? null,
+      may_have_run: first.details.may_have_run ?? null,
     },
     inTimelock: { queue: name, operations },
   }

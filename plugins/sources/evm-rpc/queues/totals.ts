@@ -23,7 +23,7 @@ interface Part {
 const partOf = ({ holding }: FundsGuard, entry: Entry): ReadonlyArray<Part> => {
   const { call, judgement } = entry
   // Its payments are those of the calls that it runs, which are counted where they wait.
-  if (call.details["runs_announced"] === true) return []
+  if (call.details.runs_announced === true) return []
   const own = judgement?.verdict.findings.filter(({ kind }) => kind !== "total") ?? []
   if (call.ended !== null || call.pages !== "if_harmful" || own.some(({ harmful }) => harmful)) return []
   const loss = own.find(

@@ -8,6 +8,7 @@
  */
 import { type Effect, Schema } from "effect"
 import type { Chain, Reading } from "../reading/chain.ts"
+import { QueueDetails } from "../selectors/queue-details.ts"
 import { ContractCall } from "../wire/calls/announced.ts"
 import type { Header } from "../wire/header.ts"
 
@@ -82,8 +83,8 @@ const QueuedCall = Schema.Struct({
    * it would do. It is `always` if the queue has a reason of its own. Otherwise the judge decides.
    */
   pages: Schema.Literals(["never", "if_harmful", "always"]),
-  /** What only this kind of queue knows. It becomes the event's `waiting.details`, as typed in `QUEUE_DETAILS`. */
-  details: Schema.Record(Schema.String, Schema.Json),
+  /** What only this kind of queue knows. It is checked but not rebuilt, so it keeps the keys that a later release adds. */
+  details: Schema.declare<QueueDetails>(Schema.is(QueueDetails), { expected: "the details of a waiting call" }),
 })
 
 /** The operations that a Safe's proposal has scheduled in a timelock, also those that have ended. */

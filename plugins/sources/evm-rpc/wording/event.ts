@@ -1,14 +1,14 @@
 import type { JsonObject } from "../../../../core/plugin/index.ts"
+import type { QueueDetails, ShownCall } from "../selectors/queue-details.ts"
 import type { QueueName } from "../selectors/queue.ts"
 import type { CallVerdict } from "../selectors/verdict.ts"
-import type { ContractCall } from "../wire/calls/announced.ts"
 
 /* The JSON of the events that `evm-rpc` and `evm-mempool` emit. */
 
-export type Token = { readonly symbol: string | null; readonly name: string | null; readonly decimals: number | null }
+export type Token = MadeCall["token"]
 
 /** An item of `calls`. */
-export type MadeCall = Omit<ContractCall, "value"> & { readonly value: string; readonly token: Token }
+export type MadeCall = typeof ShownCall.Type
 
 export type Block = {
   readonly number: number
@@ -90,7 +90,7 @@ export type WaitingEvent = {
     readonly runs_until: number | null
     readonly is_new: boolean
     readonly pages: boolean
-    readonly details: JsonObject
+    readonly details: QueueDetails
   }
   readonly calls: ReadonlyArray<MadeCall> | null
   readonly verdict: CallVerdict | null

@@ -1,20 +1,11 @@
 /* Says what the hashes that a proposal approves stand for. */
 import { shortHex } from "../../../../core/plugin/index.ts"
 import { addressValue } from "../../../shared/worded-values.ts"
-import type { CallVerdict } from "../selectors/verdict.ts"
+import type { Approval } from "../selectors/queue-details.ts"
 import { withoutWrappers, wordSafeTransaction } from "./calls.ts"
 import type { Context } from "./context.ts"
-import type { MadeCall, WaitingEvent } from "./event.ts"
+import type { WaitingEvent } from "./event.ts"
 import { wordVerdict } from "./verdict.ts"
-
-/** The JSON of an item of `waiting.details.approves`. */
-type Approval = {
-  readonly hash: string
-  readonly safe: string | null
-  readonly calls: ReadonlyArray<MadeCall> | null
-  readonly verdict: CallVerdict | null
-  readonly harmful: boolean
-}
 
 type WordedVerdict = ReturnType<typeof wordVerdict>
 
@@ -51,9 +42,7 @@ export const wordProposalVerdict = (
   context: Context,
 ): WordedVerdict | null => {
   const own = verdict && wordVerdict(verdict, context)
-  const approvals = ((waiting.details["approves"] ?? []) as ReadonlyArray<Approval>).toSorted(
-    (a, b) => rankOf(a) - rankOf(b),
-  )
+  const approvals = (waiting.details.approves ?? []).toSorted((a, b) => rankOf(a) - rankOf(b))
   if (approvals.length === 0) return own
   const shown = approvals.slice(0, MAX_SHOWN).map((approval) => wordApproval(approval, context))
   const parts = own === null ? shown : verdict!.harmful ? [own, ...shown] : [...shown, own]

@@ -1,31 +1,13 @@
 /* Words the samples of a Safe's queue. */
 import { firstFew, formatAmount, type WordedEvent } from "../../../../core/plugin/index.ts"
 import { addressValue, plainValue } from "../../../shared/worded-values.ts"
+import type { SafeDetails } from "../selectors/queue-details.ts"
 import { ZERO_ADDRESS } from "../wire/values.ts"
 import { wordCalls } from "./calls.ts"
 import type { Context } from "./context.ts"
 import type { WaitingEvent } from "./event.ts"
 import { schedulingIn, wordContent } from "./waiting-content.ts"
 import { announcedText, cancellerFields, dueText, ENDINGS as IN_TIMELOCK, idText } from "./waiting.ts"
-
-/** The JSON of `waiting.details`. */
-type Details = {
-  readonly nonce: string
-  readonly safe_nonce: string
-  readonly safe_tx_hash: string
-  readonly domain_hash: string
-  readonly message_hash: string
-  readonly claimed_hash: string | null
-  readonly signers: ReadonlyArray<string>
-  readonly approver?: string | null
-  readonly threshold: string
-  readonly delegates: ReadonlyArray<string>
-  readonly refund_drains: boolean
-  readonly operations?: ReadonlyArray<string> | null
-  readonly has_failed?: boolean | null
-  readonly runs_announced?: boolean | null
-  readonly may_have_run: boolean | null
-}
 
 const MAX_SHOWN = 3
 
@@ -36,7 +18,7 @@ const ENDINGS: Readonly<Record<string, string>> = {
 }
 
 /** Says how a proposal has ended. `timelock` names the one in which it schedules a call, if it does. */
-const endingText = (ended: string | null, details: Details, timelock: string | undefined): string | undefined => {
+const endingText = (ended: string | null, details: SafeDetails, timelock: string | undefined): string | undefined => {
   if (details.has_failed) return "was run, but failed, so it has only used up its nonce"
   if (details.may_have_run) return "was run or replaced"
   return ended === "run" && timelock !== undefined
@@ -45,7 +27,7 @@ const endingText = (ended: string | null, details: Details, timelock: string | u
 }
 
 const stateText = (
-  { signers, approver, threshold, nonce, safe_nonce: next }: Details,
+  { signers, approver, threshold, nonce, safe_nonce: next }: SafeDetails,
   stage: string,
   nameOf: (address: string) => string,
 ) => {
@@ -74,7 +56,7 @@ const wordScheduled = (event: WaitingEvent, ids: ReadonlyArray<string>, context:
     idText(ids, waiting.executor, context),
     judged?.effects && content.otherDeeds,
   ]
-  const ending = waiting.details["may_have_run"] === true ? "was run or cancelled" : IN_TIMELOCK[waiting.ended ?? ""]
+  const ending = waiting.details.may_have_run === true ? "was run or cancelled" : IN_TIMELOCK[waiting.ended ?? ""]
   const ended = [
     `The call that ${safe.short} had scheduled in ${timelock.short} ${ending}`,
     content.ending,
@@ -98,7 +80,7 @@ const wordScheduled = (event: WaitingEvent, ids: ReadonlyArray<string>, context:
 
 export const wordSafeProposal = (event: WaitingEvent, context: Context): WordedEvent => {
   const { waiting, calls, verdict } = event
-  const details = waiting.details as Details
+  const details = waiting.details as SafeDetails
   if (details.operations) return wordScheduled(event, details.operations, context)
   const { safe_tx_hash: hash, claimed_hash: claimed, delegates, refund_drains: drains } = details
   const nameOf = (address: string) => addressValue("", address, context).short

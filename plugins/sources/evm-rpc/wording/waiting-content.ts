@@ -74,12 +74,12 @@ export interface WordedContent {
 export const wordContent = (event: WaitingEvent, made: ReadonlyArray<MadeCall>, context: Context): WordedContent => {
   const { waiting, verdict } = event
   const { ended, details, executor } = waiting
-  const isRun = ended === "run" && details["has_failed"] !== true
+  const isRun = ended === "run" && details.has_failed !== true
   const hasHappened = isRun && schedulingIn(made) === undefined
   const judged = hasHappened ? verdict && wordVerdict(verdict, context, "to") : wordProposalVerdict(event, context)
 
   const calls = withoutWrappers(made)
-  const isInSafe = waiting.queue === "safe" && !details["operations"]
+  const isInSafe = waiting.queue === "safe" && !details.operations
   const deeds = (isInSafe ? wordSafeTransaction : wordCalls)(calls, executor, context)
   const findings = verdict?.findings.slice(0, MAX_SHOWN) ?? []
   const told = new Set(findings.map((finding) => calls.find((call) => tells(finding, call))))
@@ -97,7 +97,7 @@ export const wordContent = (event: WaitingEvent, made: ReadonlyArray<MadeCall>, 
   const count = totals.length === 1 && findings[0]?.kind === "loss" ? ` in ${payments}` : ""
   const headline = judged?.worst ? `${hasHappened ? "was run " : ""}${judged.worst}${count}` : summary
   // Only the end of a call that is known to be harmless, or not to have run, is good news.
-  const mayHaveHarmed = (isRun || details["may_have_run"] === true) && (waiting.pages || verdict?.harmful !== false)
+  const mayHaveHarmed = (isRun || details.may_have_run === true) && (waiting.pages || verdict?.harmful !== false)
   return {
     deeds: deeds.text,
     judged,

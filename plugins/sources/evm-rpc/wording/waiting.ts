@@ -40,7 +40,7 @@ export const dueText = ({
 }: WaitingEvent): string => {
   const end = until === null ? "" : `, until ${formatTime(until * 1000)}`
   if (stage === "proposed")
-    return `It can run only if it passes the vote, which ends ${voteEndText(BigInt(String(details["vote_end"] ?? 0)))}`
+    return `It can run only if it passes the vote, which ends ${voteEndText(BigInt(details.vote_end ?? 0))}`
   if (stage === "approved") return "It can run once it has been queued in its timelock, and has waited there"
   const isOverdue = from !== null && (block.timestamp ?? 0) - from > 86_400
   if (stage === "ready")
@@ -80,7 +80,7 @@ const leadText = (
 ): string => {
   const isProposal = queue === "governor"
   const [what, made] = isProposal ? [`proposal to ${place}`, "made"] : [`call in ${place}`, "scheduled"]
-  const ending = details["may_have_run"] === true ? "was run or cancelled" : ENDINGS[ended ?? ""]
+  const ending = details.may_have_run === true ? "was run or cancelled" : ENDINGS[ended ?? ""]
   if (ended !== null && isNew) return `A ${what} was ${made}, and ${ending} soon after`
   if (ended !== null) return `The ${what} ${ending}`
   if (!isProposal) return `${place} scheduled a call ${that}`

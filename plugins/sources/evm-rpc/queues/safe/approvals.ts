@@ -5,7 +5,7 @@
  */
 import { Effect } from "effect"
 import type { Chain } from "../../reading/chain.ts"
-import type { CallVerdict } from "../../selectors/verdict.ts"
+import type { Approval } from "../../selectors/queue-details.ts"
 import { shownCalls } from "../entries.ts"
 import { type Guarded, judge, replaces } from "../judge.ts"
 import type { Entry } from "../listing.ts"
@@ -18,15 +18,6 @@ import { hashesApprovedBy } from "./signatures.ts"
 const MAX_JUDGED = 8
 /** The most unknown hashes that are listed for one proposal. */
 const MAX_UNKNOWN = 4
-
-/** A hash that a proposal approves. Without `safe`, no queue that is read has its proposal. */
-type Approval = {
-  readonly hash: string
-  readonly safe: string | null
-  readonly calls: Entry["shown"]
-  readonly verdict: CallVerdict | null
-  readonly harmful: boolean
-}
 
 /**
  * Adds to the entries of a Safe's queue what the hashes that they approve would do.
@@ -46,7 +37,7 @@ export const withApprovals = Effect.fnUntraced(function* (
     if (call.execution.by !== "owners" || call.ended !== null) return entry
     const hashes = new Set(hashesApprovedBy(call.calls ?? [], call.executor).map(({ hash }) => hash))
     if (hashes.size === 0) return entry
-    const stored = (call.details["approves"] ?? []) as ReadonlyArray<Approval>
+    const stored = call.details.approves ?? []
     const earlier = new Map(stored.filter(({ safe }) => safe !== null).map((approval) => [approval.hash, approval]))
     // After a restart, what was known stays until the service has answered. That includes the hashes behind other hashes.
     const known = new Map(earlier)

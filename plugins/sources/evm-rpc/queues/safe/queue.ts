@@ -19,7 +19,7 @@ import { SafeService, UNKNOWN_QUEUE } from "./service.ts"
 const MAX_UNSIGNED = 10
 const MAX_UNSIGNED_DIGITS = 2 * 64 * 1024
 
-const nonceOf = ({ details }: WaitingCall): bigint => BigInt(details["nonce"] as string)
+const nonceOf = ({ details }: WaitingCall): bigint => BigInt(details.nonce!)
 
 /**
  * Turns a proposal into a call that waits.

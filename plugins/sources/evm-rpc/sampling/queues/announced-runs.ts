@@ -54,7 +54,7 @@ const announcementsOf = (proposal: WaitingCall, byQueue: ReadonlyMap<string, Rea
   const run = askedToRun(proposal)
   if (run === null) return null
   // An AccessManager's operation belongs to its caller. Another one may need no delay for the same bytes.
-  const isForSafe = ({ call }: Announced) => (call.details["caller"] ?? proposal.executor) === proposal.executor
+  const isForSafe = ({ call }: Announced) => (call.details.caller ?? proposal.executor) === proposal.executor
   const byContent = Map.groupBy(byQueue.get(run.queue)!.filter(isForSafe), ({ call }) => contentOf(call))
   const matchesOf = (calls: WaitingCall["calls"]) => byContent.get(contentOf({ calls })) ?? []
   const [whole, each] = [matchesOf(run.batches.flat()), run.batches.map(matchesOf)]
@@ -77,7 +77,7 @@ export const withRunsMarked = Effect.fnUntraced(function* (
   calls: ReadonlyArray<WaitingCall>,
   earlier: ReadonlyArray<Entry>,
 ) {
-  const marked = new Set(earlier.flatMap(({ call }) => (call.details["runs_announced"] === true ? [call.id] : [])))
+  const marked = new Set(earlier.flatMap(({ call }) => (call.details.runs_announced === true ? [call.id] : [])))
   const paging = new Map(earlier.map(({ call, pages }) => [call.id, call.pages === "never" ? null : pages]))
   const others = calls.map((call): Announced => ({ call, pages: paging.get(call.id) ?? null }))
   const byQueue = new Map<string, ReadonlyArray<Announced>>()
