@@ -1,6 +1,8 @@
 import { existsSync, globSync, readFileSync } from "node:fs"
 import { dirname, join } from "node:path"
 import { assert, describe, it } from "vitest"
+import manifest from "../../package.json" with { type: "json" }
+import { type Release, RELEASES } from "../released/releases.ts"
 
 const root = join(import.meta.dirname, "../..")
 
@@ -28,9 +30,15 @@ const relativeLinksOf = (page: string): ReadonlyArray<string> => {
   return [...withoutCode.matchAll(/\]\(([^\s)]+)/g)].map(([, link]) => link!).filter((link) => !URL.canParse(link))
 }
 
+/** The file or folder to which a page's link leads. */
+const targetOf = (page: string, link: string): string => {
+  const [path] = link.split("#")
+  return path ? join(dirname(page), path) : page
+}
+
 const resolves = (page: string, link: string): boolean => {
-  const [path, anchor] = link.split("#")
-  const target = path ? join(dirname(page), path) : page
+  const [, anchor] = link.split("#")
+  const target = targetOf(page, link)
   if (!existsSync(join(root, target))) return false
   return anchor === undefined || !target.endsWith(".md") || anchorsOf(target).includes(anchor)
 }
@@ -49,6 +57,46 @@ it("messages, alert rules and the console name only pages and headings that exis
   assert.isNotEmpty(links)
   assert.deepStrictEqual(
     links.filter(({ link }) => !resolves("README.md", link)),
+    [],
+  )
+})
+
+/**
+ * The links that each release was the first to print, in a message or in a file of `deploy/`. They outlive their
+ * release in chats, dead letters and deployments, so a page that moves leaves a pointer behind.
+ */
+const PRINTED: Record<Release, ReadonlyArray<string>> = {
+  "7fd116e": [],
+  b9a265bb: ["deployment.md", "monitoring.md", "templates.md"],
+  c8cbbf5: ["guides/deployment.md", "reference/monitoring.md", "reference/templates.md"],
+  "0.4.0": ["reference/actions.md#rename-or-drop-an-action"],
+  "0.5.0": ["guides/actions.md#rename-or-drop-an-action", "guides/monitoring.md", "reference/messages.md"],
+  "0.6.0": [],
+  "0.7.0": ["guides/backups.md"],
+}
+
+it("the pages and headings that a release has printed still exist", () => {
+  assert.deepStrictEqual(
+    RELEASES.flatMap((release) => PRINTED[release]).filter((link) => !resolves("docs/README.md", link)),
+    [],
+  )
+})
+
+/** What npm packs. It adds the README and the license by itself. */
+const PACKED = [...manifest.files, "README.md", "LICENSE"]
+
+const isPacked = (path: string): boolean => PACKED.some((entry) => `${path}/`.startsWith(`${entry}/`))
+
+/** Whether a page is a map of the sources, which only a checkout has. */
+const isForContributors = (page: string): boolean => page === "CONTRIBUTING.md" || page.startsWith("docs/internals/")
+
+it("the package's pages for users link only to files of the package", () => {
+  const links = globSync(["*.md", "{deploy,docs,examples,seeds}/**/*.md"], { cwd: root })
+    .filter((page) => isPacked(page) && !isForContributors(page))
+    .flatMap((page) => relativeLinksOf(page).map((link) => ({ page, link })))
+  assert.isNotEmpty(links)
+  assert.deepStrictEqual(
+    links.filter(({ page, link }) => !isPacked(targetOf(page, link))),
     [],
   )
 })
