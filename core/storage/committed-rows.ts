@@ -63,13 +63,16 @@ export interface CommittedRows {
   readonly events: ReadonlyArray<NewEvent>
 }
 
-export interface RowTerms extends Partial<EventTerms> {
+export interface WaitTerms {
+  /** Whether the deliveries for a sink or an action wait for confirmations. They are then stored as unconfirmed. */
+  readonly mustWait: (recipient: string) => boolean
+}
+
+export interface RowTerms extends Partial<EventTerms>, WaitTerms {
   /** How many rows of each sink are offered at once. */
   readonly offer: ReadonlyMap<string, number>
   /** The sinks whose deliveries the checkpoint does not wait for. */
   readonly durable: ReadonlySet<string>
-  /** Whether the deliveries for a sink are stored as unconfirmed. By default, none are. */
-  readonly mustWait?: ((sink: string) => boolean) | undefined
 }
 
 const NONE: ReadonlyArray<string> = []
@@ -109,7 +112,7 @@ export const rowsOf = (
     }
     for (const sink of sinks) {
       const isOutbox = goesToOutbox(sink, terms)
-      const mustWait = terms.mustWait?.(sink) === true
+      const mustWait = terms.mustWait(sink)
       const holds = slot && !terms.durable.has(sink)
       for (let i = 0; i < members.length; i++) {
         const { match, life } = members[i]!

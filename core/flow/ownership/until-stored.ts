@@ -1,7 +1,10 @@
 import { Effect, Exit, Predicate, Record, Schedule } from "effect"
 import { backoffSchedule } from "../../base/backoff.ts"
+import type { WaitTerms } from "../../storage/committed-rows.ts"
 import type { Held, NotOwner, StorageError } from "../../storage/error.ts"
-import type { StorageOperations } from "../../storage/storage.ts"
+import type { LateMintInput, Minted, MintInput } from "../../storage/operations/committing.ts"
+import type { Write } from "../../storage/queries.ts"
+import type { Owner, StorageOperations } from "../../storage/storage.ts"
 import type { NetworkStatus } from "./status.ts"
 
 const backoff = backoffSchedule(20, 1_000).pipe(Schedule.jittered)
@@ -34,12 +37,19 @@ export const untilStored =
 
 type Operation = (...args: Array<never>) => Effect.Effect<unknown, StorageError | NotOwner | Held, unknown>
 
+/** The commits of `Storage`, for which the runtime must say who waits for confirmations. */
+interface Commits {
+  readonly mint: (owner: Owner, input: MintInput & WaitTerms) => Write<Minted>
+  readonly mintLate: (owner: Owner, input: LateMintInput & WaitTerms) => Write<Minted>
+}
+
 /** The operations of `Storage` that take arguments, each retried by `untilStored`. */
 export type RetryingStorage = {
   readonly [
-    Name in keyof StorageOperations as StorageOperations[Name] extends Operation ? Name : never
+    Name in keyof StorageOperations as StorageOperations[Name] extends Operation ? Exclude<Name, keyof Commits> : never
   ]: StorageOperations[Name]
-} & Pick<StorageOperations, "generation" | "earlierGenerations" | "failover" | "outbox">
+} & Commits &
+  Pick<StorageOperations, "generation" | "earlierGenerations" | "failover" | "outbox">
 
 /**
  * Wraps each operation of the storage in `untilStored`. Every attempt has the same arguments, so use `untilStored`

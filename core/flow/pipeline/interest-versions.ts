@@ -57,7 +57,7 @@ export class InterestVersions {
 
   readonly #watchOf: (monitor: string) => OfWatch
 
-  constructor(watchOf: (monitor: string) => OfWatch = () => ({})) {
+  constructor(watchOf: (monitor: string) => OfWatch) {
     this.#watchOf = watchOf
   }
 

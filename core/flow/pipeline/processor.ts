@@ -157,7 +157,9 @@ export const makeProcessor = Effect.fnUntraced(function* (
     return inSpan("match", () => matching(message), process)
   }
   const storeSomeActivity = Effect.suspend(() =>
-    activity.isDue ? storage.mintLate(owner, { anchors: [], matches: [], activity: activity.take() }) : Effect.void,
+    activity.isDue
+      ? storage.mintLate(owner, { anchors: [], matches: [], activity: activity.take(), mustWait: confirmer.mustWait })
+      : Effect.void,
   )
   const releaseHeld = Effect.suspend(() =>
     Effect.andThen(alerts.isUsed() ? alerts.resolveEnded : Effect.void, held.release(commitLate)),

@@ -56,7 +56,7 @@ const monitorsOf = (
   tested: ReadonlyArray<{ readonly definition: MonitorDefinition; readonly active: ActiveMonitor }>,
   onPredicateFailure: NetworkMonitors["Service"]["onPredicateFailure"],
 ) => {
-  const interests = new InterestVersions()
+  const interests = new InterestVersions(() => ({}))
   interests.replace(tested.map(({ active }) => active))
   const gates = new Map(tested.map(({ definition: { id, gate } }) => [id, gate]))
   const critical = new Set(tested.flatMap(({ definition: { id, severity } }) => (severity === "critical" ? [id] : [])))

@@ -16,7 +16,7 @@ import { isGated } from "../../rules/gates/evaluation.ts"
 import type { Cursor } from "../../model/cursor.ts"
 import { bulk } from "../bulk.ts"
 import { latenessOf } from "../lateness.ts"
-import { countRows, rowsOf, type RowTerms } from "../committed-rows.ts"
+import { countRows, rowsOf, type RowTerms, type WaitTerms } from "../committed-rows.ts"
 import type { NetworkRow } from "../network-row.ts"
 import { all, type Database, ONCE, type Queries, run, type Writes } from "../queries.ts"
 import { anyOf, insertedRows, sql } from "../sql.ts"
@@ -123,7 +123,7 @@ function* insert(network: NetworkRow, emissions: ReadonlyArray<Emission>, terms:
   return { rows: rows.undelivered, silenced, feedPosition, shown, ...left, ...(holds.length > 0 && { holds }) }
 }
 
-function* commit(network: NetworkRow, input: MintInput, now: number): Writes<Minted> {
+function* commit(network: NetworkRow, input: MintInput & WaitTerms, now: number): Writes<Minted> {
   const refusal = yield* refuseOvertaken(network, input)
   if (refusal !== null) return refusal
   if (input.anchors.length > 0) yield* bulk("putAnchors", input.anchors)
@@ -144,7 +144,7 @@ function* commit(network: NetworkRow, input: MintInput, now: number): Writes<Min
   return committed
 }
 
-function* commitLate(network: NetworkRow, input: LateMintInput, now: number): Writes<Minted> {
+function* commitLate(network: NetworkRow, input: LateMintInput & WaitTerms, now: number): Writes<Minted> {
   const { anchors, matches, records = [], durable } = input
   yield* run(
     commitSql.addAnchors,
@@ -184,7 +184,12 @@ function* commitLate(network: NetworkRow, input: LateMintInput, now: number): Wr
   return backfilled === undefined ? committed : { ...committed, rows: [...backfilled.retractions, ...committed.rows] }
 }
 
+/** The wait of a commit. A program that calls `Storage` itself, as 0.7.0 allows, gives none, and then nothing waits. */
+const waitOf = ({ mustWait = () => false }: Pick<MintInput, "mustWait">): WaitTerms => ({ mustWait })
+
 export const commitOperations = ({ write }: Database): Pick<CommitOperations, "mint" | "mintLate"> => ({
-  mint: (owner, input) => write("mint", owner, (network, now) => commit(network, input, now), ONCE),
-  mintLate: (owner, input) => write("mintLate", owner, (network, now) => commitLate(network, input, now), ONCE),
+  mint: (owner, input) =>
+    write("mint", owner, (network, now) => commit(network, { ...input, ...waitOf(input) }, now), ONCE),
+  mintLate: (owner, input) =>
+    write("mintLate", owner, (network, now) => commitLate(network, { ...input, ...waitOf(input) }, now), ONCE),
 })

@@ -35,7 +35,7 @@ export interface MintInput extends Partial<EventTerms>, HoldTerms {
   /** Source records to remove, unless they are also in `records`. */
   readonly forget?: ReadonlyArray<RecordId>
   readonly activity?: Tallies
-  /** @internal Whether the deliveries for a sink or an action wait for confirmations. They are then stored as unconfirmed. */
+  /** @internal As in `WaitTerms`. Only programs may omit it: the storage of an `OwnedNetwork` requires it. */
   readonly mustWait?: ((recipient: string) => boolean) | undefined
   /** Is called just before the rows are inserted, which takes longest. The transaction may still fail. */
   readonly onInsert?: (() => void) | undefined

@@ -295,7 +295,7 @@ export const deadLetterOperations = ({ read, write, storable }: Database): DeadL
       if (terms !== undefined) {
         const [letter] = yield* TO_ACTIONS.all(letterSql.letterToActions, seq, id)
         if (letter === undefined) return false
-        yield* addEvents([letter.event], terms, now)
+        yield* addEvents([letter.event], { ...terms, mustWait: () => false }, now)
       }
       const changed =
         state === "delivered"

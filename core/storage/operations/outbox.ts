@@ -111,7 +111,7 @@ export const outboxOperations = ({ read, write }: Database): Omit<OutboxOperatio
       const events = found.filter(({ kind }) => kind === "match").map(({ event }) => event)
       const ended = found.filter(({ kind }) => kind === "retracted").map(({ event }) => event.pk)
       const seqs = found.map(({ seq }) => seq)
-      yield* addEvents(events, terms, now)
+      yield* addEvents(events, { ...terms, mustWait: () => false }, now)
       yield* retractEvents(ended, terms, now)
       yield* run(outboxSql.emitted, now, seqs)
       return found.length

@@ -13,13 +13,12 @@
 import { Struct } from "effect"
 import { bulk } from "../bulk.ts"
 import { columnsOf, type RowOf, rowOf } from "../columns.ts"
-import type { NewDelivery } from "../committed-rows.ts"
+import type { NewDelivery, WaitTerms } from "../committed-rows.ts"
 import { DeliveryEntity } from "../entities/rows.ts"
 import { actionOf, type EventTerms, type NewEvent, OUTBOX_SINK, recipientOfAction } from "../events.ts"
 import type { Owner } from "../network-row.ts"
 import { all, type Database, ONCE, type Queries, type Read, run, type Write, type Writes } from "../queries.ts"
 import { indexedBy, JOIN, MATCH_OF, sql } from "../sql.ts"
-import type { MintInput } from "./committing.ts"
 import { type DeliveryRow, readUndelivered } from "./deliveries.ts"
 import type { Unconfirmed } from "./lookups.ts"
 import { matchRemovalSql } from "./match-removal.ts"
@@ -124,14 +123,14 @@ export function* readOldestUnconfirmed(network: string): Queries<ReadonlyArray<O
  */
 export function* addEvents(
   events: ReadonlyArray<NewEvent>,
-  terms: Partial<EventTerms> & Pick<MintInput, "mustWait">,
+  terms: Partial<EventTerms> & WaitTerms,
   now: number,
 ): Writes<void> {
   const prompt = new Map<string, ReadonlyArray<string>>()
   const delayed = new Map<string, ReadonlyArray<string>>()
   for (const monitor of new Set(events.map((event) => event.monitor))) {
     const withoutWait = terms.actions?.get(monitor) ?? []
-    const held = withoutWait.filter((action) => terms.mustWait?.(recipientOfAction(action)))
+    const held = withoutWait.filter((action) => terms.mustWait(recipientOfAction(action)))
     prompt.set(
       monitor,
       withoutWait.filter((action) => !held.includes(action)),

@@ -1,7 +1,7 @@
 import { hash } from "node:crypto"
 import { BigInt as BigInts, Effect } from "effect"
 import type { Answers, BlockTime, Fields, Interest, SourceEvent, StoredAnswer } from "../../../core/plugin/index.ts"
-import { firstBlockAfter, noAnswers } from "../../../core/plugin/index.ts"
+import { firstBlockAfter } from "../../../core/plugin/index.ts"
 import { jsonFormat } from "../stored.ts"
 import {
   afterStep,
@@ -143,7 +143,7 @@ const advance = Effect.fnUntraced(function* (
 export const withBalances = <Selector>(
   chain: BlockChain<Selector>,
   watchedBy: (selector: Selector) => WatchedBalance | null,
-  answers: Answers = noAnswers,
+  answers: Answers,
 ): BlockChain<Selector> => {
   let reached = { next: -1, byKey: new Map<string, Progress>() }
   return {

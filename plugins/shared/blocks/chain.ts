@@ -30,7 +30,7 @@ export interface ChainHead extends Omit<SourcePoll, "intervalMs"> {
   /** Why the head may be behind the chain's. The blocks up to it are still read. */
   readonly trouble?: string | null
   /** The emitted blocks from this one on are not on the chain, even if no others have replaced them yet. */
-  readonly orphanedFrom?: number | undefined
+  readonly orphanedFrom: number | undefined
 }
 
 /** A chain that is read block by block. Primaries without a block, such as skipped slots, may lie between blocks. */
@@ -49,10 +49,10 @@ export interface BlockChain<Selector> {
     last?: Anchor,
   ) => Effect.Effect<ReadonlyArray<ReadBlock>, SourceError>
   /**
-   * Set for a run over final blocks, if `read` begins with the blocks before `from` that earlier reads missed. It is then
+   * True for a run over final blocks, if `read` begins with the blocks before `from` that earlier reads missed. It is then
    * also called with an empty range.
    */
-  readonly findsMissed?: boolean
+  readonly findsMissed: boolean
   /**
    * Returns the hash and time of the block at a primary. For a primary without a block, they are those of the block
    * before it.
@@ -62,8 +62,8 @@ export interface BlockChain<Selector> {
   readonly prunedBelow?: () => number
   /** The first block that any node may still have, including those that are down. */
   readonly keptFrom?: Effect.Effect<number, SourceError>
-  /** Before each `head`, a run names the newest block that it has emitted. */
-  readonly noteEmitted?: (newest: Anchor | undefined) => void
+  /** Before each `head`, a run names the newest block that it has emitted. `orphanedFrom` depends on that. */
+  readonly noteEmitted: ((newest: Anchor | undefined) => void) | undefined
   /**
    * Whether another block has replaced this one, which is not after the last head. Fails if that cannot be told.
    * It is undefined if only final blocks are read, and nothing is then retracted.

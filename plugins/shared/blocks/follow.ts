@@ -80,7 +80,7 @@ class Follower<Selector> {
     interests: InterestSet<Selector>,
     last: Anchor | undefined,
   ) {
-    if (this.#chain.findsMissed !== true) return from > to ? [] : yield* this.#chain.read(from, to, interests, last)
+    if (!this.#chain.findsMissed) return from > to ? [] : yield* this.#chain.read(from, to, interests, last)
     const read = yield* this.#chain.read(from, Math.max(to, from - 1), interests, last)
     const missed = read.filter(({ primary }) => primary < from)
     const events = missed.flatMap((block) => block.events)

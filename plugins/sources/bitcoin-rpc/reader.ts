@@ -80,6 +80,7 @@ export class ChainReader implements BlockChain<Selector> {
   readonly nodes: Nodes
   readonly chain: Chain
   readonly tips: Tips
+  readonly findsMissed = false
   readonly #confirmations: number
   readonly #matchers = new WeakMap<InterestSet<Selector>, Matcher>()
   #batchBlocks = CONCURRENCY

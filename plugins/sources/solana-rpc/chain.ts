@@ -179,6 +179,8 @@ export const makeChains = (nodes: Nodes, mayUseSignatures: boolean): Chains => {
     return {
       head,
       blockAt: (primary, end) => blockAt(nodes, primary, end),
+      findsMissed: false,
+      noteEmitted: undefined,
       isOrphaned: undefined,
       read: (from, to, { interests }, last) =>
         Effect.suspend(() => read({ from, to, last }, readerOf(interests), interests)),

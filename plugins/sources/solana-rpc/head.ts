@@ -32,7 +32,7 @@ export const makeHead = (nodes: Nodes): Effect.Effect<ChainHead, SourceError> =>
     if (latest - slot > LAG_SLOTS) yield* nodes.bench(node, `it is ${latest - slot} slots behind another node`, true)
     // The nodes behind a load balancer differ by a few slots. What one of them has finalized stays so.
     if (latest > newest || latest < newest - LAG_SLOTS) newest = latest
-    return { latest: newest, confirmed: newest, clock: "exact" as const, standstillMs: 60_000 }
+    return { latest: newest, confirmed: newest, clock: "exact" as const, standstillMs: 60_000, orphanedFrom: undefined }
   }).pipe(orUnavailable)
 }
 

@@ -1,5 +1,5 @@
 import { Effect, Stream } from "effect"
-import type { Source } from "../../../core/plugin/index.ts"
+import { noAnswers, type Source } from "../../../core/plugin/index.ts"
 import { measureBlockMs } from "../../shared/block-pace.ts"
 import { withBalances } from "../../shared/blocks/balances.ts"
 import { followBlocks } from "../../shared/blocks/follow.ts"
@@ -62,15 +62,23 @@ export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config
     run: (run) =>
       Effect.andThen(
         Effect.logWarning(EXPERIMENTAL),
-        followBlocks(nodes, withBalances(following(run), watchedFunds, run.answers), config.poll_interval_ms, run),
+        followBlocks(
+          nodes,
+          withBalances(following(run), watchedFunds, run.answers ?? noAnswers),
+          config.poll_interval_ms,
+          run,
+        ),
       ),
     // Only a change of a list comes with records.
     scan: (range) =>
-      scanBlocks(withBalances(range.records === undefined ? once : keeping, watchedFunds, range.answers), range),
+      scanBlocks(
+        withBalances(range.records === undefined ? once : keeping, watchedFunds, range.answers ?? noAnswers),
+        range,
+      ),
     // A new chain has kept no blocks, and a recheck should find what an index has left out.
     recheck: (request) =>
       Stream.suspend(() =>
-        recheckBlocks(withBalances(makeChains(nodes, false).once, watchedFunds, request.answers), request),
+        recheckBlocks(withBalances(makeChains(nodes, false).once, watchedFunds, request.answers ?? noAnswers), request),
       ),
     head: urgently(Effect.flatMap(once.head, (head) => withProcessed(nodes, head))),
     isLocal: nodes

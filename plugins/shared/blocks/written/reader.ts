@@ -34,7 +34,13 @@ export const chainReader = ({ nodes, reads, select, confirmations, standstillMs 
   const chain: BlockChain<Selector> = {
     // A fork counts only once it is longer, so the number of the head can stand for its hash.
     head: orUnavailable(
-      Effect.map(latest, (head) => ({ latest: head, confirmed: head - confirmations, hash: `${head}`, standstillMs })),
+      Effect.map(latest, (head) => ({
+        latest: head,
+        confirmed: head - confirmations,
+        hash: `${head}`,
+        standstillMs,
+        orphanedFrom: undefined,
+      })),
     ),
     read: (from, to, interests, last) =>
       at(
@@ -67,6 +73,8 @@ export const chainReader = ({ nodes, reads, select, confirmations, standstillMs 
           return yield* client.failure("missing", `its block ${end.primary} is not ${end.hash}`)
         }),
       ).pipe(orUnavailable),
+    findsMissed: false,
+    noteEmitted: undefined,
     isOrphaned: (anchor, newest) =>
       // The anchor need not be confirmed there, as after `confirmations` was raised.
       at(

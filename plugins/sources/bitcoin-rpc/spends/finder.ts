@@ -70,11 +70,11 @@ export class SpendFinder {
   }
 
   /** The chain with spends among its events. */
-  chain(onRead: (blocks: ReadonlyArray<SpendingBlock>) => void): Required<Omit<BlockChain<Selector>, "findsMissed">> {
+  chain(onRead: (blocks: ReadonlyArray<SpendingBlock>) => void): Required<BlockChain<Selector>> {
     const read: BlockChain<Selector>["read"] = (from, to, interests) =>
       Effect.tap(this.read(from, to, interests), (blocks) => Effect.sync(() => onRead(blocks)))
-    const { head, blockAt, prunedBelow, keptFrom, noteEmitted, isOrphaned } = this.#lookups.reader
-    return { head, blockAt, prunedBelow, keptFrom, noteEmitted, isOrphaned, read }
+    const { head, blockAt, prunedBelow, keptFrom, findsMissed, noteEmitted, isOrphaned } = this.#lookups.reader
+    return { head, blockAt, prunedBelow, keptFrom, findsMissed, noteEmitted, isOrphaned, read }
   }
 
   read(

@@ -76,7 +76,7 @@ const scanOnce = (
    * batches are cut.
    */
   const withSamples: Sampler["addTo"] = Effect.fnUntraced(function* (read, after, headers) {
-    const batch = yield* sampler.addTo(read, after, headers)
+    const batch = yield* sampler.addTo(read, after, headers, undefined)
     const unwatched = range.networkStart ? unwatchedContracts(read.routing, factories, range.networkStart) : []
     const caveats = new Map([...(batch.caveats ?? []), ...unwatched])
     for (const [id, text] of caveats) ofChain.set(id, text)
@@ -108,7 +108,7 @@ const scanOnce = (
       return ahead.next({ from: next, to: sampler.limit(next, to) }, routing).pipe(
         Effect.tap((read) => checkLink(last, read.contents.begin.parentHash)),
         Effect.flatMap((read) =>
-          Effect.flatMap(deepBatch(chain, read, next, startOf(next), range.records ? from : Infinity), (deep) =>
+          Effect.flatMap(deepBatch(chain, read, next, startOf(next), range.records ? from : Infinity, []), (deep) =>
             withSamples(deep, startOf(next), [read.contents.end]),
           ),
         ),

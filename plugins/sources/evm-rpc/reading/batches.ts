@@ -45,7 +45,7 @@ export const deepBatch = Effect.fnUntraced(function* (
   from: number,
   after: Cursor,
   keptFrom: number,
-  anchored: ReadonlyArray<Header> = [],
+  anchored: ReadonlyArray<Header>,
 ) {
   const { logs, timestamps, end, by, records } = yield* followRange(chain, routing.logs, from, contents)
   const blocks = yield* followCalls(chain, routing.transactions, contents.blocks)

@@ -6,7 +6,7 @@ import type { Read } from "../selectors/reads/read.ts"
 import { isOwn } from "../selectors/reads/request.ts"
 import { describeSelector, readSelector, type Selector, type Watched } from "../selectors/selector.ts"
 import { allReadsOf } from "../selectors/state.ts"
-import { Factories } from "./factories.ts"
+import type { Factories } from "./factories.ts"
 import { type ListedFactories, ListedFactory } from "./listed-factory.ts"
 import { ENCODED } from "./log-events.ts"
 import type { LogFilter } from "./log-filter.ts"
@@ -103,8 +103,8 @@ export class Routing {
   constructor(
     version: number,
     read: ReadonlyArray<WatchedInterest>,
-    factories: Factories = new Factories(),
-    interests: ReadonlyArray<Interest<Selector>> = [],
+    factories: Factories,
+    interests: ReadonlyArray<Interest<Selector>>,
   ) {
     this.version = version
     this.interests = new Map(interests.map((interest) => [interest.id, interest]))
@@ -181,7 +181,7 @@ export class Routing {
   }
 
   /** Compiles the interests of a version. */
-  static of({ version, interests }: InterestSet<Selector>, factories?: Factories): Routing {
+  static of({ version, interests }: InterestSet<Selector>, factories: Factories): Routing {
     const read = interests.flatMap(({ id, selector, mayMatch, lists }) => {
       const watched = { ...readSelector(selector), views: lists }
       return "problems" in watched ? [] : [{ id, watched, ...(mayMatch && { mayMatch }), ...(lists && { lists }) }]

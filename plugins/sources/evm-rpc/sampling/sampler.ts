@@ -184,7 +184,7 @@ export class Sampler {
     read: ReadBatch,
     after: Cursor,
     headers: ReadonlyArray<Header>,
-    deferred?: BatchDeferrals,
+    deferred: BatchDeferrals | undefined,
   ): Reading<SourceBatch> {
     this.track(read.routing)
     if (read.routing.states.length === 0) return Effect.succeed(read.batch)

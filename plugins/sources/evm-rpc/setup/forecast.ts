@@ -13,6 +13,7 @@ import { learnedOf, type Traits } from "../reading/state/learned.ts"
 import { readOnNode } from "../reading/state/node-reader.ts"
 import { divide, isSlot } from "../reading/state/shared-call.ts"
 import { isTrusted } from "../reading/trusted-range.ts"
+import { Factories } from "../routing/factories.ts"
 import { Routing } from "../routing/routing.ts"
 import type { StateRoute } from "../routing/state-route.ts"
 import { isDirect, type StateRequest } from "../selectors/reads/request.ts"
@@ -87,7 +88,7 @@ export const forecast = Effect.fnUntraced(function* (
   const early = isAnnounced ? 0 : Math.min(POLLS_PER_BLOCK * blocks, DAY / interval)
   const polls = Math.max(reads, early, DAY / (MAX_INTERVALS_BETWEEN_POLLS * interval))
   const perRead = blocks / reads
-  const routing = Routing.of({ version: 0, interests })
+  const routing = Routing.of({ version: 0, interests }, new Factories())
   const { filters } = routing.logs
   const node = yield* tryNode(chain, routing, Math.min(Math.ceil(perRead), NEAR_BLOCKS))
 

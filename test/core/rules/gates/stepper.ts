@@ -40,7 +40,7 @@ export const makeStepper = Effect.fnUntraced(function* (network: string, monitor
   const active = definitions.map((definition) =>
     Result.getOrThrow(compileMonitor(chain.plugin, definition, new MonitorLists(new Lists(), network))),
   )
-  const interests = new InterestVersions()
+  const interests = new InterestVersions(() => ({}))
   interests.replace(active)
   let committed = endOf(0)
   const putMonitors = storage.change({

@@ -121,7 +121,7 @@ describe("a source", () => {
           onShown: () => Effect.void,
         }),
         Context.add(NetworkMonitors, {
-          interests: new InterestVersions(),
+          interests: new InterestVersions(() => ({})),
           currentOf: () => undefined,
           sinksOf: () => [],
           ownSinksOf: () => [],

@@ -13,9 +13,11 @@ const ownMetrics = Effect.provideService(Metric.MetricRegistry, new Map())
 const following = Effect.fnUntraced(function* (latest: () => number) {
   const errors: Array<string | null> = []
   const chain: BlockChain<unknown> = {
-    head: Effect.sync(() => ({ latest: latest(), confirmed: 5, standstillMs: 60_000 })),
+    head: Effect.sync(() => ({ latest: latest(), confirmed: 5, standstillMs: 60_000, orphanedFrom: undefined })),
     read: () => Effect.die("no block is confirmed"),
     blockAt: () => Effect.die("no time is needed"),
+    findsMissed: false,
+    noteEmitted: undefined,
     isOrphaned: undefined,
   }
   const standstill = yield* watchStandstill({}, (error) => errors.push(error))

@@ -117,7 +117,7 @@ export const recheckChain = (
     const routing = chain.unserved.partOf(Routing.of(request.interests, new Factories(records)))
     const near = yield* nearBatch(withAudit(chain, problems), headers, routing, startOf(from))
     const isCompared = yield* isInGap(chain.answers, { from, to })
-    const batch = isCompared ? near.batch : yield* sampler.addTo(near, startOf(from), headers)
+    const batch = isCompared ? near.batch : yield* sampler.addTo(near, startOf(from), headers, undefined)
     const { unserved = [], others = [] } = Object.groupBy(batch.skipped ?? [], ({ code }) =>
       code === "unserved" ? code : "others",
     )

@@ -103,7 +103,7 @@ export const spareRecheck = (
     }
     const contents = yield* chain.range({ from, to }, routing, null)
     return {
-      ...(yield* deepBatch(chain, { routing, contents, span: null }, from, startOf(from), from)),
+      ...(yield* deepBatch(chain, { routing, contents, span: null }, from, startOf(from), from, [])),
       end: contents.end,
     }
   })

@@ -8,7 +8,7 @@ import { chainChanged } from "../../reading/block-reads.ts"
 import type { Chain } from "../../reading/chain.ts"
 import { RangesAhead } from "../../reading/ranges-ahead.ts"
 import { announcedBy, undecodableCreations } from "../../routing/creations.ts"
-import type { Factories } from "../../routing/factories.ts"
+import { Factories } from "../../routing/factories.ts"
 import { MAX_FILTER_ENTRIES } from "../../routing/log-filter.ts"
 import { Routing } from "../../routing/routing.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"
@@ -191,6 +191,8 @@ const readPast = Effect.fnUntraced(function* (
       id: key,
       watched: { kind: "event", addresses, factory: null, events: [event] },
     })),
+    new Factories(),
+    [],
   )
   const from = Math.max(extent.start, (factories.of(group[0]!).scanned ?? -1) + 1)
   if (from > extent.end) return []
@@ -221,7 +223,7 @@ const readPast = Effect.fnUntraced(function* (
   const ahead = new RangesAhead(chain, yield* Effect.scope)
   for (let at = from; at <= to;) {
     const read = yield* ahead.next({ from: at, to }, Effect.succeed(routing))
-    const { batch } = yield* deepBatch(chain, read, at, startOf(at), Infinity)
+    const { batch } = yield* deepBatch(chain, read, at, startOf(at), Infinity, [])
     yield* take(batch)
     at = batch.upTo.primary + 1
   }

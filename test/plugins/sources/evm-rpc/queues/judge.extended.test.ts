@@ -2,6 +2,7 @@ import { assert, layer } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { type Address, type Hex, maxUint256, pad, parseEther, toHex, zeroAddress, zeroHash } from "viem"
 import { fetchLatestHeader } from "../../../../../plugins/sources/evm-rpc/reading/block-reads.ts"
+import { Factories } from "../../../../../plugins/sources/evm-rpc/routing/factories.ts"
 import { Routing } from "../../../../../plugins/sources/evm-rpc/routing/routing.ts"
 import { stateRequest } from "../../../../../plugins/sources/evm-rpc/selectors/reads/request.ts"
 import { guardedBy } from "../../../../../plugins/sources/evm-rpc/queues/judge.ts"
@@ -445,7 +446,7 @@ layer(Layer.provideMerge(Layer.effect(JudgedWatch, startJudgedWatch), outside), 
       const interests = Array.from(harness.routing.interests.values(), ({ id, selector, revision, custody }) => {
         return { id, selector, revision: revision!, custody: () => ({ ...custody!()!, awaited: () => [THIEF] }) }
       })
-      const early = guardedBy(Routing.of({ version: 1, interests }), interests[0]!.id)
+      const early = guardedBy(Routing.of({ version: 1, interests }, new Factories()), interests[0]!.id)
       assert.strictEqual(
         summaryOf(yield* verdictOn(harness.inSafe(harness.treasury, harness.pay(THIEF, 900)), early)),
         "",

@@ -7,6 +7,7 @@ import { resolveEndpoints } from "../../../../../plugins/sources/evm-rpc/config.
 import evmRpc from "../../../../../plugins/sources/evm-rpc/index.ts"
 import { fetchLatestHeader } from "../../../../../plugins/sources/evm-rpc/reading/block-reads.ts"
 import { makeChain } from "../../../../../plugins/sources/evm-rpc/reading/chain.ts"
+import { Factories } from "../../../../../plugins/sources/evm-rpc/routing/factories.ts"
 import { Routing } from "../../../../../plugins/sources/evm-rpc/routing/routing.ts"
 import { makeClients } from "../../../../../plugins/sources/evm-rpc/rpc/client.ts"
 import { makeNodes } from "../../../../../plugins/sources/evm-rpc/rpc/nodes.ts"
@@ -168,7 +169,7 @@ export const startJudgedWatch = Effect.gen(function* () {
     all.every(({ effectiveFrom }) => effectiveFrom !== null),
   )
   const interests = yield* running!.interests
-  const routing = Routing.of(interests)
+  const routing = Routing.of(interests, new Factories())
   const guarded = guardedBy(routing, interests.interests[0]!.id)
 
   const names = new Map(

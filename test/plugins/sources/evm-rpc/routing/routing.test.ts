@@ -2,6 +2,7 @@ import { assert, describe, it } from "vitest"
 import { encodeEventTopics, parseAbiItem } from "viem"
 import { Bloom, bloomBits } from "../../../../../plugins/sources/evm-rpc/wire/bloom.ts"
 import type { Log } from "../../../../../plugins/sources/evm-rpc/wire/logs.ts"
+import { Factories } from "../../../../../plugins/sources/evm-rpc/routing/factories.ts"
 import { Routing } from "../../../../../plugins/sources/evm-rpc/routing/routing.ts"
 import type { Selector } from "../../../../../plugins/sources/evm-rpc/selectors/selector.ts"
 import type { Transaction } from "../../../../../plugins/sources/evm-rpc/wire/transactions.ts"
@@ -29,7 +30,7 @@ const watch = (
   } as Selector,
 })
 
-const routing = (...interests: ReadonlyArray<Watch>) => Routing.of({ version: 1, interests })
+const routing = (...interests: ReadonlyArray<Watch>) => Routing.of({ version: 1, interests }, new Factories())
 
 const filters = (...interests: ReadonlyArray<Watch>) => routing(...interests).logs.filters
 
