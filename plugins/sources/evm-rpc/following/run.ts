@@ -3,7 +3,7 @@ import { nextOf, type SourceOutcome, type SourceRefused, type SourceRun } from "
 import { retryReporting } from "../../../shared/json-rpc/index.ts"
 import type { Config } from "../config.ts"
 import type { Rereads } from "./slow-reads/deferrals.ts"
-import { Follower } from "./follower.ts"
+import { makeFollower } from "./follower.ts"
 import type { HeadAnnouncements } from "./head/announcements.ts"
 import { DatabaseWaits } from "./head/database-waits.ts"
 import { makeLagWatch } from "./head/lag-watch.ts"
@@ -34,18 +34,8 @@ export const runChain = Effect.fnUntraced(function* (
   const ahead = new RangesAhead(chain, yield* Effect.scope)
   const fibers = yield* FiberSet.make<void, never>()
   const background = new BackgroundReads(chain, fibers)
-  const follower = new Follower({
-    chain,
-    database,
-    config,
-    announcements,
-    watch,
-    ahead,
-    background,
-    code,
-    filters,
-    run: database.trackRun(run),
-  })
+  const parts = { chain, database, config, announcements, watch, ahead, background, code, filters }
+  const follower = makeFollower({ ...parts, run: database.trackRun(run) })
   yield* cutGaps(chain.answers, nextOf(run.resume.cursor))
   yield* follower.deferrals.resume
   yield* Effect.addFinalizer(() => follower.deferrals.endFindings)
@@ -71,7 +61,7 @@ export const runChain = Effect.fnUntraced(function* (
       if (step._tag !== "Idle") continue
       const now = yield* Clock.currentTimeMillis
       for (const { client } of chain.nodes.list) client.rate.idle(now)
-      yield* follower.wait
+      yield* follower.wait()
     }
   }).pipe(Effect.provideService(OnSlowFailover, report))
   return yield* Effect.raceAllFirst([
