@@ -34,6 +34,11 @@ const HEAD = ["argument or flag", "type", "description"]
 /** A flag that at least this many commands have, with the same description, is described once. */
 const SHARED_FROM = 10
 
+/** A flag that at least this many subcommands of one command have is described under that command. */
+const SHARED_IN_GROUP_FROM = 3
+
+const LIST = new Intl.ListFormat("en-GB")
+
 interface Described {
   readonly path: ReadonlyArray<string>
   readonly help: HelpDoc.HelpDoc
@@ -55,25 +60,40 @@ export const commandsBelow = async (path: ReadonlyArray<string>): Promise<Array<
 
 const sectionOf = ({ path, help, rows }: Described, isShared: (cells: ReadonlyArray<string>) => boolean) => {
   const own = rows.filter((cells) => !isShared(cells))
-  const shared = rows.filter(isShared).map(([names]) => names)
+  const shared = rows.filter(isShared).map(([names]) => names!)
   const examples = (help.examples ?? []).map(({ command }) => command)
   return [
     `#${"#".repeat(path.length)} ${path.join(" ")}`,
     escaped(help.description),
     ...(examples.length > 0 ? [["```sh", ...examples, "```"].join("\n")] : []),
-    `\`${help.usage}\`${shared.length > 0 ? `, with ${shared.join(" and ")}` : ""}`,
+    `\`${help.usage}\`${shared.length > 0 ? `, with ${LIST.format(shared)}` : ""}`,
     ...(own.length > 0 ? [table(HEAD, own)] : []),
   ]
 }
 
-/** The flags that many commands share, and then a section for each command. */
-export const commandSections = async (): Promise<string> => {
-  const commands = await commandsBelow([])
+/** The rows that at least `least` of these commands have. */
+const sharedRows = (commands: ReadonlyArray<Described>, least: number): Described["rows"] => {
   const uses = Map.groupBy(
     commands.flatMap(({ rows }) => rows),
     (cells) => cells.join(),
   )
-  const isShared = (cells: ReadonlyArray<string>) => uses.get(cells.join())!.length >= SHARED_FROM
-  const shared = Array.from(uses.values(), ([first]) => first!).filter(isShared)
-  return [table(HEAD, shared), ...commands.flatMap((command) => sectionOf(command, isShared))].join("\n\n")
+  return [...uses.values()].filter(({ length }) => length >= least).map(([first]) => first!)
+}
+
+const isAmong = (rows: Described["rows"], cells: ReadonlyArray<string>) =>
+  rows.some((other) => other.join() === cells.join())
+
+/** The flags that many commands share, and then a section for each command. */
+export const commandSections = async (): Promise<string> => {
+  const commands = await commandsBelow([])
+  const ofAll = sharedRows(commands, SHARED_FROM)
+  const sections = commands.flatMap((command) => {
+    const group = commands.filter(({ path }) => path[0] === command.path[0])
+    const ofGroup = sharedRows(group, SHARED_IN_GROUP_FROM).filter((cells) => !isAmong(ofAll, cells))
+    const section = sectionOf(command, (cells) => isAmong([...ofAll, ...ofGroup], cells))
+    return command.path.length === 1 && ofGroup.length > 0
+      ? [...section, "Several subcommands share these flags:", table(HEAD, ofGroup)]
+      : section
+  })
+  return [table(HEAD, ofAll), ...sections].join("\n\n")
 }
