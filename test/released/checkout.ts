@@ -1,0 +1,25 @@
+import { execFileSync, spawnSync } from "node:child_process"
+import { readFileSync, symlinkSync } from "node:fs"
+import { join } from "node:path"
+import { Effect } from "effect"
+import { temporaryFolder, writeFiles } from "../support/process.ts"
+import { recorded, type Release } from "./releases.ts"
+
+const root = join(import.meta.dirname, "../..")
+
+const commitOf = (release: Release): string => readFileSync(recorded(release, "commit"), "utf8").trim()
+
+/** Whether git has the sources of a release. A shallow clone or an archive lacks them. */
+export const isInHistory = (release: Release): boolean =>
+  spawnSync("git", ["cat-file", "-e", commitOf(release)], { cwd: root }).status === 0
+
+/** Extracts a release from git's history, and returns a program that runs its `serve` with today's dependencies. */
+export const checkOutServer = Effect.fnUntraced(function* (release: Release) {
+  const folder = yield* temporaryFolder
+  const archive = join(folder, "sources.tar")
+  execFileSync("git", ["archive", "--output", archive, commitOf(release), "--", ".", ":!test"], { cwd: root })
+  execFileSync("tar", ["-xf", archive], { cwd: folder })
+  symlinkSync(join(root, "node_modules"), join(folder, "node_modules"))
+  yield* writeFiles(folder, { "serve.js": `process.argv.push("serve"); await import("./bin/blockwatcher.js")` })
+  return join(folder, "serve.js")
+})
