@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import { Effect, References, Schedule, Schema } from "effect"
+import { counted } from "../core/base/format.ts"
 import { backgroundJob } from "../core/plugin/background-job.ts"
 import { Conflict, type Refused } from "../core/definitions/error.ts"
 import { mayHoldSeeds } from "../core/definitions/seeds/prune.ts"
@@ -108,7 +109,7 @@ const applyAll = Effect.fnUntraced(function* (content: Effect.Success<ReturnType
   // The releases up to c8cbbf5 started with such a directory, so it is only reported.
   for (const { message } of content.overlooked) yield* Effect.logWarning(message)
   yield* report(content.overlooked)
-  yield* Effect.logInfo(`applied ${content.files.length} seed files of ${origin}`)
+  yield* Effect.logInfo(`applied ${counted(content.files.length, "seed file")} of ${origin}`)
 })
 
 /**

@@ -1,5 +1,5 @@
 import { Clock, Effect, Schema } from "effect"
-import type { DeliveryError, HttpFailure, ResolvedField } from "../../core/plugin/index.ts"
+import { counted, type DeliveryError, type HttpFailure, type ResolvedField } from "../../core/plugin/index.ts"
 import {
   fieldProblems,
   isHeaderValue,
@@ -104,7 +104,7 @@ export const RateLimit = Schema.Struct({
 export const makeRateLimit = ({ max_requests, window_ms }: typeof RateLimit.Type): Effect.Effect<void, RateLimited> => {
   /** When the latest requests began, oldest first. */
   const times: Array<number> = []
-  const reason = `rate_limit allows ${max_requests} requests in ${window_ms} ms`
+  const reason = `rate_limit allows ${counted(max_requests, "request")} in ${window_ms} ms`
   return Effect.flatMap(Clock.currentTimeMillis, (now) => {
     // A clock that was set back must not make the wait longer.
     while (times.length > 0 && (times[0]! <= now - window_ms || times[0]! > now)) times.shift()

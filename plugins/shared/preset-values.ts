@@ -1,5 +1,11 @@
 import { Schema } from "effect"
-import type { MonitorDraft, PresetParameter, PresetValues, Problem } from "../../core/plugin/index.ts"
+import {
+  counted,
+  type MonitorDraft,
+  type PresetParameter,
+  type PresetValues,
+  type Problem,
+} from "../../core/plugin/index.ts"
 import { durationMs, formatAmount, ListReference, oneLine } from "../../core/plugin/index.ts"
 
 const NUMBER = /^(\d*|[1-9]\d{0,2}(?:,\d{3})+|\d+(?:_\d+)+)(?:\.(\d+))?(?:e([+-]?\d{1,3}))?$/i
@@ -16,7 +22,8 @@ const scaled = (text: string, decimals: number): bigint | string => {
   }
   const shift = decimals + Number(exponent) - fraction.length
   const power = 10n ** BigInt(Math.abs(shift))
-  if (shift < 0 && BigInt(digits) % power !== 0n) return `has more than the ${decimals} decimals that are possible here`
+  if (shift < 0 && BigInt(digits) % power !== 0n)
+    return `has more than the ${counted(decimals, "decimal that is", "decimals that are")} possible here`
   const value = shift < 0 ? BigInt(digits) / power : BigInt(digits) * power
   return value < 2n ** 256n ? value : "is larger than any amount can be"
 }

@@ -1,5 +1,6 @@
 import { Effect, Option, Result } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
+import { counted } from "../../core/base/format.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { common, each, print, send } from "./client/command.ts"
 import { operation, type ResultOf } from "./client/operation.ts"
@@ -100,7 +101,7 @@ const list = Command.make(
     const { totalCount, pageInfo } = actionDeliveries
     const deliveries = actionDeliveries.edges.map(({ node }) => node)
     const more = pageInfo.hasNextPage ? `; continue with --after ${pageInfo.endCursor}` : ""
-    const footer = `${deliveries.length} of ${totalCount} deliveries${more}`
+    const footer = `${deliveries.length} of ${counted(totalCount, "delivery", "deliveries")}${more}`
     yield* print(
       json,
       { totalCount, ...pageInfo, deliveries },

@@ -130,7 +130,7 @@ const list = Command.make(
     const { totalCount, pageInfo } = deadLetters
     const letters = deadLetters.edges.map(({ node }) => node)
     const more = pageInfo.hasNextPage ? `; continue with --after ${pageInfo.endCursor}` : ""
-    const footer = `${letters.length} of ${totalCount} dead letters${more}`
+    const footer = `${letters.length} of ${counted(totalCount, "dead letter")}${more}`
     const advice = letters.some((letter) => letter.replayable && isUnjudged(letter)) ? `\n${UNJUDGED}` : ""
     yield* print(
       json,
@@ -229,7 +229,9 @@ const replay = Command.make(
       Effect.map(send(url, REPLAY, { id: Option.some(id) }), ({ replayDeadLetter: { delivered, deadLetter } }) => ({
         done: delivered,
         said:
-          deadLetter === null ? "delivered" : `kept after ${deadLetter.attempts} attempts in all: ${deadLetter.reason}`,
+          deadLetter === null
+            ? "delivered"
+            : `kept after ${counted(deadLetter.attempts, "attempt")} in all: ${deadLetter.reason}`,
       })),
     )
   }),

@@ -2,6 +2,7 @@ import { join } from "node:path"
 import { Config, ConfigProvider, Effect, Layer, Option, Predicate, type Scope } from "effect"
 import { Command, Flag } from "effect/cli"
 import type { Match, SinkEvent } from "../../core/model/sink-event.ts"
+import { QuietRollbacks } from "../../core/runtime/network/rollback-log.ts"
 import { LogSinkWriter } from "../../plugins/sinks/log/writer.ts"
 import type { DevnetError } from "../devnet/error.ts"
 import type { SimulatedOptions } from "../devnet/simulated/devnet.ts"
@@ -164,6 +165,7 @@ export const devnet = Command.make("devnet", flags, ({ simulated, faults, seed }
   }).pipe(
     Effect.scoped,
     Effect.provideService(ReorgSchedule, { dueAt: 0 }),
+    Effect.provideService(QuietRollbacks, true),
     Effect.provide(shortOutput),
     Effect.provide(withoutServersDotEnv),
     untilSignal,

@@ -502,7 +502,7 @@ describe("blockwatcher actions", () => {
       )
       assert.deepEqual([all.code, all.stdout], [0, "1 queued to run, 0 skipped\n"])
       assert.deepEqual([resolved.code, resolved.stdout], [0, "runtime:4: is resolved, and goes on\n"])
-      assert.deepEqual([one.code, one.stderr], [1, "blockwatcher: it failed for 1 of 1 deliveries\n"])
+      assert.deepEqual([one.code, one.stderr], [1, "blockwatcher: it failed for runtime:3\n"])
       yield* until("succeeded", "credit", 2)
       yield* until("succeeded", "pays", 1)
     }),

@@ -12,6 +12,7 @@
  * - Units that a drain gives up stay undelivered, and keep their counts of attempts.
  */
 import { Clock, Effect, Latch } from "effect"
+import { counted } from "../../base/format.ts"
 import type { Throttle } from "../../model/policy.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import { secondsOf } from "../ownership/status.ts"
@@ -401,7 +402,7 @@ export const makeUnitRunner = Effect.fnUntraced(function* (
 
   const logDeadLetter = (unit: Unit, reason: string) =>
     Effect.logError(
-      `${nameOf(unit)} is dead after ${earlierOf(unit) + unit.attempts} attempts, kept as a dead letter: ${reason}`,
+      `${nameOf(unit)} is dead after ${counted(earlierOf(unit) + unit.attempts, "attempt")}, kept as a dead letter: ${reason}`,
     ).pipe(annotate(unit))
 
   /** Removes the units that have an outcome, if they are many, and those that the drain skips. */

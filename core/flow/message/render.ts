@@ -1,5 +1,5 @@
 import { Array as Arrays, Order } from "effect"
-import { formatAmount, formatDuration, formatTime } from "../../base/format.ts"
+import { counted, formatAmount, formatDuration, formatTime } from "../../base/format.ts"
 import { defang, oneLine } from "../../base/defang.ts"
 import { firstFew } from "../../base/text.ts"
 import { isFollowUp } from "../../model/acknowledgement.ts"
@@ -94,7 +94,7 @@ const fieldsOf = ({ fields = [] }: WordedEvent, words: Words): ReadonlyArray<Mes
   }))
   return count === fields.length
     ? shown
-    : [...shown, { name: "Left out", value: `${fields.length - count} more fields`, url: null }]
+    : [...shown, { name: "Left out", value: counted(fields.length - count, "more field"), url: null }]
 }
 
 const amountOf = ({ value, decimals, unit, token }: WordedAmount, words: Words): MessageAmount => ({

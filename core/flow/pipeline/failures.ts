@@ -1,4 +1,5 @@
 import { Clock, Effect } from "effect"
+import { counted } from "../../base/format.ts"
 import type { NetworkMetrics } from "../ownership/metrics.ts"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
 import { failureText, type MatchReport } from "./matcher.ts"
@@ -10,7 +11,7 @@ export const reportUndecodable = (metrics: NetworkMetrics, report: MatchReport):
   if (report.undecodable.length === 0) return Effect.void
   const reasons = report.undecodable.splice(0)
   metrics.count("undecodable", reasons.length)
-  return Effect.logWarning(`${reasons.length} events did not decode and were skipped: ${reasons[0]}`)
+  return Effect.logWarning(`skipped ${counted(reasons.length, "event")} that did not decode: ${reasons[0]}`)
 }
 
 /**
@@ -55,7 +56,7 @@ export const makeFailureReporter = Effect.gen(function* () {
     if (dead.length > 0) {
       const { path, monitor, reason } = dead[0]!
       yield* Effect.logError(
-        `the ${path} of ${monitor} failed on ${dead.length} events, kept as dead letters: ${reason}`,
+        `the ${path} of ${monitor} failed on ${counted(dead.length, "event, kept as a dead letter", "events, kept as dead letters")}: ${reason}`,
       )
     }
   })

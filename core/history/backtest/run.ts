@@ -1,4 +1,5 @@
 import { Effect, Metric, Queue, References, type Scope, Stream } from "effect"
+import { counted } from "../../base/format.ts"
 import type { Conflict, Refused } from "../../definitions/error.ts"
 import type { MatchView } from "../../definitions/views.ts"
 import { awaitSlice } from "../feed/time-slices.ts"
@@ -109,7 +110,9 @@ const run = Effect.fnUntraced(function* (
     const undecodable = scratch.metrics.total("undecodable")
     return [
       ...(problem === null ? [] : [problem]),
-      ...(undecodable === 0 ? [] : [`${undecodable} events did not decode and were left out`]),
+      ...(undecodable === 0
+        ? []
+        : [`${counted(undecodable, "event did not decode and was", "events did not decode and were")} left out`]),
       ...compiled.flatMap(({ id, findings, tolerated = [] }) =>
         [
           ...findings.problems("error"),

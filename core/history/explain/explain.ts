@@ -1,4 +1,5 @@
 import { Effect, Predicate } from "effect"
+import { counted } from "../../base/format.ts"
 import { scanPrimary } from "../backtest/scan.ts"
 import { defang } from "../../base/defang.ts"
 import { Conflict, type Refused } from "../../definitions/error.ts"
@@ -90,7 +91,7 @@ const explainEvents = Effect.fnUntraced(function* (
   if (rest.length === 0) return findings
   const { verdict } = yield* explainEvent(monitor, history, rest[0]!)
   const misses = rest.filter(isMiss).length
-  const text = `${rest.length} more events are not shown; the predicate is false for ${misses} of them. Ask about one transaction.`
+  const text = `${counted(rest.length, "more event is", "more events are")} not shown; the predicate is false for ${misses} of them. Ask about one transaction.`
   return [...findings, { verdict, text }]
 })
 

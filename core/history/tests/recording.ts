@@ -1,5 +1,6 @@
 /* Makes a test of what a backtest sees. */
 import { Effect, Predicate, Record, Result } from "effect"
+import { counted } from "../../base/format.ts"
 import { readSelector } from "../../definitions/compile-monitor.ts"
 import { someValue } from "../../flow/lists/view.ts"
 import { messageProblemOf } from "../../flow/message/messages.ts"
@@ -194,7 +195,7 @@ export const makeRecorder = (monitor: Omit<TestSubject, "shape">): Recorder => {
       if (end !== null || matches === counts.matches) return { test, problem }
       return {
         test: null,
-        problem: `its events give ${matches} matches in a test, but gave ${counts.matches} on the chain`,
+        problem: `its events give ${counted(matches, "match", "matches")} in a test, but gave ${counts.matches} on the chain`,
       }
     }),
   }

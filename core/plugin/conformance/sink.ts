@@ -1,4 +1,5 @@
 import { Effect, Equal, Layer, Ref } from "effect"
+import { counted } from "../../base/format.ts"
 import { makeGuarded } from "../build.ts"
 import { guardSink } from "../guard/sink.ts"
 import type { SinkEvent } from "../../model/sink-event.ts"
@@ -103,14 +104,14 @@ export const sinkConformance = <R = never, Given = never>(
         const requests = yield* Ref.make(0)
         const count = Ref.update(requests, (n) => n + 1)
         const egress = yield* Egress
-        const counted = Layer.succeed(Egress, {
+        const countingEgress = Layer.succeed(Egress, {
           request: (request) => Effect.andThen(count, egress.request(request)),
           openSocket: (request) => Effect.andThen(count, egress.openSocket(request)),
           connect: (request) => Effect.andThen(count, Effect.provideService(Egress.connect(request), Egress, egress)),
         })
-        const sink = yield* build(config).pipe(Effect.provide(counted))
+        const sink = yield* build(config).pipe(Effect.provide(countingEgress))
         const sent = yield* Ref.get(requests)
-        yield* must(sent === 0, `make sent ${sent} requests; only deliver may send`)
+        yield* must(sent === 0, `make sent ${counted(sent, "request")}; only deliver may send`)
         yield* must(
           Number.isInteger(sink.timeoutMs) && sink.timeoutMs > 0,
           `timeoutMs must be a positive number of whole ms, not ${sink.timeoutMs}`,
@@ -159,7 +160,7 @@ export const sinkConformance = <R = never, Given = never>(
           yield* sink.ready ?? Effect.void
           const count = yield* sink.deliverMany(backlog)
           const isValid = Number.isInteger(count) && count >= 1 && count <= backlog.length
-          yield* must(isValid, `deliverMany returned ${count} for ${backlog.length} deliveries`)
+          yield* must(isValid, `deliverMany returned ${count} for ${counted(backlog.length, "delivery", "deliveries")}`)
           backlog = backlog.slice(count)
         }
       }),

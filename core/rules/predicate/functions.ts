@@ -1,4 +1,5 @@
 import { keccak_256 } from "@noble/hashes/sha3.js"
+import { counted } from "../../base/format.ts"
 import { integerOfDouble, integerOfText, isWithinBounds } from "./exact-integers.ts"
 import { type Code, type Compiler, constant, type Expression, impossible, type Int, type Scope } from "./expression.ts"
 import { PredicateFailure } from "./failure.ts"
@@ -54,7 +55,9 @@ const sizeOfList = (list: ReadonlyArray<unknown>): bigint => BigInt(list.length)
 
 const slice = (text: string, from: Int, to: Int = text.length): string => {
   if (from >= 0 && from <= to && to <= text.length) return text.slice(Number(from), Number(to))
-  throw new PredicateFailure(`substring(): ${from} to ${to} lies outside a text of ${text.length} characters`)
+  throw new PredicateFailure(
+    `substring(): ${from} to ${to} lies outside a text of ${counted(text.length, "character")}`,
+  )
 }
 
 const doubleOfText = (text: string): number => {
@@ -73,7 +76,7 @@ const scaleAmount = (name: string, text: string, decimals: Int): bigint => {
   if (whole === undefined) throw failure("the text is not a decimal amount such as '1000.5'")
   if (decimals < 0 || decimals > 255) throw failure(`the decimals must be from 0 to 255, but are ${decimals}`)
   const fraction = written.replace(/0+$/, "")
-  if (fraction.length > decimals) throw failure(`${text} has more than ${decimals} decimals`)
+  if (fraction.length > decimals) throw failure(`${text} has more than ${counted(Number(decimals), "decimal")}`)
   const amount = BigInt(whole + fraction.padEnd(Number(decimals), "0"))
   if (!isWithinBounds(amount)) throw failure(`the amount has more than ${MAX_INT_BITS} bits`)
   return amount

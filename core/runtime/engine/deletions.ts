@@ -1,4 +1,5 @@
 import { Effect, References } from "effect"
+import { counted } from "../../base/format.ts"
 import { Cluster } from "../cluster/cluster.ts"
 import { NotOwner, type StaleResources, type StorageError } from "../../storage/error.ts"
 import type { Storage } from "../../storage/storage.ts"
@@ -111,9 +112,11 @@ export const makeDeletions = Effect.fnUntraced(function* (
     const remaining = [
       ...(waiting ? [`has ${waitingText(waiting)}`] : []),
       ...(hasAlerts ? ["has alerts to resolve"] : []),
-      ...(owed > 0 ? [`has a backlog of ${owed} deliveries`] : []),
-      ...(unconfirmed > 0 ? [`has ${unconfirmed} deliveries that wait for confirmations`] : []),
-      ...(dead > 0 ? [`keeps ${dead} dead letters`] : []),
+      ...(owed > 0 ? [`has a backlog of ${counted(owed, "delivery", "deliveries")}`] : []),
+      ...(unconfirmed > 0
+        ? [`has ${counted(unconfirmed, "delivery that waits", "deliveries that wait")} for confirmations`]
+        : []),
+      ...(dead > 0 ? [`keeps ${counted(dead, "dead letter")}`] : []),
       ...(actions > 0 ? [`has ${actions} unfinished action deliveries`] : []),
     ]
     return remaining.length === 0 ? null : remaining.join(" and ")

@@ -31,6 +31,7 @@
  * a state can be left at any point and entered again, even by another process.
  */
 import { Cause, Clock, Effect, Exit, Fiber, Option, Semaphore } from "effect"
+import { counted } from "../../base/format.ts"
 import { thrownText } from "../../plugin/guard/place.ts"
 import { Shutdown } from "../../base/shutdown.ts"
 import { Placement } from "../cluster/advice.ts"
@@ -64,6 +65,7 @@ import { refreshAlerts } from "./refresh-alerts.ts"
 import { makeJudge } from "./rereads/reevaluate.ts"
 import { runRereads } from "./rereads/rereads.ts"
 import { RestartDelay } from "./restart-delay.ts"
+import { logRollback } from "./rollback-log.ts"
 import { describeRollback, makeRollback, storeInvalidation } from "./rollback.ts"
 import { makeRetractions, type RetractionTask } from "./send-retractions.ts"
 import { makeSourceCache, SourceCache } from "./source-cache.ts"
@@ -258,7 +260,7 @@ export const makeLifecycle = Effect.gen(function* () {
     // A replay in flight could otherwise arrive after the retraction of its match.
     yield* replays.drain(drainMs())
     condition.rollback = describeRollback(invalidation.from)
-    yield* Effect.logInfo(`${condition.rollback}: ${invalidation.cause}`)
+    yield* logRollback(`${condition.rollback}: ${invalidation.cause}`)
     const reachesTag = Number.isFinite(supervised.waits.lowestTagged)
     const rollback = yield* makeRollback(invalidation, supervised.journalDepth(), reachesTag)
     if (yield* retractIn("RollingBack", rollback)) yield* reloadMonitors
@@ -312,7 +314,7 @@ export const makeLifecycle = Effect.gen(function* () {
       const { count, from } = status.waitingEvents.of()
       if (count > 0 && condition.ending === "leave")
         yield* Effect.logInfo(
-          `${count} events wait for their reads, from block ${from} on; the next start continues them`,
+          `${counted(count, "event waits for its", "events wait for their")} reads, from block ${from} on; the next start continues them`,
         )
       if (isDrained) return
       yield* Effect.logWarning(

@@ -1,9 +1,11 @@
 import { Effect } from "effect"
+import { counted } from "../../base/format.ts"
 import type { DeliveryServices } from "../../flow/delivery/senders.ts"
 import { type Cursor, formatCursor } from "../../model/cursor.ts"
 import { OwnedNetwork } from "../../flow/ownership/owned-network.ts"
 import { inSpan } from "../../plugin/tracing.ts"
 import type { Invalidation, NewInvalidation, RolledBack } from "../../storage/storage.ts"
+import { logRollback } from "./rollback-log.ts"
 import { makeRetractions, type RetractionTask } from "./send-retractions.ts"
 
 /** Matches retracted per transaction, which keeps it to about 5 ms. */
@@ -14,7 +16,7 @@ export const describeRollback = (from: Cursor): string => `rolling back to ${for
 /** Stores the invalidation for a reorganisation that the source found. Returns the last cursor that still holds. */
 export const storeInvalidation = Effect.fnUntraced(function* ({ from, cause }: NewInvalidation) {
   const { owner, storage } = yield* OwnedNetwork
-  yield* Effect.logWarning(`the source invalidates everything after ${formatCursor(from)}: ${cause}`)
+  yield* logRollback(`the source invalidates everything after ${formatCursor(from)}: ${cause}`, "Warn")
   yield* storage.invalidate(owner, { from, cause })
   return from
 })
@@ -45,8 +47,8 @@ export const makeRollback = Effect.fnUntraced(function* (
       yield* Effect.yieldNow
     }
     if (ended > 0)
-      yield* Effect.logInfo(
-        `${ended} matches are retracted; sending retractions to the sinks that may have received them`,
+      yield* logRollback(
+        `${counted(ended, "match is", "matches are")} retracted; sending retractions to the sinks concerned`,
       )
   })
 
@@ -85,15 +87,11 @@ const report = Effect.fnUntraced(function* (
 ) {
   if (gap !== null) {
     yield* Effect.logError(
-      `journal gap: rolled back to ${formatCursor(from)}, but the journal keeps only ${journalDepth} blocks before ` +
+      `journal gap: rolled back to ${formatCursor(from)}, but the journal keeps only ${counted(journalDepth, "block")} before ` +
         `the checkpoint ${gap}: earlier matches are retracted only if they are still stored. A larger ` +
         `journal depth prevents it`,
     )
   }
-  if (!moved) {
-    yield* Effect.logInfo(`the checkpoint stays where it is: it is not after ${formatCursor(from)}`)
-  }
-  yield* Effect.logInfo(
-    `rolled back to ${formatCursor(from)}${to === null ? "" : `; resuming from ${formatCursor(to)}`}`,
-  )
+  if (!moved) yield* logRollback(`the checkpoint stays where it is: it is not after ${formatCursor(from)}`)
+  yield* logRollback(`rolled back to ${formatCursor(from)}${to === null ? "" : `; resuming from ${formatCursor(to)}`}`)
 })

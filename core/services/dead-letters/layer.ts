@@ -1,4 +1,5 @@
 import { Effect, Fiber, Layer } from "effect"
+import { counted } from "../../base/format.ts"
 import { byDefinition } from "../../flow/delivery/attempt-policy.ts"
 import { type DeadLetterRow, type LetterFilter, noReplay } from "../../storage/dead-letter.ts"
 import { Storage } from "../../storage/storage.ts"
@@ -124,7 +125,7 @@ const make = Effect.gen(function* () {
           held.length === 0 ? Effect.succeed(0) : storage.discard(owner, held),
         )
       }
-      yield* Effect.logInfo(`${discarded} dead letters were discarded on request`).pipe(
+      yield* Effect.logInfo(`${counted(discarded, "dead letter was", "dead letters were")} discarded on request`).pipe(
         Effect.annotateLogs({ ...filter }),
       )
       return discarded
@@ -211,7 +212,7 @@ const make = Effect.gen(function* () {
         for (const { seq } of rows) seen.add(seq)
         if (rows.length < STEP || seen.size - before < rows.length) break
       }
-      yield* Effect.logInfo(`${seen.size} retractions are queued again on request`).pipe(
+      yield* Effect.logInfo(`${counted(seen.size, "retraction is", "retractions are")} queued again on request`).pipe(
         Effect.annotateLogs({ network, sink }),
       )
       return seen.size

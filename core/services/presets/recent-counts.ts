@@ -1,6 +1,6 @@
 import { Clock, Effect, Predicate, Stream } from "effect"
 import { type BacktestProgress, RANGE } from "../../history/backtest/items.ts"
-import { formatCount, formatDuration } from "../../base/format.ts"
+import { counted, formatDuration } from "../../base/format.ts"
 import type { JsonObject } from "../../model/fields.ts"
 import type { Resources } from "../resources.ts"
 
@@ -133,7 +133,8 @@ const longest = Effect.fnUntraced(function* (
       ),
       Effect.timeoutOrElse({
         duration: leftMs,
-        orElse: () => Effect.succeed(`the node did not serve ${last} blocks within ${Math.round(limitMs / 1000)} s`),
+        orElse: () =>
+          Effect.succeed(`the node did not serve ${counted(last, "block")} within ${Math.round(limitMs / 1000)} s`),
       }),
     )
     if (typeof result === "string") return best ?? result
@@ -146,7 +147,7 @@ const longest = Effect.fnUntraced(function* (
 
 const periodOf = ({ fromTime, toTime, total }: BacktestProgress): string =>
   fromTime === null || toTime === null || toTime <= fromTime
-    ? `${formatCount(total)} ${total === 1 ? "block" : "blocks"}`
+    ? counted(total, "block")
     : formatDuration(toTime - fromTime, 2)
 
 /**
@@ -179,7 +180,7 @@ const textOf = (results: ReadonlyArray<readonly [id: string, result: Result | st
     byPeriod.set(period, (byPeriod.get(period) ?? 0) + result.fired.get(id)!.length)
   }
   if (byPeriod.size === 0) return NOT_COUNTED
-  const parts = Array.from(byPeriod, ([period, n]) => `${formatCount(n)} ${n === 1 ? "time" : "times"} in ${period}`)
+  const parts = Array.from(byPeriod, ([period, n]) => `${counted(n, "time")} in ${period}`)
   return parts.join(", and ") + (isPartial ? " (some blocks were not read)" : "")
 }
 

@@ -1,4 +1,4 @@
-import { formatCount } from "../../base/format.ts"
+import { counted, formatCount } from "../../base/format.ts"
 import { mayHaveOtherId, type UnknownMatch, type Withheld } from "../../storage/operations/withheld-matches.ts"
 import type { Reread, RereadFindings } from "../../storage/storage.ts"
 
@@ -40,7 +40,7 @@ const errorOf = ({ state, reason, recheck, findings: { skipped } }: Reread): str
   const [first] = skipped
   // What a spare recheck leaves stays a skipped range, which has a fault of its own.
   if (first === undefined || recheck?.spare !== undefined) return null
-  const more = skipped.length > 1 ? ` and ${skipped.length - 1} more ranges` : ""
+  const more = skipped.length > 1 ? ` and ${counted(skipped.length - 1, "more range")}` : ""
   return `matches may be missing: blocks ${first.from} to ${first.to}${more} could not be read: ${first.reason}`
 }
 
@@ -55,9 +55,7 @@ const adviceFor = ({ reason }: UnknownMatch): string =>
 const problemsOf = ({ unknown, unknownCount, obstacles }: Withheld): ReadonlyArray<string> => [
   ...inBlock(
     unknown[0]?.block,
-    unknownCount === 1
-      ? "1 match was not sent because it is unknown whether the sink has it"
-      : `${formatCount(unknownCount)} matches were not sent because it is unknown whether the sink has them`,
+    `${counted(unknownCount, "match was", "matches were")} not sent because it is unknown whether the sink has ${unknownCount === 1 ? "it" : "them"}`,
     [...new Set(unknown.map(adviceFor))].join("; "),
   ),
   ...inBlock(

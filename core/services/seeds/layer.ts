@@ -1,4 +1,5 @@
 import { Clock, Effect, Layer } from "effect"
+import { counted } from "../../base/format.ts"
 import { firstFew } from "../../base/text.ts"
 import { checkConflicts } from "../../definitions/check-conflicts.ts"
 import { Conflict } from "../../definitions/error.ts"
@@ -101,7 +102,7 @@ const make = Effect.gen(function* () {
     }
     for (const [i, { id, add, remove }] of set.lists.entries()) {
       yield* Effect.logInfo(
-        `${ofKind("list")[i]!.path}: adds ${add.length} and removes ${remove.length} values of the list ${id}`,
+        `${ofKind("list")[i]!.path}: adds ${add.length} and removes ${counted(remove.length, "value")} of the list ${id}`,
       )
     }
     const hasMoved = (seed: Seed) =>

@@ -1,6 +1,6 @@
 import { Clock, Deferred, Effect, Result } from "effect"
 import { BoundedMap } from "../../../core/base/bounded-map.ts"
-import { backgroundJob, type DeliveryError, Transient } from "../../../core/plugin/index.ts"
+import { backgroundJob, counted, type DeliveryError, Transient } from "../../../core/plugin/index.ts"
 import type { Posted } from "./alert.ts"
 import type { Member } from "./member.ts"
 
@@ -43,7 +43,9 @@ export const makeCluster = Effect.fnUntraced(function* (members: ReadonlyArray<M
     yield* Effect.addFinalizer(() =>
       missed.size === 0
         ? Effect.void
-        : Effect.logWarning(`${member.name} missed the end of ${missed.size} alerts; if it shows them, restart it`),
+        : Effect.logWarning(
+            `${member.name} missed the end of ${counted(missed.size, "alert")}; if it shows them, restart it`,
+          ),
     )
     // A member that is down is logged with the next post.
     const send = Effect.ignore(catchUp(state))

@@ -1,5 +1,5 @@
 import { Array, Record } from "effect"
-import { formatCount, type Message } from "../../../core/plugin/index.ts"
+import { counted, type Message } from "../../../core/plugin/index.ts"
 import { type Card, cardOf, fitted, shorten } from "../../shared/destination/card.ts"
 import { recordOf } from "../../shared/destination/incident.ts"
 
@@ -30,7 +30,7 @@ export const triggerOf = (message: Message) => {
       custom_details: {
         message: card.text,
         fields: recordOf(card.fields.map(({ name, value }) => [name, value])),
-        ...(card.omitted > 0 && { omitted: `${formatCount(card.omitted)} more fields` }),
+        ...(card.omitted > 0 && { omitted: counted(card.omitted, "more field") }),
         labels: Record.map(message.labels, (value) => shorten(value, MAX_LABEL_LENGTH)),
       },
     },

@@ -1,6 +1,6 @@
 import { Effect, Schema } from "effect"
 import type { Anchor, Interest, JsonObject, Located, SourceError, Subject } from "../../../core/plugin/index.ts"
-import { firstFew, formatCount } from "../../../core/plugin/index.ts"
+import { counted, firstFew } from "../../../core/plugin/index.ts"
 import { orUnavailable, type RpcClient, type RpcNode } from "../../shared/json-rpc/index.ts"
 import type { Chain } from "./chains.ts"
 import { Matcher } from "./events.ts"
@@ -115,7 +115,7 @@ const describeContents = (
   const all = outputs({})
   const held =
     txid === null
-      ? `The block has ${formatCount(all.length)} outputs.`
+      ? `The block has ${counted(all.length, "output")}.`
       : `The transaction pays ${firstFew(all.map(payment), 5)}.`
   return ["No output pays an address that the selector watched in this block.", held]
 }

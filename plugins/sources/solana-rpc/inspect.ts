@@ -1,5 +1,6 @@
 import { Clock, Effect, Predicate } from "effect"
 import {
+  counted,
   firstFew,
   formatAmount,
   type Inspection,
@@ -67,7 +68,7 @@ const readAccount = (
   const { type, info } = isParsed ? readObject(data.parsed, "the account's data") : { type: null, info: null }
   if (type === "mint") {
     const decimals = readCount(readObject(info, "the account's data")["decimals"], "decimals", 255)
-    const what = `is the mint of a token with ${decimals} decimals`
+    const what = `is the mint of a token with ${counted(decimals, "decimal")}`
     return { kind: "mint", decimals, program: owner as string, holdings: NOTHING, what }
   }
   if (type !== "account")

@@ -1,7 +1,7 @@
 import { Clock, Effect } from "effect"
 import { backgroundJob } from "../../../core/plugin/background-job.ts"
 import type { BacktestProgress } from "../../../core/history/backtest/items.ts"
-import { formatCount } from "../../../core/base/format.ts"
+import { counted, formatCount } from "../../../core/base/format.ts"
 import { oneLine } from "../client/table.ts"
 
 type Progress = Pick<BacktestProgress, "scanned" | "total" | "matches" | "waitingFor">
@@ -32,7 +32,7 @@ const progressText = ({ scanned, total, matches, waitingFor }: Progress, elapsed
   if (waitingFor !== null) return `${share}, waiting: ${oneLine(waitingFor)}`
   const isKnown = scanned > before && elapsedMs >= ESTIMATE_AFTER_MS
   const left = isKnown ? `, ${durationText((elapsedMs * (total - scanned)) / (scanned - before))} left` : ""
-  return `${share}, ${formatCount(scanned)} of ${formatCount(total)} blocks, ${formatCount(matches)} matches${left}`
+  return `${share}, ${formatCount(scanned)} of ${counted(total, "block")}, ${counted(matches, "match", "matches")}${left}`
 }
 
 /**

@@ -24,7 +24,7 @@ const open = Effect.fnUntraced(function* (directory: string) {
   return secrets
 })
 
-/** Runs all checks. Returns the words for the seed files that it checked, or null if no directory is set. */
+/** Runs all checks. Returns the number of seed files and the words for them, or null if no directory is set. */
 const checkAll = Effect.fnUntraced(function* ({ directory, strict }: Options) {
   const named = Option.getOrUndefined(directory)
   const environment = yield* readEnvironment({ database: { kind: "memory" }, seedsDir: null }, named)
@@ -44,7 +44,7 @@ const checkAll = Effect.fnUntraced(function* ({ directory, strict }: Options) {
     Effect.provide(ConfigProvider.layerAdd(ConfigProvider.fromEnvRecord(secrets))),
   )
   if (strict && files.length === 0) yield* Effect.logWarning(`${seedsDir} has no seed files`)
-  return `${files.length} seed files in ${seedsDir}`
+  return { count: files.length, text: `${counted(files.length, "seed file")} in ${seedsDir}` }
 })
 
 /** Runs a check, and counts its warnings. It counts what is logged, so that no source of warnings is forgotten. */
@@ -58,10 +58,11 @@ const countingWarnings = Effect.fnUntraced(function* <A, E, R>(check: Effect.Eff
   return [result, warnings.size] as const
 })
 
-const verdictOf = (seeds: string | null, warnings: number): string => {
+const verdictOf = (seeds: { readonly count: number; readonly text: string } | null, warnings: number): string => {
   const noSeeds = "; no seeds directory is set"
-  if (warnings === 0) return `The environment is fine${seeds === null ? noSeeds : `, and so are ${seeds}`}.`
-  return `Found ${counted(warnings, "warning")} in the environment${seeds === null ? noSeeds : ` and ${seeds}`}.`
+  if (warnings === 0)
+    return `The environment is fine${seeds === null ? noSeeds : `, and so ${seeds.count === 1 ? "is" : "are"} ${seeds.text}`}.`
+  return `Found ${counted(warnings, "warning")} in the environment${seeds === null ? noSeeds : ` and ${seeds.text}`}.`
 }
 
 export const runCheck = Effect.fnUntraced(function* (options: Options) {

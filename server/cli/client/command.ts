@@ -57,5 +57,6 @@ export const each = Effect.fnUntraced(function* <E, R>(
   )
   yield* print(json, results, results.map(({ id, said }) => oneLine(`${id}: ${said}`)).join("\n"))
   const failed = results.filter(({ done }) => !done).length
-  if (failed > 0) return yield* new CommandFailed({ reason: `it failed for ${failed} of ${results.length} ${what}` })
+  const which = ids.length === 1 ? ids[0] : `${failed} of ${ids.length} ${what}`
+  if (failed > 0) return yield* new CommandFailed({ reason: `it failed for ${which}` })
 })

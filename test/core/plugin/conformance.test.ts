@@ -329,7 +329,7 @@ describe("sinkConformance", () => {
           }),
         ),
       )
-      assert.match((yield* checkSink(sinkOf(good, early))).join(), /sends nothing.*make sent 1 requests/)
+      assert.match((yield* checkSink(sinkOf(good, early))).join(), /sends nothing.*make sent 1 request;/)
       assert.match((yield* checkSink(sinkOf(good), ["k3y"])).join(), /the reason of the failure shows a secret/)
 
       const permanent: SinkPlugin = {

@@ -1,4 +1,5 @@
-import { readFileSync } from "node:fs"
+import { cpSync, readFileSync } from "node:fs"
+import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { deployReserve } from "../../../server/devnet/reserve.ts"
@@ -148,6 +149,22 @@ describe("the demo", () => {
       assert.deepStrictEqual(demo.messages(), [])
       assert.notMatch(demo.output.stdout + demo.output.stderr, /level=WARN.*message="devnet: /)
       assert.strictEqual(yield* demo.stop, 0)
+    }),
+  )
+
+  it.live("prints the tutorial's monitor in tokens, and logs one line for a reorganisation", () =>
+    Effect.gen(function* () {
+      const cwd = yield* temporaryFolder
+      cpSync(new URL("../../../seeds", import.meta.url), join(cwd, "mine"), { recursive: true })
+      const monitor = JSON.parse(/my-transfers\.json <<'JSON'\n(.*?)\nJSON/s.exec(TUTORIAL)![1]!)
+      yield* writeFiles(cwd, { "mine/monitors/my-transfers.json": { ...monitor, sinks: [] } })
+      const { output, waitUntil } = yield* startDemo(cwd, { BLOCKWATCHER_SEEDS_DIR: "mine" })
+      yield* waitUntil("a match follows a retraction", () =>
+        /Removed by a reorganisation[^]*my.transfers: (?!Removed).*\n/i.test(output.stdout),
+      )
+      assert.match(output.stdout, /my.transfers: .*\d DEVD from/i)
+      assert.match(output.stdout, /devnet: blocks \d+ to \d+ were reorganised/)
+      assert.notMatch(output.stdout, /invalidates|roll(ing|ed) back|retracted;/)
     }),
   )
 

@@ -1,4 +1,4 @@
-import { firstFew, formatCount, type Interest } from "../../../../core/plugin/index.ts"
+import { counted, firstFew, type Interest } from "../../../../core/plugin/index.ts"
 import { AddressIndex } from "../../../shared/blocks/addresses.ts"
 import { addressFormatOf, addressOfScript } from "../address.ts"
 import type { Chain } from "../chains.ts"
@@ -31,7 +31,7 @@ export const describeInputs = (
   return [
     "No input is known to spend a coin of an address that the selector watched in this block.",
     position === null
-      ? `The block has ${formatCount(inputs.length)} inputs.`
+      ? `The block has ${counted(inputs.length, "input")}.`
       : `The transaction spends ${inputs.length === 0 ? "no coin" : firstFew(outpoints, 3)}.`,
   ]
 }

@@ -1,13 +1,14 @@
 import { Clock, Effect } from "effect"
 import {
+  counted,
   type Egress,
   type Inspection,
   type InspectOptions,
+  inWords,
   type Secrets,
   shortHex,
   type SourceError,
   SourceUnavailable,
-  inWords,
 } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { stalenessOf } from "../../../shared/json-rpc/old-head.ts"
@@ -79,7 +80,7 @@ const whatItIs = ({ kinds, name, version, decimals, proxies }: Facts): string =>
     describingStandardsOf({ kinds }).flatMap(({ traits, description }) =>
       traits.includes("feature") === areFeatures ? description : [],
     )
-  const features = [...(decimals === null ? [] : [`${decimals} decimals`]), ...described(true)]
+  const features = [...(decimals === null ? [] : [counted(decimals, "decimal")]), ...described(true)]
   return [
     inWords(described(false)) || "a contract",
     version === null ? "" : ` ${version}`,

@@ -1,4 +1,4 @@
-import type { PresetParameter } from "../../../../core/plugin/index.ts"
+import { counted, type PresetParameter } from "../../../../core/plugin/index.ts"
 import type { Inspected } from "../inspection/inspect.ts"
 import { ZERO_ADDRESS } from "../wire/values.ts"
 import { eventSelector, mayEmit } from "./events.ts"
@@ -32,7 +32,9 @@ export const largeTransfer = preset({
         selector: { ...eventSelector(token, [TRANSFER]), include: ["token", "transaction"] },
         predicate: `args.value >= ${amount.expression}`,
         message: `${DEFAULT_SENTENCE}. The limit is ${amount.shown} ${unitOf(token.facts)}.`,
-        comments: { predicate: `In whole tokens, which have ${decimals} decimals. Mints and burns are transfers too.` },
+        comments: {
+          predicate: `In whole tokens, which have ${counted(decimals, "decimal")}. Mints and burns are transfers too.`,
+        },
       },
     ]
   },
@@ -50,7 +52,7 @@ export const largeMint = preset({
     const limit = `The limit is ${amount.shown} ${unit}.`
     const alarm = { title: `Large mint of ${labelOf(token)}`, severity: "critical" } as const
     const include = ["token", "transaction"]
-    const inWholeTokens = `In whole tokens, which have ${decimals} decimals.`
+    const inWholeTokens = `In whole tokens, which have ${counted(decimals, "decimal")}.`
     const byTransfer: Draft = {
       ...alarm,
       selector: { ...eventSelector(token, [TRANSFER]), args: { from: ZERO_ADDRESS }, include },

@@ -1,4 +1,4 @@
-import type { Decoding, ListView, SourceBatch } from "../../../../core/plugin/index.ts"
+import { counted, type Decoding, type ListView, type SourceBatch } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import type { WatchedCalls } from "../selectors/call.ts"
 import type { WatchedEvents } from "../selectors/event.ts"
@@ -78,7 +78,7 @@ const wayToWatchBoth = (event: WatchedEvent, log: Log): string =>
 
 const describeMismatch = (event: WatchedEvent, log: Log): string =>
   `logs of ${event.signature} from ${evmAddress.format(log.address)} do not decode as the selector describes them: the one in block ${log.block} ` +
-  `has ${log.topics.length - 1} indexed arguments and ${(log.data.length - 2) / 2} bytes of data`
+  `has ${counted(log.topics.length - 1, "indexed argument")} and ${(log.data.length - 2) / 2} bytes of data`
 
 const describe = (event: WatchedEvent, log: Log, fitting: ReadonlyArray<string>): string =>
   `${describeMismatch(event, log)}. ` +

@@ -1,6 +1,7 @@
 import { Effect, Option, Predicate, Redacted, Schema } from "effect"
 import type { Chain } from "viem"
 import {
+  counted,
   Egress,
   formatDuration,
   isSecretReference,
@@ -118,7 +119,7 @@ const usualWait = (blockMs: number): Wait => {
   const delay = blockMs > 0 ? `, about ${formatDuration(Math.round((confirmations * blockMs) / 1000) * 1000)}` : ""
   return {
     confirmations,
-    summary: `Blocks are read after ${confirmations} confirmations${delay}.`,
+    summary: `Blocks are read after ${counted(confirmations, "confirmation")}${delay}.`,
     comment: `How deep a block must be${delay}. With fewer, messages come sooner and are retracted more often. To credit deposits, use finalized, here or in the sink that does so.`,
   }
 }

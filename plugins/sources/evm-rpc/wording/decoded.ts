@@ -1,5 +1,5 @@
 import { parseAbiParameters } from "viem/utils"
-import { formatCount, type WordedEvent } from "../../../../core/plugin/index.ts"
+import { counted, formatCount, type WordedEvent } from "../../../../core/plugin/index.ts"
 import { addressValue, summaryOf, type Value, valuesOf } from "../../../shared/worded-values.ts"
 import { nameParameters, recordOf } from "../wire/abi.ts"
 import { coinAmount, coinValue, type Context } from "./context.ts"
@@ -65,7 +65,7 @@ export const logValues = ({ logs = {} }: Event, context: Context): ReadonlyArray
         .slice(0, SHOWN_LOGS)
         .map((log) => wordLog({ ...log, kind: "event" }, { ...context, selected }).text)
       const more = list.length > SHOWN_LOGS ? [`and ${formatCount(list.length - SHOWN_LOGS)} more`] : []
-      const short = list.length === 1 ? "1 log" : `${formatCount(list.length)} logs`
+      const short = counted(list.length, "log")
       return { name, value: [...shown, ...more].join("; "), short }
     })
 

@@ -1,4 +1,5 @@
 import {
+  counted,
   formatAmount,
   formatTime,
   harmless,
@@ -73,7 +74,7 @@ export const tokenFields = (token: Token | undefined): ReadonlyArray<WordedField
   const parts = [
     symbolOf(token),
     name && `"${name}"`,
-    typeof token?.decimals === "number" && `${token.decimals} decimals`,
+    typeof token?.decimals === "number" && counted(token.decimals, "decimal"),
   ].filter(Boolean)
   return parts.length === 0 ? [] : [{ name: "Token metadata", value: parts.join(", ") }]
 }

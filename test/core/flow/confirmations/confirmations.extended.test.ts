@@ -58,7 +58,7 @@ describeEachDatabase("confirmations on %s", (name) => {
       yield* ledger.has("+1")
 
       const refusal = yield* Effect.flip(resources.deleteMonitor("deposits"))
-      assert.include(refusal.message, "has 1 deliveries that wait for confirmations")
+      assert.include(refusal.message, "has 1 delivery that waits for confirmations")
       yield* resources.deleteMonitor("deposits", { discard: true })
       yield* resources.deleteSink("ledger")
     }),

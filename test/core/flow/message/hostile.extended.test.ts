@@ -117,7 +117,7 @@ describe("text from a chain", () => {
       logOf("Batch(uint256[],(uint256)[])", { sizes: many, legs: many.map((size) => ({ size })) }),
     )
     assertDefanged(message)
-    assert.include(fieldsOf(message), { Transaction: HASH, "Left out": "4980 more fields" })
+    assert.include(fieldsOf(message), { Transaction: HASH, "Left out": "4,980 more fields" })
     assert.match(fieldsOf(message)["sizes"]!, /^0; 1; .*; and \d+ more$/)
   })
 })

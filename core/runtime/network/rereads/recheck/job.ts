@@ -1,5 +1,5 @@
 import { Clock, Effect, Result, Stream } from "effect"
-import { formatCount } from "../../../../base/format.ts"
+import { counted, formatCount } from "../../../../base/format.ts"
 import { idOf } from "../../../../definitions/monitor-table.ts"
 import { OwnedNetwork } from "../../../../flow/ownership/owned-network.ts"
 import { withAnswers, withReadOnlyAnswers } from "../../../../flow/pipeline/answers.ts"
@@ -230,6 +230,6 @@ export const attemptRecheck = Effect.fnUntraced(function* (job: Recheck) {
   yield* store(progress, "done")
   const { found, checked, from, to } = progress.report
   yield* Effect.logInfo(
-    `the recheck found ${found} missed matches; ${checked} of ${to - from + 1} blocks were checked completely`,
+    `the recheck found ${counted(found, "missed match", "missed matches")}; ${formatCount(checked)} of ${counted(to - from + 1, "block was", "blocks were")} checked completely`,
   )
 })

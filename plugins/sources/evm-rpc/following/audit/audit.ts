@@ -10,7 +10,14 @@
  * - A failing audit never holds up the network: if its queue is full, it gives up the oldest blocks.
  */
 import { Effect, Latch, Metric, Result } from "effect"
-import type { Anchor, Cursor, Skipped, SourceRecord, SourceRefused } from "../../../../../core/plugin/index.ts"
+import {
+  type Anchor,
+  counted,
+  type Cursor,
+  type Skipped,
+  type SourceRecord,
+  type SourceRefused,
+} from "../../../../../core/plugin/index.ts"
 import { backoff, startOf } from "../../../../../core/plugin/index.ts"
 import { waitAfter } from "../../../../shared/json-rpc/index.ts"
 import type { Config } from "../../config.ts"
@@ -242,7 +249,7 @@ export class ReceiptAudit {
         this.#skipped.push({ interest, from, to, count: blocks, reason: GIVEN_UP, code: "events_skipped" })
     return Effect.andThen(
       Metric.update(unaudited, blocks),
-      this.#error === null ? Effect.logWarning(`the audit skips ${blocks} blocks: ${why}`) : Effect.void,
+      this.#error === null ? Effect.logWarning(`the audit skips ${counted(blocks, "block")}: ${why}`) : Effect.void,
     )
   }
 
@@ -327,7 +334,7 @@ export class ReceiptAudit {
     const { label } = by.client
     const { block } = missed[0]!
     yield* Metric.update(Metric.withAttributes(omitted, { node: label }), missed.length)
-    const what = `it left out ${missed.length} logs of block ${block}${missed.length === 1 ? "" : " and others"}, which their receipts have`
+    const what = `it left out ${counted(missed.length, "log")} of block ${block}${missed.length === 1 ? "" : " and others"}, which the receipts have`
     yield* this.#nodes.list.length > 1
       ? this.#nodes.bench(by, what)
       : Effect.logWarning(`${label} is unreliable: ${what}`)

@@ -1,5 +1,12 @@
 import { Clock, Effect } from "effect"
-import { endOf, isAfter, nextOf, type SourceOutcome, type SourceRun } from "../../../../../core/plugin/index.ts"
+import {
+  counted,
+  endOf,
+  isAfter,
+  nextOf,
+  type SourceOutcome,
+  type SourceRun,
+} from "../../../../../core/plugin/index.ts"
 import type { Config } from "../../config.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
 import type { Selector } from "../../selectors/selector.ts"
@@ -64,7 +71,7 @@ export class Waiting {
   #unconfirmed(latest: Header, next: number): string {
     const { confirmations } = this.#config
     return typeof confirmations === "number"
-      ? `block ${next} has ${latest.number - next} of ${confirmations} confirmations and is read when the chain reaches block ${next + confirmations}`
+      ? `block ${next} has ${latest.number - next} of ${counted(confirmations, "confirmation")} and is read when the chain reaches block ${next + confirmations}`
       : `block ${next} is read when it is ${confirmations}`
   }
 

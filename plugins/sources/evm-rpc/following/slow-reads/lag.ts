@@ -1,4 +1,4 @@
-import { type Finding, formatCount } from "../../../../../core/plugin/index.ts"
+import { counted, type Finding } from "../../../../../core/plugin/index.ts"
 
 /** With this many deferred events and samples, a monitor has fallen behind. */
 const BEHIND = 10_000
@@ -78,7 +78,7 @@ export const lagFinding = (
     : readsFunctions
       ? "make its functions faster, narrow its selector or predicate, or raise its every"
       : "add a node that answers them to urls"
-  const waiting = `${formatCount(size)} events and samples wait for their reads, the oldest in block ${oldestBlock}; they are stored, and their matches will arrive late; ${advice}`
+  const waiting = `${counted(size, "event or sample waits for its", "events and samples wait for their")} reads, the oldest in block ${oldestBlock}; they are stored, and their matches will arrive late; ${advice}`
   if (size >= BEHIND || ((isOld || waitedMs >= TOO_LONG_MS) && !readsPeers))
     return { level: "error", problem: `it has fallen behind: ${waiting}` }
   if (delaysAbsence) {

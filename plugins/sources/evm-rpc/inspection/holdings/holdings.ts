@@ -1,5 +1,5 @@
 import { BigInt as BigInts, Clock, Effect } from "effect"
-import { type Clue, firstFew, formatAmount, formatCount, type SourceError } from "../../../../../core/plugin/index.ts"
+import { type Clue, counted, firstFew, formatAmount, type SourceError } from "../../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../../shared/evm-address.ts"
 import { TOKEN_ROOM } from "../../../../shared/token-room.ts"
 import type { Payout } from "../../../../shared/trusted.ts"
@@ -179,7 +179,7 @@ const leftOut = (tokens: ReadonlyArray<Token>, why: string): ReadonlyArray<strin
 }
 
 const unsearched = (blocks: number): string =>
-  `${blocks === 0 ? "The node did not serve its transfers" : `Only the transfers of the last ${formatCount(blocks)} blocks were searched`}. If it holds a token that is not listed, its theft gives no alarm until you give its address as the parameter tokens.`
+  `${blocks === 0 ? "The node did not serve its transfers" : `Only the transfers of the last ${counted(blocks, "block")} were searched`}. If it holds a token that is not listed, its theft gives no alarm until you give its address as the parameter tokens.`
 
 /** What an inspection knows before it looks for holdings. */
 export interface HoldingsQuery {

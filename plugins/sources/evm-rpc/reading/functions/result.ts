@@ -1,5 +1,6 @@
 import { Predicate, Result } from "effect"
 import { encodeAbiParameters, isHex } from "viem/utils"
+import { counted } from "../../../../../core/plugin/index.ts"
 import { topicOf } from "../../selectors/argument-filter.ts"
 import { itemType, type NamedParameter } from "../../wire/abi.ts"
 import { abiParameter } from "../../wire/decode.ts"
@@ -12,7 +13,7 @@ const TOO_LARGE = "its result is larger than 1 MiB"
  */
 const show = (value: unknown): string => {
   if (Array.isArray(value)) return `a list of ${value.length}`
-  if (typeof value === "string") return `a string of ${value.length} characters`
+  if (typeof value === "string") return `a string of ${counted(value.length, "character")}`
   return Predicate.isObjectKeyword(value) ? "an object" : String(value).slice(0, 80)
 }
 

@@ -1,4 +1,4 @@
-import { type Finding, firstFew } from "../../../../../core/plugin/index.ts"
+import { counted, type Finding, firstFew } from "../../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../../shared/evm-address.ts"
 import type { MemberCall } from "../../selectors/member-call.ts"
 import type { Read } from "../../selectors/reads/read.ts"
@@ -54,7 +54,7 @@ export const verdictOf = (
   const groups = [...Map.groupBy(shown, ([, fault]) => fault)]
   const state = nulls.length > 0 ? "has no value" : "may have a wrong value"
   const where = read.network === null ? "" : ` on network "${read.network}"`
-  const count = members === null ? "" : ` for ${shown.length} of ${members} members`
+  const count = members === null ? "" : ` for ${shown.length} of ${counted(members, "member")}`
   const reasons = groups.map(
     ([fault, some]) => `${WORDS[fault][0]} ${members === null ? "at" : "for"} ${listed(some.map(([name]) => name))}`,
   )

@@ -1,7 +1,7 @@
 /* Reads the stages, the time left and the effects of a waiting call from its events. */
 import { formatAmount } from "../../../../../core/base/format.ts"
 import { capitalised } from "../../ui/badge.tsx"
-import { formatDuration, formatInteger } from "../../ui/values.tsx"
+import { counted, formatDuration, formatInteger } from "../../ui/values.tsx"
 import type { Story } from "./story.tsx"
 
 /** The state of a waiting call, as its event tells it. Times are in seconds since 1970. */
@@ -117,7 +117,9 @@ export const stagesOf = (story: Story, call: WaitingEvent, now: number): Readonl
   const isApproved = stage !== "proposed" || ended === "run"
   const signers = (details["signers"] as ReadonlyArray<string> | undefined)?.length
   // A further signature is told only if it is the last one.
-  const signatures = isApproved ? "Signed" : `At least ${signers} of ${details["threshold"]} signatures`
+  const signatures = isApproved
+    ? "Signed"
+    : `At least ${signers} of ${counted(Number(details["threshold"]), "signature")}`
   const voteEnd = Number(details["vote_end"] ?? 0)
   const end = firstSeen((at) => at.ended)
   const stages = [

@@ -225,7 +225,7 @@ describe("members from the chain", () => {
       yield* waitFor(
         "the trial ends",
         monitor("rare"),
-        ({ error }) => error?.includes("reads.x has no value for 1 of 1 members") === true,
+        ({ error }) => error?.includes("reads.x has no value for 1 of 1 member") === true,
       )
     }),
   )
