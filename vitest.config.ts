@@ -127,6 +127,10 @@ const SUITES: Readonly<Record<string, TestUserConfig>> = {
   "postgres-18": ON_POSTGRES,
   slow: { ...WITH_PROGRAMS, projects: [apart(MUTANTS), ...longThenReleased(SLOW, SCALED)] },
   guarantees: { ...WITH_PROGRAMS, projects: longThenReleased(...GUARANTEES) },
+  "other-slow": {
+    ...WITH_PROGRAMS,
+    projects: [apart(MUTANTS), { extends: true, test: { ...long(SLOW, SCALED).test, exclude: GUARANTEES } }],
+  },
   // They start dozens of programs at once, which would time out next to other tests.
   installs: { include: [INSTALLS], maxWorkers: "50%" },
   tarball: { include: ["test/installs/{installs,client}.test.ts"], env: { BLOCKWATCHER_TEST_TARBALL_ONLY: "1" } },

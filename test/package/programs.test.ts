@@ -208,17 +208,21 @@ describe("PostgreSQL", { tags: ["PostgreSQL"] }, () => {
 
 describe(".ci/run", () => {
   /** Returns the exit code and the runs of tests, each with its variables. The script or suite `failing` fails. */
-  const runCi = (failing = "none", ...args: Array<string>) => {
+  const runCi = (failing = "none", args: Array<string> = [], { commit = "000000a1", secondsBefore = 0 } = {}) => {
     const log = script("log")
+    script("git", commit === "" ? "exit 128" : `echo ${commit}`)
     script(
       "npm",
       `echo $(env | grep ^BLOCKWATCHER_TEST_ | cut -c19- | sort) "$@" >> "${log}"
+      [ "$3" != -- ] || shift
       [ "\${3:-$2}" != ${failing} ] || { echo a.test.ts > "\${RERUN_LIST:-/dev/null}"; exit 1; }`,
     )
     const env = {
       PATH: `${folder}:${PATH}`,
       BLOCKWATCHER_TEST_POSTGRES: "other",
       BLOCKWATCHER_TEST_POSTGRES_VERSION: "16",
+      // Bash's clock starts at this value.
+      SECONDS: `${secondsBefore}`,
     }
     const { status, stdout } = spawnSync(join(import.meta.dirname, "../../.ci/run"), args, { env, encoding: "utf8" })
     return { status, stdout, runs: [...(readFileSync(log, "utf8").match(/^.*run test.*$/gm) ?? [])] }
@@ -227,24 +231,45 @@ describe(".ci/run", () => {
     "run test",
     "run test:suite extended",
     "run test:setup",
-    ...suites.map((suite) => `run test:suite ${suite}`),
+    ...suites.map((suite) => `run test:suite -- ${suite}`),
   ]
 
   it("runs npm test as a newcomer does, then what every change must pass, and prints the time of each", () => {
     const suites = ["integration", "tarball", "guarantees"]
     const { stdout, ...result } = runCi()
-    assert.deepStrictEqual(result, { status: 0, runs: runsOf(...suites) })
+    assert.deepStrictEqual(result, { status: 0, runs: runsOf(...suites, "other-slow --shard=3/8") })
     assert.deepStrictEqual(
       [...stdout.match(/(?<=^ +\d+ s {2}).*/gm)!],
-      ["npm ci", "lint", "types", "test", "extended", "test:setup", ...suites, "in all"],
+      ["npm ci", "lint", "types", "test", "extended", "test:setup", ...suites, "shard", "in all"],
     )
+  })
+
+  it.each([
+    ["fffffff0", 8],
+    ["00000080", 1],
+    ["", 1],
+  ])("lets the commit %j choose shard %i, and prints how to repeat it", (commit, shard) => {
+    const { stdout, runs } = runCi("none", ["shard"], { commit })
+    assert.deepStrictEqual(runs, ["run test:setup", `run test:suite -- other-slow --shard=${shard}/8`])
+    assert.include(stdout, `npm ${runs[1]}\n`)
+  })
+
+  it("fails if a file of the shard fails again by itself", () => {
+    const { status, runs } = runCi("other-slow")
+    assert.deepStrictEqual([status, runs.at(-1)], [1, "run test:suite other-slow a.test.ts"])
+  })
+
+  it("skips the shard once an hour has passed, and says so", () => {
+    const { stdout, ...result } = runCi("none", [], { secondsBefore: 3600 })
+    assert.deepStrictEqual(result, { status: 0, runs: runsOf("integration", "tarball", "guarantees") })
+    assert.match(stdout, /SKIPPED: .* an hour has passed.* --shard=3\/8/)
   })
 
   it("runs every suite with --all, and so do the jobs of the hosted workflow", () => {
     const suites = ["integration", "installs", "slow", "postgres-15", "postgres-18"]
     const { jobs } = parse(readFileSync(join(import.meta.dirname, "../../.github/workflows/ci.yml"), "utf8"))
     assert.deepStrictEqual(jobs.ci.strategy.matrix.checks, ["lint types", "test extended", ...suites])
-    assert.deepInclude(runCi("none", "--all"), { status: 0, runs: runsOf(...suites) })
+    assert.deepInclude(runCi("none", ["--all"]), { status: 0, runs: runsOf(...suites) })
   })
 
   it("gives npm test and the extended suite no second chance", () => {
@@ -253,6 +278,6 @@ describe(".ci/run", () => {
   })
 
   it.each(["15", "18"])("fails if the tests fail only on PostgreSQL %s", { tags: ["PostgreSQL"] }, (version) => {
-    assert.strictEqual(runCi(`postgres-${version}`, "--all").status, 1)
+    assert.strictEqual(runCi(`postgres-${version}`, ["--all"]).status, 1)
   })
 })

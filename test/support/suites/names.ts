@@ -4,6 +4,7 @@ export const SUITES = {
   integration: "the tests that need PostgreSQL, a browser, a broker or another program",
   slow: "the slow files, the scaled files at a larger size, and the mutants",
   guarantees: "the part of slow with the simulation, kills, incidents and releases",
+  "other-slow": "the rest of slow, of which .ci/run runs one shard",
   mutants: "the part of slow that breaks rules on purpose",
   installs: "installations of both packages, the documented programs, and the files for deployments",
   tarball: "the part of installs that installs the packed packages",
