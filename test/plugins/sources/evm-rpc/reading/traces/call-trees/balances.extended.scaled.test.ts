@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import { Random } from "../../../../../../../server/devnet/simulated/random.ts"
 import { Anvil } from "../../../../../../support/anvil.ts"
 import { rpcProxy } from "../../../../../../support/rpc-proxy.ts"
-import { seed } from "../../../../../../support/seed.ts"
+import { isLong, seed } from "../../../../../../support/seed.ts"
 import { monitor, watch } from "../../details/watch.ts"
 import { makeSource, quick, scan, watching } from "../../../driver.ts"
 import { inRealTime } from "../../../live.ts"
@@ -15,7 +15,7 @@ import { showTree } from "./trees.ts"
 
 /** Since Cancun, a self-destruct deletes only a contract that its transaction created. Each gets half of the trees. */
 const HARDFORKS = ["shanghai", "prague"]
-const TREES = 2000 / HARDFORKS.length
+const TREES = (isLong ? 2000 : 400) / HARDFORKS.length
 
 vi.setConfig({ testTimeout: 1_800_000, hookTimeout: 1_800_000 })
 
