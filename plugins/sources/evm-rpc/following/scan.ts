@@ -12,7 +12,7 @@ import { readStart, waitAfter } from "../../../shared/json-rpc/index.ts"
 import { type Config, NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "../config.ts"
 import { FactoryPast } from "./factory-history/factory-past.ts"
 import { unwatchedContracts } from "./factory-history/unwatched.ts"
-import { deepBatch, nearBatch } from "../reading/batches.ts"
+import { deepBatch, nearBatch, type ReadBatch } from "../reading/batches.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
 import { webCaveats } from "../reading/functions/web-caveats.ts"
 import { checkLink } from "../reading/range-reads.ts"
@@ -24,6 +24,7 @@ import { routingOf } from "../routing/routing.ts"
 import { type RpcFailure, unavailable } from "../rpc/errors.ts"
 import type { Selector } from "../selectors/selector.ts"
 import { Sampler } from "../sampling/sampler.ts"
+import type { Header } from "../wire/header.ts"
 
 /** How often a scan tries a read. The number is small, because a user waits for the result. */
 const ATTEMPTS = 4
@@ -75,7 +76,7 @@ const scanOnce = (
    * Adds the samples and caveats to a batch. As in a run, a monitor takes effect with its first sample, wherever the
    * batches are cut.
    */
-  const withSamples: Sampler["addTo"] = Effect.fnUntraced(function* (read, after, headers) {
+  const withSamples = Effect.fnUntraced(function* (read: ReadBatch, after: Cursor, headers: ReadonlyArray<Header>) {
     const batch = yield* sampler.addTo(read, after, headers, undefined)
     const unwatched = range.networkStart ? unwatchedContracts(read.routing, factories, range.networkStart) : []
     const caveats = new Map([...(batch.caveats ?? []), ...unwatched])
