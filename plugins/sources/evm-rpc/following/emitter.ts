@@ -17,7 +17,7 @@ export const makeEmitter = (parts: FollowerParts) => {
   const { config, run, code, known, headFirst } = parts
   const { factories, past, currentRouting, sampler, deferrals, audit, auditPosition } = parts
   let cursor = run.resume.cursor
-  /** The last version of the interests that `emitForPast` has handled. */
+  /** The last version of the interests that `emitForNewWatches` has handled. */
   let versionWithoutPast = -1
 
   /** The first block that is not completely emitted. */
@@ -82,7 +82,7 @@ export const makeEmitter = (parts: FollowerParts) => {
     emitRecords([{ ...id, cursor: minCursor(run.resume.start ?? startOf(0), cursor) }])
 
   /** Puts the new monitors of watches into effect that have a past to judge, so that this does not wait for the next block. */
-  const emitForPast = Effect.fnUntraced(function* () {
+  const emitForNewWatches = Effect.fnUntraced(function* () {
     const [routing, from] = [yield* currentRouting, next()]
     if (routing.version === versionWithoutPast && !sampler.awaitsPast) return
     if (routing.interests.values().some(({ since = from }) => since < from - 1)) {
@@ -130,7 +130,7 @@ export const makeEmitter = (parts: FollowerParts) => {
   })
 
   const reached = { cursor: (): Cursor => cursor, next, isAtStart }
-  return { ...reached, emitRead, emitRecords, record, emitForPast, emitForAwaited, emitFactoryPast }
+  return { ...reached, emitRead, emitRecords, record, emitForNewWatches, emitForAwaited, emitFactoryPast }
 }
 
 export type Emitter = ReturnType<typeof makeEmitter>

@@ -42,7 +42,7 @@ export const makeFollower = (given: RunParts) => {
     if (!past.isKnown && emitter.isAtStart()) return yield* scanFactories(poll, null)
     if (yield* headFirst.polled(poll.target)) return yield* skipping(poll)
     if (next() > poll.target && ahead.isEmpty) {
-      yield* emitter.emitForPast()
+      yield* emitter.emitForNewWatches()
       yield* emitter.emitForAwaited()
     }
     const routing = yield* currentRouting

@@ -10,7 +10,7 @@ import {
   CELO_TOKENS,
   POLYGON_CHAINS,
   POLYGON_TOKEN,
-} from "../reading/traces/parsing/dialects.ts"
+} from "../reading/traces/parsing/chain-quirks.ts"
 import { SYSTEM_ADDRESS, ZK_BASE_TOKEN } from "../wire/coin-logs.ts"
 import { TRANSFER_TOPIC } from "../wire/token-transfer.ts"
 

@@ -47,3 +47,22 @@ export const ERROR_PATTERNS = {
 }
 
 export const says = saysOneOf(ERROR_PATTERNS)
+
+export const NUMBER = String.raw`(\d[\d,_]*)`
+
+/** Messages about a fixed range limit. The capture group, if any, is the limit. */
+export const RANGE_LIMITS: ReadonlyArray<RegExp> = [
+  new RegExp(String.raw`requested too many blocks.*maximum is set to ${NUMBER}`, "is"),
+  new RegExp(String.raw`max(?:imum)? (?:block )?range(?: is| of)?:? ${NUMBER}`, "i"),
+  new RegExp(String.raw`maximum (?:allowed )?number of (?:requested )?blocks(?: is|:)? ${NUMBER}`, "i"),
+  new RegExp(String.raw`block range (?:is )?too (?:wide|large)(?:.*?maximum(?: allowed)?(?: is)? ${NUMBER})?`, "is"),
+  new RegExp(String.raw`limited to (?:an? |0 ?- ?|at most )?${NUMBER}[- ]blocks?`, "i"),
+  new RegExp(String.raw`limited to (?:an? )?${NUMBER}[- ](?:block )?range`, "i"),
+  new RegExp(String.raw`exceeds the range allowed for your plan(?: \(\d[\d,]* ?> ?${NUMBER}\))?`, "i"),
+  new RegExp(String.raw`limit the query to (?:at most )?${NUMBER} blocks`, "i"),
+  new RegExp(String.raw`ranges? over ${NUMBER} blocks`, "i"),
+  new RegExp(String.raw`range \d[\d,]* exceeds (?:the )?(?:limit|maximum)(?: of)? ${NUMBER}`, "i"),
+  new RegExp(String.raw`(?:up to|at most|maximum of|max) (?:an? )?${NUMBER}[- ]blocks?(?: range)?`, "i"),
+  new RegExp(String.raw`block range (?:limit )?(?:exceeded|exceeds)(?:.*?(?:limit|max\w*)[^\d]*${NUMBER})?`, "is"),
+  /exceed(?:s|ed)? (?:the )?(?:max(?:imum)? )?block range/i,
+]

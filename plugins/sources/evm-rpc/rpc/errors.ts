@@ -8,7 +8,7 @@ import {
   type RpcFailure,
   standardKind,
 } from "../../../shared/json-rpc/index.ts"
-import { ERROR_PATTERNS } from "./error-patterns.ts"
+import { ERROR_PATTERNS, NUMBER, RANGE_LIMITS } from "./error-patterns.ts"
 
 export {
   type Classified,
@@ -24,25 +24,6 @@ export {
   withRemedy,
   wordsOf,
 } from "../../../shared/json-rpc/index.ts"
-
-const NUMBER = String.raw`(\d[\d,_]*)`
-
-/** Messages about a fixed range limit. The capture group, if any, is the limit. */
-const STRUCTURAL: ReadonlyArray<RegExp> = [
-  new RegExp(String.raw`requested too many blocks.*maximum is set to ${NUMBER}`, "is"),
-  new RegExp(String.raw`max(?:imum)? (?:block )?range(?: is| of)?:? ${NUMBER}`, "i"),
-  new RegExp(String.raw`maximum (?:allowed )?number of (?:requested )?blocks(?: is|:)? ${NUMBER}`, "i"),
-  new RegExp(String.raw`block range (?:is )?too (?:wide|large)(?:.*?maximum(?: allowed)?(?: is)? ${NUMBER})?`, "is"),
-  new RegExp(String.raw`limited to (?:an? |0 ?- ?|at most )?${NUMBER}[- ]blocks?`, "i"),
-  new RegExp(String.raw`limited to (?:an? )?${NUMBER}[- ](?:block )?range`, "i"),
-  new RegExp(String.raw`exceeds the range allowed for your plan(?: \(\d[\d,]* ?> ?${NUMBER}\))?`, "i"),
-  new RegExp(String.raw`limit the query to (?:at most )?${NUMBER} blocks`, "i"),
-  new RegExp(String.raw`ranges? over ${NUMBER} blocks`, "i"),
-  new RegExp(String.raw`range \d[\d,]* exceeds (?:the )?(?:limit|maximum)(?: of)? ${NUMBER}`, "i"),
-  new RegExp(String.raw`(?:up to|at most|maximum of|max) (?:an? )?${NUMBER}[- ]blocks?(?: range)?`, "i"),
-  new RegExp(String.raw`block range (?:limit )?(?:exceeded|exceeds)(?:.*?(?:limit|max\w*)[^\d]*${NUMBER})?`, "is"),
-  /exceed(?:s|ed)? (?:the )?(?:max(?:imum)? )?block range/i,
-]
 
 const HINTS: ReadonlyArray<RegExp> = [
   /block range(?: should work)?:?\s*\[\s*(0x[0-9a-f]+)\s*,\s*(0x[0-9a-f]+)\s*\]/i,
@@ -71,8 +52,8 @@ const smallest = (message: string, pattern: RegExp): number | null => {
   return numbers.length === 0 ? null : Math.min(...numbers)
 }
 
-const structural = (message: string): Classified | null => {
-  for (const pattern of STRUCTURAL) {
+const rangeLimitIn = (message: string): Classified | null => {
+  for (const pattern of RANGE_LIMITS) {
     const found = pattern.exec(message)
     if (found === null) continue
     const blocks = found[1] === undefined ? Number.NaN : toNumber(found[1])
@@ -103,7 +84,7 @@ const byCode = (error: NodeError): FailureKind => {
 export const classify = (error: NodeError): Classified => {
   const { message } = error
   const hint = suggested(message)
-  const limit = structural(message)
+  const limit = rangeLimitIn(message)
   const isFixed = !ALTERNATIVE.test(message)
   if (hint !== null && !(isFixed && limit?.hint !== undefined)) return { kind: "too-many", hint }
   if (limit !== null) return isFixed ? limit : { ...limit, kind: "too-many" }

@@ -1,6 +1,6 @@
 /* Some chains make payments that their nodes do not show, or that only some nodes show. Monitors of payments say so. */
 import { readSelector, type Selector } from "../selectors/selector.ts"
-import { CELO_TOKENS, POLYGON_CHAINS, POLYGON_TOKEN } from "../reading/traces/parsing/dialects.ts"
+import { CELO_TOKENS, POLYGON_CHAINS, POLYGON_TOKEN } from "../reading/traces/parsing/chain-quirks.ts"
 import { TRANSFER_TOPIC } from "../wire/token-transfer.ts"
 
 const AVALANCHE_CHAINS: ReadonlySet<number> = new Set([43_114, 43_113])

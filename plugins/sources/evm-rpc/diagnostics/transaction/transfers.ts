@@ -1,7 +1,7 @@
 /* The transfers of a transaction that took effect. Addresses are in lower case. */
 import type { Mined } from "../explain/locate.ts"
 import { hasDoubts, toTracedTransaction } from "../../reading/traces/parsing/block-trace.ts"
-import { ARC_CHAINS, ARC_TOKEN, BOOTLOADER, CELO_TOKENS } from "../../reading/traces/parsing/dialects.ts"
+import { ARC_CHAINS, ARC_TOKEN, BOOTLOADER, CELO_TOKENS } from "../../reading/traces/parsing/chain-quirks.ts"
 import { systemPayments } from "../../wire/coin-logs.ts"
 import type { TransfersWithGaps, TokenTransfer } from "../../wire/logged-transfers.ts"
 import type { LoggedPayment } from "../../wire/receipt.ts"

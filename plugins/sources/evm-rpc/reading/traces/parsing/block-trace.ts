@@ -7,7 +7,7 @@ import {
   SELECTOR_LENGTH,
   type Transaction,
 } from "../../../wire/transactions.ts"
-import { BOOTLOADER, standardFrames } from "./dialects.ts"
+import { BOOTLOADER, standardFrames } from "./chain-quirks.ts"
 import { isDoubtfulPayment, Sums, sumsOf, withoutCopies } from "./ambiguous-payments.ts"
 import { type Calls, Frame, isDelegate, movesValue } from "./frames.ts"
 
