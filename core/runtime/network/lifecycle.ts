@@ -314,7 +314,7 @@ export const makeLifecycle = Effect.gen(function* () {
       const { count, from } = status.waitingEvents.of()
       if (count > 0 && condition.ending === "leave")
         yield* Effect.logInfo(
-          `${counted(count, "event waits for its", "events wait for their")} reads, from block ${from} on; the next start continues them`,
+          `${counted(count, "event waits for its", "events wait for their")} reads, from block ${from} on; the next start continues those reads`,
         )
       if (isDrained) return
       yield* Effect.logWarning(

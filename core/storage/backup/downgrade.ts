@@ -12,7 +12,7 @@ const migrationsIn = (file: string): Effect.Effect<ReadonlyArray<string>> =>
     Effect.orElseSucceed(() => []),
   )
 
-/** The migration to which a downgrade returns: the last one of the release before the database's own. */
+/** The migration to which a downgrade returns: the last one of the released format before the database's own. */
 export const downgradeTarget = Effect.fnUntraced(function* (
   database: string,
   executed: ReadonlyArray<string>,
@@ -27,7 +27,7 @@ export const downgradeTarget = Effect.fnUntraced(function* (
   // A command that is repeated by mistake must neither go back further nor replace the backup of the first.
   if (needsUpgrade(executed) && (yield* migrationsIn(file)).length > executed.length) {
     return yield* new MaintenanceFailed({
-      reason: `${reason}. To go back one more release, name another file than ${file}`,
+      reason: `${reason}. To go back one more format, name another file than ${file}`,
     })
   }
   return target

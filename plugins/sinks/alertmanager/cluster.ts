@@ -44,7 +44,7 @@ export const makeCluster = Effect.fnUntraced(function* (members: ReadonlyArray<M
       missed.size === 0
         ? Effect.void
         : Effect.logWarning(
-            `${member.name} missed the end of ${counted(missed.size, "alert")}; if it shows them, restart it`,
+            `${member.name} missed the end of ${counted(missed.size, "alert")}; restart it if it shows an alert that has ended`,
           ),
     )
     // A member that is down is logged with the next post.
