@@ -131,8 +131,8 @@ export const withOutbox = (actions: ReadonlyArray<Subscriber>): Layer.Layer<Stor
             withFormer.set(monitor, [...(withFormer.get(monitor) ?? []), name])
             if (!declared.has(name)) declared.set(name, { confirmations, monitors: [] })
           },
-          deliverBacklog: (owner, limit) => storage.emitOwed(owner, termsOf(owner), limit),
-          replayed: (owner, outcome) => storage.replayed(owner, outcome, termsOf(owner)),
+          deliverBacklog: (owner, limit, waits) => storage.emitOwed(owner, { ...termsOf(owner), ...waits }, limit),
+          replayed: (owner, outcome, waits) => storage.replayed(owner, outcome, { ...termsOf(owner), ...waits }),
         },
       })
     }),

@@ -68,6 +68,13 @@ export interface WaitTerms {
   readonly mustWait: (recipient: string) => boolean
 }
 
+/** The wait of a write. A program that calls `Storage` itself, as 0.7.0 allows, gives none, and then nothing waits. */
+export const waitOf = ({
+  mustWait = () => false,
+}: {
+  readonly mustWait?: WaitTerms["mustWait"] | undefined
+}): WaitTerms => ({ mustWait })
+
 export interface RowTerms extends Partial<EventTerms>, WaitTerms {
   /** How many rows of each sink are offered at once. */
   readonly offer: ReadonlyMap<string, number>

@@ -212,9 +212,7 @@ export const makeSender = (sink: string, context: Context.Context<OwnedNetwork>)
   }
 
   const settleLetter: Sender["settleLetter"] = Effect.fnUntraced(function* (kind, outcome) {
-    // The outbox's event commits with the outcome.
-    const { replayed } = sink === storage.outbox?.sink ? storage.outbox : storage
-    const isWritten = yield* replayed(owner, outcome)
+    const isWritten = yield* storage.replayed(owner, outcome)
     if (outcome.receipt !== undefined) receipts.stored(outcome.receipt)
     if (isWritten) metrics.count("deliveries", 1, { sink, kind, outcome: outcome.state })
     return isWritten

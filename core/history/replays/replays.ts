@@ -13,7 +13,7 @@ import { type NetworkFault, OwnedNetwork } from "../../flow/ownership/owned-netw
 import { type DeliveryServices, Senders } from "../../flow/delivery/senders.ts"
 import type { SinkHandle } from "../../flow/sinks/sink-handle.ts"
 import { type DeadLetterRow, type NoReplay, noReplay } from "../../storage/dead-letter.ts"
-import { Storage } from "../../storage/storage.ts"
+import { type DeliveryOutcome, Storage } from "../../storage/storage.ts"
 
 export type Letter = Pick<DeadLetterRow, "seq" | "sink">
 
@@ -83,11 +83,9 @@ const sinkDown = (sink: string): string =>
 const retractionFirst = (sink: string): string =>
   `sink "${sink}" has an undelivered retraction of this match from an earlier reorganisation; replay it after that is sent`
 
-export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
-  Replays,
-  never,
-  Scope.Scope | DeliveryServices
-> {
+export const makeReplays = Effect.fnUntraced(function* (
+  replayToActions: (outcome: DeliveryOutcome) => Effect.Effect<boolean, NetworkFault>,
+): Effect.fn.Return<Replays, never, Scope.Scope | DeliveryServices> {
   const storage = yield* Storage
   const { network, sinkHandle } = yield* OwnedNetwork
   const senders = yield* Senders
@@ -156,7 +154,7 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
     return GIVEN_UP
   })
 
-  const settle = ({ seq, sink, kind, attempts: earlier }: DeadLetterRow, made: number, end: Dead | Delivered | null) =>
+  const settle = ({ seq, sink, kind, attempts: earlier }: DeadLetterRow, made: number, end: Dead | Delivered) =>
     senders.of(sink).settleLetter(kind, outcomeOf(seq, earlier + made, end))
 
   const notFound: Replayed = { _tag: "Refused", why: "NOT_FOUND" }
@@ -188,7 +186,7 @@ export const makeReplays = Effect.fnUntraced(function* (): Effect.fn.Return<
 
   /** Replays a dead letter of the outbox sink, which takes no attempt. */
   const emit = Effect.fnUntraced(function* (letter: DeadLetterRow): Effect.fn.Return<Replayed, NetworkFault> {
-    if (!(yield* settle(letter, 0, null))) return notFound
+    if (!(yield* replayToActions(outcomeOf(letter.seq, letter.attempts, null)))) return notFound
     yield* Effect.logInfo("a dead letter was replayed to the program's actions")
     return { _tag: "Delivered" }
   })

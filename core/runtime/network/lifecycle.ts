@@ -59,6 +59,7 @@ import { watchLag } from "./lag/watch.ts"
 import { makeLocalNetwork } from "./local-network.ts"
 import type { Command } from "./mailbox.ts"
 import type { NetworkCondition } from "./network-condition.ts"
+import { makeOutboxDeliveries } from "./outbox-deliveries.ts"
 import { type PipelineRun, withPipelineRun } from "./pipeline-run.ts"
 import { prunePeriodically } from "./pruning.ts"
 import { refreshAlerts } from "./refresh-alerts.ts"
@@ -118,16 +119,6 @@ const fenceOf = (cause: Cause.Cause<NetworkFault>): string | null => {
   if (error?._tag !== "NotOwner") return null
   return error.reason ?? "another process took the network over; this one stands by"
 }
-
-/** Rows per transaction, which keeps it to about 5 ms. */
-const OUTBOX_STEP = 256
-
-/** Delivers the backlog that a process without an outbox left for the outbox sink. */
-const deliverOutboxBacklog = Effect.gen(function* () {
-  const { owner, storage } = yield* OwnedNetwork
-  if (storage.outbox === undefined) return
-  while ((yield* storage.outbox.deliverBacklog(owner, OUTBOX_STEP)) >= OUTBOX_STEP) yield* Effect.yieldNow
-})
 
 export const makeLifecycle = Effect.gen(function* () {
   const supervised = yield* SupervisedNetwork
@@ -351,7 +342,8 @@ export const makeLifecycle = Effect.gen(function* () {
 
   const runAsOwner = Effect.gen(function* () {
     const { owner, lease } = yield* OwnedNetwork
-    const replays = yield* makeReplays()
+    const outbox = yield* makeOutboxDeliveries
+    const replays = yield* makeReplays(outbox.replay)
     if (replaysEnded) replays.end()
     const senders = yield* Senders
     const judge = yield* makeJudge
@@ -364,7 +356,7 @@ export const makeLifecycle = Effect.gen(function* () {
     }
     condition.claimed.notify()
     yield* reloadMonitors
-    yield* deliverOutboxBacklog
+    yield* outbox.deliverBacklog
     yield* Effect.forkScoped(prunePeriodically(owner, supervised.retention, condition.holds, parseAddress))
     yield* Effect.forkScoped(watchSourceSecrets)
     yield* Effect.forkScoped(watchLag)

@@ -16,7 +16,7 @@ import { isGated } from "../../rules/gates/evaluation.ts"
 import type { Cursor } from "../../model/cursor.ts"
 import { bulk } from "../bulk.ts"
 import { latenessOf } from "../lateness.ts"
-import { countRows, rowsOf, type RowTerms, type WaitTerms } from "../committed-rows.ts"
+import { countRows, rowsOf, type RowTerms, waitOf, type WaitTerms } from "../committed-rows.ts"
 import type { NetworkRow } from "../network-row.ts"
 import { all, type Database, ONCE, type Queries, run, type Writes } from "../queries.ts"
 import { anyOf, insertedRows, sql } from "../sql.ts"
@@ -183,9 +183,6 @@ function* commitLate(network: NetworkRow, input: LateMintInput & WaitTerms, now:
   if (backfilled === null) return { ...committed, isRefused: true }
   return backfilled === undefined ? committed : { ...committed, rows: [...backfilled.retractions, ...committed.rows] }
 }
-
-/** The wait of a commit. A program that calls `Storage` itself, as 0.7.0 allows, gives none, and then nothing waits. */
-const waitOf = ({ mustWait = () => false }: Pick<MintInput, "mustWait">): WaitTerms => ({ mustWait })
 
 export const commitOperations = ({ write }: Database): Pick<CommitOperations, "mint" | "mintLate"> => ({
   mint: (owner, input) =>

@@ -1,5 +1,6 @@
 import { Struct } from "effect"
 import { type Columns, columnsOf, computed, cursorIn, rowOf } from "../columns.ts"
+import { waitOf, type WaitTerms } from "../committed-rows.ts"
 import {
   type DeadCause,
   type DeadLetterCount,
@@ -58,7 +59,7 @@ export interface DeadLetterOperations {
    * time, and gets the new attempts, reason and cause. Returns false and changes nothing if the row is no longer a dead
    * letter. With `terms`, a canonical match for the outbox sink becomes an event in the same transaction.
    */
-  readonly replayed: (owner: Owner, outcome: DeliveryOutcome, terms?: EventTerms) => Write<boolean>
+  readonly replayed: (owner: Owner, outcome: DeliveryOutcome, terms?: EventTerms & Partial<WaitTerms>) => Write<boolean>
   /** Discards dead letters and returns their number. Their matches can still be retracted. */
   readonly discard: (owner: Owner, seqs: ReadonlyArray<number>) => Write<number>
   /**
@@ -295,7 +296,7 @@ export const deadLetterOperations = ({ read, write, storable }: Database): DeadL
       if (terms !== undefined) {
         const [letter] = yield* TO_ACTIONS.all(letterSql.letterToActions, seq, id)
         if (letter === undefined) return false
-        yield* addEvents([letter.event], { ...terms, mustWait: () => false }, now)
+        yield* addEvents([letter.event], { ...terms, ...waitOf(terms) }, now)
       }
       const changed =
         state === "delivered"

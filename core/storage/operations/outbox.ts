@@ -3,6 +3,7 @@ import type { DeclaredConfirmations } from "../../model/confirmations.ts"
 import { deliveryId } from "../../model/sink-event.ts"
 import { bulk } from "../bulk.ts"
 import { columnsOf, rowOf } from "../columns.ts"
+import { waitOf, type WaitTerms } from "../committed-rows.ts"
 import { EventEntity } from "../entities/events.ts"
 import { DeliveryEntity, MatchEntity } from "../entities/rows.ts"
 import { ENCODING, type EventTerms, type MatchState, matchType, OUTBOX_SINK } from "../events.ts"
@@ -29,12 +30,12 @@ export interface Outbox {
     monitor: string,
   ) => void
   /** Delivers up to `limit` rows that a process without an outbox left undelivered. Returns their number. */
-  readonly deliverBacklog: (owner: Owner, limit: number) => Write<number>
+  readonly deliverBacklog: (owner: Owner, limit: number, waits: WaitTerms) => Write<number>
   /**
    * Stores the outcome of a dead letter's replay, and writes its event for the actions in the same transaction. Returns
    * false if the row is no longer a dead letter.
    */
-  readonly replayed: (owner: Owner, outcome: DeliveryOutcome) => Write<boolean>
+  readonly replayed: (owner: Owner, outcome: DeliveryOutcome, waits: WaitTerms) => Write<boolean>
 }
 
 export interface OutboxOperations {
@@ -44,7 +45,7 @@ export interface OutboxOperations {
    * Turns up to `limit` undelivered rows of the outbox sink into events, and returns their number. Such rows are stored
    * while no program with actions runs.
    */
-  readonly emitOwed: (owner: Owner, terms: EventTerms, limit: number) => Write<number>
+  readonly emitOwed: (owner: Owner, terms: EventTerms & Partial<WaitTerms>, limit: number) => Write<number>
   /** Emits after each commit of this process that wrote events of matches. */
   readonly newEvents: Stream.Stream<void>
   /** The current state of a match. Null if it has no event, or its events were pruned. */
@@ -111,7 +112,7 @@ export const outboxOperations = ({ read, write }: Database): Omit<OutboxOperatio
       const events = found.filter(({ kind }) => kind === "match").map(({ event }) => event)
       const ended = found.filter(({ kind }) => kind === "retracted").map(({ event }) => event.pk)
       const seqs = found.map(({ seq }) => seq)
-      yield* addEvents(events, { ...terms, mustWait: () => false }, now)
+      yield* addEvents(events, { ...terms, ...waitOf(terms) }, now)
       yield* retractEvents(ended, terms, now)
       yield* run(outboxSql.emitted, now, seqs)
       return found.length

@@ -86,6 +86,7 @@ export interface Parts {
   readonly actions?: ReadonlyArray<ReturnType<Recipient["action"]>>
   /** The id of the monitor, if it is not `deposits`. */
   readonly monitor?: string
+  readonly predicate?: string
   readonly gate?: { readonly type: "edge"; readonly by: string }
   readonly network?: { readonly confirmations?: Confirmations; readonly journalDepth?: number }
 }
@@ -105,6 +106,7 @@ export const start = Effect.fnUntraced(function* (node: Anvil, database: TestDat
       monitors: [
         {
           ...depositsAs(monitor),
+          ...(parts.predicate !== undefined && { predicate: parts.predicate }),
           ...(parts.gate && { gate: parts.gate, predicate: "value > 0" }),
           sinks: [...sinks.map(({ id }) => id), ...(actions.length > 0 ? ["actions"] : [])],
         },

@@ -1,9 +1,9 @@
-import { assert, it } from "@effect/vitest"
+import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { anvil } from "../../../support/anvil.ts"
 import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { waitFor } from "../../../support/wait.ts"
-import { newPath, onNewPostgres, onSqlite } from "../../storage/backup/databases.ts"
+import { newPath, onNewPostgres, onSqlite, sql } from "../../storage/backup/databases.ts"
 import { deposits, fork, mine, pay, Recipient, start } from "./recipients.ts"
 
 describeEachDatabase("an event on which the predicate fails, for a sink with confirmations, on %s", (name) => {
@@ -54,6 +54,75 @@ describeEachDatabase("an event on which the predicate fails, for a sink with con
       yield* ledger.has("+9", "+1")
       assert.deepStrictEqual(ledger.depths, [3, 3])
       assert.isEmpty(yield* sinksOfLetters)
+    }),
+  )
+})
+
+describe("an event on which the predicate fails, for an action", () => {
+  const WAIT = 3
+
+  /** Leaves a dead letter for a payment in the newest block, from a run in which only the action waited. */
+  const setUp = Effect.gen(function* () {
+    const [node, path] = [yield* anvil(), yield* newPath]
+    const credit = new Recipient(node)
+    const startWith = (network: number, own: number, predicate = "100 / (value - 1) > 0") =>
+      start(node, onSqlite(path), {
+        sinks: [],
+        actions: [credit.action("credit", own)],
+        network: { confirmations: network },
+        predicate,
+      })
+    const { letters, stop } = yield* startWith(0, WAIT)
+    yield* Effect.andThen(mine(node, WAIT), pay(node, 1))
+    const page = letters.list({ network: "net", first: 1, after: null })
+    yield* Effect.andThen(
+      waitFor("there is a dead letter", page, ({ items }) => items.length > 0),
+      stop,
+    )
+    /** Starts a run in which only the network waits. */
+    const restart = (network: number, predicate?: string) =>
+      Effect.tap(startWith(network, 0, predicate), ({ resources }) =>
+        waitFor("the network runs", resources.networks, ([net]) => net?.state === "RUNNING"),
+      )
+    const waiting = () => sql(path, "SELECT 1 FROM deliveries WHERE state = 'unconfirmed'")
+    const expectWait = Effect.gen(function* () {
+      assert.lengthOf(waiting(), 1)
+      yield* Effect.andThen(mine(node, WAIT), credit.has("+1"))
+      assert.deepStrictEqual(credit.depths, [WAIT])
+    })
+    return { path, credit, restart, waiting, expectWait }
+  })
+
+  it.live.each(["unjudged", "judged"])("keeps a wait that has moved to the network, if it is replayed %s", (how) =>
+    Effect.gen(function* () {
+      const { restart, expectWait } = yield* setUp
+      const { letters } = yield* restart(WAIT, how === "judged" ? "value > 0" : undefined)
+      yield* letters.replayAll({ network: "net" }, 10, null, { sendUnjudged: how === "unjudged" })
+      yield* expectWait
+    }),
+  )
+
+  it.live("keeps that wait also in a backlog, as a process without actions leaves it", () =>
+    Effect.gen(function* () {
+      const { path, restart, expectWait } = yield* setUp
+      sql(
+        path,
+        `UPDATE deliveries SET state = 'pending', reason = NULL, settled_at = NULL, died = NULL, dead_monitor = NULL,
+          dead_kind = NULL, cause = NULL`,
+      )
+      yield* Effect.andThen(restart(WAIT), expectWait)
+    }),
+  )
+
+  it.live("is replayed at once if nothing has a wait, even while the network is paused", () =>
+    Effect.gen(function* () {
+      const { credit, restart, waiting } = yield* setUp
+      const { resources, letters } = yield* restart(0)
+      yield* resources.pauseNetwork("net")
+      yield* waitFor("the network is paused", resources.networks, ([net]) => net?.state === "PAUSED")
+      yield* letters.replayAll({ network: "net" }, 10, null, { sendUnjudged: true })
+      assert.isEmpty(waiting())
+      yield* credit.has("+1")
     }),
   )
 })

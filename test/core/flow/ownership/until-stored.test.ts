@@ -67,7 +67,7 @@ describe("the storage of an owned network", () => {
       const storage = retryingStorage(yield* Effect.provide(Storage, plain), new NetworkStatus())
       const calls = [
         storage.owedSinks("main"),
-        storage.outbox!.deliverBacklog({ network: "main", epoch: 1 }, 3),
+        storage.outbox!.deliverBacklog({ network: "main", epoch: 1 }, 3, { mustWait: () => false }),
       ] as const
       const fiber = yield* Effect.forkChild(Effect.all(calls, { concurrency: 2 }))
       yield* TestClock.adjust("1 minute")
