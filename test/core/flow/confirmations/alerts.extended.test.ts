@@ -77,3 +77,33 @@ it.effect("a put that releases waiting matches is told in the chat", () =>
     )
   }),
 )
+
+it.effect.each(["has confirmations", "has lost them while the alert waits"] as const)(
+  "the end of an alert on a paused network waits for a pager that %s",
+  (which) =>
+    Effect.gen(function* () {
+      const { resources, mine, time, pager, storage, confirmAll } = yield* start({})
+      yield* mine(["a", 4])
+      if (which === "has confirmations") yield* confirmAll
+      yield* resources().pauseNetwork("net")
+      const isPaused = Effect.map(resources().networks, ([net]) => net?.state === "PAUSED")
+      yield* time.until("the network is paused", Effect.orDie(isPaused))
+      if (which !== "has confirmations")
+        yield* time.run(resources().putSink({ id: "pager", module: "pagerduty", config: pager.config }))
+      const waiting = Effect.map(
+        storage.countUnconfirmed("net"),
+        (all) => all.find(({ sink }) => sink === "pager")?.count ?? 0,
+      )
+      const feedPosition = Effect.map(storage.pipeline("net"), (stored) => stored!.feedPosition)
+      const before = yield* Effect.all({ waiting, feedPosition })
+      yield* time.run(resources().putMonitor(twoLevels("low", {}, "value < 9")))
+      const hasEnded = Effect.map(feedPosition, (position) => position > before.feedPosition)
+      yield* time.until("the alert has ended", Effect.orDie(hasEnded))
+      assert.strictEqual(yield* waiting, before.waiting + 1)
+      yield* Effect.andThen(resources().resumeNetwork("net"), confirmAll)
+      assert.deepStrictEqual(
+        pager.events.map(({ event_action }) => event_action),
+        ["trigger", "resolve"],
+      )
+    }),
+)

@@ -271,6 +271,40 @@ describe("a wait that a second process moves", { tags: ["PostgreSQL"] }, () => {
   )
 })
 
+describe("a wait of the network that a second process lowers", () => {
+  it.live("is kept as it was before the first step, only for actions, and only on the program's own networks", () =>
+    Effect.gen(function* () {
+      const { node, credit, startWith, payTwice } = yield* setUp()
+      const lines: Array<string> = []
+      const logger = Logger.layer([Logger.make(({ message }) => lines.push(`${message}`))])
+      const logged = <A, E, R>(effect: Effect.Effect<A, E, R>) => Effect.provide(effect, logger)
+      const first = yield* logged(startWith(1))
+      yield* waitFor("the first runs the network", first.resources.networks, ([net]) => net?.state === "RUNNING")
+      const second = yield* startWith(1)
+      for (const wait of [WAIT, 2, 0]) {
+        for (const id of ["net", "later"]) yield* second.resources.putNetwork({ ...networkOn(node, wait), id })
+        // A change of its own makes the first load those of the second.
+        yield* logged(first.resources.putList({ id: `list-${wait}`, values: [] }))
+      }
+      assert.deepStrictEqual(
+        lines.filter((line) => line.includes("has lowered")),
+        [
+          "another process has lowered the confirmations of network net; this program's actions keep 4 until it restarts",
+        ],
+      )
+      yield* Effect.all([
+        second.stop,
+        payTwice,
+        mine(node, WAIT - 1),
+        credit.has("+1"),
+        mine(node, 1),
+        credit.has("+1", "+2"),
+      ])
+      assert.deepStrictEqual(credit.depths, [WAIT, WAIT])
+    }),
+  )
+})
+
 describe("a change that releases waiting matches", () => {
   it.live("is counted in the plan, unless the wait only moves or grows", () =>
     Effect.gen(function* () {
@@ -286,7 +320,8 @@ describe("a change that releases waiting matches", () => {
         [0, WAIT + 1, null],
       ] as const) {
         const seeds = [seedOf("network", networkOn(node, network)), seedOf("sink", { ...LEDGER, confirmations })]
-        const { warnings } = yield* resources.applySeeds(seeds, { dryRun: true })
+        const neverWaited = seedOf("sink", { id: "seen", module: "host:seen", config: {}, buffer: "DURABLE" })
+        const { warnings } = yield* resources.applySeeds([...seeds, neverWaited], { dryRun: true })
         const told = `after this change, sink ledger gets 2 waiting matches of network net ${when}, instead of after 4 confirmations`
         assert.deepStrictEqual(warnings, when === null ? [] : [told])
       }

@@ -79,6 +79,17 @@ describeEachDatabase("a downgrade of %s to 0.6.0", (name) => {
     }),
   )
 
+  it.live("does not warn of the matches for a sink whose map lacks the network, which that release holds too", () =>
+    Effect.gen(function* () {
+      const database = yield* databaseAfter(
+        "UPDATE deliveries SET state = 'unconfirmed'",
+        "UPDATE networks SET definition = json_set(definition, '$.config.confirmations', 3)",
+        "UPDATE sinks SET definition = json_set(definition, '$.confirmations.other', 3)",
+      )
+      assert.strictEqual(yield* downgrade(database), "")
+    }),
+  )
+
   it.live("refuses while a fork beyond the journal is not repaired", () =>
     Effect.gen(function* () {
       const database = yield* databaseAfter(
