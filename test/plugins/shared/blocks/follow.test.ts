@@ -4,10 +4,18 @@ import { TestClock } from "effect/testing"
 import { endOf, type SourceRun } from "../../../../core/plugin/index.ts"
 import { currentTroubles } from "../../../../core/plugin/trouble.ts"
 import { watchStandstill } from "../../../../core/runtime/network/lag/standstill.ts"
-import type { BlockChain } from "../../../../plugins/shared/blocks/chain.ts"
+import type { BlockChain, ReadBlock } from "../../../../plugins/shared/blocks/chain.ts"
 import { followBlocks } from "../../../../plugins/shared/blocks/follow.ts"
 
 const ownMetrics = Effect.provideService(Metric.MetricRegistry, new Map())
+
+const emptyBlock = (primary: number): ReadBlock => ({
+  primary,
+  hash: `${primary}`,
+  time: 0,
+  parent: { primary: primary - 1, hash: `${primary - 1}` },
+  events: [],
+})
 
 /** Follows a chain whose nodes report this head, and whose limit is a minute. */
 const following = Effect.fnUntraced(function* (latest: () => number) {
@@ -67,5 +75,37 @@ it.effect("a chain that moves below a false head does not stand still", () =>
     const { errors, causesAfter } = yield* following(() => (polls++ === 0 ? 1_000_000 : 5 + (polls >> 4)))
     assert.isEmpty(yield* causesAfter(200_000))
     assert.isEmpty(errors)
+  }).pipe(ownMetrics),
+)
+
+it.effect.each([
+  { what: "a block beyond the confirmed head is not emitted", last: 6, emitted: [7], depths: [10] },
+  { what: "the depth grows only with the blocks that were read", last: 1, emitted: [3, 5, 7], depths: [6, 8, 10] },
+  { what: "the depth does not grow when the confirmations are raised", last: 9, emitted: [], depths: [10] },
+])("$what", ({ last, emitted, depths }) =>
+  Effect.gen(function* () {
+    const got = { emitted: [] as Array<number>, depths: [] as Array<number> }
+    const chain: BlockChain<unknown> = {
+      head: Effect.succeed({ latest: 10, confirmed: 7, standstillMs: 60_000, orphanedFrom: undefined }),
+      read: (from) => Effect.succeed([emptyBlock(from), emptyBlock(from + 1)]),
+      blockAt: () => Effect.die("no time is needed"),
+      findsMissed: false,
+      noteEmitted: undefined,
+      isOrphaned: undefined,
+    }
+    const run: Partial<SourceRun<unknown>> = {
+      resume: { cursor: endOf(last), anchors: [], depth: 10, records: [], start: endOf(0) },
+      interests: Effect.succeed({ version: 1, interests: [] }),
+      head: () => Effect.void,
+      trouble: () => Effect.void,
+      waits: () => [5],
+      emit: ({ upTo }) => Effect.sync(() => void got.emitted.push(upTo.primary)),
+      confirm: ({ latest }) => Effect.sync(() => void got.depths.push(latest)),
+    }
+    yield* Effect.forkChild(
+      followBlocks({ list: [], confirmChain: () => Effect.void }, chain, 1000, run as SourceRun<unknown>),
+    )
+    yield* TestClock.adjust(500)
+    assert.deepStrictEqual<object>(got, { emitted, depths })
   }).pipe(ownMetrics),
 )

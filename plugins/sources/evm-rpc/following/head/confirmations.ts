@@ -112,6 +112,8 @@ export class Confirmations {
     const wanted = this.#wanted
     // Computed for each poll, so that a false head has no effect once the node stops reporting it.
     if (typeof wanted === "number") return latest.number - wanted
+    // A tag above the head may have come with a false head. If 500 were kept at head 10, each new block would count at once.
+    if (this.#tagged > latest.number) this.#tagged = -1
     if (tagged) {
       if (!this.#isKnown) yield* this.#record({ key: KNOWN_TAGS, value: wanted })
       this.#isKnown = true
@@ -127,7 +129,7 @@ export class Confirmations {
       this.#usesDepth = true
       yield* Effect.logWarning(`no node knows the ${wanted} block; ${DEPTH_OF[wanted]} confirmations are used instead`)
     }
-    return this.#usesDepth ? latest.number - DEPTH_OF[wanted] : Math.min(this.#tagged, latest.number)
+    return this.#usesDepth ? latest.number - DEPTH_OF[wanted] : this.#tagged
   })
 
   get #isUnknownToAll(): boolean {
