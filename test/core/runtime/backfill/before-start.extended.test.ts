@@ -68,6 +68,17 @@ it.live("a fork before the start names the backfill that replaces what it retrac
   }),
 )
 
+it.live("so does a fork after the start while the monitor is disabled", () =>
+  Effect.gen(function* () {
+    const { again, chain, edit, isCurrent, ended } = yield* setUp
+    yield* again({ from: 38 })
+    yield* edit({ enabled: false })
+    chain.reorg(2, { length: 3, logs: (block) => paying(100 + block) })
+    yield* isCurrent
+    assert.match((yield* ended).problems.join(), /may not reach live.*--from 39/)
+  }),
+)
+
 it.live("the remedy for a period that has failed names no block to start from", () =>
   Effect.gen(function* () {
     const { again } = yield* setUp

@@ -225,6 +225,30 @@ describe("the selector spend", () => {
     }),
   )
 
+  it.live("gives each monitor only the coins of its own addresses", () =>
+    Effect.gen(function* () {
+      const { mine, hook, resources } = yield* start({ scantxoutset: () => scanned([]) }, { scripts: [COLD] })
+      yield* resources.putMonitor({ ...SPENDS, id: "other", selector: { kind: "spend", from: addressOf(TAPROOT) } })
+      yield* mine([])
+      yield* mine([OLD, OLD_TAPROOT, makeSpend([OLD, OLD_TAPROOT], [[THIEF, 600n]])])
+      assert.sameMembers(
+        heldAt(hook).map(({ monitor, event }) => `${monitor} ${event.value} of ${event.transaction.spent}`),
+        ["spends 29000001 of 29000001", "other 700 of 700"],
+      )
+    }),
+  )
+
+  it.live("does not suspect a hidden input of spending for an address that has left the list", () =>
+    Effect.gen(function* () {
+      const { mine, says, resources } = yield* start({})
+      yield* resources.changeList("cold", { remove: [addressOf(TAPROOT)] })
+      yield* mine([])
+      yield* mine([HIDDEN_THEFT], [THEFT])
+      const { error } = yield* says("error", /a watched address spent/)
+      assert.notMatch(error!, /an input hides/)
+    }),
+  )
+
   it.live("scans again after a fork below the scan", () =>
     Effect.gen(function* () {
       let reply = scanned([])

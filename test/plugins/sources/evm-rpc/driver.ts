@@ -96,6 +96,7 @@ export const drive = Effect.fnUntraced(function* (
   options: {
     readonly cursor?: Cursor
     readonly anchors?: ReadonlyArray<Anchor>
+    readonly storedAnchors?: ReadonlyArray<Anchor>
     readonly depth?: number
     readonly records?: ReadonlyArray<SourceRecord>
     readonly start?: Cursor
@@ -119,6 +120,7 @@ export const drive = Effect.fnUntraced(function* (
         start: options.start ?? startOf(0),
       },
       interests: Effect.sync(() => driven.interests),
+      ...(options.storedAnchors && { storedAnchors: Effect.succeed(options.storedAnchors) }),
       answers: options.answers ?? memoryAnswers(),
       emit: (batch) =>
         Effect.gen(function* () {

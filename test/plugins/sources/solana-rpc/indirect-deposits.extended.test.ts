@@ -150,6 +150,19 @@ describe("plain SOL that is sent to an account of wrapped SOL", () => {
     }),
   )
 
+  it.live("is not taken for rent because it is a multiple of the account's 293 bytes", () =>
+    Effect.gen(function* () {
+      const { ledger, a, generate, run } = yield* start
+      ledger.send([transferSol(bob, a.wrapped, 293n * SOL)])
+      ledger.send([sync(a.wrapped)])
+      const { events } = yield* run(yield* generate(alice))
+      assert.deepStrictEqual(
+        events.map(({ received }) => received / 1e9),
+        [293],
+      )
+    }),
+  )
+
   it.live("keeps the payer's memo, so that whoever syncs cannot claim it", () =>
     Effect.gen(function* () {
       const { ledger, a, generate, run } = yield* start

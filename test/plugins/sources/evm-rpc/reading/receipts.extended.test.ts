@@ -104,6 +104,23 @@ describe("the status of a transaction", () => {
   )
 
   live(
+    "is asked of another node before one is believed that the transaction ran in a later block",
+    Effect.gen(function* () {
+      const chain = mined()
+      const [wrong, well] = [yield* simulatedNode(chain), yield* simulatedNode(chain)]
+      const moved = transactionHash(chain.at(98)!, 1)
+      const result = { transactionHash: moved, blockNumber: "0x63", blockHash: chain.at(99)!.hash, status: "0x1" }
+      wrong.fault = (method, [hash]) => {
+        if (method === "eth_getBlockReceipts") return unknown[0][1]
+        return hash === moved ? { result } : undefined
+      }
+      const source = yield* makeSource({ ...quick, urls: [wrong.url, well.url] })
+      const batches = yield* scan(source, 98, 98, watching(some))
+      assert.deepStrictEqual(statuses(batches.flatMap(({ events }) => events)), new Set(["reverted"]))
+    }),
+  )
+
+  live(
     "is waited for while no node has the receipt, and the blocks before are handed over",
     Effect.gen(function* () {
       const chain = mined()

@@ -1,6 +1,6 @@
 import { assert, describe } from "@effect/vitest"
 import { Effect } from "effect"
-import type { SourceEvent } from "../../../../../../core/plugin/index.ts"
+import { endOf, type SourceEvent } from "../../../../../../core/plugin/index.ts"
 import { SimulatedChain } from "../../../../../../server/devnet/simulated/chain.ts"
 import { answer } from "../../../../../../server/devnet/simulated/methods.ts"
 import { simulatedNode } from "../../../../../../server/devnet/simulated/node.ts"
@@ -104,3 +104,21 @@ describe("logs of an orphaned fork inside a range", () => {
     }),
   )
 })
+
+live(
+  "a fork inside a range is narrowed down by stored hashes, but not by those above a block that is known to be orphaned",
+  Effect.gen(function* () {
+    const chain = new SimulatedChain().mine(30)
+    const anchorsAt = (...blocks: Array<number>) =>
+      blocks.map((primary) => ({ primary, hash: chain.at(primary)!.hash }))
+    const [anchors, storedAnchors] = [anchorsAt(30, 20, 10), anchorsAt(30, 25, 20, 17, 14, 10)]
+    const orphaned = yield* simulatedNode(chain.fork())
+    chain.reorg(15, { length: 16 })
+    const node = yield* simulatedNode(chain)
+    node.fault = (method, params) => (Number(params[0]) === 25 ? answer(orphaned, method, params) : undefined)
+    const source = yield* makeSource({ ...quick, url: node.url })
+    const { driven } = yield* drive(source, { cursor: endOf(30), anchors, storedAnchors })
+    yield* waitUntil("the run ends", () => driven.exit !== undefined)
+    assert.deepInclude(driven.outcome, { _tag: "Invalidated", from: endOf(14) })
+  }),
+)

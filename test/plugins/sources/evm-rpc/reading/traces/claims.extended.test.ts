@@ -162,6 +162,53 @@ describe("a self-destruct that may repeat a payment", () => {
   )
 })
 
+describe("an inner call", () => {
+  const chain = blockOf([byWallet(pay(5))])
+  /** A node whose trace has these fields in the payment. */
+  const showing = (fields: object) => {
+    const calls = [{ type: "CALL", from: WALLET, to: DEPOSIT, value: "0x5", ...fields }]
+    return answering(chain, () => [{ type: "CALL", from: SENDER, to: WALLET, calls }])
+  }
+
+  for (const fields of [{ type: null }, { value: "five" }, { from: null }, { to: null }, { calls: "none" }])
+    live(
+      `with ${JSON.stringify(fields)} is taken from another node`,
+      Effect.gen(function* () {
+        yield* finds(read(DEPOSITS, [yield* showing({ value: "0x6", ...fields }), yield* nodeWith(chain)]), [5])
+      }),
+    )
+
+  live(
+    "has no value if it is static or delegated, whatever the trace shows",
+    Effect.gen(function* () {
+      for (const type of ["STATICCALL", "DELEGATECALL"]) {
+        const node = yield* showing({ type })
+        yield* finds(read({ kind: "transaction", depth: "any", to: DEPOSIT }, [node]), [0])
+        yield* finds(read(DEPOSITS, [node]), [])
+      }
+    }),
+  )
+
+  live(
+    "involves its sender and its receiver, and nobody else",
+    Effect.gen(function* () {
+      const calls = byWallet(pay(1), { to: TOKEN, value: 2, calls: [pay(3)] })
+      const node = yield* nodeWith(blockOf([calls]))
+      yield* finds(read({ kind: "transaction", depth: "any", involves: TOKEN }, [node]), [2, 3])
+    }),
+  )
+
+  live(
+    "counts although it creates a contract with the sender and the value of its transaction's own creation",
+    Effect.gen(function* () {
+      // With EIP-7702, the sender has code of its own.
+      const bySender: CallSpec = { to: SENDER, calls: [{ ...pay(5), type: "CREATE" }] }
+      const node = yield* nodeWith(blockOf([{ to: null, creates: WALLET, value: 5, calls: [bySender] }]))
+      yield* finds(read(TRANSFERS, [node]), [5, 5])
+    }),
+  )
+})
+
 describe("system calls", () => {
   const transactions = [...payments(200), byWallet({ to: TOKEN, value: 3, input: callData(DEPOSIT, 4) })]
 
