@@ -10,12 +10,24 @@ import { advanced, idle, type Step } from "./step.ts"
 
 /** Reports the head of each poll, and checks it against its node, the other nodes and the emitted blocks. */
 export const makePollCheck = (parts: FollowerParts, next: () => number) => {
-  const { chain, run, announcements, watch, poller, known, agreement, forks, sampler, audit } = parts
+  const { chain, config, run, announcements, watch, poller, known, agreement, forks, sampler, audit } = parts
   let lastSeen: Header | undefined
   /** Whether blocks were emitted that the last poll did not confirm. */
   let wasAhead = false
   /** The highest head that was reported. */
   let highest = -1
+  /** By how many blocks the head usually grows. It doubles at most, so that one jump after an outage does not become usual. */
+  let usualGrowth = 1
+
+  /**
+   * By how many blocks a head may grow without a proof, which costs a request. A number of confirmations counts blocks that
+   * are not read yet, so only the usual growth is believed there. With 10 confirmations at head 20, a false head 28 would
+   * confirm block 18.
+   */
+  const believedGrowth = (): number =>
+    typeof config.confirmations === "number" && config.confirmations > 0
+      ? Math.min(2 * usualGrowth, NEAR_BLOCKS)
+      : NEAR_BLOCKS
 
   /**
    * Whether a head suggests a reorganisation: it has a different hash at an emitted height, or in place of the last
@@ -47,6 +59,7 @@ export const makePollCheck = (parts: FollowerParts, next: () => number) => {
 
   const reportHead = (latest: Header): Effect.Effect<void> => {
     if (latest.number <= highest) return Effect.void
+    if (highest >= 0) usualGrowth = Math.min(latest.number - highest, 2 * usualGrowth)
     highest = latest.number
     audit?.head(latest.number)
     return run.head(endOf(latest.number))
@@ -55,7 +68,7 @@ export const makePollCheck = (parts: FollowerParts, next: () => number) => {
   /** Returns the result with which the step must end, or null if the blocks of the poll may be read. */
   const check = Effect.fnUntraced(function* (poll: Poll): Effect.fn.Return<Step | null, RpcFailure | SourceRefused> {
     const { latest, by, target } = poll
-    if (latest.number > highest + NEAR_BLOCKS) yield* proveHead(chain, by, latest)
+    if (latest.number > highest + believedGrowth()) yield* proveHead(chain, by, latest)
     agreement.polled(by, latest)
     yield* reportHead(latest)
     sampler.queues.noteTarget({ number: target, headTime: latest.timestamp })

@@ -8,7 +8,7 @@ import bitcoinRpc from "../../../../plugins/sources/bitcoin-rpc/index.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import solanaRpc from "../../../../plugins/sources/solana-rpc/index.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
-import { inventedHead } from "../../../../server/devnet/simulated/faults/chain.ts"
+import { rawBlock } from "../../../../server/devnet/simulated/methods.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, transfer, TRANSFER } from "../../../../server/devnet/simulated/transfer.ts"
 import { payAlice, toAlice } from "../../../plugins/sources/solana-rpc/watch.ts"
@@ -104,9 +104,13 @@ it.effect("blocks that a node only claims to have are no confirmations", () =>
     yield* untilGot("seen", 1)
     // The 40 real blocks fill a batch, so a read succeeds while the node claims 60.
     chain.mine(1, [transfer(1, 2, 3, 5)]).mine(39)
-    node.misbehave(inventedHead(20))
+    // It also serves its false head by number, but not the blocks below.
+    const number = `0x${(chain.head.number + 20).toString(16)}`
+    const result = { ...rawBlock(chain.head, false), number, hash: `0x${"f".repeat(64)}` }
+    node.fault = (method, [block]) =>
+      method === "eth_getBlockByNumber" && ["latest", number].includes(block) ? { result } : undefined
     yield* untilGot("seen", 2)
-    node.faults.clear()
+    node.fault = () => undefined
     chain.mine(1, [transfer(1, 2, 3, 6)]).mine(2)
     yield* untilGot("seen", 3)
     assert.isEmpty(got.ledger)

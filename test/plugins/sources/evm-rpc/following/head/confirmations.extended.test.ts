@@ -190,3 +190,29 @@ for (const [where, oldest, end] of [
       )
     }),
   )
+
+describe("a number of confirmations does not count from a false head that is a few blocks ahead", () => {
+  for (const [when, jumps] of [
+    ["of a quiet chain", []],
+    ["right after the chain has really jumped", [40]],
+    ["of a fast chain", [3, 3, 3]],
+  ] as const)
+    live(
+      when,
+      Effect.gen(function* () {
+        const { chain, node, url } = yield* nodeAt(20)
+        const { driven, depths, pollAfter, reach } = yield* pollByPoll({ url, confirmations: 10 }, { waits: [15] })
+        yield* reach(10)
+        const growth = jumps.map((blocks) => () => chain.mine(blocks))
+        yield* pollAfter(
+          ...growth,
+          () => node.misbehave(inventedHead(8)),
+          () => {},
+          () => node.faults.clear(),
+        )
+        const head = chain.head.number
+        yield* reach(head - 10)
+        assert.deepStrictEqual([driven.upTo, Math.max(...depths.map(({ latest }) => latest))], [head - 10, head])
+      }),
+    )
+})
