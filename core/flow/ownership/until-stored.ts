@@ -4,7 +4,7 @@ import type { WaitTerms } from "../../storage/committed-rows.ts"
 import type { Held, NotOwner, StorageError } from "../../storage/error.ts"
 import type { LateMintInput, Minted, MintInput } from "../../storage/operations/committing.ts"
 import type { Write } from "../../storage/queries.ts"
-import type { Owner, StorageOperations } from "../../storage/storage.ts"
+import type { DeliveryOutcome, Outbox, Owner, StorageOperations } from "../../storage/storage.ts"
 import type { NetworkStatus } from "./status.ts"
 
 const backoff = backoffSchedule(20, 1_000).pipe(Schedule.jittered)
@@ -41,6 +41,10 @@ type Operation = (...args: Array<never>) => Effect.Effect<unknown, StorageError 
 interface Commits {
   readonly mint: (owner: Owner, input: MintInput & WaitTerms) => Write<Minted>
   readonly mintLate: (owner: Owner, input: LateMintInput & WaitTerms) => Write<Minted>
+  readonly outbox?: Omit<Outbox, "deliverBacklog" | "replayed"> & {
+    readonly deliverBacklog: (owner: Owner, limit: number, waits: WaitTerms) => Write<number>
+    readonly replayed: (owner: Owner, outcome: DeliveryOutcome, waits: WaitTerms) => Write<boolean>
+  }
 }
 
 /** The operations of `Storage` that take arguments, each retried by `untilStored`. */
@@ -49,7 +53,7 @@ export type RetryingStorage = {
     Name in keyof StorageOperations as StorageOperations[Name] extends Operation ? Exclude<Name, keyof Commits> : never
   ]: StorageOperations[Name]
 } & Commits &
-  Pick<StorageOperations, "generation" | "earlierGenerations" | "failover" | "outbox">
+  Pick<StorageOperations, "generation" | "earlierGenerations" | "failover">
 
 /**
  * Wraps each operation of the storage in `untilStored`. Every attempt has the same arguments, so use `untilStored`

@@ -30,12 +30,12 @@ export interface Outbox {
     monitor: string,
   ) => void
   /** Delivers up to `limit` rows that a process without an outbox left undelivered. Returns their number. */
-  readonly deliverBacklog: (owner: Owner, limit: number, waits: WaitTerms) => Write<number>
+  readonly deliverBacklog: (owner: Owner, limit: number, waits?: WaitTerms) => Write<number>
   /**
    * Stores the outcome of a dead letter's replay, and writes its event for the actions in the same transaction. Returns
    * false if the row is no longer a dead letter.
    */
-  readonly replayed: (owner: Owner, outcome: DeliveryOutcome, waits: WaitTerms) => Write<boolean>
+  readonly replayed: (owner: Owner, outcome: DeliveryOutcome, waits?: WaitTerms) => Write<boolean>
 }
 
 export interface OutboxOperations {
