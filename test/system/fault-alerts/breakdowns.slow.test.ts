@@ -9,6 +9,7 @@ import { addressOf, TRANSFER } from "../../../server/devnet/simulated/transfer.t
 import { startPagerDuty } from "../../support/destinations/pagerduty.ts"
 import { startServe } from "../../support/process.ts"
 import { type Answer, respond, startReceiver } from "../../support/receiver.ts"
+import { waitFor } from "../../support/wait.ts"
 import { canMount, serveOnSmallDisks } from "../monitoring/small-disks.ts"
 import {
   ask,
@@ -25,10 +26,32 @@ import {
 type Repair = Effect.Effect<unknown>
 type Break = (at: Installation, url: string) => Effect.Effect<Repair, unknown, Scope.Scope>
 
+/** Opens a second connection to the server's database. */
+const openDatabase = ({ cwd }: Installation) =>
+  Effect.acquireRelease(
+    Effect.sync(() => new DatabaseSync(globSync(`${cwd}/**/*.db`)[0]!, { timeout: 60_000 })),
+    (database) => Effect.sync(() => database.close()),
+  )
+
+/**
+ * Waits until the watch's monitors have read the blocks since its start, which the API does not show. A node that broke
+ * before that would rightly cause a second fault, about those blocks.
+ */
+const untilPastIsRead = Effect.fnUntraced(function* (at: Installation) {
+  const monitors = (yield* openDatabase(at)).prepare("SELECT effective_primary AS start, skipped FROM monitors")
+  yield* waitFor(
+    "the watch has read its past",
+    Effect.sync(() => monitors.all()),
+    (rows) =>
+      rows.length > 0 && rows.every(({ start, skipped }) => start !== null && !`${skipped}`.includes("catching_up")),
+  )
+}, Effect.scoped)
+
 const breakdown = (cause: string, says: RegExp, breakIt: Break): Story =>
   Effect.fnUntraced(function* (at) {
     const { url } = yield* inTurn(startServe({}, { cwd: at.cwd }))
     yield* untilReading(url)
+    yield* untilPastIsRead(at)
     const repair = yield* breakIt(at, url)
     yield* expectFiring(at, url, { cause, says })
     yield* repair
@@ -164,11 +187,8 @@ const BREAKDOWNS: Readonly<Record<string, Story>> = {
   "somebody locks the database": breakdown(
     "database_locked",
     /cannot use its database.*locked.*End that connection/s,
-    Effect.fnUntraced(function* ({ cwd }) {
-      const other = yield* Effect.acquireRelease(
-        Effect.sync(() => new DatabaseSync(globSync(`${cwd}/**/*.db`)[0]!, { timeout: 60_000 })),
-        (database) => Effect.sync(() => database.close()),
-      )
+    Effect.fnUntraced(function* (at) {
+      const other = yield* openDatabase(at)
       other.exec("BEGIN IMMEDIATE")
       return Effect.sync(() => other.exec("ROLLBACK"))
     }),
