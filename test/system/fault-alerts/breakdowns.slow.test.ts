@@ -9,7 +9,6 @@ import { addressOf, TRANSFER } from "../../../server/devnet/simulated/transfer.t
 import { startPagerDuty } from "../../support/destinations/pagerduty.ts"
 import { startServe } from "../../support/process.ts"
 import { type Answer, respond, startReceiver } from "../../support/receiver.ts"
-import { waitFor } from "../../support/wait.ts"
 import { canMount, serveOnSmallDisks } from "../monitoring/small-disks.ts"
 import {
   ask,
@@ -20,6 +19,7 @@ import {
   inTurn,
   playAll,
   type Story,
+  untilPastIsRead,
   untilReading,
 } from "./installation.ts"
 
@@ -33,25 +33,13 @@ const openDatabase = ({ cwd }: Installation) =>
     (database) => Effect.sync(() => database.close()),
   )
 
-/**
- * Waits until the watch's monitors have read the blocks since its start, which the API does not show. A node that broke
- * before that would rightly cause a second fault, about those blocks.
- */
-const untilPastIsRead = Effect.fnUntraced(function* (at: Installation) {
-  const monitors = (yield* openDatabase(at)).prepare("SELECT effective_primary AS start, skipped FROM monitors")
-  yield* waitFor(
-    "the watch has read its past",
-    Effect.sync(() => monitors.all()),
-    (rows) =>
-      rows.length > 0 && rows.every(({ start, skipped }) => start !== null && !`${skipped}`.includes("catching_up")),
-  )
-}, Effect.scoped)
-
 const breakdown = (cause: string, says: RegExp, breakIt: Break): Story =>
   Effect.fnUntraced(function* (at) {
     const { url } = yield* inTurn(startServe({}, { cwd: at.cwd }))
     yield* untilReading(url)
-    yield* untilPastIsRead(at)
+    yield* Effect.scoped(
+      Effect.flatMap(openDatabase(at), (database) => untilPastIsRead(async (sql) => database.prepare(sql).all())),
+    )
     const repair = yield* breakIt(at, url)
     yield* expectFiring(at, url, { cause, says })
     yield* repair

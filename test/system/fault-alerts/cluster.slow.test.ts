@@ -14,6 +14,7 @@ import {
   inTurn,
   playAll,
   type Story,
+  untilPastIsRead,
   untilReading,
 } from "./installation.ts"
 
@@ -66,6 +67,7 @@ const STORIES: Readonly<Record<string, Story>> = {
 
   "the node is down, and the servers that own the network and the alert are killed": Effect.fnUntraced(function* (at) {
     const { database, servers, expectIncidents } = yield* startCluster(at, 3)
+    yield* untilPastIsRead((sql) => database.execute("postgres", sql))
     const repair = at.node.misbehave(drops())
     yield* expectFiring(at, servers[0]!.url, { cause: "node_down", says: /not seeing events/ })
     const holders = Effect.promise(() =>

@@ -95,6 +95,18 @@ export const untilReading = (url: string) =>
     ({ faults, networks }) => faults.length === 0 && networks[0].checkpoint !== null,
   )
 
+/**
+ * Waits until the watch's monitors have read the blocks since its start, which the API does not show. A node that broke
+ * before that would rightly cause a second fault, about those blocks.
+ */
+export const untilPastIsRead = (query: (sql: string) => Promise<ReadonlyArray<Readonly<Record<string, unknown>>>>) =>
+  waitFor(
+    "the watch has read its past",
+    Effect.promise(() => query("SELECT effective_primary AS began, skipped FROM monitors")),
+    (rows) =>
+      rows.length > 0 && rows.every(({ began, skipped }) => began !== null && !String(skipped).includes("catching_up")),
+  )
+
 /** The messages about faults. */
 export const said = ({ slack }: Installation): ReadonlyArray<string> =>
   slack.messages.map(({ text }) => text).filter((text) => text.includes("fault: "))
