@@ -107,17 +107,20 @@ export const readLogs = (answer: unknown, from: number, to: number): Logs => {
  */
 export const joinAnswers = (lists: ReadonlyArray<ReadonlyArray<Log>>): ReadonlyArray<Log> => inOrder(lists.flat()).logs
 
+/** The cached raw value before the first log. Unlike `undefined`, it differs from a field that is missing. */
+const UNREAD = Symbol("unread")
+
 /** Reads the logs of one answer. They share many values, so each value is parsed once and cached. */
 class LogReader {
   readonly #from: number
   readonly #to: number
-  #rawNumber: unknown = undefined
+  #rawNumber: unknown = UNREAD
   #number = 0
-  #rawHash: unknown = undefined
+  #rawHash: unknown = UNREAD
   #hash = ""
-  #rawTime: unknown = undefined
+  #rawTime: unknown = UNREAD
   #time: number | null = null
-  #rawAddress: unknown = undefined
+  #rawAddress: unknown = UNREAD
   #lastAddress = ""
   /** Canonical addresses by their raw form. */
   readonly #addresses = new Map<unknown, string>()

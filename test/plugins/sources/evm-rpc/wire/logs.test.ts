@@ -1,5 +1,10 @@
 import { assert, describe, it } from "vitest"
-import { readLogs, transactionOf } from "../../../../../plugins/sources/evm-rpc/wire/logs.ts"
+import {
+  joinAnswers,
+  numberedByBlock,
+  readLogs,
+  transactionOf,
+} from "../../../../../plugins/sources/evm-rpc/wire/logs.ts"
 
 const hash = (digit: string): string => `0x${digit.repeat(64)}`
 
@@ -84,12 +89,42 @@ describe("reading logs", () => {
     ["a number as index", raw({ logIndex: 1 })],
     ["an empty index", raw({ logIndex: "0x" })],
     ["a block outside of what was asked for", raw({ blockNumber: "0xb" })],
+    ["a block before what was asked for", raw({ blockNumber: "0x0" })],
+    ["data without 0x", raw({ data: "0102" })],
     ["a removed log", raw({ removed: true })],
   ]
   for (const [name, log] of malformed)
     it(`refuses the whole answer for ${name}`, () => {
       assert.throws(() => read(raw({ blockNumber: "0x1" }), log))
     })
+
+  it.each([null, {}, "0x"])("does not take %j for a range without logs", (answer) => {
+    assert.throws(() => readLogs(answer, 1, 10), /should be a list/)
+  })
+
+  it.each(["address", "blockNumber", "blockHash"])("refuses an answer whose first log has no %s", (key) => {
+    assert.throws(() => read(without(key)), new RegExp(`the ${key} of a log`))
+  })
+
+  it.each([
+    ["block hash", { blockHash: hash("b") }],
+    ["address", { address: `0x${"1".repeat(40)}` }],
+    ["topic", { topics: [hash("1"), hash("3")] }],
+    ["number of topics", { topics: [hash("1"), hash("2"), hash("3")] }],
+    ["transaction hash", { transactionHash: hash("d") }],
+  ])("does not drop a log with another %s as a repeat", (_, over) => {
+    assert.throws(() => read(raw(), raw(over)), /two different logs/)
+  })
+
+  it("has a log once that two filters select", () => {
+    assert.lengthOf(joinAnswers([read(raw()).logs, read(raw()).logs]), 1)
+  })
+
+  it("keeps equal logs apart if their node numbers them per transaction", () => {
+    const { logs } = read(raw(), raw({ logIndex: "0x1" }), raw({ transactionIndex: "0x1" }))
+    const places = numberedByBlock(logs).map((log) => `${log.index} in ${log.transactionIndex}`)
+    assert.deepStrictEqual(places, ["0 in 0x0", "1 in 0x0", "2 in 0x1"])
+  })
 
   it("refuses answers that contradict themselves", () => {
     assert.throws(() => read(raw(), raw({ data: "0x01" })), /two different logs have the index 0 in block 5/)
