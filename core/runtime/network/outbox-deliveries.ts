@@ -4,6 +4,7 @@ import { OwnedNetwork } from "../../flow/ownership/owned-network.ts"
 import { readPassedWait } from "../../flow/pipeline/passed-wait.ts"
 import { covers } from "../../model/wait-order.ts"
 import type { WaitTerms } from "../../storage/committed-rows.ts"
+import { OUTBOX_SINK } from "../../storage/events.ts"
 import type { DeliveryOutcome } from "../../storage/storage.ts"
 import { SupervisedNetwork } from "./supervised-network.ts"
 
@@ -27,10 +28,21 @@ export const makeOutboxDeliveries = Effect.gen(function* () {
     }),
   )
 
+  /**
+   * Moves the outbox sink's own unconfirmed rows into its backlog, because the confirmer would pass them to a worker. Only a
+   * process without an outbox stores them. `readWaitTerms` makes them wait again, for each action.
+   */
+  const moveUnconfirmedToBacklog = Effect.gen(function* () {
+    const page = { recipient: OUTBOX_SINK, upTo: Number.MAX_SAFE_INTEGER, limit: BACKLOG_STEP }
+    while ((yield* storage.oldestUnconfirmed(owner.network)).some(({ recipient }) => recipient === OUTBOX_SINK))
+      yield* Effect.andThen(storage.releaseConfirmed(owner, page), Effect.yieldNow)
+  })
+
   return {
     /** Delivers the backlog that a process without an outbox left for the outbox sink. Call it before a pipeline opens. */
     deliverBacklog: Effect.gen(function* () {
       if (storage.outbox === undefined) return
+      yield* moveUnconfirmedToBacklog
       const terms = yield* readWaitTerms
       while ((yield* storage.outbox.deliverBacklog(owner, BACKLOG_STEP, terms)) >= BACKLOG_STEP) yield* Effect.yieldNow
     }),

@@ -1,7 +1,7 @@
 /* A wait moves between a network and its ledgers. Both configurations are safe, so no payment may come early. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger, References, Schema } from "effect"
-import { Blockwatcher, Resources } from "../../../../core/index.ts"
+import { Activity, Blockwatcher, Resources } from "../../../../core/index.ts"
 import { endOf, type LateBatch, SinkPlugin, type SourceRun } from "../../../../core/plugin/index.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
@@ -213,6 +213,27 @@ describe("a wait that returns to the network", () => {
       yield* Effect.all([resources.putNetwork(networkOn(node, WAIT)), resources.putSink(LEDGER)])
       yield* resources.changeList("ours", { add: [CUSTOMER], since: new Date(Date.now() - HOUR_MS) })
       yield* expectBoth
+    }),
+  )
+
+  it.live("holds for an action if a process without actions made a late find", () =>
+    Effect.gen(function* () {
+      const { node, database, seen, ledger, startWith, expectBoth } = yield* setUp()
+      const { plugin, hasKeptBack } = lateSource()
+      const moved = yield* startWith(0, WAIT, { plugins: [plugin] })
+      yield* Effect.all([pay(node, 1), pay(node, 2), hasKeptBack(2), moved.stop])
+      yield* (yield* startWith(WAIT)).stop
+      const resources = { sinks: [seen.sink("seen"), ledger.sink("ledger")] }
+      const untilFound = Activity.use(({ unconfirmed }) =>
+        waitFor("both are found", unconfirmed(["net"]), (all) =>
+          all.some(({ sink, count }) => sink === "actions" && count === 2),
+        ),
+      )
+      yield* Resources.use(({ pauseSink }) => pauseSink("actions")).pipe(
+        Effect.andThen(untilFound),
+        Effect.provide(Blockwatcher.layer({ storage: database.storage, plugins: [plugin], resources })),
+      )
+      yield* Effect.andThen(startWith(WAIT), expectBoth)
     }),
   )
 
