@@ -4,7 +4,7 @@ import { Effect, Number as Num } from "effect"
 import { TestClock } from "effect/testing"
 import { vi } from "vitest"
 import { type Delivery, type DeliveryError, Permanent } from "../../../../core/index.ts"
-import { receiver } from "../../../support/host-sinks.ts"
+import { receiver, waitForWords } from "../../../support/host-sinks.ts"
 import { startOver } from "../../../support/runtime.ts"
 import { definitions, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
@@ -72,3 +72,26 @@ describe("an outcome does not wait for the next", () => {
     )
   }
 })
+
+it.effect("a retraction that is delivered causes no search for failed ones", () =>
+  Effect.gen(function* () {
+    const [feed, a] = [new ScriptedFeed(), receiver("a")]
+    let searches = 0
+    feed.append([transfer(1)], [transfer(2)])
+    yield* startOver(
+      ({ deadRetractions }) => ({
+        deadRetractions: (network, sink, page) => {
+          searches++
+          return deadRetractions(network, sink, page)
+        },
+      }),
+      { plugins: [scriptedSource(feed)], resources: definitions([a.sink]) },
+    )
+    yield* waitForWords(a, ["+1", "+2"])
+    feed.fork(1, "x", [transfer(3)])
+    yield* waitForWords(a, ["+1", "+2", "-2", "+3"])
+    feed.append([transfer(4)])
+    yield* waitForWords(a, ["+1", "+2", "-2", "+3", "+4"])
+    assert.strictEqual(searches, 0)
+  }),
+)

@@ -31,6 +31,44 @@ it.live.each(FAULTS)("the network waits before a block that its node $what, and 
   }),
 )
 
+it.live.each([
+  { what: "another height", over: { height: 3 }, reason: /gave block 3 .* for block 2/ },
+  { what: "another hash", over: { hash: CHAIN[3]!.hash }, reason: /gave block 2 .* for block 2/ },
+  { what: "another parent", over: { previousblockhash: CHAIN[0]!.hash }, reason: /it has another parent/ },
+  { what: "left the chain", over: { confirmations: -1 }, reason: /its block 2 is orphaned/ },
+])("a block whose header has $what is not read", ({ over, reason }) =>
+  Effect.gen(function* () {
+    const node = yield* startBitcoinNode(CHAIN)
+    node.state.fault = (method, [hash, isVerbose], honest) =>
+      method === "getblockheader" && hash === CHAIN[2]!.hash && isVerbose !== false && "result" in honest
+        ? { result: { ...(honest.result as object), ...over } }
+        : honest
+    const { says, values } = yield* watch([node], { config: { start: 2 } })
+    yield* says(reason)
+    assert.isEmpty(yield* values)
+  }),
+)
+
+it.live.each([
+  { what: "is still syncing", info: { headers: 5 }, knowsOurs: true },
+  { what: "has never seen the payment's block", info: {}, knowsOurs: false },
+])("a fork without more work retracts nothing while its node $what", ({ info, knowsOurs }) =>
+  Effect.gen(function* () {
+    const node = yield* startBitcoinNode(CHAIN)
+    const { says, holds, hook } = yield* watch([node])
+    yield* holds(1, 2, 3)
+    node.state.fault = (_method, [hash], honest) =>
+      hash === CHAIN[3]!.hash && !knowsOurs ? rpcError(-5, "Block not found") : honest
+    node.state.chain = extended(CHAIN.slice(0, 3), paying(30))
+    node.state.info = info
+    yield* says(/is on another fork, which ends at block 3/)
+    assert.lengthOf(hook.requests, 3)
+    node.state.fault = (_method, _params, honest) => honest
+    node.state.info = {}
+    yield* holds(1, 2, 30)
+  }),
+)
+
 /** What a source with one confirmation reports about the head, until it has read blocks 1 and 2 and polled again. */
 const reportsOn = Effect.fnUntraced(function* (chain: "bitcoin" | "bitcoin-signet") {
   const node = yield* startBitcoinNode(extended([{ ...CHAIN[0]!, hash: CHAINS[chain].genesis }], [], [], []))

@@ -183,6 +183,18 @@ describe("the selector spend", () => {
     }),
   )
 
+  it.live("reports a spend to a script without an address, which is no change", () =>
+    Effect.gen(function* () {
+      const { mine, holds, hook, stores } = yield* start({ scantxoutset: () => scanned(UNSPENTS) })
+      yield* stores("coin coin scanned scanned")
+      yield* mine([makeSpend([OLD], [["6a0100", 7n]], key)])
+      yield* holds(29_000_001)
+      const { outputs, transaction } = heldAt(hook)[0]!.event
+      assert.deepStrictEqual(outputs, [{ index: 0, to: null, value: "7", change: false }])
+      assert.deepInclude(transaction, { change: "0", sent: "7" })
+    }),
+  )
+
   it.live("holds up no deposit while the node scans", () =>
     Effect.gen(function* () {
       const { mine, holds, says } = yield* start({}, { scanMs: 600_000 })

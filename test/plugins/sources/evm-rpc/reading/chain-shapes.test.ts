@@ -120,12 +120,18 @@ describe("a transaction without a receipt", () => {
       () => new SimulatedChain().mine(4, [moved(1)]),
       noReceipts((block) => block === 2),
     ],
+    [
+      "executes its blocks after it has accepted them",
+      payments,
+      noReceipts((block) => block === 2),
+      rewriting((object) => ("parentHash" in object ? { ...object, settledHeight: "0x0" } : object)),
+    ],
   ] as const
-  for (const [what, mined, fault] of waits)
+  for (const [what, mined, ...faults] of waits)
     live(
       `is waited for at a node that ${what}`,
       Effect.gen(function* () {
-        const { driven, node } = yield* follow(mined(), fault)
+        const { driven, node } = yield* follow(mined(), ...faults)
         // Four receipts per attempt; the eighth attempt comes after 25 s.
         yield* waitUntil("it was asked for many times", () => node.count("eth_getTransactionReceipt") > 4 * 8)
         // On a slow machine, the fast clock has also run long enough for the chain to count as stalled.

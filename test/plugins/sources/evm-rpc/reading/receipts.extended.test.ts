@@ -120,6 +120,32 @@ describe("the status of a transaction", () => {
     }),
   )
 
+  const foreign: ReadonlyArray<readonly [string, (chain: SimulatedChain) => object, RegExp]> = [
+    [
+      "transaction of its block",
+      (chain) => ({ transactionHash: transactionHash(chain.at(98)!, 0) }),
+      /was returned instead of/,
+    ],
+    ["block of that number", () => ({ blockHash: `0x${"ee".repeat(32)}` }), /belong to another block/],
+  ]
+  for (const [what, spoil, reason] of foreign)
+    live(
+      `is not taken from a receipt of another ${what}`,
+      Effect.gen(function* () {
+        const chain = mined()
+        const node = yield* simulatedNode(chain)
+        const reverted = transactionHash(chain.at(98)!, 1)
+        const own = { transactionHash: reverted, blockNumber: "0x62", blockHash: chain.at(98)!.hash }
+        const result = { ...own, status: "0x1", ...spoil(chain) }
+        node.fault = (_method, [hash]) => (hash === reverted ? { result } : undefined)
+        const source = yield* makeSource({ ...quick, url: node.url })
+        const { driven } = yield* drive(source, { cursor: startOf(98), interests: watching(some) })
+        yield* waitUntil("it is told", () => driven.trouble !== null || driven.upTo >= 98)
+        assert.isEmpty(driven.events)
+        assert.match(driven.trouble!, reason)
+      }),
+    )
+
   live(
     "is waited for while no node has the receipt, and the blocks before are handed over",
     Effect.gen(function* () {

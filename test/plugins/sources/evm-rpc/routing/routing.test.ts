@@ -248,6 +248,20 @@ describe("routing of transactions", () => {
     return found === null ? null : [...found.interests].toSorted()
   }
 
+  it.each([
+    [{ involves: addressOf(9) }, true],
+    [{ involves: { list: "own" } }, true],
+    [{ to: addressOf(9), depth: "any" }, true],
+    [{ to: { list: "own" }, depth: "any" }, true],
+    [{ to: { list: "own" } }, false],
+  ] as const)("knows whether %j needs the address of a created contract: %s", (keys, expected) => {
+    const view = { has: () => true, members: () => [], candidates: () => null }
+    const interest = { ...wanting("one", { kind: "transaction", ...keys }), lists: () => view }
+    const { transactions } = routing(interest)
+    assert.strictEqual(transactions.needsCreated(transactionOf({ to: null })), expected)
+    assert.isFalse(transactions.needsCreated(transactionOf({})))
+  })
+
   it("finds the interests by sender, receiver, creation and value", () => {
     const routes = routing(
       wanting("all", { kind: "transaction" }),
