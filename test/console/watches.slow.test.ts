@@ -6,7 +6,7 @@ import { ACCOUNT, anvil } from "../support/anvil.ts"
 import { respond, startReceiver } from "../support/receiver.ts"
 import { acceptingPlugin } from "../support/routing.ts"
 import { StandardContracts } from "../support/standard-contracts.ts"
-import { waitFor } from "../support/wait.ts"
+import { waitFor, waitUntilAsync } from "../support/wait.ts"
 import { assertAccessible, assertFitsPhone, cardOf, fill, openCard, press, rowOf, useConsole } from "./support.ts"
 
 const PATIENT = { timeout: 60_000, interval: 200 }
@@ -144,6 +144,11 @@ it("tunes one contract and the whole watch, and overwrites no other edit", async
 })
 
 it("silences a contract for tomorrow, also its monitors that are derived later", async () => {
+  // The silence must not begin during the test.
+  await waitUntilAsync(
+    "midnight is two minutes away or more",
+    () => new Date(Date.now() + 120_000).getDay() === new Date().getDay(),
+  )
   const page = await app.open("/contracts", "operate")
   await press(await openCard(page, "Silver"), "button", "Silence Silver")
   await press(page.getByRole("dialog"), "radio", "Tomorrow")

@@ -79,7 +79,8 @@ describe("a webhook that takes 2 seconds to answer", () => {
         })
         const { url, residentBytes, stop } = yield* startServe(
           { DATABASE_URL: `sqlite:${folder}/rows.db`, SEEDS_DIR: folder },
-          { env: { NODE_OPTIONS: `--max-old-space-size=${HEAP_MB}` } },
+          // A young generation that doubled during the flood would look like 32 MB that are kept.
+          { env: { NODE_OPTIONS: `--max-old-space-size=${HEAP_MB} --max-semi-space-size=16` } },
         )
 
         chain.mine(FILLING.blocks, transfers(WATCHED, FILLING.logs))

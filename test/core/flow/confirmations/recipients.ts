@@ -1,6 +1,6 @@
 /* A runtime on anvil that reads each block at once, with sinks and actions that note what they get and at which head. */
 import { Context, Effect, Exit, Layer, Scope } from "effect"
-import { Action, Blockwatcher, DeadLetters, Resources } from "../../../../core/index.ts"
+import { Action, Activity, Blockwatcher, DeadLetters, Resources } from "../../../../core/index.ts"
 import type { Confirmations, DeclaredConfirmations } from "../../../../core/model/confirmations.ts"
 import type { SinkEvent } from "../../../../core/model/sink-event.ts"
 import type { SinkPlugin } from "../../../../core/plugin/index.ts"
@@ -119,6 +119,7 @@ export const start = Effect.fnUntraced(function* (node: Anvil, database: TestDat
   return {
     resources,
     troubles,
+    unconfirmed: Context.get(services, Activity).unconfirmed(["net"]),
     letters: Context.get(services, DeadLetters),
     stop: Scope.close(scope, Exit.void),
   }

@@ -84,21 +84,20 @@ describe("an event on which the predicate fails, for an action", () => {
       Effect.tap(startWith(network, 0, predicate), ({ resources }) =>
         waitFor("the network runs", resources.networks, ([net]) => net?.state === "RUNNING"),
       )
-    const waiting = () => sql(path, "SELECT 1 FROM deliveries WHERE state = 'unconfirmed'")
-    const expectWait = Effect.gen(function* () {
-      assert.lengthOf(waiting(), 1)
+    const expectWait = Effect.fnUntraced(function* ({ unconfirmed }: Effect.Success<ReturnType<typeof restart>>) {
+      yield* waitFor("the match waits", unconfirmed, ([first]) => first?.count === 1)
       yield* Effect.andThen(mine(node, WAIT), credit.has("+1"))
       assert.deepStrictEqual(credit.depths, [WAIT])
     })
-    return { path, credit, restart, waiting, expectWait }
+    return { path, credit, restart, expectWait }
   })
 
   it.live.each(["unjudged", "judged"])("keeps a wait that has moved to the network, if it is replayed %s", (how) =>
     Effect.gen(function* () {
       const { restart, expectWait } = yield* setUp
-      const { letters } = yield* restart(WAIT, how === "judged" ? "value > 0" : undefined)
-      yield* letters.replayAll({ network: "net" }, 10, null, { sendUnjudged: how === "unjudged" })
-      yield* expectWait
+      const run = yield* restart(WAIT, how === "judged" ? "value > 0" : undefined)
+      yield* run.letters.replayAll({ network: "net" }, 10, null, { sendUnjudged: how === "unjudged" })
+      yield* expectWait(run)
     }),
   )
 
@@ -110,18 +109,18 @@ describe("an event on which the predicate fails, for an action", () => {
         `UPDATE deliveries SET state = 'pending', reason = NULL, settled_at = NULL, died = NULL, dead_monitor = NULL,
           dead_kind = NULL, cause = NULL`,
       )
-      yield* Effect.andThen(restart(WAIT), expectWait)
+      yield* Effect.flatMap(restart(WAIT), expectWait)
     }),
   )
 
   it.live("is replayed at once if nothing has a wait, even while the network is paused", () =>
     Effect.gen(function* () {
-      const { credit, restart, waiting } = yield* setUp
-      const { resources, letters } = yield* restart(0)
+      const { credit, restart } = yield* setUp
+      const { resources, letters, unconfirmed } = yield* restart(0)
       yield* resources.pauseNetwork("net")
       yield* waitFor("the network is paused", resources.networks, ([net]) => net?.state === "PAUSED")
       yield* letters.replayAll({ network: "net" }, 10, null, { sendUnjudged: true })
-      assert.isEmpty(waiting())
+      assert.isEmpty(yield* unconfirmed)
       yield* credit.has("+1")
     }),
   )
