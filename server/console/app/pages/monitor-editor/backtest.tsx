@@ -13,7 +13,7 @@ const summaryOf = ({ state, progress }: Backtest): string => {
   if (progress === undefined) return { running: "Starting…", cancelled: "Cancelled.", done: "", failed: "" }[state]
   if (state === "done")
     return `${counted(progress.matches, "match", "matches")} in ${range(progress.from, progress.to)}.`
-  const read = `${formatInteger(progress.scanned)} of ${counted(progress.total, "block")}`
+  const read = `${formatInteger(progress.scanned)} of ${formatInteger(progress.total)} blocks`
   return state === "running" ? `Read ${read}…` : `Stopped after ${read}, so this is incomplete.`
 }
 
