@@ -6,7 +6,7 @@ const GRANTED =
 const roleChanged =
   (verb: string): Sentence =>
   ([role]) =>
-    `{1} ${verb} the role {0}${role!.quantity === 0n ? " (ADMIN_ROLE)" : ""}`
+    `{1} ${verb} the role {0}${role!.value === "0" ? " (ADMIN_ROLE)" : ""}`
 
 const ACCESS_CHANGED = {
   [GRANTED]: roleChanged("got"),
