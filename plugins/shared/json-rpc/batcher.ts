@@ -15,8 +15,8 @@ const MAX_PAUSES = 4
 /** How long an error is trusted without another check, after the call also got it when sent alone. */
 const CONFIRMED_MS = 60_000
 
-/** The waits before the repeats of a failed request. */
-const REPEAT_AFTER_MS = [0, 50, 200]
+/** The waits before the repeats of a failed request. Together they take no longer than the wait before a read is retried. */
+const REPEAT_AFTER_MS = [0, 50, 150]
 
 /** The time from which a failure is slow. Its request is not repeated, because it may be too much work for the node. */
 const SLOW_FAILURE_MS = 5000
