@@ -18,6 +18,8 @@ it.live("a getter that an inspection adds to a monitor is no change, and its nex
       await contracts.send(address, "write(bytes32,bytes32)", pad("0x1"), pad(owned))
       await chain.client.setCode({ address, bytecode: (await chain.client.getCode({ address: withAdmin }))! })
     })
+    // A replaced monitor reads again from its last sample. Before this block, it would see `admin()` really begin to answer.
+    yield* harness.sampled
     yield* harness.refreshAfter(DAY)
     yield* harness.until("the getter is read", () =>
       Effect.map(harness.monitorsOf(address), (all) => JSON.stringify(all).includes("function admin()")),
