@@ -63,13 +63,14 @@ export interface CommittedRows {
   readonly events: ReadonlyArray<NewEvent>
 }
 
+/** Tells a write which of its recipients wait for confirmations. */
 export interface WaitTerms {
   /** Whether the deliveries for a sink or an action wait for confirmations. They are then stored as unconfirmed. */
   readonly mustWait: (recipient: string) => boolean
 }
 
-/** The wait of a write. A program that calls `Storage` itself, as 0.7.0 allows, gives none, and then nothing waits. */
-export const waitOf = ({
+/** The `WaitTerms` of a write. A program that calls `Storage` itself may give none, as 0.7.0 allows, and then nothing waits. */
+export const waitTermsOf = ({
   mustWait = () => false,
 }: {
   readonly mustWait?: WaitTerms["mustWait"] | undefined

@@ -16,7 +16,7 @@ import { isGated } from "../../rules/gates/evaluation.ts"
 import type { Cursor } from "../../model/cursor.ts"
 import { bulk } from "../bulk.ts"
 import { latenessOf } from "../lateness.ts"
-import { countRows, rowsOf, type RowTerms, waitOf, type WaitTerms } from "../committed-rows.ts"
+import { countRows, rowsOf, type RowTerms, waitTermsOf, type WaitTerms } from "../committed-rows.ts"
 import type { NetworkRow } from "../network-row.ts"
 import { all, type Database, ONCE, type Queries, run, type Writes } from "../queries.ts"
 import { anyOf, insertedRows, sql } from "../sql.ts"
@@ -186,7 +186,7 @@ function* commitLate(network: NetworkRow, input: LateMintInput & WaitTerms, now:
 
 export const commitOperations = ({ write }: Database): Pick<CommitOperations, "mint" | "mintLate"> => ({
   mint: (owner, input) =>
-    write("mint", owner, (network, now) => commit(network, { ...input, ...waitOf(input) }, now), ONCE),
+    write("mint", owner, (network, now) => commit(network, { ...input, ...waitTermsOf(input) }, now), ONCE),
   mintLate: (owner, input) =>
-    write("mintLate", owner, (network, now) => commitLate(network, { ...input, ...waitOf(input) }, now), ONCE),
+    write("mintLate", owner, (network, now) => commitLate(network, { ...input, ...waitTermsOf(input) }, now), ONCE),
 })

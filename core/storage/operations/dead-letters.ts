@@ -1,6 +1,6 @@
 import { Struct } from "effect"
 import { type Columns, columnsOf, computed, cursorIn, rowOf } from "../columns.ts"
-import { waitOf, type WaitTerms } from "../committed-rows.ts"
+import { waitTermsOf, type WaitTerms } from "../committed-rows.ts"
 import {
   type DeadCause,
   type DeadLetterCount,
@@ -296,7 +296,7 @@ export const deadLetterOperations = ({ read, write, storable }: Database): DeadL
       if (terms !== undefined) {
         const [letter] = yield* TO_ACTIONS.all(letterSql.letterToActions, seq, id)
         if (letter === undefined) return false
-        yield* addEvents([letter.event], { ...terms, ...waitOf(terms) }, now)
+        yield* addEvents([letter.event], { ...terms, ...waitTermsOf(terms) }, now)
       }
       const changed =
         state === "delivered"

@@ -3,7 +3,7 @@ import type { DeclaredConfirmations } from "../../model/confirmations.ts"
 import { deliveryId } from "../../model/sink-event.ts"
 import { bulk } from "../bulk.ts"
 import { columnsOf, rowOf } from "../columns.ts"
-import { waitOf, type WaitTerms } from "../committed-rows.ts"
+import { waitTermsOf, type WaitTerms } from "../committed-rows.ts"
 import { EventEntity } from "../entities/events.ts"
 import { DeliveryEntity, MatchEntity } from "../entities/rows.ts"
 import { ENCODING, type EventTerms, type MatchState, matchType, OUTBOX_SINK } from "../events.ts"
@@ -112,7 +112,7 @@ export const outboxOperations = ({ read, write }: Database): Omit<OutboxOperatio
       const events = found.filter(({ kind }) => kind === "match").map(({ event }) => event)
       const ended = found.filter(({ kind }) => kind === "retracted").map(({ event }) => event.pk)
       const seqs = found.map(({ seq }) => seq)
-      yield* addEvents(events, { ...terms, ...waitOf(terms) }, now)
+      yield* addEvents(events, { ...terms, ...waitTermsOf(terms) }, now)
       yield* retractEvents(ended, terms, now)
       yield* run(outboxSql.emitted, now, seqs)
       return found.length

@@ -69,6 +69,7 @@ export const makeEmitter = (parts: FollowerParts) => {
     return within(read.span, emitted)
   }
 
+  /** Emits a batch without blocks, which stores records and puts changed monitors into effect. */
   const emitRecords = Effect.fnUntraced(function* (records: ReadonlyArray<SourceRecord>) {
     const routing = yield* currentRouting
     // A poll may store a record, and that batch must not put a monitor into effect before its first sample.

@@ -48,6 +48,7 @@ export const ERROR_PATTERNS = {
 
 export const says = saysOneOf(ERROR_PATTERNS)
 
+/** The pattern of a number in a message, such as "10,000", as a capture group. */
 export const NUMBER = String.raw`(\d[\d,_]*)`
 
 /** Messages about a fixed range limit. The capture group, if any, is the limit. */
