@@ -58,6 +58,7 @@ const [d, m] = [columnsOf(DeliveryEntity, "d"), columnsOf(MatchEntity, "m")]
 export const TO_ACTIONS = rowOf({
   seq: d.seq,
   kind: d.kind,
+  state: d.state,
   event: rowOf({ ...Struct.pick(m, ["monitor", "pk", "life", "emission"]), matchId: m.id, primary: d.primaryPos }),
 })
 
@@ -109,7 +110,9 @@ export const outboxOperations = ({ read, write }: Database): Omit<OutboxOperatio
   emitOwed: (owner, terms, limit) =>
     write("emitOwed", owner, function* (network, now) {
       const found = yield* TO_ACTIONS.all(outboxSql.undeliveredToActions, network.id, limit)
-      const events = found.filter(({ kind }) => kind === "match").map(({ event }) => event)
+      const events = found
+        .filter(({ kind }) => kind === "match")
+        .map(({ event, state }) => ({ ...event, mayHaveArrived: state === "offered" }))
       const ended = found.filter(({ kind }) => kind === "retracted").map(({ event }) => event.pk)
       const seqs = found.map(({ seq }) => seq)
       yield* addEvents(events, { ...terms, ...waitTermsOf(terms) }, now)

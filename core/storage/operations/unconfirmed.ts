@@ -18,7 +18,7 @@ import { DeliveryEntity } from "../entities/rows.ts"
 import { actionOf, type EventTerms, type NewEvent, OUTBOX_SINK, recipientOfAction } from "../events.ts"
 import type { Owner } from "../network-row.ts"
 import { all, type Database, ONCE, type Queries, type Read, run, type Write, type Writes } from "../queries.ts"
-import { indexedBy, JOIN, MATCH_OF, sql } from "../sql.ts"
+import { anyOf, indexedBy, JOIN, MATCH_OF, sql } from "../sql.ts"
 import { type DeliveryRow, readUndelivered } from "./deliveries.ts"
 import type { Unconfirmed } from "./lookups.ts"
 import { matchRemovalSql } from "./match-removal.ts"
@@ -85,6 +85,7 @@ export const unconfirmedSql = {
   countUnconfirmed: sql`SELECT count(*) FROM ${UNCONFIRMED} AND d.network = $1 AND d.sink = $2`,
   confirmedPage: sql`SELECT ${CONFIRMED} FROM ${UNCONFIRMED} AND d.network = $1 AND d.sink = $2 AND d.primary_pos <= $3
     ORDER BY d.primary_pos, d.seq LIMIT $4`,
+  markAttempted: sql`UPDATE deliveries SET attempts = 1 WHERE seq ${anyOf("$1")}`,
   releaseToSink: {
     sqlite: `UPDATE deliveries SET seq = $3, ${RELEASED} WHERE seq = $2`,
     postgres: `UPDATE deliveries d SET seq = u.next, ${RELEASED}
@@ -119,10 +120,10 @@ export function* readOldestUnconfirmed(network: string): Queries<ReadonlyArray<O
 
 /**
  * Writes the events of matches, with a delivery for each subscribed action. An action that waits for confirmations gets an
- * unconfirmed row in `deliveries` instead.
+ * unconfirmed row in `deliveries` instead. With `mayHaveArrived`, as after a restore, a rollback retracts that row too.
  */
 export function* addEvents(
-  events: ReadonlyArray<NewEvent>,
+  events: ReadonlyArray<NewEvent & { readonly mayHaveArrived?: boolean }>,
   terms: Partial<EventTerms> & WaitTerms,
   now: number,
 ): Writes<void> {
@@ -152,6 +153,8 @@ export function* addEvents(
     dead: null,
   }))
   yield* bulk("addMatches", { matches: [], deliveries }, 0, now)
+  const attempted = deliveries.filter((_, i) => waiting[i]!.mayHaveArrived).map(({ seq }) => seq)
+  if (attempted.length > 0) yield* run(unconfirmedSql.markAttempted, attempted)
 }
 
 /** Notes that an action may have had a match, without running it. The match's retraction then goes to that action too. */

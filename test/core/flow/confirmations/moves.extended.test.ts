@@ -88,6 +88,50 @@ describeEachDatabase("a wait that returns to the network on %s", (name) => {
   )
 })
 
+describeEachDatabase("a late find by a process without actions, after the wait has returned, on %s", (name) => {
+  const setUpLateFinds = Effect.gen(function* () {
+    const parts = yield* setUp(name === "SQLite" ? undefined : yield* onNewPostgres)
+    const { node, database, seen, ledger, startWith } = parts
+    const { plugin, hasKeptBack } = lateSource()
+    const moved = yield* startWith(0, WAIT, { plugins: [plugin] })
+    yield* Effect.all([pay(node, 1), pay(node, 2), hasKeptBack(2), moved.stop])
+    yield* (yield* startWith(WAIT)).stop
+    const resources = { sinks: [seen.sink("seen"), ledger.sink("ledger")] }
+    const untilFound = Activity.use(({ unconfirmed }) =>
+      waitFor("both are found", unconfirmed(["net"]), (all) =>
+        all.some(({ sink, count }) => sink === "actions" && count === 2),
+      ),
+    )
+    yield* Resources.use(({ pauseSink }) => pauseSink("actions")).pipe(
+      Effect.andThen(untilFound),
+      Effect.provide(Blockwatcher.layer({ storage: database.storage, plugins: [plugin], resources })),
+    )
+    return parts
+  })
+
+  it.live("waits for an action, which hears nothing of it if it is orphaned meanwhile", () =>
+    Effect.gen(function* () {
+      const { node, startWith, expectAfter } = yield* setUpLateFinds
+      yield* Effect.all([startWith(WAIT), expectAfter(WAIT - 1, "+1")])
+      yield* Effect.all([fork(node, WAIT), pay(node, 3), expectAfter(WAIT, "+1", "+3")])
+    }),
+  )
+
+  it.live("is retracted at an action after a restore, because the lost database may have sent it", () =>
+    Effect.gen(function* () {
+      const { node, database, ledger, credit, startWith, expectBoth } = yield* setUpLateFinds
+      const backup = yield* backUp(database)
+      const lost = yield* startWith(WAIT)
+      yield* Effect.all([expectBoth, lost.stop, fork(node, WAIT + 2)])
+      yield* Effect.andThen(restore(database, backup, "new-generation"), startWith(WAIT))
+      for (const { words } of [ledger, credit]) {
+        yield* waitFor("both are retracted", Effect.succeed(words), ({ length }) => length >= 4)
+        assert.sameMembers(words.slice(2), ["-1", "-2"])
+      }
+    }),
+  )
+})
+
 describe("a wait that returns to the network", () => {
   it.live.each([
     { before: WAIT, network: WAIT, own: undefined },
@@ -213,27 +257,6 @@ describe("a wait that returns to the network", () => {
       yield* Effect.all([resources.putNetwork(networkOn(node, WAIT)), resources.putSink(LEDGER)])
       yield* resources.changeList("ours", { add: [CUSTOMER], since: new Date(Date.now() - HOUR_MS) })
       yield* expectBoth
-    }),
-  )
-
-  it.live("holds for an action if a process without actions made a late find", () =>
-    Effect.gen(function* () {
-      const { node, database, seen, ledger, startWith, expectBoth } = yield* setUp()
-      const { plugin, hasKeptBack } = lateSource()
-      const moved = yield* startWith(0, WAIT, { plugins: [plugin] })
-      yield* Effect.all([pay(node, 1), pay(node, 2), hasKeptBack(2), moved.stop])
-      yield* (yield* startWith(WAIT)).stop
-      const resources = { sinks: [seen.sink("seen"), ledger.sink("ledger")] }
-      const untilFound = Activity.use(({ unconfirmed }) =>
-        waitFor("both are found", unconfirmed(["net"]), (all) =>
-          all.some(({ sink, count }) => sink === "actions" && count === 2),
-        ),
-      )
-      yield* Resources.use(({ pauseSink }) => pauseSink("actions")).pipe(
-        Effect.andThen(untilFound),
-        Effect.provide(Blockwatcher.layer({ storage: database.storage, plugins: [plugin], resources })),
-      )
-      yield* Effect.andThen(startWith(WAIT), expectBoth)
     }),
   )
 
