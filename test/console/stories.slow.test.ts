@@ -15,7 +15,7 @@ import { waitForCheckpoint } from "../support/network.ts"
 import { databaseFile, resourcesOf } from "../support/runtime.ts"
 import { SOL, SolanaLedger, transferSol } from "../support/solana-ledger.ts"
 import { solanaNode } from "../support/solana-node.ts"
-import { callData } from "../support/standard-contracts.ts"
+import { callData, openZeppelin } from "../support/standard-contracts.ts"
 import { wait, waitFor } from "../support/wait.ts"
 import { assertAccessible, assertFitsPhone, settled } from "./support/looks.ts"
 import { startConsole, type TestConsole } from "./support/start.ts"
@@ -153,6 +153,20 @@ it.live("the link of a Safe's proposal follows it through a timelock until it is
     assert.deepEqual(yield* stagesOf(page), ["In the Safe's queue", "Signed", "In the timelock", "Ready", "Was run"])
     assert.strictEqual(yield* wait(() => page.getByText(/^Resolved after/).count()), 0)
     assert.deepEqual(app.takeTroubles(), [])
+  }),
+)
+
+it.live("a Safe's proposal to schedule a call in an AccessManager is not said to run that call", () =>
+  Effect.gen(function* () {
+    const app = yield* timelockScene("Exchange")
+    const manager = yield* wait(() => app.contracts.deploy(openZeppelin("AccessManager"), "address", app.safe))
+    const grant = callData("grantRole(uint64,address,uint32)", 0n, THIEF, 0)
+    const data = callData("schedule(address,bytes,uint48)", manager, grant, 0)
+    const proposal = yield* app.propose(app.safe, { to: manager, data })
+    const page = yield* open(app, yield* app.linkTo("safe-queued", proposal.safeTxHash, 1))
+    proposal.confirmations.push(yield* byKey(BOB, proposal.safeTxHash))
+    yield* app.linkTo("safe-queued", proposal.safeTxHash, 2)
+    yield* shows(page, "Can be scheduled now", "In the timelock")
   }),
 )
 

@@ -133,6 +133,7 @@ export const timelockScene = Effect.fnUntraced(function* (name: string, names = 
   return {
     ...scene,
     ...proposals,
+    safe,
     /** Proposes, with one of two signatures, to schedule a call that takes the exchange and most of the funds. */
     proposeTakeover: proposals.propose(safe, {
       to: timelock,

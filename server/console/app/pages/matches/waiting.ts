@@ -48,8 +48,11 @@ export const isShownWhole = ({ waiting, verdict }: WaitingEvent): boolean =>
   verdict.findings.some(({ harmful }) => harmful) &&
   verdict.findings.every(({ to, amount }) => to ?? amount)
 
-/** Matches the input of `schedule` and `scheduleBatch`, with their delay, or that of Compound's `queueTransaction`. */
-const SCHEDULING = /^0x(?:(?:01d5062a|8f2a0bb0).{320}(.{64})|3a66f901)/
+/**
+ * Matches the input of a timelock's `schedule` and `scheduleBatch`, with their delay. Also matches that of Compound's
+ * `queueTransaction` and of an AccessManager's `schedule`, which name a time.
+ */
+const SCHEDULING = /^0x(?:(?:01d5062a|8f2a0bb0).{320}(.{64})|3a66f901|f801a698)/
 
 /**
  * If a proposal to a Safe does nothing but schedule calls, returns the shortest delay that it asks for, in ms. That is 0
