@@ -8,7 +8,7 @@ import { type Launch, runContender, serveChain } from "./processes.ts"
 import { median, row } from "./report.ts"
 import { startWorkloads } from "./start.ts"
 import { runWebhook } from "./webhook.ts"
-import { onPostgres, placeOf, POSTED, RANGE, runLive, SERVER_MEMORY, SHORT, WARM_UP } from "./workloads.ts"
+import { LONG, onPostgres, placeOf, POSTED, RANGE, runLive, SERVER_MEMORY, SHORT, WARM_UP } from "./workloads.ts"
 
 /**
  * Runs workloads of this checkout and of another by turns, because the machine's speed drifts by more than most changes gain.
@@ -22,6 +22,11 @@ const contenderIn = (checkout: string, name: string): Launch => ({
 })
 
 const speedOf = ({ logs, ms }: Measured): number => (logs * 1000) / ms
+
+const catchUp = async (checkout: string, database: string): Promise<number> => {
+  const task: PipelineTask = { ...placeOf(long), range: RANGE, database, matching: "rarely", warmUp: placeOf(warmUp) }
+  return speedOf(await runContender("pipeline", task, contenderIn(checkout, "pipeline")))
+}
 
 const delivery = async (checkout: string, database: string): Promise<number> => {
   const task: PipelineTask = { ...placeOf(short), range: RANGE, database, matching: "all", warmUp: placeOf(warmUp) }
@@ -42,6 +47,7 @@ const latency = async (checkout: string, database: string): Promise<number> => {
 }
 
 const WORKLOADS = [
+  { name: "catch-up", unit: "logs/s", run: catchUp },
   { name: "delivery", unit: "logs/s", run: delivery },
   { name: "delivery-postgres", unit: "logs/s", run: deliveryOnPostgres },
   { name: "webhook", unit: "logs/s", run: webhook },
@@ -62,7 +68,8 @@ if (!existsSync(join(other, "node_modules"))) {
 }
 
 const folder = await mkdtemp(join(tmpdir(), "blockwatcher-bench-"))
-const [short, posted, warmUp] = await Promise.all([serveChain(SHORT), serveChain(POSTED), serveChain(WARM_UP)])
+const chains = await Promise.all([serveChain(LONG), serveChain(SHORT), serveChain(POSTED), serveChain(WARM_UP)])
+const [long, short, posted, warmUp] = chains
 try {
   console.log(row(`medians of ${pairs} pairs`, "here", "there", "ratio", "least", "most"))
   for (const { name, unit, run } of chosen) {
@@ -79,6 +86,6 @@ try {
     console.log(row(`${name}: ${unit}`, ...medians, ...spread))
   }
 } finally {
-  for (const chain of [short, posted, warmUp]) chain.stop()
+  for (const chain of chains) chain.stop()
   await rm(folder, { recursive: true, force: true })
 }
