@@ -13,6 +13,12 @@ const BURST = 6
 /** Block intervals that the pace is computed from. */
 const SAMPLES = 16
 
+/**
+ * The longest block interval that is taken from timestamps. A longer one must be measured, because a script may have set
+ * them: after a made-up past with a block every two hours, the next block can come in a second.
+ */
+const LONGEST_LEARNT_MS = 60_000
+
 /** Polls per block interval while a block of a regular chain is overdue. */
 const OVERDUE_POLLS = 12
 
@@ -101,10 +107,10 @@ export class PollSchedule {
   }
 
   /** Takes the pace from the timestamps of the newest blocks, oldest first, so that a run need not measure it first. */
-  learnFrom(headers: ReadonlyArray<Header>): void {
+  learnFrom(headers: ReadonlyArray<Pick<Header, "timestamp">>): void {
     const times = headers.map(({ timestamp }) => (timestamp ?? 0) * 1000)
     this.#samples = times.slice(1).map((time, i) => ({ ms: time - times[i]!, blocks: 1 }))
-    if (this.#regularMs === null) this.#samples = []
+    if ((this.#regularMs ?? Infinity) > LONGEST_LEARNT_MS) this.#samples = []
     else this.#movedAt = times.at(-1)!
   }
 

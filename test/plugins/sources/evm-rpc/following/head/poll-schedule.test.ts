@@ -43,6 +43,16 @@ describe("polls", () => {
     assert.isAtMost(Math.max(...delays), 1000)
   })
 
+  it.each([
+    { blockMs: 12_000, waitMs: 11_500 },
+    { blockMs: 7_200_000, waitMs: 1000 },
+  ])("first wait $waitMs ms if the newest timestamps are $blockMs ms apart", ({ blockMs, waitMs }) => {
+    const schedule = new PollSchedule(1000)
+    const times = every(blockMs, 6)
+    schedule.learnFrom(times.map((ms) => ({ timestamp: ms / 1000 })))
+    assert.strictEqual(schedule.waitMs(times.at(-1)!, false), waitMs)
+  })
+
   it("never undercut an interval that is longer than the default", () => {
     assert.isAtMost(play(every(200, 5000), 10_000).polls, 101)
   })
