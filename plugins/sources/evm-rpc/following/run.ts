@@ -43,9 +43,8 @@ export const runChain = Effect.fnUntraced(function* (
   let reported: string | null = null
   const report = (own: string | null) =>
     Effect.suspend(() => {
-      const error =
-        [own, follower.agreement.error, follower.audit?.error ?? null].filter((text) => text !== null).join("; ") ||
-        null
+      const errors = [own, follower.confirmations.depthError, follower.agreement.error, follower.audit?.error ?? null]
+      const error = errors.filter((text) => text !== null).join("; ") || null
       if (error === reported) return Effect.void
       reported = error
       return run.trouble(error)
