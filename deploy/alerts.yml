@@ -54,6 +54,13 @@ groups:
           summary: "Blocks of {{ $labels.network }} do not become final."
           description: "Compare the finalized block with a block explorer. If it moves there, repair the node or put another first in urls. Otherwise wait for the chain: without head_first, nothing is lost."
 
+      - alert: BlockwatcherFinalityAssumed
+        expr: blockwatcher_trouble_start_time_seconds{cause="finality_assumed"}
+        labels: { severity: warning }
+        annotations:
+          summary: "Network {{ $labels.network }} may deliver matches before they are final."
+          description: "Add a node that reports the tag, or set the network's confirmations to a number of blocks that lasts as long as its chain's finality."
+
       - alert: BlockwatcherConfirmationsUnknown
         expr: blockwatcher_trouble_start_time_seconds{cause="confirmations_unknown"}
         for: 1m

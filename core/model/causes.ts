@@ -154,6 +154,12 @@ export const TROUBLES = {
     remedy:
       "Compare the finalized block with a block explorer. If it moves there, repair the node or put another first in urls. Otherwise wait for the chain: without head_first, nothing is lost.",
   },
+  finality_assumed: {
+    ...mistake,
+    text: "it may deliver matches before they are final",
+    remedy:
+      "Add a node that reports the tag, or set the network's confirmations to a number of blocks that lasts as long as its chain's finality.",
+  },
   confirmations_unknown: {
     severity: "critical",
     action: null,

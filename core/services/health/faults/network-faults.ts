@@ -33,15 +33,16 @@ const ofCondition = (resource: string, condition: Condition, troubles: ReadonlyA
   }
 }
 
-/** Whether a trouble of a network is about its past. It explains no error, and must not turn one into a warning. */
-const isOfPast = ({ cause }: Trouble): boolean => cause === "stored_unreadable"
+/** Whether a trouble of a network lets it read as usual. Such a trouble explains no error, and must not turn one into a warning. */
+const leavesReadingIntact = ({ cause }: Trouble): boolean =>
+  cause === "stored_unreadable" || cause === "finality_assumed"
 
 const ofReading = (
   { id, state, conditions }: NetworkConditions,
   allTroubles: ReadonlyArray<Trouble>,
 ): ReadonlyArray<Fault> => {
   if (state === "PAUSED") return [faultOf("network_paused", { kind: "network", resource: id, text: "it is paused" })]
-  const troubles = allTroubles.filter((trouble) => trouble.labels["network"] === id && !isOfPast(trouble))
+  const troubles = allTroubles.filter((trouble) => trouble.labels["network"] === id && !leavesReadingIntact(trouble))
   if (conditions[0]?.code === "network_failed") return [ofCondition(id, conditions[0], troubles)]
   // One for each sink. A refused reset comes last, and says more than the wait.
   const held = new Map(
@@ -118,7 +119,7 @@ export const journalGapFault = ({ network: resource, primary, since }: JournalGa
 export const networkFaults = (network: NetworkConditions, troubles: ReadonlyArray<Trouble>): ReadonlyArray<Fault> => [
   ...readingFaults(network, troubles),
   ...troubles.flatMap((trouble) =>
-    trouble.labels["network"] === network.id && isOfPast(trouble) ? [ofTrouble(network.id, trouble)] : [],
+    trouble.labels["network"] === network.id && leavesReadingIntact(trouble) ? [ofTrouble(network.id, trouble)] : [],
   ),
   ...ofWarning(network),
   ...ofGaps(network),

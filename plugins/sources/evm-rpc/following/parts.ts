@@ -67,7 +67,7 @@ export const makeParts = (given: RunParts, next: () => number, record: (id: Reco
   })
   // Keep a hash for every block in which a reorganisation is followed.
   const known = new HashWindow(Math.max(KEPT_HASHES, run.resume.depth + 1), run.resume.anchors)
-  const confirmations = new Confirmations(config.confirmations, chain, run.resume.records, record)
+  const confirmations = new Confirmations(config.confirmations, chain.nodes, run.resume.records, record)
   const recent = new RecentHeaders(chain)
   const depths = new DepthReports(chain, run, known)
   const poller = new HeadPoller(chain, recent, config, announcements, confirmations, depths)

@@ -1,5 +1,11 @@
 import { Clock, Effect, FiberSet, type Scope } from "effect"
-import { nextOf, type SourceOutcome, type SourceRefused, type SourceRun } from "../../../../core/plugin/index.ts"
+import {
+  makeTrouble,
+  nextOf,
+  type SourceOutcome,
+  type SourceRefused,
+  type SourceRun,
+} from "../../../../core/plugin/index.ts"
 import { retryReporting } from "../../../shared/json-rpc/index.ts"
 import type { Config } from "../config.ts"
 import type { Rereads } from "./slow-reads/deferrals.ts"
@@ -40,11 +46,13 @@ export const runChain = Effect.fnUntraced(function* (
   yield* follower.deferrals.resume
   yield* Effect.addFinalizer(() => follower.deferrals.endFindings)
   yield* rereads.follow(follower.deferrals)
+  const setTrouble = yield* makeTrouble()
   let reported: string | null = null
   const report = (own: string | null) =>
     Effect.suspend(() => {
-      const errors = [own, follower.confirmations.depthError, follower.agreement.error, follower.audit?.error ?? null]
-      const error = errors.filter((text) => text !== null).join("; ") || null
+      const error =
+        [own, follower.agreement.error, follower.audit?.error ?? null].filter((text) => text !== null).join("; ") ||
+        null
       if (error === reported) return Effect.void
       reported = error
       return run.trouble(error)
@@ -57,6 +65,8 @@ export const runChain = Effect.fnUntraced(function* (
       if (!chain.readCheck.isEmpty) yield* background.fork(chain.readCheck.tryDue)
       if (step._tag === "Invalidated" || step._tag === "Completed") return step
       yield* report(step.error)
+      const { warning } = follower.confirmations
+      setTrouble(warning === null ? null : "finality_assumed", warning ?? undefined)
       if (step._tag !== "Idle") continue
       const now = yield* Clock.currentTimeMillis
       for (const { client } of chain.nodes.list) client.rate.idle(now)

@@ -109,7 +109,7 @@ describeEachDatabase("a late find by a process without actions, after the wait h
     return parts
   })
 
-  it.live("waits for an action, which hears nothing of it if it is orphaned meanwhile", () =>
+  it.live("reaches an action once it is confirmed, and not at all if it is orphaned first", () =>
     Effect.gen(function* () {
       const { node, startWith, expectAfter } = yield* setUpLateFinds
       yield* Effect.all([startWith(WAIT), expectAfter(WAIT - 1, "+1")])

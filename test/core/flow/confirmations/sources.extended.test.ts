@@ -80,7 +80,7 @@ const watching = Effect.fnUntraced(function* (
 const ethereum = Effect.fnUntraced(function* (
   finalized: number | null,
   wait: Confirmations = "finalized",
-  networkWait = 0,
+  networkWait: Confirmations = 0,
 ) {
   const chain = new SimulatedChain({ timestampOf: (block) => NOW + (block - 2001) * 12 }).mine(2000)
   chain.mine(1, [transfer(1, 2, 3, 4)])
@@ -142,6 +142,22 @@ it.effect("a tag that no node reports is a fault, and no number of blocks replac
     assert.isEmpty(got.ledger)
     chain.finalized = 2050
     yield* Effect.andThen(untilGot("ledger", 1), untilNoFault("confirmations_unknown"))
+  }).pipe(ownMetrics),
+)
+
+it.effect("a number of blocks that replaces the network's own tag is a warning, which hides no outage", () =>
+  Effect.gen(function* () {
+    const { chain, node, untilGot, untilFault, untilNoFault } = yield* ethereum(null, 0, "finalized")
+    node.tags = false
+    chain.mine(64)
+    yield* untilGot("seen", 1)
+    yield* untilFault(/^warning finality_assumed: .*64 confirmations are used instead/m)
+    node.fault = () => ({ status: 503 })
+    yield* untilFault(/^critical node_down: (?!.*64 confirmations)[^]*^warning finality_assumed/m)
+    node.fault = () => undefined
+    node.tags = true
+    chain.finalized = 2050
+    yield* untilNoFault("finality_assumed")
   }).pipe(ownMetrics),
 )
 

@@ -66,7 +66,7 @@ export class ChainPeer implements Peer {
   constructor(chain: Chain, config: Config) {
     this.#chain = chain
     this.#pollMs = config.poll_interval_ms
-    this.#confirmations = new Confirmations(config.confirmations, chain, [], () => Effect.void)
+    this.#confirmations = new Confirmations(config.confirmations, chain.nodes, [], () => Effect.void)
   }
 
   confirms(time: number): Effect.Effect<void, PeerFailure> {

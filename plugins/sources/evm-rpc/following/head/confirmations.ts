@@ -8,9 +8,9 @@ import { blockTimeOf } from "../../reading/block-times.ts"
 import type { Chain } from "../../reading/chain.ts"
 import type { Head } from "../../reading/head-read.ts"
 import { unavailable } from "../../rpc/errors.ts"
-import type { RpcNode } from "../../rpc/nodes.ts"
+import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
 import { RECORDS } from "../../stored.ts"
-import { isRollup, nodeHeadOf } from "./known-chains.ts"
+import { nodeHeadOf } from "./known-chains.ts"
 import { proveHead } from "./proven-head.ts"
 
 /** The depth that replaces a tag on chains that do not have it, in blocks. */
@@ -24,8 +24,6 @@ const EMPTY_ANSWERS = 240
 
 /** The key of the records that say which tags the chain is known to have. */
 const KNOWN_TAGS = RECORDS.knownTag.key()
-
-const REMEDY = "Add a node that does to urls, or set confirmations to a number"
 
 const provenHeadOf = Effect.fnUntraced(function* (chain: Chain, node: RpcNode) {
   const latest = yield* fetchLatestHeader(node)
@@ -63,7 +61,7 @@ export const readConfirmedHead = (
  */
 export class Confirmations {
   readonly #wanted: Config["confirmations"]
-  readonly #chain: Chain
+  readonly #nodes: Nodes
   readonly #record: (record: RecordId) => Effect.Effect<void>
   #isKnown: boolean
   #usesDepth = false
@@ -75,12 +73,12 @@ export class Confirmations {
   /** @param record stores a record for later runs, which get it in `records` */
   constructor(
     wanted: Config["confirmations"],
-    chain: Chain,
+    nodes: Nodes,
     records: ReadonlyArray<RecordId>,
     record: (record: RecordId) => Effect.Effect<void>,
   ) {
     this.#wanted = wanted
-    this.#chain = chain
+    this.#nodes = nodes
     this.#record = record
     this.#isKnown = records.some(({ key, value }) => key === KNOWN_TAGS && value === wanted)
   }
@@ -98,21 +96,19 @@ export class Confirmations {
   /** Why no further block is confirmed; null if nothing is wrong. */
   get error(): string | null {
     if (this.#omissions < OMISSIONS || this.#usesDepth) return null
-    const lacking = this.#chain.nodes.list.filter(({ knowsTags }) => !knowsTags).map(({ client }) => client.label)
+    const lacking = this.#nodes.list.filter(({ knowsTags }) => !knowsTags).map(({ client }) => client.label)
     const what = `${lacking.join(", ")} does not report the ${this.#wanted} block`
+    const remedy = "Add a node that does to urls, or set confirmations to a number"
     return this.#isKnown
-      ? `${what} any more; waiting until a node does. ${REMEDY}`
-      : `${what}; waiting until it is clear whether any node does. ${REMEDY}`
+      ? `${what} any more; waiting until a node does. ${remedy}`
+      : `${what}; waiting until it is clear whether any node does. ${remedy}`
   }
 
-  /**
-   * Why the depth that replaces the tag is unsafe; null unless that happens on a rollup. Arbitrum makes 64 blocks in 16 s,
-   * but finalizes one only when Ethereum has finalized its batch.
-   */
-  get depthError(): string | null {
+  /** Says which depth replaces the tag; null if none does. It can be far from final: Arbitrum makes 64 blocks in 16 s. */
+  get warning(): string | null {
     const wanted = this.#wanted
-    if (!this.#usesDepth || typeof wanted === "number" || !isRollup(this.#chain.chainId)) return null
-    return `matches are delivered after ${DEPTH_OF[wanted]} confirmations, long before their block is ${wanted}, because no node reports the ${wanted} block. ${REMEDY}`
+    if (!this.#usesDepth || typeof wanted === "number") return null
+    return `no node knows the ${wanted} block; ${DEPTH_OF[wanted]} confirmations are used instead`
   }
 
   /** The newest confirmed block after a poll. */
@@ -138,12 +134,12 @@ export class Confirmations {
       this.#isUnknownToAll
     ) {
       this.#usesDepth = true
-      yield* Effect.logWarning(`no node knows the ${wanted} block; ${DEPTH_OF[wanted]} confirmations are used instead`)
+      yield* Effect.logWarning(this.warning)
     }
     return this.#usesDepth ? latest.number - DEPTH_OF[wanted] : this.#tagged
   })
 
   get #isUnknownToAll(): boolean {
-    return !this.#isKnown && this.#chain.nodes.list.every(({ knowsTags }) => !knowsTags)
+    return !this.#isKnown && this.#nodes.list.every(({ knowsTags }) => !knowsTags)
   }
 }

@@ -23,9 +23,6 @@ const FINALITY: ReadonlyArray<readonly [ms: number, chains: ReadonlyArray<number
 export const usualFinalityMs = (chainId: number): number | undefined =>
   FINALITY.find(([, chains]) => chains.includes(chainId))?.[0]
 
-/** Whether a chain is known to settle on Ethereum, so that its blocks are finalized later than Ethereum's. */
-export const isRollup = (chainId: number): boolean => (usualFinalityMs(chainId) ?? 0) > usualFinalityMs(1)!
-
 /** The chains that make blocks without transactions, or never lack any. */
 export const NEVER_IDLE: ReadonlySet<number> = new Set([1, 10, 56, 100, 137, 8453, 42_161, 43_114, 560_048, 11_155_111])
 

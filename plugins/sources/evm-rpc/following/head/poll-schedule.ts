@@ -15,7 +15,7 @@ const SAMPLES = 16
 
 /**
  * The longest block interval that is taken from timestamps. A longer one must be measured, because a script may have set
- * them: after a made-up past with a block every two hours, the next block can come in a second.
+ * the timestamps. After a made-up past with a block every two hours, the next block can come in a second.
  */
 const LONGEST_LEARNT_MS = 60_000
 
@@ -110,7 +110,8 @@ export class PollSchedule {
   learnFrom(headers: ReadonlyArray<Pick<Header, "timestamp">>): void {
     const times = headers.map(({ timestamp }) => (timestamp ?? 0) * 1000)
     this.#samples = times.slice(1).map((time, i) => ({ ms: time - times[i]!, blocks: 1 }))
-    if ((this.#regularMs ?? Infinity) > LONGEST_LEARNT_MS) this.#samples = []
+    const blockMs = this.#regularMs
+    if (blockMs === null || blockMs > LONGEST_LEARNT_MS) this.#samples = []
     else this.#movedAt = times.at(-1)!
   }
 

@@ -73,25 +73,6 @@ describe("a network that waits for finality", () => {
       yield* reach(6)
       assert.strictEqual(driven.upTo, 6)
       assert.strictEqual(lines.filter((line) => line.includes("64 confirmations are used instead")).length, 1)
-      assert.isNull(driven.trouble)
-    }),
-  )
-
-  live(
-    "has an error while 64 blocks replace the tag on a rollup, and goes on reading",
-    Effect.gen(function* () {
-      const chain = new SimulatedChain({ chainId: 42_161 }).mine(70)
-      const node = yield* simulatedNode(chain)
-      node.tags = false
-      const { driven, reach, pollAfter } = yield* pollByPoll({ url: node.url, confirmations, chain_id: chain.chainId })
-      yield* reach(6)
-      assert.include(driven.trouble, "after 64 confirmations, long before their block is finalized")
-      yield* pollAfter(() => {
-        chain.finalized = 8
-        node.tags = true
-      })
-      yield* reach(8)
-      assert.isNull(driven.trouble)
     }),
   )
 
