@@ -152,7 +152,7 @@ it.effect("a number of blocks that replaces the network's own tag is a warning, 
     chain.mine(64)
     yield* untilGot("seen", 1)
     yield* untilFault(/^warning finality_assumed: .*64 confirmations are used instead/m)
-    node.fault = () => ({ status: 503 })
+    node.fault = () => ({ http: { status: 503, body: "" } })
     yield* untilFault(/^critical node_down: (?!.*64 confirmations)[^]*^warning finality_assumed/m)
     node.fault = () => undefined
     node.tags = true
