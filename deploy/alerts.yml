@@ -59,7 +59,7 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "Network {{ $labels.network }} may deliver matches before they are final."
-          description: "Add a node that reports the tag, or set the network's confirmations to a number of blocks that lasts as long as its chain's finality."
+          description: "Add a node that reports the safe and finalized blocks, or set the network's confirmations to a number of blocks that lasts as long as its chain's finality."
 
       - alert: BlockwatcherConfirmationsUnknown
         expr: blockwatcher_trouble_start_time_seconds{cause="confirmations_unknown"}

@@ -158,7 +158,7 @@ export const TROUBLES = {
     ...mistake,
     text: "it may deliver matches before they are final",
     remedy:
-      "Add a node that reports the tag, or set the network's confirmations to a number of blocks that lasts as long as its chain's finality.",
+      "Add a node that reports the safe and finalized blocks, or set the network's confirmations to a number of blocks that lasts as long as its chain's finality.",
   },
   confirmations_unknown: {
     severity: "critical",
