@@ -13,6 +13,7 @@ import {
   postgresProgram,
   type Program,
   PROGRAMS,
+  specifiersOf,
 } from "./programs.ts"
 
 /** Debian starts the service of a new package unless this script exits with 101. */
@@ -45,12 +46,13 @@ const installWithApt = (aptGet: string, name: string): void => {
  * Installs a package into a temporary folder and then renames that, so that an interrupted installation is never found.
  * npm runs on our own Node, because on an older one it silently leaves out optional binaries, such as Hardhat's EVM.
  */
-const installWithNpm = (npmScript: string, { name, version, prefix }: NpmPackage): void => {
+const installWithNpm = (npmScript: string, npm: NpmPackage): void => {
+  const { prefix } = npm
   const temporary = `${prefix}.${process.pid}`
   mkdirSync(temporary, { recursive: true })
   try {
     const flags = ["--prefix", temporary, "--include=optional", "--ignore-scripts", "--no-audit", "--no-fund"]
-    run(process.execPath, npmScript, "install", ...flags, `${name}@${version}`)
+    run(process.execPath, npmScript, "install", ...flags, ...specifiersOf(npm))
     rmSync(prefix, { recursive: true, force: true })
     renameSync(temporary, prefix)
   } finally {

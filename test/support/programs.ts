@@ -1,4 +1,5 @@
 import { spawnSync } from "node:child_process"
+import { hash } from "node:crypto"
 import { existsSync, globSync, realpathSync } from "node:fs"
 import { homedir } from "node:os"
 import { delimiter, join } from "node:path"
@@ -7,7 +8,9 @@ import { delimiter, join } from "node:path"
 export interface NpmPackage {
   readonly name: string
   readonly version: string
-  /** The folder whose `node_modules` holds only this package and its dependencies. */
+  /** Further packages, as `NAME@VERSION`, that must be installed beside it, such as its peers. */
+  readonly companions?: ReadonlyArray<string>
+  /** The folder whose `node_modules` holds only these packages and their dependencies. */
   readonly prefix: string
 }
 
@@ -79,6 +82,19 @@ export const npmPackage = (name: string, version: string, parent = INSTALL_FOLDE
   npm: { name, version, prefix: join(parent, `npm-${name.replace("/", "-")}-${version}`) },
 })
 
+/** A package of npm with its companions. Another list of companions gets another folder, so that it is installed. */
+export const npmPackageWith = (name: string, version: string, companions: ReadonlyArray<string>): Program => {
+  const alone = npmPackage(name, version).npm!
+  const prefix = `${alone.prefix}-${hash("sha256", companions.join()).slice(0, 8)}`
+  return { commands: [], npm: { ...alone, companions, prefix } }
+}
+
+/** The arguments of `npm install` for a package and its companions. */
+export const specifiersOf = ({ name, version, companions = [] }: NpmPackage): ReadonlyArray<string> => [
+  `${name}@${version}`,
+  ...companions,
+]
+
 export const PROGRAMS = {
   postgres: postgresProgram(POSTGRES_VERSION),
   chromium: {
@@ -119,6 +135,13 @@ export const PROGRAMS = {
   solmate: npmPackage("solmate", "6.8.0"),
   solady: npmPackage("solady", "0.1.26"),
   "aragon-osx": npmPackage("@aragon/osx-ethers", "1.4.0"),
+  nestjs: npmPackageWith("@nestjs/core", "12.7.0", [
+    "@nestjs/common@12.7.0",
+    "@nestjs/platform-express@12.7.0",
+    "@mikro-orm/nestjs@7.1.0",
+    "reflect-metadata@0.2.2",
+    "rxjs@7.8.2",
+  ]),
   "graphql-http": npmPackage("graphql-http", "1.23.1"),
   // The ends of the range in package.json.
   "graphql-oldest": npmPackage("graphql", "16.10.0"),
@@ -166,7 +189,7 @@ export const howToInstall = (name: string, { apt, conda, playwright, npm }: Prog
     apt && `run "apt-get install ${apt}"`,
     conda && `install ${conda} from conda-forge`,
     playwright && `run "npx playwright-core install ${playwright}"`,
-    npm && `run "npm install --prefix ${npm.prefix} ${npm.name}@${npm.version}" with Node 24`,
+    npm && `run "npm install --prefix ${npm.prefix} ${specifiersOf(npm).join(" ")}" with Node 24`,
   ]
   return `${name} is not installed: ${ways.filter(Boolean).join(", ")}, or set ${settingOf(name)} to its path.`
 }
