@@ -135,9 +135,9 @@ export const PROGRAMS = {
   solmate: npmPackage("solmate", "6.8.0"),
   solady: npmPackage("solady", "0.1.26"),
   "aragon-osx": npmPackage("@aragon/osx-ethers", "1.4.0"),
-  nestjs: npmPackageWith("@nestjs/core", "12.7.0", [
-    "@nestjs/common@12.7.0",
-    "@nestjs/platform-express@12.7.0",
+  nestjs: npmPackageWith("@nestjs/core", "12.6.3", [
+    "@nestjs/common@12.6.3",
+    "@nestjs/platform-express@12.6.3",
     "@mikro-orm/nestjs@7.1.0",
     "reflect-metadata@0.2.2",
     "rxjs@7.8.2",
@@ -146,6 +146,19 @@ export const PROGRAMS = {
   // The ends of the range in package.json.
   "graphql-oldest": npmPackage("graphql", "16.10.0"),
   "graphql-newest": npmPackage("graphql", "16.16.0"),
+  // The database clients in whose transactions actions run. The tests replace this copy of Effect with ours.
+  "database-clients": npmPackageWith("drizzle-orm", "0.45.4", [
+    "drizzle-kit@0.31.11",
+    "kysely@0.29.10",
+    "pg@8.23.0",
+    "@types/pg@8.23.1",
+    "postgres@4.4.0",
+    "prisma@7.10.1",
+    "@prisma/client@7.10.1",
+    "@prisma/adapter-pg@7.10.1",
+    "@effect/sql-pg@4.0.6",
+    "effect@4.1.0",
+  ]),
   kcat: { commands: ["kcat"], apt: "kcat" },
   litecoind: { commands: ["litecoind"], apt: "litecoind" },
   "rabbitmq-server": {
