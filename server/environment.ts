@@ -1,4 +1,5 @@
 import { Config, ConfigProvider, Effect, FileSystem, Option, type Redacted, Result, Schema } from "effect"
+import { replaceMessage } from "../core/base/replace-message.ts"
 import type { ClusterOptions } from "../core/runtime/cluster/options.ts"
 import { parsePublicUrl } from "../core/flow/message/console-links.ts"
 import { readProxySettings, unusableProxy } from "../core/plugin/egress/proxy/settings.ts"
@@ -71,6 +72,9 @@ export class EnvironmentRefused extends Schema.TaggedError<EnvironmentRefused>()
 }) {
   override get message() {
     return ["the environment was refused:", ...this.problems.map((problem) => `  ${problem}`)].join("\n")
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 

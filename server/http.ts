@@ -1,6 +1,7 @@
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from "node:http"
 import type { AddressInfo } from "node:net"
 import { Context, Effect, Layer, Redacted, Schema } from "effect"
+import { replaceMessage } from "../core/base/replace-message.ts"
 import { Blockwatcher, type Started } from "../core/services/blockwatcher.ts"
 import { DeadLetters } from "../core/services/dead-letters.ts"
 import { type AccessOptions, makeAccess } from "./access/access.ts"
@@ -39,6 +40,9 @@ export class ListenError extends Schema.TaggedError<ListenError>()("ListenError"
       default:
         return `cannot listen on ${where}: ${this.code}. Check BLOCKWATCHER_HOST and BLOCKWATCHER_PORT.`
     }
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 

@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from "node:util"
 import { Effect, References, Schedule, Schema } from "effect"
+import { replaceMessage } from "../core/base/replace-message.ts"
 import { counted } from "../core/base/format.ts"
 import { backgroundJob } from "../core/plugin/background-job.ts"
 import { Conflict, type Refused } from "../core/definitions/error.ts"
@@ -26,6 +27,9 @@ export class SeedsRefused extends Schema.TaggedError<SeedsRefused>()("SeedsRefus
 }) {
   override get message() {
     return listed("seed files were refused, and nothing was changed:", this.problems)
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 

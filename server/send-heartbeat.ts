@@ -1,4 +1,5 @@
 import { Effect, Redacted, Schema } from "effect"
+import { replaceMessage } from "../core/base/replace-message.ts"
 import { Egress } from "../core/plugin/egress.ts"
 
 class HeartbeatRefused extends Schema.TaggedError<HeartbeatRefused>()("HeartbeatRefused", {
@@ -7,6 +8,9 @@ class HeartbeatRefused extends Schema.TaggedError<HeartbeatRefused>()("Heartbeat
 }) {
   override get message() {
     return `HTTP ${this.status} from ${this.origin}; check BLOCKWATCHER_HEARTBEAT_URL`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 

@@ -1,5 +1,6 @@
 import type { EntityManager } from "@mikro-orm/core"
 import { type Effect, Schema } from "effect"
+import { replaceMessage } from "../base/replace-message.ts"
 import type { WithAwaitables } from "../plugin/contract/hook.ts"
 import type { TypedMonitor } from "../plugin/typed-monitor.ts"
 import type { MatchState } from "../storage/events.ts"
@@ -38,6 +39,9 @@ export class MatchStateUnavailable extends Schema.TaggedError<MatchStateUnavaila
 }) {
   override get message() {
     return `the state of a match cannot be read: ${this.reason}`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 

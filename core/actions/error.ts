@@ -1,4 +1,5 @@
 import { Schema } from "effect"
+import { replaceMessage } from "../base/replace-message.ts"
 import { Problem, problemsText, problemText } from "../model/problem.ts"
 
 /** An event type, provider operation, action or set of actions is invalid. Lists all problems. */
@@ -10,6 +11,9 @@ export class DefinitionInvalid extends Schema.TaggedError<DefinitionInvalid>()("
   override get message() {
     const all = this.problems.map((problem) => `\n  ${problemText(problem)}`).join("")
     return `${this.what} is not valid:${all}`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 
@@ -30,6 +34,9 @@ export class DeliveryNotFound extends Schema.TaggedError<DeliveryNotFound>()("De
   override get message() {
     return `there is no delivery ${this.id} to an action; it may have been removed after its retention`
   }
+  override set message(text: string) {
+    replaceMessage(this, text)
+  }
 }
 
 /** The store is unknown, or the action is neither declared nor has stored deliveries. */
@@ -42,12 +49,18 @@ export class ActionNotFound extends Schema.TaggedError<ActionNotFound>()("Action
     const there = this.known.length === 0 ? "there is none" : `there are ${this.known.map((n) => `"${n}"`).join(", ")}`
     return `${this.what} "${this.name}" does not exist; ${there}`
   }
+  override set message(text: string) {
+    replaceMessage(this, text)
+  }
 }
 
 /** The `after` cursor does not belong to this list. */
 export class InvalidCursor extends Schema.TaggedError<InvalidCursor>()("InvalidCursor", { after: Schema.String }) {
   override get message() {
     return `"${this.after}" is not a cursor of these deliveries: pass the cursor of one of them, or null to begin with the oldest`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 
@@ -58,6 +71,9 @@ export class DeliveryRefused extends Schema.TaggedError<DeliveryRefused>()("Deli
 }) {
   override get message() {
     return `delivery ${this.id}: ${this.reason}`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 
@@ -71,6 +87,9 @@ export class ResultInvalid extends Schema.TaggedError<ResultInvalid>()("ResultIn
   override get message() {
     return `delivery ${this.id}: the result does not fit the output schema of ${this.operation}: ${problemsText(this.problems)}`
   }
+  override set message(text: string) {
+    replaceMessage(this, text)
+  }
 }
 
 /** An event cannot be emitted in this way. */
@@ -80,6 +99,9 @@ export class EmitRefused extends Schema.TaggedError<EmitRefused>()("EmitRefused"
 }) {
   override get message() {
     return `an event "${this.type}" was not emitted: ${this.reason}`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 
@@ -91,6 +113,9 @@ export class InvalidPayload extends Schema.TaggedError<InvalidPayload>()("Invali
   override get message() {
     return `the payload of event type "${this.type}" does not fit its schema: ${problemsText(this.problems)}`
   }
+  override set message(text: string) {
+    replaceMessage(this, text)
+  }
 }
 
 /** An action used its EntityManager in a forbidden way. This is a programming error. Nothing was written. */
@@ -99,6 +124,9 @@ export class StagingRefused extends Schema.TaggedError<StagingRefused>()("Stagin
 }) {
   override get message() {
     return this.reason
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 
@@ -110,5 +138,8 @@ export class TenantViolation extends Schema.TaggedError<TenantViolation>()("Tena
 }) {
   override get message() {
     return `entity ${this.entity}: ${this.reason}; this action runs for tenant "${this.tenant}" and may use only that tenant's entities`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }

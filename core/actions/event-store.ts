@@ -1,5 +1,6 @@
 import type { MikroORM } from "@mikro-orm/core"
 import { Context, Effect, Layer, Redacted, Schema } from "effect"
+import { replaceMessage } from "../base/replace-message.ts"
 import { errorText } from "../base/error-text.ts"
 import { effectOf } from "../plugin/guard/call.ts"
 import { isForeign } from "../storage/backup/tables.ts"
@@ -144,5 +145,8 @@ export class PrepareFailed extends Schema.TaggedError<PrepareFailed>()("PrepareF
 }) {
   override get message() {
     return `the program's tables in the runtime's database were not prepared: ${this.reason}`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }

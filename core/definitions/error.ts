@@ -1,4 +1,5 @@
 import { Schema } from "effect"
+import { replaceMessage } from "../base/replace-message.ts"
 import { Cursor } from "../model/cursor.ts"
 import { firstFew } from "../base/text.ts"
 import { Problem, problemsText } from "../model/problem.ts"
@@ -10,6 +11,9 @@ export class Refused extends Schema.TaggedError<Refused>()("Refused", {
 }) {
   override get message() {
     return `${this.resource} was refused: ${problemsText(this.problems)}`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 
@@ -24,6 +28,9 @@ export class Conflict extends Schema.TaggedError<Conflict>()("Conflict", {
 }) {
   override get message() {
     return this.reason
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 
@@ -45,6 +52,9 @@ export class NotFound extends Schema.TaggedError<NotFound>()("NotFound", {
     if (this.known.length === 0) return `${fact}; there is none`
     return `${fact}; there are ${firstFew(this.known, MAX_NAMES, (name) => `"${name}"`)}`
   }
+  override set message(text: string) {
+    replaceMessage(this, text)
+  }
 }
 
 const MAX_NAMES = 20
@@ -63,6 +73,9 @@ export class NotReplayable extends Schema.TaggedError<NotReplayable>()("NotRepla
 }) {
   override get message() {
     return `dead letter "${this.id}" cannot be replayed: ${noReplayReasons[this.code]}`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 
@@ -84,6 +97,9 @@ export class StalePosition extends Schema.TaggedError<StalePosition>()("StalePos
       return "the database was restored; undo the matches that extensions.resets names, and continue from extensions.resume"
     return "items after this position are no longer kept, or the database was restored; continue from extensions.oldest, or from null (now)"
   }
+  override set message(text: string) {
+    replaceMessage(this, text)
+  }
 }
 
 /** A position or page cursor that is not from this feed, or is for a different `network` argument. */
@@ -92,5 +108,8 @@ export class InvalidPosition extends Schema.TaggedError<InvalidPosition>()("Inva
 }) {
   override get message() {
     return this.reason
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }

@@ -1,5 +1,6 @@
 import type { Socket } from "node:net"
 import { Context, Effect, Layer, Schema, type Scope } from "effect"
+import { replaceMessage } from "../base/replace-message.ts"
 import { addressFilter, isCidr } from "./egress/address.ts"
 import { HttpFailure, type HttpRequest, type HttpResponse } from "./egress/http.ts"
 import type { OpenSocket, SocketRequest } from "./egress/socket.ts"
@@ -21,6 +22,9 @@ export class EgressPolicyInvalid extends Schema.TaggedError<EgressPolicyInvalid>
   override get message() {
     const shown = this.entries.map((entry) => JSON.stringify(entry)).join(", ")
     return `egress policy: ${shown} ${this.entries.length === 1 ? "is not a CIDR" : "are not CIDRs"}; write ranges such as 10.0.0.0/8, 192.168.1.5/32 or fd00::/8`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 

@@ -1,4 +1,5 @@
 import { Config, ConfigProvider, Context, Effect, FileSystem, Layer, Redacted, Schema, type SchemaAST } from "effect"
+import { replaceMessage } from "../base/replace-message.ts"
 
 /** A secret reference could not be resolved. Names the reference, never a value. */
 export class SecretUnavailable extends Schema.TaggedError<SecretUnavailable>()("SecretUnavailable", {
@@ -7,6 +8,9 @@ export class SecretUnavailable extends Schema.TaggedError<SecretUnavailable>()("
 }) {
   override get message() {
     return `secret ${this.reference}: ${this.reason}`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 

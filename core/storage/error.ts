@@ -1,4 +1,5 @@
 import { Schema } from "effect"
+import { replaceMessage } from "../base/replace-message.ts"
 
 /**
  * A database operation failed after its retries. If `retryable`, the same call may succeed later: the database was
@@ -12,6 +13,9 @@ export class StorageError extends Schema.TaggedError<StorageError>()("StorageErr
 }) {
   override get message() {
     return `storage: ${this.operation}: ${this.reason}`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 
@@ -29,6 +33,9 @@ export class NotOwner extends Schema.TaggedError<NotOwner>()("NotOwner", {
     if (this.reason !== undefined) return this.reason
     return `network ${this.network} is run by ${this.holder ?? "another process"}, not by this one; send the request to that process`
   }
+  override set message(text: string) {
+    replaceMessage(this, text)
+  }
 }
 
 /** Another process holds an unexpired lease on the network. */
@@ -40,12 +47,18 @@ export class Held extends Schema.TaggedError<Held>()("Held", {
   override get message() {
     return `network ${this.network} is run by ${this.holder}`
   }
+  override set message(text: string) {
+    replaceMessage(this, text)
+  }
 }
 
 /** Another process changed the resources since they were read. Nothing was written. */
 export class StaleResources extends Schema.TaggedError<StaleResources>()("StaleResources", {}) {
   override get message() {
     return "the resources were changed by another process at the same moment; try again"
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 

@@ -1,4 +1,5 @@
 import { Schema } from "effect"
+import { replaceMessage } from "../base/replace-message.ts"
 
 /** The database was written by a newer version: it records a migration that this build does not know. */
 export class DatabaseTooNew extends Schema.TaggedError<DatabaseTooNew>()("DatabaseTooNew", {
@@ -16,6 +17,9 @@ export class DatabaseTooNew extends Schema.TaggedError<DatabaseTooNew>()("Databa
       `into an empty database).`
     )
   }
+  override set message(text: string) {
+    replaceMessage(this, text)
+  }
 }
 
 /** The database cannot be opened or brought up to date. `reason` says what happened, `advice` what to do. */
@@ -27,6 +31,9 @@ export class DatabaseUnusable extends Schema.TaggedError<DatabaseUnusable>()("Da
 }) {
   override get message() {
     return `database ${this.database} cannot be opened: ${this.reason}. ${this.advice}`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 

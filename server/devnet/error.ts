@@ -1,4 +1,5 @@
 import { Schema } from "effect"
+import { replaceMessage } from "../../core/base/replace-message.ts"
 
 /** The local devnet could not be started; `reason` says what to do. */
 export class DevnetError extends Schema.TaggedError<DevnetError>()("DevnetError", {
@@ -7,5 +8,8 @@ export class DevnetError extends Schema.TaggedError<DevnetError>()("DevnetError"
 }) {
   override get message() {
     return `devnet: ${this.reason}`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }

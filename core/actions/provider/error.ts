@@ -1,4 +1,5 @@
 import { Schema } from "effect"
+import { replaceMessage } from "../../base/replace-message.ts"
 import { excerpt } from "../../plugin/secrets/excerpt.ts"
 
 /**
@@ -8,6 +9,9 @@ import { excerpt } from "../../plugin/secrets/excerpt.ts"
 export class NothingDone extends Schema.TaggedError<NothingDone>()("NothingDone", { reason: Schema.String }) {
   override get message() {
     return `the provider did nothing: ${this.reason}`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 
@@ -31,6 +35,9 @@ export class ProviderRefused extends Schema.TaggedError<ProviderRefused>()("Prov
   override get message() {
     return `${this.operation} was refused with ${describeResponse(this)}`
   }
+  override set message(text: string) {
+    replaceMessage(this, text)
+  }
 }
 
 /** A request of `Provider.post` failed, and may have taken effect. */
@@ -42,5 +49,8 @@ export class ProviderFailed extends Schema.TaggedError<ProviderFailed>()("Provid
 }) {
   override get message() {
     return `${this.operation} failed: ${this.reason}`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }

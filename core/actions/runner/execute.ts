@@ -1,5 +1,6 @@
 import { randomUUID } from "node:crypto"
 import { Clock, type Context, Effect, type Exit, Schema, type Scope } from "effect"
+import { replaceMessage } from "../../base/replace-message.ts"
 import { deliveryId, gateFieldsOf } from "../../model/sink-event.ts"
 import type { Action, ActionContext, EventOf, Subscription } from "../action.ts"
 import type { MatchStates } from "../context.ts"
@@ -18,6 +19,9 @@ import type { RunVerdict } from "./verdict.ts"
 class RunTimedOut extends Schema.TaggedError<RunTimedOut>()("RunTimedOut", { ms: Schema.Int }) {
   override get message() {
     return `the run took longer than the action's timeoutMs, which is ${this.ms}; raise it, or do less in one run`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 

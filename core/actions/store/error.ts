@@ -1,4 +1,5 @@
 import { Schema } from "effect"
+import { replaceMessage } from "../../base/replace-message.ts"
 
 /**
  * Why a transaction failed.
@@ -19,6 +20,9 @@ export class StoreFailed extends Schema.TaggedError<StoreFailed>()("StoreFailed"
   override get message() {
     return `event store ${this.store}: ${this.operation}: ${this.reason}`
   }
+  override set message(text: string) {
+    replaceMessage(this, text)
+  }
 }
 
 /** The database cannot hold events. `reason` says what happened, `advice` what to do. */
@@ -30,6 +34,9 @@ export class EventStoreUnusable extends Schema.TaggedError<EventStoreUnusable>()
 }) {
   override get message() {
     return `event store ${this.store} cannot be used: ${this.reason}. ${this.advice}`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 

@@ -1,5 +1,6 @@
 /* Lets a request of the feed name a typed monitor in place of an id. */
 import { Effect, Predicate, Result, Schema, Stream } from "effect"
+import { replaceMessage } from "../../base/replace-message.ts"
 import { matchesOf } from "../../actions/match.ts"
 import { eventReader } from "../../actions/payload.ts"
 import type { InvalidPosition, StalePosition } from "../../definitions/error.ts"
@@ -32,6 +33,9 @@ export class UnreadableMatch extends Schema.TaggedError<UnreadableMatch>()("Unre
       `match ${this.matchId} does not have the types of this program's monitor "${this.monitor}": ${this.reason}; ` +
       "to read it as JSON, name the monitor by its id"
     )
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 

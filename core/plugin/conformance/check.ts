@@ -1,4 +1,5 @@
 import { Effect, Fiber, Layer, Result, Schema, type Scope } from "effect"
+import { replaceMessage } from "../../base/replace-message.ts"
 import { layerCurrentVariables } from "../../base/variables.ts"
 import type { Problem } from "../../model/problem.ts"
 import { decodeConfig } from "../config/decode-config.ts"
@@ -15,6 +16,9 @@ export class ConformanceFailure extends Schema.TaggedError<ConformanceFailure>()
 }) {
   override get message() {
     return this.reason
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 

@@ -1,4 +1,5 @@
 import { Schema } from "effect"
+import { replaceMessage } from "../../base/replace-message.ts"
 import { Problem, problemsText } from "../../model/problem.ts"
 
 /** A plugin cannot be built from its config, for example because a secret is missing. Retrying does not help. */
@@ -19,6 +20,9 @@ export class PluginRefused extends Schema.TaggedError<PluginRefused>()("PluginRe
   override get message() {
     return this.reason
   }
+  override set message(text: string) {
+    replaceMessage(this, text)
+  }
 }
 
 /** The source cannot read right now. The network shows `reason` as its `error` and retries indefinitely. */
@@ -30,6 +34,9 @@ export class SourceUnavailable extends Schema.TaggedError<SourceUnavailable>()("
   override get message() {
     return this.reason
   }
+  override set message(text: string) {
+    replaceMessage(this, text)
+  }
 }
 
 /** The source cannot work with this config (a wrong chain id, say). The network is FAILED until changed or resumed. */
@@ -39,6 +46,9 @@ export class SourceRefused extends Schema.TaggedError<SourceRefused>()("SourceRe
 }) {
   override get message() {
     return this.reason
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 
@@ -56,6 +66,9 @@ export class Transient extends Schema.TaggedError<Transient>()("Transient", {
   override get message() {
     return this.reason
   }
+  override set message(text: string) {
+    replaceMessage(this, text)
+  }
 }
 
 /**
@@ -68,6 +81,9 @@ export class RateLimited extends Schema.TaggedError<RateLimited>()("RateLimited"
 }) {
   override get message() {
     return this.reason
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 
@@ -89,12 +105,18 @@ export class Permanent extends Schema.TaggedError<Permanent>()("Permanent", {
   override get message() {
     return this.reason
   }
+  override set message(text: string) {
+    replaceMessage(this, text)
+  }
 }
 
 /** The event is too large for the receiver. A digest is split; a single match fails permanently. */
 export class TooLarge extends Schema.TaggedError<TooLarge>()("TooLarge", { reason: Schema.String }) {
   override get message() {
     return this.reason
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 

@@ -1,5 +1,6 @@
 /* A plugin that extends a source. The runtime loads it and guards its calls, and only that source knows what it does. */
 import { Predicate, Schema } from "effect"
+import { replaceMessage } from "../../base/replace-message.ts"
 
 /** An extension's secrets as `env:NAME` or `file:PATH`, by the name that its code uses. */
 export type SecretReferences = Readonly<Record<string, string>>
@@ -87,5 +88,8 @@ export class ExtensionFailed extends Schema.TaggedError<ExtensionFailed>()("Exte
 }) {
   override get message() {
     return this.reason
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }

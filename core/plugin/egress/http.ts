@@ -1,4 +1,5 @@
 import { Schema } from "effect"
+import { replaceMessage } from "../../base/replace-message.ts"
 
 /**
  * A request got no complete response: the egress policy denied it, it timed out, the transport failed, or the response
@@ -10,6 +11,9 @@ export class HttpFailure extends Schema.TaggedError<HttpFailure>()("HttpFailure"
 }) {
   override get message() {
     return this.reason
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 

@@ -1,4 +1,5 @@
 import { Schema } from "effect"
+import { replaceMessage } from "../../base/replace-message.ts"
 
 /** A request to another server got no answer. */
 export class Unreachable extends Schema.TaggedError<Unreachable>()("Unreachable", {
@@ -13,5 +14,8 @@ export class Unreachable extends Schema.TaggedError<Unreachable>()("Unreachable"
     return this.sent
       ? `${this.target} did not answer, and may have carried out the request: ${this.reason}`
       : `${this.target} cannot be reached: ${this.reason}`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }

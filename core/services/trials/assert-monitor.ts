@@ -1,4 +1,5 @@
 import { Schema } from "effect"
+import { replaceMessage } from "../../base/replace-message.ts"
 import type { ResourceInputs } from "../../definitions/inputs.ts"
 import type { TestOutcome } from "../../history/tests/play.ts"
 import type { MonitorTest } from "../../model/monitor-test.ts"
@@ -21,6 +22,9 @@ export interface MonitorAssertion extends Omit<MonitorTest, "monitor"> {
 export class TestFailed extends Schema.TaggedError<TestFailed>()("TestFailed", { problems: Schema.Array(Problem) }) {
   override get message() {
     return this.problems.map(problemText).join("\n")
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 

@@ -1,4 +1,5 @@
 import { Effect, Schema } from "effect"
+import { replaceMessage } from "../../base/replace-message.ts"
 import { errorText } from "../../base/error-text.ts"
 import { codeOf } from "../error.ts"
 
@@ -9,6 +10,9 @@ export class MaintenanceFailed extends Schema.TaggedError<MaintenanceFailed>()("
 }) {
   override get message() {
     return this.reason
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 

@@ -1,4 +1,5 @@
 import { Predicate, Schema } from "effect"
+import { replaceMessage } from "../../base/replace-message.ts"
 import { errorText } from "../../base/error-text.ts"
 import { codeOf, StorageError } from "../error.ts"
 
@@ -11,6 +12,9 @@ export class QueryFailed extends Schema.TaggedError<QueryFailed>()("QueryFailed"
 }) {
   override get message() {
     return this.reason
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 
   /** The connection was lost, so the statement may or may not have run. */

@@ -1,4 +1,5 @@
 import { Effect, Schema } from "effect"
+import { replaceMessage } from "../../../core/base/replace-message.ts"
 import { type SourceError, SourceUnavailable } from "../../../core/plugin/index.ts"
 
 /**
@@ -71,6 +72,9 @@ export class RpcFailure extends Schema.TaggedError<RpcFailure>()("RpcFailure", {
 }) {
   override get message() {
     return this.reason
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 

@@ -1,4 +1,5 @@
 import { Schema } from "effect"
+import { replaceMessage } from "../../../core/base/replace-message.ts"
 import { Problem } from "../../../core/model/problem.ts"
 
 /** A command failed, completely or in part. */
@@ -12,6 +13,9 @@ export class CommandFailed extends Schema.TaggedError<CommandFailed>()("CommandF
 }) {
   override get message() {
     return this.reason
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 

@@ -1,5 +1,6 @@
 /* Asks Safe's Queue Service and its Transaction Service what is proposed to Safes. */
 import { Effect, Option, Schema } from "effect"
+import { replaceMessage } from "../../../../../core/base/replace-message.ts"
 import {
   Egress,
   excerpt,
@@ -32,6 +33,9 @@ export class QueueUnread extends Schema.TaggedError<QueueUnread>()("QueueUnread"
 }) {
   override get message() {
     return this.reason
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
   }
 }
 
