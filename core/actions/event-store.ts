@@ -39,6 +39,27 @@ const warnOfRounding = (orm: MikroORM): Effect.Effect<void> =>
     (loaded) => loaded.warnOfRounding(orm),
   )
 
+/** Which database a layer of `EventStore` opens. */
+export type StoreOrigin =
+  | { readonly _tag: "Runtime" }
+  | { readonly _tag: "Orm"; readonly orm: MikroORM<any, any, any> }
+  | {
+      readonly _tag: "Postgres"
+      readonly entities: NonNullable<OrmOptions["entities"]>
+      readonly options: EventStoreOptions
+    }
+
+const origins = new WeakMap<object, StoreOrigin>()
+
+/** Tells which database a layer would open, without opening it. Undefined for a layer that a program has composed. */
+export const originOf = (layer: object): StoreOrigin | undefined => origins.get(layer)
+
+const layerOf = <E, R>(origin: StoreOrigin, open: Effect.Effect<EventStore["Service"], E, R>) => {
+  const layer = Layer.effect(EventStore, open)
+  origins.set(layer, origin)
+  return layer
+}
+
 /** The database that a program's actions write to. */
 export class EventStore extends Context.Service<
   EventStore,
@@ -63,8 +84,8 @@ export class EventStore extends Context.Service<
   ): Layer.Layer<EventStore, EventTablesError | DefinitionInvalid> => {
     const isProtected = hidesStoreTables(orm)
     hideTables(orm, [STORE_TABLES])
-    return Layer.effect(
-      EventStore,
+    return layerOf(
+      { _tag: "Orm", orm },
       Effect.gen(function* () {
         yield* checkName(name)
         const { createEventTables } = yield* Effect.promise(() => import("./store/create-tables.ts"))
@@ -90,8 +111,8 @@ export class EventStore extends Context.Service<
     entities: NonNullable<OrmOptions["entities"]>,
     { name = "program", tenantProperty = "tenant" }: EventStoreOptions = {},
   ): Layer.Layer<EventStore, EventTablesError | DatabaseUnusable | DefinitionInvalid> =>
-    Layer.effect(
-      EventStore,
+    layerOf(
+      { _tag: "Postgres", entities, options: { name, tenantProperty } },
       Effect.gen(function* () {
         yield* checkName(name)
         // The driver is slow to load.
@@ -114,8 +135,8 @@ export class EventStore extends Context.Service<
     readonly tenantProperty?: string
     readonly prepare?: (orm: MikroORM) => Promise<unknown>
   }): Layer.Layer<EventStore, StorageError | PrepareFailed, Storage> =>
-    Layer.effect(
-      EventStore,
+    layerOf(
+      { _tag: "Runtime" },
       Effect.gen(function* () {
         const storage = yield* Storage
         const migrations = { tableName: "program_migrations", ...options.migrations }
