@@ -73,6 +73,7 @@ const PRINTED: Record<Release, ReadonlyArray<string>> = {
   "0.5.0": ["guides/actions.md#rename-or-drop-an-action", "guides/monitoring.md", "reference/messages.md"],
   "0.6.0": [],
   "0.7.0": ["guides/backups.md"],
+  "0.8.0": ["reference/postgresql.md"],
 }
 
 it("the pages and headings that a release has printed still exist", () => {

@@ -117,6 +117,12 @@ await Effect.gen(function* () {
     write("planned.json", JSON.stringify(yield* fillPlanned(layerSqlite({ path }))))
     write("planned.db.gz", gzipSync(readFileSync(path)))
   }
+  if (release === "0.8.0") {
+    const { fillControlled } = yield* Effect.promise(() => import("./controlled/steps.ts"))
+    const path = `${file}.controlled`
+    write("controlled.json", JSON.stringify(yield* fillControlled(layerSqlite({ path }))))
+    write("controlled.db.gz", gzipSync(readFileSync(path)))
+  }
   if (isSince(release, "c8cbbf5")) {
     const { generateAll } = yield* Effect.promise(() => import("./presets.ts"))
     write("presets.json", JSON.stringify(yield* generateAll(release)))

@@ -13,6 +13,7 @@ export const COMMITS = {
   "0.5.0": "db2deb18",
   "0.6.0": "2a89d0ca",
   "0.7.0": "5317f2d8",
+  "0.8.0": "9760a131",
 } as const
 
 export type Release = keyof typeof COMMITS

@@ -1,4 +1,4 @@
-/* A cluster in the middle of its upgrade: one server runs the sources of the last release, and the other today's. */
+/* A cluster in the middle of its upgrade: one server runs the sources of a release with the same tables, and the other today's. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { type Address, keccak256, parseEther, toHex } from "viem"
@@ -6,6 +6,8 @@ import { shortHex } from "../../../core/base/format.ts"
 import { TRANSFER } from "../../../server/devnet/simulated/transfer.ts"
 import { deployTimelock } from "../../plugins/sources/evm-rpc/queues/queues.ts"
 import { checkOutServer, isInHistory } from "../../released/checkout.ts"
+import { type Release, RELEASES } from "../../released/releases.ts"
+import { hasTodaysTables } from "../../released/tables.ts"
 import { anvil } from "../../support/anvil.ts"
 import { THIEF } from "../../support/constants.ts"
 import standIns from "../../support/contracts/Roles.json" with { type: "json" }
@@ -20,7 +22,6 @@ import { callData, StandardContracts } from "../../support/standard-contracts.ts
 import { wait, waitFor } from "../../support/wait.ts"
 import { idPart, networkOf, QUIET } from "../../support/watch-harness.ts"
 
-const RELEASE = "0.7.0"
 const CONFIRMATIONS = 6
 const CUSTOMER = toHex(0xc0ffee, { size: 20 })
 
@@ -42,9 +43,9 @@ const startMember = Effect.fnUntraced(function* (database: string, options: { re
 type Member = Effect.Success<ReturnType<typeof startMember>>
 
 /** Starts both servers, and a network that the released one owns. */
-const startCluster = Effect.gen(function* () {
+const startCluster = Effect.fnUntraced(function* (release: Release) {
   const [chain, database] = [yield* anvil(), yield* newDatabase]
-  const released = yield* startMember(database, { program: yield* checkOutServer(RELEASE) })
+  const released = yield* startMember(database, { program: yield* checkOutServer(release) })
   yield* released.put("Network", networkOf(chain.url, { start: 0 }))
   const current = yield* startMember(database)
 
@@ -72,7 +73,7 @@ const startCluster = Effect.gen(function* () {
   return { chain, contracts: new StandardContracts(chain), released, current, untilRead, sample, untilOwner, moveTo }
 })
 
-type Cluster = Effect.Success<typeof startCluster>
+type Cluster = Effect.Success<ReturnType<typeof startCluster>>
 
 /** Adds a ledger that waits for confirmations. Each payment has an amount of its own. */
 const addLedger = Effect.fnUntraced(function* ({ chain, contracts, released, untilRead }: Cluster) {
@@ -136,86 +137,87 @@ const addPager = Effect.fnUntraced(function* ({ released, sample }: Cluster) {
   return { open, expectPage }
 })
 
-it.live.skipIf(!isInHistory(RELEASE))(
-  `${RELEASE} and today's server hand a ledger and a watch back and forth, and lose or repeat no payment or page`,
-  () =>
-    Effect.gen(function* () {
-      const cluster = yield* startCluster
-      const { chain, contracts, released, current, sample, moveTo, untilOwner } = cluster
-      const { due, credited, payAcross } = yield* addLedger(cluster)
-      const { open, expectPage } = yield* addPager(cluster)
-      const untilGuarded = (address: Address, preset: string) =>
-        waitFor(
-          `${preset} of ${address} is in effect`,
-          Effect.andThen(Effect.delay(sample, 500), current.ask("{ monitors { id effectiveFrom { primary } } }")),
-          ({ monitors }) =>
-            monitors.some((one: any) => one.id.startsWith(`n-${idPart(address)}-${preset}`) && one.effectiveFrom),
+for (const release of RELEASES.filter(hasTodaysTables))
+  it.live.skipIf(!isInHistory(release))(
+    `${release} and today's server hand a ledger and a watch back and forth, and lose or repeat no payment or page`,
+    () =>
+      Effect.gen(function* () {
+        const cluster = yield* startCluster(release)
+        const { chain, contracts, released, current, sample, moveTo, untilOwner } = cluster
+        const { due, credited, payAcross } = yield* addLedger(cluster)
+        const { open, expectPage } = yield* addPager(cluster)
+        const untilGuarded = (address: Address, preset: string) =>
+          waitFor(
+            `${preset} of ${address} is in effect`,
+            Effect.andThen(Effect.delay(sample, 500), current.ask("{ monitors { id effectiveFrom { primary } } }")),
+            ({ monitors }) =>
+              monitors.some((one: any) => one.id.startsWith(`n-${idPart(address)}-${preset}`) && one.effectiveFrom),
+          )
+
+        const timelock = yield* wait(() => deployTimelock(chain))
+        const wallets = (yield* wait(() => chain.client.getAddresses())).slice(-4)
+        const addresses = [timelock.address, ...wallets].map((address) => ({ network: "n", address }))
+        yield* released.put("Watch", { id: "w", addresses, presets: QUIET })
+        yield* untilGuarded(timelock.address, "timelock-scheduled")
+        for (const wallet of wallets) yield* untilGuarded(wallet, "funds-leaving")
+
+        /** Has the network's owner page three times, and store a role holder, a waiting call and an open loss. */
+        const attack = Effect.gen(function* () {
+          const proposer = yield* wait(() => contracts.safe("1.4.1"))
+          const role = keccak256(toHex("PROPOSER_ROLE"))
+          yield* wait(() => contracts.send(timelock.address, "grantRole(bytes32,address)", role, proposer))
+          yield* expectPage(`${shortHex(proposer)} got the role PROPOSER_ROLE`)
+          // The grant makes the owner inspect the timelock, starting from what the other release has stored.
+          yield* untilGuarded(proposer, "safe-changed")
+          const call = yield* wait(() =>
+            timelock.schedule({ to: timelock.address, data: callData("updateDelay(uint256)", 0n) }),
+          )
+          const incident = yield* expectPage("Would change the delay")
+          const account = wallets.pop()!
+          yield* wait(() => contracts.transact({ account, to: THIEF, value: parseEther("9000") }))
+          yield* expectPage(`ETH is leaving ${shortHex(account)}`)
+          return { proposer, call, incident }
+        })
+
+        let last = yield* attack
+        /** Hands the network over. Its new owner must page for new attacks, and continue what the last owner has stored. */
+        const continueAfter = Effect.fnUntraced(function* (handOver: Effect.Effect<unknown>) {
+          const { proposer, call, incident } = last
+          yield* payAcross(handOver)
+          last = yield* attack
+          assert.isTrue(open.has(incident))
+          yield* Effect.andThen(wait(call.cancel), sample)
+          yield* current.waitUntil("the cancelled call's incident is closed", () => !open.has(incident))
+          const takeover = callData("addOwnerWithThreshold(address,uint256)", THIEF, 1n)
+          yield* wait(() => contracts.execute(proposer, proposer, takeover))
+          yield* expectPage(`AddedOwner on ${shortHex(proposer)}`)
+        })
+
+        yield* continueAfter(moveTo(current))
+
+        // Release 0.7.0 does not know Maker's wards, but must run the monitor that today's server derives for them.
+        const vault = yield* wait(() => contracts.deploy(standIns.Wards))
+        yield* current.ask(`mutation { changeWatch(id: "w", add: [{ network: "n", address: "${vault}" }]) { id } }`)
+        yield* untilGuarded(vault, "role-changed")
+        const addWard = (ward: Address) =>
+          Effect.andThen(
+            wait(() => contracts.send(vault, "rely(address)", ward)),
+            expectPage(`Rely on ${shortHex(vault)}`),
+          )
+
+        yield* continueAfter(moveTo(released))
+        const inspectedAt = Effect.map(
+          current.ask("{ watches { addresses { inspectedAt } } }"),
+          ({ watches }) => watches[0].addresses.at(-1).inspectedAt,
         )
+        const before = yield* inspectedAt
+        yield* addWard(THIEF)
+        yield* waitFor("the release has inspected the vault", inspectedAt, (at) => at !== before)
+        for (const { ask } of [released, current])
+          yield* waitFor("there is no fault", ask("{ faults { text } }"), ({ faults }) => faults.length === 0)
 
-      const timelock = yield* wait(() => deployTimelock(chain))
-      const wallets = (yield* wait(() => chain.client.getAddresses())).slice(-4)
-      const addresses = [timelock.address, ...wallets].map((address) => ({ network: "n", address }))
-      yield* released.put("Watch", { id: "w", addresses, presets: QUIET })
-      yield* untilGuarded(timelock.address, "timelock-scheduled")
-      for (const wallet of wallets) yield* untilGuarded(wallet, "funds-leaving")
-
-      /** Has the network's owner page three times, and store a role holder, a waiting call and an open loss. */
-      const attack = Effect.gen(function* () {
-        const proposer = yield* wait(() => contracts.safe("1.4.1"))
-        const role = keccak256(toHex("PROPOSER_ROLE"))
-        yield* wait(() => contracts.send(timelock.address, "grantRole(bytes32,address)", role, proposer))
-        yield* expectPage(`${shortHex(proposer)} got the role PROPOSER_ROLE`)
-        // The grant makes the owner inspect the timelock, starting from what the other release has stored.
-        yield* untilGuarded(proposer, "safe-changed")
-        const call = yield* wait(() =>
-          timelock.schedule({ to: timelock.address, data: callData("updateDelay(uint256)", 0n) }),
-        )
-        const incident = yield* expectPage("Would change the delay")
-        const account = wallets.pop()!
-        yield* wait(() => contracts.transact({ account, to: THIEF, value: parseEther("9000") }))
-        yield* expectPage(`ETH is leaving ${shortHex(account)}`)
-        return { proposer, call, incident }
-      })
-
-      let last = yield* attack
-      /** Hands the network over. Its new owner must page for new attacks, and continue what the last owner has stored. */
-      const continueAfter = Effect.fnUntraced(function* (handOver: Effect.Effect<unknown>) {
-        const { proposer, call, incident } = last
-        yield* payAcross(handOver)
-        last = yield* attack
-        assert.isTrue(open.has(incident))
-        yield* Effect.andThen(wait(call.cancel), sample)
-        yield* current.waitUntil("the cancelled call's incident is closed", () => !open.has(incident))
-        const takeover = callData("addOwnerWithThreshold(address,uint256)", THIEF, 1n)
-        yield* wait(() => contracts.execute(proposer, proposer, takeover))
-        yield* expectPage(`AddedOwner on ${shortHex(proposer)}`)
-      })
-
-      yield* continueAfter(moveTo(current))
-
-      // The release does not know Maker's wards, but must run the monitor that today's server derives for them.
-      const vault = yield* wait(() => contracts.deploy(standIns.Wards))
-      yield* current.ask(`mutation { changeWatch(id: "w", add: [{ network: "n", address: "${vault}" }]) { id } }`)
-      yield* untilGuarded(vault, "role-changed")
-      const addWard = (ward: Address) =>
-        Effect.andThen(
-          wait(() => contracts.send(vault, "rely(address)", ward)),
-          expectPage(`Rely on ${shortHex(vault)}`),
-        )
-
-      yield* continueAfter(moveTo(released))
-      const inspectedAt = Effect.map(
-        current.ask("{ watches { addresses { inspectedAt } } }"),
-        ({ watches }) => watches[0].addresses.at(-1).inspectedAt,
-      )
-      const before = yield* inspectedAt
-      yield* addWard(THIEF)
-      yield* waitFor("the release has inspected the vault", inspectedAt, (at) => at !== before)
-      for (const { ask } of [released, current])
-        yield* waitFor("there is no fault", ask("{ faults { text } }"), ({ faults }) => faults.length === 0)
-
-      yield* continueAfter(Effect.andThen(released.stop, untilOwner(current)))
-      yield* addWard(CUSTOMER)
-      assert.deepStrictEqual(credited(), due)
-    }),
-)
+        yield* continueAfter(Effect.andThen(released.stop, untilOwner(current)))
+        yield* addWard(CUSTOMER)
+        assert.deepStrictEqual(credited(), due)
+      }),
+  )

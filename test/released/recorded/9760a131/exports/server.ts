@@ -1,0 +1,1 @@
+export type { Caller, GraphqlServer, GraphqlServerOptions, ListenError, Scope } from "blockwatcher/server"
