@@ -12,7 +12,7 @@ export interface ActionSettings {
   readonly concurrency: number
   /** How long a stop waits for running actions, in ms. */
   readonly drainTimeoutMs: number
-  /** How long an event is kept after all its deliveries have finished, in ms. */
+  /** How long an event is kept after all its deliveries have succeeded or been cancelled, in ms. */
   readonly retentionMs: number
   /** How long a due delivery waits for a process that has its action, in ms. Default: ten minutes. */
   readonly unknownTimeoutMs?: number | undefined

@@ -2,11 +2,10 @@ import { Clock, Effect, Fiber, FiberSet, Latch, Scope } from "effect"
 import { backoff } from "../../base/backoff.ts"
 import { backgroundJob } from "../../plugin/background-job.ts"
 import { Shutdown } from "../../base/shutdown.ts"
-import { deliveryKey } from "../keys.ts"
 import type { StoreFailed } from "../store/error.ts"
 import type { Store } from "../store/store.ts"
-import { forget, readKept, readOldEvents, readSucceeded, removeEvents, type Settled } from "../store/sweep.ts"
 import { readBacklog } from "../store/views.ts"
+import { makeSweep } from "../retention.ts"
 import { makeClaim } from "./claims.ts"
 import type { Job } from "./job.ts"
 import { type Backlog, exposeBacklog } from "./metrics.ts"
@@ -47,61 +46,6 @@ const SWEEP_EVERY = "10 seconds"
 
 /** How long releasing the remaining deliveries may take after the drain, in ms. */
 const CLOSE_MS = 2_000
-
-/** How many deliveries or events one step of a sweep reads, which keeps the step to a few ms. */
-const STEP = 200
-
-/** How many deliveries a sweep remembers to look at again. The records of further ones may stay. */
-const MAX_PASSED = 100_000
-
-/**
- * Removes the events that finished more than `retentionMs` ago. The records of a succeeded delivery are removed after
- * half that time, because they can only be found through its event, and networks prune the events of matches.
- */
-const makeSweep = (store: Store, written: Store, retentionMs: number): Effect.Effect<void, StoreFailed> => {
-  let seen = 0
-  /** The deliveries of matches that still needed their records when the scan passed them. */
-  const passed: Array<Settled> = []
-
-  const forgetRecords = (over: ReadonlyArray<Settled>) => {
-    if (over.length === 0) return Effect.void
-    const keys = over.map((one) => deliveryKey(store.name, one))
-    const subjects = over.map(({ matchId }, i) => matchId ?? keys[i]!)
-    return written.write("remove delivery records", (session) => forget(session, keys, subjects))
-  }
-
-  const forgetSucceeded: Effect.Effect<void, StoreFailed> = Effect.gen(function* () {
-    const before = (yield* Clock.currentTimeMillis) - retentionMs / 2
-    const { over, kept, last, more } = yield* store.read("read succeeded deliveries", (session) =>
-      readSucceeded(session, seen, before, STEP),
-    )
-    yield* forgetRecords(over)
-    seen = last
-    if (passed.length < MAX_PASSED) passed.push(...kept.filter(({ matchId }) => matchId !== null))
-    if (more) yield* Effect.andThen(Effect.yieldNow, forgetSucceeded)
-  })
-
-  const forgetPassed = Effect.gen(function* () {
-    const some = passed.slice(0, STEP)
-    if (some.length === 0) return
-    const before = (yield* Clock.currentTimeMillis) - retentionMs / 2
-    const pks = some.map(({ pk }) => pk)
-    const kept = yield* store.read("read kept deliveries", (session) => readKept(session, pks, before))
-    yield* forgetRecords(some.filter(({ pk }) => !kept.has(pk)))
-    passed.push(...passed.splice(0, STEP).filter(({ pk }) => kept.has(pk)))
-  })
-
-  const removeOld: Effect.Effect<void, StoreFailed> = Effect.gen(function* () {
-    const before = (yield* Clock.currentTimeMillis) - retentionMs
-    const { seqs, over } = yield* store.read("read old events", (session) => readOldEvents(session, before, STEP))
-    if (seqs.length === 0) return
-    yield* forgetRecords(over)
-    yield* store.write("remove events", (session) => removeEvents(session, seqs))
-    if (seqs.length === STEP) yield* Effect.andThen(Effect.yieldNow, removeOld)
-  })
-
-  return Effect.all([forgetPassed, forgetSucceeded, removeOld], { discard: true })
-}
 
 /**
  * Runs the deliveries of all stores. When the scope closes, running actions get the drain timeout to finish, and the

@@ -69,21 +69,42 @@ export const forget = async (
   await session.run(`delete from blockwatcher_runs where subject in ${places(1, subjects.length)}`, subjects)
 }
 
-/** The events without a network whose deliveries all finished before `before`, with those deliveries. */
+/** A position among the events, in the order of their age. */
+export type EventPlace = readonly [createdAt: number, seq: number]
+
+export const BEFORE_ALL_EVENTS: EventPlace = [Number.MIN_SAFE_INTEGER, 0]
+
+/** A scanned page of events. */
+interface OldEvents {
+  /** The events that can be removed. */
+  readonly seqs: ReadonlyArray<number>
+  /** The deliveries of those events. */
+  readonly over: ReadonlyArray<Settled>
+  readonly scanned: number
+  readonly last: EventPlace
+}
+
+/** Scans a page of the events without a network, for those whose deliveries all succeeded or were cancelled before `before`. */
 export const readOldEvents = async (
   session: Session,
+  after: EventPlace,
   before: number,
   limit: number,
-): Promise<{ readonly seqs: ReadonlyArray<number>; readonly over: ReadonlyArray<Settled> }> => {
+): Promise<OldEvents> => {
+  // PostgreSQL takes the order from the index only if it begins with `network`.
   const rows = await session.all<Row>(
-    `select e.seq, e.id from blockwatcher_events e where e.network is null and e.created_at < ? and not exists (
-        select 1 from blockwatcher_action_deliveries d
-        where d.event_seq = e.seq and (d.settled_at is null or d.settled_at >= ?))
-      order by e.created_at, e.seq limit ?`,
-    [before, before, limit],
+    `select e.seq, e.id, e.created_at, (select 1 from blockwatcher_action_deliveries d
+        where d.event_seq = e.seq and (d.state = 'failed' or d.settled_at is null or d.settled_at >= ?) limit 1) as kept
+      from blockwatcher_events e where e.network is null and e.created_at < ? and (e.created_at, e.seq) > (?, ?)
+      order by e.network, e.created_at, e.seq limit ?`,
+    [before, before, ...after, limit],
   )
-  if (rows.length === 0) return { seqs: [], over: [] }
-  const ids = new Map(rows.map((row) => [Number(row["seq"]), row["id"] as string]))
+  const end = rows.at(-1)
+  const last: EventPlace = end === undefined ? after : [Number(end["created_at"]), Number(end["seq"])]
+  const ids = new Map(
+    rows.filter((row) => row["kept"] === null).map((row) => [Number(row["seq"]), row["id"] as string]),
+  )
+  if (ids.size === 0) return { seqs: [], over: [], scanned: rows.length, last }
   const deliveries = await session.all<Row>(
     `select pk, event_seq, action from blockwatcher_action_deliveries where event_seq in ${places(1, ids.size)}`,
     [...ids.keys()],
@@ -94,7 +115,7 @@ export const readOldEvents = async (
     event: ids.get(Number(row["event_seq"]))!,
     matchId: null,
   }))
-  return { seqs: [...ids.keys()], over }
+  return { seqs: [...ids.keys()], over, scanned: rows.length, last }
 }
 
 export const removeEvents = async (session: Session, seqs: ReadonlyArray<number>): Promise<void> => {

@@ -150,7 +150,7 @@ export interface DeliveryCount {
 }
 
 /** The cap on counts. Succeeded deliveries are kept for a long time, and counting all of them is slow. */
-const COUNTED = 10_000
+export const COUNTED = 10_000
 
 /** Counts deliveries by action and state, omitting zero counts. */
 export const countDeliveries = async (

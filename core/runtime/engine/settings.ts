@@ -11,7 +11,7 @@ export interface EngineSettings {
    * more for each action after the fifth.
    */
   readonly actionConcurrency: number
-  /** How long finished action deliveries and their events are kept. Default: 7 days. */
+  /** How long succeeded or cancelled action deliveries and their events are kept. Default: 7 days. */
   readonly actionRetentionMs: number
   /** How long entries of the audit log are kept, in ms. Default: 365 days. */
   readonly auditRetentionMs?: number

@@ -13,7 +13,7 @@ import { MatchRemoval } from "./match-removal.ts"
 import { receiptSql, type SweptReceipt, unneededReceipts, SWEPT_RECEIPT } from "./receipts.ts"
 import { heldFrom, runningRereads } from "./rereads.ts"
 import { type IsCritical, releaseSpared, spare } from "./spared-matches.ts"
-import { makeSweep, type Swept, sweptAt } from "./sweep.ts"
+import { keptEventsPauseMs, makeSweep, type Swept, sweptAt } from "./sweep.ts"
 import { readOldestUnconfirmed } from "./unconfirmed.ts"
 
 export interface PruneInput {
@@ -44,7 +44,7 @@ export interface PruneOperations {
    * - anchors, answers and former revisions of monitors;
    * - gate hits that have left their window, and states of alerts that are empty or were replaced;
    * - receipts that no delivery can ask for;
-   * - events for actions, once their deliveries have been finished for `actionRetention`.
+   * - events for actions, once their deliveries have been over for `actionRetention`. A failed delivery is not over.
    */
   readonly prune: (owner: Owner, input: PruneInput) => Write<boolean>
 }
@@ -61,13 +61,16 @@ const SWEPT_MATCH = rowOf({
   ...sweptAt([m.pk, computed("CAST($4 AS bigint)"), computed("CAST($5 AS bigint)")], sql`${KEPT_AT} < $2`),
 })
 const SWEPT_HIT = rowOf({ pk: h.pk, ...sweptAt([h.keptPrimary, h.keptSecondary, h.pk], "event_time + window_ms < $7") })
+// A delivery that may still run also keeps the later lives of its match, which tell it whether the match is canonical.
 const SWEPT_EVENT = rowOf({
   seq: e.seq,
   matchPk: e.matchPk.narrow<number>(),
   ...sweptAt(
     [e.createdAt, e.seq, e.matchPk.narrow<number>()],
-    `e.primary_pos < $7 AND (SELECT 1 FROM blockwatcher_action_deliveries d
-      WHERE d.event_seq = e.seq AND coalesce(d.settled_at, $2) >= $2 LIMIT 1) IS NULL`,
+    sql`e.primary_pos < $7 AND (SELECT 1 FROM blockwatcher_events o ${indexedBy("blockwatcher_events_match")}
+      WHERE o.match_id = e.match_id AND o.life <= e.life AND (SELECT 1 FROM blockwatcher_action_deliveries d
+        WHERE d.event_seq = o.seq AND (d.state = 'failed' OR coalesce(d.settled_at, $2) >= $2) LIMIT 1) = 1
+      LIMIT 1) IS NULL`,
   ),
 })
 
@@ -161,11 +164,13 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
     network: string,
     removal: MatchRemoval,
     bound: number,
-    limit: number,
+    { limit, actionRetention }: PruneInput,
     now: number,
     isCritical: IsCritical,
   ) =>
-    matches(network, bound, limit, now, {
+    matches.scan(network, bound, limit, now, {
+      // Each event that has to stay keeps its match.
+      pauseMs: events.keptIn(network) > limit ? keptEventsPauseMs(actionRetention) : 0,
       *narrow(rows) {
         const pks = rows.map(({ pk }) => pk)
         yield* releaseSpared(pks, isCritical, now)
@@ -178,22 +183,23 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
   function* sweepHits(network: NetworkRow, bound: number, limit: number, now: number): Queries<Swept> {
     const [newest] = yield* all<[number]>(pruneSql.newestHit, network.id, bound)
     if (newest === undefined) return { over: [], scanned: 0, atEnd: true }
-    const swept = yield* hits(network.id, bound, limit, now, { others: [newest[0]] })
+    const swept = yield* hits.scan(network.id, bound, limit, now, { others: [newest[0]] })
     const pks = swept.over.map(({ pk }) => pk)
     if ((yield* run(pruneSql.deleteHits, pks)) > 0) network.sweep(bound)
     return swept
   }
 
-  /** Removes events whose deliveries finished before `before`, and the matches that nothing else refers to. */
+  /** Removes events whose deliveries have been over for `retentionMs`, and the matches that nothing else refers to. */
   function* sweepEvents(
     network: string,
     removal: MatchRemoval,
     bound: number,
-    before: number,
+    retentionMs: number,
     limit: number,
     now: number,
   ): Queries<Swept> {
-    const swept = yield* events(network, before, limit, now, { others: [bound] })
+    const pauseMs = keptEventsPauseMs(retentionMs)
+    const swept = yield* events.scan(network, now - retentionMs, limit, now, { others: [bound], pauseMs })
     const seqs = swept.over.map(({ seq }) => seq)
     yield* run(pruneSql.deleteActionDeliveries, seqs)
     yield* run(pruneSql.deleteEvents, seqs)
@@ -209,7 +215,7 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
     parseAddress: ParseAddress | undefined,
   ): Queries<Swept> {
     const narrow = (rows: ReadonlyArray<SweptReceipt>) => unneededReceipts(network, rows, parseAddress, now)
-    const swept = yield* receipts(network, bound, limit, now, { narrow })
+    const swept = yield* receipts.scan(network, bound, limit, now, { narrow })
     const places = ([0, 1, 2] as const).map((i) => swept.over.map((row) => row.place[i]))
     yield* run(receiptSql.deleteReceipts, network, ...places)
     return swept
@@ -226,7 +232,7 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
     const held = [keepFrom, ...jobs.map(heldFrom), ...deferred.flat(), ...unaudited.flat(), ...unconfirmed]
     const bound = Math.min(checkpoint.primary - input.journalDepth, ...held)
     const removal = new MatchRemoval(network, jobs, bound)
-    const swept = yield* sweepMatches(id, removal, bound, input.limit, now, isCritical)
+    const swept = yield* sweepMatches(id, removal, bound, input, now, isCritical)
     let left = input.limit - ROWS_PER_MATCH * swept.over.length
     let removed = swept.over.length
     const remove = (count: number) => {
@@ -248,7 +254,7 @@ export const pruneOperations = ({ write }: Database): PruneOperations => {
     if (left <= 0) return true
     const others = [
       yield* sweepHits(network, bound, left, now),
-      yield* sweepEvents(id, removal, bound, now - input.actionRetention, left, now),
+      yield* sweepEvents(id, removal, bound, input.actionRetention, left, now),
       yield* sweepReceipts(id, bound, left, now, input.parseAddress),
     ]
     return removed > 0 || !swept.atEnd || others.some(({ over, atEnd }) => over.length > 0 || !atEnd)

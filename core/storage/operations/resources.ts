@@ -93,9 +93,12 @@ export const undeliveredCountSql = (
     FROM pipelines p ${by.network ? "WHERE p.network = $1" : ""}`
 }
 
-/** Counts unfinished deliveries of matches to actions. Optional parameters, in order: network, event type. */
+/**
+ * Counts unfinished deliveries of matches to actions. Failed ones count only for a whole network, whose deletion removes
+ * them for good. Optional parameters, in order: network, event type.
+ */
 export const openActionsSql = (by: { readonly network: boolean; readonly type: boolean }): Sql => {
-  const isOpen = "state IN ('waiting', 'running', 'parked')"
+  const isOpen = `state IN ('waiting', 'running', 'parked'${by.network && !by.type ? ", 'failed'" : ""})`
   const filter = `e.network IS NOT NULL ${equalities(1, { "e.network": by.network, "e.type": by.type })}`
   return {
     sqlite: `SELECT count(*) FROM blockwatcher_action_deliveries d INDEXED BY blockwatcher_action_deliveries_due

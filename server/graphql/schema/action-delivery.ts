@@ -19,7 +19,7 @@ export const ActionDeliveryStateType = builder.enumType("ActionDeliveryState", {
       value: "failed",
       description:
         "No longer retried: it used up its attempts, the program has no such action, or its chain of events is " +
-        "too long. Fix the cause in `reason` and retry it, or cancel it. Removed after the retention period.",
+        "too long. Fix the cause in `reason` and retry it, or cancel it. It is kept until then.",
     },
     PARKED: {
       value: "parked",
@@ -27,7 +27,10 @@ export const ActionDeliveryStateType = builder.enumType("ActionDeliveryState", {
         "Kept until an operator acts. Depending on `code`, resolve it, fix the program and retry it, or cancel " +
         "it.",
     },
-    CANCELLED: { value: "cancelled", description: "Cancelled by an operator. Removed after the retention period." },
+    CANCELLED: {
+      value: "cancelled",
+      description: "Cancelled by an operator, or with its monitor. Removed after the retention period.",
+    },
   } as const,
 })
 

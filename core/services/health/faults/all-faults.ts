@@ -1,5 +1,6 @@
 import { Clock, Effect } from "effect"
 import { Actions } from "../../../actions/actions.ts"
+import { COUNTED } from "../../../actions/store/views.ts"
 import type { ActionView, StuckAction } from "../../../actions/views.ts"
 import { counted } from "../../../base/format.ts"
 import { isOfDatabase } from "../../../model/causes.ts"
@@ -98,10 +99,11 @@ const ofAction = ({ name, counts }: ActionView): ReadonlyArray<Fault> =>
     const stores = counts.filter((one) => one.state === state)
     if (stores.length === 0) return []
     const total = stores.reduce((sum, { deliveries }) => sum + deliveries, 0)
+    const isCapped = stores.some(({ deliveries }) => deliveries >= COUNTED)
     return faultOf(`action_${state}`, {
       kind: "action",
       resource: name,
-      text: `it has ${counted(total, `${state} delivery`, `${state} deliveries`)}`,
+      text: `it has ${isCapped ? "at least " : ""}${counted(total, `${state} delivery`, `${state} deliveries`)}`,
       since: Math.min(...stores.map(({ oldest }) => oldest)),
     })
   })

@@ -299,6 +299,9 @@ export const actions = (test: Test): void => {
       assert.lengthOf(parked.told, 6)
       assert.deepStrictEqual(parked.state, { canonical: true, life: 1 })
       yield* endAll("notify", "failed")
+      yield* TestClock.adjust(retention + 1)
+      assert.lengthOf((yield* prune(owner)).told, 6)
+      yield* endAll("notify", "cancelled")
       assert.lengthOf((yield* prune(owner)).told, 6)
       yield* TestClock.adjust(retention + 1)
       // What may be taken back yet is kept.

@@ -208,7 +208,8 @@ describe.each(states)("hot statements on tables that are %s", (tables) => {
     ["letterToActions", "deliveries_pkey", "seq = $1)"],
     ["emitted", "deliveries_pkey", "seq = ANY ($2))"],
     ["sweepEvents", "blockwatcher_events_age", "network = $1) AND (created_at < $2) AND (ROW(created_at, seq"],
-    ["sweepEvents", "blockwatcher_action_deliveries_event", "event_seq = e.seq)"],
+    ["sweepEvents", "blockwatcher_events_match", "match_id = e.match_id) AND (life <= e.life)"],
+    ["sweepEvents", "blockwatcher_action_deliveries_event", "event_seq = o.seq)"],
     ["deleteEvents", "blockwatcher_events_pkey", "seq = ANY ($1))"],
     ["deleteActionDeliveries", "blockwatcher_action_deliveries_event", "event_seq = ANY ($1))"],
     [
