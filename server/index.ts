@@ -3,3 +3,4 @@ import "../core/base/node-version.ts"
 
 export type { Caller, Scope } from "./access/caller.ts"
 export { GraphqlServer, type GraphqlServerOptions, ListenError } from "./http.ts"
+export type { GraphqlHandlers, MountOptions } from "./http/mount.ts"

@@ -17,7 +17,7 @@ import type { ClusterOptions } from "../runtime/cluster/options.ts"
 import { type Conflict, Refused } from "../definitions/error.ts"
 import { hostPlugin, isHostSink } from "../definitions/host-sink.ts"
 import { FeedHub } from "../history/feed/hub.ts"
-import { parsePublicUrl } from "../flow/message/console-links.ts"
+import { parsePublicUrl, PublicUrl } from "../flow/message/console-links.ts"
 import { Egress, type EgressPolicyInvalid } from "../plugin/egress.ts"
 import { effectOf, memberOf } from "../plugin/guard/call.ts"
 import { Plugins } from "../plugin/registry.ts"
@@ -286,6 +286,7 @@ const start = Effect.fnUntraced(function* <S>(
     conditions: Effect.provideContext(allOwnConditions, own),
   }).pipe(
     Context.add(RenamedMonitors, renamed),
+    Context.add(PublicUrl, engine.publicUrl),
     Context.add(MayStart, mayStart),
     Context.add(Begin, (services) => Effect.setContext(begin(services), plain)),
   )

@@ -5,7 +5,7 @@ import { extname, join } from "node:path"
 import { promisify } from "node:util"
 import { gzip } from "node:zlib"
 import { Effect, Exit, Fiber } from "effect"
-import { acceptsGzip, NOT_FOUND, sendRefusal } from "../http/reply.ts"
+import { acceptsGzip, notFound, sendRefusal } from "../http/reply.ts"
 import { builtConsole, ConsoleUnavailable, filesIn } from "./build.ts"
 
 const ASSETS = "/assets/"
@@ -86,7 +86,7 @@ const send = (request: IncomingMessage, response: ServerResponse, status: number
 export const isConsolePath = (path: string): boolean => path === "/" || path.startsWith(ASSETS)
 
 /** Serves the console of the package at `root`. It is loaded for the first request, so other servers pay nothing. */
-export const makeConsole = Effect.fnUntraced(function* (root: string) {
+export const makeConsole = Effect.fnUntraced(function* (root: string, prefix = "") {
   const scope = yield* Effect.scope
   // In the server's scope, so that a stop ends the build.
   const loading = Effect.flatMap(Effect.forkIn(load(root), scope), Fiber.join)
@@ -94,18 +94,18 @@ export const makeConsole = Effect.fnUntraced(function* (root: string) {
 
   return (path: string, request: IncomingMessage, response: ServerResponse): Effect.Effect<void> => {
     if (request.method !== "GET" && request.method !== "HEAD")
-      return Effect.sync(() => sendRefusal(response, NOT_FOUND))
+      return Effect.sync(() => sendRefusal(response, notFound(prefix)))
     const nonce = randomBytes(16).toString("base64")
     response.setHeader("content-security-policy", policy(nonce))
     const sendPage = (status: number, type: string, text: string) =>
       send(request, response, status, { type: `${type}; charset=utf-8`, plain: Buffer.from(text) }, "no-store")
     return Effect.match(build, {
       onFailure: ({ message }) =>
-        sendPage(503, "text/plain", `${message}\n\nThe API and GraphiQL work, at /graphql.\n`),
+        sendPage(503, "text/plain", `${message}\n\nThe API and GraphiQL work, at ${prefix}/graphql.\n`),
       onSuccess: ({ page, assets }) => {
         if (path === "/") return sendPage(200, "text/html", page.replaceAll("CSP_NONCE", nonce))
         const asset = assets.get(path)
-        if (asset === undefined) return sendRefusal(response, NOT_FOUND)
+        if (asset === undefined) return sendRefusal(response, notFound(prefix))
         send(request, response, 200, asset, "public, max-age=31536000, immutable")
       },
     }).pipe(Effect.onInterrupt(() => Effect.sync(() => response.destroy())))

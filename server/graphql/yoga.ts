@@ -57,10 +57,13 @@ const auditRefused = (services: Context.Context<Services>): Plugin<object, Authe
       : undefined,
 })
 
+export const tooLargeMessage = (maxBytes: number): string =>
+  `The request is larger than ${maxBytes} bytes, which is the limit.`
+
 /** Names the limit in the error for a request that is too large, which Yoga's message does not. */
 const withSizeLimit = (error: GraphQLError, maxBytes: number): GraphQLError =>
   error.extensions["code"] === "REQUEST_ENTITY_TOO_LARGE"
-    ? new GraphQLError(`The request is larger than ${maxBytes} bytes, which is the limit.`, {
+    ? new GraphQLError(tooLargeMessage(maxBytes), {
         extensions: error.extensions,
       })
     : error
@@ -91,7 +94,8 @@ const contextOf = (
 export const makeYoga = (services: Context.Context<Services>, maxBytes = MAX_MESSAGE_BYTES): Yoga => {
   const shared = new SharedResults()
   return createYoga<Authenticated, OwnContext>({
-    graphqlEndpoint: GRAPHQL_PATH,
+    // http/handlers.ts routes the requests, under any prefix.
+    graphqlEndpoint: "*",
     context: (initial) => contextOf(services, shared, initial, initial.request),
     plugins: [
       followPlugins(services),
@@ -117,7 +121,7 @@ export const makeYoga = (services: Context.Context<Services>, maxBytes = MAX_MES
       errorCache: { get: () => undefined, set: () => {} },
     },
     maxRequestBodySize: maxBytes,
-    // http.ts serves GraphiQL and health checks, and refuses cross-site requests.
+    // http/handlers.ts serves GraphiQL and health checks, and refuses cross-site requests.
     graphiql: false,
     landingPage: false,
     cors: false,

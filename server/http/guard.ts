@@ -18,6 +18,8 @@ export const isLoopback = (host: string): boolean =>
 
 export interface GuardOptions {
   readonly loopback: boolean
+  /** Whether the server is the program's. Its CORS middleware may admit any page, so even an empty list is enforced. */
+  readonly isMounted: boolean
   /** Whether requests need a token. Other sites cannot know it, so it makes the host and origin checks unnecessary. */
   readonly hasToken: boolean
   /**
@@ -33,14 +35,17 @@ const isOwnOrigin = (origin: string, { host }: IncomingHttpHeaders): boolean =>
  * Refuses a request from a page whose origin is not allowed. Browsers do not apply CORS to WebSockets, so the server
  * enforces the list itself.
  */
-const refuseUnlisted = (allowed: ReadonlyArray<string>, headers: IncomingHttpHeaders): Refusal | null => {
+const refuseUnlisted = (
+  { allowedOrigins: allowed, isMounted }: GuardOptions,
+  headers: IncomingHttpHeaders,
+): Refusal | null => {
   const { origin } = headers
-  if (allowed.length === 0 || origin === undefined) return null
+  if ((allowed.length === 0 && !isMounted) || origin === undefined) return null
   if (isOwnOrigin(origin, headers) || isAllowed(allowed, origin)) return null
   return {
     status: 403,
     code: "FORBIDDEN",
-    message: `Requests from pages of ${JSON.stringify(origin)} are refused. To allow them, add the origin to BLOCKWATCHER_ALLOWED_ORIGINS.`,
+    message: `Requests from pages of ${JSON.stringify(origin)} are refused. To allow them, add the origin to ${isMounted ? "the option allowedOrigins" : "BLOCKWATCHER_ALLOWED_ORIGINS"}.`,
   }
 }
 
@@ -48,13 +53,10 @@ const refuseUnlisted = (allowed: ReadonlyArray<string>, headers: IncomingHttpHea
  * Protects a server without a token from other sites that are open in a local browser. `Host` reveals DNS rebinding,
  * and `Origin` reveals cross-site requests.
  */
-export const guard = (
-  { loopback, hasToken, allowedOrigins }: GuardOptions,
-  headers: IncomingHttpHeaders,
-): Refusal | null => {
-  if (hasToken) return refuseUnlisted(allowedOrigins, headers)
+export const guard = (options: GuardOptions, headers: IncomingHttpHeaders): Refusal | null => {
+  if (options.hasToken) return refuseUnlisted(options, headers)
   const host = hostname(headers.host ?? "")
-  if (loopback && (host === null || !isLoopback(host))) {
+  if (options.loopback && (host === null || !isLoopback(host))) {
     return {
       status: 403,
       code: "FORBIDDEN",

@@ -7,11 +7,11 @@ export interface Refusal {
   readonly message: string
 }
 
-export const NOT_FOUND: Refusal = {
+export const notFound = (prefix: string): Refusal => ({
   status: 404,
   code: "NOT_FOUND",
-  message: "There is nothing at this path; GraphQL is at /graphql.",
-}
+  message: `There is nothing at this path; GraphQL is at ${prefix}/graphql.`,
+})
 
 export const acceptsGzip = ({ headers }: IncomingMessage): boolean =>
   /\bgzip\b(?!\s*;\s*q=0(\.0*)?\s*(,|$))/i.test(String(headers["accept-encoding"] ?? ""))

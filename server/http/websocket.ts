@@ -126,8 +126,6 @@ export interface WebSocketEndpoint {
   readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => void
   /** Closes every connection with "going away", which ends its subscriptions. Clients may reconnect. */
   readonly close: () => void
-  /** Destroys the remaining connections. */
-  readonly terminate: () => void
 }
 
 export const makeWebSocketEndpoint = (options: {
@@ -277,9 +275,6 @@ export const makeWebSocketEndpoint = (options: {
     },
     close: () => {
       for (const socket of sockets.clients) socket.close(1001, "Going away")
-    },
-    terminate: () => {
-      for (const socket of sockets.clients) socket.terminate()
     },
   }
 }

@@ -1,7 +1,12 @@
-import { Result } from "effect"
+import { Context, Result } from "effect"
 import type { MessageLink } from "../../model/message.ts"
 import { escalates, type MonitorDefinition, severityOf } from "../../model/resource.ts"
 import type { Match } from "../../model/sink-event.ts"
+
+/** The runtime's checked option `publicUrl`. */
+export const PublicUrl = Context.Reference<string | undefined>("blockwatcher/PublicUrl", {
+  defaultValue: () => undefined,
+})
 
 /** The longest address of the console. With the longest id, a link then still fits every destination. */
 const MAX_LENGTH = 200

@@ -1,0 +1,171 @@
+/* Answers the requests of the control plane, on our own server or under a path of the program's. */
+import type { IncomingMessage, ServerResponse } from "node:http"
+import type { Duplex } from "node:stream"
+import { Effect, Latch } from "effect"
+import { Blockwatcher } from "../../core/services/blockwatcher.ts"
+import { type AccessOptions, makeAccess } from "../access/access.ts"
+import { isConsolePath, makeConsole } from "../console/serve.ts"
+import type { Services } from "../graphql/services.ts"
+import { GRAPHQL_PATH, makeYoga, MAX_MESSAGE_BYTES } from "../graphql/yoga.ts"
+import { packageRoot } from "../package.ts"
+import { makeGraphiql, wantsGraphiql } from "./graphiql.ts"
+import { guard, isJson, isLoopback, notJson } from "./guard.ts"
+import { actionsHealth, canServe, healthBody, isReady } from "./health.ts"
+import { metricsBody, METRICS_TYPE } from "./metrics.ts"
+import { handleCors } from "./origins.ts"
+import { refuseParsedBody } from "./parsed-body.ts"
+import { watchEventLoop } from "./process-metrics.ts"
+import { notFound, type Refusal, sendJson, sendRefusal, sendText } from "./reply.ts"
+import { isUpload, MAX_UPLOAD_BYTES } from "./upload.ts"
+import { makeWebSocketEndpoint } from "./websocket.ts"
+
+/** Where the control plane is served. A prefix begins with a slash, and does not end with one. */
+type Place =
+  | { readonly _tag: "Standalone"; readonly host: string }
+  | { readonly _tag: "Mounted"; readonly prefix: string }
+
+/** A request from whose `url` a framework may have cut the path of a middleware, as Express does. */
+type RoutedRequest = IncomingMessage & { readonly originalUrl?: string }
+
+const CLOSED: Refusal = { status: 503, code: "UNAVAILABLE", message: "The server is shutting down; try again." }
+
+/** Whether a response is an open event stream. Only those send their headers long before they end. */
+const isEventStream = (response: ServerResponse): boolean => response.headersSent && !response.writableEnded
+
+export const makeHandlers = Effect.fnUntraced(function* (
+  options: AccessOptions & { readonly allowedOrigins?: ReadonlyArray<string> },
+  place: Place,
+) {
+  const { allowedOrigins = [] } = options
+  const isMounted = place._tag === "Mounted"
+  const prefix = isMounted ? place.prefix : ""
+  const services = yield* Effect.context<Services>()
+  const blockwatcher = yield* Blockwatcher
+  yield* watchEventLoop
+  const access = yield* makeAccess(options)
+  const { hasToken } = access
+  const yoga = makeYoga(services)
+  const uploads = makeYoga(services, MAX_UPLOAD_BYTES)
+  const guardOptions = { loopback: !isMounted && isLoopback(place.host), isMounted, hasToken, allowedOrigins }
+  const webSocket = makeWebSocketEndpoint({ yoga, services, access, guard: guardOptions })
+  const graphiql = yield* makeGraphiql(hasToken)
+  const serveConsole = yield* makeConsole(packageRoot, prefix)
+
+  const graphql = Effect.fnUntraced(function* (request: IncomingMessage, response: ServerResponse) {
+    if (wantsGraphiql(request)) return yield* graphiql(request, response)
+    const { caller, confirm, onRevoked } = yield* access.authenticate(request.headers.authorization)
+    if (request.method === "POST" && !isJson(request.headers)) return sendRefusal(response, notJson)
+    if (response.destroyed) return
+    // A query or mutation that has begun may finish, but not one whose body is still to come.
+    const stopWatching = onRevoked(() => {
+      if (!request.complete || isEventStream(response)) response.destroy()
+    })
+    response.once("close", stopWatching)
+    const mayBeLarge = isUpload(request.headers, caller)
+    const refusal = refuseParsedBody(request, mayBeLarge ? MAX_UPLOAD_BYTES : MAX_MESSAGE_BYTES)
+    if (refusal !== null) return sendRefusal(response, refusal)
+    const handle = mayBeLarge ? uploads : yoga
+    return void (yield* Effect.promise(async () => handle(request, response, { caller, confirm })))
+  })
+
+  /** The path of a request below the prefix, or null if it is not under the prefix. */
+  const pathOf = ({ originalUrl, url = "" }: RoutedRequest): string | null => {
+    const path = (originalUrl ?? url).split("?", 1)[0]!
+    return `${path}/`.startsWith(`${prefix}/`) ? path.slice(prefix.length) : null
+  }
+
+  const route = Effect.fnUntraced(function* (request: IncomingMessage, response: ServerResponse) {
+    const refusal = guard(guardOptions, request.headers)
+    if (refusal !== null) return sendRefusal(response, refusal)
+    if (handleCors(allowedOrigins, request, response)) return
+    const path = pathOf(request)
+    // Our client adds /graphql only to a URL without a path.
+    if (isMounted && request.method === "POST" && (path === "" || path === "/"))
+      return yield* graphql(request, response)
+    switch (path) {
+      case "":
+        // The console's files are relative to its folder. A relative location also holds behind a proxy with a prefix.
+        return void response.writeHead(308, { location: `${prefix.split("/").at(-1)}/` }).end()
+      case GRAPHQL_PATH:
+        return yield* graphql(request, response)
+      case "/metrics":
+        yield* access.authenticate(request.headers.authorization)
+        return sendText(response, METRICS_TYPE, yield* metricsBody)
+      case "/healthz":
+      case "/readyz":
+      case "/servingz": {
+        // The body names networks and errors, and the program's server may be public.
+        if (isMounted) yield* access.authenticate(request.headers.authorization)
+        const health = yield* blockwatcher.health
+        const passes = path === "/healthz" || (path === "/readyz" ? isReady : canServe)(health)
+        return sendJson(response, passes ? 200 : 503, healthBody(health, yield* actionsHealth))
+      }
+      default:
+        if (path !== null && isConsolePath(path)) return yield* serveConsole(path, request, response)
+        return sendRefusal(response, notFound(prefix))
+    }
+  })
+
+  let isClosed = false
+  const responses = new Set<ServerResponse>()
+  const sockets = new Set<Duplex>()
+  const idle = yield* Latch.make(true)
+
+  const keepUntilClosed = <A extends ServerResponse | Duplex>(open: Set<A>, stream: A): void => {
+    open.add(stream)
+    idle.closeUnsafe()
+    stream.once("close", () => {
+      open.delete(stream)
+      if (responses.size + sockets.size === 0) idle.openUnsafe()
+    })
+  }
+
+  /** Answers a request, with 404 if it is not ours. */
+  const handle = (request: IncomingMessage, response: ServerResponse): void => {
+    // The client may have left while the program's middleware ran.
+    if (response.destroyed) return
+    // The unread body of a refused request would keep its connection busy forever.
+    response.once("finish", () => request.resume())
+    if (isClosed) return sendRefusal(response.setHeader("connection", "close"), CLOSED)
+    keepUntilClosed(responses, response)
+    Effect.runForkWith(services)(
+      route(request, response).pipe(
+        Effect.catch((refusal) => Effect.sync(() => sendRefusal(response, refusal))),
+        Effect.catchCause((cause) =>
+          Effect.logError("a request failed unexpectedly", cause).pipe(
+            Effect.andThen(Effect.sync(() => response.destroy())),
+          ),
+        ),
+      ),
+    )
+  }
+
+  /** Takes an upgrade if it is for the API, and returns whether it is. A socket may be offered more than once. */
+  const upgrade = (request: IncomingMessage, socket: Duplex, head: Buffer): boolean => {
+    if (pathOf(request) !== GRAPHQL_PATH) return false
+    if (sockets.has(socket) || socket.destroyed) return true
+    socket.on("error", () => socket.destroy())
+    keepUntilClosed(sockets, socket)
+    if (isClosed) socket.destroy()
+    else webSocket.upgrade(request, socket, head)
+    return true
+  }
+
+  /**
+   * Refuses new requests, and closes WebSockets and event streams, whose clients can reconnect. Other requests may finish
+   * until the timeout.
+   */
+  const close = Effect.fnUntraced(function* (timeoutMs: number) {
+    isClosed = true
+    webSocket.close()
+    for (const response of responses) {
+      if (isEventStream(response)) response.destroy()
+      // A closing server would wait for a connection that is kept alive.
+      else if (!response.headersSent) response.setHeader("connection", "close")
+    }
+    yield* Effect.timeoutOption(idle.await, timeoutMs)
+    for (const stream of [...responses, ...sockets]) stream.destroy()
+  })
+
+  return { isOurs: (request: IncomingMessage) => pathOf(request) !== null, handle, upgrade, close }
+})

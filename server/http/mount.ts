@@ -1,0 +1,112 @@
+/* The control plane under a path of the program's own server. */
+import type { IncomingMessage, ServerResponse } from "node:http"
+import { Server } from "node:net"
+import type { Duplex } from "node:stream"
+import { Server as TlsServer } from "node:tls"
+import { Effect, Exit, Redacted, Scope } from "effect"
+import { PublicUrl } from "../../core/flow/message/console-links.ts"
+import type { AccessOptions } from "../access/access.ts"
+import type { Services } from "../graphql/services.ts"
+import { makeHandlers } from "./handlers.ts"
+
+/** The options of `GraphqlServer.routes` and `GraphqlServer.handlers`. */
+export interface MountOptions extends Omit<AccessOptions, "token"> {
+  /** The whole path on the server, such as `/ops/bw`. The console is there, and the API at `/graphql` below it. */
+  readonly path: string
+  /** An admin token. `file:PATH` follows the token in that file. It is required without `tokensFile` or `authenticate`. */
+  readonly token?: string | Redacted.Redacted | null | undefined
+  /** The other origins whose pages may call the API, or `*`. List your own too if a proxy changes the `Host` header. */
+  readonly allowedOrigins?: ReadonlyArray<string>
+}
+
+/** The control plane, as handlers for a Node server. */
+export interface GraphqlHandlers {
+  /** A middleware that answers the requests under the path. Other requests go to `next`, or get 404 without it. */
+  readonly handle: (request: IncomingMessage, response: ServerResponse, next?: () => void) => void
+  /**
+   * A listener for the server's event `upgrade`. It takes the API's WebSockets, and returns whether it took this one.
+   *
+   * @example
+   * // Beside a listener that refuses the paths which it does not know, such as that of NestJS's WsAdapter:
+   * const [own] = server.listeners("upgrade")
+   * server.removeAllListeners("upgrade").on("upgrade", (...args) => plane.upgrade(...args) || own(...args))
+   */
+  readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => boolean
+  /**
+   * Ends the subscriptions, gives other requests three seconds to finish, and answers later ones with 503. Call it before
+   * the server closes, which would wait for subscriptions forever. Stopping the runtime calls it too.
+   */
+  readonly close: () => Promise<void>
+}
+
+const CLOSE_TIMEOUT_MS = 3_000
+
+/** Matches the paths that browsers send unchanged, and that no router reads as a pattern. */
+const PLAIN_PATH = /^(?:\/(?!\.+(?:\/|$))[\w.~@-]+)+\/?$/
+
+/** Returns the option `path` without a final slash. Throws if it is invalid. */
+export const prefixOf = (path: string): `/${string}` => {
+  if (PLAIN_PATH.test(path)) return `/${path.slice(1).replace(/\/$/, "")}`
+  throw new TypeError(`path is ${JSON.stringify(path)}; expected a plain path below the root, such as "/ops/bw"`)
+}
+
+/** Returns the admin token, or null. Throws without any credentials, because we cannot know who reaches the server. */
+const tokenOf = ({ token, tokensFile, authenticate }: MountOptions): Redacted.Redacted | null => {
+  const text = (Redacted.isRedacted(token) ? Redacted.value(token) : token)?.trim()
+  if (text) return Redacted.make(text)
+  if (tokensFile || authenticate) return null
+  throw new TypeError("token is missing or empty; on your own server, the API needs token, tokensFile or authenticate")
+}
+
+/** Warns if links in messages seem to miss the console. They are not corrected, because a proxy may add the prefix. */
+const checkLinks = Effect.fnUntraced(function* (prefix: string) {
+  const publicUrl = yield* PublicUrl
+  if (publicUrl === undefined || publicUrl.endsWith(prefix)) return
+  yield* Effect.logWarning(
+    `links in messages lead to ${publicUrl}/, but the console is under ${prefix}; unless a proxy adds that path, set publicUrl to ${new URL(prefix, publicUrl)}`,
+  )
+})
+
+/** Whether a request asks for a WebSocket, and Node has given up its socket for that. */
+export const isWebSocketUpgrade = (request: IncomingMessage & { readonly upgrade?: boolean }): boolean =>
+  request.upgrade === true && request.headers.upgrade?.toLowerCase() === "websocket"
+
+/**
+ * Gives an upgrade back to its server as an ordinary request. Node does that by itself only while nobody listens for
+ * upgrades, so our listener would make the program's routes hang for clients that offer HTTP/2, as Java's does.
+ */
+const declineUpgrade = (server: Server, request: IncomingMessage, socket: Duplex, head: Buffer): void => {
+  const { upgrade: _, ...headers } = request.headersDistinct
+  const lines = Object.entries(headers).flatMap(([name, values = []]) => values.map((value) => `${name}: ${value}\r\n`))
+  const text = `${request.method} ${request.url} HTTP/${request.httpVersion}\r\n${lines.join("")}\r\n`
+  socket.unshift(Buffer.concat([Buffer.from(text, "latin1"), head]))
+  server.emit(server instanceof TlsServer ? "secureConnection" : "connection", socket)
+}
+
+/** Makes the handlers, which close with the scope at the latest. */
+export const mount = Effect.fnUntraced(function* (
+  options: MountOptions,
+): Effect.fn.Return<GraphqlHandlers, never, Services | Scope.Scope> {
+  const prefix = prefixOf(options.path)
+  const token = tokenOf(options)
+  yield* checkLinks(prefix)
+  const scope = yield* Scope.fork(yield* Effect.scope)
+  const handlers = yield* Scope.provide(makeHandlers({ ...options, token }, { _tag: "Mounted", prefix }), scope)
+  const close = yield* Effect.cached(Effect.andThen(handlers.close(CLOSE_TIMEOUT_MS), Scope.close(scope, Exit.void)))
+  yield* Effect.addFinalizer(() => close)
+  return {
+    handle: (request, response, next) => {
+      if (next !== undefined && !handlers.isOurs(request)) return next()
+      // @fastify/websocket sends upgrades through the middleware.
+      if (isWebSocketUpgrade(request) && handlers.upgrade(request, request.socket, Buffer.alloc(0))) return
+      handlers.handle(request, response)
+    },
+    upgrade(this: unknown, request, socket, head) {
+      if (isWebSocketUpgrade(request) && handlers.upgrade(request, socket, head)) return true
+      // `this` is the server only if the function itself is the listener.
+      if (this instanceof Server && this.listenerCount("upgrade") === 1) declineUpgrade(this, request, socket, head)
+      return false
+    },
+    close: () => Effect.runPromise(close),
+  }
+})
