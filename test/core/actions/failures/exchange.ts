@@ -31,7 +31,9 @@ export const setUpExchange = Effect.fnUntraced(function* (database: Database) {
       run: () => (ledger.isDown ? Effect.fail(new Error("the ledger is down")) : Effect.void),
     })
   /** The options of a program with these monitors. */
-  const watching = (...monitors: ReadonlyArray<{ readonly id: string; readonly predicate?: string }>) => ({
+  const watching = (
+    ...monitors: ReadonlyArray<{ readonly id: string; readonly predicate?: string; readonly enabled?: boolean }>
+  ) => ({
     actions: [creditOn(...monitors.map(({ id }) => id))],
     prune: true,
     resources: {
@@ -50,5 +52,5 @@ export const setUpExchange = Effect.fnUntraced(function* (database: Database) {
       waitFor(expected.join(), states, (all) => all.join() === expected.join())
     return { runtime, resources: resourcesOf(runtime), actions, states, untilStates }
   })
-  return { storage, feed, ledger, creditOn, watching, start }
+  return { storage, feed, ledger, watching, start }
 })

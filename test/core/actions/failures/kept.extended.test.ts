@@ -134,6 +134,17 @@ describeEachDatabase("a failed delivery on %s", (database) => {
     }),
   )
 
+  it.live("can be retried at a later start, if the action subscribes to a disabled copy of its monitor", () =>
+    Effect.gen(function* () {
+      const { start, ledger, watching } = yield* withFailures
+      yield* Effect.scoped(start(watching({ id: "renamed" })))
+      ledger.isDown = false
+      const { actions, untilStates } = yield* start(watching({ id: "renamed" }, { id: "all", enabled: false }))
+      yield* actions.retryAll({ states: ["failed"] })
+      yield* untilStates("match succeeded", "match succeeded", "retracted succeeded")
+    }),
+  )
+
   it.live("keeps its network from being deleted without discard", () =>
     Effect.gen(function* () {
       const { start, watching } = yield* withFailures
