@@ -16,6 +16,7 @@ import {
   type DeliveryState,
   readActions,
   readDeliveries,
+  readDeliveriesOfMatch,
   readDelivery,
 } from "./store/views.ts"
 import { findStuck } from "./stuck.ts"
@@ -125,7 +126,13 @@ export const makeQueries = (stores: ReadonlyArray<Store>, written: Store, regist
     (kept) => [...new Set([...registry.actions.keys(), ...kept.flat().toSorted()])],
   )
 
-  const parts: InternalQueries["parts"] = Effect.fnUntraced(function* ({ states, action, store: only, after = null }) {
+  const parts: InternalQueries["parts"] = Effect.fnUntraced(function* ({
+    states,
+    action,
+    matchId,
+    store: only,
+    after = null,
+  }) {
     const among = stores.filter(({ name }) => only === undefined || name === only)
     if (among.length === 0) {
       const known = stores.map(({ name }) => name)
@@ -135,7 +142,11 @@ export const makeQueries = (stores: ReadonlyArray<Store>, written: Store, regist
     const begin = place === null ? 0 : among.findIndex(({ name }) => name === place.store)
     if (begin < 0 || (place === null && after !== null)) return yield* new InvalidCursor({ after: after! })
     const actions = yield* actionsIn(action, states)
-    const filter = { ...(states === undefined ? {} : { states }), ...(actions === undefined ? {} : { actions }) }
+    const filter = {
+      matchId,
+      ...(states === undefined ? {} : { states }),
+      ...(actions === undefined ? {} : { actions }),
+    }
     return among.slice(begin).map((store) => ({ store, filter, afterPk: store.name === place?.store ? place.pk : 0 }))
   })
 
@@ -181,6 +192,13 @@ export const makeQueries = (stores: ReadonlyArray<Store>, written: Store, regist
     count: Effect.fn("Actions.count")(function* ({ state, ...filter }: DeliveriesFilter = {}) {
       const states = state === undefined ? deliveryStates : [state]
       const found = yield* Effect.catchTag(parts({ ...filter, states }), "InvalidCursor", Effect.die)
+      const { matchId } = filter
+      if (matchId !== undefined) {
+        const rows = yield* Effect.forEach(found, (part) =>
+          part.store.read("count deliveries", (session) => readDeliveriesOfMatch(session, matchId, part.filter)),
+        )
+        return rows.flat().length
+      }
       const counts = yield* countsOf(
         found.map(({ store }) => store),
         states,

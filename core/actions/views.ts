@@ -26,6 +26,8 @@ export interface DeliveriesFilter {
   readonly state?: DeliveryState
   readonly action?: string
   readonly store?: string
+  /** Selects the deliveries of one match and of its retractions, in all its lives. */
+  readonly matchId?: string
 }
 
 export interface DeliveriesRequest extends DeliveriesFilter {

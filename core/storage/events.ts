@@ -55,3 +55,6 @@ export interface MatchState {
   /** Its newest life. */
   readonly life: number
 }
+
+/** The name of the runtime's own database among the stores. */
+export const RUNTIME_STORE = "runtime"

@@ -1,2 +1,1 @@
-/** The name of the runtime's own database among the stores. */
-export const RUNTIME = "runtime"
+export { RUNTIME_STORE as RUNTIME } from "../../storage/events.ts"

@@ -40,6 +40,7 @@ export interface DeliveryFilter {
   readonly states?: ReadonlyArray<DeliveryState>
   /** The actions to select; by default all. */
   readonly actions?: ReadonlyArray<string>
+  readonly matchId?: string | undefined
 }
 
 type Row = { readonly [column: string]: unknown }
@@ -79,6 +80,21 @@ const PAIRS = { read: 250, counted: 6 }
 const pairsOf = ({ states = deliveryStates, actions = [] }: DeliveryFilter) =>
   actions.flatMap((action) => states.map((state) => [action, state] as const))
 
+/** All deliveries of a match that pass a filter, in key order. They are few, so only the match is looked up by an index. */
+export const readDeliveriesOfMatch = async (
+  session: Session,
+  matchId: string,
+  { states = deliveryStates, actions }: DeliveryFilter,
+): Promise<ReadonlyArray<DeliveryRow>> => {
+  // No id has this character, and PostgreSQL refuses it.
+  if (matchId.includes("\0")) return []
+  const rows = await session.all<Row>(`select ${COLUMNS} where e.match_id = ?`, [matchId])
+  return rows
+    .map(rowOf)
+    .filter(({ state, action }) => states.includes(state) && (actions?.includes(action) ?? true))
+    .toSorted((a, b) => a.pk - b.pk)
+}
+
 /** A page of deliveries in key order. A filter with `states` must also have `actions`. */
 export const readDeliveries = async (
   session: Session,
@@ -86,6 +102,10 @@ export const readDeliveries = async (
   after: number,
   limit: number,
 ): Promise<ReadonlyArray<DeliveryRow>> => {
+  if (filter.matchId !== undefined) {
+    const rows = await readDeliveriesOfMatch(session, filter.matchId, filter)
+    return rows.filter(({ pk }) => pk > after).slice(0, limit)
+  }
   if (filter.actions === undefined) {
     const rows = await session.all<Row>(`select ${COLUMNS} where d.pk > ? order by d.pk limit ?`, [after, limit])
     return rows.map(rowOf)
@@ -155,7 +175,7 @@ export const COUNTED = 10_000
 /** Counts deliveries by action and state, omitting zero counts. */
 export const countDeliveries = async (
   session: Session,
-  filter: Required<DeliveryFilter>,
+  filter: Required<Omit<DeliveryFilter, "matchId">>,
 ): Promise<ReadonlyArray<DeliveryCount>> => {
   const one = `select count(*) as deliveries, min(pk) as pk from (select pk from blockwatcher_action_deliveries
     where action = ? and state = ? order by pk limit ?) counted`

@@ -1,10 +1,12 @@
-import { Clock, Effect } from "effect"
-import { formatDuration } from "../../base/format.ts"
+import { Clock, Effect, String } from "effect"
+import { counted, formatDuration } from "../../base/format.ts"
 import { waitText } from "../../model/confirmations.ts"
 import type { Cursor } from "../../model/cursor.ts"
 import type { Match } from "../../model/sink-event.ts"
 import { type MatchDelivery, Storage, type StoredMatch } from "../../storage/storage.ts"
+import { actionOf } from "../../storage/events.ts"
 import { codeOfReason, type LetterCode } from "../../storage/letter-reason.ts"
+import { type ActionOutcome, needsOperator, outcomeText } from "../../storage/operations/match-actions.ts"
 import { type Finding, reasonText, sentences } from "./explanation.ts"
 import { backfillCommand, type Explained, type History, recheckCommand } from "./history.ts"
 import { lateMemberAdvice } from "./unlisted.ts"
@@ -15,14 +17,31 @@ export const PRUNED = "It matched, but its rows are pruned, so its deliveries ar
 
 const FAILURES: ReadonlySet<LetterCode> = new Set(["predicate", "unread_state"])
 
-const deliveryText = ({ sinkTrouble, waits }: Explained, delivery: MatchDelivery, now: number): string => {
+const because = (reason: string | null): string => (reason === null ? "" : ` (${reasonText(reason)})`)
+
+const afterAttempts = (attempts: number): string => (attempts === 0 ? "" : ` after ${counted(attempts, "attempt")}`)
+
+const actionText = (outcome: ActionOutcome): string => {
+  const { id, state, attempts, code, reason } = outcome
+  // Only failed attempts are counted.
+  const tries = state === "succeeded" ? "" : afterAttempts(attempts)
+  const remedy =
+    code === "outcome_unknown"
+      ? `Ask the provider what happened, and record that with \`blockwatcher actions resolve ${id}\`.`
+      : `Once that is dealt with, \`blockwatcher actions retry ${id}\` runs it again.`
+  return sentences(
+    `${String.capitalize(outcomeText(outcome))}${tries}${because(reason)}.`,
+    needsOperator(outcome) && remedy,
+  )
+}
+
+const sinkText = ({ sinkTrouble, waits }: Explained, delivery: MatchDelivery, now: number): string => {
   const { sink, state, attempts, reason, unconfirmed } = delivery
   if (unconfirmed !== undefined) {
     const waited = formatDuration(Math.max(1_000, now - unconfirmed.since), 1)
     return `Unconfirmed at "${sink}" for ${waited}: it waits for ${waitText(waits, sink, unconfirmed.primary)}.`
   }
-  const why = reason === null ? "" : ` (${reasonText(reason)})`
-  const tries = attempts === 0 ? "" : ` after ${attempts} ${attempts === 1 ? "attempt" : "attempts"}`
+  const [why, tries] = [because(reason), afterAttempts(attempts)]
   switch (state) {
     case "DELIVERED":
       return `Delivered to "${sink}".`
@@ -36,6 +55,20 @@ const deliveryText = ({ sinkTrouble, waits }: Explained, delivery: MatchDelivery
       return `Retracted at "${sink}"${why}.`
   }
 }
+
+const NO_ACTION = "No delivery to an action is stored: no action has got it, or the retention has ended."
+
+/** Describes each delivery. The actions stand in for the built-in sink. */
+const deliveryTexts = (monitor: Explained, deliveries: ReadonlyArray<MatchDelivery>, now: number) =>
+  deliveries.flatMap((delivery) => {
+    const { actions, retraction } = delivery
+    if (actions === undefined) return sinkText(monitor, delivery, now)
+    return [
+      actions.length === 0 && deliveries.every(({ sink }) => actionOf(sink) === null) && NO_ACTION,
+      ...actions.map(actionText),
+      retraction !== null && retraction.state !== "DELIVERED" && "The retraction has not reached the actions.",
+    ]
+  })
 
 const whatItDid = ({ id, alert, sum, count }: Match): string => {
   if (alert?.escalation === id) return "It matched, and made an alert critical that was already firing."
@@ -81,7 +114,7 @@ export const explainStored = Effect.fnUntraced(function* (
     hasFailed ? "The monitor failed on it, which made it a dead letter." : whatItDid(match),
     revision !== compiled.matchRevision && "That was before the monitor was edited.",
     isRetracted && `Then it was retracted: a reorganisation or a rewind took back block ${cursor.primary}.`,
-    ...deliveries.map((delivery) => deliveryText(monitor, delivery, now)),
+    ...deliveryTexts(monitor, deliveries, now),
     !isRetracted && missing(),
     deliveries.some(({ state, deadLetter }) => state === "DEAD" && deadLetter !== null) &&
       (hasFailed

@@ -5,10 +5,12 @@ import type { Cursor } from "../../model/cursor.ts"
 import { columnsOf, computed, cursorIn, rowOf, type RowOf } from "../columns.ts"
 import { deadLetterId } from "../dead-letter-id.ts"
 import { DeliveryEntity, GateHitEntity, MatchEntity } from "../entities/rows.ts"
+import { OUTBOX_SINK } from "../events.ts"
 import { HIT } from "../gate-rows.ts"
 import { all, type Database, type Read } from "../queries.ts"
 import { indexedBy, sql, unindexed } from "../sql.ts"
 import { discardedReason } from "../letter-reason.ts"
+import { type ActionOutcome, needsOperator, outcomeText, readActionOutcomes } from "./match-actions.ts"
 
 /** One life of a match. */
 export interface StoredMatch {
@@ -40,7 +42,7 @@ export interface DeliveryProgress {
   readonly state: DeliveryState
   /** The number of attempts, as far as they are stored, which may be only with the outcome. */
   readonly attempts: number
-  /** Why it is dead, or how far its retraction is. */
+  /** Why it is dead, how far its retraction is, or which actions have failed or are parked. */
   readonly reason: string | null
   /** When it got its outcome, in ms since 1970. */
   readonly settledAt: number | null
@@ -63,6 +65,8 @@ export interface MatchDelivery extends DeliveryProgress {
   readonly sink: string
   /** Set while it waits for confirmations. */
   readonly unconfirmed?: Unconfirmed
+  /** What each action did, as far as that is still stored. Set once the built-in sink has accepted the match. */
+  readonly actions?: ReadonlyArray<ActionOutcome>
   /** The id of its dead letter, while it is one. */
   readonly deadLetter: string | null
   /** What became of the match's retraction. Null unless it is retracted and the sink may have got it. */
@@ -143,7 +147,7 @@ const OF_DELIVERY = Struct.pick(d, [
 ])
 const DELIVERY = rowOf({
   index: computed<number>({ sqlite: "$7", postgres: "u.index" }),
-  ended: columnsOf(MatchEntity, "m").ended,
+  ...Struct.pick(columnsOf(MatchEntity, "m"), ["ended", "life"]),
   ...OF_DELIVERY,
 })
 
@@ -165,7 +169,7 @@ export const lookupSql = {
     postgres: `SELECT ${DELIVERY.postgres}
       FROM unnest($1::text[], $2::bigint[], $3::bigint[], $4::text[], $5::bigint[], $6::bigint[], $7::bigint[])
         u(network, p, s, id, first, last, index)
-      CROSS JOIN LATERAL (SELECT pk, coalesce(kept_primary, primary_pos) AS p, ended FROM matches
+      CROSS JOIN LATERAL (SELECT pk, coalesce(kept_primary, primary_pos) AS p, ended, life FROM matches
         WHERE network = u.network AND primary_pos = u.p AND secondary_pos = u.s AND id = u.id
         AND life BETWEEN u.first AND u.last ORDER BY life DESC LIMIT 1) m
       CROSS JOIN LATERAL (SELECT ${rowOf(OF_DELIVERY).postgres} FROM deliveries d
@@ -210,6 +214,12 @@ const deliveryOf = (network: string, rows: ReadonlyArray<Delivery>): MatchDelive
   return { ...delivery, state: "RETRACTED", reason: progress, retraction }
 }
 
+const withActions = (delivery: MatchDelivery, actions: MatchDelivery["actions"]): MatchDelivery => {
+  if (delivery.sink !== OUTBOX_SINK || actions === undefined) return delivery
+  const halted = actions.filter(needsOperator).map(outcomeText)
+  return { ...delivery, actions, reason: halted.length === 0 ? delivery.reason : halted.join("; ") }
+}
+
 export const lookupOperations = ({ read }: Database): LookupOperations => ({
   matchesAt: (network, monitor, primary) =>
     read("matchesAt", () => MATCH.all(lookupSql.matchesAt, network, monitor, primary)),
@@ -240,9 +250,15 @@ export const lookupOperations = ({ read }: Database): LookupOperations => ({
         [...matches.keys()],
       )
       const byMatch = Map.groupBy(rows, ({ index }) => index)
+      const actions = yield* readActionOutcomes(
+        matches.flatMap(({ id }, index) => {
+          const accepted = byMatch.get(index)?.find(({ sink, state }) => sink === OUTBOX_SINK && state === "delivered")
+          return accepted === undefined ? [] : [{ id, life: accepted.life, index }]
+        }),
+      )
       return matches.map(({ network }, i) =>
         Array.from(Map.groupBy(byMatch.get(i) ?? [], ({ sink }) => sink).values(), (ofSink) =>
-          deliveryOf(network, ofSink),
+          withActions(deliveryOf(network, ofSink), actions.get(i)),
         ),
       )
     }),

@@ -226,6 +226,7 @@ builder.queryFields((t) => ({
       state: t.arg({ type: ActionDeliveryStateType, required: false, description: "Only deliveries in this state." }),
       action: t.arg.id({ required: false, description: "Only deliveries to this action." }),
       store: t.arg.id({ required: false, description: "Only deliveries in this store." }),
+      matchId: t.arg.id({ required: false, description: "Only deliveries of this match and of its retractions." }),
       first: t.arg.int({
         required: false,
         defaultValue: 50,
@@ -233,9 +234,9 @@ builder.queryFields((t) => ({
       }),
       after: t.arg.string({ required: false, description: "The `endCursor` of the previous page." }),
     },
-    resolve: (_, { state, action, store, first, after }, context) => {
+    resolve: (_, { state, action, store, matchId, first, after }, context) => {
       const limit = pageSize(first)
-      const filter = defined({ state, action, store })
+      const filter = defined({ state, action, store, matchId })
       return readPage(
         context,
         Actions.use((actions) => actions.list({ ...filter, limit, after: after ?? null })).pipe(

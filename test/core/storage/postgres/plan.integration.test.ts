@@ -199,6 +199,8 @@ describe.each(states)("hot statements on tables that are %s", (tables) => {
     ["sweep", "matches_unlisted", "network = $1) AND (pk > $3))"],
     ["deleteMatches", "matches_pkey", "pk = ANY ($1))"],
     ["placesOfMatches", "blockwatcher_events_match", "match_id = m.id) AND (life = m.life)"],
+    ["actionOutcomes", "blockwatcher_events_match", "match_id = u.id) AND (life = u.life)"],
+    ["actionOutcomes", "blockwatcher_action_deliveries_event", "event_seq = "],
     ["matchState", "blockwatcher_events_match", "match_id = $1)"],
     ["retractEvents", "matches_pkey", "pk = u.pk)"],
     ["retractEvents", "blockwatcher_events_match", "match_id = m.id) AND (life = m.life)"],

@@ -73,7 +73,7 @@ export const Deliveries = ({ match }: { readonly match: Match }) => {
             <Table
               label="Sinks"
               rows={outcomes}
-              keyOf={({ sink }) => sink}
+              keyOf={({ id, sink }) => id ?? sink}
               columns={[
                 { title: "Sink", cell: ({ sink }) => <Link href={paths.sink(sinkOf(sink))}>{sink}</Link> },
                 { title: "Outcome", cell: ({ tone, state }) => <Status tone={tone}>{state}</Status> },

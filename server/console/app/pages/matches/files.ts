@@ -2,6 +2,7 @@
 import { formatCount } from "../../../../../core/base/format.ts"
 import { graphql, type ResultOf } from "../../api/graphql.ts"
 import { request } from "../../api/request.ts"
+import { actionStateOf, showsSink } from "./action-states.ts"
 import { csvLines } from "./csv.ts"
 import { newestLives, type Selection } from "./selection.ts"
 
@@ -58,6 +59,12 @@ const PAGE = graphql(`
             state
             settledAt
             reason
+            actions {
+              action
+              kind
+              state
+              reason
+            }
             retraction {
               state
             }
@@ -88,6 +95,14 @@ const TIMEOUT_MS = 60_000
 const deliveryText = ({ sink, state, retraction }: Match["deliveries"][number]): string =>
   `${sink}: ${(retraction === null ? state : `retraction ${retraction.state}`).toLowerCase()}`
 
+const deliveriesText = (deliveries: Match["deliveries"]): string => {
+  const actions = deliveries.flatMap((delivery) => delivery.actions ?? []).map(actionStateOf)
+  return [
+    ...deliveries.filter(showsSink).map(deliveryText),
+    ...actions.map(({ sink, state }) => `${sink}: ${state.toLowerCase()}`),
+  ].join(", ")
+}
+
 const columnsOf = ({ message, acknowledgement, alert, ...match }: Match) => ({
   time: match.time,
   network: match.network,
@@ -95,7 +110,7 @@ const columnsOf = ({ message, acknowledgement, alert, ...match }: Match) => ({
   severity: message.severity.toLowerCase(),
   retracted: match.retracted,
   message: message.text,
-  deliveries: match.deliveries.map(deliveryText).join(", "),
+  deliveries: deliveriesText(match.deliveries),
   acknowledged_by: acknowledgement?.by,
   acknowledged_at: acknowledgement?.at,
   comment: acknowledgement?.comment,

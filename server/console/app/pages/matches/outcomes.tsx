@@ -5,6 +5,7 @@ import { graphql, type ResultOf } from "../../api/graphql.ts"
 import { paths } from "../../shell/paths.ts"
 import type { Tone } from "../../ui/badge.tsx"
 import { Age, counted, formatDuration, Time, visible } from "../../ui/values.tsx"
+import { actionStateOf, showsSink } from "./action-states.ts"
 
 export const MatchDeliveries = graphql(`
   fragment MatchDeliveries on Match {
@@ -21,6 +22,16 @@ export const MatchDeliveries = graphql(`
       reason
       settledAt
       deadLetter
+      actions {
+        id
+        action
+        kind
+        state
+        attempts
+        code
+        reason
+        settledAt
+      }
       unconfirmed {
         since
         waitingFor
@@ -79,6 +90,8 @@ type Surroundings = ResultOf<typeof SURROUNDINGS>
 /** What became of a match at one sink, and why, as a row of the table of deliveries. */
 export interface SinkOutcome {
   readonly sink: string
+  /** The id of a delivery to an action. An action has one row for the match, and one for its retraction. */
+  readonly id?: string
   readonly tone: Tone
   readonly state: string
   readonly why: ReactNode
@@ -189,6 +202,58 @@ const outcomeOf = (delivery: Delivery, match: Match, around: Surroundings): Omit
   }
 }
 
+const whyOfAction = ({ id, state, attempts, code, settledAt }: NonNullable<Delivery["actions"]>[number]): ReactNode => {
+  const retry = <code>blockwatcher actions retry {id}</code>
+  switch (state) {
+    case "WAITING":
+      return attempts === 0 ? "It has not run yet." : `It is retried after ${counted(attempts, "failed attempt")}.`
+    case "RUNNING":
+      return "The action is running."
+    case "SUCCEEDED":
+      return (
+        <>
+          The action finished <Time value={settledAt} missing="" />.
+        </>
+      )
+    case "CANCELLED":
+      return (
+        <>
+          It was given up <Time value={settledAt} missing="" />.
+        </>
+      )
+    case "FAILED":
+      return (
+        <>
+          It failed{attempts > 0 && ` after ${counted(attempts, "attempt")}`}. Remove the cause, and run {retry}.
+        </>
+      )
+    case "PARKED":
+      return code === "outcome_unknown" ? (
+        <>
+          Ask the provider what happened, and record that with <code>blockwatcher actions resolve {id}</code>.
+        </>
+      ) : (
+        <>Deal with the reason below, and only then run {retry}.</>
+      )
+  }
+}
+
+const actionOutcomesOf = (delivery: Delivery, { deliveries }: Match): ReadonlyArray<SinkOutcome> => {
+  const { sink, actions } = delivery
+  if (actions?.length === 0 && !showsSink(delivery) && !deliveries.some((other) => other.sink.startsWith(`${sink}/`)))
+    return [{ sink, tone: "neutral", state: "No record", why: "No action has got it, or the retention has ended." }]
+  return (actions ?? []).map((one) => ({
+    ...actionStateOf(one),
+    id: one.id,
+    why: (
+      <>
+        {whyOfAction(one)}
+        {quoted(one.reason)}
+      </>
+    ),
+  }))
+}
+
 /** Its deliveries with the failed ones first, the monitor's other sinks, and the destinations that the monitor does not reach. */
 export const outcomesOf = (match: Match, around: Surroundings): ReadonlyArray<SinkOutcome> => {
   const stored = new Set(match.deliveries.map(({ sink }) => sink))
@@ -197,7 +262,10 @@ export const outcomesOf = (match: Match, around: Surroundings): ReadonlyArray<Si
   const others = around.sinks.filter(({ id }) => !stored.has(id))
   return [
     ...match.deliveries
-      .map((delivery) => ({ sink: delivery.sink, ...outcomeOf(delivery, match, around) }))
+      .flatMap((delivery) => [
+        ...actionOutcomesOf(delivery, match),
+        ...(showsSink(delivery) ? [{ sink: delivery.sink, ...outcomeOf(delivery, match, around) }] : []),
+      ])
       .toSorted((a, b) => Number(b.tone === "bad") - Number(a.tone === "bad")),
     ...others
       .filter(({ id }) => reached.has(id))

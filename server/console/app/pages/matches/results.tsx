@@ -6,6 +6,7 @@ import { Loaded } from "../../ui/loaded.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { Pager, usePaging } from "../../ui/pager.tsx"
 import { counted, visible } from "../../ui/values.tsx"
+import { actionStateOf, showsSink } from "./action-states.ts"
 import { AcknowledgeAll } from "./acknowledge.tsx"
 import { Behind } from "./live.tsx"
 import { MatchList } from "./match-list.tsx"
@@ -47,6 +48,11 @@ const FOUND = graphql(
             deliveries {
               sink
               state
+              actions {
+                action
+                kind
+                state
+              }
               retraction {
                 state
               }
@@ -87,15 +93,23 @@ const outcomeOf = ({ sink, state, retraction }: MatchSearchResult["deliveries"][
   }
 }
 
-const Outcomes = ({ match: { deliveries, acknowledgement } }: { readonly match: MatchSearchResult }) => (
+const outcomesOf = ({ deliveries }: MatchSearchResult): ReadonlyArray<readonly [Tone, string]> => {
+  const actions = deliveries.flatMap((delivery) => delivery.actions ?? []).map(actionStateOf)
+  const outcomes = [
+    ...deliveries.filter(showsSink).map(outcomeOf),
+    ...actions.map(({ sink, tone, state }) => [tone, `${state} at ${sink}`] as const),
+  ]
+  return outcomes.length === 0 ? [["neutral", "No delivery is recorded"]] : outcomes
+}
+
+const Outcomes = ({ match }: { readonly match: MatchSearchResult }) => (
   <div className="match-outcomes muted">
-    {deliveries.map(outcomeOf).map(([tone, text]) => (
+    {outcomesOf(match).map(([tone, text]) => (
       <Status key={text} tone={tone}>
         {text}
       </Status>
     ))}
-    {deliveries.length === 0 && <Status tone="neutral">No delivery is recorded</Status>}
-    {acknowledgement && <span>Acknowledged by {visible(acknowledgement.by)}</span>}
+    {match.acknowledgement && <span>Acknowledged by {visible(match.acknowledgement.by)}</span>}
   </div>
 )
 

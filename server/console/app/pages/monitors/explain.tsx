@@ -26,6 +26,15 @@ const EXPLAIN = graphql(`
         sink
         state
         reason
+        actions {
+          action
+          kind
+          state
+          reason
+        }
+        retraction {
+          state
+        }
       }
     }
   }

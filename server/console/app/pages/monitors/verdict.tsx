@@ -3,6 +3,7 @@ import { paths } from "../../shell/paths.ts"
 import { Badge, capitalised, Status } from "../../ui/badge.tsx"
 import { Facts } from "../../ui/page.tsx"
 import { visible } from "../../ui/values.tsx"
+import { type ActionOutcome, actionStateOf, showsSink } from "../matches/action-states.ts"
 
 const VERDICTS = {
   NOT_SELECTED: ["neutral", "Not selected"],
@@ -37,6 +38,26 @@ interface Delivery {
   readonly sink: string
   readonly state: keyof typeof DELIVERY_TONES
   readonly reason: string | null
+  readonly actions: ReadonlyArray<ActionOutcome & { readonly reason: string | null }> | null
+  readonly retraction: { readonly state: string } | null
+}
+
+/** One fact for each action, with what became of the match and of its retraction. */
+const actionFacts = (deliveries: ReadonlyArray<Delivery>) => {
+  const outcomes = deliveries.flatMap(({ actions }) => actions ?? []).map((one) => ({ ...one, ...actionStateOf(one) }))
+  return Array.from(
+    Map.groupBy(outcomes, ({ sink }) => sink),
+    ([sink, own]) =>
+      [
+        sink,
+        own.map(({ kind, tone, state, reason }) => (
+          <div key={kind} className="row">
+            <Status tone={tone}>{state}</Status>
+            {reason !== null && <span className="muted">{visible(reason)}</span>}
+          </div>
+        )),
+      ] as const,
+  )
 }
 
 export const DeliveryStates = ({
@@ -47,13 +68,19 @@ export const DeliveryStates = ({
   readonly deliveries: ReadonlyArray<Delivery>
 }) => (
   <Facts
-    items={deliveries.map(({ sink, state, reason }) => [
-      sink,
-      <div key={sink} className="row">
-        <Status tone={DELIVERY_TONES[state]}>{capitalised(state)}</Status>
-        {reason !== null && <span className="muted">{visible(reason)}</span>}
-        {state === "DEAD" && <Link href={paths.deadLetters({ sink, monitor })}>Open the dead letters</Link>}
-      </div>,
-    ])}
+    items={[
+      ...deliveries.filter(showsSink).map(
+        ({ sink, state, reason }) =>
+          [
+            sink,
+            <div key={sink} className="row">
+              <Status tone={DELIVERY_TONES[state]}>{capitalised(state)}</Status>
+              {reason !== null && <span className="muted">{visible(reason)}</span>}
+              {state === "DEAD" && <Link href={paths.deadLetters({ sink, monitor })}>Open the dead letters</Link>}
+            </div>,
+          ] as const,
+      ),
+      ...actionFacts(deliveries),
+    ]}
   />
 )

@@ -36,6 +36,15 @@ const MATCHES = graphql(`
             sink
             state
             reason
+            actions {
+              action
+              kind
+              state
+              reason
+            }
+            retraction {
+              state
+            }
           }
         }
       }

@@ -1,0 +1,54 @@
+import { Effect, Schema } from "effect"
+import { assert, describe, it, vi } from "vitest"
+import { Action, Match } from "../../core/index.ts"
+import { allTransfers, transfer } from "../support/scripted-network.ts"
+import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
+import { assertAccessible, assertFitsPhone, useConsole } from "./support.ts"
+
+const on = Match.of("all", Schema.Unknown)
+const REASON = "the account <b>alice</b> is locked"
+
+describe("the console's view of actions", () => {
+  const feed = new ScriptedFeed()
+  const app = useConsole({
+    plugins: [scriptedSource(feed)],
+    actions: [
+      Action.make({ name: "notify", on, run: () => Effect.void }),
+      Action.make({ name: "credit", on, retry: { maxAttempts: 1 }, run: () => Effect.fail(new Error(REASON)) }),
+      Action.make({
+        name: "audit",
+        on: Match.of("all", Schema.Struct({ memo: Schema.String })),
+        run: () => Effect.void,
+      }),
+    ],
+    resources: { networks: [{ id: "test", module: "scripted", config: {} }], monitors: [allTransfers(["actions"])] },
+  })
+
+  it("gives each action's state and reason for a match and its retraction", async () => {
+    feed.append([], [transfer(1)])
+    const id = await vi.waitUntil(
+      async () => (await app.api("{ matches { nodes { id } } }")).matches.nodes[0]?.id,
+      60_000,
+    )
+    const page = await app.open(`/matches/${encodeURIComponent(id)}`)
+    const row = (name: RegExp) => page.getByRole("row", { name })
+    await row(/actions/)
+      .first()
+      .waitFor()
+    assert.strictEqual(await page.getByText("Delivered").count(), 0)
+    await row(/actions\/credit Failed .*actions retry runtime:2/)
+      .getByText(REASON)
+      .waitFor()
+    await row(/actions\/notify Succeeded/).waitFor()
+    await row(/actions\/audit Parked .*memo/).waitFor()
+    await assertAccessible(page)
+    await assertFitsPhone(page)
+
+    feed.fork(1, "other", [], [])
+    await row(/actions\/credit Retraction failed/).waitFor()
+    await row(/actions\/notify Retraction succeeded/).waitFor()
+
+    const results = await app.open("/matches?since=1970-01-01T00:00:00Z")
+    await results.getByText("Retraction failed at actions/credit").waitFor()
+  })
+})
