@@ -5,6 +5,8 @@ import { type Problem, under } from "../model/problem.ts"
 import { decodeConfig } from "../plugin/config/decode-config.ts"
 import { ignoreRejection, isThenable } from "../plugin/guard/shape.ts"
 import type { TypedMonitor } from "../plugin/typed-monitor.ts"
+import type { DatabaseClient } from "./client/client.ts"
+import { awaitingQueries } from "./client/handler.ts"
 import type {
   ActionContext,
   AsyncActionContext,
@@ -13,6 +15,7 @@ import type {
   Operations,
   StandingContext,
   Subscription,
+  WithTransaction,
 } from "./context.ts"
 import { nameProblems, refuseInvalid } from "./error.ts"
 import { isMonitor, matchesOf, type MatchOf } from "./match.ts"
@@ -24,8 +27,8 @@ export type * from "./context.ts"
 type Key = string | number | bigint | null
 
 /**
- * A handler of the embedding program. Its writes through `em` commit once per event, in one transaction. The handler itself
- * can run again, and then repeats its writes through any other client.
+ * A handler of the embedding program. Its writes through `em` or `tx` commit once per event, in one transaction. The handler
+ * itself can run again, and then repeats any other write.
  */
 export interface Action<E = any, R = any> {
   readonly name: string
@@ -38,6 +41,7 @@ export interface Action<E = any, R = any> {
   readonly confirmations?: DeclaredConfirmations | undefined
   /** Whether the runner tracks which matches are applied, and calls `run` only to change that. */
   readonly standing?: boolean
+  readonly client?: DatabaseClient | undefined
   readonly run: (context: ActionContext<any, any>) => Effect.Effect<unknown, E, R>
 }
 
@@ -52,15 +56,20 @@ type OneOrMore<A> = A | ReadonlyArray<A>
 type Each<On> = On extends ReadonlyArray<infer One> ? One : On
 type ServicesOf<A> = A extends Effect.Effect<any, any, infer R> ? R : never
 
-interface Definition<On> {
+interface Definition<On, Tx> {
   /** The action's name. It is stored with each delivery, so renaming creates a different action. */
   readonly name: string
   readonly on: On
+  /**
+   * The program's own client of the event store's PostgreSQL database, such as `fromDrizzle(db)`. Each run then gets a
+   * transaction of that client as `tx`, and runs again if it conflicts with another writer. It cannot have `calls`.
+   */
+  readonly client?: DatabaseClient<Tx> | undefined
   /** The retry policy for failed runs. Default: attempts for a day, with delays of up to 30 s. */
   readonly retry?: Partial<Retry>
   /**
    * The longest that one run may take, in ms. Default: 30 s. At most one hour. An `async` run that takes longer may
-   * overlap later runs, but its writes through `em` are discarded.
+   * overlap later runs, but its writes through `em` or `tx` are discarded.
    */
   readonly timeoutMs?: number
   /**
@@ -123,15 +132,16 @@ const watchingKeys = (
 }
 
 const define = (
-  definition: Omit<Definition<any>, "oneAtATime"> & Pick<Action, "oneAtATime"> & { readonly calls?: Operations },
+  definition: Omit<Definition<any, any>, "oneAtATime"> & Pick<Action, "oneAtATime"> & { readonly calls?: Operations },
   run: Action["run"],
   ownProblems: ReadonlyArray<Problem>,
 ): Action<any, never> => {
-  const { name, oneAtATime, confirmations, calls = {}, timeoutMs = TIMEOUT_MS } = definition
+  const { name, oneAtATime, confirmations, client, calls = {}, timeoutMs = TIMEOUT_MS } = definition
   const on = subscriptionsIn(definition.on)
   const retry = decodeRetry(definition.retry ?? {})
   const problems = [...nameProblems(name), ...onProblems(on), ...callProblems(calls), ...ownProblems]
   if (oneAtATime !== undefined) problems.push(...functionProblems({ oneAtATime }))
+  if (client !== undefined) problems.push(...clientProblems(client, calls))
   if (Result.isFailure(retry)) problems.push(...under("retry", retry.failure))
   const wait = decodeConfig(DeclaredConfirmations, confirmations === undefined ? 0 : confirmations)
   if (Result.isFailure(wait)) problems.push(...under("confirmations", wait.failure))
@@ -145,6 +155,7 @@ const define = (
     name,
     on,
     calls,
+    client,
     retry: Result.getOrThrow(retry),
     timeoutMs,
     confirmations: Result.getOrThrow(wait),
@@ -163,43 +174,52 @@ export const Action = {
     E = unknown,
     R = never,
     const Ops extends Operations = {},
+    Tx = undefined,
   >(
-    definition: Definition<On> & {
+    definition: Definition<On, Tx> & {
       readonly calls?: Ops
       readonly run: (
-        context: AwaitableActionContext<Each<On>, Ops>,
+        context: AwaitableActionContext<Each<On>, Ops> & WithTransaction<Tx>,
       ) => Effect.Effect<unknown, E, R> | PromiseLike<unknown>
     },
-  ): Action<E, R> => define(definition, fromEither(definition.run), functionProblems({ run: definition.run })),
+  ): Action<E, R> =>
+    define(
+      definition,
+      fromEither(awaitingQueries(definition.client, definition.run)),
+      functionProblems({ run: definition.run }),
+    ),
 
   /** Defines an action whose `run` is an async function. */
-  async: <const On extends OneOrMore<Subscription | TypedMonitor>, const Ops extends Operations = {}>(
-    definition: Definition<On> & {
+  async: <const On extends OneOrMore<Subscription | TypedMonitor>, const Ops extends Operations = {}, Tx = undefined>(
+    definition: Definition<On, Tx> & {
       readonly calls?: Ops
-      readonly run: (context: AsyncActionContext<Each<On>, Ops>) => PromiseLike<unknown>
+      readonly run: (context: AsyncActionContext<Each<On>, Ops> & WithTransaction<Tx>) => PromiseLike<unknown>
     },
   ): Action<unknown, ServicesOf<ReturnType<Ops[keyof Ops]["call"]>>> =>
     define(
       definition,
-      fromAsync(definition.run, awaitedEffectWarning(`run of action "${definition.name}"`)),
+      fromAsync(
+        awaitingQueries(definition.client, definition.run),
+        awaitedEffectWarning(`run of action "${definition.name}"`),
+      ),
       functionProblems({ run: definition.run }),
     ),
 
   /**
    * Defines an action that applies each canonical match once and reverts it when it is retracted, in whatever order the
    * deliveries run. `revert` gets the payload that `apply` got. Both may return an Effect, a promise or nothing.
-   * This holds only for their writes through `em`.
+   * This holds only for their writes through `em` or `tx`.
    */
-  whileStanding: <const On extends OneOrMore<MatchOf | TypedMonitor>, Applied, Reverted>(
-    definition: Omit<Definition<On>, "name"> & {
+  whileStanding: <const On extends OneOrMore<MatchOf | TypedMonitor>, Applied, Reverted, Tx = undefined>(
+    definition: Omit<Definition<On, Tx>, "name"> & {
       /** The action's name. Default: the id of the monitor, if there is only one. */
       readonly name?: string
-      readonly apply: (context: StandingContext<Each<On>>) => Applied
-      readonly revert: (context: StandingContext<Each<On>>) => Reverted
+      readonly apply: (context: StandingContext<Each<On>> & WithTransaction<Tx>) => Applied
+      readonly revert: (context: StandingContext<Each<On>> & WithTransaction<Tx>) => Reverted
     },
   ): Action<unknown, ServicesOf<Applied> | ServicesOf<Reverted>> => {
     const on = subscriptionsIn(definition.on) as ReadonlyArray<MatchOf>
-    const { apply, revert, name = (on.length === 1 && on[0]!.monitor) || "" } = definition
+    const { apply, revert, client, name = (on.length === 1 && on[0]!.monitor) || "" } = definition
     const problems = [...functionProblems({ apply, revert })]
     if (on.some(({ kind }) => kind !== "match")) {
       problems.push({
@@ -216,7 +236,9 @@ export const Action = {
     const ofApply = awaitedEffectWarning(`apply of action "${name}"`)
     const ofRevert = awaitedEffectWarning(`revert of action "${name}"`)
     const run: Action["run"] = (context) =>
-      context.event.type === "match" ? runHandler(apply, context, ofApply) : runHandler(revert, context, ofRevert)
+      context.event.type === "match"
+        ? runHandler(awaitingQueries(client, apply), context, ofApply)
+        : runHandler(awaitingQueries(client, revert), context, ofRevert)
     return { ...define({ ...definition, name }, run, problems), standing: true }
   },
 }
@@ -233,6 +255,18 @@ const onProblems = (on: ReadonlyArray<Subscription>): ReadonlyArray<Problem> => 
   return names
     .filter((name, i) => names.indexOf(name) < i)
     .map((name) => ({ path: "on", message: `holds ${name} twice; leave one out` }))
+}
+
+const clientProblems = (client: DatabaseClient, calls: Operations): ReadonlyArray<Problem> => {
+  if (typeof client?.transaction !== "function" || typeof client.query !== "function") {
+    const makers = "fromPg, fromDrizzle, fromKysely, fromPrisma or fromEffectSql"
+    return [{ path: "client", message: `must come from ${makers}, or have the functions transaction and query` }]
+  }
+  if (client.poolSize !== undefined && !(client.poolSize >= 1))
+    return [{ path: "client.poolSize", message: "must be a number of at least 1" }]
+  if (Object.keys(calls).length === 0) return []
+  const advice = "emit an event, and call the provider in an action on that event"
+  return [{ path: "calls", message: `would hold the transaction of the client open; ${advice}` }]
 }
 
 const callProblems = (calls: Operations): ReadonlyArray<Problem> => {

@@ -28,7 +28,7 @@ export class Actions extends Context.Service<
   Actions,
   Commands & {
     /**
-     * Stores an event, with a delivery for each action that subscribes to its type. Without `em`, it uses a transaction
+     * Stores an event, with a delivery for each action that subscribes to its type. Without `em` or `client`, it uses a transaction
      * of its own.
      */
     readonly emit: Emit

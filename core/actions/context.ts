@@ -59,8 +59,8 @@ export interface ActionContext<On = Subscription, Ops extends Operations = Opera
   /**
    * The program's entities. Changes are staged and committed with the emitted events after `run` succeeds. Flushes and
    * direct writes are refused, and no transaction is open during the run. A changed entity needs a version property,
-   * which detects concurrent changes. After such a conflict, `run` runs again. Only writes through `em` take effect
-   * exactly once: those through another client, such as `pg` or Drizzle, must be safe to repeat.
+   * which detects concurrent changes. After such a conflict, `run` runs again. During the run, the program's
+   * own manager stands for this one. To write through another library, such as Drizzle, give the action a `client`.
    */
   readonly em: EntityManager
   /** Emits an event that commits with the writes. It belongs to the tenant of this event. */
@@ -102,6 +102,15 @@ export interface AsyncActionContext<On = Subscription, Ops extends Operations = 
   }
   /** Aborted when the run times out or is interrupted by a shutdown. */
   readonly signal: AbortSignal
+}
+
+/** What an action's function gets from its `client`. */
+export interface WithTransaction<Tx> {
+  /**
+   * The run's open transaction. What is written through it takes effect exactly once, unlike a write through the pool.
+   * It is undefined without a `client`, and with `fromEffectSql`.
+   */
+  readonly tx: Tx
 }
 
 /** The argument of `apply` and `revert`. */

@@ -1,6 +1,9 @@
 import { randomUUID } from "node:crypto"
 import type { EntityManager } from "@mikro-orm/core"
 import { Clock, Effect } from "effect"
+import type { DatabaseClient } from "./client/client.ts"
+import { clientFailed } from "./client/failure.ts"
+import { findReach, sessionThrough } from "./client/session.ts"
 import { EmitRefused, type InvalidPayload } from "./error.ts"
 import type { EventType } from "./event-type.ts"
 import { writerOf } from "./payload.ts"
@@ -18,6 +21,10 @@ export interface EmitOptions {
   readonly tenant?: string
   /** An EntityManager of the store with an open transaction. The event commits with that transaction. */
   readonly em?: EntityManager
+  /** The program's own client of the store's database. The event commits with its transaction `tx`. */
+  readonly client?: DatabaseClient
+  /** An open transaction of `client`. With `fromEffectSql`, leave it out, and emit within `sql.withTransaction`. */
+  readonly tx?: unknown
   /** The `traceparent` header of the request that caused the event. If it is missing or invalid, the current span is used. */
   readonly traceparent?: string | null | undefined
 }
@@ -41,9 +48,29 @@ const emits: Kind<{ readonly event: NewEvent; readonly now: number }> = {
     ),
 }
 
+const emitThroughClient = Effect.fnUntraced(function* (
+  written: Store,
+  event: NewEvent,
+  now: number,
+  { client, tx: given, em }: EmitOptions,
+) {
+  const refused = (reason: string) => new EmitRefused({ type: event.type, reason })
+  const tx = client?.isContextual ? yield* Effect.context<never>() : given
+  if (typeof client?.query !== "function" || tx == null || em !== undefined)
+    return yield* refused("pass client and tx together and without em, as in { client: fromPg(pool), tx }")
+  const reach = yield* findReach(written, client, tx)
+  if ("problem" in reach) return yield* refused(`its client ${reach.problem}. ${reach.advice}`)
+  return yield* Effect.tryPromise({
+    try: () => writeEvents(sessionThrough(client, tx, reach.schema), [event], now),
+    catch: (cause) => clientFailed(written.name, "emit an event", cause),
+  })
+  // After an interrupt, a statement could follow the program's rollback, and commit by itself.
+}, Effect.uninterruptible)
+
 export const makeEmit = (written: Store, registry: Registry, wake: Effect.Effect<void>): Emit =>
   Effect.fnUntraced(
-    function* (type, payload, { tenant, em } = {}) {
+    function* (type, payload, options = {}) {
+      const { tenant, em, client, tx } = options
       const event: NewEvent = {
         id: randomUUID(),
         type: type.name,
@@ -55,12 +82,16 @@ export const makeEmit = (written: Store, registry: Registry, wake: Effect.Effect
         actions: registry.subscribers(type.name),
       }
       const now = yield* Clock.currentTimeMillis
+      if (client !== undefined || tx !== undefined) {
+        yield* emitThroughClient(written, event, now, options)
+        return event.id
+      }
       if (em === undefined) {
         yield* written.writeOf(emits, { event, now })
         yield* wake
         return event.id
       }
-      if (em.getDriver() !== written.orm.em.getDriver()) {
+      if (em.config !== written.orm.config) {
         const reason = `its em belongs to another database than the event store ${written.name}; omit em, or use the store's`
         return yield* new EmitRefused({ type: type.name, reason })
       }

@@ -9,6 +9,7 @@ import type { DatabaseUnusable } from "../storage/open-error.ts"
 import type { OrmOptions } from "../storage/orm.ts"
 import { Storage } from "../storage/storage.ts"
 import { DefinitionInvalid, nameProblems } from "./error.ts"
+import { whenConnectionIsFree } from "./store/callers-transaction.ts"
 import type { EventTablesError } from "./store/error.ts"
 import { hidesStoreTables, hideTables, RUNTIME_TABLES, STORE_TABLES } from "./store/hide-tables.ts"
 import { RUNTIME } from "./store/name.ts"
@@ -96,7 +97,7 @@ export class EventStore extends Context.Service<
               "add schemaGenerator: { skipTables: [EventStore.tables] } to your MikroORM config",
           )
         }
-        if (database === "sqlite") yield* warnOfRounding(orm as MikroORM)
+        if (database === "sqlite") yield* whenConnectionIsFree({ orm, database }, warnOfRounding(orm))
         return EventStore.of({ name, orm: orm as MikroORM, database, tenantProperty })
       }),
     )
@@ -104,11 +105,11 @@ export class EventStore extends Context.Service<
 
   /**
    * Opens the program's own PostgreSQL database, and closes it with the runtime. Adds the tables, columns, indexes and
-   * constraints that the entities need, and never drops, renames or alters one.
+   * constraints that the entities need, and never drops, renames or alters one. Actions with a `client` need no entities.
    */
   static readonly postgres = (
     url: string | Redacted.Redacted,
-    entities: NonNullable<OrmOptions["entities"]>,
+    entities: NonNullable<OrmOptions["entities"]> = [],
     { name = "program", tenantProperty = "tenant" }: EventStoreOptions = {},
   ): Layer.Layer<EventStore, EventTablesError | DatabaseUnusable | DefinitionInvalid> =>
     layerOf(

@@ -4,6 +4,7 @@ import { makeHolder } from "../storage/holder.ts"
 import { generationsOf } from "../storage/generation.ts"
 import { Storage } from "../storage/storage.ts"
 import type { Action, Requirements } from "./action.ts"
+import { openClients } from "./client/connections.ts"
 import { makeCommands } from "./commands.ts"
 import { MatchStateUnavailable } from "./context.ts"
 import { makeEmit } from "./emit.ts"
@@ -14,8 +15,11 @@ import { trustsAction } from "./provider/rules.ts"
 import { makeRegistry } from "./registry.ts"
 import { shownId } from "./runner/job.ts"
 import { ActionMetrics } from "./runner/metrics.ts"
+import { makeReportOutsideWrite } from "./runner/outside-writes.ts"
 import { startRunner } from "./runner/runner.ts"
 import { announceActions } from "./runner/unknown-actions.ts"
+import { joinManagersToRuns } from "./staging/program-manager.ts"
+import { whenConnectionIsFree } from "./store/callers-transaction.ts"
 import { RUNTIME } from "./store/name.ts"
 import { makeStore } from "./store/store.ts"
 import { warnOfMissingActions } from "./stuck.ts"
@@ -76,7 +80,12 @@ const make = Effect.fnUntraced(function* ({
       }),
   )
   const registry = yield* makeRegistry(actions, former)
-  yield* warnOfMissingActions(written, registry)
+  const clients = yield* Effect.mapError(
+    openClients(written, registry.actions.values()),
+    (cause) => new StorageError({ operation: "start the actions", reason: cause.message, retryable: false, cause }),
+  )
+  if (actions.length > 0) joinManagersToRuns(written.orm)
+  yield* whenConnectionIsFree(written, warnOfMissingActions(written, registry))
   // The event that names the actions of a match may be pruned before the match is retracted.
   for (const { action, monitor } of former) storage.outbox?.addFormer(action, monitor)
 
@@ -94,6 +103,8 @@ const make = Effect.fnUntraced(function* ({
           written,
           registry,
           services,
+          clients,
+          reportOutsideWrite: yield* makeReportOutsideWrite,
           generation: () => generationsOf(storage).generation,
           holder: makeHolder(),
           ...settings,

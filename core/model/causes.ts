@@ -296,6 +296,18 @@ export const TROUBLES = {
     remedy:
       'Put the monitor with "actions" among its sinks, also in any seed file or other program that overwrites or prunes it. Then backfill the blocks that it missed to that sink.',
   },
+  action_writes_outside: {
+    ...warning,
+    text: "it writes outside its transaction, so a rerun repeats that write",
+    remedy:
+      "Change entities of the action's `em` instead. If the write is safe to repeat, make it through `orm.em.fork()`. Then restart.",
+  },
+  action_lacks_connection: {
+    ...warning,
+    text: "its deliveries wait for a connection of its client",
+    remedy:
+      "Check the database, and enlarge the client's pool or end what holds its connections. The retry is automatic.",
+  },
   seeds_refused: {
     ...warning,
     text: "changed seed files were refused, so none of their changes is applied",

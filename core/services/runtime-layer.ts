@@ -31,6 +31,7 @@ import { layerActivity } from "./activity/layer.ts"
 import { layerAuditLog } from "./audit-log/layer.ts"
 import { auditedServices } from "./audited.ts"
 import { acceptingBigints } from "./bigint-arguments.ts"
+import { builtOutsideCaller, leavingCallers } from "./callers.ts"
 import { allOwnConditions, ownConditions } from "./health/conditions.ts"
 import { DeadLetters } from "./dead-letters.ts"
 import { layerDeadLetters } from "./dead-letters/layer.ts"
@@ -204,7 +205,7 @@ export const layerRuntime = <
   // The parts are fresh, so that two runtimes in one program share nothing. The whole is not, so that all services that
   // are given this layer get the same runtime. The cast is needed because TypeScript cannot tell that Storage is the
   // only runtime service in the generic R2.
-  return closingWithin(Layer.fresh(runtime), settings.drainTimeoutMs) as Layer.Layer<
+  return closingWithin(builtOutsideCaller(Layer.fresh(runtime)), settings.drainTimeoutMs) as Layer.Layer<
     Layer.Success<typeof runtime>,
     Layer.Error<typeof runtime>,
     ProgramServices<A, R2, S, P[number], R3>
@@ -233,7 +234,7 @@ const exposed = Layer.effectContext(
     return yield* acceptingBigints(
       Context.add(Context.merge(forwarded.services, services), Blockwatcher, forwarded.status),
     )
-  }),
+  }).pipe(Effect.flatMap(leavingCallers)),
 )
 
 const start = Effect.fnUntraced(function* <S>(

@@ -1,5 +1,8 @@
 import type { EntityManager, Options, QueryResult } from "@mikro-orm/core"
 
+/** The name of the runtime's own managers. Under the default name, a request of the program would replace them with its own. */
+export const CONTEXT_NAME = "blockwatcher"
+
 /** A program's MikroORM options, without those that select the database and the connection. */
 export type OrmOptions = Omit<
   Partial<Options>,

@@ -149,7 +149,7 @@ export const PROGRAMS = {
   // The ends of the range in package.json.
   "graphql-oldest": npmPackage("graphql", "16.10.0"),
   "graphql-newest": npmPackage("graphql", "16.16.0"),
-  // The database clients in whose transactions actions run. The tests replace this copy of Effect with ours.
+  // The database clients in whose transactions actions run.
   "database-clients": npmPackageWith("drizzle-orm", "0.45.4", [
     "drizzle-kit@0.31.11",
     "kysely@0.29.10",

@@ -28,6 +28,8 @@ const describeValue = (error: unknown): string => {
 
 const messageOf = (error: unknown): string => {
   const message = textOf(error, "message")
+  // Drizzle's message is only the statement and its values.
+  if (Predicate.hasProperty(error, "query") && Predicate.hasProperty(error, "params")) return "a query failed"
   // MikroORM prefixes the database's message with the statement and its values.
   if (Predicate.hasProperty(error, "query")) return message.split(" - ").at(-1)!
   return message || textOf(error, "_tag") || textOf(error, "code") || textOf(error, "name") || describeValue(error)

@@ -15,6 +15,7 @@ import {
 import { causeChain, describeError } from "../provider/reason.ts"
 import { hasKeyExpired, isSameCall, keyAfter, nextStep, type Request, trustsAction } from "../provider/rules.ts"
 import { mayBeRefusal } from "../provider/uncertain.ts"
+import { outsideCaller } from "../staging/contexts.ts"
 import { recordCall, type RecordedCall } from "../store/calls.ts"
 import { holdNumber, Overtaken, type RunId } from "../store/records.ts"
 import type { Store } from "../store/store.ts"
@@ -231,7 +232,9 @@ export class RunCalls {
       let sent = false
       const call = Effect.suspend(() => {
         sent = true
-        return operation.call(input, { key: key ?? firstKey, headers: traceparent === null ? {} : { traceparent } })
+        const options = { key: key ?? firstKey, headers: traceparent === null ? {} : { traceparent } }
+        // A rerun does not repeat the call, so what the call staged in this run would be lost.
+        return outsideCaller(Effect.suspend(() => operation.call(input, options)))
       })
       const outcomeOf = (exit: Exit.Exit<unknown, unknown>): Effect.Effect<RecordedOutcome | null> => {
         if (Exit.isSuccess(exit)) {

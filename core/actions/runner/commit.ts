@@ -14,6 +14,7 @@ import { AlreadyHandled, endNumbers, holdNumbers, Overtaken, readHandled, record
 import type { Session } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
 import type { Kind } from "../store/transactions.ts"
+import { commitThroughClient } from "./commit-through-client.ts"
 import type { Executed } from "./execute.ts"
 import type { Job } from "./job.ts"
 
@@ -130,20 +131,25 @@ const endings: Kind<Ending> = {
   },
 }
 
-/** Commits a run, in a group with other finished runs. */
+/** Commits a run, in its client's transaction or in a group with other finished runs. */
 export const commitRun = Effect.fnUntraced(function* (
   job: Job,
-  { standing = false }: Action,
+  action: Action,
   written: Store,
-  { staging, emitted }: Pick<Executed, "staging" | "emitted">,
+  { staging, emitted, open }: Executed,
 ): Effect.fn.Return<void, StoreFailed> {
   const { store, held } = job
   const now = yield* Clock.currentTimeMillis
   const own = store === written
   if (!own) yield* store.read("check a lease", (session) => checkHeld(session, held, now))
-  const inserts = staging.newRows()
-  const rows = written.database === "postgres" ? changedRows(staging.em) : []
-  yield* written.writeOf(endings, { job, written, inserts, own, staging, emitted, standing, rows, now, wrote: false })
+  if (open !== undefined) yield* commitThroughClient(job, action, written, { staging, emitted }, open, now)
+  else {
+    const { standing = false } = action
+    const inserts = staging.newRows()
+    const rows = written.database === "postgres" ? changedRows(staging.em) : []
+    yield* written.writeOf(endings, { job, written, inserts, own, staging, emitted, standing, rows, now, wrote: false })
+  }
+  staging.noteCommitted()
   if (!own) yield* settleDelivery(job, "end a delivery", (session) => succeed(session, held, now))
 })
 

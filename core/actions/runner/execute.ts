@@ -3,15 +3,18 @@ import { Clock, type Context, Effect, type Exit, Schema, type Scope } from "effe
 import { replaceMessage } from "../../base/replace-message.ts"
 import { deliveryId, gateFieldsOf } from "../../model/sink-event.ts"
 import type { Action, ActionContext, EventOf, Subscription } from "../action.ts"
+import type { RunTransaction } from "../client/connections.ts"
+import { ON_PROMISE } from "../client/handler.ts"
 import type { MatchStates } from "../context.ts"
 import type { EventType } from "../event-type.ts"
 import { writerOf } from "../payload.ts"
-import { stage, type Staging } from "../staging/staging.ts"
+import { Staging } from "../staging/staging.ts"
 import type { Claimed } from "../store/claim.ts"
 import type { NewEvent } from "../store/outbox.ts"
 import type { Store } from "../store/store.ts"
 import { RunCalls } from "./calls.ts"
 import type { Job } from "./job.ts"
+import type { ReportOutsideWrite } from "./outside-writes.ts"
 import { currentTraceparent, spanOf } from "./trace.ts"
 import type { RunVerdict } from "./verdict.ts"
 
@@ -31,6 +34,8 @@ export interface Executed {
   /** Overrides `exit` if set. */
   readonly verdict: RunVerdict | null
   readonly staging: Staging
+  /** The open transaction, if the action has a client. */
+  readonly open: RunTransaction | undefined
   readonly emitted: ReadonlyArray<NewEvent>
   /** How long the run took, in ms. */
   readonly ms: number
@@ -41,6 +46,7 @@ export interface Environment {
   readonly written: Store
   readonly matches: MatchStates
   readonly subscribers: (type: string) => ReadonlyArray<string>
+  readonly reportOutsideWrite: ReportOutsideWrite
   /** The services that actions require. */
   readonly services: Context.Context<never>
 }
@@ -80,16 +86,28 @@ const emitter =
       })
     })
 
+/** Calls an action's `run`, with the transaction of its client if it has one. */
+const runAction = (action: Action, context: ActionContext, open: RunTransaction | undefined) => {
+  if (open === undefined) return action.run(context)
+  const { transaction, revokesTransactions } = open
+  const onPromise = revokesTransactions ? undefined : (promise: Promise<unknown>) => transaction.keepFor(promise)
+  const keeping = Object.assign(context, { [ON_PROMISE]: onPromise })
+  return action.client!.isContextual
+    ? Effect.provideContext(action.run(keeping), transaction.tx as Context.Context<never>)
+    : action.run(Object.assign(keeping, { tx: transaction.tx }))
+}
+
 /** Runs an action once, in its own scope and span. Only its calls are stored at this point. */
 export const execute = Effect.fnUntraced(function* (
   job: Job,
   action: Action,
   subscription: Subscription,
   payload: unknown,
-  { written, matches, subscribers, services }: Environment,
+  open: RunTransaction | undefined,
+  { written, matches, subscribers, services, reportOutsideWrite }: Environment,
 ): Effect.fn.Return<Executed> {
   const { claimed } = job
-  const staging = stage(written, claimed.tenant)
+  const staging = new Staging(written, claimed.tenant, (through) => reportOutsideWrite(action.name, through))
   const emitted: Array<NewEvent> = []
   const runCalls = new RunCalls(written, job.run, action.calls, job.calls)
   const event = eventOf(subscription, claimed, payload)
@@ -107,9 +125,10 @@ export const execute = Effect.fnUntraced(function* (
     // If this throws, the delivery was claimed without its key and must not run.
     action.oneAtATime?.(event)
     // `services` provides the action's other requirements.
-    return action.run(context) as Effect.Effect<unknown, unknown, Scope.Scope>
+    return runAction(action, context, open) as Effect.Effect<unknown, unknown, Scope.Scope>
   }).pipe(
     Effect.scoped,
+    (run) => staging.collect(run),
     Effect.timeoutOrElse({
       duration: action.timeoutMs,
       orElse: () => Effect.fail(new RunTimedOut({ ms: action.timeoutMs })),
@@ -128,5 +147,5 @@ export const execute = Effect.fnUntraced(function* (
     Effect.exit,
   )
   const ms = (yield* Clock.currentTimeMillis) - began
-  return { exit, verdict: yield* runCalls.finish(exit), staging, emitted, ms }
+  return { exit, verdict: yield* runCalls.finish(exit), staging, open, emitted, ms }
 })

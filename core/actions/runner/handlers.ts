@@ -140,7 +140,7 @@ export const runHandler = Effect.fnUntraced(function* (
   const { emit, made, finish } = trackEmits(context.emit)
   let isEffect = false
   const body = () => {
-    const called = Result.try(() => handler({ event: context.event, em: context.em, emit }))
+    const called = Result.try(() => handler({ ...context, emit }))
     if (Result.isFailure(called)) return Effect.fail(called.failure)
     const result = called.success
     if (!Effect.isEffect(result)) return settled(hook, result)

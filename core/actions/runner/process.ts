@@ -1,10 +1,13 @@
 import { Cause, Clock, Effect, Exit, Random, Result } from "effect"
 import { shortened } from "../../base/text.ts"
 import { retryDelayMs } from "../../model/policy.ts"
+import { placeOfBug } from "../../plugin/guard/place.ts"
 import { restoredAt } from "../../storage/generation.ts"
 import type { Action } from "../action.ts"
+import type { Begin, RunTransaction } from "../client/connections.ts"
+import { clientFailed, databaseErrorIn } from "../client/failure.ts"
 import { type DeliveryName, restoredKey } from "../keys.ts"
-import { describeError } from "../provider/reason.ts"
+import { causeChain, describeError } from "../provider/reason.ts"
 import type { Registry, Subscribed } from "../registry.ts"
 import { readApplied } from "../store/applied.ts"
 import { type Claimed, LEASE_MARGIN_MS } from "../store/claim.ts"
@@ -14,6 +17,7 @@ import { AlreadyHandled, Overtaken, readHandled, readRecords, recordHandled } fr
 import { RUNTIME } from "../store/name.ts"
 import type { Store } from "../store/store.ts"
 import { commitRun, release, settleDelivery } from "./commit.ts"
+import { TransactionEnded } from "./commit-through-client.ts"
 import { type Environment, execute } from "./execute.ts"
 import { type Job, shownId } from "./job.ts"
 import type { ActionMetrics, RunOutcome } from "./metrics.ts"
@@ -32,12 +36,17 @@ const RERUN_MS = { least: 5, most: 500 }
 /** How much of the lease margin reruns may use up before they extend the lease, in ms. */
 const EXTEND_LEASE_AFTER_MS = 5_000
 
+/** How long a delivery waits after its client had no connection, in ms. */
+const RECONNECT_MS = 1_000
+
 /** The maximum length of a stored failure reason. */
 const MAX_REASON = 1_000
 
 /** The dependencies for processing a delivery. */
 export interface Running extends Environment {
   readonly registry: Registry
+  /** How each action that has a client begins a transaction. */
+  readonly clients: ReadonlyMap<string, Begin>
   readonly generation: () => number
   readonly metrics: ActionMetrics
   /** Called when a delivery's state changes. */
@@ -54,10 +63,13 @@ export interface InRunner extends Running {
   readonly withoutSlot: <A, E>(action: string, commit: Effect.Effect<A, E>) => Effect.Effect<A, E>
 }
 
-const reasonOf = (cause: Cause.Cause<unknown>): string =>
-  Cause.hasInterruptsOnly(cause)
-    ? "the action interrupted itself"
-    : shortened(describeError(Cause.squash(cause)), MAX_REASON)
+/** Why a run failed, and for a bug its file and line. */
+const reasonOf = (cause: Cause.Cause<unknown>): string => {
+  if (Cause.hasInterruptsOnly(cause)) return "the action interrupted itself"
+  const error = Cause.squash(cause)
+  const place = causeChain(error).map(placeOfBug).find(Boolean)
+  return shortened(describeError(error) + (place === undefined ? "" : ` (${place})`), MAX_REASON)
+}
 
 /** A run either has an outcome, or must be repeated because its commit failed after `ms`. */
 type RunResult = { readonly over: RunOutcome } | { readonly again: StoreFailed; readonly ms: number }
@@ -173,11 +185,14 @@ const runUntilOver = Effect.fnUntraced(function* (
   running: InRunner,
   restore: Restore,
 ): Effect.fn.Return<RunOutcome, StoreFailed> {
-  const run = (current: Job) =>
-    Effect.map(runOnce(current, action, subscribed, payload, running, restore), (result) => {
+  const begin = running.clients.get(action.name)
+  const run = (current: Job) => {
+    const once = (open?: RunTransaction) => runOnce(current, action, subscribed, payload, open, running, restore)
+    return Effect.map(begin === undefined ? once() : inTransaction(job, running, restore(begin), once), (result) => {
       if ("again" in result) running.metrics.ended(action.name, "conflict")
       return result
     })
+  }
   const makesCalls = Object.keys(action.calls).length > 0
   let leasedAt = yield* Clock.currentTimeMillis
   let result = yield* run(job)
@@ -214,15 +229,31 @@ const runUntilOver = Effect.fnUntraced(function* (
   }
 })
 
+/** Runs once in a transaction of the action's client. Without a connection, the delivery waits and uses up no attempt. */
+const inTransaction = Effect.fnUntraced(function* (
+  job: Job,
+  running: Running,
+  begin: Begin,
+  run: (open: RunTransaction) => Effect.Effect<RunResult, StoreFailed>,
+) {
+  const begun = yield* Effect.exit(begin)
+  if (Exit.isSuccess(begun)) return yield* run(begun.value)
+  const failed = Cause.findErrorOption(begun.cause)
+  if (failed._tag === "None") return { over: yield* giveBack(job, running) }
+  yield* postpone(job, running, job.claimed.attempts, RECONNECT_MS, shortened(failed.value.reason, MAX_REASON))
+  return { over: "given_back" as const }
+}, Effect.scoped)
+
 const runOnce = Effect.fnUntraced(function* (
   job: Job,
   action: Action,
   { subscription }: Subscribed,
   payload: unknown,
+  open: RunTransaction | undefined,
   running: InRunner,
   restore: Restore,
 ): Effect.fn.Return<RunResult, StoreFailed> {
-  const done = yield* Effect.exit(restore(execute(job, action, subscription, payload, running)))
+  const done = yield* Effect.exit(restore(execute(job, action, subscription, payload, open, running)))
   if (Exit.isFailure(done)) {
     if (Cause.hasInterruptsOnly(done.cause)) return { over: yield* giveBack(job, running) }
     return yield* failedRun(job, action, running, done.cause)
@@ -239,7 +270,14 @@ const runOnce = Effect.fnUntraced(function* (
         return { over: yield* endRetried(job, action, running, shortened(verdict.reason, MAX_REASON)) }
     }
   }
-  if (Exit.isFailure(exit)) return yield* failedRun(job, action, running, exit.cause)
+  if (Exit.isFailure(exit)) {
+    // The locks must not wait until the failure is stored.
+    void open?.transaction.abandon()
+    const error = open && databaseErrorIn(Cause.squash(exit.cause))
+    const failed = error && clientFailed(running.written.name, "run an action", error)
+    if (failed?.failure === "conflict") return { again: failed, ms }
+    return yield* failedRun(job, action, running, error ? Cause.fail(error) : exit.cause)
+  }
   const began = yield* Clock.currentTimeMillis
   const committed = yield* Effect.exit(
     running.withoutSlot(action.name, commitRun(job, action, running.written, done.value)),
@@ -264,6 +302,8 @@ const notCommitted = Effect.fnUntraced(function* (
   if (thrown instanceof Lost) return { over: "overtaken" }
   if (thrown instanceof Overtaken) return { over: yield* giveBack(job, running, "overtaken") }
   if (thrown instanceof AlreadyHandled) return { over: yield* endSucceeded(job, running, "repeated") }
+  if (thrown instanceof TransactionEnded)
+    return { over: yield* endFailed(job, running, "attempts_exhausted", thrown.message, job.claimed.attempts + 1) }
   if (failure !== "refused") return { again: failed.value, ms }
   return yield* failedRun(job, action, running, Cause.die(thrown))
 })
@@ -308,12 +348,22 @@ const endRetried = Effect.fnUntraced(function* (job: Job, action: Action, runnin
       `a delivery to action ${action.name} has failed ${attempts === 1 ? "once" : `${attempts} times`} and is retried: ${reason}`,
     )
   }
-  const due = (yield* Clock.currentTimeMillis) + retryDelayMs(action.retry, attempts, yield* Random.next, null)
+  yield* postpone(job, running, attempts, retryDelayMs(action.retry, attempts, yield* Random.next, null), reason)
+  return "retried" as const
+})
+
+const postpone = Effect.fnUntraced(function* (
+  job: Job,
+  running: Running,
+  attempts: number,
+  delayMs: number,
+  reason: string,
+) {
+  const due = (yield* Clock.currentTimeMillis) + delayMs
   yield* settled(
     settleDelivery(job, "try a delivery later", (session) => retryLater(session, job.held, { attempts, due, reason })),
   )
   yield* running.changed(job, "waiting", null)
-  return "retried" as const
 })
 
 const endFailed = Effect.fnUntraced(function* (

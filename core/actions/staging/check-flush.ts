@@ -33,6 +33,7 @@ export const checkFlush = async (
 ): Promise<void> => {
   const changes = uow.getChangeSets()
   requireVersions(changes)
+  for (const change of changes) if (!isCreated(change)) refuseCoarseVersion(change.meta, database)
   const removed = changes.filter(isRemoved)
   if (removed.length > 0) await checkRemoved(removed, openReader(), database)
   if (limit === null) return
@@ -64,6 +65,17 @@ const requireVersions = (changes: ReadonlyArray<ChangeSet>): void => {
         "since it was read would be lost: give it one (p.integer().version())",
     })
   }
+}
+
+/** Refuses a version that is a time in whole seconds. Of two changes within one second, MikroORM would lose the first. */
+const refuseCoarseVersion = (meta: EntityMetadata<any>, database: "sqlite" | "postgres"): void => {
+  const version = meta.properties[meta.versionProperty]
+  if (version?.runtimeType !== "Date" || (database === "postgres" && (version.length ?? 3) >= 3)) return
+  throw new StagingRefused({
+    reason:
+      `the version of entity ${meta.className} is a time that the database rounds, so that one of two changes within ` +
+      "a second would be lost: give it an integer version (p.integer().version())",
+  })
 }
 
 /** MikroORM does not check the version when it deletes. */

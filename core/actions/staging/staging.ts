@@ -1,139 +1,109 @@
-import { type EntityManager, FlushMode } from "@mikro-orm/core"
-import { StagingRefused } from "../error.ts"
+import { type AnyEntity, type EntityManager, FlushMode, type UnitOfWork } from "@mikro-orm/core"
+import { Effect } from "effect"
+import type { StagingRefused } from "../error.ts"
 import type { Session } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
+import { changedEntities, metaOf } from "./changes.ts"
 import { checkFlush } from "./check-flush.ts"
+import { callWithin, runWithin } from "./contexts.ts"
+import { guard, refuse, refuseStep } from "./guard.ts"
 import { type NewRow, newRows } from "./inserts.ts"
-import { checkLoaded, limitReads, type TenantLimit } from "./tenant.ts"
+import { StagedRun } from "./staged-run.ts"
+import { checkLoaded } from "./tenant.ts"
+
+const forkOf = (store: Store, { cloneEventManager = false } = {}): EntityManager =>
+  store.orm.em.fork({ flushMode: FlushMode.COMMIT, disableContextResolution: true, cloneEventManager })
+
+/** Refuses a flush that leaves out one of these changed entities. It takes one along that another entity refers to. */
+const refuseLostChanges = (strays: ReadonlyArray<AnyEntity>, uow: UnitOfWork): void => {
+  if (strays.length === 0) return
+  const written = new Set<AnyEntity>(uow.getChangeSets().map(({ entity }) => entity))
+  for (const { owner } of uow.getCollectionUpdates()) written.add(owner)
+  const lost = strays.find((entity) => !written.has(entity))
+  if (lost === undefined) return
+  refuse(
+    `an entity ${metaOf(lost).className} was changed outside the action's EntityManager, so the change would be lost: ` +
+      "find it through the action's em, without a fork, RequestContext, stream, disableIdentityMap or em.clear",
+  )
+}
 
 /** Collects the writes of one run, to commit them afterwards. */
-export interface Staging {
-  /** The action's EntityManager. */
+export class Staging {
+  /** The action's EntityManager. It sees only the tenant's entities, or all if there is no tenant. */
   readonly em: EntityManager
+  readonly #run: StagedRun
+  #strays: ReadonlyArray<AnyEntity> = []
+  #hasWritten = false
+
+  constructor(store: Store, tenant: string | null, reportOutsideWrite: StagedRun["reportOutsideWrite"]) {
+    const limit = tenant === null ? null : { tenant, property: store.tenantProperty }
+    this.em = forkOf(store, { cloneEventManager: true })
+    const run = (this.#run = new StagedRun(this.em, limit, reportOutsideWrite))
+    this.em.getEventManager().registerSubscriber({
+      // A streamed entity gets no onLoad.
+      onInit: ({ em, entity }) => run.noteLoaded(em, entity),
+      onLoad: ({ em, meta, entity }) => {
+        if (limit !== null) checkLoaded(meta, entity, limit)
+        run.noteLoaded(em, entity)
+      },
+      // This catches the flushes that bypass em.flush, before they mark any change as written.
+      beforeFlush: ({ em }) => {
+        if (run.phase !== "writing") refuseStep("flush", em, run)
+      },
+      onFlush: async ({ em, uow }) => {
+        refuseLostChanges(this.#strays, uow)
+        this.#hasWritten ||=
+          uow.getChangeSets().length + uow.getCollectionUpdates().length + uow.getExtraUpdates().size > 0
+        await checkFlush(em, uow, limit, store.database, () => {
+          const reader = forkOf(store)
+          reader.setTransactionContext(em.getTransactionContext())
+          return reader
+        })
+      },
+    })
+    guard(this.em, run)
+  }
+
+  /** Runs the action's code, within which the program's own manager stands for `em`. */
+  collect<E, R>(action: Effect.Effect<unknown, E, R>): Effect.Effect<void, E | StagingRefused, R> {
+    const run = this.#run
+    return runWithin(run, action).pipe(
+      Effect.flatMap(() => (run.isReading ? Effect.promise(() => run.finishReads()) : Effect.void)),
+      Effect.flatMap(() => {
+        this.#strays = run.strayChanges()
+        return run.refusal === undefined ? Effect.void : Effect.fail(run.refusal)
+      }),
+      Effect.ensuring(Effect.sync(() => (run.phase = "ended"))),
+    )
+  }
+
+  hasChanges(): boolean {
+    return this.#strays.length + changedEntities(this.em).length > 0
+  }
+
+  /** The staged changes as rows, if inserting them has the same effect as `flush`. */
+  newRows(): ReadonlyArray<NewRow> | null {
+    const hasProgramSubscribers = this.em.getEventManager().getSubscribers().size > 1
+    return this.#run.limit !== null || this.#strays.length > 0 || hasProgramSubscribers ? null : newRows(this.em)
+  }
+
   /**
    * Writes the staged changes in the session's transaction and returns whether there were any. Throws if an entity was
    * changed concurrently or belongs to another tenant. The staging cannot be reused.
    */
-  readonly flush: (session: Session) => Promise<boolean>
-  /** The staged changes as rows, if inserting them has the same effect as `flush`. */
-  readonly newRows: () => ReadonlyArray<NewRow> | null
-}
-
-const AT_THE_END = "an action's changes are written automatically when it succeeds"
-
-/** The EntityManager methods that an action must not call, with the error message for each. */
-const refused: Readonly<Record<string, string>> = {
-  ...Object.fromEntries(
-    ["flush", "transactional", "begin", "commit", "rollback", "setTransactionContext"].map((name) => [
-      name,
-      `${AT_THE_END}, in one transaction: leave em.${name} out`,
-    ]),
-  ),
-  ...Object.fromEntries(
-    ["insert", "insertMany", "upsert", "upsertMany", "nativeUpdate", "nativeDelete", "clone", "callRoutine"].map(
-      (name) => [name, `em.${name} writes at once, and ${AT_THE_END}: use em.create, em.persist or em.remove`],
-    ),
-  ),
-  ...Object.fromEntries(
-    ["execute", "createQueryBuilder", "qb", "getKysely", "getConnection", "getDriver"].map((name) => [
-      name,
-      `em.${name} bypasses the action's tenant filter and its transaction: use em.find, em.count and the like`,
-    ]),
-  ),
-}
-
-const OF_A_FORK = "a fork is for reading, and its changes are not written: use the EntityManager of the action"
-
-const refuseFork = (): never => {
-  throw new StagingRefused({ reason: OF_A_FORK })
-}
-
-type Phase = { name: "running" | "writing" }
-
-type Methods = Readonly<Record<string, (...args: ReadonlyArray<any>) => any>>
-
-const RUN = Symbol("run")
-
-type Guarded = EntityManager & { [RUN]: { readonly phase: Phase; readonly limit: TenantLimit | null } }
-
-const guardedPrototypes = new WeakMap<Methods, object>()
-
-/**
- * The prototype of a guarded EntityManager. All runs share it, because wrapping twenty methods for each costs as much
- * as its write.
- */
-const guardedPrototype = (original: Methods): object => {
-  const known = guardedPrototypes.get(original)
-  if (known !== undefined) return known
-  const guarded = Object.create(original) as Record<string, (this: Guarded, ...args: Array<unknown>) => unknown>
-  for (const [name, reason] of Object.entries(refused)) {
-    if (!(name in original)) continue
-    guarded[name] = function (...args) {
-      if (this[RUN].phase.name === "running") throw new StagingRefused({ reason })
-      return original[name]!.apply(this, args)
+  async flush({ on }: Session): Promise<boolean> {
+    this.#run.phase = "writing"
+    try {
+      this.em.setTransactionContext(on)
+      await callWithin(this.#run, () => this.em.flush())
+      return this.#hasWritten
+    } finally {
+      this.#run.phase = "ended"
     }
   }
-  guarded["fork"] = function (options) {
-    const forked: EntityManager = original["fork"]!.call(this, options)
-    guard(forked, this[RUN])
-    return Object.assign(forked, { persist: refuseFork, remove: refuseFork })
-  }
-  guarded["withSessionContext"] = function (context, work, on) {
-    return original["withSessionContext"]!.call(
-      this,
-      context,
-      work,
-      on ?? original["getConnection"]!.call(this, "write"),
-    )
-  }
-  // countBy uses a query builder internally, so it needs an unguarded fork.
-  guarded["countBy"] = function (...args) {
-    const reader = original["fork"]!.call(this, { keepTransactionContext: true })
-    if (this[RUN].limit !== null) limitReads(reader, this[RUN].limit)
-    return reader.countBy(...args)
-  }
-  guardedPrototypes.set(original, guarded)
-  return guarded
-}
 
-/** Makes the forbidden methods throw until the write phase. This also affects MikroORM's internal calls. */
-const guard = (em: EntityManager, run: Guarded[typeof RUN]): void => {
-  if (run.limit !== null) limitReads(em, run.limit)
-  const guarded: Guarded = Object.setPrototypeOf(em, guardedPrototype(Object.getPrototypeOf(em) as Methods))
-  guarded[RUN] = run
-}
-
-/** Creates a run's EntityManager. It sees only the tenant's entities, or all if there is no tenant. */
-export const stage = (store: Store, tenant: string | null): Staging => {
-  const phase: Phase = { name: "running" }
-  const limit = tenant === null ? null : { tenant, property: store.tenantProperty }
-  const em = store.orm.em.fork({ flushMode: FlushMode.COMMIT, cloneEventManager: true })
-  let changed = false
-  em.getEventManager().registerSubscriber({
-    onLoad: ({ meta, entity }) => {
-      if (limit !== null) checkLoaded(meta, entity, limit)
-    },
-    onFlush: async ({ em: flushing, uow }) => {
-      // Also catches flushes that bypass em.flush.
-      if (phase.name === "running") throw new StagingRefused({ reason: refused["flush"]! })
-      changed ||= uow.getChangeSets().length + uow.getCollectionUpdates().length + uow.getExtraUpdates().size > 0
-      await checkFlush(flushing, uow, limit, store.database, () => {
-        const reader = store.orm.em.fork({ flushMode: FlushMode.COMMIT })
-        reader.setTransactionContext(flushing.getTransactionContext())
-        return reader
-      })
-    },
-  })
-  guard(em, { phase, limit })
-  return {
-    em,
-    // The tenant checks and the program's subscribers need a flush.
-    newRows: () => (limit === null && em.getEventManager().getSubscribers().size === 1 ? newRows(em) : null),
-    flush: async ({ on }) => {
-      phase.name = "writing"
-      em.setTransactionContext(on)
-      await em.flush()
-      return changed
-    },
+  /** Gives the program's manager back to any code that outlives the run. */
+  noteCommitted(): void {
+    this.#run.phase = "committed"
   }
 }

@@ -1,6 +1,7 @@
 // oxlint-disable no-underscore-dangle -- MikroORM's names
-import { type AnyEntity, type EntityManager, type EntityMetadata, helper, ReferenceKind } from "@mikro-orm/core"
+import { type EntityManager, type EntityMetadata, helper, ReferenceKind } from "@mikro-orm/core"
 import type { Session } from "../store/session.ts"
+import { changedEntities } from "./changes.ts"
 
 /** A row that a run changes, with the version that it read. */
 interface Read {
@@ -17,18 +18,6 @@ const isPlain = (meta: EntityMetadata<any>): boolean =>
   meta
     .getPrimaryProps()
     .every(({ kind, hasConvertToDatabaseValueSQL }) => kind === ReferenceKind.SCALAR && !hasConvertToDatabaseValueSQL)
-
-/** The entities that a run created, changed or removed. Unlike computing change sets, this has no side effects. */
-const changedEntities = (em: EntityManager): ReadonlyArray<AnyEntity> => {
-  const uow = em.getUnitOfWork()
-  const comparator = em.getComparator()
-  const isChanged = (entity: AnyEntity): boolean => {
-    const { __meta: meta, __originalEntityData: original } = helper(entity)
-    return original === undefined || !comparator.matching(meta.class, original, comparator.prepareEntity(entity))
-  }
-  const known = new Set([...uow.getIdentityMap(), ...uow.getPersistStack()])
-  return [...known.values().filter(isChanged), ...uow.getRemoveStack(), ...uow.getOrphanRemoveStack()]
-}
 
 /** Names the rows that a run writes, except new ones whose key the database generates. */
 export const changedRows = (em: EntityManager): ReadonlyArray<string> =>

@@ -1,12 +1,13 @@
 import type { MikroORM } from "@mikro-orm/core"
-import { Effect, Schedule } from "effect"
+import { Effect, Schedule, type Scope } from "effect"
 import { backoffSchedule } from "../../base/backoff.ts"
 import { eventTables, eventTablesExist, SHARED_DATABASE_ADVICE } from "../../storage/event-tables.ts"
 import { actionStatements } from "../../storage/migrations/0007-rules/index.ts"
 import { type Dialect, dialects } from "../../storage/migrations/dialect.ts"
+import { CallersTransaction, holdsConnection, whenConnectionIsFree } from "./callers-transaction.ts"
 import { EventStoreUnusable, type EventTablesError } from "./error.ts"
 import { storeFailed } from "./failure.ts"
-import { type Database, type Session, sessionsOf } from "./session.ts"
+import { type Database, type Session, sessionIn, sessionsOf } from "./session.ts"
 
 /** The migrations of a program's store, in order. Never change a released entry. */
 const migrations: ReadonlyArray<{
@@ -46,7 +47,7 @@ const whileLocked = backoffSchedule(5, 100).pipe(Schedule.upTo({ duration: "10 s
 export const createEventTables = Effect.fnUntraced(function* (
   store: string,
   orm: MikroORM,
-): Effect.fn.Return<{ readonly database: Database; readonly created: boolean }, EventTablesError> {
+): Effect.fn.Return<{ readonly database: Database; readonly created: boolean }, EventTablesError, Scope.Scope> {
   const driver = orm.em.getDriver().constructor.name
   const database = driver === "PostgreSqlDriver" ? "postgres" : /sqlite/i.test(driver) ? "sqlite" : undefined
   if (database === undefined) {
@@ -56,8 +57,11 @@ export const createEventTables = Effect.fnUntraced(function* (
       advice: "Use the driver of @mikro-orm/sqlite or @mikro-orm/postgresql.",
     })
   }
+  const caller = yield* CallersTransaction
+  const isInCallers = holdsConnection(caller, { orm, database })
+  const migrateAlone = () => sessionsOf(orm, database).begin((session) => migrate(session, dialects[database]))
   const created = yield* Effect.tryPromise({
-    try: () => sessionsOf(orm, database).begin((session) => migrate(session, dialects[database])),
+    try: () => (isInCallers ? migrate(sessionIn(caller!, database), dialects[database]) : migrateAlone()),
     catch: (cause) =>
       cause instanceof TooNew
         ? new EventStoreUnusable({
@@ -80,5 +84,7 @@ export const createEventTables = Effect.fnUntraced(function* (
     }),
     Effect.uninterruptible,
   )
+  // The caller's transaction may still roll back.
+  if (isInCallers) yield* whenConnectionIsFree({ orm, database }, Effect.promise(migrateAlone))
   return { database, created }
 })

@@ -21,6 +21,9 @@ const HELD = "where pk = ? and state = 'running' and holder = ?"
 
 const SUCCEEDED = "state = 'succeeded', code = null, reason = null, settled_at = ?"
 
+/** The statement of `succeed`. Its values are the time, the delivery's `pk` and its holder. */
+export const SUCCEED_HELD = `update blockwatcher_action_deliveries set holder = null, lease_until = null, ${SUCCEEDED} ${HELD}`
+
 /** Another runner has claimed the delivery, or an operator has changed it. */
 export class Lost extends Error {
   override readonly name = "Lost"

@@ -57,7 +57,16 @@ const TAKE_LOCK = "update blockwatcher_runs set number = ? where subject = ''"
 
 const QUERY_ID = { queryId: "blockwatcher" }
 
-const numbered = (sql: string): string => {
+/** A statement as Kysely runs it. */
+export const rawQuery = (sql: string, parameters: ReadonlyArray<Value>): Query => ({
+  sql,
+  parameters,
+  query: { kind: "RawNode", sqlFragments: [sql], parameters: [] },
+  queryId: QUERY_ID,
+})
+
+/** Replaces each `?` with PostgreSQL's `$1`, `$2` and so on. */
+export const numbered = (sql: string): string => {
   let place = 0
   return sql.replaceAll("?", () => `$${++place}`)
 }
@@ -73,9 +82,7 @@ const sessionOn = (
   const ask = (text: string, values: ReadonlyArray<Value> = []) => {
     const parameters =
       database === "postgres" ? values : values.map((value) => (Array.isArray(value) ? JSON.stringify(value) : value))
-    const sql = database === "postgres" ? numbered(text) : text
-    const query = { kind: "RawNode", sqlFragments: [sql], parameters: [] }
-    return execute({ sql, parameters, query, queryId: QUERY_ID })
+    return execute(rawQuery(database === "postgres" ? numbered(text) : text, parameters))
   }
   return {
     database,

@@ -8,6 +8,7 @@ import { migrations, needsUpgrade, tooNew, unknownMigration } from "../migration
 import { type SignOfLife, withoutOlderServers } from "../migrations/older-servers.ts"
 import { logUpgrade } from "../migrations/progress.ts"
 import { DatabaseTooNew, DatabaseUnusable, type OpenError } from "../open-error.ts"
+import { CONTEXT_NAME } from "../orm.ts"
 import { databaseName, shownAddress } from "./address.ts"
 import { closeOrm } from "./orm.ts"
 import { type Endpoint, openEndpoint } from "./endpoint.ts"
@@ -36,6 +37,7 @@ export const connect = (
     Effect.tryPromise({
       try: async () => {
         const orm = await MikroORM.init({
+          contextName: CONTEXT_NAME,
           // Migrations are plain SQL, so they skip the discovery of entities.
           entities: use === "migrations" ? [] : managedEntities,
           discovery: { warnWhenNoEntities: false },

@@ -1,5 +1,6 @@
 import { Migrator } from "@mikro-orm/migrations"
 import { MikroORM } from "@mikro-orm/sqlite"
+import { CONTEXT_NAME } from "../orm.ts"
 import { managedEntities } from "../entities/index.ts"
 import { migrations } from "../migrations/index.ts"
 import type { Driver } from "./native.ts"
@@ -20,6 +21,7 @@ export interface DriverOptions {
 export const connectFile = async (path: string, driverOptions: DriverOptions): Promise<Opened> => {
   // `MikroORM.init` would search for optional packages each time.
   const orm = new MikroORM({
+    contextName: CONTEXT_NAME,
     entities: managedEntities,
     dbName: path,
     driverOptions,

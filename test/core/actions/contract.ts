@@ -1,6 +1,7 @@
 import { describe } from "@effect/vitest"
 import type { Effect, Scope } from "effect"
 import { calls } from "./contract/calls.ts"
+import { managers } from "./contract/managers.ts"
 import { many } from "./contract/many.ts"
 import { matches } from "./contract/matches.ts"
 import { operators } from "./contract/operators.ts"
@@ -14,7 +15,20 @@ import { testOn } from "./contract/fixtures.ts"
 import { tenants } from "./contract/tenants.ts"
 import type { Databases } from "./program.ts"
 
-const parts = { running, calls, payloads, tenants, matches, operators, many, runners, releases, sharing, standing }
+const parts = {
+  running,
+  managers,
+  calls,
+  payloads,
+  tenants,
+  matches,
+  operators,
+  many,
+  runners,
+  releases,
+  sharing,
+  standing,
+}
 
 /**
  * What actions do whatever database they write. `make` makes empty databases, each time it is run.

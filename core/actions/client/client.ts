@@ -1,0 +1,29 @@
+/**
+ * The program's own client of the event store's PostgreSQL database. An action with a client runs in one of its
+ * transactions, which also records that the delivery was handled. `fromPg`, `fromDrizzle`, `fromKysely`, `fromPrisma` and
+ * `fromEffectSql` make one, and any other library needs two functions.
+ *
+ * @example
+ * const client: DatabaseClient<postgres.TransactionSql> = {
+ *   transaction: (work) => sql.begin(work),
+ *   query: (tx, text, values) => tx.unsafe(text, values),
+ * }
+ */
+export interface DatabaseClient<Tx = any> extends ClientOptions {
+  /** Runs `work` in a new transaction on a connection of its own. It commits if `work` resolves, and rolls back otherwise. */
+  readonly transaction: (work: (tx: Tx) => Promise<void>) => PromiseLike<unknown>
+  /** Runs a statement with parameters such as `$1` in that transaction, and returns its rows. */
+  readonly query: (tx: Tx, sql: string, values: Array<string | number | null>) => PromiseLike<ReadonlyArray<unknown>>
+  /** @internal Set if a transaction is an Effect's context, which is provided to the action instead of being passed as `tx`. */
+  readonly isContextual?: true
+  /** @internal The library's command that drops the tables which it does not know. */
+  readonly schemaTool?: string
+}
+
+export interface ClientOptions {
+  /**
+   * How many connections the client's pool has. Actions take at most half of them, so that the program's requests go on.
+   * The default is the `max` of a pool that `fromPg` or `fromDrizzle` gets, and otherwise 10.
+   */
+  readonly poolSize?: number | undefined
+}

@@ -1,0 +1,167 @@
+/* The clients of five libraries. Each type names only what is used, so that none of the libraries is a dependency. */
+import { Context, Effect, Predicate, Tracer } from "effect"
+import type { SqlClient } from "effect/sql/SqlClient"
+import { refuseInvalid } from "../error.ts"
+import { rawQuery } from "../store/session.ts"
+import type { ClientOptions, DatabaseClient } from "./client.ts"
+import { lend, type PgConnection, survivesLoss } from "./revocable.ts"
+
+const requireThat = (isRight: boolean, maker: string, message: string): void =>
+  refuseInvalid(`the argument of ${maker}`, isRight ? [] : [{ path: "", message }])
+
+const hasMethod = (value: unknown, name: string): boolean =>
+  Predicate.hasProperty(value, name) && typeof value[name] === "function"
+
+const isPgPool = (value: unknown): boolean => Predicate.hasProperty(value, "totalCount")
+
+const SHARED_CONNECTION = "because the transactions on a single connection would mix"
+
+interface PgPool<Connection> {
+  connect(): Promise<Connection>
+  // TypeScript pairs overloads from the last one.
+  connect(callback: never): void
+  readonly options?: { readonly max?: number | undefined }
+}
+
+/**
+ * Makes a client from a `Pool` of the package pg. An action's `tx` is a `PoolClient`.
+ *
+ * @example
+ * Action.async({ name: "note", on: Noted, client: fromPg(pool), run: ({ tx }) => tx.query("insert …") })
+ */
+export const fromPg = <Connection extends PgConnection>(
+  pool: PgPool<Connection>,
+  { poolSize }: ClientOptions = {},
+): DatabaseClient<Connection> => {
+  requireThat(isPgPool(pool), "fromPg", `must be a Pool, ${SHARED_CONNECTION}`)
+  return {
+    poolSize: poolSize ?? pool.options?.max,
+    transaction: async (work) => {
+      const connection = survivesLoss(await pool.connect())
+      let isBroken = false
+      try {
+        await connection.query("begin")
+        await lend(connection, work)
+        const { command } = await connection.query("commit")
+        if (command === "ROLLBACK") throw new Error("the transaction was rolled back, because a statement had failed")
+      } catch (error) {
+        await connection.query("rollback").catch(() => (isBroken = true))
+        throw error
+      } finally {
+        connection.release(isBroken)
+      }
+    },
+    query: async (tx, sql, values) => (await tx.query(sql, values)).rows,
+  }
+}
+
+interface DrizzleSession {
+  client: PgConnection
+  prepareQuery(query: { sql: string; params: unknown }): {
+    execute(): Promise<Array<unknown> | { rows: Array<unknown> }>
+  }
+}
+
+const sessionOf = (tx: unknown): DrizzleSession => (tx as { readonly session: DrizzleSession }).session
+
+/**
+ * Makes a client from a Drizzle database on a pool of pg or postgres.js. An action's `tx` is Drizzle's transaction.
+ *
+ * @example
+ * Action.async({ name: "note", on: Noted, client: fromDrizzle(db), run: ({ tx }) => tx.insert(notes).values(…) })
+ */
+export const fromDrizzle = <Tx>(
+  db: { transaction(work: (tx: Tx) => Promise<void>): Promise<unknown>; readonly $client?: any },
+  { poolSize }: ClientOptions = {},
+): DatabaseClient<Tx> => {
+  requireThat(hasMethod(db, "transaction"), "fromDrizzle", "must be what drizzle(…) returns")
+  const isOnPg = hasMethod(db.$client, "connect")
+  requireThat(!isOnPg || isPgPool(db.$client), "fromDrizzle", `must be made from a Pool, ${SHARED_CONNECTION}`)
+  if (isOnPg && !db.$client.listeners("acquire").includes(survivesLoss)) db.$client.on("acquire", survivesLoss)
+  const lending = (work: (tx: Tx) => Promise<void>) => (tx: Tx) => {
+    const onLoan = (lent: PgConnection) => {
+      sessionOf(tx).client = lent
+      return work(tx)
+    }
+    return lend(sessionOf(tx).client, onLoan, { endsThroughLoan: true })
+  }
+  return {
+    poolSize: poolSize ?? db.$client?.options?.max,
+    schemaTool: "drizzle-kit push",
+    transaction: (work) => db.transaction(isOnPg ? lending(work) : work),
+    query: async (tx, sql, params) => {
+      const result = await sessionOf(tx).prepareQuery({ sql, params }).execute()
+      return Array.isArray(result) ? result : result.rows
+    },
+  }
+}
+
+interface KyselyTransaction {
+  withoutPlugins(): { executeQuery(query: any): Promise<{ readonly rows: ReadonlyArray<unknown> }> }
+}
+
+/**
+ * Makes a client from a `Kysely`. An action's `tx` is its `Transaction`.
+ *
+ * @example
+ * Action.async({ name: "note", on: Noted, client: fromKysely(db), run: ({ tx }) => tx.insertInto("notes").values(…).execute() })
+ */
+export const fromKysely = <Tx extends KyselyTransaction>(
+  db: { transaction(): { execute(work: (tx: Tx) => Promise<void>): Promise<unknown> } },
+  { poolSize }: ClientOptions = {},
+): DatabaseClient<Tx> => {
+  requireThat(hasMethod(db, "withoutPlugins"), "fromKysely", "must be what new Kysely(…) returns")
+  return {
+    poolSize,
+    transaction: (work) => db.transaction().execute(work),
+    // A plugin could rename the columns of the result, or parse its values.
+    query: async (tx, sql, values) => (await tx.withoutPlugins().executeQuery(rawQuery(sql, values))).rows,
+  }
+}
+
+/** Prisma's own limits of 2 s for a connection and 5 s for a transaction are replaced by longer ones than any action has. */
+const PRISMA_LIMITS = { maxWait: 60_000, timeout: 2 * 3_600_000 }
+
+/**
+ * Makes a client from a `PrismaClient`. An action's `tx` is the client of an interactive transaction.
+ *
+ * @example
+ * Action.async({ name: "note", on: Noted, client: fromPrisma(prisma), run: ({ tx }) => tx.note.create({ data }) })
+ */
+export const fromPrisma = <Tx extends { $queryRawUnsafe(sql: string, ...values: Array<any>): PromiseLike<any> }>(
+  prisma: { $transaction(work: (tx: Tx) => Promise<void>, options?: typeof PRISMA_LIMITS): Promise<unknown> },
+  { poolSize }: ClientOptions = {},
+): DatabaseClient<Tx> => {
+  requireThat(hasMethod(prisma, "$transaction"), "fromPrisma", "must be a PrismaClient")
+  return {
+    poolSize,
+    schemaTool: "prisma migrate",
+    transaction: (work) => prisma.$transaction(work, PRISMA_LIMITS),
+    query: (tx, sql, values) => tx.$queryRawUnsafe(sql, ...values),
+  }
+}
+
+/**
+ * Makes a client from Effect's `SqlClient`. An action gets no `tx`, because the queries of its Effect join the transaction
+ * through the context.
+ *
+ * @example
+ * const sql = yield* SqlClient.SqlClient
+ * Action.make({ name: "note", on: Noted, client: fromEffectSql(sql), run: () => sql`insert …` })
+ */
+export const fromEffectSql = (sql: SqlClient, { poolSize }: ClientOptions = {}): DatabaseClient<undefined> => {
+  requireThat(hasMethod(sql, "withTransaction"), "fromEffectSql", "must be the service that yield* SqlClient gives")
+  const plain = sql.withoutTransforms()
+  const client: DatabaseClient<Context.Context<never>> = {
+    poolSize,
+    isContextual: true,
+    transaction: (work) =>
+      Effect.context<never>().pipe(
+        Effect.flatMap((context) => Effect.promise(() => work(Context.omit(Tracer.ParentSpan)(context)))),
+        sql.withTransaction,
+        Effect.runPromise,
+      ),
+    query: (context, text, values) => Effect.runPromiseWith(context)(plain.unsafe(text, values)),
+  }
+  return client as DatabaseClient
+}

@@ -1,0 +1,97 @@
+import type { DatabaseClient } from "./client.ts"
+
+/** A setting that is `on` only within the transaction of a run. */
+export const IN_RUN = "blockwatcher.in_run"
+
+/** How much later than the runner the database gives a run up, in ms. It does so only if the process is frozen or cut off. */
+const GRACE_MS = 2_000
+
+const settingsFor = (timeoutMs: number): string =>
+  `select set_config('${IN_RUN}', 'on', true) as run, set_config('statement_timeout', '${timeoutMs}', true) as statement,
+    set_config('idle_in_transaction_session_timeout', '${timeoutMs + GRACE_MS}', true) as idle,
+    case current_setting('synchronous_commit') when 'off' then set_config('synchronous_commit', 'on', true) end as durable`
+
+/** Makes a client roll its transaction back. */
+class Abandoned extends Error {}
+
+const ignore = () => {}
+
+/** What the runner has decided: to commit after these last statements, or with null to roll back. */
+type Decision = (() => Promise<void>) | null
+
+/**
+ * A transaction of the program's client, which the runner holds open for one run. Its isolation is `repeatable read`, so
+ * of two runs that read and write one row, the second conflicts instead of overwriting the first.
+ */
+export class ClientTransaction {
+  readonly #client: DatabaseClient
+  readonly #opened = Promise.withResolvers<void>()
+  readonly #decision = Promise.withResolvers<Decision>()
+  #tx: unknown
+  #isCommitting = false
+  /** The promise of the action's function while it is pending. It can outlast the run. */
+  #working: Promise<unknown> | undefined
+  /** Settles when the client has committed or rolled back. */
+  readonly ended: Promise<unknown>
+
+  /** Begins the transaction, as soon as the client has a connection. */
+  constructor(client: DatabaseClient, timeoutMs: number) {
+    this.#client = client
+    let failure: unknown
+    const work = (tx: unknown) => this.#hold(tx, timeoutMs).catch((error) => Promise.reject((failure = error)))
+    // A client may swallow that error, or report instead that its rollback failed.
+    this.ended = Promise.try(() => client.transaction(work)).finally(() => failure && Promise.reject(failure))
+    const tooEarly = () => this.#opened.reject(new Error("its function transaction must return a promise of its end"))
+    this.ended.then(() => this.#isCommitting || tooEarly(), this.#opened.reject)
+    this.opened.catch(ignore)
+  }
+
+  /** Resolves when `tx` can be used. */
+  get opened(): Promise<void> {
+    return this.#opened.promise
+  }
+
+  get tx(): unknown {
+    return this.#tx
+  }
+
+  async #hold(tx: unknown, timeoutMs: number): Promise<void> {
+    // A second transaction would record the delivery as handled without the action's writes.
+    if (this.#tx !== undefined)
+      throw new Error("the client must not repeat a transaction, because the runner does that")
+    this.#tx = tx ?? null
+    await this.#client.query(tx, "set transaction isolation level repeatable read", [])
+    await this.#client.query(tx, settingsFor(timeoutMs), [])
+    this.#opened.resolve()
+    const lastStatements = await this.#decision.promise
+    if (lastStatements !== null) return lastStatements()
+    if (this.#working !== undefined) {
+      // The first frees all locks, also those from before a savepoint. After the second, every statement fails.
+      for (const sql of ["rollback and chain", "select 1 / 0 as the_run_was_abandoned"])
+        await Promise.try(() => this.#client.query(tx, sql, [])).catch(ignore)
+      await this.#working
+    }
+    throw new Abandoned()
+  }
+
+  /**
+   * Keeps the connection until the action's promise settles, even after a rollback. The action could otherwise write on a
+   * connection that is back in the pool.
+   */
+  keepFor(result: Promise<unknown>): void {
+    this.#working = Promise.allSettled([result]).then(() => (this.#working = undefined))
+  }
+
+  /** Runs the last statements, and commits. */
+  async commit(lastStatements: () => Promise<void>): Promise<void> {
+    this.#isCommitting = true
+    this.#decision.resolve(lastStatements)
+    await this.ended
+  }
+
+  /** Rolls back, unless the commit has begun. Resolves when the action no longer keeps the connection. */
+  async abandon(): Promise<void> {
+    this.#decision.resolve(null)
+    await this.#working
+  }
+}

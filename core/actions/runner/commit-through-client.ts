@@ -1,0 +1,95 @@
+import { Effect } from "effect"
+import type { Action } from "../action.ts"
+import { CONNECTION_WAIT_MS } from "../client/check.ts"
+import type { RunTransaction } from "../client/connections.ts"
+import { clientFailed, databaseErrorIn } from "../client/failure.ts"
+import { IN_RUN } from "../client/transaction.ts"
+import { codeOf } from "../../storage/error.ts"
+import { StagingRefused } from "../error.ts"
+import { recordApplied } from "../store/applied.ts"
+import { Lost, SUCCEED_HELD } from "../store/deliveries.ts"
+import { StoreFailed } from "../store/error.ts"
+import { writeEvents } from "../store/outbox.ts"
+import { AlreadyHandled, Overtaken, readHandled } from "../store/records.ts"
+import type { Session } from "../store/session.ts"
+import type { Store } from "../store/store.ts"
+import type { Executed } from "./execute.ts"
+import type { Job } from "./job.ts"
+
+/** An action has committed or rolled back by itself, so nobody knows which of its writes have taken effect. */
+export class TransactionEnded extends Error {
+  override readonly name = "TransactionEnded"
+
+  constructor() {
+    super(
+      "the action ended its transaction itself, so a retry could repeat its writes; remove its commit or rollback, " +
+        "check what it wrote, and then retry or cancel the delivery",
+    )
+  }
+}
+
+const IS_OPEN = `current_setting('${IN_RUN}', true) = 'on'`
+
+/**
+ * Records a delivery as handled, and as succeeded if it is in this store. It is one statement, because a round trip
+ * costs more than all of its parts. It throws if a later run has begun, the lease is lost, or the delivery was handled.
+ */
+const recordRun = async (session: Session, { run, held, claimed }: Job, isOwn: boolean, now: number): Promise<void> => {
+  const current = `blockwatcher_runs where subject = ? and number = ? and ${IS_OPEN}`
+  // A finished delivery without a match has no later runs.
+  const isLast = isOwn && claimed.matchId === null
+  const [row] = await session.all<Readonly<Record<"open" | "latest" | "held" | "first", boolean | null>>>(
+    `with latest as (${isLast ? `delete from ${current} returning 1` : `select from ${current} for update`}),
+      handled as (insert into blockwatcher_handled_deliveries (delivery, handled_at) select ?, ? from latest
+        on conflict do nothing returning 1),
+      held as (${isOwn ? `${SUCCEED_HELD} and ${IS_OPEN} returning 1` : "select"})
+    select ${IS_OPEN} as open, exists (table latest) as latest, exists (table held) as held, exists (table handled) as first`,
+    [run.subject, run.number, run.key, now, ...(isOwn ? [now, held.pk, held.holder] : [])],
+  )
+  if (!row!.open) throw new TransactionEnded()
+  if (!row!.latest) throw new Overtaken()
+  if (!row!.held) throw new Lost()
+  if (!row!.first) throw new AlreadyHandled()
+}
+
+const OPERATION = "commit a run"
+
+/** PostgreSQL's code for a statement after one that has failed. */
+const ABORTED = "25P02"
+
+const SWALLOWED =
+  "a statement of the action failed, which aborts its transaction, but the action went on; " +
+  "await each statement, and catch its error only around a nested transaction or a savepoint"
+
+/** Commits a run in the transaction of its client, together with its events and records. */
+export const commitThroughClient = Effect.fnUntraced(function* (
+  job: Job,
+  { standing, timeoutMs }: Action,
+  written: Store,
+  { staging, emitted }: Pick<Executed, "staging" | "emitted">,
+  { transaction, session }: RunTransaction,
+  now: number,
+): Effect.fn.Return<void, StoreFailed> {
+  const isOwn = job.store === written
+  const lastStatements = async () => {
+    if (staging.hasChanges())
+      throw new StagingRefused({ reason: "an action with a client cannot change entities: write through its tx" })
+    await recordRun(session, job, isOwn, now)
+    await writeEvents(session, emitted, now)
+    if (standing) await recordApplied(session, job.claimed)
+  }
+  const failed = (cause: unknown) =>
+    clientFailed(written.name, OPERATION, codeOf(databaseErrorIn(cause)) === ABORTED ? new Error(SWALLOWED) : cause)
+  const unanswered = () => {
+    const reason = "the database did not answer the client"
+    return new StoreFailed({ store: written.name, operation: OPERATION, failure: "away", reason, cause: reason })
+  }
+  yield* Effect.tryPromise({ try: () => transaction.commit(lastStatements), catch: failed }).pipe(
+    // The program's connections may wait for a silent server for ever. The handled record tells a rerun what happened.
+    Effect.timeoutOrElse({ duration: timeoutMs + CONNECTION_WAIT_MS, orElse: unanswered }),
+  )
+  if (isOwn) return
+  // After a failed statement, PostgreSQL answers a commit by rolling back, which some clients report as a success.
+  const handled = yield* written.read("read delivery records", (own) => readHandled(own, [job.run.key]))
+  if (handled.size === 0) return yield* failed(new Error(SWALLOWED))
+})

@@ -1,0 +1,149 @@
+/*
+ * Makes the program's own manager, which its services and repositories hold, stand for the action's manager during a run.
+ * Outside a run, every method does what MikroORM made it do.
+ */
+import { type EntityManager, type MikroORM, TransactionPropagation } from "@mikro-orm/core"
+import { errorText } from "../../base/error-text.ts"
+import { callWithin, currentRun } from "./contexts.ts"
+import { isGuarded, type Methods, READS, refuseWrite, TRANSACTION_STEPS, WRITES } from "./guard.ts"
+import { isWrite, type OnStatement, watchConnection, watchKysely, watchQueryBuilder } from "./raw-access.ts"
+import type { StagedRun } from "./staged-run.ts"
+
+/** A call of a method of one of the program's managers, during a run. */
+interface Call {
+  readonly run: StagedRun
+  readonly em: EntityManager
+  /** The manager for which `em` stands: the action's, or a fork that the program has made. */
+  readonly resolved: EntityManager
+  readonly name: string
+  readonly args: ReadonlyArray<any>
+  /** Calls MikroORM's method, by default with `args`. */
+  readonly original: (args?: ReadonlyArray<unknown>) => any
+}
+
+const joinsRun = ({ run, resolved }: Call): boolean => resolved === run.em
+
+/** Refuses a write that commits by itself, unless it goes through a fork. */
+const beforeWrite = (call: Call): void => {
+  const { run, resolved, name } = call
+  if (joinsRun(call)) refuseWrite(name)
+  run.unwatch(resolved)
+  if (resolved === resolved.config.get("context")(resolved.name)) run.reportOutsideWrite("a RequestContext of its own")
+}
+
+const beforeStatement =
+  (call: Call): OnStatement =>
+  ({ writes }) => {
+    if (writes) beforeWrite(call)
+    else if (joinsRun(call)) call.run.checkQuery()
+  }
+
+const write = (call: Call) => {
+  beforeWrite(call)
+  return call.original()
+}
+
+const onActionsManager = (call: Call) => {
+  if (!joinsRun(call)) return call.original()
+  const result = (call.run.em as unknown as Methods)[call.name]!(...call.args)
+  return result === call.run.em ? call.em : result
+}
+
+/** A fork writes outside the run. It is watched until it does, because its changes would otherwise be lost. */
+const fork = (call: Call): EntityManager => {
+  const { run, args, original } = call
+  if (!joinsRun(call)) {
+    const nested: EntityManager = original()
+    run.programForks.add(nested)
+    return nested
+  }
+  const forked: EntityManager = callWithin(undefined, () => original([{ ...args[0], cloneEventManager: true }]))
+  forked.getEventManager().registerSubscriber({ onLoad: ({ entity }) => run.noteLoaded(forked, entity) })
+  run.watch(forked)
+  run.programForks.add(forked)
+  return forked
+}
+
+const SEPARATE = new Set([TransactionPropagation.REQUIRES_NEW, TransactionPropagation.NOT_SUPPORTED])
+
+/** A transaction becomes a part of the run's, unless the program asks for a separate one. */
+const transactional = async (call: Call): Promise<unknown> => {
+  if (!joinsRun(call)) return write(call)
+  const [work, options] = call.args
+  if (SEPARATE.has(options?.propagation)) return call.em.fork().transactional(work, options)
+  try {
+    const result: unknown = await work(call.em)
+    call.run.deferFlush()
+    return result
+  } catch (error) {
+    call.run.forbidCommit(
+      `em.transactional failed, and within an action it cannot be rolled back alone: check before you call it (${errorText(error)})`,
+    )
+    throw error
+  }
+}
+
+const bareConnection = (call: Call) =>
+  joinsRun(call)
+    ? watchConnection(call.original(), () => call.run.reportOutsideWrite(`em.${call.name}()`))
+    : call.original()
+
+const each = (names: ReadonlyArray<string>, method: (call: Call) => unknown) =>
+  Object.fromEntries(names.map((name) => [name, method]))
+
+const DURING_A_RUN: Readonly<Record<string, (call: Call) => unknown>> = {
+  ...each([...READS, "persist", "remove", "merge", "clear"], onActionsManager),
+  ...each(TRANSACTION_STEPS, (call) => (joinsRun(call) ? onActionsManager(call) : write(call))),
+  ...each(WRITES, write),
+  ...each(["getConnection", "getDriver"], bareConnection),
+  fork,
+  transactional,
+  // A service also serves requests, where it must flush.
+  flush: async (call) => (joinsRun(call) ? call.run.deferFlush() : write(call)),
+  createQueryBuilder: (call) => watchQueryBuilder(call.original(), beforeStatement(call)),
+  getKysely: (call) => watchKysely(call.original(), beforeStatement(call)),
+  execute: async (call) => {
+    beforeStatement(call)({ writes: isWrite(call.args[0]) })
+    return joinsRun(call) ? callWithin(undefined, call.original) : call.original()
+  },
+}
+
+/** Wraps the methods of a class of managers, because the program may hold any number of its instances. */
+const wrapMethods = (prototype: Methods<EntityManager>): void => {
+  for (const [name, duringARun] of Object.entries(DURING_A_RUN)) {
+    const method = prototype[name]!
+    prototype[name] = function (...args) {
+      const run = currentRun()
+      // During the flush, an entity's hook writes in the run's transaction.
+      const isInFlush = run?.phase === "writing" && name !== "fork"
+      if (run?.em.config !== this.config || isGuarded(this) || isInFlush) return method.apply(this, args)
+      const original: Call["original"] = (given = args) => method.call(this, ...given)
+      return duringARun({ run, em: this, resolved: this.getContext(false), name, args, original })
+    }
+  }
+}
+
+const resolveToRuns = ({ config, em }: MikroORM): void => {
+  const ofRequest = config.get("context")
+  config.set("context", (name: string) => {
+    const [run, request] = [currentRun(), ofRequest(name)]
+    if (run?.em.config !== config) return request
+    return request !== undefined && run.programForks.has(request) ? request : run.em
+  })
+  // MikroORM tells contexts apart by name alone, so a request on another database of the program would replace this one.
+  const getContext = em.getContext.bind(em)
+  em.getContext = (validate) => {
+    const resolved = getContext(validate)
+    return resolved.config === config ? resolved : callWithin(currentRun(), () => getContext(validate))
+  }
+}
+
+const prepared = new WeakSet<object>()
+
+/** Lets the managers of `orm` join the runs of actions from now on. */
+export const joinManagersToRuns = (orm: MikroORM): void => {
+  const prototype: Methods<EntityManager> = Object.getPrototypeOf(orm.em)
+  if (!prepared.has(prototype)) wrapMethods(prototype)
+  if (!prepared.has(orm)) resolveToRuns(orm)
+  prepared.add(prototype).add(orm)
+}

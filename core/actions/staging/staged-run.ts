@@ -1,0 +1,107 @@
+import type { AnyEntity, EntityManager, EntityMetadata } from "@mikro-orm/core"
+import { StagingRefused } from "../error.ts"
+import { changedEntities, isChanged, knownEntities, metaOf, removedEntities } from "./changes.ts"
+import type { TenantLimit } from "./tenant.ts"
+
+/**
+ * How far a run has come. It is `writing` only during its flush, and stays `ended` if it fails.
+ *
+ * running → ended → writing → ended → committed
+ */
+export type Phase = "running" | "ended" | "writing" | "committed"
+
+/** What one run of an action has done with MikroORM, besides the changes that its own manager holds. */
+export class StagedRun {
+  phase: Phase = "running"
+  /** The action's manager. */
+  readonly em: EntityManager
+  readonly limit: TenantLimit | null
+  /** Reports a write that commits by itself, and is allowed only because 0.8.0 allowed it. */
+  readonly reportOutsideWrite: (through: string) => void
+  /** The forks that the run has made of the program's manager. Only a request with one of these replaces `em`. */
+  readonly programForks = new WeakSet<EntityManager>()
+  /** The managers whose entities nobody will write, each with a snapshot of the entities that it has loaded or dropped. */
+  readonly #unwritten = new Map<EntityManager, Map<AnyEntity, object>>()
+  /** The kinds of entity that the program believes to have flushed. */
+  readonly #deferred = new Set<EntityMetadata>()
+  readonly #reads = new Set<Promise<unknown>>()
+  #refusal: StagingRefused | undefined
+
+  constructor(em: EntityManager, limit: TenantLimit | null, reportOutsideWrite: (through: string) => void) {
+    this.em = em
+    this.limit = limit
+    this.reportOutsideWrite = reportOutsideWrite
+  }
+
+  /** Watches a fork for changes, together with entities that it may drop. */
+  watch(manager: EntityManager, entities: Iterable<AnyEntity> = []): void {
+    const snapshots = this.#unwritten.get(manager) ?? new Map<AnyEntity, object>()
+    for (const entity of entities) snapshots.set(entity, manager.getComparator().prepareEntity(entity))
+    this.#unwritten.set(manager, snapshots)
+  }
+
+  /** Takes the snapshot of an entity after its hooks have run, so that their work does not count as a change. */
+  noteLoaded(manager: EntityManager, entity: AnyEntity): void {
+    if (manager !== this.em && this.#unwritten.has(manager)) this.watch(manager, [entity])
+  }
+
+  /** Stops watching a fork, because the program writes through it on purpose. */
+  unwatch(fork: EntityManager): void {
+    this.#unwritten.delete(fork)
+  }
+
+  /** The entities that the run has changed, but that the action's manager does not know. */
+  strayChanges(): ReadonlyArray<AnyEntity> {
+    if (this.#unwritten.size === 0) return []
+    const own = knownEntities(this.em)
+    return [...this.#unwritten].flatMap(([manager, snapshots]) =>
+      [...knownEntities(manager).union(snapshots).difference(own)]
+        .filter((entity) => isChanged(manager, entity) && isChanged(manager, entity, snapshots.get(entity)))
+        .concat(removedEntities(manager)),
+    )
+  }
+
+  /** Notes a flush of the program's manager, which takes place with the run's commit. */
+  deferFlush(): void {
+    if (this.phase !== "running") throw new StagingRefused({ reason: "the run of this action has ended" })
+    for (const entity of changedEntities(this.em)) this.#deferred.add(metaOf(entity).root)
+  }
+
+  /** Refuses a query that would miss what the program believes to have flushed. Without `meta`, it may read any table. */
+  checkQuery(meta?: EntityMetadata): void {
+    const missed = this.#deferred.values().find((deferred) => meta === undefined || deferred === meta.root)
+    if (missed === undefined || this.phase !== "running") return
+    throw new StagingRefused({
+      reason:
+        `a query would not see the changes of ${missed.className} that were flushed before it, because an action's ` +
+        "changes are written when it succeeds: query first and change afterwards, or find the entity by its primary key",
+    })
+  }
+
+  /** Notes a read. The code after it may change an entity, even if the action does not await it. */
+  noteRead<A>(read: Promise<A>): Promise<A> {
+    this.#reads.add(read)
+    return read.finally(() => this.#reads.delete(read))
+  }
+
+  get isReading(): boolean {
+    return this.#reads.size > 0
+  }
+
+  /** Waits for the reads that were not awaited, and for those that follow from them. */
+  async finishReads(): Promise<void> {
+    while (this.isReading) {
+      await Promise.allSettled(this.#reads)
+      await new Promise(setImmediate)
+    }
+  }
+
+  /** Why the run must not commit, although it may have caught the error. */
+  get refusal(): StagingRefused | undefined {
+    return this.#refusal
+  }
+
+  forbidCommit(reason: string): void {
+    this.#refusal ??= new StagingRefused({ reason })
+  }
+}

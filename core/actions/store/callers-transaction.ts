@@ -1,0 +1,28 @@
+import type { EntityManager, MikroORM } from "@mikro-orm/core"
+import { Context, Effect, type Scope } from "effect"
+import type { Database } from "./session.ts"
+
+interface Opened {
+  readonly orm: MikroORM
+  readonly database: Database
+}
+
+/** The manager of the `em.transactional` within which the program has called the runtime, if any. */
+export const CallersTransaction = Context.Reference<EntityManager | undefined>("blockwatcher/CallersTransaction", {
+  defaultValue: () => undefined,
+})
+
+/** Whether `em` is in a transaction that holds the only connection of an SQLite store. */
+export const holdsConnection = (em: EntityManager | undefined, store: Opened): boolean =>
+  store.database === "sqlite" && em?.config === store.orm.config && em.isInTransaction()
+
+/** Runs a step of the start. If the caller's transaction holds the store's connection, the start does not wait for the step. */
+export const whenConnectionIsFree = (
+  store: Opened,
+  step: Effect.Effect<unknown>,
+): Effect.Effect<unknown, never, Scope.Scope> =>
+  Effect.flatMap(CallersTransaction, (em) =>
+    holdsConnection(em, store)
+      ? Effect.forkScoped(Effect.catchDefect(step, Effect.logError), { startImmediately: true })
+      : step,
+  )

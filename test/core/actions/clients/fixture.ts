@@ -1,0 +1,34 @@
+import { mkdtempSync, rmSync } from "node:fs"
+import { tmpdir } from "node:os"
+import { join } from "node:path"
+import { Effect } from "effect"
+import { afterAll, beforeAll } from "vitest"
+import { postgresServer } from "../../../support/postgres-server.ts"
+import { nameIn } from "../../../support/postgres.ts"
+import { wait } from "../../../support/wait.ts"
+import { generatePrisma, LIBRARIES, type Library, TABLES } from "./libraries.ts"
+
+/** Gives the tests of a file ledgers, each in a new database. */
+export const ledgers = () => {
+  const postgres = postgresServer()
+  let folder: string
+  beforeAll(() => generatePrisma((folder = mkdtempSync(join(tmpdir(), "blockwatcher-prisma-")))))
+  afterAll(() => rmSync(folder, { recursive: true, force: true }))
+
+  const connect = (library: Library, url: string, poolSize = 10) =>
+    Effect.acquireRelease(
+      wait(() => LIBRARIES[library]({ url, poolSize, folder })),
+      (ledger) => wait(ledger.close),
+    )
+
+  const open = Effect.fnUntraced(function* (library: Library, poolSize = 10) {
+    const url = yield* postgres.database
+    const sql = (statement: string) => wait(() => postgres.server.execute(nameIn(url), statement))
+    yield* sql(TABLES)
+    const balances = Effect.map(sql("select balance from accounts order by id"), (rows) =>
+      rows.map((row) => row["balance"]),
+    )
+    return { ledger: yield* connect(library, url, poolSize), url, poolSize, folder, sql, balances }
+  })
+  return { postgres, connect, open }
+}

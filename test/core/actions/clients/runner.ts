@@ -1,0 +1,73 @@
+/* A process that runs a ledger's actions. A file named after a point makes the first run that gets there signal itself. */
+import { readFileSync, unlinkSync } from "node:fs"
+import { join } from "node:path"
+import { Effect, Layer, Result, Schema } from "effect"
+import {
+  Action,
+  Actions,
+  type DatabaseClient,
+  EventStore,
+  EventType,
+  layerPostgres,
+  Match,
+} from "../../../../core/index.ts"
+import { add, type Ledger, LIBRARIES, type Library, type Opening } from "./libraries.ts"
+
+export interface Task extends Opening {
+  readonly library: Library
+  readonly storageUrl: string
+  /** The folder of the files that name points. */
+  readonly points: string
+}
+
+export type Point = "after-write" | "before-commit" | "after-commit"
+
+const Credited = EventType.make({ name: "credited", version: 1, schema: Schema.Struct({ amount: Schema.Int }) })
+
+/** One action adds each transfer to the account a, and emits an event by which the other adds it to b. */
+export const actionsOf = (ledger: Ledger, reach: (point: Point) => void = () => {}) => {
+  let hasWritten = false
+  const client: DatabaseClient = {
+    ...ledger.client,
+    transaction: async (work) => {
+      await ledger.client.transaction((tx) => work(tx).then(() => void (hasWritten && reach("before-commit"))))
+      if (hasWritten) reach("after-commit")
+    },
+  }
+  const change = (sign: number) => async (context: any) => {
+    const amount = sign * Number(context.event.payload.value)
+    await add(ledger, context.tx, "a", amount)
+    context.emit(Credited, { amount })
+    hasWritten = true
+    reach("after-write")
+  }
+  const policy = { timeoutMs: 2_000, retry: { initialBackoffMs: 10, maxBackoffMs: 100 } }
+  const on = Match.of("all", Schema.Struct({ value: Schema.String }))
+  return [
+    Action.whileStanding({ name: "credit", on, client, ...policy, apply: change(1), revert: change(-1) }),
+    Action.async({
+      name: "mirror",
+      on: Credited,
+      client: ledger.client,
+      ...policy,
+      run: ({ tx, event }) => add(ledger, tx, "b", event.payload.amount),
+    }),
+  ]
+}
+
+if (import.meta.main) {
+  const task: Task = JSON.parse(process.argv[2]!)
+  const reach = (point: Point) =>
+    Result.try(() => {
+      const signal = readFileSync(join(task.points, point), "utf8")
+      unlinkSync(join(task.points, point))
+      process.kill(process.pid, signal)
+    })
+  const actions = actionsOf(await LIBRARIES[task.library](task), reach)
+  await Actions.layer({ actions, settings: { concurrency: 16, drainTimeoutMs: 5_000, retentionMs: 3_600_000 } }).pipe(
+    Layer.provide([EventStore.postgres(`${task.url}?schema=blockwatcher`), layerPostgres({ url: task.storageUrl })]),
+    Layer.tap(() => Effect.sync(() => console.log("started"))),
+    Layer.launch,
+    Effect.runPromise,
+  )
+}

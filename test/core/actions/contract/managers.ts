@@ -1,0 +1,268 @@
+/* Every way in which an action's code can reach a row through MikroORM. */
+import { assert } from "@effect/vitest"
+import { RequestContext, TransactionPropagation, wrap } from "@mikro-orm/core"
+import type { EntityManager } from "@mikro-orm/sqlite"
+import { Effect, Metric, Schema } from "effect"
+import { Action } from "../../../../core/actions/action.ts"
+import { Provider } from "../../../../core/actions/provider.ts"
+import { currentTroubles } from "../../../../core/plugin/trouble.ts"
+import { wait, waitFor } from "../../../support/wait.ts"
+import { Account, Credit, type Databases, start } from "../program.ts"
+import { AT_ONCE, Noted, type Test } from "./fixtures.ts"
+
+/** `em` is the action's manager, and `injected` the program's global one. A way adds 1 to the account `id`. */
+type Way = (given: { readonly em: EntityManager; readonly injected: EntityManager; readonly id: string }) => unknown
+
+const raise = <A extends { balance: string }>(account: A): A =>
+  Object.assign(account, { balance: `${Number(account.balance) + 1}` })
+
+const credit = async (em: EntityManager, id: string) => raise(await em.findOneOrFail(Account, id))
+
+const creditAndFlush = async (em: EntityManager, id: string) => {
+  await credit(em, id)
+  await em.flush()
+}
+
+const RAISE = "update accounts set balance = cast(cast(balance as integer) + 1 as text) where id = ?"
+
+const WRITTEN_ONCE: Record<string, Way> = {
+  em: ({ em, id }) => credit(em, id),
+  "a repository of em": async ({ em, id }) => raise(await em.getRepository(Account).findOneOrFail(id)),
+  "a reference": ({ em, id }) => wrap(em.getReference(Account, id)).assign({ balance: "1" }),
+  "a refreshed entity": async ({ em, id }) => raise(await em.refreshOrFail(await em.findOneOrFail(Account, id))),
+  "a read that is not awaited": ({ em, id }) => void em.count(Account).then(() => credit(em, id)),
+  "a fork's entity that em persists": async ({ em, id }) => em.persist(await credit(em.fork(), id)),
+  "em's entity in a fork": async ({ em, id }) => {
+    await em.findOneOrFail(Account, id)
+    await credit(em.fork({ clear: false }), id)
+  },
+  "em, beside forks that only read": async ({ em, injected, id }) => {
+    for (const fork of [em.fork(), injected.fork()]) await fork.find(Account, {}, { fields: ["balance"] })
+    await em.fork().findAll(Credit)
+    await Array.fromAsync(em.stream(Credit, { populate: ["account"] }))
+    await credit(em, id)
+  },
+  injected: ({ injected, id }) => credit(injected, id),
+  "injected, not awaited": ({ injected, id }) => void credit(injected, id),
+  "injected, with flush": ({ injected, id }) => creditAndFlush(injected, id),
+  "injected, with persist and flush": async ({ injected, id }) => injected.persist(await credit(injected, id)).flush(),
+  "injected, with transactional": ({ injected, id }) => injected.transactional((em) => creditAndFlush(em, id)),
+  "an injected repository": async ({ injected, id }) => raise(await injected.getRepository(Account).findOneOrFail(id)),
+  "an entity of injected's query builder": async ({ injected, id }) =>
+    raise((await injected.qb(Account).where({ id }).getSingleResult())!),
+  "injected, after reading with SQL": async ({ injected, id }) => {
+    await injected.execute("/* update */ with a as (select 'delete from' as b) select * from a")
+    await injected.getKysely<any>().selectFrom("accounts").selectAll().execute()
+    await injected.countBy(Account, "balance")
+    await credit(injected, id)
+  },
+  "injected, in a RequestContext of em": ({ em, injected, id }) =>
+    RequestContext.create(em, () => credit(injected, id)),
+  "the manager of a RequestContext of em": ({ em, id }) =>
+    RequestContext.create(em, () => credit(RequestContext.getEntityManager() as EntityManager, id)),
+}
+
+const NOT_MANAGED = /Account was changed outside the action's EntityManager/
+const AT_ONCE_REFUSED = /writes at once/
+
+const REFUSED: Record<string, readonly [Way, RegExp]> = {
+  "a fork": [({ em, id }) => credit(em.fork(), id), NOT_MANAGED],
+  "a fork, with flush": [({ em, id }) => creditAndFlush(em.fork(), id), /a fork is for reading/],
+  "a fork of a fork": [({ em, id }) => credit(em.fork().fork({ freshEventManager: true }), id), NOT_MANAGED],
+  "a fork's unit of work": [
+    async ({ em, id }) => {
+      const fork = em.fork({ freshEventManager: true })
+      await credit(fork, id)
+      await fork.getUnitOfWork().commit()
+    },
+    /a fork is for reading/,
+  ],
+  "a fork's reference": [({ em, id }) => (em.fork().getReference(Account, id).balance = "1"), NOT_MANAGED],
+  "an entity without an identity map": [
+    async ({ em, id }) => raise(await em.findOneOrFail(Account, id, { disableIdentityMap: true })),
+    NOT_MANAGED,
+  ],
+  "a streamed entity": [
+    async ({ em, id }) => (await Array.fromAsync(em.stream(Account, { where: { id } }))).map(raise),
+    NOT_MANAGED,
+  ],
+  "a change before clear": [({ em, id }) => credit(em, id).then(() => em.clear()), /em.clear would discard/],
+  "a change after clear": [
+    async ({ injected, id }) => {
+      const account = await injected.findOneOrFail(Account, id)
+      injected.clear()
+      raise(account)
+    },
+    NOT_MANAGED,
+  ],
+  "a change before refresh": [async ({ em, id }) => em.refresh(await credit(em, id)), /em.refresh would discard/],
+  "a change before merge": [async ({ em, id }) => em.merge(await credit(em.fork(), id)), /em.merge would discard/],
+  "a fork of injected": [({ injected, id }) => credit(injected.fork(), id), NOT_MANAGED],
+  "a RequestContext of injected": [
+    ({ injected, id }) => RequestContext.create(injected, () => credit(injected, id)),
+    NOT_MANAGED,
+  ],
+  "a query that misses what injected has flushed": [
+    ({ injected, id }) => creditAndFlush(injected, id).then(() => injected.count(Account, { balance: "1" })),
+    /would not see/,
+  ],
+  "a transaction of injected that fails": [
+    ({ injected, id }) =>
+      injected.transactional((em) => credit(em, id).then(() => assert.fail("no ledger"))).catch(() => {}),
+    /cannot be rolled back alone/,
+  ],
+  "injected.begin": [({ injected }) => injected.begin(), /leave em.begin out/],
+  "injected.nativeUpdate": [
+    ({ injected, id }) => injected.nativeUpdate(Account, id, { balance: "1" }),
+    AT_ONCE_REFUSED,
+  ],
+  "injected.upsert": [({ injected, id }) => injected.upsert(Account, { id, balance: "1" }), AT_ONCE_REFUSED],
+  "an injected repository's nativeDelete": [
+    ({ injected, id }) => injected.getRepository(Account).nativeDelete(id),
+    AT_ONCE_REFUSED,
+  ],
+  "injected.execute": [({ injected, id }) => injected.execute(RAISE, [id]), AT_ONCE_REFUSED],
+  "injected.execute, after with": [
+    ({ injected, id }) => injected.execute(`with a as (select 1) ${RAISE}`, [id]),
+    AT_ONCE_REFUSED,
+  ],
+  "injected's query builder": [
+    ({ injected, id }) => injected.qb(Account).clone().update({ balance: "1" }).where({ id }).execute(),
+    AT_ONCE_REFUSED,
+  ],
+  "injected's Kysely": [
+    ({ injected, id }) => injected.getKysely<any>().deleteFrom("accounts").where("id", "=", id).execute(),
+    AT_ONCE_REFUSED,
+  ],
+}
+
+const OUTSIDE_ON_PURPOSE: Record<string, Way> = {
+  "a fork, with flush": ({ injected, id }) => creditAndFlush(injected.fork(), id),
+  "a fork's transaction": ({ injected, id }) => injected.fork().transactional(() => creditAndFlush(injected, id)),
+  "a fork's SQL": ({ injected, id }) => injected.fork().execute(RAISE, [id]),
+  "a new transaction": ({ injected, id }) =>
+    injected.transactional((em) => credit(em, id), { propagation: TransactionPropagation.REQUIRES_NEW }),
+}
+
+const OUTSIDE_WITH_A_FAULT: Record<string, Way> = {
+  connection: ({ injected, id }) => injected.getConnection().execute(RAISE, [id]),
+  driver: ({ injected, id }) => injected.getDriver().execute(RAISE, [id]),
+  "request-context": ({ injected, id }) => RequestContext.create(injected, () => creditAndFlush(injected, id)),
+  "request-context-sql": ({ injected, id }) => RequestContext.create(injected, () => injected.execute(RAISE, [id])),
+}
+
+/** Takes each way in an action of its own, whose first run then fails. */
+const tryWays = Effect.fnUntraced(
+  function* (databases: Databases, ways: Record<string, Way>, allowGlobalContext: boolean) {
+    const ids = Object.keys(ways)
+    const all = ids.map((id, i) => {
+      let runs = 0
+      const run = async ({ em }: { readonly em: unknown }): Promise<void> => {
+        await ways[id]!({ em: em as EntityManager, injected: orm.em as EntityManager, id })
+        if (++runs === 1) throw new Error("the first run fails")
+      }
+      return Action.async({ name: `way-${i}`, on: Noted, retry: AT_ONCE, run })
+    })
+    const { actions, orm } = yield* start(databases, all)
+    orm.config.set("allowGlobalContext", allowGlobalContext)
+    const rows = ids.map((id) => ({ id, balance: "0" }))
+    yield* wait(() => orm.em.fork().insertMany(Account, rows))
+    yield* wait(() => orm.em.fork().insert(Credit, { id: "earlier", amount: "0", account: ids[0]! }))
+    yield* actions.emit(Noted, { text: "" })
+    const { deliveries } = yield* waitFor("all have ended", actions.list({}), (page) =>
+      page.deliveries.every(({ state }) => state === "succeeded" || state === "failed"),
+    )
+    orm.config.set("allowGlobalContext", false)
+    const accounts = yield* wait(() => orm.em.fork().findAll(Account))
+    const troubles = yield* currentTroubles
+    return ids.map((id, i) => ({
+      id,
+      balance: accounts.find((account) => account.id === id)?.balance,
+      reason: deliveries.find(({ action }) => action === `way-${i}`)!.reason,
+      fault: troubles.find(({ labels }) => labels["action"] === `way-${i}`)?.cause ?? null,
+    }))
+  },
+  (effect) => Effect.provideService(effect, Metric.MetricRegistry, new Map()),
+)
+
+export const managers = (test: Test): void => {
+  for (const allowGlobalContext of [false, true]) {
+    const option = `allowGlobalContext is ${allowGlobalContext}`
+    const expectOf = (what: string, ways: Record<string, Way>, balance: string, fault: string | null) =>
+      test(`${what}, if ${option}`, (databases) =>
+        Effect.map(tryWays(databases, ways, allowGlobalContext), (results) =>
+          assert.deepStrictEqual(
+            results,
+            results.map(({ id }) => ({ id, balance, reason: null, fault })),
+          ),
+        ))
+    expectOf("a change through the action's or the program's manager is written once", WRITTEN_ONCE, "1", null)
+    expectOf("each run repeats what it writes outside on purpose", OUTSIDE_ON_PURPOSE, "2", null)
+    expectOf("a write that may be outside by mistake is a fault", OUTSIDE_WITH_A_FAULT, "2", "action_writes_outside")
+
+    test(`a change that would be lost or repeated fails the run, if ${option}`, (databases) =>
+      Effect.gen(function* () {
+        const ways = Object.fromEntries(Object.entries(REFUSED).map(([id, [way]]) => [id, way]))
+        const results = yield* tryWays(databases, ways, allowGlobalContext)
+        const wrong = results.filter(({ id, balance, reason }) => balance !== "0" || !REFUSED[id]![1].test(`${reason}`))
+        assert.deepStrictEqual(wrong, [])
+      }))
+  }
+
+  test("the program's manager is that of each Effect's own run, but not in a call of a provider", (databases) =>
+    Effect.gen(function* () {
+      const note = Provider.operation({
+        name: "note",
+        repeat: "safe",
+        input: Schema.String,
+        output: Schema.String,
+        call: async (id): Promise<string> => orm.em.insert(Credit, { id, amount: "0" }),
+      })
+      const action = Action.make({
+        name: "credit",
+        on: Noted,
+        calls: { note },
+        run: ({ em, calls, event }) =>
+          Effect.gen(function* () {
+            yield* calls.note(event.id)
+            const isOwn = Effect.map(Effect.yieldNow, (): void => assert.strictEqual(orm.em.getContext(), em))
+            yield* Effect.all([isOwn, isOwn], { concurrency: 2 })
+            yield* wait((): Promise<unknown> => credit(orm.em as EntityManager, "a"))
+          }),
+      })
+      const { actions, orm, sql, until } = yield* start(databases, [action])
+      yield* sql("insert into accounts (id, balance) values ('a', '0')")
+      yield* Effect.forEach([..."12345"], (text) => actions.emit(Noted, { text }), { concurrency: 5 })
+      yield* until("succeeded", "credit", 5)
+      assert.deepStrictEqual(yield* sql("select balance from accounts"), [{ balance: "5" }])
+    }))
+
+  test("a run that has timed out cannot write through the program's manager", (databases) =>
+    Effect.gen(function* () {
+      const [mayGoOn, late] = [Promise.withResolvers<void>(), Promise.withResolvers<unknown>()]
+      const run = async (): Promise<void> => {
+        await mayGoOn.promise
+        await Promise.try(() => orm.em.insert(Credit, { id: "late", amount: "1" })).then(late.resolve, late.resolve)
+      }
+      const slow = Action.async({ name: "slow", on: Noted, timeoutMs: 1, retry: { maxAttempts: 1 }, run })
+      const { actions, orm, sql, until } = yield* start(databases, [slow])
+      yield* actions.emit(Noted, { text: "" })
+      yield* until("failed", "slow")
+      mayGoOn.resolve()
+      assert.match(String(yield* wait(() => late.promise)), /StagingRefused/)
+      assert.isEmpty(yield* sql("select id from credits"))
+    }))
+
+  test("the reason of a TypeError names its file and line", (databases) =>
+    Effect.gen(function* () {
+      const broken = Action.async({
+        name: "broken",
+        on: Noted,
+        retry: { maxAttempts: 1 },
+        run: async ({ em }) => (await em.findOne(Account, "nobody"))!.balance,
+      })
+      const { actions, until } = yield* start(databases, [broken])
+      yield* actions.emit(Noted, { text: "" })
+      assert.match((yield* until("failed", "broken")).reason!, /^Cannot read properties of null .*managers\.ts:\d+\)$/)
+    }))
+}
