@@ -31,7 +31,7 @@ const ALLOWED: Readonly<Record<string, ReadonlyArray<string>>> = {
     "core",
     `base model rules/template rules/predicate rules/gates plugin storage
     flow/lists flow/sinks flow/message flow/ownership flow/delivery flow/pipeline actions definitions
-    history/feed history/values history/backtest history/explain history/tests history/replays runtime/cluster runtime/network runtime/engine services`,
+    history/feed history/values history/backtest history/explain history/tests history/replays runtime/cluster runtime/network runtime/engine services testing`,
     [],
   ),
   ...Object.fromEntries(found("plugins/{sources,sinks}/*").map((plugin) => [plugin, PLUGIN_BASE])),

@@ -27,6 +27,12 @@ const subscriptions = new WeakMap<object, ReadonlyArray<MatchOf>>()
 
 export const subscriptionsOf = ({ deliver }: HostSink): ReadonlyArray<MatchOf> => subscriptions.get(deliver) ?? []
 
+/** Copies a function sink with another `deliver`. The copy gets the matches of the same monitors. */
+export const withDeliver = (sink: HostSink, deliver: HostSink["deliver"]): HostSink => {
+  subscriptions.set(deliver, subscriptionsOf(sink))
+  return { ...sink, deliver }
+}
+
 const readerOf = <A>(on: ReadonlyArray<MatchOf<A>>) => {
   const readers = new Map(on.map(({ monitor, schema }) => [monitor, eventReader(schema)]))
   // Matches may still wait under the former id of a monitor.

@@ -7,6 +7,7 @@ import { Effect } from "effect"
 import { API } from "typescript/unstable/async"
 import { type Address, pad, toEventSelector, toHex } from "viem"
 import { assert, beforeAll, describe, vi } from "vitest"
+import { LEDGER_TESTS } from "../core/testing/ledgers.ts"
 import { COMMITS, RELEASES } from "../released/releases.ts"
 import { Anvil } from "../support/anvil.ts"
 import { codeBlocks } from "../support/code-blocks.ts"
@@ -211,6 +212,42 @@ describe("the package's declarations", () => {
     }
     assert.sameMembers([...struck], ["editor/old.ts: HostSink", "editor/old.ts: Repeated"])
   })
+})
+
+describe("the test kit", () => {
+  afterInstalling(tarball)
+
+  const RUNNERS = [
+    ["node:test", 'import { test } from "node:test"', ["node", "--test", "--test-reporter=tap"]],
+    // The project has no vitest of its own, so the checkout's provides `test` as a global.
+    [
+      "vitest",
+      "",
+      [join(root, "node_modules/.bin/vitest"), "run", "--globals", "--testTimeout=120000", "--reporter=tap-flat"],
+    ],
+  ] as const
+
+  it.concurrent.for(RUNNERS)(
+    "passes each right program and fails each wrong one under %s",
+    async ([name, header, command]) => {
+      const folder = `kit-${name.replace(":", "-")}`
+      tarball.copy("test/core/testing/ledgers.ts", `${folder}/ledgers.ts`)
+      tarball.write(
+        `${folder}/ledgers.test.js`,
+        `${header}\nimport { LEDGER_TESTS } from "./ledgers.ts"\nfor (const { title, run } of LEDGER_TESTS) test(title, run)`,
+      )
+      const { exit, output } = tarball.start([...command, `${folder}/ledgers.test.js`])
+      assert.strictEqual(await exit, 1, output())
+      const reports = output()
+        .split(/^(?=(?:not )?ok \d+ - )/m)
+        .slice(1)
+      assert.lengthOf(reports, LEDGER_TESTS.length, output())
+      for (const [i, { title, failure }] of LEDGER_TESTS.entries()) {
+        assert.include(reports[i], title)
+        assert.match(reports[i]!, failure === null ? /^ok/ : new RegExp(`^not ok[^]*${failure}`))
+      }
+    },
+  )
 })
 
 describe("the manual's first monitor", () => {

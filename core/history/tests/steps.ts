@@ -50,7 +50,7 @@ const memberDefaults = (lists: MonitorLists | undefined, written: object) =>
   Effect.forEach(lists?.uses ?? [], (use): Effect.Effect<Fields, Problems> => {
     if (use.field === undefined || valueAt(written, use.field) !== undefined) return Effect.succeed({})
     const [first] = lists!.get(use).members()
-    const message = `must be in the list "${use.list}", which is empty; give it values in the test's key lists`
+    const message = `must be in the list "${use.list}", which is empty; give it values, for which a monitor's test has the key lists`
     if (first === undefined) return Effect.fail([{ path: use.field.join("."), message }])
     const nested = use.field.reduceRight<FieldValue>((inner, key) => ({ [key]: inner }), use.encode?.(first) ?? first)
     return Effect.succeed(nested as Fields)
@@ -68,18 +68,33 @@ const listMiss = (lists: MonitorLists | undefined, fields: Fields, primary: numb
   return misses[0] ?? "its lists do not hold it"
 }
 
+/**
+ * Fills in the fields that a test's event leaves out.
+ *
+ * @param preferred defaults that win over those of the plugin
+ */
+export const completeFields = Effect.fnUntraced(function* (
+  { plugin, shape, lists }: Pick<TestSubject, "plugin" | "shape"> & { readonly lists: MonitorLists | undefined },
+  event: TestEvent<unknown, unknown>,
+  preferred: Fields = {},
+) {
+  const [hooks, { written }] = [guardTestEvents(plugin), event]
+  const own = yield* hooks.defaults(event)
+  if ("problems" in own)
+    return yield* Effect.fail<Problems>(own.problems.map(({ path = "", message }) => ({ path, message })))
+  const defaults = [preferred, ...(yield* memberDefaults(lists, written)), own.fields]
+  const derived = yield* hooks.derive(yield* Effect.fromResult(readFields(shape, written, defaults)), event)
+  return yield* Effect.fromResult(readFields(shape, written, [derived, ...defaults]))
+})
+
 const complete = Effect.fnUntraced(function* (
   { plugin, shape, active }: TestSubject,
   event: TestEvent<unknown, unknown>,
 ) {
-  const [hooks, { lists }, { written }] = [guardTestEvents(plugin), active.compiled, event]
-  const own = yield* hooks.defaults(event)
-  if ("problems" in own)
-    return yield* Effect.fail<Problems>(own.problems.map(({ path = "", message }) => ({ path, message })))
-  const defaults = [...(yield* memberDefaults(lists, written)), own.fields]
-  const derived = yield* hooks.derive(yield* Effect.fromResult(readFields(shape, written, defaults)), event)
-  const fields = yield* Effect.fromResult(readFields(shape, written, [derived, ...defaults]))
-  return { fields, miss: listMiss(lists, fields, event.primary) ?? ((yield* hooks.miss(fields, event)) || null) }
+  const { lists } = active.compiled
+  const fields = yield* completeFields({ plugin, shape, lists }, event)
+  const ofLists = listMiss(lists, fields, event.primary)
+  return { fields, miss: ofLists ?? ((yield* guardTestEvents(plugin).miss(fields, event)) || null) }
 })
 
 /**

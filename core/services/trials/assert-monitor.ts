@@ -18,7 +18,7 @@ export interface MonitorAssertion extends Omit<MonitorTest, "monitor"> {
   readonly plugins?: ReadonlyArray<AnyPlugin<unknown>>
 }
 
-/** A monitor did not do what a test expects, or the test is not valid. */
+/** A monitor or a program did not do what a test expects, or the test is not valid. */
 export class TestFailed extends Schema.TaggedError<TestFailed>()("TestFailed", { problems: Schema.Array(Problem) }) {
   override get message() {
     return this.problems.map(problemText).join("\n")

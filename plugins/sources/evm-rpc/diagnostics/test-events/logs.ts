@@ -1,4 +1,5 @@
-import type { Fields, Problem } from "../../../../../core/plugin/index.ts"
+import { Predicate } from "effect"
+import { type Fields, FORM, type Problem } from "../../../../../core/plugin/index.ts"
 import { fieldAt } from "../../../../shared/test-events.ts"
 import { argumentMiss } from "../explain/logs.ts"
 import { address, addressMiss, NO_LISTS } from "../explain/words.ts"
@@ -13,12 +14,31 @@ import { chooseItem, itemFields } from "./items.ts"
 
 const indexedOf = ({ parameters }: WatchedEvent) => parameters.filter(({ indexed }) => indexed)
 
+const layoutOf = (parameters: WatchedEvent["parameters"]): string =>
+  parameters.map(({ indexed }) => Boolean(indexed)).join()
+
+/**
+ * The events that can read a log which was made for another monitor, and so names its form. The `Transfer` of a token and
+ * that of an NFT have one signature, but index different arguments.
+ */
+const withLayoutOf = (written: unknown, events: ReadonlyArray<WatchedEvent>): ReadonlyArray<WatchedEvent> => {
+  const args = Predicate.hasProperty(written, "args") ? written.args : null
+  if (!Predicate.hasProperty(args, FORM)) return events
+  const [, given]: [string, WatchedEvent["parameters"]] = JSON.parse(String(args[FORM]))
+  return events.filter(({ parameters }) => layoutOf(parameters) === layoutOf(given))
+}
+
 export const logDefaults = (
   { events, addresses }: WatchedEvents,
   written: unknown,
   problems: Array<Problem>,
 ): Fields => {
-  const event = chooseItem(events, written, "", problems)
+  const readable = withLayoutOf(written, events)
+  if (readable.length === 0) {
+    problems.push({ path: "args", message: "are not indexed as those of the selector's events" })
+    return {}
+  }
+  const event = chooseItem(readable, written, "", problems)
   const args = indexedOf(event).flatMap(({ name, type }, i) => {
     const topic = event.filter[event.topic0 === null ? i : i + 1]?.[0]
     return topic === undefined ? [] : [[name, topicText(type, topic)]]

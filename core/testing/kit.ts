@@ -1,0 +1,135 @@
+/* Starts a real runtime from a program's options, with stand-ins for all that is outside the process. */
+import { Clock, Context, Effect, Layer, Struct } from "effect"
+import type { Action } from "../actions/action.ts"
+import { type HostSink, isHostSink } from "../definitions/host-sink.ts"
+import type { SinkInput } from "../definitions/inputs.ts"
+import type { AnyPlugin } from "../plugin/contract/sink.ts"
+import {
+  Blockwatcher,
+  type ProgramServices,
+  type RuntimeOptions,
+  type RuntimeServices,
+  type Started,
+} from "../services/blockwatcher.ts"
+import { startLayer } from "../services/promises/started.ts"
+import { layerRuntime } from "../services/runtime-layer.ts"
+import { testAction } from "./actions.ts"
+import { testDatabases } from "./databases.ts"
+import { testFailed } from "./failure.ts"
+import { CRASH_POINTS, type TestOptions } from "./options.ts"
+import { testPlugins } from "./plugins.ts"
+import { layerObserved } from "./settle.ts"
+import { testSink } from "./sinks.ts"
+import { makeTestState, TestState } from "./state.ts"
+import { makeControls, type TestChain, type TestControls } from "./steps.ts"
+
+/** A test never opens the program's `storage`, so it may be left out. */
+type StorageOptional<Options> = Omit<Options, "storage"> & { readonly storage?: unknown }
+
+type ProgramOptions = StorageOptional<Parameters<typeof Blockwatcher.start>[0]>
+
+const sinksOf = ({ resources }: ProgramOptions) => (resources?.sinks ?? []) as ReadonlyArray<HostSink | SinkInput>
+
+const notAmong = (what: string, given: ReadonlyArray<string>, known: ReadonlyArray<string>) =>
+  given
+    .filter((name) => !known.includes(name))
+    .map((name) => `"${name}" is not one of ${what}: ${known.join(", ") || "there are none"}`)
+
+/** Finds the misspelt names in a test's options, with which the test would pass without trying what it was meant to. */
+const unknownNames = (program: ProgramOptions, test: TestOptions): ReadonlyArray<string> => {
+  const ofPlugins = sinksOf(program).flatMap((sink) => (isHostSink(sink) ? [] : sink.id))
+  return [
+    ...notAmong("a test's options", Object.keys(test), ["crash", "database", "providers", "sinks"]),
+    ...notAmong("the points of a crash", [test.crash ?? []].flat(), CRASH_POINTS),
+    ...notAmong("the plugins' sinks in resources", Object.keys(test.sinks ?? {}), ofPlugins),
+  ]
+}
+
+const layerOfProgram = Effect.fnUntraced(function* (program: ProgramOptions, test: TestOptions) {
+  const unknown = unknownNames(program, test)
+  if (unknown.length > 0) return yield* testFailed(...unknown)
+  const databases = yield* testDatabases(program, test)
+  const storage = Layer.succeedContext(yield* Layer.build(Layer.provide(layerObserved, databases.storage)))
+  const runtime = layerRuntime({
+    // Options such as `heartbeat` and `cluster` would reach other hosts.
+    ...Struct.pick(program, ["seeds", "egress", "publicUrl", "eventStore"]),
+    ...databases,
+    storage,
+    // A test has no other process that could run the actions.
+    settings:
+      program.settings?.actionConcurrency === 0
+        ? Struct.omit(program.settings, ["actionConcurrency"])
+        : { ...program.settings },
+    plugins: yield* testPlugins(program.plugins, program.pluginDirectories),
+    actions: (program.actions ?? []).map((action) => testAction(action, test)),
+    resources: { ...program.resources, sinks: sinksOf(program).map((sink) => testSink(sink, test)) },
+  })
+  return Layer.effect(TestKit, makeControls).pipe(Layer.provide(storage), Layer.provideMerge(runtime))
+})
+
+/** What each test has for itself. The clock is the real one, because the runtime would stand still on a `TestClock`. */
+const layerOwn = Layer.mergeAll(
+  Layer.sync(TestState, makeTestState),
+  Layer.sync(Clock.Clock, () => Clock.Clock.defaultValue()),
+)
+
+/** The layer of a test. Its callers declare which services the program's parts need. */
+const layerTest = (program: ProgramOptions, test: TestOptions) => {
+  const parts = Layer.unwrap(layerOfProgram(program, test)).pipe(Layer.provide(layerOwn))
+  // The parts are fresh, so that two tests share nothing. The whole is not, so that all its users get the same runtime.
+  return Layer.suspend(() => Layer.fresh(parts)) as Layer.Layer<TestKit | RuntimeServices, unknown>
+}
+
+/** Drives the chains of a test that is written with Effect. */
+export class TestKit extends Context.Service<TestKit, TestControls<"effect">>()("blockwatcher/TestKit") {
+  /**
+   * Stands in for `Blockwatcher.layer(options)` in a test, as `startTest` does for `Blockwatcher.start`.
+   *
+   * @example
+   * Effect.gen(function* () {
+   *   const { chain } = yield* TestKit
+   *   yield* chain.emit(deposits, { args: { value: 5n } })
+   * }).pipe(Effect.provide(TestKit.layer(options)))
+   */
+  static readonly layer = <
+    A extends Action = never,
+    R = never,
+    S = never,
+    P extends ReadonlyArray<AnyPlugin<unknown>> = ReadonlyArray<AnyPlugin>,
+  >(
+    options: StorageOptional<RuntimeOptions<unknown, A, unknown, R, S, P>>,
+    test: TestOptions = {},
+  ): Layer.Layer<TestKit | RuntimeServices, unknown, ProgramServices<A, R, S, P[number], never>> =>
+    layerTest(options as ProgramOptions, test)
+}
+
+/** A running runtime whose chains a test drives. */
+export interface StartedTest extends Started, TestControls<"promise"> {}
+
+/**
+ * Starts a program's options on chains that the test drives. It needs no node, and reaches only the databases, providers
+ * and receivers that `test` names.
+ *
+ * @example
+ * await using app = await startTest(options, { crash: ["before-commit"] })
+ * await app.chain.emit(deposits, { args: { to: ALICE, value: 5n } })
+ * await app.chain.reorganise(1)
+ */
+export const startTest = async (options: ProgramOptions, test: TestOptions = {}): Promise<StartedTest> => {
+  const app = await startLayer(layerTest(options, test), Blockwatcher)
+  const kit = Context.getUnsafe(await app.run(Effect.context()), TestKit)
+  const promised = (chain: TestChain<"effect">): TestChain => ({
+    emit: (monitor, ...events) => app.run(chain.emit(monitor, ...events)),
+    mine: (count) => app.run(chain.mine(count)),
+    reorganise: (depth) => app.run(chain.reorganise(depth)),
+    include: (dropped) => app.run(chain.include(dropped)),
+    markSafe: () => app.run(chain.markSafe()),
+    finalize: () => app.run(chain.finalize()),
+  })
+  return {
+    ...app,
+    chain: promised(kit.chain),
+    chainOf: (network) => promised(kit.chainOf(network)),
+    settled: () => app.run(kit.settled()),
+  }
+}

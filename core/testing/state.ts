@@ -1,0 +1,28 @@
+import { Context } from "effect"
+import { Signal } from "../base/signal.ts"
+import { Chain } from "./chain.ts"
+
+/** What the stand-ins of one test share with its steps. */
+export class TestState extends Context.Service<
+  TestState,
+  {
+    readonly chains: ReadonlyMap<string, Chain>
+    /** The chain of a network, which is made at its first use. */
+    readonly chainOf: (network: string) => Chain
+    /** The mistakes that stand-ins have seen since the last step. A program cannot hide them by catching an error. */
+    readonly mistakes: Set<string>
+    /** Notified whenever the runtime has done something that a step may wait for. */
+    readonly progress: Signal
+    /** Notified to make the runner of actions look for due deliveries. */
+    readonly deliveriesDue: Signal
+  }
+>()("blockwatcher/TestState") {}
+
+export const makeTestState = (): TestState["Service"] => {
+  const chains = new Map<string, Chain>()
+  const chainOf = (network: string) => {
+    if (!chains.has(network)) chains.set(network, new Chain())
+    return chains.get(network)!
+  }
+  return { chains, chainOf, mistakes: new Set(), progress: new Signal(), deliveriesDue: new Signal() }
+}

@@ -1,0 +1,62 @@
+import { defineEntity, p } from "@mikro-orm/core"
+import { Effect } from "effect"
+import { expect, it } from "vitest"
+import { Action, EventStore, EventType, layerPostgres, Schema } from "blockwatcher"
+import { startTest } from "blockwatcher/testing"
+import { nameIn } from "../../support/postgres.ts"
+import { postgresServer } from "../../support/postgres-server.ts"
+import { deposits, programWith } from "./support.ts"
+
+const postgres = postgresServer()
+const newDatabase = () => Effect.runPromise(postgres.database)
+
+const tablesIn = (url: string) =>
+  postgres.server.execute(
+    nameIn(url),
+    "select tablename from pg_tables where schemaname not in ('pg_catalog', 'information_schema')",
+  )
+
+const Deposit = defineEntity({ name: "Deposit", properties: { id: p.text().primary(), hash: p.text().unique() } })
+const Broken = EventType.make({ name: "broken", version: 1, schema: Schema.Null })
+
+const actions = [
+  Action.whileStanding({
+    on: deposits,
+    apply: ({ em, event }) => em.create(Deposit, { id: event.matchId, hash: event.payload.transaction!.hash! }),
+    revert: async ({ em, event }) => em.remove(await em.findOneOrFail(Deposit, event.matchId)),
+  }),
+  Action.async({ name: "fail", on: Broken, run: () => Promise.reject(new Error("it is broken")) }),
+]
+
+it("two tests in a row pass on the database that they name, whatever the first has left there", async () => {
+  const [real, database] = [await newDatabase(), await newDatabase()]
+  const options = { ...programWith(), actions, eventStore: EventStore.postgres(real, [Deposit]) }
+  await expect(startTest(options)).rejects.toThrow("EventStore.postgres could reach the program's real database")
+  for (const count of [1, 2]) {
+    await using app = await startTest(options, { database, crash: ["before-commit"] })
+    await app.chain.emit(deposits)
+    expect(await app.orm.em.fork().count(Deposit)).toBe(count)
+    await app.emit(Broken, null)
+    await expect(app.settled()).rejects.toThrow("it is broken")
+    await app.orm.em.fork().transactional((em) => app.emit(Broken, null, { em }))
+  }
+  expect(await tablesIn(real)).toEqual([])
+})
+
+it("entities in the runtime's database get a schema that ends with the test", async () => {
+  const [real, database] = [await newDatabase(), await newDatabase()]
+  const eventStore = EventStore.layerRuntime({
+    entities: [Deposit],
+    prepare: (orm) => orm.schema.update({ safe: true }),
+  })
+  {
+    await using app = await startTest(
+      { ...programWith(), actions, eventStore, storage: layerPostgres({ url: real }) },
+      { database },
+    )
+    await app.chain.emit(deposits)
+    expect(await app.orm.em.fork().count(Deposit)).toBe(1)
+    expect(await tablesIn(database)).toContainEqual({ tablename: "deposit" })
+  }
+  expect([await tablesIn(real), await tablesIn(database)]).toEqual([[], []])
+})
