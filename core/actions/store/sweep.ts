@@ -1,5 +1,5 @@
 import type { DeliveryName } from "../keys.ts"
-import { places, type Session } from "./session.ts"
+import { LIST, places, type Session } from "./session.ts"
 
 /** A finished delivery. */
 export interface Settled extends DeliveryName {
@@ -53,8 +53,13 @@ export const readKept = async (
   pks: ReadonlyArray<number>,
   before: number,
 ): Promise<ReadonlySet<number>> => {
-  const rows = await session.all<Row>(`${DELIVERIES} where d.pk in ${places(1, pks.length)}`, pks)
-  return new Set(rows.filter((row) => !hasSucceeded(row, before)).map((row) => Number(row["pk"])))
+  // One lookup for each key. For `pk in (…)`, PostgreSQL scans a table of ten thousand rows whole.
+  const rows = await session.all<Row>(
+    `select value as pk from ${LIST[session.database]} where (select 1 from blockwatcher_action_deliveries d
+      where d.pk = cast(value as bigint) and (d.state <> 'succeeded' or d.settled_at >= ?)) = 1`,
+    [pks, Math.ceil(before)],
+  )
+  return new Set(rows.map((row) => Number(row["pk"])))
 }
 
 /** Deletes the records of deliveries and the run counters of subjects. */

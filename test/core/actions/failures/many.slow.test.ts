@@ -10,6 +10,7 @@ import { readDue } from "../../../../core/actions/store/due.ts"
 import { readOverdue } from "../../../../core/actions/store/known-actions.ts"
 import { type Session, sessionsOf } from "../../../../core/actions/store/session.ts"
 import { makeStore, type Store } from "../../../../core/actions/store/store.ts"
+import { readKept } from "../../../../core/actions/store/sweep.ts"
 import { COUNTED, readBacklog } from "../../../../core/actions/store/views.ts"
 import { Action } from "../../../../core/index.ts"
 import { describeEachDatabase } from "../../../support/suites/databases.ts"
@@ -147,10 +148,14 @@ describeEachDatabase("many failed deliveries on %s", (database) => {
         assert.isFalse(yield* step, "one step reaches the end")
         assert.isBelow(yield* rowsOf(sweep), 1_000)
       }
+      yield* sql("update blockwatcher_action_deliveries set state = 'succeeded' where pk = 2")
+      const keptAt = (before: number) => store.read("kept", (session) => readKept(session, [0, 1, 2], before))
+      assert.deepStrictEqual([yield* keptAt(0), yield* keptAt(WEEK_MS)], [new Set([1, 2]), new Set([1])])
+
       yield* storage.change({ deleteMonitors: ["transfers"] })
       assert.strictEqual(
         yield* sql("delete from blockwatcher_action_deliveries where state = 'cancelled'"),
-        FAILED_MATCHES,
+        FAILED_MATCHES - 1,
       )
     }),
   )
