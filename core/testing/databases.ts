@@ -59,7 +59,7 @@ export const testDatabases = Effect.fnUntraced(function* (
   }
   const url = typeof database === "string" ? Redacted.make(database) : database
   if (!Redacted.isRedacted(url)) {
-    const withClient = actions.find((action) => "client" in action && action.client !== undefined)
+    const withClient = actions.find(({ client }) => client !== undefined)
     if (withClient !== undefined) return yield* unnamed(`the client of action ${withClient.name}`, "url")
     if (origin?._tag === "Postgres") return yield* unnamed("EventStore.postgres", "url")
     if (url !== undefined)

@@ -1,7 +1,8 @@
 import { defineEntity, p } from "@mikro-orm/core"
 import { Effect } from "effect"
-import { expect, it } from "vitest"
-import { Action, EventStore, EventType, layerPostgres, Schema } from "blockwatcher"
+import { Pool } from "pg"
+import { expect, it, onTestFinished } from "vitest"
+import { Action, EventStore, EventType, fromPg, layerPostgres, Schema } from "blockwatcher"
 import { startTest } from "blockwatcher/testing"
 import { nameIn } from "../../support/postgres.ts"
 import { postgresServer } from "../../support/postgres-server.ts"
@@ -59,4 +60,47 @@ it("entities in the runtime's database get a schema that ends with the test", as
     expect(await tablesIn(database)).toContainEqual({ tablename: "deposit" })
   }
   expect([await tablesIn(real), await tablesIn(database)]).toEqual([[], []])
+})
+
+const poolOn = (url: string) => {
+  const pool = new Pool({ connectionString: url })
+  onTestFinished(() => pool.end())
+  return pool
+}
+
+const programOn = (pool: Pool, writer: "tx" | "pool" = "tx") => ({
+  ...programWith(),
+  actions: [
+    Action.whileStanding({
+      on: deposits,
+      client: fromPg(pool),
+      apply: ({ tx, event }) => ({ tx, pool })[writer].query("insert into credits values ($1)", [event.matchId]),
+      revert: ({ tx, event }) => tx.query("delete from credits where id = $1", [event.matchId]),
+    }),
+  ],
+})
+
+it("an action's client is refused unless it is connected to the database that the test names", async () => {
+  const [real, database] = [await newDatabase(), await newDatabase()]
+  const pool = poolOn(real)
+  await expect(startTest(programOn(pool))).rejects.toThrow("the client of action deposits could reach")
+  expect(pool.totalCount).toBe(0)
+  await expect(startTest(programOn(pool), { database })).rejects.toThrow(/client[^]*database/)
+  expect([await tablesIn(real), await tablesIn(database)]).toEqual([[], []])
+})
+
+it("tests with clients share a database, and a crash shows a write outside the transaction", async () => {
+  const [real, database] = [await newDatabase(), await newDatabase()]
+  const pool = poolOn(database)
+  await pool.query("create table credits (id text)")
+  const credits = async () => (await pool.query("select from credits")).rowCount
+  const eventStore = EventStore.postgres(`${real}?schema=blockwatcher`)
+  await using right = await startTest({ ...programOn(pool), eventStore }, { database, crash: ["before-commit"] })
+  await using wrong = await startTest(programOn(pool, "pool"), { database, crash: ["before-commit"] })
+  await right.chain.emit(deposits)
+  expect(await credits()).toBe(1)
+  await wrong.chain.emit(deposits)
+  expect(await credits()).toBe(3)
+  await right.chain.reorganise()
+  expect(await credits()).toBe(2)
 })
