@@ -12,6 +12,7 @@ const ENTRY = new URL(`process-main${extname(import.meta.filename)}`, import.met
  */
 const MAX_PROCESSES = 4
 const IDLE_MS = 60_000
+const MAX_STDERR_LENGTH = 8_192
 
 const permits = Semaphore.makeUnsafe(MAX_PROCESSES)
 const idle: Array<TemplateProcess> = []
@@ -20,14 +21,23 @@ let keepers = 0
 /** The process ended or did not start, for a reason other than a limit. */
 export class ProcessFailed extends Data.TaggedError("ProcessFailed")<{ readonly reason: string }> {}
 
+/** The uncaught error that Node has printed, as the end of a sentence. Jobs catch theirs, so it holds none of their data. */
+const causeIn = (stderr: string): string => {
+  const error = /^\w*Error\b.*/m.exec(stderr)?.[0]
+  if (error === undefined) return ""
+  const isFileMissing = /MODULE_NOT_FOUND|ENOENT/.test(stderr)
+  return `: ${error}${isFileMissing ? "; deploy blockwatcher and its dependencies with all their files" : ""}`
+}
+
 /** A process that runs templates. A thread would not do: it shares our memory, and can abort us when it runs out. */
 class TemplateProcess {
   readonly #child = fork(ENTRY, {
     execArgv: [],
     // The options of the program, such as a preloaded agent or a smaller heap, are not meant for this process.
-    env: { ...process.env, NODE_OPTIONS: "" },
+    // Under `node --watch`, it would also report its imports on the channel of its answers.
+    env: { ...process.env, NODE_OPTIONS: "", WATCH_REPORT_DEPENDENCIES: undefined },
     serialization: "advanced",
-    stdio: ["ignore", "pipe", "ignore", "ipc"],
+    stdio: ["ignore", "pipe", "pipe", "ipc"],
   })
   #onAnswer: ((answer: Answer | ProcessFailed) => void) | null = null
   #timer: NodeJS.Timeout | undefined
@@ -35,13 +45,15 @@ class TemplateProcess {
   constructor() {
     let exceeded = ""
     this.#child.stdout?.on("data", (text) => (exceeded += text))
+    let stderr = ""
+    this.#child.stderr?.on("data", (text) => (stderr = (stderr + text).slice(-MAX_STDERR_LENGTH)))
     this.#child.on("message", (answer: Answer) => this.#finish(answer))
     this.#child.on("error", ({ message }) => this.#fail(message))
     this.#child.on("close", (code, signal) => {
       // V8 aborts if the heap is full before the watchdog notices.
       const limit =
         exceeded === "time" || exceeded === "memory" ? exceeded : signal === "SIGABRT" ? "memory" : undefined
-      if (limit === undefined) this.#fail(`it ended with ${signal ?? `the code ${code}`}`)
+      if (limit === undefined) this.#fail(`it ended with ${signal ?? `the code ${code}${causeIn(stderr)}`}`)
       else this.#finish({ reason: EXCEEDS[limit], limit, isSpent: true, cpuMs: BASE_CPU_MS })
     })
   }
@@ -50,11 +62,13 @@ class TemplateProcess {
     clearTimeout(this.#timer)
     this.#onAnswer = onAnswer
     this.#holdProgram("ref")
-    if (this.#child.connected) this.#child.send(request)
+    // Sending fails if the process has died, and its end then tells why.
+    if (this.#child.connected) this.#child.send(request, () => {})
   }
 
   #holdProgram(method: "ref" | "unref"): void {
-    for (const handle of [this.#child, this.#child.channel, this.#child.stdout as Socket | null]) handle?.[method]()
+    const pipes = [this.#child.stdout, this.#child.stderr] as ReadonlyArray<Socket | null>
+    for (const handle of [this.#child, this.#child.channel, ...pipes]) handle?.[method]()
   }
 
   #fail(reason: string): void {

@@ -12,7 +12,7 @@ import { makeRateLimit, outcomeOfFailure, webhookUrl } from "../../shared/http.t
 import { resolveConfig, WebhookConfig as Config } from "./config.ts"
 import { contextHeader } from "./context.ts"
 import { blameMatches } from "./digest.ts"
-import { outcomeOf } from "./outcome.ts"
+import { noteOnRedirect, outcomeOf } from "./outcome.ts"
 import { signedHeaders } from "./signature.ts"
 import { variablesFor } from "./variables.ts"
 
@@ -23,7 +23,7 @@ const EXCERPT_LENGTH = 200
 const MARGIN_MS = 1_000
 
 const problemsOf = (result: Result.Result<unknown, PluginRefused>): ReadonlyArray<Problem> =>
-  Result.isFailure(result) ? (result.failure.problems ?? []) : []
+  Result.isFailure(result) ? (result.failure.problems ?? [{ path: "", message: result.failure.reason }]) : []
 
 const templateOf = ({ body_template, body_secrets = {} }: Config) =>
   body_template === undefined ? Effect.succeed(null) : compileTemplate(body_template, Object.keys(body_secrets))
@@ -107,7 +107,7 @@ export default SinkPlugin.make({
       yield* Effect.annotateCurrentSpan("http.response.status_code", response.status)
       const explain = (body: string) => {
         const output = excerpt(body, { secrets: hidden, limit: EXCERPT_LENGTH, keep: "start" })
-        return `HTTP ${response.status} from ${url.origin}${output === "" ? "" : `: ${output}`}`
+        return `HTTP ${response.status} from ${url.origin}${noteOnRedirect(response.status)}${output === "" ? "" : `: ${output}`}`
       }
       const failure = outcomeOf(response, explain, yield* Clock.currentTimeMillis, event.type === "digest")
       if (failure !== null) return yield* failure

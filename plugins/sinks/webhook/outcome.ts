@@ -11,6 +11,17 @@ const waitInBody = (text: string): number | null => {
   return seconds === undefined ? null : Math.ceil(Number(seconds) * 1_000)
 }
 
+/**
+ * What a reason says of a redirect, and nothing for another status. Only 307 and 308 ask for the same request again.
+ * Receivers such as Google Apps Script send the others after they have done the work.
+ */
+export const noteOnRedirect = (status: number): string => {
+  if (status === 307 || status === 308) return " (redirects are not followed, so set url to the final address)"
+  return status >= 301 && status <= 303
+    ? " (the receiver may have acted, so check it before a replay; redirects are not followed)"
+    : ""
+}
+
 /** Classifies a response: null for success, otherwise the delivery error. */
 export const outcomeOf = (
   response: HttpResponse,

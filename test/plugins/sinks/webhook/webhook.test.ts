@@ -136,6 +136,19 @@ describe("a webhook's answer", () => {
     }).pipe(services),
   )
 
+  it.live("a redirect that can follow the work says that the receiver may have acted", () =>
+    Effect.gen(function* () {
+      const receiver = yield* startReceiver()
+      for (const status of [301, 302, 303, 307, 308, 404]) {
+        receiver.next(respond(status, { headers: { location: "/echo?key=hidden" }, body: "Moved ".repeat(500) }))
+        const { reason } = yield* failureOf({ url: receiver.origin })
+        assert.strictEqual(reason.includes("the receiver may have acted"), status <= 303, reason)
+        assert.strictEqual(reason.includes("redirects are not followed"), status < 400, reason)
+        assert.notInclude(reason, "hidden")
+      }
+    }).pipe(services),
+  )
+
   it.live("410 says that the receiver is gone", () =>
     Effect.gen(function* () {
       const receiver = yield* startReceiver()
