@@ -46,6 +46,7 @@ import { resendRefusedLetters } from "./dead-letters/refused-letters.ts"
 import { Resources } from "./resources.ts"
 import { layerResources } from "./resources/layer.ts"
 import { Seeds } from "./seeds.ts"
+import { warnOfSecondStart } from "./second-start.ts"
 import { layerSeeds } from "./seeds/layer.ts"
 import { deriveWatches } from "./watches/deriver.ts"
 import { layerCurrentVariables } from "../base/variables.ts"
@@ -199,6 +200,7 @@ export const layerRuntime = <
     // Actions start after the networks and stop before them.
     Layer.provideMerge(started),
     Layer.provideMerge(cluster),
+    Layer.provide(warnOfSecondStart),
     Layer.provide(foundation),
     Layer.provide(layerCurrentVariables),
   )
