@@ -6,6 +6,7 @@ import { Effect } from "effect"
 import { pad, toEventSelector } from "viem"
 import { expect, it, onTestFinished } from "vitest"
 import { Anvil } from "../support/anvil.ts"
+import { fromBundle } from "../support/bundle/bundled.ts"
 import { emitterCall } from "../support/emitter.ts"
 import { freePort } from "../support/free-port.ts"
 import { postgresServer } from "../support/postgres-server.ts"
@@ -18,6 +19,7 @@ const API_TOKEN = "a-token-for-the-examples"
 
 const argumentsFor = (file: string) => [
   "--conditions=blockwatcher-source",
+  ...fromBundle(),
   join(import.meta.dirname, "../../examples/deposits", file),
 ]
 
