@@ -7,7 +7,7 @@ import { startNats } from "../test/support/brokers/nats.ts"
 import type { Postgres } from "../test/support/postgres.ts"
 import type { Measured, Reported } from "./contender.ts"
 import type { ProcessesTask, ProcessSpeeds } from "./contenders/action-processes.ts"
-import type { ActionSpeeds, ActionsTask } from "./contenders/actions.ts"
+import { measureActions } from "./actions.ts"
 import type { Following, FollowingTask } from "./contenders/following.ts"
 import type { InsertsTask } from "./contenders/inserts.ts"
 import type { LettersTask, LetterTimes } from "./contenders/dead-letters.ts"
@@ -186,8 +186,6 @@ const actionProcesses = async () => {
   return results
 }
 
-const actions = () => runContender<ActionSpeeds>("actions", { folder, deliveries: DELIVERIES } satisfies ActionsTask)
-
 const live = (announced: boolean) => runLive(join(folder, `live-${announced}.db`), announced)
 
 /** Runs `delivery`, and then its baseline. */
@@ -308,7 +306,7 @@ try {
   }
   if (isChosen("actions")) {
     console.error("deliveries to actions")
-    console.log(reportActions(await actions()))
+    console.log(reportActions(await measureActions(folder, DELIVERIES)))
     console.log(reportActionProcesses(await actionProcesses()))
   }
   if (isChosen("latency", "block-requests")) {

@@ -1,7 +1,7 @@
 import type { ChainStats } from "./chain.ts"
 import type { Measured, Reported } from "./contender.ts"
 import type { ProcessesTask, ProcessSpeeds } from "./contenders/action-processes.ts"
-import type { ActionRun, ActionSpeeds } from "./contenders/actions.ts"
+import type { ActionSpeed } from "./actions.ts"
 import type { LetterTimes } from "./contenders/dead-letters.ts"
 import type { IdleMonitorsRun } from "./contenders/idle-monitors.ts"
 import type { StatementTimes } from "./contenders/statements.ts"
@@ -226,9 +226,6 @@ export const reportLetters = (times: ReadonlyArray<LetterTimes>, sizes: Readonly
 
 const speedOf = ({ logs, ms }: Measured): number => (logs * 1000) / ms
 
-/** The target for an action's throughput, relative to raw SQL. */
-const ACTIONS = { sqlite: 0.7, postgres: 0.3 }
-
 /** Renders the throughput of two processes next to that of one. */
 export const reportActionProcesses = (results: ReadonlyArray<ProcessesTask & ProcessSpeeds>): string =>
   [
@@ -242,16 +239,15 @@ export const reportActionProcesses = (results: ReadonlyArray<ProcessesTask & Pro
   ].join("\n")
 
 /** Renders an action's throughput next to that of raw SQL. */
-export const reportActions = ({ sqlite, postgres }: ActionSpeeds): string => {
-  const runRow = (name: string, { action, byHand }: ActionRun, target: number) => {
-    const ratio = speedOf(action) / speedOf(byHand)
-    const columns = [count(speedOf(action)), count(speedOf(byHand)), ratio.toFixed(2)]
+export const reportActions = (speeds: ReadonlyArray<ActionSpeed>): string => {
+  const runRow = ({ name, action, bare, target }: ActionSpeed) => {
+    const ratio = speedOf(action) / speedOf(bare)
+    const columns = [count(speedOf(action)), count(speedOf(bare)), ratio.toFixed(2)]
     return `${row(`    ${name}`, ...columns)}   at least ${target}: ${ratio >= target ? "met" : "missed"}`
   }
   return [
     "",
-    row("actions: deliveries/s to an action that writes one row", "action", "by hand", "ratio"),
-    runRow("on SQLite", sqlite, ACTIONS.sqlite),
-    runRow("on PostgreSQL", postgres, ACTIONS.postgres),
+    row("actions: deliveries/s to an action that writes one row", "action", "bare", "ratio"),
+    ...speeds.map(runRow),
   ].join("\n")
 }

@@ -1,31 +1,28 @@
 import { defineEntity, type MikroORM, p } from "@mikro-orm/core"
-import { Context, Effect, Layer, Redacted, Schema, type Scope } from "effect"
-import { Action, Actions, EventStore, EventType, layerPostgres, layerSqlite, type Storage } from "../../core/index.ts"
-import { connection } from "../../core/storage/postgres/connection.ts"
-import { open as openPostgres } from "../../core/storage/postgres/open.ts"
+import { Context, Effect, Layer, Schema, type Scope } from "effect"
+import { Pool } from "pg"
+import {
+  Action,
+  Actions,
+  EventStore,
+  EventType,
+  fromPg,
+  layerPostgres,
+  layerSqlite,
+  type Storage,
+} from "../../core/index.ts"
 import { open as openSqlite } from "../../core/storage/sqlite/open.ts"
-import { postgres } from "../../test/support/postgres.ts"
-import { contend, type Measured, startClock } from "../contender.ts"
+import { contend, startClock } from "../contender.ts"
 
-/**
- * Compares an action that writes one row with raw SQL that writes the same rows, one transaction per delivery. Uses
- * temporary SQLite files and a temporary PostgreSQL server.
- */
+/** Stores a backlog of deliveries that each write one row, or handles that backlog in one of three ways. */
 export interface ActionsTask {
-  readonly folder: string
+  /** The URL of a PostgreSQL database, or the path of an SQLite file. */
+  readonly database: string
   readonly deliveries: number
+  readonly work: "fill" | "em" | "fromPg" | "bare"
 }
 
-export interface ActionSpeeds {
-  readonly sqlite: ActionRun
-  readonly postgres: ActionRun
-}
-
-export interface ActionRun {
-  /** `logs` counts deliveries. */
-  readonly action: Measured
-  readonly byHand: Measured
-}
+const CONCURRENCY = 16
 
 const Credit = defineEntity({
   name: "Credit",
@@ -53,6 +50,17 @@ const credit = Action.make({
     }),
 })
 
+const creditThrough = (pool: Pool) =>
+  Action.async({
+    name: "credit",
+    on: Deposited,
+    client: fromPg(pool),
+    run: ({ event, tx }) => {
+      runs++
+      return tx.query(`${CREDITED} ($1, $2)`, [event.payload.id, `${event.payload.amount}`])
+    },
+  })
+
 type Database = Layer.Layer<Storage, unknown>
 
 const prepare = async (orm: MikroORM): Promise<void> => {
@@ -60,9 +68,13 @@ const prepare = async (orm: MikroORM): Promise<void> => {
   await connection.execute(CREDITS)
 }
 
-const start = (database: Database, concurrency: number): Effect.Effect<Actions["Service"], unknown, Scope.Scope> => {
+const start = (
+  database: Database,
+  action: Action<unknown, never>,
+  concurrency: number,
+): Effect.Effect<Actions["Service"], unknown, Scope.Scope> => {
   const settings = { concurrency, drainTimeoutMs: 10_000, retentionMs: 3_600_000 }
-  const layer = Actions.layer({ actions: [credit], settings }).pipe(
+  const layer = Actions.layer({ actions: [action], settings }).pipe(
     Layer.provide(EventStore.layerRuntime({ entities: [Credit], prepare })),
     Layer.provide(database),
   )
@@ -73,17 +85,18 @@ const start = (database: Database, concurrency: number): Effect.Effect<Actions["
 const fill = (database: Database, deliveries: number) =>
   Effect.scoped(
     Effect.gen(function* () {
-      const actions = yield* start(database, 0)
+      const actions = yield* start(database, credit, 0)
       const emit = (i: number) => actions.emit(Deposited, { id: `deposit-${i}`, amount: 10n ** 18n + BigInt(i) })
       yield* Effect.forEach(Array(deliveries).keys(), emit, { concurrency: 256, discard: true })
+      return {}
     }),
   )
 
-const runAll = (database: Database, deliveries: number) =>
+const runAll = (database: Database, action: Action<unknown, never>, deliveries: number) =>
   Effect.scoped(
     Effect.gen(function* () {
       runs = 0
-      const actions = yield* start(database, 16)
+      const actions = yield* start(database, action, CONCURRENCY)
       const read = startClock()
       // Counting in the database would slow the runs, so it starts after the last one.
       const succeeded = Effect.suspend(() =>
@@ -102,7 +115,7 @@ const HANDLED = `insert into blockwatcher_handled_deliveries (delivery, handled_
 const CREDITED = `insert into credits (id, amount) values `
 const keyOf = (n: number) => n.toString(16).padStart(64, "0")
 
-const byHandOnSqlite = (path: string, deliveries: number) =>
+const bareOnSqlite = (path: string, deliveries: number) =>
   Effect.scoped(
     Effect.gen(function* () {
       const { native } = yield* openSqlite(path)
@@ -122,43 +135,34 @@ const byHandOnSqlite = (path: string, deliveries: number) =>
     }),
   )
 
-const byHandOnPostgres = (url: Redacted.Redacted, deliveries: number) =>
-  Effect.scoped(
-    Effect.gen(function* () {
-      const session = yield* connection(yield* openPostgres(url)).session
-      const read = startClock()
-      for (let n = 1; n <= deliveries; n++) {
-        yield* session.say("BEGIN")
-        yield* session.run(`${END} $1 where pk = $2`, [1, n])
-        yield* session.run(`${CREDITED} ($1, $2)`, [`deposit-${n}`, `${10 ** 18}`])
-        yield* session.run(`${HANDLED} ($1, $2)`, [keyOf(n), 1])
-        yield* session.say("COMMIT")
-      }
-      return read(deliveries)
-    }),
-  )
-
-const measure = Effect.fnUntraced(function* ({ folder, deliveries }: ActionsTask) {
-  const server = yield* postgres
-  const sqlite = (name: string) => `${folder}/actions-${name}.db`
-  const databaseOf = (name: string) =>
-    Effect.map(
-      Effect.promise(() => server.database(name)),
-      Redacted.make,
-    )
-  const [run, hand] = [yield* databaseOf("run"), yield* databaseOf("hand")]
-  for (const name of ["run", "hand"]) yield* fill(layerSqlite({ path: sqlite(name) }), deliveries)
-  for (const url of [run, hand]) yield* fill(layerPostgres({ url }), deliveries)
-  return {
-    sqlite: {
-      action: yield* runAll(layerSqlite({ path: sqlite("run") }), deliveries),
-      byHand: yield* byHandOnSqlite(sqlite("hand"), deliveries),
-    },
-    postgres: {
-      action: yield* runAll(layerPostgres({ url: run }), deliveries),
-      byHand: yield* byHandOnPostgres(hand, deliveries),
-    },
+/** Writes each row with a handled record, in one transaction. It has no queue to claim from. */
+const bareOnPostgres = async (pool: Pool, deliveries: number) => {
+  const numbers = Array(deliveries).keys()
+  const loop = async () => {
+    const connection = await pool.connect()
+    for (const n of numbers) {
+      await connection.query("begin")
+      await connection.query(`${CREDITED} ($1, $2)`, [`deposit-${n}`, `${10 ** 18}`])
+      await connection.query(`${HANDLED} ($1, $2)`, [keyOf(n), 1])
+      await connection.query("commit")
+    }
+    connection.release()
   }
+  const read = startClock()
+  await Promise.all(Array.from({ length: CONCURRENCY }, loop))
+  return read(deliveries)
+}
+
+const measure = Effect.fnUntraced(function* ({ database, deliveries, work }: ActionsTask) {
+  const isPostgres = database.startsWith("postgres")
+  const storage = isPostgres ? layerPostgres({ url: database }) : layerSqlite({ path: database })
+  if (work === "fill") return yield* fill(storage, deliveries)
+  if (work === "em") return yield* runAll(storage, credit, deliveries)
+  if (!isPostgres) return yield* bareOnSqlite(database, deliveries)
+  const pool = new Pool({ connectionString: database, max: CONCURRENCY })
+  yield* Effect.addFinalizer(() => Effect.promise(() => pool.end()))
+  if (work === "fromPg") return yield* runAll(storage, creditThrough(pool), deliveries)
+  return yield* Effect.promise(() => bareOnPostgres(pool, deliveries))
 })
 
 await contend((task: ActionsTask) => Effect.runPromise(Effect.scoped(measure(task))))

@@ -20,6 +20,13 @@ export interface DatabaseClient<Tx = any> extends ClientOptions {
   readonly schemaTool?: string
 }
 
+/** The work of a transaction. */
+export interface Work<Tx> {
+  (tx: Tx): Promise<void>
+  /** Hands over the work's first statements to a client that sends them with its `begin`, which saves two round trips. */
+  readonly takeFirstStatements?: () => ReadonlyArray<string>
+}
+
 export interface ClientOptions {
   /**
    * How many connections the client's pool has. Actions take at most half of them, so that the program's requests go on.

@@ -3,7 +3,7 @@ import { Context, Effect, Predicate, Tracer } from "effect"
 import type { SqlClient } from "effect/sql/SqlClient"
 import { refuseInvalid } from "../error.ts"
 import { rawQuery } from "../store/session.ts"
-import type { ClientOptions, DatabaseClient } from "./client.ts"
+import type { ClientOptions, DatabaseClient, Work } from "./client.ts"
 import { lend, type PgConnection, survivesLoss } from "./revocable.ts"
 
 const requireThat = (isRight: boolean, maker: string, message: string): void =>
@@ -36,11 +36,11 @@ export const fromPg = <Connection extends PgConnection>(
   requireThat(isPgPool(pool), "fromPg", `must be a Pool, ${SHARED_CONNECTION}`)
   return {
     poolSize: poolSize ?? pool.options?.max,
-    transaction: async (work) => {
+    transaction: async (work: Work<Connection>) => {
       const connection = survivesLoss(await pool.connect())
       let isBroken = false
       try {
-        await connection.query("begin")
+        await connection.query(["begin", ...(work.takeFirstStatements?.() ?? [])].join("; "))
         await lend(connection, work)
         const { command } = await connection.query("commit")
         if (command === "ROLLBACK") throw new Error("the transaction was rolled back, because a statement had failed")

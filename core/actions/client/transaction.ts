@@ -38,7 +38,9 @@ export class ClientTransaction {
   constructor(client: DatabaseClient, timeoutMs: number) {
     this.#client = client
     let failure: unknown
-    const work = (tx: unknown) => this.#hold(tx, timeoutMs).catch((error) => Promise.reject((failure = error)))
+    const firstStatements = ["set transaction isolation level repeatable read", settingsFor(timeoutMs)]
+    const work = (tx: unknown) => this.#hold(tx, firstStatements).catch((error) => Promise.reject((failure = error)))
+    work.takeFirstStatements = () => firstStatements.splice(0)
     // A client may swallow that error, or report instead that its rollback failed.
     this.ended = Promise.try(() => client.transaction(work)).finally(() => failure && Promise.reject(failure))
     const tooEarly = () => this.#opened.reject(new Error("its function transaction must return a promise of its end"))
@@ -55,13 +57,12 @@ export class ClientTransaction {
     return this.#tx
   }
 
-  async #hold(tx: unknown, timeoutMs: number): Promise<void> {
+  async #hold(tx: unknown, firstStatements: ReadonlyArray<string>): Promise<void> {
     // A second transaction would record the delivery as handled without the action's writes.
     if (this.#tx !== undefined)
       throw new Error("the client must not repeat a transaction, because the runner does that")
     this.#tx = tx ?? null
-    await this.#client.query(tx, "set transaction isolation level repeatable read", [])
-    await this.#client.query(tx, settingsFor(timeoutMs), [])
+    for (const sql of firstStatements) await this.#client.query(tx, sql, [])
     this.#opened.resolve()
     const lastStatements = await this.#decision.promise
     if (lastStatements !== null) return lastStatements()

@@ -1,6 +1,7 @@
 // oxlint-disable no-underscore-dangle -- MikroORM's names
 import { type AnyEntity, type EntityManager, type EntityMetadata, helper, ReferenceKind } from "@mikro-orm/core"
 import type { Session } from "../store/session.ts"
+import { knownEntities } from "./changes.ts"
 
 /** A row that needs nothing from a flush but its insert. */
 export interface NewRow {
@@ -11,12 +12,12 @@ export interface NewRow {
 /** Rows per statement. */
 const ROWS = 300
 
-const isPlainAndNew = (entity: AnyEntity): boolean => {
+const isPlainAndNew = (entity: AnyEntity, defaultSchema: string | undefined): boolean => {
   const { __meta: meta, __originalEntityData: original, __initialized: initialized, __schema: schema } = helper(entity)
   return (
     initialized &&
     original === undefined &&
-    schema === undefined &&
+    schema === (meta.schema ?? defaultSchema) &&
     meta.root.inheritanceType === undefined &&
     Object.values(meta.hooks).every((hooks) => hooks.length === 0) &&
     meta.props.every(
@@ -33,7 +34,12 @@ const isPlainAndNew = (entity: AnyEntity): boolean => {
 export const newRows = (em: EntityManager): ReadonlyArray<NewRow> | null => {
   const uow = em.getUnitOfWork()
   if (em.schema !== undefined || uow.getRemoveStack().size > 0) return null
-  if (![...uow.getIdentityMap(), ...uow.getPersistStack()].every(isPlainAndNew)) return null
+  if (
+    !knownEntities(em)
+      .values()
+      .every((entity) => isPlainAndNew(entity, em.config.getSchema()))
+  )
+    return null
   uow.computeChangeSets()
   return uow.getChangeSets()
 }

@@ -17,7 +17,10 @@ export interface Held {
   readonly holder: string
 }
 
-const HELD = "where pk = ? and state = 'running' and holder = ?"
+/** The concatenation keeps the planner from the index of running deliveries, which is full of those that have ended. */
+const IS_HELD = "state || '' = 'running' and holder = ?"
+
+const HELD = `where pk = ? and ${IS_HELD}`
 
 const SUCCEEDED = "state = 'succeeded', code = null, reason = null, settled_at = ?"
 
@@ -61,7 +64,7 @@ export const holdDeliveries = async (
   const lock = session.database === "postgres" ? "order by pk for update" : ""
   const rows = await session.all<{ readonly pk: number | string }>(
     `select pk from blockwatcher_action_deliveries
-      where pk ${IN_LIST[session.database]} and state = 'running' and holder = ? ${lock}`,
+      where pk ${IN_LIST[session.database]} and ${IS_HELD} ${lock}`,
     [pks, holder],
   )
   return new Set(rows.map(({ pk }) => Number(pk)))

@@ -73,6 +73,18 @@ export const roundTrips = (test: Test): void => {
       assert.lengthOf(transactions(COMMIT)[0]!, 2)
     }))
 
+  test("the new rows of runs that commit together are inserted by one statement", (empty) =>
+    Effect.gen(function* () {
+      const { databases, statements } = recorded(empty, "open", [..."bcde"])
+      const open = Action.make({
+        name: "open",
+        on: Noted,
+        run: ({ em, event }) => Effect.sync(() => em.create(Account, { id: event.payload.text, balance: "0" })),
+      })
+      yield* (yield* start(databases, [open])).until("succeeded", "open", 4)
+      assert.lengthOf(statements('insert into "accounts"'), 1)
+    }))
+
   test("a run with too many rows to lock one by one commits", (databases) =>
     Effect.gen(function* () {
       const many = Action.async({

@@ -35,14 +35,14 @@ export const actionsOf = (ledger: Ledger, reach: (point: Point) => void = () => 
     },
   }
   const change = (sign: number) => async (context: any) => {
-    const amount = sign * Number(context.event.payload.value)
+    const amount = sign * Number(context.event.payload.args.value)
     await add(ledger, context.tx, "a", amount)
     context.emit(Credited, { amount })
     hasWritten = true
     reach("after-write")
   }
   const policy = { timeoutMs: 2_000, retry: { initialBackoffMs: 10, maxBackoffMs: 100 } }
-  const on = Match.of("all", Schema.Struct({ value: Schema.String }))
+  const on = Match.of("all", Schema.Struct({ args: Schema.Struct({ value: Schema.String }) }))
   return [
     Action.whileStanding({ name: "credit", on, client, ...policy, apply: change(1), revert: change(-1) }),
     Action.async({

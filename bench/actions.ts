@@ -1,0 +1,34 @@
+import { Postgres } from "../test/support/postgres.ts"
+import type { Measured } from "./contender.ts"
+import type { ActionsTask } from "./contenders/actions.ts"
+import { runContender } from "./processes.ts"
+
+/** An action's speed beside that of a bare loop. `logs` counts deliveries. */
+export interface ActionSpeed {
+  readonly name: string
+  readonly action: Measured
+  readonly bare: Measured
+  /** The ratio to reach. */
+  readonly target: number
+}
+
+/** Measures how fast a backlog of one-row actions is handled. Each way gets a new database and a cold process. */
+export const measureActions = async (folder: string, deliveries: number): Promise<ReadonlyArray<ActionSpeed>> => {
+  const measure = async (database: string, work: ActionsTask["work"]) => {
+    await runContender("actions", { database, deliveries, work: "fill" } satisfies ActionsTask)
+    return runContender<Measured>("actions", { database, deliveries, work } satisfies ActionsTask)
+  }
+  const server = await Postgres.start()
+  const onSqlite = (work: ActionsTask["work"]) => measure(`${folder}/actions-${work}.db`, work)
+  const onPostgres = async (work: ActionsTask["work"]) => measure(await server.database(work.toLowerCase()), work)
+  try {
+    const bare = await onPostgres("bare")
+    return [
+      { name: "on PostgreSQL, with em", action: await onPostgres("em"), bare, target: 0.5 },
+      { name: "on PostgreSQL, with fromPg", action: await onPostgres("fromPg"), bare, target: 0.5 },
+      { name: "on SQLite", action: await onSqlite("em"), bare: await onSqlite("bare"), target: 0.7 },
+    ]
+  } finally {
+    await server.close()
+  }
+}
