@@ -8,6 +8,7 @@ import { API } from "typescript/unstable/async"
 import { type Address, pad, toEventSelector, toHex } from "viem"
 import { assert, beforeAll, describe, vi } from "vitest"
 import { LEDGER_TESTS } from "../core/testing/ledgers.ts"
+import { generatePrisma } from "../core/actions/clients/libraries.ts"
 import { COMMITS, RELEASES } from "../released/releases.ts"
 import { Anvil } from "../support/anvil.ts"
 import { codeBlocks } from "../support/code-blocks.ts"
@@ -38,12 +39,16 @@ const LINKED = ["examples/actions.ts", "examples/small-exchange-async.ts"].map((
 }))
 
 /** The documented programs. A comment in the first line names a file that others import. */
-const PROGRAMS = [...codeBlocks("ts", "js"), ...LINKED].map(({ place, language, code }) => ({
+const ALL_PROGRAMS = [...codeBlocks("ts", "js"), ...LINKED].map(({ place, language, code }) => ({
   place,
   // These projects have the client as a part of the whole package.
   code: code.replace('"blockwatcher-client"', '"blockwatcher/client"'),
   file: /^\/\/ ([\w.-]+\.[jt]s)\n/.exec(code)?.[1] ?? `${place.replaceAll(/\W/g, "-")}.${language}`,
 }))
+
+/** These need PostgreSQL, so test/core/actions/clients/guide.integration.test.ts runs them. */
+const ON_DRIZZLE = ALL_PROGRAMS.filter(({ code }) => code.includes('from "drizzle-orm'))
+const PROGRAMS = ALL_PROGRAMS.filter((program) => !ON_DRIZZLE.includes(program))
 
 /** Makes documented code use a free port and the local chain, without waiting for confirmations. */
 const forTestChain = (code: string) =>
@@ -188,6 +193,15 @@ describe("the package's declarations", () => {
     tarball.copy("examples/shop/shop.ts", "services/shop.ts")
     tarball.write("services.json", tsconfigOf(["services"]))
     assert.strictEqual(await tarball.run([TSC, "-p", "services.json"]), "")
+  })
+
+  it("give an action's tx the type of its library", async () => {
+    generatePrisma(tarball.path("clients"))
+    tarball.copy("test/installs/clients.types.txt", "clients/types.ts")
+    for (const { file, code } of ON_DRIZZLE) tarball.write(`clients/${file}`, code)
+    tarball.write("clients.json", tsconfigOf(["clients/*.ts"]))
+    const strictest = ["--exactOptionalPropertyTypes", "--noUncheckedIndexedAccess"]
+    assert.strictEqual(await tarball.run([TSC, "-p", "clients.json", ...strictest]), "")
   })
 
   it("show an editor what is deprecated, and the manual and the examples use none of it", async ({

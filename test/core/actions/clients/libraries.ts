@@ -38,11 +38,17 @@ model accounts {
   balance Int
 }`
 
+/** Makes a folder a project that has the libraries, but no copy of Effect. */
+export const linkLibraries = (folder: string): void => {
+  mkdirSync(join(folder, "node_modules"), { recursive: true })
+  for (const name of ["pg", "postgres", "@types", "drizzle-orm", "kysely", "prisma", "@prisma"])
+    symlinkSync(join(installed(), name), join(folder, "node_modules", name))
+  writeFileSync(join(folder, "package.json"), '{ "type": "module" }')
+}
+
 /** Generates Prisma's client as `prisma/client.ts` in a new folder, which finds the libraries. */
 export const generatePrisma = (folder: string): void => {
-  mkdirSync(folder, { recursive: true })
-  symlinkSync(installed(), join(folder, "node_modules"))
-  writeFileSync(join(folder, "package.json"), '{ "type": "module" }')
+  linkLibraries(folder)
   writeFileSync(join(folder, "schema.prisma"), PRISMA_SCHEMA)
   // Prisma would look for updates, and download the engine that only its migrations need.
   const env = { ...process.env, CHECKPOINT_DISABLE: "1", PRISMA_SCHEMA_ENGINE_BINARY: process.execPath }

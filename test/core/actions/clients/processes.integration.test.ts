@@ -70,7 +70,7 @@ describe("balances and events equal the chain after kills, a freeze, contention 
 
       feed.append(Array.from({ length: 24 }, () => transfer(1_000)))
       yield* expectAfter(27, 24_111)
-      feed.fork(2, "other", [transfer(500)])
+      feed.fork(2, "other", [transfer(500)], [])
       yield* expectAfter(27 + 25 + 1, 511)
       assert.isFalse(runners.some((runner) => runner.hasEnded()))
     }),
