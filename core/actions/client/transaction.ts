@@ -7,9 +7,9 @@ export const IN_RUN = "blockwatcher.in_run"
 const GRACE_MS = 2_000
 
 const settingsFor = (timeoutMs: number): string =>
-  `select set_config('${IN_RUN}', 'on', true) as run, set_config('statement_timeout', '${timeoutMs}', true) as statement,
-    set_config('idle_in_transaction_session_timeout', '${timeoutMs + GRACE_MS}', true) as idle,
-    case current_setting('synchronous_commit') when 'off' then set_config('synchronous_commit', 'on', true) end as durable`
+  `select concat(set_config('${IN_RUN}', 'on', true), set_config('statement_timeout', '${timeoutMs}', true),
+    set_config('idle_in_transaction_session_timeout', '${timeoutMs + GRACE_MS}', true),
+    case current_setting('synchronous_commit') when 'off' then set_config('synchronous_commit', 'on', true) end)`
 
 /** Makes a client roll its transaction back. */
 class Abandoned extends Error {}

@@ -7,10 +7,10 @@ import { IN_RUN } from "../client/transaction.ts"
 import { codeOf } from "../../storage/error.ts"
 import { StagingRefused } from "../error.ts"
 import { recordApplied } from "../store/applied.ts"
-import { Lost, SUCCEED_HELD } from "../store/deliveries.ts"
+import { SUCCEED_HELD } from "../store/deliveries.ts"
 import { StoreFailed } from "../store/error.ts"
 import { writeEvents } from "../store/outbox.ts"
-import { AlreadyHandled, Overtaken, readHandled } from "../store/records.ts"
+import { Overtaken, readHandled } from "../store/records.ts"
 import type { Session } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
 import type { Executed } from "./execute.ts"
@@ -32,24 +32,22 @@ const IS_OPEN = `current_setting('${IN_RUN}', true) = 'on'`
 
 /**
  * Records a delivery as handled, and as succeeded if it is in this store. It is one statement, because a round trip
- * costs more than all of its parts. It throws if a later run has begun, the lease is lost, or the delivery was handled.
+ * costs more than all of its parts. It throws `Overtaken` if a later run has begun, the lease is lost, or the delivery was
+ * handled. Whoever claims the delivery next finds out which.
  */
 const recordRun = async (session: Session, { run, held, claimed }: Job, isOwn: boolean, now: number): Promise<void> => {
   const current = `blockwatcher_runs where subject = ? and number = ? and ${IS_OPEN}`
   // A finished delivery without a match has no later runs.
-  const isLast = isOwn && claimed.matchId === null
-  const [row] = await session.all<Readonly<Record<"open" | "latest" | "held" | "first", boolean | null>>>(
-    `with latest as (${isLast ? `delete from ${current} returning 1` : `select from ${current} for update`}),
-      handled as (insert into blockwatcher_handled_deliveries (delivery, handled_at) select ?, ? from latest
-        on conflict do nothing returning 1),
-      held as (${isOwn ? `${SUCCEED_HELD} and ${IS_OPEN} returning 1` : "select"})
-    select ${IS_OPEN} as open, exists (table latest) as latest, exists (table held) as held, exists (table handled) as first`,
-    [run.subject, run.number, run.key, now, ...(isOwn ? [now, held.pk, held.holder] : [])],
+  const latest =
+    isOwn && claimed.matchId === null ? `delete from ${current} returning 1` : `select from ${current} for update`
+  const recorded = await session.run(
+    `with latest as (${latest}) ${isOwn ? `, held as (${SUCCEED_HELD} and exists (table latest) returning 1)` : ""}
+      insert into blockwatcher_handled_deliveries (delivery, handled_at) select ?, ? from ${isOwn ? "held" : "latest"}
+      on conflict do nothing`,
+    [run.subject, run.number, ...(isOwn ? [now, held.pk, held.holder] : []), run.key, now],
   )
-  if (!row!.open) throw new TransactionEnded()
-  if (!row!.latest) throw new Overtaken()
-  if (!row!.held) throw new Lost()
-  if (!row!.first) throw new AlreadyHandled()
+  if (recorded > 0) return
+  throw (await session.all(`select 1 as open where ${IS_OPEN}`)).length > 0 ? new Overtaken() : new TransactionEnded()
 }
 
 const OPERATION = "commit a run"
