@@ -184,6 +184,8 @@ describe("the package's declarations", () => {
     for (const release of RELEASES)
       for (const folder of ["examples", "exports"])
         tarball.copy(`test/released/recorded/${COMMITS[release]}/${folder}`, `released/${release}/${folder}`)
+    // The test of this example imports a test runner, which the project lacks.
+    for (const file of globSync(tarball.path("released/*/examples/shop/shop.test.ts"))) await rm(file)
     tarball.write("released.json", tsconfigOf(["released"]))
     assert.strictEqual(await tarball.run([TSC, "-p", "released.json"]), "")
   })

@@ -103,7 +103,7 @@ describe("a GraphQL client", () => {
     const resources = ["List", "Monitor", "Network", "Route", "Silence", "Sink", "Watch"]
     assert.sameMembers(
       types.filter(({ fields }) => fields?.some(({ name }) => name === "id")).map(({ name }) => name),
-      [...resources, "ActionDelivery", "ActionEvent", "AuditEntry", "DeadLetter", "Match"],
+      [...resources, "ActionDelivery", "ActionEvent", "ActionOutcome", "AuditEntry", "DeadLetter", "Match"],
     )
   })
 

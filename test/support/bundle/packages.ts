@@ -58,7 +58,8 @@ const bundles = new URL("../", import.meta.url).href
 setInterval(flushCompileCache, 1000).unref()
 registerHooks({
   resolve(specifier, context, next) {
-    const url = entries.get(specifier)
+    // The plugins of Fastify require their own CommonJS copy of ws.
+    const url = context.parentURL?.includes("/@fastify/") ? undefined : entries.get(specifier)
     if (url !== undefined) return { url, format: "module", shortCircuit: true }
     // The sources and bundles name their files exactly, and Node's lookup of them takes a sixth of a start.
     if (specifier.startsWith(".") && specifier.endsWith(".ts") && context.parentURL?.startsWith(root))
