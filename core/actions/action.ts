@@ -163,6 +163,11 @@ const define = (
   } as Action<any, never>
 }
 
+const NEEDS_EFFECT = {
+  path: "client",
+  message: "is from fromEffectSql, which only an Effect can join; use Action.make",
+}
+
 /** The constructors of actions. Each throws `DefinitionInvalid` with all problems. */
 export const Action = {
   /**
@@ -202,7 +207,7 @@ export const Action = {
         awaitingQueries(definition.client, definition.run),
         awaitedEffectWarning(`run of action "${definition.name}"`),
       ),
-      functionProblems({ run: definition.run }),
+      [...functionProblems({ run: definition.run }), ...(definition.client?.isContextual ? [NEEDS_EFFECT] : [])],
     ),
 
   /**

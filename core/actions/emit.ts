@@ -1,6 +1,6 @@
 import { randomUUID } from "node:crypto"
 import type { EntityManager } from "@mikro-orm/core"
-import { Clock, Effect } from "effect"
+import { Clock, Effect, Predicate } from "effect"
 import type { DatabaseClient } from "./client/client.ts"
 import { clientFailed } from "./client/failure.ts"
 import { findReach, sessionThrough } from "./client/session.ts"
@@ -9,6 +9,7 @@ import type { EventType } from "./event-type.ts"
 import { writerOf } from "./payload.ts"
 import type { Registry } from "./registry.ts"
 import { currentTraceparent, spanOf } from "./runner/trace.ts"
+import { currentRun } from "./staging/contexts.ts"
 import type { StoreFailed } from "./store/error.ts"
 import { storeFailed } from "./store/failure.ts"
 import { type NewEvent, writeEvents } from "./store/outbox.ts"
@@ -67,10 +68,18 @@ const emitThroughClient = Effect.fnUntraced(function* (
   // After an interrupt, a statement could follow the program's rollback, and commit by itself.
 }, Effect.uninterruptible)
 
+/** The event types that were emitted without a subscriber. */
+const warnedOf = new WeakSet<object>()
+
+/** Keys that show a transaction which was passed as the options, or under a wrong name. The event would commit without it. */
+const MISPLACED = ["transaction", "trx", "query", "$queryRaw", "transactional"]
+
 export const makeEmit = (written: Store, registry: Registry, wake: Effect.Effect<void>): Emit =>
   Effect.fnUntraced(
     function* (type, payload, options = {}) {
       const { tenant, em, client, tx } = options
+      if (client === undefined && em === undefined && MISPLACED.some((key) => Predicate.hasProperty(options, key)))
+        return yield* new EmitRefused({ type: type.name, reason: "pass its transaction as { client, tx } or { em }" })
       const event: NewEvent = {
         id: randomUUID(),
         type: type.name,
@@ -81,12 +90,26 @@ export const makeEmit = (written: Store, registry: Registry, wake: Effect.Effect
         depth: 0,
         actions: registry.subscribers(type.name),
       }
+      if (event.actions.length === 0 && !warnedOf.has(type)) {
+        warnedOf.add(type)
+        yield* Effect.logWarning(
+          `no action of this process subscribes to "${type.name}", so these events are never delivered; add one to the option actions`,
+        )
+      }
       const now = yield* Clock.currentTimeMillis
       if (client !== undefined || tx !== undefined) {
         yield* emitThroughClient(written, event, now, options)
         return event.id
       }
+      const run = currentRun()
+      if (run !== undefined && run.phase !== "writing" && em?.getContext(false) === run.em) {
+        if (run.phase === "ended")
+          return yield* new EmitRefused({ type: type.name, reason: "the run of its action has ended" })
+        run.events.push(event)
+        return event.id
+      }
       if (em === undefined) {
+        run?.reportOutsideWrite("the runtime's emit, instead of the action's")
         yield* written.writeOf(emits, { event, now })
         yield* wake
         return event.id

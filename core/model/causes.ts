@@ -300,13 +300,13 @@ export const TROUBLES = {
     ...warning,
     text: "it writes outside its transaction, so a rerun repeats that write",
     remedy:
-      "Change entities of the action's `em` instead. If the write is safe to repeat, make it through `orm.em.fork()`. Then restart.",
+      "Use the action's `em` and `emit` instead. If the write is safe to repeat, make it through `orm.em.fork()`. Then restart.",
   },
   action_lacks_connection: {
     ...warning,
     text: "its deliveries wait for a connection of its client",
     remedy:
-      "Check the database, and enlarge the client's pool or end what holds its connections. The retry is automatic.",
+      "Check the database, and enlarge the client's pool or end what holds its connections. If the pool does not recover, restart.",
   },
   seeds_refused: {
     ...warning,

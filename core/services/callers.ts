@@ -33,9 +33,11 @@ export const leavingCallers = Effect.fnUntraced(function* <R>(services: Context.
       if (effectOnly) return member
       // A change cannot be interrupted once it has begun, while a read may need no connection at all.
       const waitsFirst = name === "actions" || runs === "everywhere" || runs === "owner" || audit !== undefined
+      // `emit` needs the context to find the transaction or run that it joins.
+      const isEmit = Object.is(member, Context.getUnsafe(services, SERVICE_KEYS.actions).emit)
       const leaving = (call: Effect.Effect<unknown, unknown>) =>
         Effect.suspend(() => {
-          const outside = outsideCaller(call)
+          const outside = isEmit ? call : outsideCaller(call)
           if (!usesStore || !holdsConnection(currentTransaction(), store)) return outside
           return waitsFirst
             ? Effect.andThen(untilFree, outside)
@@ -45,7 +47,7 @@ export const leavingCallers = Effect.fnUntraced(function* <R>(services: Context.
       if (typeof member !== "function") return member
       return (...values) => {
         const call = member(...values)
-        const joinsCaller = (values[2] as EmitOptions | undefined)?.em !== undefined
+        const joinsCaller = isEmit && (values[2] as EmitOptions | undefined)?.em !== undefined
         return Effect.isEffect(call) && !joinsCaller ? leaving(call) : call
       }
     })

@@ -37,7 +37,7 @@ const server = createServer((request, response) =>
     response.writeHead(status, { "content-type": "application/json" }).end(JSON.stringify(body))
   }),
 )
-server.on("upgrade", (request, socket, head) => plane.upgrade(request, socket, head) || socket.destroy())
+server.on("upgrade", plane.upgrade)
 server.listen(Number(PORT), "127.0.0.1", () => console.log(`the console is at http://127.0.0.1:${PORT}/ops/`))
 
 const stop = async () => {

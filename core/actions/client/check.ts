@@ -79,7 +79,7 @@ export const checkClient = (
     if (client.schemaTool !== undefined && home === schema) {
       yield* Effect.logWarning(
         `event store ${store.name} shares the schema ${schema} with the program, where ${client.schemaTool} drops its tables; ` +
-          "exclude the tables blockwatcher_* from that tool, or give a new store ?schema=blockwatcher in its URL",
+          "limit that tool to your own tables, or give a new store ?schema=blockwatcher in its URL",
       )
     }
     yield* attempt(() => transaction.commit(async () => {}))

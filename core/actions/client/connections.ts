@@ -67,7 +67,7 @@ const makeBegin = Effect.fnUntraced(function* (
       new NoConnection({
         reason:
           transaction === undefined
-            ? "slow runs hold the half of the client's pool that actions may use"
+            ? "other runs hold or await the half of the client's pool that actions may use"
             : `its client ${POOL_IS_FULL.problem}`,
       })
     return Effect.tapError(Effect.timeoutOrElse(open, { duration: CONNECTION_WAIT_MS, orElse: tooLong }), report)

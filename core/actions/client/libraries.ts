@@ -4,6 +4,7 @@ import type { SqlClient } from "effect/sql/SqlClient"
 import { refuseInvalid } from "../error.ts"
 import { rawQuery } from "../store/session.ts"
 import type { ClientOptions, DatabaseClient, Work } from "./client.ts"
+import { adopt, queryThrough, refusingUnawaited } from "./drizzle.ts"
 import { lend, type PgConnection, survivesLoss } from "./revocable.ts"
 
 const requireThat = (isRight: boolean, maker: string, message: string): void =>
@@ -55,15 +56,6 @@ export const fromPg = <Connection extends PgConnection>(
   }
 }
 
-interface DrizzleSession {
-  client: PgConnection
-  prepareQuery(query: { sql: string; params: unknown }): {
-    execute(): Promise<Array<unknown> | { rows: Array<unknown> }>
-  }
-}
-
-const sessionOf = (tx: unknown): DrizzleSession => (tx as { readonly session: DrizzleSession }).session
-
 /**
  * Makes a client from a Drizzle database on a pool of pg or postgres.js. An action's `tx` is Drizzle's transaction.
  *
@@ -77,22 +69,14 @@ export const fromDrizzle = <Tx>(
   requireThat(hasMethod(db, "transaction"), "fromDrizzle", "must be what drizzle(…) returns")
   const isOnPg = hasMethod(db.$client, "connect")
   requireThat(!isOnPg || isPgPool(db.$client), "fromDrizzle", `must be made from a Pool, ${SHARED_CONNECTION}`)
-  if (isOnPg && !db.$client.listeners("acquire").includes(survivesLoss)) db.$client.on("acquire", survivesLoss)
-  const lending = (work: (tx: Tx) => Promise<void>) => (tx: Tx) => {
-    const onLoan = (lent: PgConnection) => {
-      sessionOf(tx).client = lent
-      return work(tx)
-    }
-    return lend(sessionOf(tx).client, onLoan, { endsThroughLoan: true })
-  }
   return {
     poolSize: poolSize ?? db.$client?.options?.max,
     schemaTool: "drizzle-kit push",
-    transaction: (work) => db.transaction(isOnPg ? lending(work) : work),
-    query: async (tx, sql, params) => {
-      const result = await sessionOf(tx).prepareQuery({ sql, params }).execute()
-      return Array.isArray(result) ? result : result.rows
-    },
+    transaction: (work) =>
+      isOnPg
+        ? fromPg(db.$client).transaction(async (connection) => refusingUnawaited(await adopt<Tx>(db, connection), work))
+        : db.transaction((tx) => refusingUnawaited(tx, work)),
+    query: queryThrough,
   }
 }
 

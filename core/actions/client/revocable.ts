@@ -18,33 +18,22 @@ export const survivesLoss = <Connection extends PgConnection>(connection: Connec
   return connection
 }
 
-/**
- * Lends a connection to `work`, which cannot end its transaction or release it. Afterwards the lent connection refuses
- * every statement, apart from the one with which the lender ends the transaction if `endsThroughLoan` is set.
- */
+/** Lends a connection to `work`, which cannot end its transaction or release it. Afterwards it refuses every statement. */
 export const lend = async <Connection extends PgConnection>(
   connection: Connection,
   work: (lent: Connection) => Promise<void>,
-  { endsThroughLoan = false } = {},
 ): Promise<void> => {
-  let state: "lent" | "ending" | "returned" = "lent"
+  let isLent = true
   const query = (...args: [sql: any, values?: any]) => {
-    const ends = ENDS_TRANSACTION.test(args[0]?.text ?? args[0])
-    if (state === (ends ? "ending" : "lent")) return connection.query(...args)
-    const reason =
-      state === "lent"
-        ? "an action must not end its transaction, which commits when it succeeds: use a savepoint, or throw to roll back"
-        : "the transaction of this run has ended: await each statement, and stay within the action's timeoutMs"
+    if (isLent && !ENDS_TRANSACTION.test(args[0]?.text ?? args[0])) return connection.query(...args)
+    const reason = isLent
+      ? "an action must not end its transaction, which commits when it succeeds: use a savepoint, or throw to roll back"
+      : "the transaction of this run has ended: await each statement, and stay within the action's timeoutMs"
     return Promise.reject(new Error(reason))
   }
-  const release = () => {
-    if (state !== "ending") return
-    state = "returned"
-    connection.release()
-  }
   try {
-    await work(Object.create(connection, { query: { value: query }, release: { value: release } }))
+    await work(Object.create(connection, { query: { value: query }, release: { value: ignore } }))
   } finally {
-    state = endsThroughLoan ? "ending" : "returned"
+    isLent = false
   }
 }

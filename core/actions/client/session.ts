@@ -1,4 +1,3 @@
-import { randomInt } from "node:crypto"
 import { Effect } from "effect"
 import { SCHEMA_NAME } from "../../storage/postgres/schema.ts"
 import type { StoreFailed } from "../store/error.ts"
@@ -25,6 +24,8 @@ export const sessionThrough = (client: DatabaseClient, tx: unknown, schema: stri
 /** An arbitrary advisory lock key that other programs are unlikely to use. */
 const PROBE_LOCKS = 704_265_195
 
+const lockOf = (key: string): string => `pg_try_advisory_xact_lock(${PROBE_LOCKS}, cast(${key} as integer))`
+
 /** The store's quoted schema if a transaction can write there, or else why it cannot. */
 export type Reach = { readonly schema: string } | { readonly problem: string; readonly advice: string }
 
@@ -44,27 +45,26 @@ export const findReach = Effect.fnUntraced(function* (
   tx: unknown,
 ): Effect.fn.Return<Reach, StoreFailed> {
   if (store.database === "sqlite") return ON_SQLITE
-  const lock = "pg_try_advisory_xact_lock(cast(? as integer), cast(? as integer))"
-  const key = [PROBE_LOCKS, randomInt(2 ** 31)]
-  const ask = <Row>(sql: string, values: Array<number>) =>
+  const ask = <Row>(sql: string) =>
     Effect.tryPromise({
-      try: async () => (await client.query(tx, numbered(sql), values))?.[0] as Row | undefined,
+      try: async () => (await client.query(tx, sql, []))?.[0] as Row | undefined,
       catch: (cause) => clientFailed(store.name, "check a client", cause),
     })
-  const own = yield* ask<{ name?: string }>(`select cast(current_database() as text) as name, ${lock} as locked`, key)
+  // The key follows from the transaction, so that any number of emits in it take one lock.
+  const own = yield* ask<{ name?: string; key: string }>(
+    `select cast(current_database() as text) as name, key, ${lockOf("key")} as locked
+      from cast(txid_current() % ${2 ** 31} as text) key`,
+  )
   if (own?.name === undefined)
     return { problem: "returns no rows", advice: "Let its function query return an array of objects." }
   const [found] = yield* store.read("check a client", (session) =>
     session.all<{ name: string; schema: string; free: boolean }>(
-      `select current_database() as name, quote_ident(${SCHEMA_NAME}) as schema, ${lock} as free`,
-      key,
+      `select current_database() as name, quote_ident(${SCHEMA_NAME}) as schema, ${lockOf("?")} as free`,
+      [own.key],
     ),
   )
   if (!found!.free) return { schema: found!.schema }
-  const held = yield* ask(
-    `select 1 as held from pg_locks where pid = pg_backend_pid() and classid = ${PROBE_LOCKS}`,
-    [],
-  )
+  const held = yield* ask(`select 1 as held from pg_locks where pid = pg_backend_pid() and classid = ${PROBE_LOCKS}`)
   if (held === undefined)
     return { problem: "runs its statements outside a transaction", advice: "Use the transaction, not the pool." }
   return {

@@ -41,7 +41,7 @@ export class ClientTransaction {
     const firstStatements = ["set transaction isolation level repeatable read", settingsFor(timeoutMs)]
     const work = (tx: unknown) => this.#hold(tx, firstStatements).catch((error) => Promise.reject((failure = error)))
     work.takeFirstStatements = () => firstStatements.splice(0)
-    // A client may swallow that error, or report instead that its rollback failed.
+    // A client may swallow the error of `work`, or report instead that its rollback failed.
     this.ended = Promise.try(() => client.transaction(work)).finally(() => failure && Promise.reject(failure))
     const tooEarly = () => this.#opened.reject(new Error("its function transaction must return a promise of its end"))
     this.ended.then(() => this.#isCommitting || tooEarly(), this.#opened.reject)

@@ -3,6 +3,7 @@ import type { Action } from "../action.ts"
 import { CONNECTION_WAIT_MS } from "../client/check.ts"
 import type { RunTransaction } from "../client/connections.ts"
 import { clientFailed, databaseErrorIn } from "../client/failure.ts"
+import { LeftTransaction } from "../client/handler.ts"
 import { IN_RUN } from "../client/transaction.ts"
 import { codeOf } from "../../storage/error.ts"
 import { StagingRefused } from "../error.ts"
@@ -15,18 +16,6 @@ import type { Session } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
 import type { Executed } from "./execute.ts"
 import type { Job } from "./job.ts"
-
-/** An action has committed or rolled back by itself, so nobody knows which of its writes have taken effect. */
-export class TransactionEnded extends Error {
-  override readonly name = "TransactionEnded"
-
-  constructor() {
-    super(
-      "the action ended its transaction itself, so a retry could repeat its writes; remove its commit or rollback, " +
-        "check what it wrote, and then retry or cancel the delivery",
-    )
-  }
-}
 
 const IS_OPEN = `current_setting('${IN_RUN}', true) = 'on'`
 
@@ -47,7 +36,9 @@ const recordRun = async (session: Session, { run, held, claimed }: Job, isOwn: b
     [run.subject, run.number, ...(isOwn ? [now, held.pk, held.holder] : []), run.key, now],
   )
   if (recorded > 0) return
-  throw (await session.all(`select 1 as open where ${IS_OPEN}`)).length > 0 ? new Overtaken() : new TransactionEnded()
+  throw (await session.all(`select 1 as open where ${IS_OPEN}`)).length > 0
+    ? new Overtaken()
+    : new LeftTransaction("ended its transaction itself", "remove its commit or rollback")
 }
 
 const OPERATION = "commit a run"

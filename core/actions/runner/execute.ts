@@ -146,6 +146,8 @@ export const execute = Effect.fnUntraced(function* (
     Effect.provideContext(services),
     Effect.exit,
   )
+  for (const joined of staging.events)
+    emitted.push({ ...joined, tenant: claimed.tenant ?? joined.tenant, depth: claimed.depth + 1 })
   const ms = (yield* Clock.currentTimeMillis) - began
   return { exit, verdict: yield* runCalls.finish(exit), staging, open, emitted, ms }
 })

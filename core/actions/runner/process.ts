@@ -2,10 +2,12 @@ import { Cause, Clock, Effect, Exit, Random, Result } from "effect"
 import { shortened } from "../../base/text.ts"
 import { retryDelayMs } from "../../model/policy.ts"
 import { placeOfBug } from "../../plugin/guard/place.ts"
+import { codeOf } from "../../storage/error.ts"
 import { restoredAt } from "../../storage/generation.ts"
 import type { Action } from "../action.ts"
 import type { Begin, RunTransaction } from "../client/connections.ts"
 import { clientFailed, databaseErrorIn } from "../client/failure.ts"
+import { LeftTransaction } from "../client/handler.ts"
 import { type DeliveryName, restoredKey } from "../keys.ts"
 import { causeChain, describeError } from "../provider/reason.ts"
 import type { Registry, Subscribed } from "../registry.ts"
@@ -17,7 +19,6 @@ import { AlreadyHandled, Overtaken, readHandled, readRecords, recordHandled } fr
 import { RUNTIME } from "../store/name.ts"
 import type { Store } from "../store/store.ts"
 import { commitRun, release, settleDelivery } from "./commit.ts"
-import { TransactionEnded } from "./commit-through-client.ts"
 import { type Environment, execute } from "./execute.ts"
 import { type Job, shownId } from "./job.ts"
 import type { ActionMetrics, RunOutcome } from "./metrics.ts"
@@ -27,6 +28,9 @@ const CHAIN_LIMIT = 16
 
 /** How often a run is repeated after conflicts before that counts as a failed attempt. */
 const RERUNS = 30
+/** The same for a duplicate key in a client's transaction, which is mostly a mistake if it recurs. */
+const RERUNS_OF_DUPLICATE = 4
+const UNIQUE_VIOLATION = "23505"
 /**
  * The bounds of the pause before a rerun. It starts at the time that the failed commit took, and doubles with each
  * conflict.
@@ -198,12 +202,13 @@ const runUntilOver = Effect.fnUntraced(function* (
   let result = yield* run(job)
   for (let reruns = 0; ; reruns++) {
     if ("over" in result) return result.over
-    if (reruns === RERUNS) {
+    const isDuplicate = begin !== undefined && codeOf(result.again.cause) === UNIQUE_VIOLATION
+    if (reruns >= (isDuplicate ? RERUNS_OF_DUPLICATE : RERUNS)) {
       return yield* endRetried(
         job,
         action,
         running,
-        `it conflicted with other changes ${RERUNS} times: ${result.again.reason}`,
+        `it conflicted with other changes ${reruns} times: ${result.again.reason}`,
       )
     }
     // After a pause shorter than a commit, the same runs conflict again. It keeps the slot, so fewer new runs start.
@@ -302,8 +307,6 @@ const notCommitted = Effect.fnUntraced(function* (
   if (thrown instanceof Lost) return { over: "overtaken" }
   if (thrown instanceof Overtaken) return { over: yield* giveBack(job, running, "overtaken") }
   if (thrown instanceof AlreadyHandled) return { over: yield* endSucceeded(job, running, "repeated") }
-  if (thrown instanceof TransactionEnded)
-    return { over: yield* endFailed(job, running, "attempts_exhausted", thrown.message, job.claimed.attempts + 1) }
   if (failure !== "refused") return { again: failed.value, ms }
   return yield* failedRun(job, action, running, Cause.die(thrown))
 })
@@ -332,6 +335,8 @@ const failedRun = Effect.fnUntraced(function* (
   running: Running,
   cause: Cause.Cause<unknown>,
 ) {
+  if (Cause.squash(cause) instanceof LeftTransaction)
+    return { over: yield* endFailed(job, running, "attempts_exhausted", reasonOf(cause), job.claimed.attempts + 1) }
   if (Cause.hasDies(cause) && isLogged(job.claimed.attempts + 1))
     yield* Effect.logError(`action ${action.name} failed unexpectedly; it counts as a failed attempt`, cause)
   return { over: yield* endRetried(job, action, running, reasonOf(cause)) }

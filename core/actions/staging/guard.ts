@@ -1,5 +1,5 @@
 /* Guards the manager that an action gets as `em`, and its forks. */
-import { type AnyEntity, type EntityManager, Utils, wrap } from "@mikro-orm/core"
+import { type AnyEntity, type EntityManager, LockMode, Utils, wrap } from "@mikro-orm/core"
 import { StagingRefused } from "../error.ts"
 import { changedEntities, isChanged, knownEntities, metaOf } from "./changes.ts"
 import type { StagedRun } from "./staged-run.ts"
@@ -31,7 +31,9 @@ export const refuse = (reason: string): never => {
 }
 
 export const refuseWrite = (method: string): never =>
-  refuse(`em.${method} writes at once, and ${AT_THE_END}: use em.create, em.persist or em.remove`)
+  refuse(
+    `em.${method} writes at once, and ${AT_THE_END}: use em.create, em.persist or em.remove, or orm.em.fork() for a write that every rerun may repeat`,
+  )
 
 /** Refuses a flush or a step of a transaction. To leave it out would lose the changes of a fork. */
 export const refuseStep = (method: string, em: EntityManager, run: StagedRun): never =>
@@ -84,6 +86,10 @@ const watchReads = (guarded: Methods<Guarded>): void => {
     guarded[name] = async function (...args) {
       const [entityName, where, options] = args
       const run = this[RUN]
+      if (run.phase === "running" && options?.lockMode > LockMode.OPTIMISTIC)
+        refuse(
+          "an action holds no locks: instead of lockMode, give the entity a version (p.integer().version()), and change it",
+        )
       const meta = name === "populate" || options?.populate ? undefined : this.getMetadata().find(entityName)
       // An entity that is found by its key comes from the manager, with its changes.
       if (name !== "findOne" || meta === undefined || !Utils.extractPK(where, meta, true)) run.checkQuery(meta)

@@ -4,8 +4,10 @@
  */
 import { type EntityManager, type MikroORM, TransactionPropagation } from "@mikro-orm/core"
 import { errorText } from "../../base/error-text.ts"
+import { changedEntities, metaOf } from "./changes.ts"
 import { callWithin, currentRun } from "./contexts.ts"
-import { isGuarded, type Methods, READS, refuseWrite, TRANSACTION_STEPS, WRITES } from "./guard.ts"
+import { isGuarded, type Methods, READS, refuse, refuseWrite, TRANSACTION_STEPS, WRITES } from "./guard.ts"
+import { watchForOtherRuns } from "./kept-entities.ts"
 import { isWrite, type OnStatement, watchConnection, watchKysely, watchQueryBuilder } from "./raw-access.ts"
 import type { StagedRun } from "./staged-run.ts"
 
@@ -64,16 +66,27 @@ const fork = (call: Call): EntityManager => {
   return forked
 }
 
+/** Leaves a flush to the run's commit, which does not write what the program's manager had loaded before the run. */
+const deferFlush = ({ run, em }: Call): void => {
+  const own = changedEntities(run.em)
+  const lost = changedEntities(em).find((entity) => !own.includes(entity))
+  if (lost !== undefined)
+    refuse(
+      `an entity ${metaOf(lost).className} from before this run was changed: find it again in each run, instead of keeping it`,
+    )
+  run.deferFlush()
+  for (const entity of own) watchForOtherRuns(entity, run)
+}
+
 const SEPARATE = new Set([TransactionPropagation.REQUIRES_NEW, TransactionPropagation.NOT_SUPPORTED])
 
 /** A transaction becomes a part of the run's, unless the program asks for a separate one. */
 const transactional = async (call: Call): Promise<unknown> => {
-  if (!joinsRun(call)) return write(call)
   const [work, options] = call.args
   if (SEPARATE.has(options?.propagation)) return call.em.fork().transactional(work, options)
   try {
     const result: unknown = await work(call.em)
-    call.run.deferFlush()
+    deferFlush(call)
     return result
   } catch (error) {
     call.run.forbidCommit(
@@ -97,9 +110,9 @@ const DURING_A_RUN: Readonly<Record<string, (call: Call) => unknown>> = {
   ...each(WRITES, write),
   ...each(["getConnection", "getDriver"], bareConnection),
   fork,
-  transactional,
+  transactional: (call) => (joinsRun(call) ? call.run.noteRead(transactional(call)) : write(call)),
   // A service also serves requests, where it must flush.
-  flush: async (call) => (joinsRun(call) ? call.run.deferFlush() : write(call)),
+  flush: async (call) => (joinsRun(call) ? deferFlush(call) : write(call)),
   createQueryBuilder: (call) => watchQueryBuilder(call.original(), beforeStatement(call)),
   getKysely: (call) => watchKysely(call.original(), beforeStatement(call)),
   execute: async (call) => {

@@ -1,5 +1,6 @@
 import type { AnyEntity, EntityManager, EntityMetadata } from "@mikro-orm/core"
 import { StagingRefused } from "../error.ts"
+import type { NewEvent } from "../store/outbox.ts"
 import { changedEntities, isChanged, knownEntities, metaOf, removedEntities } from "./changes.ts"
 import type { TenantLimit } from "./tenant.ts"
 
@@ -16,14 +17,16 @@ export class StagedRun {
   /** The action's manager. */
   readonly em: EntityManager
   readonly limit: TenantLimit | null
-  /** Reports a write that commits by itself, and is allowed only because 0.8.0 allowed it. */
+  /** Reports a write that commits by itself, and on which a program written for 0.8.0 may rely. */
   readonly reportOutsideWrite: (through: string) => void
+  /** The events that the program has emitted with a manager that stands for `em`. */
+  readonly events: Array<NewEvent> = []
   /** The forks that the run has made of the program's manager. Only a request with one of these replaces `em`. */
   readonly programForks = new WeakSet<EntityManager>()
   /** The managers whose entities nobody will write, each with a snapshot of the entities that it has loaded or dropped. */
   readonly #unwritten = new Map<EntityManager, Map<AnyEntity, object>>()
-  /** The kinds of entity that the program believes to have flushed. */
-  readonly #deferred = new Set<EntityMetadata>()
+  /** The names of the entities that the program believes to have flushed. */
+  readonly #deferred = new Set<string>()
   readonly #reads = new Set<Promise<unknown>>()
   #refusal: StagingRefused | undefined
 
@@ -45,6 +48,11 @@ export class StagedRun {
     if (manager !== this.em && this.#unwritten.has(manager)) this.watch(manager, [entity])
   }
 
+  /** Watches an entity of an earlier run, which this run is about to change. */
+  noteBorrowed(entity: AnyEntity): void {
+    if (!this.#unwritten.get(this.em)?.has(entity)) this.watch(this.em, [entity])
+  }
+
   /** Stops watching a fork, because the program writes through it on purpose. */
   unwatch(fork: EntityManager): void {
     this.#unwritten.delete(fork)
@@ -64,21 +72,21 @@ export class StagedRun {
   /** Notes a flush of the program's manager, which takes place with the run's commit. */
   deferFlush(): void {
     if (this.phase !== "running") throw new StagingRefused({ reason: "the run of this action has ended" })
-    for (const entity of changedEntities(this.em)) this.#deferred.add(metaOf(entity).root)
+    for (const entity of changedEntities(this.em)) this.#deferred.add(metaOf(entity).root.className)
   }
 
   /** Refuses a query that would miss what the program believes to have flushed. Without `meta`, it may read any table. */
   checkQuery(meta?: EntityMetadata): void {
-    const missed = this.#deferred.values().find((deferred) => meta === undefined || deferred === meta.root)
+    const missed = this.#deferred.values().find((deferred) => meta === undefined || deferred === meta.root.className)
     if (missed === undefined || this.phase !== "running") return
     throw new StagingRefused({
       reason:
-        `a query would not see the changes of ${missed.className} that were flushed before it, because an action's ` +
+        `a query would not see the changes of ${missed} that were flushed before it, because an action's ` +
         "changes are written when it succeeds: query first and change afterwards, or find the entity by its primary key",
     })
   }
 
-  /** Notes a read. The code after it may change an entity, even if the action does not await it. */
+  /** Notes a read or a transaction. The code after it may change an entity, even if the action does not await it. */
   noteRead<A>(read: Promise<A>): Promise<A> {
     this.#reads.add(read)
     return read.finally(() => this.#reads.delete(read))

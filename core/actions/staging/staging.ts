@@ -8,6 +8,7 @@ import { checkFlush } from "./check-flush.ts"
 import { callWithin, runWithin } from "./contexts.ts"
 import { guard, refuse, refuseStep } from "./guard.ts"
 import { type NewRow, newRows } from "./inserts.ts"
+import { watchForOtherRuns } from "./kept-entities.ts"
 import { StagedRun } from "./staged-run.ts"
 import { checkLoaded } from "./tenant.ts"
 
@@ -23,7 +24,7 @@ const refuseLostChanges = (strays: ReadonlyArray<AnyEntity>, uow: UnitOfWork): v
   if (lost === undefined) return
   refuse(
     `an entity ${metaOf(lost).className} was changed outside the action's EntityManager, so the change would be lost: ` +
-      "find it through the action's em, without a fork, RequestContext, stream, disableIdentityMap or em.clear",
+      "find it through the action's em, without a cache, fork, RequestContext, stream, disableIdentityMap or em.clear",
   )
 }
 
@@ -45,6 +46,7 @@ export class Staging {
       onLoad: ({ em, meta, entity }) => {
         if (limit !== null) checkLoaded(meta, entity, limit)
         run.noteLoaded(em, entity)
+        if (em === this.em) watchForOtherRuns(entity, run)
       },
       // This catches the flushes that bypass em.flush, before they mark any change as written.
       beforeFlush: ({ em }) => {
@@ -75,6 +77,10 @@ export class Staging {
       }),
       Effect.ensuring(Effect.sync(() => (run.phase = "ended"))),
     )
+  }
+
+  get events(): StagedRun["events"] {
+    return this.#run.events
   }
 
   hasChanges(): boolean {

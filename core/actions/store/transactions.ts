@@ -1,6 +1,7 @@
 import { Effect, Exit, Schedule, type Scope } from "effect"
 import { backoffSchedule } from "../../base/backoff.ts"
 import { makeGroupCommit, type Queued } from "../../storage/group-commit.ts"
+import { callWithin } from "../staging/contexts.ts"
 import type { StoreFailed } from "./error.ts"
 import { storeFailed } from "./failure.ts"
 import type { Session, Sessions } from "./session.ts"
@@ -134,7 +135,8 @@ export const makeTransactions = Effect.fnUntraced(function* (
 
   const commit = Effect.fnUntraced(function* (queued: ReadonlyArray<Queued<Write>>) {
     const group = queued.slice(0, GROUP)
-    const outcome = yield* Effect.promise(() => attempt(group)).pipe(
+    // The writer has the context of its first caller, which may be a run.
+    const outcome = yield* Effect.promise(() => callWithin(undefined, () => attempt(group))).pipe(
       // An interrupt would leave the transaction open.
       Effect.uninterruptible,
       Effect.flatMap((done) => {

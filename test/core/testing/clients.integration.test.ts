@@ -3,7 +3,7 @@ import { Effect, Struct } from "effect"
 import { Action } from "blockwatcher"
 import { TestKit } from "blockwatcher/testing"
 import { ledgers } from "../actions/clients/fixture.ts"
-import { add, LIBRARIES } from "../actions/clients/libraries.ts"
+import { add, handlerFor, LIBRARIES } from "../actions/clients/libraries.ts"
 import { deposits, programWith } from "./support.ts"
 
 const { open } = ledgers()
@@ -14,8 +14,8 @@ it.live.each(Struct.keys(LIBRARIES))("an action on %s credits once through a cra
     const credit = Action.whileStanding({
       on: deposits,
       client: ledger.client,
-      apply: ({ tx }) => add(ledger, tx, "a", 5),
-      revert: ({ tx }) => add(ledger, tx, "a", -5),
+      apply: handlerFor(ledger, ({ tx }) => add(ledger, tx, "a", 5)),
+      revert: handlerFor(ledger, ({ tx }) => add(ledger, tx, "a", -5)),
     })
     const kit = TestKit.layer({ ...programWith(), actions: [credit] }, { database: url, crash: ["before-commit"] })
     yield* Effect.gen(function* () {

@@ -2,14 +2,14 @@ import { assert, describe, it } from "@effect/vitest"
 import { Cause, Clock, Effect, Fiber, Latch, Metric } from "effect"
 import { TestClock } from "effect/testing"
 import { Client, Pool } from "pg"
-import { Action, EventStore, fromPg, layerPostgres, layerSqlite } from "../../../../core/index.ts"
+import { Action, EventStore, fromDrizzle, fromPg, layerPostgres, layerSqlite } from "../../../../core/index.ts"
 import { currentTroubles } from "../../../../core/plugin/trouble.ts"
 import { nameIn } from "../../../support/postgres.ts"
 import { wait, waitFor, waitUntil } from "../../../support/wait.ts"
 import { AT_ONCE, Deposited, Noted, Transfers, writeMatch } from "../contract/fixtures.ts"
 import { Credit, type Databases, entities, start } from "../program.ts"
 import { ledgers } from "./fixture.ts"
-import { add, type Ledger, LIBRARIES, type Library } from "./libraries.ts"
+import { add, handlerFor, type Ledger, LIBRARIES, type Library, load } from "./libraries.ts"
 
 const { connect, open, postgres } = ledgers()
 
@@ -26,16 +26,16 @@ const crediting = (
   policy = {},
 ) => {
   let runs = 0
-  return Action.async({
+  return Action.make({
     name: "credit",
     on: Noted,
     client: ledger.client,
     retry: AT_ONCE,
     ...policy,
-    run: async ({ tx, event }) => {
+    run: handlerFor(ledger, async ({ tx, event }) => {
       await add(ledger, tx, event.payload.text, 1)
       await afterwards(tx, ++runs)
-    },
+    }),
   })
 }
 
@@ -124,6 +124,8 @@ describe.each(Object.keys(LIBRARIES) as Array<Library>)("an action with a client
       const rolledBack = ledger.transaction((tx) => Effect.andThen(emit("b", tx), Effect.fail("no funds")))
       assert.strictEqual(yield* reasonOf(wait(() => rolledBack)), "no funds")
       assert.match(yield* reasonOf(emit("b", undefined)), /pass client and tx together|outside a transaction/)
+      const misplaced = ledger.transaction((tx) => actions.emit(Noted, { text: "b" }, tx ?? ({ trx: tx } as never)))
+      assert.include(yield* reasonOf(wait(() => misplaced)), "as { client, tx }")
       yield* wait(() => ledger.transaction((tx) => emit("a", tx)))
       yield* until("succeeded", "credit")
       assert.lengthOf((yield* actions.list({})).deliveries, 1)
@@ -247,6 +249,17 @@ it.live("a match in the runtime's own database is applied once, although its fir
   }),
 )
 
+it.live("Drizzle's pool gets back a connection that breaks when a transaction begins", () =>
+  Effect.gen(function* () {
+    const pool = new Pool({ connectionString: postgres.server.url("postgres") }).on("error", () => {})
+    pool.once("acquire", (connection) => connection.query("select pg_terminate_backend(pg_backend_pid())", () => {}))
+    const client = fromDrizzle(load("drizzle-orm/node-postgres").drizzle(pool))
+    yield* reasonOf(wait(() => client.transaction(async () => {})))
+    assert.strictEqual(pool.totalCount, 0)
+    yield* wait(() => pool.end())
+  }),
+)
+
 const MISTAKES: ReadonlyArray<
   readonly [string, Library, (context: any, ledger: Ledger) => unknown, RegExp, balance?: number]
 > = [
@@ -257,6 +270,9 @@ const MISTAKES: ReadonlyArray<
     ({ tx }) => tx.updateTable("accounts").set({ balance: 1 }),
     /\.execute\(\)/,
   ],
+  ["a forgotten await", "Drizzle", async ({ tx }, { write }) => void write(tx, "a", 1), /never ran/],
+  ["a promise instead of an Effect", "Effect", async () => {}, /return an Effect/],
+  ["a duplicate key", "pg", ({ tx }) => tx.query("insert into accounts values ('a', 1)"), /4 times: duplicate key/],
   ["a swallowed error", "pg", ({ tx }) => tx.query("select 1 / 0").catch(() => {}), /the action went on/],
   ["a commit", "pg", ({ tx }, ledger) => add(ledger, tx, "a", 1).then(() => tx.query("COMMIT;")), /must not end/],
   [
@@ -280,7 +296,7 @@ it.live.each(MISTAKES.map((row) => ({ name: row[0], row })))("$name fails the de
     const [, library, mistake, advice, balance = 0] = row
     const { ledger, url, balances } = yield* open(library)
     const run = (context: unknown) => mistake(context, ledger) as Promise<unknown>
-    const action = Action.async({ name: "wrong", on: Noted, client: ledger.client, retry: AT_ONCE, run })
+    const action = Action.make({ name: "wrong", on: Noted, client: ledger.client, retry: AT_ONCE, run })
     const store = EventStore.postgres(`${url}?schema=blockwatcher`, entities)
     const { actions, until } = yield* start({ ...storeAt(url), store }, [action])
     yield* actions.emit(Noted, { text: "a" })

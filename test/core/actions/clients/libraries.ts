@@ -13,12 +13,13 @@ import {
   fromPrisma,
   runEffect,
 } from "../../../../core/index.ts"
+import { effectOf } from "../../../../core/plugin/guard/call.ts"
 import { programPath } from "../../../support/programs.ts"
 
 /** The `node_modules` that holds all of the libraries. */
 export const installed = (): string => dirname(programPath("database-clients"))
 
-const load = (name: string) => createRequire(join(installed(), "package.json"))(name)
+export const load = (name: string) => createRequire(join(installed(), "package.json"))(name)
 
 export const TABLES = `create table accounts (id text primary key, balance integer not null);
   insert into accounts values ('a', 0), ('b', 0)`
@@ -177,6 +178,12 @@ export const LIBRARIES = {
 } satisfies Record<string, (opening: Opening) => Promise<Ledger>>
 
 export type Library = keyof typeof LIBRARIES
+
+/** An action's async function in the form that a ledger's client needs. That of Effect needs an Effect. */
+export const handlerFor =
+  ({ client }: Ledger, run: (context: any) => Promise<unknown>) =>
+  (context: unknown): Effect.Effect<unknown, unknown> | Promise<unknown> =>
+    client.isContextual ? effectOf("run", () => run(context)) : run(context)
 
 /** Reads a balance and then writes it, which loses a concurrent change unless the transaction notices that. */
 export const add = async ({ read, write }: Ledger, tx: unknown, id: string, amount: number): Promise<void> => {

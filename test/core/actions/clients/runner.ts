@@ -11,7 +11,7 @@ import {
   layerPostgres,
   Match,
 } from "../../../../core/index.ts"
-import { add, type Ledger, LIBRARIES, type Library, type Opening } from "./libraries.ts"
+import { add, handlerFor, type Ledger, LIBRARIES, type Library, type Opening } from "./libraries.ts"
 
 export interface Task extends Opening {
   readonly library: Library
@@ -37,20 +37,27 @@ export const actionsOf = (ledger: Ledger, reach: (point: Point) => void = () => 
   const change = (sign: number) => async (context: any) => {
     const amount = sign * Number(context.event.payload.args.value)
     await add(ledger, context.tx, "a", amount)
-    context.emit(Credited, { amount })
+    await context.emit(Credited, { amount })
     hasWritten = true
     reach("after-write")
   }
   const policy = { timeoutMs: 2_000, retry: { initialBackoffMs: 10, maxBackoffMs: 100 } }
   const on = Match.of("all", Schema.Struct({ args: Schema.Struct({ value: Schema.String }) }))
   return [
-    Action.whileStanding({ name: "credit", on, client, ...policy, apply: change(1), revert: change(-1) }),
-    Action.async({
+    Action.whileStanding({
+      name: "credit",
+      on,
+      client,
+      ...policy,
+      apply: handlerFor(ledger, change(1)),
+      revert: handlerFor(ledger, change(-1)),
+    }),
+    Action.make({
       name: "mirror",
       on: Credited,
       client: ledger.client,
       ...policy,
-      run: ({ tx, event }) => add(ledger, tx, "b", event.payload.amount),
+      run: handlerFor(ledger, ({ tx, event }) => add(ledger, tx, "b", event.payload.amount)),
     }),
   ]
 }

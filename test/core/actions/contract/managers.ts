@@ -1,6 +1,6 @@
 /* Every way in which an action's code can reach a row through MikroORM. */
 import { assert } from "@effect/vitest"
-import { RequestContext, TransactionPropagation, wrap } from "@mikro-orm/core"
+import { LockMode, RequestContext, TransactionPropagation, wrap } from "@mikro-orm/core"
 import type { EntityManager } from "@mikro-orm/sqlite"
 import { Effect, Metric, Schema } from "effect"
 import { Action } from "../../../../core/actions/action.ts"
@@ -8,7 +8,7 @@ import { Provider } from "../../../../core/actions/provider.ts"
 import { currentTroubles } from "../../../../core/plugin/trouble.ts"
 import { wait, waitFor } from "../../../support/wait.ts"
 import { Account, Credit, type Databases, start } from "../program.ts"
-import { AT_ONCE, Noted, type Test } from "./fixtures.ts"
+import { AT_ONCE, Deposited, Noted, type Test } from "./fixtures.ts"
 
 /** `em` is the action's manager, and `injected` the program's global one. A way adds 1 to the account `id`. */
 type Way = (given: { readonly em: EntityManager; readonly injected: EntityManager; readonly id: string }) => unknown
@@ -47,6 +47,8 @@ const WRITTEN_ONCE: Record<string, Way> = {
   "injected, with flush": ({ injected, id }) => creditAndFlush(injected, id),
   "injected, with persist and flush": async ({ injected, id }) => injected.persist(await credit(injected, id)).flush(),
   "injected, with transactional": ({ injected, id }) => injected.transactional((em) => creditAndFlush(em, id)),
+  "injected, with transactional that is not awaited": ({ injected, id }) =>
+    void injected.transactional((em) => new Promise(setImmediate).then(() => credit(em, id))).catch(() => {}),
   "an injected repository": async ({ injected, id }) => raise(await injected.getRepository(Account).findOneOrFail(id)),
   "an entity of injected's query builder": async ({ injected, id }) =>
     raise((await injected.qb(Account).where({ id }).getSingleResult())!),
@@ -111,6 +113,7 @@ const REFUSED: Record<string, readonly [Way, RegExp]> = {
       injected.transactional((em) => credit(em, id).then(() => assert.fail("no ledger"))).catch(() => {}),
     /cannot be rolled back alone/,
   ],
+  "a lock": [({ injected, id }) => injected.findOne(Account, id, { lockMode: LockMode.PESSIMISTIC_WRITE }), /no locks/],
   "injected.begin": [({ injected }) => injected.begin(), /leave em.begin out/],
   "injected.nativeUpdate": [
     ({ injected, id }) => injected.nativeUpdate(Account, id, { balance: "1" }),
@@ -251,6 +254,47 @@ export const managers = (test: Test): void => {
       mayGoOn.resolve()
       assert.match(String(yield* wait(() => late.promise)), /StagingRefused/)
       assert.isEmpty(yield* sql("select id from credits"))
+    }))
+
+  test("a change to an entity that a service has kept from before the run fails the run", (databases) =>
+    Effect.gen(function* () {
+      const kept: Record<string, { balance: string }> = {}
+      const service = async (id: string): Promise<void> => {
+        raise((kept[id] ??= await orm.em.findOneOrFail(Account, id)))
+        await orm.em.flush()
+      }
+      const action = Action.async({
+        name: "keep",
+        on: Noted,
+        retry: AT_ONCE,
+        run: ({ event }) => service(event.payload.text),
+      })
+      const { actions, orm, sql, until } = yield* start(databases, [action])
+      yield* sql("insert into accounts (id, balance) values ('a', '0'), ('b', '0')")
+      yield* Effect.andThen(actions.emit(Noted, { text: "a" }), until("succeeded", "keep"))
+      yield* actions.emit(Noted, { text: "a" })
+      assert.match((yield* until("failed", "keep")).reason!, /without a cache|instead of keeping it/)
+
+      orm.config.set("allowGlobalContext", true)
+      kept["b"] = yield* wait(() => orm.em.findOneOrFail(Account, "b"))
+      yield* actions.emit(Noted, { text: "b" })
+      assert.include((yield* until("failed", "keep", 2)).reason, "from before this run")
+      orm.em.clear()
+      orm.config.set("allowGlobalContext", false)
+    }))
+
+  test("an event that a service emits in its transaction commits once, with the run", (databases) =>
+    Effect.gen(function* () {
+      let runs = 0
+      const run = async (): Promise<void> => {
+        await orm.em.transactional((em) => Effect.runPromise(actions.emit(Deposited, { id: "", amount: 1n }, { em })))
+        if (++runs === 1) throw new Error("the first run fails")
+      }
+      const { actions, orm, sql, until } = yield* start(databases, [
+        Action.async({ name: "ask", on: Noted, retry: AT_ONCE, run }),
+      ])
+      yield* Effect.andThen(actions.emit(Noted, { text: "" }), until("succeeded", "ask"))
+      assert.lengthOf(yield* sql("select id from blockwatcher_events where type = 'deposited' and depth = 1"), 1)
     }))
 
   test("the reason of a TypeError names its file and line", (databases) =>
