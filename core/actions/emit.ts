@@ -49,6 +49,10 @@ const emits: Kind<{ readonly event: NewEvent; readonly now: number }> = {
     ),
 }
 
+/**
+ * Writes an event in a transaction of the program's client. It cannot be interrupted, because a statement could then follow
+ * the program's rollback, and commit by itself.
+ */
 const emitThroughClient = Effect.fnUntraced(function* (
   written: Store,
   event: NewEvent,
@@ -65,8 +69,32 @@ const emitThroughClient = Effect.fnUntraced(function* (
     try: () => writeEvents(sessionThrough(client, tx, reach.schema), [event], now),
     catch: (cause) => clientFailed(written.name, "emit an event", cause),
   })
-  // After an interrupt, a statement could follow the program's rollback, and commit by itself.
 }, Effect.uninterruptible)
+
+/** Writes an event in the transaction of `em`. If `em` stands for an action's manager, the event commits with that run. */
+const emitThroughManager = Effect.fnUntraced(function* (
+  written: Store,
+  event: NewEvent,
+  now: number,
+  em: EntityManager,
+) {
+  const refused = (reason: string) => new EmitRefused({ type: event.type, reason })
+  const run = currentRun()
+  if (run !== undefined && run.phase !== "writing" && em.getContext(false) === run.em) {
+    if (run.phase === "ended") return yield* refused("the run of its action has ended")
+    return void run.events.push(event)
+  }
+  if (em.config !== written.orm.config)
+    return yield* refused(
+      `its em belongs to another database than the event store ${written.name}; omit em, or use the store's`,
+    )
+  if (!em.isInTransaction())
+    return yield* refused("its em is not in a transaction; emit within em.transactional, or omit em")
+  return yield* Effect.tryPromise({
+    try: () => writeEvents(sessionIn(em, written.database), [event], now),
+    catch: (cause) => storeFailed(written.name, "emit an event", cause),
+  })
+})
 
 /** The event types that were emitted without a subscriber. */
 const warnedOf = new WeakSet<object>()
@@ -97,35 +125,13 @@ export const makeEmit = (written: Store, registry: Registry, wake: Effect.Effect
         )
       }
       const now = yield* Clock.currentTimeMillis
-      if (client !== undefined || tx !== undefined) {
-        yield* emitThroughClient(written, event, now, options)
-        return event.id
-      }
-      const run = currentRun()
-      if (run !== undefined && run.phase !== "writing" && em?.getContext(false) === run.em) {
-        if (run.phase === "ended")
-          return yield* new EmitRefused({ type: type.name, reason: "the run of its action has ended" })
-        run.events.push(event)
-        return event.id
-      }
-      if (em === undefined) {
-        run?.reportOutsideWrite("the runtime's emit, instead of the action's")
+      if (client !== undefined || tx !== undefined) yield* emitThroughClient(written, event, now, options)
+      else if (em !== undefined) yield* emitThroughManager(written, event, now, em)
+      else {
+        currentRun()?.reportOutsideWrite("the runtime's emit, instead of the action's")
         yield* written.writeOf(emits, { event, now })
         yield* wake
-        return event.id
       }
-      if (em.config !== written.orm.config) {
-        const reason = `its em belongs to another database than the event store ${written.name}; omit em, or use the store's`
-        return yield* new EmitRefused({ type: type.name, reason })
-      }
-      if (!em.isInTransaction()) {
-        const reason = "its em is not in a transaction; emit within em.transactional, or omit em"
-        return yield* new EmitRefused({ type: type.name, reason })
-      }
-      yield* Effect.tryPromise({
-        try: () => writeEvents(sessionIn(em, written.database), [event], now),
-        catch: (cause) => storeFailed(written.name, "emit an event", cause),
-      })
       return event.id
     },
     (emit, _type, _payload, options) =>

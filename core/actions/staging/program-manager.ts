@@ -68,13 +68,13 @@ const fork = (call: Call): EntityManager => {
 
 /** Leaves a flush to the run's commit, which does not write what the program's manager had loaded before the run. */
 const deferFlush = ({ run, em }: Call): void => {
-  const own = changedEntities(run.em)
-  const lost = changedEntities(em).find((entity) => !own.includes(entity))
+  const own = new Set(changedEntities(run.em))
+  const lost = changedEntities(em).find((entity) => !own.has(entity))
   if (lost !== undefined)
     refuse(
       `an entity ${metaOf(lost).className} from before this run was changed: find it again in each run, instead of keeping it`,
     )
-  run.deferFlush()
+  run.deferFlush(own)
   for (const entity of own) watchForOtherRuns(entity, run)
 }
 

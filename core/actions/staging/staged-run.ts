@@ -1,7 +1,7 @@
 import type { AnyEntity, EntityManager, EntityMetadata } from "@mikro-orm/core"
 import { StagingRefused } from "../error.ts"
 import type { NewEvent } from "../store/outbox.ts"
-import { changedEntities, isChanged, knownEntities, metaOf, removedEntities } from "./changes.ts"
+import { isChanged, knownEntities, metaOf, removedEntities } from "./changes.ts"
 import type { TenantLimit } from "./tenant.ts"
 
 /**
@@ -69,10 +69,10 @@ export class StagedRun {
     )
   }
 
-  /** Notes a flush of the program's manager, which takes place with the run's commit. */
-  deferFlush(): void {
+  /** Notes that the program has flushed these entities, which are written only with the run's commit. */
+  deferFlush(changed: Iterable<AnyEntity>): void {
     if (this.phase !== "running") throw new StagingRefused({ reason: "the run of this action has ended" })
-    for (const entity of changedEntities(this.em)) this.#deferred.add(metaOf(entity).root.className)
+    for (const entity of changed) this.#deferred.add(metaOf(entity).root.className)
   }
 
   /** Refuses a query that would miss what the program believes to have flushed. Without `meta`, it may read any table. */
