@@ -97,16 +97,20 @@ const emitThroughManager = Effect.fnUntraced(function* (
 })
 
 /** The event types that were emitted without a subscriber. */
-const warnedOf = new WeakSet<object>()
+const typesWithoutSubscriber = new WeakSet<object>()
 
 /** Keys that show a transaction which was passed as the options, or under a wrong name. The event would commit without it. */
-const MISPLACED = ["transaction", "trx", "query", "$queryRaw", "transactional"]
+const MISPLACED_TRANSACTION_KEYS = ["transaction", "trx", "query", "$queryRaw", "transactional"]
 
 export const makeEmit = (written: Store, registry: Registry, wake: Effect.Effect<void>): Emit =>
   Effect.fnUntraced(
     function* (type, payload, options = {}) {
       const { tenant, em, client, tx } = options
-      if (client === undefined && em === undefined && MISPLACED.some((key) => Predicate.hasProperty(options, key)))
+      if (
+        client === undefined &&
+        em === undefined &&
+        MISPLACED_TRANSACTION_KEYS.some((key) => Predicate.hasProperty(options, key))
+      )
         return yield* new EmitRefused({ type: type.name, reason: "pass its transaction as { client, tx } or { em }" })
       const event: NewEvent = {
         id: randomUUID(),
@@ -118,8 +122,8 @@ export const makeEmit = (written: Store, registry: Registry, wake: Effect.Effect
         depth: 0,
         actions: registry.subscribers(type.name),
       }
-      if (event.actions.length === 0 && !warnedOf.has(type)) {
-        warnedOf.add(type)
+      if (event.actions.length === 0 && !typesWithoutSubscriber.has(type)) {
+        typesWithoutSubscriber.add(type)
         yield* Effect.logWarning(
           `no action of this process subscribes to "${type.name}", so these events are never delivered; add one to the option actions`,
         )

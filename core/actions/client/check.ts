@@ -49,6 +49,7 @@ interface Access {
   readonly missing: string | null
 }
 
+/** Tries one transaction of a client, and refuses the client unless it may write the store's tables. */
 export const checkClient = (
   store: Store,
   action: string,

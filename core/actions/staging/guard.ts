@@ -95,7 +95,7 @@ const watchReads = (guarded: Methods<Guarded>): void => {
       if (name !== "findOne" || meta === undefined || !Utils.extractPK(where, meta, true)) run.checkQuery(meta)
       const mayOverwrite = name === "refresh" || options?.refresh === true
       const changed = mayOverwrite ? changedEntities(this) : []
-      const result = await run.noteRead(read.apply(this, args))
+      const result = await run.notePending(read.apply(this, args))
       if (changed.length > 0)
         refuseDiscarding(name, [...new Set(changed).difference(new Set(changedEntities(this)))][0])
       return result
@@ -131,6 +131,7 @@ const watchStrays = (guarded: Methods<Guarded>, original: Methods): void => {
 /** The prototypes of guarded managers. All runs share them, because wrapping the methods for each costs as much as its write. */
 const guardedPrototypes = new WeakMap<Methods, Methods<Guarded>>()
 
+/** Makes a manager refuse every write that would commit by itself, and report its reads and forks to the run. */
 export const guard = (em: EntityManager, run: StagedRun): void => {
   if (run.limit !== null) limitReads(em, run.limit)
   const original: Methods = Object.getPrototypeOf(em)

@@ -45,13 +45,14 @@ const write = (call: Call) => {
   return call.original()
 }
 
+/** Passes a call on to the action's manager. A chain such as `persist(…).flush()` continues on the program's manager. */
 const onActionsManager = (call: Call) => {
   if (!joinsRun(call)) return call.original()
   const result = (call.run.em as unknown as Methods)[call.name]!(...call.args)
   return result === call.run.em ? call.em : result
 }
 
-/** A fork writes outside the run. It is watched until it does, because its changes would otherwise be lost. */
+/** Makes a fork that writes outside the run. The run watches it until its first write, to notice a forgotten flush. */
 const fork = (call: Call): EntityManager => {
   const { run, args, original } = call
   if (!joinsRun(call)) {
@@ -78,12 +79,12 @@ const deferFlush = ({ run, em }: Call): void => {
   for (const entity of own) watchForOtherRuns(entity, run)
 }
 
-const SEPARATE = new Set([TransactionPropagation.REQUIRES_NEW, TransactionPropagation.NOT_SUPPORTED])
+const SEPARATE_PROPAGATIONS = new Set([TransactionPropagation.REQUIRES_NEW, TransactionPropagation.NOT_SUPPORTED])
 
-/** A transaction becomes a part of the run's, unless the program asks for a separate one. */
+/** Runs the program's transaction as a part of the run's, unless the program asks for a separate one. */
 const transactional = async (call: Call): Promise<unknown> => {
   const [work, options] = call.args
-  if (SEPARATE.has(options?.propagation)) return call.em.fork().transactional(work, options)
+  if (SEPARATE_PROPAGATIONS.has(options?.propagation)) return call.em.fork().transactional(work, options)
   try {
     const result: unknown = await work(call.em)
     deferFlush(call)
@@ -104,13 +105,14 @@ const bareConnection = (call: Call) =>
 const each = (names: ReadonlyArray<string>, method: (call: Call) => unknown) =>
   Object.fromEntries(names.map((name) => [name, method]))
 
+/** What each method of the program's managers does during a run. */
 const DURING_A_RUN: Readonly<Record<string, (call: Call) => unknown>> = {
   ...each([...READS, "persist", "remove", "merge", "clear"], onActionsManager),
   ...each(TRANSACTION_STEPS, (call) => (joinsRun(call) ? onActionsManager(call) : write(call))),
   ...each(WRITES, write),
   ...each(["getConnection", "getDriver"], bareConnection),
   fork,
-  transactional: (call) => (joinsRun(call) ? call.run.noteRead(transactional(call)) : write(call)),
+  transactional: (call) => (joinsRun(call) ? call.run.notePending(transactional(call)) : write(call)),
   // A service also serves requests, where it must flush.
   flush: async (call) => (joinsRun(call) ? deferFlush(call) : write(call)),
   createQueryBuilder: (call) => watchQueryBuilder(call.original(), beforeStatement(call)),
@@ -136,6 +138,7 @@ const wrapMethods = (prototype: Methods<EntityManager>): void => {
   }
 }
 
+/** Makes MikroORM take the action's manager for the current one during a run. */
 const resolveToRuns = ({ config, em }: MikroORM): void => {
   const ofRequest = config.get("context")
   config.set("context", (name: string) => {

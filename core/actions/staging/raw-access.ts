@@ -15,6 +15,7 @@ export const isWrite = (query: string | { readonly sql?: string; readonly getQue
   return WRITE.test(text.replaceAll(QUOTED_OR_COMMENT, (part) => (/^[-/]/.test(part) ? " " : " quoted ")))
 }
 
+/** Makes a query builder and its clones call `onStatement` before they run. */
 export const watchQueryBuilder = (builder: Methods, onStatement: OnStatement): Methods => {
   const { clone, execute } = builder
   builder["clone"] = (...args) => watchQueryBuilder(clone!.apply(builder, args), onStatement)
@@ -25,6 +26,7 @@ export const watchQueryBuilder = (builder: Methods, onStatement: OnStatement): M
   return builder
 }
 
+/** Returns a copy of a Kysely that calls `onStatement` before each query. */
 export const watchKysely = (kysely: Methods, onStatement: OnStatement): Methods =>
   kysely["withPlugin"]!({
     transformQuery: ({ node, queryId }: Record<string, unknown>) => {

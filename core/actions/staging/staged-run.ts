@@ -27,7 +27,7 @@ export class StagedRun {
   readonly #unwritten = new Map<EntityManager, Map<AnyEntity, object>>()
   /** The names of the entities that the program believes to have flushed. */
   readonly #deferred = new Set<string>()
-  readonly #reads = new Set<Promise<unknown>>()
+  readonly #pending = new Set<Promise<unknown>>()
   #refusal: StagingRefused | undefined
 
   constructor(em: EntityManager, limit: TenantLimit | null, reportOutsideWrite: (through: string) => void) {
@@ -87,19 +87,19 @@ export class StagedRun {
   }
 
   /** Notes a read or a transaction. The code after it may change an entity, even if the action does not await it. */
-  noteRead<A>(read: Promise<A>): Promise<A> {
-    this.#reads.add(read)
-    return read.finally(() => this.#reads.delete(read))
+  notePending<A>(work: Promise<A>): Promise<A> {
+    this.#pending.add(work)
+    return work.finally(() => this.#pending.delete(work))
   }
 
-  get isReading(): boolean {
-    return this.#reads.size > 0
+  get hasPending(): boolean {
+    return this.#pending.size > 0
   }
 
-  /** Waits for the reads that were not awaited, and for those that follow from them. */
-  async finishReads(): Promise<void> {
-    while (this.isReading) {
-      await Promise.allSettled(this.#reads)
+  /** Waits for the reads and transactions that were not awaited, and for those that follow from them. */
+  async awaitPending(): Promise<void> {
+    while (this.hasPending) {
+      await Promise.allSettled(this.#pending)
       await new Promise(setImmediate)
     }
   }

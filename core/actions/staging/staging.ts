@@ -70,7 +70,7 @@ export class Staging {
   collect<E, R>(action: Effect.Effect<unknown, E, R>): Effect.Effect<void, E | StagingRefused, R> {
     const run = this.#run
     return runWithin(run, action).pipe(
-      Effect.flatMap(() => (run.isReading ? Effect.promise(() => run.finishReads()) : Effect.void)),
+      Effect.flatMap(() => (run.hasPending ? Effect.promise(() => run.awaitPending()) : Effect.void)),
       Effect.flatMap(() => {
         this.#strays = run.strayChanges()
         return run.refusal === undefined ? Effect.void : Effect.fail(run.refusal)

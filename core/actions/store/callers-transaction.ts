@@ -2,7 +2,7 @@ import type { EntityManager, MikroORM } from "@mikro-orm/core"
 import { Context, Effect, type Scope } from "effect"
 import type { Database } from "./session.ts"
 
-interface Opened {
+interface StoreDatabase {
   readonly orm: MikroORM
   readonly database: Database
 }
@@ -13,12 +13,12 @@ export const CallersTransaction = Context.Reference<EntityManager | undefined>("
 })
 
 /** Whether `em` is in a transaction that holds the only connection of an SQLite store. */
-export const holdsConnection = (em: EntityManager | undefined, store: Opened): boolean =>
+export const holdsConnection = (em: EntityManager | undefined, store: StoreDatabase): boolean =>
   store.database === "sqlite" && em?.config === store.orm.config && em.isInTransaction()
 
 /** Runs a step of the start. If the caller's transaction holds the store's connection, the start does not wait for the step. */
 export const whenConnectionIsFree = (
-  store: Opened,
+  store: StoreDatabase,
   step: Effect.Effect<unknown>,
 ): Effect.Effect<unknown, never, Scope.Scope> =>
   Effect.flatMap(CallersTransaction, (em) =>

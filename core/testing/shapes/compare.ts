@@ -81,6 +81,7 @@ const membersOf = ({ anyOf = [], checks = [], limits = [], decoded }: Shape): Re
     limits: [...limits, ...(member.limits ?? [])],
   }))
 
+/** Lists why a value that fits the shape `before` may not fit `now`. `path` names that value in the problems. */
 export const breakingChanges = (before: Shape, now: Shape, path: string): ReadonlyArray<Problem> => {
   if (isDeepStrictEqual(before, now)) return []
   if (before.anyOf !== undefined) return membersOf(before).flatMap((member) => breakingChanges(member, now, path))

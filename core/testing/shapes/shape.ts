@@ -112,7 +112,7 @@ const thenDecoded = (shape: Shape, decoded: Shape): Shape => ({
   decoded: shape.decoded ? thenDecoded(shape.decoded, decoded) : decoded,
 })
 
-/** @param suspends those that `ast` is inside of */
+/** The shape of one node of a schema. `suspends` are the nodes of `Schema.suspend` that enclose it. */
 const describe = (ast: SchemaAST.AST, suspends: ReadonlyArray<SchemaAST.AST>): Shape => {
   const own = { ...withRules(structureOf(ast, suspends), ast), ...(SchemaAST.isOptional(ast) && { optional: true }) }
   return (ast.encoding ?? []).reduce<Shape>((decoded, { to }) => thenDecoded(describe(to, suspends), decoded), own)
