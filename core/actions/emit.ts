@@ -71,6 +71,8 @@ const emitThroughClient = Effect.fnUntraced(function* (
   })
 }, Effect.uninterruptible)
 
+const WITHOUT_EM = ". Without em, the event commits even if your writes roll back"
+
 /** Writes an event in the transaction of `em`. If `em` stands for an action's manager, the event commits with that run. */
 const emitThroughManager = Effect.fnUntraced(function* (
   written: Store,
@@ -81,15 +83,16 @@ const emitThroughManager = Effect.fnUntraced(function* (
   const refused = (reason: string) => new EmitRefused({ type: event.type, reason })
   const run = currentRun()
   if (run !== undefined && run.phase !== "writing" && em.getContext(false) === run.em) {
-    if (run.phase === "ended") return yield* refused("the run of its action has ended")
+    if (run.phase === "ended")
+      return yield* refused("the run of its action has ended; await emit, and stay within the action's timeoutMs")
     return void run.events.push(event)
   }
   if (em.config !== written.orm.config)
     return yield* refused(
-      `its em belongs to another database than the event store ${written.name}; omit em, or use the store's`,
+      `its em belongs to another database than the event store ${written.name}; omit em, or use the store's${WITHOUT_EM}`,
     )
   if (!em.isInTransaction())
-    return yield* refused("its em is not in a transaction; emit within em.transactional, or omit em")
+    return yield* refused(`its em is not in a transaction; emit within em.transactional, or omit em${WITHOUT_EM}`)
   return yield* Effect.tryPromise({
     try: () => writeEvents(sessionIn(em, written.database), [event], now),
     catch: (cause) => storeFailed(written.name, "emit an event", cause),

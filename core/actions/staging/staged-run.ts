@@ -71,7 +71,10 @@ export class StagedRun {
 
   /** Notes that the program has flushed these entities, which are written only with the run's commit. */
   deferFlush(changed: Iterable<AnyEntity>): void {
-    if (this.phase !== "running") throw new StagingRefused({ reason: "the run of this action has ended" })
+    if (this.phase !== "running")
+      throw new StagingRefused({
+        reason: "the run of this action has ended: await the flush, and stay within the action's timeoutMs",
+      })
     for (const entity of changed) this.#deferred.add(metaOf(entity).root.className)
   }
 
