@@ -53,6 +53,9 @@ type Attempt =
   | { readonly committed: true; readonly exits: ReadonlyArray<Exit.Exit<unknown, StoreFailed>> }
   | { readonly committed: false; readonly tried: number; readonly cause: unknown }
 
+/** A combined write without a savepoint has failed, so its transaction must start again. */
+class CombinedWriteFailed extends Error {}
+
 const whileLocked = backoffSchedule(1, 40).pipe(Schedule.jittered, Schedule.upTo({ duration: "5 seconds" }))
 
 /** Starts a group-commit queue for a store, until the scope closes. */
@@ -74,7 +77,12 @@ export const makeTransactions = Effect.fnUntraced(function* (
     }
   }
 
-  const runGroup = async (session: Session, writes: ReadonlyArray<Queued<Write>>, onTry: () => void) => {
+  const runGroup = async (
+    session: Session,
+    writes: ReadonlyArray<Queued<Write>>,
+    onTry: () => void,
+    { mayCombine }: { readonly mayCombine: boolean },
+  ) => {
     const until = performance.now() + GROUP_MS[database]
     const kinds = Map.groupBy(
       writes.filter(({ write, abandoned }) => write.kind !== null && !abandoned).map(({ write }) => write),
@@ -90,10 +98,14 @@ export const makeTransactions = Effect.fnUntraced(function* (
     let savepoints = 0
     for (const [kind, own] of kinds) {
       const together = own.filter(({ item }) => !refused.has(item) && kind.canCombine(item))
-      if (together.length < 2) continue
+      if (together.length < 2 || !mayCombine) continue
       const items = together.map(({ item }) => item)
       const combined = { ...together[0]!, work: () => kind.combined(session, items) }
-      const exit = await inSavepoint(session, combined, `work_${savepoints++}`)
+      // If it is the transaction's only write, the rare second transaction costs less than a savepoint's two round trips.
+      const exit =
+        database === "postgres" && together.length === writes.length
+          ? await combined.work().then(Exit.succeed, () => Promise.reject(new CombinedWriteFailed()))
+          : await inSavepoint(session, combined, `work_${savepoints++}`)
       if (Exit.isSuccess(exit)) for (const write of together) done.add(write)
     }
     // The results must cover everything that is written already, however long that takes.
@@ -123,12 +135,13 @@ export const makeTransactions = Effect.fnUntraced(function* (
     return exits
   }
 
-  const attempt = async (writes: ReadonlyArray<Queued<Write>>): Promise<Attempt> => {
+  const attempt = async (writes: ReadonlyArray<Queued<Write>>, options = { mayCombine: true }): Promise<Attempt> => {
     let tried = 0
     try {
-      const exits = await sessions.transaction((session) => runGroup(session, writes, () => tried++))
+      const exits = await sessions.transaction((session) => runGroup(session, writes, () => tried++, options))
       return { committed: true, exits }
     } catch (cause) {
+      if (cause instanceof CombinedWriteFailed) return attempt(writes, { mayCombine: false })
       return { committed: false, tried, cause }
     }
   }

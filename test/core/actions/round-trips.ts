@@ -68,7 +68,7 @@ export const roundTrips = (test: Test): void => {
       // The first claim also puts four deliveries in the queues of their keys.
       assert.deepStrictEqual(
         transactions(CLAIM).map(({ length }) => length),
-        [7, 6, 6],
+        [6, 5, 5],
       )
       assert.lengthOf(transactions(COMMIT)[0]!, 2)
     }))
@@ -83,6 +83,20 @@ export const roundTrips = (test: Test): void => {
       })
       yield* (yield* start(databases, [open])).until("succeeded", "open", 4)
       assert.lengthOf(statements('insert into "accounts"'), 1)
+    }))
+
+  test("a run whose new row is refused fails none of the runs that commit with it", (empty) =>
+    Effect.gen(function* () {
+      const open = Action.make({
+        name: "open",
+        on: Noted,
+        retry: { maxAttempts: 1 },
+        run: ({ em, event: { payload } }) =>
+          Effect.sync(() => em.create(Account, { id: payload.text, balance: payload.text === "c" ? "\0" : "0" })),
+      })
+      const { sql, until } = yield* start(recorded(empty, "open", [..."bcde"]).databases, [open])
+      yield* Effect.andThen(until("succeeded", "open", 3), until("failed", "open"))
+      assert.lengthOf(yield* sql("select id from accounts where id <> 'a'"), 3)
     }))
 
   test("a run with too many rows to lock one by one commits", (databases) =>
