@@ -8,7 +8,7 @@ import { nameIn } from "../../../support/postgres.ts"
 import { wait, waitFor, waitUntil } from "../../../support/wait.ts"
 import { AT_ONCE, Deposited, Noted, Transfers, writeMatch } from "../contract/fixtures.ts"
 import { Credit, type Databases, entities, start } from "../program.ts"
-import { ledgers } from "./fixture.ts"
+import { CUT_WRITERS, ledgers } from "./fixture.ts"
 import { add, handlerFor, type Ledger, LIBRARIES, type Library, load } from "./libraries.ts"
 
 const { connect, open, postgres } = ledgers()
@@ -95,9 +95,7 @@ describe.each(Object.keys(LIBRARIES) as Array<Library>)("an action with a client
   it.live("writes once if it loses its connection before a write, before the commit, or after it", () =>
     Effect.gen(function* () {
       const { ledger, url, sql, balances } = yield* open(library)
-      const cut = sql(`select pg_terminate_backend(pid, 60000) from pg_locks
-        where relation = 'accounts'::regclass and mode = 'RowExclusiveLock'
-          and database = (select oid from pg_database where datname = current_database())`)
+      const cut = sql(CUT_WRITERS)
       let losesAnswer = false
       const transaction: Ledger["client"]["transaction"] = async (work) => {
         await ledger.client.transaction(work)
@@ -271,6 +269,8 @@ const MISTAKES: ReadonlyArray<
     /\.execute\(\)/,
   ],
   ["a forgotten await", "Drizzle", async ({ tx }, { write }) => void write(tx, "a", 1), /never ran/],
+  ["a forgotten await", "Prisma", async ({ tx }, { write }) => void write(tx, "a", 1), /never ran/],
+  ["a forgotten execute", "Kysely", async ({ tx }) => void tx.deleteFrom("accounts"), /never ran/],
   ["a promise instead of an Effect", "Effect", async () => {}, /return an Effect/],
   ["a duplicate key", "pg", ({ tx }) => tx.query("insert into accounts values ('a', 1)"), /4 times: duplicate key/],
   ["a swallowed error", "pg", ({ tx }) => tx.query("select 1 / 0").catch(() => {}), /the action went on/],

@@ -32,3 +32,8 @@ export const ledgers = () => {
   })
   return { postgres, connect, open }
 }
+
+/** Ends each connection that has written to the accounts in its open transaction. */
+export const CUT_WRITERS = `select pg_terminate_backend(pid, 60000) from pg_locks
+  where relation = 'accounts'::regclass and mode = 'RowExclusiveLock'
+    and database = (select oid from pg_database where datname = current_database())`

@@ -7,12 +7,12 @@ import { launchNode, temporaryFolder } from "../../../support/process.ts"
 import { allTransfers, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
 import { waitFor, waitUntil } from "../../../support/wait.ts"
-import { ledgers } from "./fixture.ts"
-import { actionsOf, type Point, type Task } from "./runner.ts"
+import { CUT_WRITERS, ledgers } from "./fixture.ts"
+import { actionsOf, type Point, type Task, WAIT } from "./runner.ts"
 
 const { open, postgres } = ledgers()
 
-describe("balances and events equal the chain after kills, a freeze, contention and a fork", () => {
+describe("balances and events equal the chain after kills, a freeze, a timeout, a lost connection, contention and a fork", () => {
   it.live.each(["pg", "Drizzle", "Kysely", "Prisma", "Effect"] as const)("with %s", (library) =>
     Effect.gen(function* () {
       const { ledger, sql, balances, ...opening } = yield* open(library)
@@ -35,7 +35,7 @@ describe("balances and events equal the chain after kills, a freeze, contention 
         launchNode([join(import.meta.dirname, "runner.ts"), JSON.stringify(task)], { cwd: task.points, env: {} }),
         (runner) => runner.waitUntil("it has started", () => runner.output.stdout.includes("started")),
       )
-      const signalAt = (point: Point, signal: NodeJS.Signals) => {
+      const signalAt = (point: Point, signal: NodeJS.Signals | typeof WAIT) => {
         writeFileSync(join(task.points, "next"), signal)
         renameSync(join(task.points, "next"), join(task.points, point))
       }
@@ -68,9 +68,25 @@ describe("balances and events equal the chain after kills, a freeze, contention 
       for (const runner of runners) yield* runner.thaw
       yield* expectAfter(3, 111)
 
-      feed.append(Array.from({ length: 24 }, () => transfer(1_000)))
+      const depositThatWaits = Effect.fnUntraced(function* (waits: number) {
+        signalAt("between-writes", WAIT)
+        feed.append([transfer(1_000)])
+        const printed = () => runners.flatMap(({ output }) => output.stdout.match(/^waits$/gm) ?? []).length
+        yield* waitUntil("a run waits", () => printed() === waits)
+      })
+      // A run outlasts its timeout, and tries its second write after the next run has committed.
+      yield* depositThatWaits(1)
+      yield* expectAfter(4, 1_111)
+      for (const runner of runners) yield* runner.thaw
+
+      yield* depositThatWaits(2)
+      yield* sql(CUT_WRITERS)
+      for (const runner of runners) yield* runner.thaw
+      yield* expectAfter(5, 2_111)
+
+      feed.append(Array.from({ length: 22 }, () => transfer(1_000)))
       yield* expectAfter(27, 24_111)
-      feed.fork(2, "other", [transfer(500)], [])
+      feed.fork(2, "other", [transfer(500)], [], [], [])
       yield* expectAfter(27 + 25 + 1, 511)
       assert.isFalse(runners.some((runner) => runner.hasEnded()))
     }),

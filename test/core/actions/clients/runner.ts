@@ -1,4 +1,5 @@
-/* A process that runs a ledger's actions. A file named after a point makes the first run that gets there signal itself. */
+/* A process that runs a ledger's actions. A file named after a point makes the first run that gets there signal itself, or wait. */
+import { once } from "node:events"
 import { readFileSync, unlinkSync } from "node:fs"
 import { join } from "node:path"
 import { Effect, Layer, Result, Schema } from "effect"
@@ -20,26 +21,31 @@ export interface Task extends Opening {
   readonly points: string
 }
 
-export type Point = "after-write" | "before-commit" | "after-commit"
+export type Point = "between-writes" | "after-write" | "before-commit" | "after-commit"
 
 const Credited = EventType.make({ name: "credited", version: 1, schema: Schema.Struct({ amount: Schema.Int }) })
 
+/** In place of a signal in a point's file, this makes the run wait until its process gets SIGCONT. */
+export const WAIT = "wait"
+
 /** One action adds each transfer to the account a, and emits an event by which the other adds it to b. */
-export const actionsOf = (ledger: Ledger, reach: (point: Point) => void = () => {}) => {
+export const actionsOf = (ledger: Ledger, reach: (point: Point) => Promise<void> = async () => {}) => {
   let hasWritten = false
   const client: DatabaseClient = {
     ...ledger.client,
     transaction: async (work) => {
       await ledger.client.transaction((tx) => work(tx).then(() => void (hasWritten && reach("before-commit"))))
-      if (hasWritten) reach("after-commit")
+      if (hasWritten) await reach("after-commit")
     },
   }
   const change = (sign: number) => async (context: any) => {
     const amount = sign * Number(context.event.payload.args.value)
-    await add(ledger, context.tx, "a", amount)
+    await add(ledger, context.tx, "a", 2 * amount)
+    await reach("between-writes")
+    await add(ledger, context.tx, "a", -amount)
     await context.emit(Credited, { amount })
     hasWritten = true
-    reach("after-write")
+    await reach("after-write")
   }
   const policy = { timeoutMs: 2_000, retry: { initialBackoffMs: 10, maxBackoffMs: 100 } }
   const on = Match.of("all", Schema.Struct({ args: Schema.Struct({ value: Schema.String }) }))
@@ -64,12 +70,15 @@ export const actionsOf = (ledger: Ledger, reach: (point: Point) => void = () => 
 
 if (import.meta.main) {
   const task: Task = JSON.parse(process.argv[2]!)
-  const reach = (point: Point) =>
-    Result.try(() => {
-      const signal = readFileSync(join(task.points, point), "utf8")
+  const reach = async (point: Point) => {
+    const order = Result.try(() => {
+      const text = readFileSync(join(task.points, point), "utf8")
       unlinkSync(join(task.points, point))
-      process.kill(process.pid, signal)
-    })
+      return text
+    }).pipe(Result.getOrUndefined)
+    if (order === WAIT) await Promise.all([once(process, "SIGCONT"), console.log("waits")])
+    else if (order !== undefined) process.kill(process.pid, order)
+  }
   const actions = actionsOf(await LIBRARIES[task.library](task), reach)
   await Actions.layer({ actions, settings: { concurrency: 16, drainTimeoutMs: 5_000, retentionMs: 3_600_000 } }).pipe(
     Layer.provide([EventStore.postgres(`${task.url}?schema=blockwatcher`), layerPostgres({ url: task.storageUrl })]),
