@@ -230,6 +230,20 @@ const warningsOf = Effect.fnUntraced(function* <E, R>(work: Effect.Effect<unknow
   return lines
 })
 
+it.live("an event type without a subscriber gives one warning", () =>
+  Effect.gen(function* () {
+    const Unheard = EventType.make({ name: "unheard", version: 1, schema: Schema.Int })
+    const warnings = yield* Effect.gen(function* () {
+      const { actions } = yield* start(databases, [Action.async({ name: "note", on: Noted, run: async () => {} })])
+      yield* Effect.all([actions.emit(Unheard, 1), actions.emit(Unheard, 2), actions.emit(Noted, { text: "" })])
+    }).pipe(warningsOf)
+    assert.deepStrictEqual(
+      warnings.flatMap((line) => /subscribes to "(.*)"/.exec(line)?.[1] ?? []),
+      ["unheard"],
+    )
+  }),
+)
+
 describe("a released program runs, with one warning for each function,", () => {
   const common = { on: Noted, retry: AT_ONCE }
 
