@@ -5,6 +5,9 @@ import { parseAddress } from "../storage/postgres/address.ts"
 import { openEndpoint } from "../storage/postgres/endpoint.ts"
 import { testFailed } from "./failure.ts"
 
+const unreachable = (why: string) =>
+  testFailed(`the test cannot use a schema of its own, so name its database without a pooler: ${why}`)
+
 /** Creates a PostgreSQL schema until the scope closes, and returns the URL that uses it. Tests so share none of our tables. */
 export const temporarySchema = Effect.fnUntraced(function* (url: Redacted.Redacted) {
   const { Client } = yield* openEndpoint(url, { createsSchema: false })
@@ -25,5 +28,8 @@ export const temporarySchema = Effect.fnUntraced(function* (url: Redacted.Redact
   // The parameter `schema` would give way to tables of ours in the default schema.
   address.searchParams.delete("schema")
   address.searchParams.set("options", `${address.searchParams.get("options") ?? ""} -c search_path=${schema}`.trim())
-  return Redacted.make(address.href)
+  const inSchema = Redacted.make(address.href)
+  const reached = yield* Effect.mapError(Effect.scoped(openEndpoint(inSchema)), ({ reason }) => unreachable(reason))
+  if (reached.schema !== schema) return yield* unreachable(`it would change the tables in "${reached.schema}"`)
+  return inSchema
 })

@@ -13,6 +13,8 @@ interface DotEnv {
   readonly warnings: ReadonlyArray<string>
   /** Whether a part that was not read may set a token of the API. */
   readonly mayHideToken?: boolean
+  /** Whether a line that was not read may name the database. */
+  readonly mayHideDatabase?: boolean
 }
 
 /**
@@ -24,13 +26,16 @@ export const parseDotEnv = (content: string): DotEnv => {
   const variables = new Map<string, string>()
   const warnings: Array<string> = []
   let mayHideToken = false
+  let mayHideDatabase = false
   for (const match of text.matchAll(ENTRY)) {
     const { name, double, single, plain } = match.groups!
     const warn = (message: string) =>
       warnings.push(`.env line ${text.slice(0, match.index).split("\n").length} ${message}`)
     if (name === undefined) {
       if (!/^\s*(#|$)/.test(match[0])) warn("is ignored: expected NAME=value, with matching quotes if any")
-      mayHideToken ||= /^[^#]*BLOCKWATCHER_(API_TOKEN|TOKENS_FILE)/.test(match[0].replaceAll("\0", ""))
+      const line = match[0].replaceAll("\0", "")
+      mayHideToken ||= /^[^#]*BLOCKWATCHER_(API_TOKEN|TOKENS_FILE)/.test(line)
+      mayHideDatabase ||= /^[^#]*BLOCKWATCHER_DATABASE_URL/.test(line)
       continue
     }
     const value =
@@ -41,7 +46,7 @@ export const parseDotEnv = (content: string): DotEnv => {
       warn(`uses \${...} in ${name}, which is not expanded; write the whole value`)
     variables.set(name, value)
   }
-  return { variables, warnings, ...(mayHideToken && { mayHideToken }) }
+  return { variables, warnings, ...(mayHideToken && { mayHideToken }), ...(mayHideDatabase && { mayHideDatabase }) }
 }
 
 const readDotEnvIn = (directory: string): DotEnv => {
@@ -96,6 +101,15 @@ export const dotEnvWarnings = (): ReadonlyArray<string> => readDotEnvIn(".").war
 export const unreadDotEnv = (): string | null => {
   const { warnings, mayHideToken } = readDotEnvIn(".")
   return mayHideToken ? warnings.join("; ") : null
+}
+
+/** Why the database that `./.env` names may not be the one in use, as when our image sets its own. Otherwise null. */
+export const ignoredDatabaseOfDotEnv = (): string | null => {
+  const { variables, warnings, mayHideDatabase } = readDotEnvIn(".")
+  if (mayHideDatabase) return `the database that .env names may not be in use: ${warnings.join("; ")}`
+  const name = ["BLOCKWATCHER_DATABASE_URL_FILE", "BLOCKWATCHER_DATABASE_URL"].find((one) => variables.get(one))
+  if (name === undefined || [undefined, variables.get(name)].includes(process.env[name])) return null
+  return `${name} in .env is ignored, because the environment gives it another value`
 }
 
 /** The seeds directory that a folder's `.env` names, even if the environment names another. */

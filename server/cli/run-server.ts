@@ -14,7 +14,7 @@ import { seedStatusLayer } from "../seeds/status.ts"
 import type { TracingEnvironment } from "../tracing/environment.ts"
 import { keepStatusLine } from "./devnet-status-line.ts"
 import type { Trial } from "./devnet-trial.ts"
-import { unreadDotEnv } from "./dot-env.ts"
+import { ignoredDatabaseOfDotEnv, unreadDotEnv } from "./dot-env.ts"
 import type { Engine } from "./engine.ts"
 import { survivePluginErrors } from "./uncaught.ts"
 
@@ -54,7 +54,10 @@ const reportIgnored = Effect.fnUntraced(function* (environment: Environment) {
     const problem = `${unread}. It may hold the token, without which the API would be open. Correct the file or its permissions, or remove it`
     return yield* new EnvironmentRefused({ problems: [problem] })
   }
-  if (unread !== null) ignored.set(".env", unread)
+  const ofDatabase = ignoredDatabaseOfDotEnv()
+  if (ofDatabase !== null) yield* Effect.logWarning(ofDatabase)
+  const ofDotEnv = [unread, ofDatabase].filter((message) => message !== null)
+  if (ofDotEnv.length > 0) ignored.set(".env", ofDotEnv.join("; "))
   for (const [setting, message] of ignored) (yield* makeTrouble({ setting }))("setting_ignored", message)
 })
 

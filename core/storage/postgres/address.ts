@@ -24,6 +24,12 @@ export const schemaInOptions = ({ searchParams }: URL): string | undefined => {
   return first?.["quoted"]?.replaceAll("\\", "") ?? first?.["plain"]?.toLowerCase()
 }
 
+/** The parameter `options` that names exactly this schema. Without quotes, `Live` would name the schema `live`. */
+export const optionsForSchema = (schema: string): string => {
+  const quoted = `"${schema.replaceAll('"', '""').replaceAll(/[\s\\]/g, "\\$&")}"`
+  return `options=-csearch_path%3D${encodeURIComponent(/^[a-z0-9_]+$/.test(schema) ? schema : quoted)}`
+}
+
 /** The address for messages: host, database and the schema that it names, without user, password and other parameters. */
 export const shownAddress = (url: string): string => {
   const address = parseAddress(url)

@@ -136,7 +136,7 @@ export const openEndpoint = Effect.fnUntraced(function* (
       `Use the direct address, probably ${directAddress(address, backend)}, or a pooler in session mode.`,
     )
   }
-  const { schema, needsSearchPath, ignored, lookalike } = choice
+  const { schema, needsSearchPath, ignored, passedOver, lookalike } = choice
   if (lookalike !== undefined) {
     return yield* refuse(
       `the schema "${schema}" does not exist, but "${lookalike}" holds an installation`,
@@ -144,6 +144,10 @@ export const openEndpoint = Effect.fnUntraced(function* (
     )
   }
   if (needsSearchPath) searchPath = schema
+  if (passedOver !== undefined)
+    yield* Effect.logInfo(
+      `the tables in the schema "${schema}" are used, as the URL says, not those in "${passedOver}"`,
+    )
   for (const [setting, message] of ignoredSettings(address)) yield* report(setting, message)
   if (shared.enableChannelBinding && !offersBinding)
     yield* report("channel_binding", "channel_binding is not in effect: it needs TLS and a login by SCRAM-SHA-256-PLUS")

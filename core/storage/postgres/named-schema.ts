@@ -11,16 +11,25 @@ export interface SchemaChoice {
   readonly isMissing?: boolean
   /** The schema that the URL names, if the tables of the default schema are used instead. */
   readonly ignored?: string
+  /** The default schema, if it has our tables too. They may be another installation's, so this is no fault. */
+  readonly passedOver?: string | undefined
   /** A schema with our tables whose name differs from the missing one only in case. */
   readonly lookalike?: string
 }
 
 const FACTS = `SELECT ${SCHEMA_NAME} AS found, to_regnamespace(quote_ident($1)) IS NULL AS "isMissing",
   (SELECT source IN ('client', 'session') FROM pg_settings WHERE name = 'search_path') AS "hasOptions",
+  EXISTS (SELECT FROM pg_tables WHERE schemaname = $1 AND tablename = 'blockwatcher_events') AS "hasTables",
   ARRAY(SELECT nspname::text FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace
     WHERE relname = 'blockwatcher_events' AND has_table_privilege(c.oid, 'SELECT')) AS installed`
 
-type Facts = { found: string | null; isMissing: boolean; hasOptions: boolean; installed: ReadonlyArray<string> }
+type Facts = {
+  found: string | null
+  isMissing: boolean
+  hasOptions: boolean
+  hasTables: boolean
+  installed: ReadonlyArray<string>
+}
 
 /**
  * Chooses the schema that `options` or else Prisma's `schema` names. 0.7.0 ignored `schema`, and a pooler may
@@ -29,11 +38,14 @@ type Facts = { found: string | null; isMissing: boolean; hasOptions: boolean; in
 export const chooseSchema = async (client: Client, address: URL): Promise<SchemaChoice> => {
   const inOptions = schemaInOptions(address)
   const named = inOptions ?? address.searchParams.get("schema")
-  const { found, isMissing, hasOptions, installed } = (await client.query<Facts>(FACTS, [named || null])).rows[0]!
+  const { found, isMissing, hasOptions, hasTables, installed } = (await client.query<Facts>(FACTS, [named || null]))
+    .rows[0]!
   if (!named || named === "$user" || named === found) return { schema: found ?? "public" }
+  const inDefault = found !== null && installed.includes(found) ? found : undefined
+  // Also if the role may not read them: the start then fails, instead of going on with stale tables.
+  if (hasTables) return { schema: named, needsSearchPath: true, passedOver: inDefault }
   if (found !== null && inOptions !== undefined && hasOptions) return { schema: found }
-  if (found !== null && installed.includes(found) && !installed.includes(named))
-    return { schema: found, ignored: named }
+  if (inDefault !== undefined) return { schema: inDefault, ignored: named }
   const lookalike = isMissing ? installed.find((name) => name.toLowerCase() === named.toLowerCase()) : undefined
   if (lookalike !== undefined) return { schema: named, lookalike }
   return { schema: named, needsSearchPath: true, isMissing }

@@ -1,16 +1,29 @@
 import { eventTablesExist, SHARED_DATABASE_ADVICE } from "../event-tables.ts"
 import { DatabaseUnusable } from "../open-error.ts"
-import { shownAddress } from "./address.ts"
+import { parseAddress, schemaInOptions, shownAddress } from "./address.ts"
 import { QueryFailed, queryFailed } from "./error.ts"
 
 export const isTlsFailure = ({ reason }: QueryFailed): boolean => /SSL|TLS|certificate/.test(reason)
 
 export const OWN_SCHEMA_ADVICE =
-  "Another application uses that name. Give blockwatcher a schema of its own: add options=-csearch_path%3Dblockwatcher to the URL's parameters."
+  "Another application uses that name. Give blockwatcher a schema of its own: add options=--search_path%3Dblockwatcher to the URL's parameters."
 
-const advise = (failed: QueryFailed): string => {
+/** Says what to write in place of a parameter that a pooler refuses. */
+const adviseOnParameter = (url: string, reason: string): string => {
+  const address = parseAddress(url)
+  const schema = address !== null && /options|search_path/.test(reason) ? schemaInOptions(address) : undefined
+  const remedy =
+    schema === undefined
+      ? "remove it from the URL or PGOPTIONS, and set its value with ALTER ROLE … SET. To choose a schema, write schema=NAME"
+      : `write schema=${encodeURIComponent(schema)} in the URL, in place of options or PGOPTIONS`
+  return `A connection pooler such as PgBouncer refuses this parameter: ${remedy}.`
+}
+
+const advise = (url: string, failed: QueryFailed): string => {
   const { code, reason } = failed
   if (code === "42P07" || code === "42710") return OWN_SCHEMA_ADVICE
+  // PgBouncer has one code for all refusals. The reason may also quote a second try, with the other choice of TLS.
+  if (/unsupported (options )?startup parameter/.test(reason)) return adviseOnParameter(url, reason)
   if (/^[^;]*(no encryption|SSL required)[^;]*$/.test(reason))
     return "The server may require TLS: set sslmode=require or verify-full. Otherwise check its pg_hba.conf."
   // The driver gives this failure no code.
@@ -29,6 +42,8 @@ const advise = (failed: QueryFailed): string => {
     return "Use a host name that the certificate lists, or sslmode=verify-ca with sslrootcert."
   if (/CERT_|_CERT$|UNABLE_TO_VERIFY/.test(code)) return "Name the file of the server's CA with sslrootcert=PATH."
   if (isTlsFailure(failed)) return "Check that sslmode, sslcert and sslkey match the server's TLS settings."
+  if (code === "08P01")
+    return "A connection pooler such as PgBouncer has probably refused the login: check its users, databases and limits, and read its log."
   return "Check that the server runs at this address and can be reached from here."
 }
 
@@ -38,7 +53,7 @@ export const unusable = (url: string, cause: unknown): DatabaseUnusable => {
   return new DatabaseUnusable({
     database: shownAddress(url),
     reason: failed.reason,
-    advice: eventTablesExist(cause) ? SHARED_DATABASE_ADVICE : advise(failed),
+    advice: eventTablesExist(cause) ? SHARED_DATABASE_ADVICE : advise(url, failed),
     cause: cause instanceof QueryFailed ? cause.cause : cause,
   })
 }
