@@ -4,24 +4,34 @@ import type { CheckedSet } from "./check-definitions.ts"
 import { makeRoutes } from "./routing.ts"
 import { quoted } from "./rule-warnings.ts"
 
+/** The routes after a change, and the monitors that it edits or may reroute, as they are then. */
+export const routingAfter = (
+  catalog: Catalog,
+  { monitors = [], routes = [] }: Partial<CheckedSet>,
+  deletedRoutes: ReadonlySet<string>,
+) => {
+  const changesRoutes = routes.length + deletedRoutes.size > 0
+  const future = changesRoutes ? makeRoutes() : catalog.routes
+  if (changesRoutes) future.change([...catalog.routes.all.values()])
+  const rerouted = changesRoutes ? catalog.monitorsOfRules(future.change(routes, [...deletedRoutes])) : []
+  const concerned = [...rerouted, ...monitors.map(({ stored }) => stored.definition)]
+  return { routes: future, concerned: [...new Map(concerned.map((one) => [one.id, one])).values()] }
+}
+
 /** Says which monitors lose which sinks by a change. Call it before the change reaches the catalog. */
 export const lostSinks = (
   catalog: Catalog,
-  { monitors = [], routes = [] }: Partial<CheckedSet>,
+  set: Partial<CheckedSet>,
   deleted: { readonly route: ReadonlySet<string>; readonly monitor?: ReadonlySet<string> },
 ): ReadonlyArray<string> => {
-  const changesRoutes = routes.length + deleted.route.size > 0
-  const future = changesRoutes ? makeRoutes() : catalog.routes
-  if (changesRoutes) future.change([...catalog.routes.all.values()])
-  const rerouted = changesRoutes ? catalog.monitorsOfRules(future.change(routes, [...deleted.route])) : []
-  const concerned = [...rerouted, ...monitors.map(({ stored }) => stored.definition)]
-
+  const { routes, concerned } = routingAfter(catalog, set, deleted.route)
   const losses: Array<{ readonly id: string; readonly sink: string }> = []
   const unrouted: Array<string> = []
-  for (const [id, monitor] of new Map(concerned.map((one) => [one.id, one]))) {
+  for (const monitor of concerned) {
+    const { id } = monitor
     const before = catalog.monitors.get(id)?.stored.definition
     if (before === undefined || deleted.monitor?.has(id)) continue
-    const remaining = new Set(levelsOf(monitor).flatMap((level) => future.of(level)))
+    const remaining = new Set(levelsOf(monitor).flatMap((level) => routes.of(level)))
     const lost = catalog.effectiveSinks(before).filter((sink) => !remaining.has(sink))
     // Whoever removes one of a monitor's own sinks, or writes `sinks: []`, means that.
     const routed = lost.filter((sink) => !before.sinks?.includes(sink))

@@ -1,6 +1,6 @@
 import { Context, Effect, Layer } from "effect"
 import type { Conflict, Refused } from "../definitions/error.ts"
-import type { OmittedFile } from "../definitions/seeds/partial.ts"
+import type { OmittedFile } from "../definitions/seeds/left-out.ts"
 import type { SeedFile } from "../definitions/seeds/read.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { Plugins } from "../plugin/registry.ts"
@@ -16,6 +16,11 @@ export interface SeedsOptions {
   readonly isPartial?: boolean
   /** @internal The files that are left out. A change that may depend on one is refused. */
   readonly omitted?: ReadonlyArray<OmittedFile>
+  /**
+   * @internal Set for a live folder: the resources whose waits may be shortened. If the files shorten another, only the new
+   * values of lists are applied, and the cause of the `Conflict` is `WaitsShortened`.
+   */
+  readonly mayShorten?: ReadonlyArray<string>
   /** The paths in the directory that were not read. No watch leaves while one of them may hold it. */
   readonly ignored?: ReadonlyArray<string>
 }

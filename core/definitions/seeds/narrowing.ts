@@ -28,12 +28,15 @@ const keepsMatches = ({ definition: before, matchRevision }: StoredMonitor, edit
   )
 }
 
+/** Whether a monitor may lose matches or sinks that its stored version has. */
+export const isNarrowed = (catalog: Catalog, edited: StoredMonitor): boolean => {
+  const before = catalog.monitors.get(edited.definition.id)?.stored
+  return before?.definition.enabled === true && !keepsMatches(before, edited)
+}
+
 /** Whether a set may take matches from a sink, by a change of a stored monitor, or of its watch, lists or routes. */
 export const mayNarrow = (catalog: Catalog, set: CheckedSet): boolean =>
-  set.monitors.some(({ stored }) => {
-    const before = catalog.monitors.get(stored.definition.id)?.stored
-    return before?.definition.enabled === true && !keepsMatches(before, stored)
-  }) ||
+  set.monitors.some(({ stored }) => isNarrowed(catalog, stored)) ||
   set.watches.some(({ definition }) => {
     const before = catalog.watches.all.get(definition.id)?.definition ?? definition
     const [was, is] = [before, definition].map(({ addresses }) => addresses.map((one) => ({ ...one, name: "" })))

@@ -1,0 +1,82 @@
+/* Finds the changes of seeds that could credit a payment early if another file, which makes up for them, is missing or late. */
+import { confirmationsOn } from "../../model/confirmations.ts"
+import { levelsOf, type MonitorDefinition } from "../../model/resource.ts"
+import { covers, lostWait } from "../../model/wait-order.ts"
+import type { Plugins } from "../../plugin/registry.ts"
+import type { Catalog } from "../catalog.ts"
+import type { CheckedSet } from "../check-definitions.ts"
+import { routingAfter } from "../lost-sinks.ts"
+import { networkWaitOf, shortensNetworkWait } from "../network-plugin.ts"
+import { isNarrowed } from "./narrowing.ts"
+
+/** Names the stored networks and sinks whose own wait a set may shorten, as in `sink ledger`. */
+export const withShorterWaits = (
+  catalog: Catalog,
+  plugins: Plugins["Service"],
+  set: CheckedSet,
+): ReadonlyArray<string> => [
+  ...set.networks.flatMap(({ definition }) => {
+    const before = catalog.networks.get(definition.id)?.definition ?? definition
+    return shortensNetworkWait(plugins, before, definition) ? `network ${definition.id}` : []
+  }),
+  ...set.sinks.flatMap(({ definition: { id, confirmations } }) => {
+    const isKeptOn = (network: string) =>
+      covers(confirmationsOn(confirmations, network) ?? 0, confirmationsOn(catalog.sinkWaits.get(id), network) ?? 0)
+    return catalog.networks.keys().every(isKeptOn) ? [] : `sink ${id}`
+  }),
+]
+
+/** A way from a network to a sink that may keep a ledger. */
+interface Way {
+  readonly network: string
+  readonly sink: string
+}
+
+/**
+ * Names the monitors through which a set may send payments on a way with a shorter wait. For example, a monitor moves from
+ * a sink with 12 confirmations to one with none, or takes over a token that another monitor sent to the first sink.
+ */
+export const onShorterWays = (
+  catalog: Catalog,
+  plugins: Plugins["Service"],
+  set: CheckedSet,
+): ReadonlyArray<string> => {
+  const networks = [...catalog.networks.values(), ...set.networks].map(({ definition }) => definition)
+  const networkWaits = new Map(networks.map((network) => [network.id, networkWaitOf(plugins, network)]))
+  const sinks = new Map(set.sinks.map(({ definition }) => [definition.id, definition]))
+  const waitsOn = ({ network, sink }: Way) => [
+    networkWaits.get(network) ?? 0,
+    confirmationsOn(sinks.has(sink) ? sinks.get(sink)!.confirmations : catalog.sinkWaits.get(sink), network) ?? 0,
+  ]
+  const isDestination = (sink: string) =>
+    sinks.has(sink) ? plugins.sink(sinks.get(sink)!.module)?.destination : catalog.isDestination(sink)
+  const waysOf = ({ network }: MonitorDefinition, ids: ReadonlyArray<string>): ReadonlyMap<string, Way> =>
+    new Map(ids.filter((id) => !isDestination(id)).map((sink) => [`${network} ${sink}`, { network, sink }]))
+  const waysBefore = (id: string) => {
+    const stored = catalog.monitors.get(id)?.stored.definition
+    return stored?.enabled ? waysOf(stored, catalog.effectiveSinks(stored)) : new Map<string, Way>()
+  }
+  const narrowed = set.monitors.filter(({ stored }) => isNarrowed(catalog, stored))
+  const givenUp = narrowed.map(({ stored }) => waysBefore(stored.definition.id))
+  const distinct = [...new Map(givenUp.map((ways) => [[...ways.keys()].join(), ways])).values()]
+  const { routes, concerned } = routingAfter(catalog, set, new Set())
+  return concerned.flatMap((monitor) => {
+    const after = waysOf(monitor, monitor.enabled ? levelsOf(monitor).flatMap((level) => routes.of(level)) : [])
+    const isShorterThan = (before: ReadonlyMap<string, Way>) =>
+      after
+        .entries()
+        .some(([key, way]) => !before.has(key) && before.values().some((old) => lostWait(waitsOn(old), waitsOn(way))))
+    return [waysBefore(monitor.id), ...distinct].some(isShorterThan) ? `monitor ${monitor.id}` : []
+  })
+}
+
+/** The cause of a `Conflict`: a live folder's change may shorten the waits of these resources, and must wait itself. */
+export class WaitsShortened extends Error {
+  override readonly name = "WaitsShortened"
+  readonly resources: ReadonlyArray<string>
+
+  constructor(resources: ReadonlyArray<string>) {
+    super("the seed files may shorten a wait for confirmations")
+    this.resources = resources
+  }
+}
