@@ -102,6 +102,8 @@ export const drive = Effect.fnUntraced(function* (
     readonly start?: Cursor
     readonly answers?: Answers
     readonly interests?: InterestSet<Selector>
+    /** Called for each accepted batch, before the source goes on. */
+    readonly onBatch?: (batch: SourceBatch) => void
   } = {},
 ) {
   const driven = new Driven(options.interests ?? transferInterests())
@@ -128,6 +130,7 @@ export const drive = Effect.fnUntraced(function* (
           yield* waitUntil("the pipeline takes batches again", () => driven.accepting)
           driven.waiting--
           driven.batches.push(batch)
+          options.onBatch?.(batch)
         }),
       late: (batch) =>
         Effect.sync(() => {

@@ -12,7 +12,7 @@ import {
 } from "../../../../../../server/devnet/simulated/faults/missing-logs.ts"
 import { countsSystemLogs, indexPerTransaction } from "../../../../../../server/devnet/simulated/faults/numbering.ts"
 import { lacksMethod } from "../../../../../../server/devnet/simulated/faults/transport.ts"
-import { simulatedNode } from "../../../../../../server/devnet/simulated/node.ts"
+import { type SimulatedNode, simulatedNode } from "../../../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../../../../../server/devnet/simulated/transfer.ts"
 import { created } from "../../../../../support/factory.ts"
 import { waitUntil } from "../../../../../support/wait.ts"
@@ -35,17 +35,28 @@ const both = (block: number) => [other, transfer(1, 2, 3, block)]
 /** Ranges of 50 blocks begin and end with empty blocks. */
 const sparse = (block: number) => (block % 10 === 5 ? both(block) : [])
 
-/** Follows the chain for so many tokens, at one node for each list of faults. */
+/**
+ * Follows the chain for so many tokens, at one node for each list of faults.
+ *
+ * @param onHead called in the step in which the source emits the head. Requests must be counted there, because the source
+ * goes on polling until a wait notices the head, and so more often on a busy machine.
+ */
 const follow = Effect.fnUntraced(function* (
   chain: SimulatedChain,
   faults: ReadonlyArray<ReadonlyArray<NodeFault>>,
   tokens = 1,
+  onHead?: (node: SimulatedNode) => void,
 ) {
   const nodes = yield* Effect.replicateEffect(simulatedNode(chain), faults.length)
   for (const [i, node] of nodes.entries()) node.misbehave(...faults[i]!)
   const address = Array.from({ length: tokens }, (_, i) => addressOf(i + 1))
   const source = yield* makeSource({ ...quick, urls: nodes.map(({ url }) => url), max_block_range: 50 })
-  const { driven } = yield* drive(source, { interests: watching({ kind: "event", event: TRANSFER, address }) })
+  const { driven } = yield* drive(source, {
+    interests: watching({ kind: "event", event: TRANSFER, address }),
+    onBatch: ({ upTo }) => {
+      if (upTo.primary === chain.head.number) onHead?.(nodes[0]!)
+    },
+  })
   const assertComplete = () =>
     assert.deepStrictEqual(
       positions(driven.events),
@@ -56,7 +67,6 @@ const follow = Effect.fnUntraced(function* (
     )
   const atHead = waitUntil("the head is reached", () => driven.upTo === chain.head.number)
   return {
-    node: nodes[0]!,
     driven,
     atHead,
     complete: Effect.map(atHead, assertComplete),
@@ -124,10 +134,12 @@ describe("pruned logs", () => {
   live(
     "cost only a few requests while catching up on a healthy node",
     Effect.gen(function* () {
-      const { node, complete } = yield* follow(new SimulatedChain().mine(2063, sparse), [[]])
+      let requests = Infinity
+      const chain = new SimulatedChain().mine(2063, sparse)
+      const { complete } = yield* follow(chain, [[]], 1, (node) => void (requests = node.requests))
       yield* complete
       // 40 ranges with one check of their hashes each, and about 10 requests for the chain id and the blocks near the head
-      assert.isAtMost(node.requests, 2 * 40 + 10 + 8)
+      assert.isAtMost(requests, 2 * 40 + 10 + 8)
     }),
   )
 
@@ -180,13 +192,15 @@ describe("crowded blooms", () => {
     live(
       `cost about one eth_getLogs per block where an unknown hash gives ${unknown}`,
       Effect.gen(function* () {
-        const chain = new SimulatedChain()
-        const { node, complete } = yield* follow(chain, [[crowdedBlooms(), ...faults]], 20)
-        for (let i = 0; i < 40; i++) {
-          chain.mine(1, [other])
-          yield* complete
-        }
-        assert.isAtMost(node.count("eth_getLogs"), 52)
+        const chain = new SimulatedChain().mine(1, [other])
+        let calls = Infinity
+        // A poll that finds no new block may ask for its logs in vain, so each block is mined before the next poll.
+        const { complete } = yield* follow(chain, [[crowdedBlooms(), ...faults]], 20, (node) => {
+          if (chain.head.number < 40) chain.mine(1, [other])
+          else calls = node.count("eth_getLogs")
+        })
+        yield* complete
+        assert.isAtMost(calls, 52)
       }),
     )
 })
