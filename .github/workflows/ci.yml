@@ -14,7 +14,7 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        checks: [lint types, test extended, integration, installs, slow, postgres-15, postgres-18]
+        checks: [lint types, test extended, integration, installs, guarantees, other-slow, postgres-15, postgres-18]
     runs-on: ubuntu-latest
     # `npm run test:setup` installs Debian's packages, which needs root.
     container:

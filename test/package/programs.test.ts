@@ -237,7 +237,7 @@ describe(".ci/run", () => {
   it("runs npm test as a newcomer does, then what every change must pass, and prints the time of each", () => {
     const suites = ["integration", "tarball", "guarantees"]
     const { stdout, ...result } = runCi()
-    assert.deepStrictEqual(result, { status: 0, runs: runsOf(...suites, "other-slow --shard=3/8") })
+    assert.deepStrictEqual(result, { status: 0, runs: runsOf(...suites, "other-slow --shard=11/16") })
     assert.deepStrictEqual(
       [...stdout.match(/(?<=^ +\d+ s {2}).*/gm)!],
       ["npm ci", "lint", "types", "test", "extended", "test:setup", ...suites, "shard", "in all"],
@@ -245,12 +245,12 @@ describe(".ci/run", () => {
   })
 
   it.each([
-    ["fffffff0", 8],
-    ["00000080", 1],
+    ["fffffff0", 16],
+    ["00000100", 1],
     ["", 1],
   ])("lets the commit %j choose shard %i, and prints how to repeat it", (commit, shard) => {
     const { stdout, runs } = runCi("none", ["shard"], { commit })
-    assert.deepStrictEqual(runs, ["run test:setup", `run test:suite -- other-slow --shard=${shard}/8`])
+    assert.deepStrictEqual(runs, ["run test:setup", `run test:suite -- other-slow --shard=${shard}/16`])
     assert.include(stdout, `npm ${runs[1]}\n`)
   })
 
@@ -259,14 +259,12 @@ describe(".ci/run", () => {
     assert.deepStrictEqual([status, runs.at(-1)], [1, "run test:suite other-slow a.test.ts"])
   })
 
-  it("skips the shard once an hour has passed, and says so", () => {
-    const { stdout, ...result } = runCi("none", [], { secondsBefore: 3600 })
-    assert.deepStrictEqual(result, { status: 0, runs: runsOf("integration", "tarball", "guarantees") })
-    assert.match(stdout, /SKIPPED: .* an hour has passed.* --shard=3\/8/)
+  it("runs the shard however long the other checks took", () => {
+    assert.deepStrictEqual(runCi("none", [], { secondsBefore: 7200 }).runs, runCi().runs)
   })
 
   it("runs every suite with --all, and so do the jobs of the hosted workflow", () => {
-    const suites = ["integration", "installs", "slow", "postgres-15", "postgres-18"]
+    const suites = ["integration", "installs", "guarantees", "other-slow", "postgres-15", "postgres-18"]
     const { jobs } = parse(readFileSync(join(import.meta.dirname, "../../.github/workflows/ci.yml"), "utf8"))
     assert.deepStrictEqual(jobs.ci.strategy.matrix.checks, ["lint types", "test extended", ...suites])
     assert.deepInclude(runCi("none", ["--all"]), { status: 0, runs: runsOf(...suites) })

@@ -9,6 +9,15 @@ export const sourcesIn = (folder: string): ReadonlyMap<string, string> =>
     globSync(`${folder}/**/*.{ts,tsx}`, { cwd: root }).map((file) => [file, readFileSync(join(root, file), "utf8")]),
   )
 
+/** The paths of the repository's files that match one of the patterns, and none of the exceptions. */
+export const filesMatching = (
+  patterns: ReadonlyArray<string>,
+  exceptions: ReadonlyArray<string> = [],
+): Array<string> => {
+  const excepted = new Set(globSync(exceptions, { cwd: root }))
+  return globSync(patterns, { cwd: root }).filter((file) => !excepted.has(file))
+}
+
 const IMPORT = /\b(?:from |import[ (])"(\.[^"]+)"/g
 
 /** The test files that import a helper, directly or through other files. */

@@ -1,0 +1,3 @@
+import { describeFailpoints } from "./failpoint-cases.ts"
+
+describeFailpoints("PostgreSQL")
