@@ -19,6 +19,10 @@ const usesOf = ({ stored, active }: MonitorEntry): ReadonlyArray<MonitorUse> =>
     ? (active.success.compiled.lists?.uses.map((use) => ({ ...use, monitor: stored.definition.id })) ?? [])
     : []
 
+/** The ids of the lists by which a monitor matches now. A disabled one has none. */
+export const listsInUseBy = (monitor: MonitorEntry): ReadonlySet<string> =>
+  new Set(monitor.stored.definition.enabled ? usesOf(monitor).map(({ list }) => list) : [])
+
 /**
  * Indexes monitors by the lists that they use. One that does not compile here may compile in another process, so it
  * counts if its definition contains the list's id.

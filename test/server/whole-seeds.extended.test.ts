@@ -42,6 +42,10 @@ const monitor = (id: string, tokens: ReadonlyArray<number>, sinks = ["a"]) => ({
   selector: { kind: "event", address: addresses(tokens), event: TRANSFER },
   sinks,
 })
+const byList = (id: string, sinks = ["a"]) => ({
+  ...monitor(`by-${id}`, [], sinks),
+  selector: { kind: "event", address: { list: id }, event: TRANSFER },
+})
 const list = (id: string, ...values: Array<number>) => ({ id, values: addresses(values) })
 
 /** A runtime with a seeds folder. The folder's follower polls without a pause, and its time passes only by `pass`. */
@@ -240,18 +244,35 @@ describe("a live folder", () => {
   it.live("adds new values to its lists meanwhile, but moves none, and can take them back", () =>
     Effect.gen(function* () {
       const { write, follow, outcomeOf, stored } = yield* setUp()
-      const first = { ...BASE, ...BEFORE_MOVE, "lists/all.yaml": [list("x", 5), list("y", 6, 7)] }
+      const first = {
+        ...BASE,
+        ...BEFORE_MOVE,
+        "monitors/lists.json": [byList("x"), byList("y")],
+        "lists/all.yaml": [list("x", 5), list("y", 6, 7), list("z-unused", 9)],
+      }
       yield* Effect.andThen(write(first), follow)
       const values = Effect.map(stored, (all) => all.flatMap((one) => (one.values ? [one.values] : [])))
       const second = {
         "networks/net.json": network(6),
         "monitors/second.yaml": monitor("second", [3]),
-        "lists/all.yaml": [list("x", 2, 5, 6, 8), list("y", 7)],
+        "monitors/first.json": { ...monitor("first", [1]), enabled: false },
+        "lists/all.yaml": [list("x", 1, 2, 5, 6, 8, 9), list("y", 7), list("z-unused")],
       }
       assert.strictEqual(yield* outcomeOf(write(second)), "wait")
-      assert.deepStrictEqual(yield* values, [addresses([5, 8]), addresses([6, 7])])
+      assert.deepStrictEqual(yield* values, [[5, 8, 9], [6, 7], [9]].map(addresses))
       assert.strictEqual(yield* outcomeOf(write(first)), "applied")
-      assert.deepStrictEqual(yield* values, [addresses([5]), addresses([6, 7])])
+      assert.deepStrictEqual(yield* values, [[5], [6, 7], [9]].map(addresses))
+    }),
+  )
+
+  it.live("holds a value that moves to the list of a sink that waits less, but not a new one", () =>
+    Effect.gen(function* () {
+      const { write, follow, outcomeOf } = yield* setUp()
+      yield* write({ "networks/net.json": network(0), "sinks/all.json": [sink("a", 12), sink("b", 0)] })
+      yield* write({ "monitors/all.json": [byList("x"), byList("y", ["b"])] })
+      yield* Effect.andThen(write({ "lists/all.json": [list("x", 1, 2), list("y", 3)] }), follow)
+      assert.strictEqual(yield* outcomeOf(write({ "lists/all.json": [list("x", 1, 2), list("y", 3, 4)] })), "applied")
+      assert.strictEqual(yield* outcomeOf(write({ "lists/all.json": [list("x", 1), list("y", 2, 3, 4)] })), "wait")
     }),
   )
 

@@ -16,7 +16,7 @@ import { idOf } from "./check.ts"
 import { type ReadOmitted, wordsOf } from "./left-out.ts"
 import { mayNarrow } from "./narrowing.ts"
 import type { Seed } from "./read.ts"
-import { withShorterWaits } from "./shorter-waits.ts"
+import { findShorterWaits } from "./shorter-waits.ts"
 
 /** Whether a seed gives its stored sink another wait, or its stored network a longer one. */
 const changesWait = (catalog: Catalog, plugins: Plugins["Service"], seed: Seed): boolean => {
@@ -41,7 +41,7 @@ export const requireIndependent = (
 ): Effect.Effect<void, Conflict> => {
   if (drafts.length === 0) return Effect.void
   const { catalog } = current
-  const isShorter = withShorterWaits(catalog, plugins, set).length > 0
+  const isShorter = findShorterWaits(catalog, plugins, set).length > 0
   const mayFeedSink = set.monitors.length + set.routes.length + set.watches.length > 0
   const isNarrower = mayNarrow(catalog, set)
   const needed = drafts.find(({ kind, text, changed, hasProblems }) => {

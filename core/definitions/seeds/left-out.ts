@@ -37,7 +37,7 @@ interface Folder {
 }
 
 /**
- * Sorts out the files that are not being applied. `missed` has the paths of those that were applied before and differ now,
+ * Sorts out the files that are not being applied. `blockingFiles` has the paths of those that were applied before and differ now,
  * and `drafts` the omitted files that never were.
  */
 export const findLeftOut = Effect.fnUntraced(function* (current: CurrentDefinitions, folder: Folder) {
@@ -53,7 +53,9 @@ export const findLeftOut = Effect.fnUntraced(function* (current: CurrentDefiniti
   const present = new Map([...files, ...omitted].map((file) => [file.path, file]))
   const ignored = new Set([...folder.ignored, ...read.flatMap((one) => one.ignored)])
   for (const file of present.values().filter(isEmptyList)) ignored.delete(file.path)
-  const missed = new Set(recordsByFile.keys().filter((path) => ignored.has(path) || ignored.has(path.split("/")[0]!)))
+  const blockingFiles = new Set(
+    recordsByFile.keys().filter((path) => ignored.has(path) || ignored.has(path.split("/")[0]!)),
+  )
 
   const appliedFiles = new Set(origins.records.map(({ path }) => fileOf(path)))
   const ofVanishedFiles = [...recordsByFile].flatMap(([path, records]) => (present.has(path) ? [] : records))
@@ -66,15 +68,15 @@ export const findLeftOut = Effect.fnUntraced(function* (current: CurrentDefiniti
     const changed = read[i]!.seeds.filter((seed) => origins.recordOf(seed.kind, idOf(seed))?.hash !== seed.hash)
     const hasProblems = file.text === null || read[i]!.problems.length > 0
     if (!appliedFiles.has(file.path) && !isRenamed(file)) drafts.push({ ...file, changed, hasProblems })
-    else if (hasProblems || changed.length > 0) missed.add(file.path)
+    else if (hasProblems || changed.length > 0) blockingFiles.add(file.path)
   }
-  return { missed: [...missed], drafts }
+  return { blockingFiles: [...blockingFiles], drafts }
 })
 
-/** Why no other file's change is applied while these files are missed. */
-export const missedConflict = (missed: ReadonlyArray<string>): Conflict =>
+/** Why no other file's change is applied while these files are left out. */
+export const blockedBy = (blockingFiles: ReadonlyArray<string>): Conflict =>
   new Conflict({
     reason:
-      `half of a change may be in ${firstFew(missed, 10)}, which the server applied before but cannot apply now; ` +
+      `half of a change may be in ${firstFew(blockingFiles, 10)}, which the server applied before but cannot apply now; ` +
       "correct the files, and remove one that should define nothing",
   })

@@ -1,9 +1,10 @@
 import { Effect } from "effect"
 import { forEachYielding } from "../../base/for-each-yielding.ts"
-import type { MonitorDefinition } from "../../model/resource.ts"
 import type { ListChange } from "../../storage/operations/lists.ts"
 import type { SeedRecord } from "../../storage/stored.ts"
+import type { Catalog, MonitorEntry } from "../catalog.ts"
 import type { CheckedSet, CurrentDefinitions } from "../check-definitions.ts"
+import { listsInUseBy } from "../check-lists.ts"
 import { checkSeeds } from "./check.ts"
 import { wordsOf } from "./left-out.ts"
 import type { Seed } from "./read.ts"
@@ -11,8 +12,24 @@ import type { Seed } from "./read.ts"
 /** The hash of a list that has only a part of its seed. It equals no seed's, so any version of its file is applied next. */
 const INCOMPLETE = "incomplete"
 
-const valuesIn = ({ selector, predicate }: MonitorDefinition) =>
-  wordsOf(JSON.stringify([selector, predicate]).toLowerCase())
+const valuesIn = ({ stored: { definition } }: MonitorEntry) =>
+  wordsOf(definition.enabled ? JSON.stringify([definition.selector, definition.predicate]).toLowerCase() : "")
+
+/** Returns a test for the values that a set takes from a running monitor, or from one of its lists. */
+const givenUpBy = Effect.fnUntraced(function* (catalog: Catalog, set: CheckedSet) {
+  const values = new Set<string>()
+  const lists = new Set<string>()
+  const inUse = new Set(catalog.monitors.values().flatMap(listsInUseBy))
+  for (const { remove } of set.lists.filter(({ id }) => inUse.has(id)))
+    yield* forEachYielding(remove, (value) => void values.add(value.toLowerCase()))
+  for (const after of set.monitors) {
+    const before = catalog.monitors.get(after.stored.definition.id) ?? after
+    for (const value of valuesIn(before).difference(valuesIn(after))) values.add(value)
+    for (const id of listsInUseBy(before).difference(listsInUseBy(after))) lists.add(id)
+  }
+  return (value: string) =>
+    values.has(value.toLowerCase()) || lists.values().some((id) => catalog.lists.all.get(id)?.has(value))
+})
 
 /**
  * The part of a set that cannot wait: the new values of lists, such as a new customer's address. A value that the set takes
@@ -23,12 +40,7 @@ export const newValuesOf = Effect.fnUntraced(function* (
   whole: CheckedSet,
   listSeeds: ReadonlyArray<Seed>,
 ) {
-  const moving = new Set<string>()
-  for (const { remove } of whole.lists) yield* forEachYielding(remove, (value) => void moving.add(value.toLowerCase()))
-  for (const { definition } of whole.monitors.map(({ stored }) => stored)) {
-    const before = current.catalog.monitors.get(definition.id)?.stored.definition ?? definition
-    for (const value of valuesIn(before).difference(valuesIn(definition))) moving.add(value)
-  }
+  const isMoving = yield* givenUpBy(current.catalog, whole)
   const lists: Array<ListChange> = []
   const records: Array<SeedRecord> = []
   for (const seed of listSeeds) {
@@ -36,7 +48,7 @@ export const newValuesOf = Effect.fnUntraced(function* (
     const checked = yield* Effect.option(checkSeeds(current, [seed], []))
     if (checked._tag === "None") continue
     const change = checked.value.set.lists[0]!
-    const add = change.add.filter((value) => !moving.has(value.toLowerCase()))
+    const add = change.add.filter((value) => !isMoving(value))
     if (add.length === 0) continue
     lists.push({ ...change, add, remove: [] })
     records.push({ kind: "list", id: change.id, path: seed.path, hash: INCOMPLETE })

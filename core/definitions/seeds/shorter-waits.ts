@@ -5,12 +5,13 @@ import { covers, lostWait } from "../../model/wait-order.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import type { Catalog } from "../catalog.ts"
 import type { CheckedSet } from "../check-definitions.ts"
+import { listsInUseBy } from "../check-lists.ts"
 import { routingAfter } from "../lost-sinks.ts"
 import { networkWaitOf, shortensNetworkWait } from "../network-plugin.ts"
 import { isNarrowed } from "./narrowing.ts"
 
 /** Names the stored networks and sinks whose own wait a set may shorten, as in `sink ledger`. */
-export const withShorterWaits = (
+export const findShorterWaits = (
   catalog: Catalog,
   plugins: Plugins["Service"],
   set: CheckedSet,
@@ -32,11 +33,25 @@ interface Way {
   readonly sink: string
 }
 
+/** The stored monitors of the lists to which a set adds values, or from which it removes some. */
+const usersOfLists = (
+  catalog: Catalog,
+  set: CheckedSet,
+  change: "add" | "remove",
+): ReadonlyArray<MonitorDefinition> => {
+  // Values can move only if the set changes more than that list.
+  if (set.lists.length === 0 || set.lists.length + set.monitors.length === 1) return []
+  const ids = new Set(set.lists.filter((list) => list[change].length > 0).map(({ id }) => id))
+  return [...catalog.monitors.values()].flatMap((one) =>
+    listsInUseBy(one).isDisjointFrom(ids) ? [] : one.stored.definition,
+  )
+}
+
 /**
  * Names the monitors through which a set may send payments on a way with a shorter wait. For example, a monitor moves from
  * a sink with 12 confirmations to one with none, or takes over a token that another monitor sent to the first sink.
  */
-export const onShorterWays = (
+export const findMonitorsThatWaitLess = (
   catalog: Catalog,
   plugins: Plugins["Service"],
   set: CheckedSet,
@@ -56,17 +71,19 @@ export const onShorterWays = (
     const stored = catalog.monitors.get(id)?.stored.definition
     return stored?.enabled ? waysOf(stored, catalog.effectiveSinks(stored)) : new Map<string, Way>()
   }
-  const narrowed = set.monitors.filter(({ stored }) => isNarrowed(catalog, stored))
-  const givenUp = narrowed.map(({ stored }) => waysBefore(stored.definition.id))
+  const narrowed = set.monitors.flatMap(({ stored }) => (isNarrowed(catalog, stored) ? stored.definition : []))
+  const givenUp = [...narrowed, ...usersOfLists(catalog, set, "remove")].map(({ id }) => waysBefore(id))
   const distinct = [...new Map(givenUp.map((ways) => [[...ways.keys()].join(), ways])).values()]
   const { routes, concerned } = routingAfter(catalog, set, new Set())
-  return concerned.flatMap((monitor) => {
+  const takers = new Map([...usersOfLists(catalog, set, "add"), ...concerned].map((one) => [one.id, one]))
+  return [...takers.values()].flatMap((monitor) => {
+    const ofNetwork = distinct.filter((ways) => ways.values().some(({ network }) => network === monitor.network))
     const after = waysOf(monitor, monitor.enabled ? levelsOf(monitor).flatMap((level) => routes.of(level)) : [])
     const isShorterThan = (before: ReadonlyMap<string, Way>) =>
       after
         .entries()
         .some(([key, way]) => !before.has(key) && before.values().some((old) => lostWait(waitsOn(old), waitsOn(way))))
-    return [waysBefore(monitor.id), ...distinct].some(isShorterThan) ? `monitor ${monitor.id}` : []
+    return [waysBefore(monitor.id), ...ofNetwork].some(isShorterThan) ? `monitor ${monitor.id}` : []
   })
 }
 
