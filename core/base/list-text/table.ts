@@ -25,31 +25,38 @@ export function* rowsOf(text: string, separator: string, clean = bare): Generato
     }
     const row = { line, cells: new Array<string>() }
     for (let isOpen = true; isOpen;) {
-      const [, quoted, plain = "", end] = cell.exec(text)!
-      row.cells.push(
-        quoted === undefined ? clean(plain) : quoted.replaceAll('""', '"').replaceAll(INVISIBLE, "").trim(),
-      )
-      line += quoted?.match(/\n/g)?.length ?? 0
+      // One stray cell in a spreadsheet's last column gives each row 16,000 empty ones.
+      for (; text[cell.lastIndex] === separator; cell.lastIndex++) row.cells.push("")
+      const { 1: quoted, 2: plain = "", 3: end } = cell.exec(text)!
+      row.cells.push(quoted ? quoted.replaceAll('""', '"').replaceAll(INVISIBLE, "").trim() : plain && clean(plain))
+      if (quoted) line += quoted.match(/\n/g)?.length ?? 0
       isOpen = end === separator
     }
     if (row.cells.length > 1 || row.cells[0] !== "") yield row
   }
 }
 
+/** Matches a cell from which `bare` can only remove spaces. */
+const ORDINARY_CELL = /^[\w .-]*$/
+
 /** A cell without a comment after it, and without the quotes that people type. */
 export const bare = (cell: string): string =>
-  cell
-    .replaceAll(INVISIBLE, "")
-    .trim()
-    .replace(/\s#.*/, "")
-    .trim()
-    .replaceAll(/^['‘“]|['’”]$/g, "")
+  ORDINARY_CELL.test(cell)
+    ? cell.trim()
+    : cell
+        .replaceAll(INVISIBLE, "")
+        .trim()
+        .replace(/\s#.*/, "")
+        .trim()
+        .replaceAll(/^['‘“]|['’”]$/g, "")
 
 /**
  * Whether a cell is an address. One of only hex digits is not, because a long amount or id can have the shape of
  * base58.
  */
-const isAddressCell = (cell: string): boolean => isAddress(cell) && !/^[\da-f]+$/.test(cell)
+const isAddressCell = (cell: string): boolean => cell !== "" && isAddress(cell) && !/^[\da-f]+$/.test(cell)
+
+const SEPARATORS = [",", ";", "\t"]
 
 const SAMPLE_ROWS = 100
 
@@ -59,9 +66,10 @@ export const separatorOf = (text: string): string => {
     rowsOf(text, separator)
       .filter(({ cells }) => cells.length > 0)
       .take(SAMPLE_ROWS)
-      .filter(({ cells }) => cells.length > 1 && cells.some(isHexOrAddress))
+      .filter(({ cells }) => cells.length > 1 && cells.some((cell) => cell !== "" && isHexOrAddress(cell)))
       .toArray().length
-  return [",", ";", "\t"].reduce((best, next) => (scoreOf(next) > scoreOf(best) ? next : best))
+  const scores = SEPARATORS.map((separator) => (text.includes(separator) ? scoreOf(separator) : 0))
+  return SEPARATORS[scores.indexOf(Math.max(...scores))]!
 }
 
 /**
@@ -91,12 +99,14 @@ interface Column {
 function* columnsOf(rows: Iterable<Row>, isValue: (cell: string) => boolean): Steps<ReadonlyArray<Column>> {
   const columns = new Map<number, Column>()
   for (const { line, cells } of rows) {
-    for (const [index, cell] of cells.entries()) {
+    for (let index = 0; index < cells.length; index++) {
+      const cell = cells[index]!
+      if (cell === "") continue
       const column = columns.get(index)
       if (column === undefined) {
         if (isValue(cell)) columns.set(index, { index, line, lead: 1 })
       } else if (isValue(cell)) column.lead++
-      else if (cell !== "" && !ERROR_CELL.test(cell)) column.lead--
+      else if (!ERROR_CELL.test(cell)) column.lead--
     }
     yield
   }
@@ -104,8 +114,8 @@ function* columnsOf(rows: Iterable<Row>, isValue: (cell: string) => boolean): St
 }
 
 const hasSwallowedRow = (cell: string, separator: string): boolean =>
-  /[\r\n]/.test(cell) &&
   cell.includes(separator) &&
+  /[\r\n]/.test(cell) &&
   cell
     .replaceAll(/[\r\n]/g, separator)
     .split(separator)
