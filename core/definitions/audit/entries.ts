@@ -65,7 +65,10 @@ const entryOf = ({ seq, details, code, ...row }: AuditRow & { readonly seq: numb
   error: errorOf({ outcome: row.outcome, code }),
 })
 
-/** Masks the configs in an entry again, because releases up to 0.7.0 stored the `Redacted` values of plugins. */
+/**
+ * Masks the configs in an entry again, because releases up to 0.7.0 stored the `Redacted` values of plugins, and 0.8.0
+ * the hosts of such URLs.
+ */
 const maskedAgain = (plugins: Plugins["Service"], entry: AuditEntry): AuditEntry => {
   const masked = (definition: unknown) => {
     if (!isPlainObject(definition) || !isPlainObject(definition["config"])) return definition

@@ -77,7 +77,7 @@ export const exportDefinition = (
     )
   }
   // Without the plugin, any field may be a secret, and the default buffer is unknown.
-  const safe = replaceSecrets(config, plugin ? sensitiveIn(plugin, config) : ["*"], referenceFor, takesReference)
+  const safe = replaceSecrets(config, sensitiveIn(plugin, config), referenceFor, takesReference)
   const defaults = plugin?.kind === "sink" ? { buffer: isDurableByDefault(plugin) ? "DURABLE" : "MEMORY" } : {}
   return {
     kind,

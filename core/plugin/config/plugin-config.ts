@@ -3,8 +3,10 @@ import { Effect, Redacted, Result, Schema } from "effect"
 import type { Problem } from "../../model/problem.ts"
 import { isReferenceSchema, isSecretReference, Secrets } from "../secrets.ts"
 import { maskSecrets } from "../secrets/excerpt.ts"
-import { type ConfigOwner, sensitiveIn } from "../secrets/mask.ts"
+import { type ConfigOwner, sensitiveIn, sensitiveStrings } from "../secrets/mask.ts"
 import { isRedacted, mapRedacted, redactedIn, type RedactedValue } from "../secrets/redacted.ts"
+import { rememberSecrets } from "../secrets/known.ts"
+import { secretsOf } from "../secrets/sent.ts"
 import { decodeConfig } from "./decode-config.ts"
 
 /** Whether a value is a reference that the runtime resolves. A plugin whose schema asks for the reference gets that. */
@@ -26,10 +28,19 @@ export const redactedTexts = (plugin: ConfigOwner, config: unknown): ReadonlyArr
     .filter((value) => typeof value === "number" || (typeof value === "string" && !isSecretReference(value)))
     .map(String)
 
+/** What an error may quote of the secrets that are written in a config. */
+export const secretsInConfig = (plugin: ConfigOwner, config: unknown): ReadonlyArray<string> => [
+  ...sensitiveStrings(config, plugin.sensitive)
+    .filter(([, value]) => !isSecretReference(value))
+    .flatMap(([path, value]) => secretsOf({ values: { [path.at(-1) ?? ""]: value } })),
+  ...secretsOf({ secrets: redactedTexts(plugin, config) }),
+]
+
 const decode = (plugin: ConfigOwner, config: unknown): Result.Result<unknown, ReadonlyArray<Problem>> =>
   Result.mapError(decodeConfig<unknown>(plugin.config, config, sensitiveIn(plugin, config)), (problems) => {
     // The message of a plugin's own check may quote the value.
-    const secrets = redactedTexts(plugin, config)
+    const texts = redactedTexts(plugin, config)
+    const secrets = [...texts, ...secretsOf({ secrets: texts })]
     return problems.map((problem) => ({ ...problem, message: maskSecrets(problem.message, secrets) }))
   })
 
@@ -57,7 +68,12 @@ export const decodeWithSecrets = Effect.fnUntraced(function* (plugin: ConfigOwne
 const STAND_INS = ["1000", "https://secret.invalid"]
 
 /** Decodes a config for a source's pure hooks, which cannot wait for secrets, and so get stand-ins for references. */
-export const decodeWithoutSecrets = (plugin: ConfigOwner, written: unknown): ReturnType<typeof decode> => {
+export const decodeWithoutSecrets = (
+  plugin: ConfigOwner & { readonly name: string; readonly masksSecrets?: boolean },
+  written: unknown,
+): ReturnType<typeof decode> => {
+  // These hooks may quote a written secret before the source was ever built.
+  if (plugin.masksSecrets !== true) rememberSecrets(plugin.name, secretsInConfig(plugin, written))
   const decoded = decode(plugin, written)
   if (Result.isSuccess(decoded) || !redactedIn(plugin.config, written).some(needsResolving)) return decoded
   const unchecked = Schema.decodeUnknownSync(plugin.config, { disableChecks: true, onExcessProperty: "error" })

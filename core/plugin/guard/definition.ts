@@ -7,8 +7,13 @@ import type { ListUse } from "../../model/lists.ts"
 import { PluginRefused } from "../contract/error.ts"
 import type { Preset } from "../contract/preset.ts"
 import type { SourcePlugin } from "../contract/source.ts"
+import { maskThrown } from "../secrets/errors.ts"
+import { resolveField } from "../secrets/field.ts"
+import { maskOfPlugin, maskPluginSecrets, rememberSecrets } from "../secrets/known.ts"
+import { secretsOf } from "../secrets/sent.ts"
 import { callHook, memberOf } from "./call.ts"
 import { asRefusal } from "./failures.ts"
+import { maskErrors } from "./masked.ts"
 import {
   anything,
   asyncProblems,
@@ -30,7 +35,9 @@ const pure = <A, B>(hook: string, expected: Shape, call: () => A, orElse: (reaso
     return checked(`the result of ${hook}`, expected, call())
   } catch (error) {
     return orElse(
-      error instanceof WrongResult ? error.message : `the plugin's ${hook} threw an error: ${thrownText(error)}`,
+      error instanceof WrongResult
+        ? error.message
+        : `the plugin's ${hook} threw an error: ${maskPluginSecrets(thrownText(error))}`,
     )
   }
 }
@@ -57,7 +64,12 @@ const guardAddress = oncePerObject((address: AddressFormat): AddressFormat => {
       const parsed = parse(written)
       return typeof parsed === "string" ? parsed : null
     },
-    format: (canonical) => checked("the result of address.format", text, address.format(canonical)),
+    format: (canonical) =>
+      checked(
+        "the result of address.format",
+        text,
+        maskThrown(maskPluginSecrets, () => address.format(canonical)),
+      ),
     fault: (written) => {
       const parsed = parse(written)
       if (Result.isResult(parsed)) return unchecked(Result.merge(parsed))
@@ -117,8 +129,17 @@ const request = (hook: string, expected: Shape, seconds: number, call: () => unk
     orElse: () => new PluginRefused({ reason: `${hook} did not end within ${seconds} s` }),
   })
 
+/** Remembers the secrets of a node's URL, or of a reference to one, which is in no config yet. */
+const rememberUrl = Effect.fnUntraced(function* ({ name, masksSecrets }: SourcePlugin, written: string) {
+  if (masksSecrets === true) return
+  const url = yield* resolveField("url", written, () => null)
+  if ("value" in url && URL.canParse(url.value))
+    rememberSecrets(name, secretsOf(url.isSecret ? { secrets: [url.value] } : { url: new URL(url.value) }))
+})
+
 /** A source plugin whose own hooks keep the contract. Once for each plugin, because another object is a new version. */
 export const guardDefinition = oncePerObject((plugin: SourcePlugin): SourcePlugin => {
+  const mask = maskOfPlugin(plugin.name)
   const ofNetwork = <B>(config: unknown, orElse: (reason: string) => B) =>
     pure("forNetwork", shapes.ofNetwork, () => plugin.forNetwork?.(config), orElse)
   // Messages fall back to plain words without an error.
@@ -129,7 +150,6 @@ export const guardDefinition = oncePerObject((plugin: SourcePlugin): SourcePlugi
     "wording.template": plugin.wording?.template,
   })
   const hooks: Partial<SourcePlugin> = {
-    make: (config) => plugin.make(config),
     address: guardAddress(plugin.address),
     describe: guardDescribe(plugin),
     ...(plugin.forNetwork && {
@@ -151,7 +171,7 @@ export const guardDefinition = oncePerObject((plugin: SourcePlugin): SourcePlugi
           () => (plugin.warnings ? plugin.warnings(selector, config, monitor) : []),
           String,
         )
-        return [typeof own === "string" ? own : [], found, unworded].flat()
+        return [typeof own === "string" ? own : [], [found].flat().map(mask), unworded].flat()
       },
     }),
     ...(plugin.overlapOf && {
@@ -199,20 +219,27 @@ export const guardDefinition = oncePerObject((plugin: SourcePlugin): SourcePlugi
           (message) => [{ path: "abi", message }],
         ),
     }),
+    ...(plugin.networkWait && { networkWait: (config) => plugin.networkWait!(config) }),
+    ...(plugin.deferredIn && { deferredIn: (record) => plugin.deferredIn!(record) }),
     ...(plugin.recognise && {
       recognise: (url, purpose, mayTrade) =>
-        request("recognise", shapes.recognisedNode, 300, () => plugin.recognise!(url, purpose, mayTrade)),
+        Effect.andThen(
+          rememberUrl(plugin, url),
+          request("recognise", shapes.recognisedNode, 300, () => plugin.recognise!(url, purpose, mayTrade)),
+        ),
     }),
     ...(plugin.presets && {
       presets: request("presets", shapes.presets, 30, memberOf(plugin, "presets")).pipe(
         Effect.tap((presets: ReadonlyArray<Preset>) => Effect.forEach(presets, warnOfAdvice)),
         Effect.map((presets: ReadonlyArray<Preset>) => presets.map(guardPreset)),
         Effect.catch(({ reason }) =>
-          Effect.as(Effect.logError(`plugin ${plugin.name} offers no presets: ${reason}`), []),
+          Effect.as(Effect.logError(`plugin ${plugin.name} offers no presets: ${mask(reason)}`), []),
         ),
       ),
     }),
   }
+  // Each build masks the errors of `make` with its own secrets.
+  const make: SourcePlugin["make"] = (config) => plugin.make(config)
   // A class instance has members that a spread leaves out.
-  return Object.setPrototypeOf({ ...plugin, ...hooks }, plugin)
+  return Object.setPrototypeOf({ ...plugin, ...maskErrors(hooks, mask), make }, plugin)
 })

@@ -56,7 +56,7 @@ export const callExtension = Effect.fnUntraced(function* (
   const secrets = yield* resolveSecrets(extension)
   const values = Object.values(secrets)
   const quotable = secretsOf({ secrets: values })
-  rememberSecrets(quotable)
+  rememberSecrets(extension.name, quotable)
   const ended = new AbortController()
   setMaxListeners(0, ended.signal)
   let requests = 0

@@ -4,6 +4,7 @@ import type { Fields } from "../../model/fields.ts"
 import type { Problem } from "../../model/problem.ts"
 import type { SourcePlugin } from "../contract/source.ts"
 import type { TestDefaults, TestEvent } from "../contract/test-events.ts"
+import { maskOfPlugin } from "../secrets/known.ts"
 import { callHook } from "./call.ts"
 import { object, optional, problems, type Shape, struct, text } from "./shape.ts"
 
@@ -17,7 +18,7 @@ export const guardTestEvents = ({ name, testEvents: hooks }: SourcePlugin) => {
   const call = <A>(hook: string, expected: Shape, run: () => unknown): Effect.Effect<A, ReadonlyArray<Problem>> => {
     const fail = (reason: string) =>
       Effect.fail([{ path: "", message: `testEvents.${hook} of the plugin ${name} failed: ${reason}` }])
-    const classify = (cause: Cause.Cause<unknown>) => fail(thrownText(Cause.squash(cause)))
+    const classify = (cause: Cause.Cause<unknown>) => fail(maskOfPlugin(name)(thrownText(Cause.squash(cause))))
     return Effect.timeoutOrElse(
       callHook(hook, async () => run(), classify, expected),
       {

@@ -50,9 +50,12 @@ const parseUrl = (text: string): URL | null => {
   return url?.host.includes("=") ? null : url
 }
 
+/** The host of a URL as it is written. Parsing puts it in lower case, and encodes letters outside ASCII. */
+const writtenHost = (url: string): string => url.split(/[/?#]/)[2]!.split("@").at(-1)!
+
 const ofSecret = (text: string): ReadonlyArray<string> => {
   const url = parseUrl(text)
-  if (url !== null) return [...ofUrl(url), url.host, url.hostname, url.hash.slice(1)]
+  if (url !== null) return [...ofUrl(url), url.host, url.hostname, writtenHost(text), url.hash.slice(1)]
   const [, scheme, secret = text] = WITH_SCHEME.exec(text) ?? []
   const login = scheme?.toLowerCase() === "basic" ? Buffer.from(secret, "base64").toString() : ""
   return [secret, ...partsOf(secret).filter(isLong), ...(login.includes(":") ? ofLogin(login) : [])]
