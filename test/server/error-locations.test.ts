@@ -58,9 +58,10 @@ const OPERATIONS = {
   "a failing subscription": `subscription { ,matches(after: "trimmed") { __typename } }`,
 }
 
-describe.each(Object.entries(TRANSPORTS))("errors over %s", (_, send) => {
+describe.each(Object.entries(TRANSPORTS))("errors over %s", (transport, send) => {
   it.each(Object.entries(OPERATIONS))("locate %s without searching the operation", async (_name, operation) => {
-    const query = "\n\r\n\r ".repeat(LINES / 3) + operation
+    // The comment keeps the server from using the document that it has parsed for another transport.
+    const query = "\n\r\n\r ".repeat(LINES / 3) + `${operation} # ${transport}`
     const expected = Array.from(query.matchAll(/,/g), ({ index }) => [getLocation(new Source(query), index + 1)])
     const counter = countReads()
     const errors = await send(query)
