@@ -122,6 +122,9 @@ const TEST_EVENTS = { defaults: FAILURES, derive: FAILURES, miss: FAILURES } sat
   NonNullable<Plugin.SourcePlugin["testEvents"]>
 >
 
+const BATCH = { hashOf: THROWS } satisfies Hooks<Plugin.SourceBatch>
+const LATE_BATCH = { fingerprint: THROWS, onOutdated: THROWS } satisfies Hooks<Plugin.LateBatch>
+
 /** The hooks whose errors are dropped, because the runtime can do without their answer. */
 const SILENT = new Set(["overlapOf", "watchedIn", "subjectsIn", "readsChain", "advise", "holdingOf"])
 
@@ -198,6 +201,14 @@ describe("a secret is masked in the errors of", () => {
       Effect.flatMap((batches: any) => use(batches[0].events[0].fields)),
     ),
   )
+  for (const [way, table] of Object.entries({ emit: BATCH, late: LATE_BATCH })) {
+    tryEach(`a batch for ${way}`, table, (name, hook) => {
+      const batch = { ...batchAt(1, { version: 1, interests: [] }), [name]: hook }
+      return Effect.flatMap(sourceOf({ run: (run: any) => run[way](batch) }), ({ run }) =>
+        use(run, { [way]: (got: any) => Effect.catchCause(use(got[name]), Effect.logWarning) }),
+      )
+    })
+  }
   tryEach("an extension", { run: FAILURES }, (_, hook) => {
     const extension = { name: "f", extends: "s", signature: "f()", secrets: { key: "env:KEY" }, content: null }
     return Plugin.callExtension(Plugin.ExtensionPlugin.make(extension), { timeoutMs: 60_000, maxRequests: 1 }, hook)
