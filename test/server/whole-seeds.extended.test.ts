@@ -276,6 +276,16 @@ describe("a live folder", () => {
     }),
   )
 
+  it.live("has a critical fault while a refusal keeps new values out of a list", () =>
+    Effect.gen(function* () {
+      const { write, follow, outcomeOf, runtime } = yield* setUp()
+      yield* Effect.andThen(write({ ...BASE, "lists/x.json": list("x", 1) }), follow)
+      yield* outcomeOf(write({ "monitors/draft.yaml": "id: [", "lists/x.json": list("x", 1, 2) }))
+      const fault = (yield* Effect.provideContext(faults, runtime)).find(({ cause }) => cause === "seed_file_left_out")
+      assert.include(fault?.text, "lists/x.json")
+    }),
+  )
+
   const route = (to: string) => ({ "routes/r.json": { id: "r", match: {}, sinks: [to] } })
   it.live.each([
     ["applied", "a longer wait", { "networks/net.json": network(20) }],

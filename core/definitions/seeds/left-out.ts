@@ -77,6 +77,6 @@ export const findLeftOut = Effect.fnUntraced(function* (current: CurrentDefiniti
 export const blockedBy = (blockingFiles: ReadonlyArray<string>): Conflict =>
   new Conflict({
     reason:
-      `half of a change may be in ${firstFew(blockingFiles, 10)}, which the server applied before but cannot apply now; ` +
-      "correct the files, and remove one that should define nothing",
+      `half of a change may be in ${firstFew(blockingFiles, 10)}, which would be left out; ` +
+      "correct each file that has a problem, and restore or remove each that has become empty",
   })
