@@ -3,6 +3,7 @@ import * as logs from "../../server/devnet/simulated/faults/logs.ts"
 import * as sockets from "../../server/devnet/simulated/faults/sockets.ts"
 import * as transport from "../../server/devnet/simulated/faults/transport.ts"
 import { Random } from "../../server/devnet/simulated/random.ts"
+import { hasProviders } from "./seed-kinds.ts"
 
 /*
  * In a seed with several nodes:
@@ -27,11 +28,6 @@ export interface Lineup {
   /** Whether some monitors have gates, which need timestamps. */
   readonly gates: boolean
 }
-
-/** Two out of this many seeds use several nodes; the others use one. */
-const SHARE = 6
-
-export const hasProviders = (seed: number): boolean => seed % SHARE >= SHARE - 2
 
 export const lineupOf = (seed: number): Lineup | null => {
   if (!hasProviders(seed)) return null

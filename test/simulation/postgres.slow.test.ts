@@ -17,4 +17,10 @@ describe("the whole system over a simulated chain", { timeout: 1_800_000 }, () =
     const script = killsOnly(steps.flatMap((step) => [`${step}:before`, `${step}:after`]))
     assert.deepStrictEqual(await runSeed(3, { postgres, moreRules: true, script }), [])
   })
+
+  it("holds back matches for sinks and an action that wait for confirmations on PostgreSQL", async (test) => {
+    const postgres = await Postgres.start()
+    test.onTestFinished(() => postgres.close())
+    assert.deepStrictEqual(await runSeed(1, { confirmations: true, postgres }), [])
+  })
 })

@@ -21,10 +21,10 @@ const pause = (ms: number) =>
 /** Waits for a condition, with a timeout in real ms. Returns whether it came true. */
 export const comesTrue = (condition: Effect.Effect<boolean>, mostMs: number): Effect.Effect<boolean> =>
   Effect.suspend(() => {
-    const until = steadyClock.currentTimeMillisUnsafe() + mostMs
+    const start = steadyClock.monotonicTimeNanosUnsafe()
     const look = (ms: number): Effect.Effect<boolean> =>
       Effect.flatMap(condition, (holds) =>
-        holds || steadyClock.currentTimeMillisUnsafe() > until
+        holds || steadyClock.monotonicTimeNanosUnsafe() - start > mostMs * 1e6
           ? Effect.succeed(holds)
           : Effect.andThen(pause(ms), look(Math.min(2 * ms, LOOK_MS.last))),
       )

@@ -1,5 +1,6 @@
 /* What a ledger may get and must hold, computed from the chain and the operator's waits. It shares no code with the runtime. */
 import type { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
+import { BlockWaits } from "./block-waits.ts"
 
 export interface Payment {
   readonly block: { readonly number: number; readonly hash: string }
@@ -11,16 +12,12 @@ const AUDIT_LAG = 3
 
 const keyOf = ({ block, log }: Payment): string => `payment ${log.index} of block ${block.number} (${block.hash})`
 
-/**
- * A ledger that judges what it is sent. A block's wait is the weakest that was configured since it was mined: after a
- * change from 12 confirmations to 6 and back, the blocks of that time need 6, and later ones 12.
- */
+/** A ledger that judges what it is sent. */
 export class Ledger {
   readonly #name: string
   readonly #chain: SimulatedChain
   readonly #report: (violation: string) => void
-  /** The wait of each block and the most confirmations that it has had, by its hash. Orphaned blocks stay. */
-  readonly #blocks = new Map<string, { wait: number; depth: number }>()
+  readonly #waits = new BlockWaits()
   /** The credited payments, by the id of their match. */
   readonly #credits = new Map<string, Payment & { readonly delivery: string | null }>()
   #wait = Infinity
@@ -35,16 +32,12 @@ export class Ledger {
   /** Notes the confirmations that the network and the recipient demand together from now on. */
   configure(wait: number): void {
     this.#wait = wait
-    for (const { number, hash } of this.#chain.fromGenesis) {
-      const block = this.#blocks.get(hash) ?? { wait, depth: 0 }
-      this.#blocks.set(hash, { ...block, depth: Math.max(block.depth, this.#chain.head.number - number) })
-    }
-    for (const block of this.#blocks.values()) block.wait = Math.min(block.wait, wait)
+    this.#waits.note(this.#chain.fromGenesis, wait)
   }
 
   /** Credits a payment. Only the same delivery may repeat it. */
   credit(match: string, delivery: string, payment: Payment): void {
-    const { wait, depth } = this.#blocks.get(payment.block.hash)!
+    const { wait, depth } = this.#waits.of(payment.block.hash)!
     if (depth < wait) this.#report(`early: ${keyOf(payment)} came with ${depth} of ${wait} confirmations`)
     if ((this.#credits.get(match)?.delivery ?? delivery) !== delivery) this.#report(`doubled: ${keyOf(payment)}`)
     this.#credits.set(match, { ...payment, delivery })

@@ -5,9 +5,8 @@ import type { NewMatch } from "../../../core/storage/storage.ts"
 import { Random } from "../../../server/devnet/simulated/random.ts"
 import { startPagerDuty } from "../../support/destinations/pagerduty.ts"
 import type { Life } from "../life.ts"
-import { hasProviders } from "../lineup.ts"
 import { ruleDefinition } from "../rules/monitors.ts"
-import { hasRules, nextBlock } from "../rules/rules.ts"
+import { nextBlock } from "../rules/rules.ts"
 import { monitorDefinition, NETWORK, sinkDefinition } from "../setup.ts"
 import { DESTINATIONS, PAGER, ROUTED_ALERTS, ROUTED_MONITORS, ROUTED_PLAIN, ROUTED_SINKS } from "./setup.ts"
 import { type Config, type Period, Timeline, type Traits } from "./timeline.ts"
@@ -20,9 +19,6 @@ import { type Config, type Period, Timeline, type Traits } from "./timeline.ts"
  * - A sink that got a match gets its retraction and resolution.
  * - PagerDuty's open incidents are the firing alerts and the other canonical matches that had to reach it.
  */
-
-/** Routes and silences can be added to the seeds with one node and no rules. */
-export const allowsRouting = (seed: number): boolean => !hasProviders(seed) && !hasRules(seed)
 
 /** What the checks need to know about a match. */
 export interface Placed {

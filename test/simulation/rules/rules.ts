@@ -12,9 +12,6 @@ import { readsOther } from "./other-reads.ts"
 import { MORE_RULES } from "./more-rules.ts"
 import { Quotes } from "./quotes.ts"
 
-/** One seed of three has state, native transfers, lists and gates over time. A quarter of those has several nodes. */
-export const hasRules = (seed: number): boolean => [2, 3, 9, 11].includes(seed % 12)
-
 /** The first block that is not completely before a cursor. */
 export const nextBlock = ({ primary, secondary }: Cursor): number => primary + Number(secondary === 2 ** 31 - 1)
 

@@ -1,0 +1,35 @@
+/* Runs `npm run simulate` for tests. Simulated time needs a process of its own. */
+import { execFile } from "node:child_process"
+import { delimiter, join } from "node:path"
+import { assert, onTestFinished } from "vitest"
+import { BUNDLES, COMPILE_CACHE } from "../support/bundle/bundled.ts"
+
+const NODE_OPTIONS = [
+  "--min-semi-space-size=32",
+  "--max-semi-space-size=64",
+  ...(process.env[BUNDLES]?.split(delimiter, 1) ?? []).flatMap((packages) => ["--import", packages]),
+]
+
+/** Plays the seeds in order in one new process, and returns what that prints. */
+export const simulate = (flags: ReadonlyArray<string>, seeds: ReadonlyArray<number>): Promise<string> =>
+  new Promise((resolve) => {
+    const command = [join(import.meta.dirname, "simulate.ts"), ...flags, "--list", seeds.join(), "--workers", "1"]
+    const options = { env: { ...process.env, NODE_COMPILE_CACHE: COMPILE_CACHE }, maxBuffer: 2 ** 26 }
+    const child = execFile(process.execPath, [...NODE_OPTIONS, ...command], options, (_, stdout, stderr) =>
+      resolve(stdout + stderr),
+    )
+    onTestFinished(() => void child.kill())
+  })
+
+const PASSED = /^seed (\d+) passed(?:, trace (\w+))?.*\n/gm
+
+/** Plays seeds that must all pass, and returns the hash of each one's trace. */
+export const expectToPass = async (flags: ReadonlyArray<string>, seeds: ReadonlyArray<number>) => {
+  const output = await simulate(flags, seeds)
+  const passed = Array.from(output.matchAll(PASSED), ([, seed, hash]) => [Number(seed), hash] as const)
+  if (passed.length < seeds.length) assert.fail(output.replaceAll(PASSED, ""))
+  return new Map(passed)
+}
+
+export const seedsFrom = (first: number, length: number): ReadonlyArray<number> =>
+  Array.from({ length }, (_, i) => first + i)

@@ -1,0 +1,120 @@
+import { Effect } from "effect"
+import plugin from "../../../../plugins/sources/evm-rpc/index.ts"
+import { FAULT_KINDS } from "../../../../server/devnet/simulated/catalog.ts"
+import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
+import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
+import { addressOf, transfer, TRANSFER } from "../../../../server/devnet/simulated/transfer.ts"
+import { created, CREATED, FACTORY } from "../../../support/factory.ts"
+import { nameOf } from "../../lineup.ts"
+import { childOf, hitsOf } from "../../oracle.ts"
+import { FIRST_CHILD } from "../../setup.ts"
+import { type Block, type Chain, CUSTOMERS, nowInSeconds, type StartChain, type Transfer } from "./chain.ts"
+
+const [TOKEN, OTHER_TOKEN, PAYER, WALLET, FIRST_CUSTOMER] = [1, 2, 3, 4, 100]
+
+const SELECTORS = {
+  token: { kind: "event", address: addressOf(TOKEN), event: TRANSFER, args: { to: CUSTOMERS } },
+  pool: {
+    kind: "event",
+    address: { factory: { address: FACTORY, event: CREATED, param: "pool" } },
+    event: TRANSFER,
+    args: { to: CUSTOMERS },
+  },
+  coin: { kind: "transaction", to: CUSTOMERS },
+  inner: { kind: "native_transfer", to: CUSTOMERS, depth: "any" },
+}
+
+const LINEUPS: ReadonlyArray<ReadonlyArray<keyof typeof SELECTORS>> = [
+  ["token"],
+  ["pool"],
+  ["coin"],
+  ["inner"],
+  ["token", "pool"],
+  ["token", "coin"],
+  ["token", "coin"],
+  ["pool", "coin"],
+  ["token", "inner"],
+]
+
+/** Only the audit finds these faults. */
+const OMISSIONS = /omits-logs|empty-logs|zero-blooms/
+/** These faults concern nothing that the monitors read, or describe another kind of chain. */
+const UNRELATED = /socket|state|revert-data|call-(gas|size)|archive|evm-number|slots|plain-calls|zksync/
+
+const FAULTS = Object.groupBy(
+  FAULT_KINDS.filter((kind) => kind.isFound && !UNRELATED.test(nameOf(kind))),
+  (kind) => (OMISSIONS.test(nameOf(kind)) ? "omissions" : nameOf(kind).includes("trace") ? "traces" : "others"),
+)
+
+/** An EVM chain with payments in a token, in the tokens of a factory, in its coin, or by contracts. */
+export const startChain: StartChain = Effect.fnUntraced(function* (random, count) {
+  const monitors = random.pick(LINEUPS)
+  const isAudited = random.chance(0.25)
+  const chain = new SimulatedChain({ timestampOf: nowInSeconds })
+  const nodes = yield* Effect.replicateEffect(simulatedNode(chain), count)
+  const lies = new Set<string>()
+
+  const mine = (transfers: ReadonlyArray<Transfer>) => {
+    const pool = FIRST_CHILD + random.between(0, 5)
+    const isCreated = () => chain.canonicalLogs(1).some(({ log }) => childOf(log) === addressOf(pool))
+    const createsPool = monitors.includes("pool") && transfers.length > 0 && random.chance(0.5) && !isCreated()
+    const logs = createsPool ? [created(pool)] : []
+    const transactions = []
+    for (const { customer, amount } of transfers) {
+      const [monitor, to] = [random.pick(monitors), FIRST_CUSTOMER + customer]
+      const payment = { to: addressOf(to), value: amount }
+      if (monitor === "coin") transactions.push(payment)
+      else if (monitor === "inner") transactions.push({ to: addressOf(WALLET), calls: [payment] })
+      else logs.push(transfer(random.chance(0.1) ? OTHER_TOKEN : monitor === "pool" ? pool : TOKEN, PAYER, to, amount))
+    }
+    chain.mine(1, logs, transactions)
+  }
+
+  const blocks = (): ReadonlyArray<Block> => {
+    const logs = chain.canonicalLogs(1)
+    const hits = Map.groupBy(
+      ([[TOKEN], "children"] as const).flatMap((tokens) => hitsOf({ id: "", tokens, above: null }, logs, () => 0)),
+      ({ block }) => block,
+    )
+    return chain.fromGenesis.map(({ number, hash, transactions }) => ({
+      number,
+      hash,
+      transfers: [...(hits.get(number) ?? []), ...transactions.map((one) => one.calls?.[0] ?? one)].map(
+        ({ to, value }) => ({ customer: Number(to) - FIRST_CUSTOMER, amount: Number(value) }),
+      ),
+    }))
+  }
+
+  const lie: Chain["lie"] = (index) => {
+    const kinds = random.pick([
+      FAULTS.others!,
+      // If no node has traces, their monitor skips blocks.
+      ...(monitors.includes("inner") && count > 1 ? [FAULTS.traces!] : []),
+      ...(isAudited ? [FAULTS.omissions!] : []),
+    ])
+    const [node, fault] = [nodes[index]!, random.pick(kinds).make(random)]
+    // Two nodes with the same lie would vouch for each other.
+    if (nodes.some(({ faults }) => faults.values().some(({ name }) => name === fault.name))) return null
+    lies.add(fault.name)
+    return { says: `${fault.says} (${fault.name})`, end: node.misbehave(fault) }
+  }
+
+  return {
+    plugin,
+    config: { chain_id: 1, max_block_range: random.pick([5, 1000]), ...(isAudited && { audit: "receipts" }) },
+    selectors: Object.fromEntries(monitors.map((id) => [id, SELECTORS[id]])),
+    urls: nodes.map(({ url }) => url),
+    isFinal: false,
+    addressOf: (customer) => addressOf(FIRST_CUSTOMER + customer),
+    blocks,
+    mine,
+    abandon: (depth) => void chain.reorg(depth, { length: 0 }),
+    snapshot: () => {
+      const fork = chain.fork()
+      return { showOn: (node) => void (nodes[node]!.chain = fork), revive: () => void chain.switchTo(fork) }
+    },
+    showOn: (node) => void (nodes[node]!.chain = chain),
+    lie,
+    hasInventedBlocks: () => lies.has("own-fork"),
+  } satisfies Chain
+})

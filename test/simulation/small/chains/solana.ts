@@ -1,0 +1,71 @@
+import { Effect } from "effect"
+import plugin from "../../../../plugins/sources/solana-rpc/index.ts"
+import "../../../../plugins/sources/solana-rpc/source.ts"
+import { Random } from "../../../../server/devnet/simulated/random.ts"
+import { addressOf, SOL, SolanaLedger, transferSol } from "../../../support/solana-ledger.ts"
+import { NodeError, type SolanaNode, solanaNode } from "../../../support/solana-node.ts"
+import { type Chain, CUSTOMERS, type Fault, nowInSeconds, type StartChain, type Transfer } from "./chain.ts"
+
+const addressOfCustomer = (customer: number) => addressOf(`customer ${customer}`)
+
+/** Solana, whose source reads only finalized blocks. So a fork shows only as slots that were skipped. */
+export const startChain: StartChain = Effect.fnUntraced(function* (random, count) {
+  const ledger = new SolanaLedger()
+  const transfersIn = new Map<number, ReadonlyArray<Transfer>>()
+  const nodes = yield* Effect.replicateEffect(solanaNode(ledger), count)
+
+  const mine = (transfers: ReadonlyArray<Transfer>) => {
+    for (const { customer, amount } of transfers) {
+      const to = addressOfCustomer(customer)
+      // An account must be able to pay its rent.
+      if (ledger.balanceOf(to) === 0n) ledger.setBalance(to, SOL)
+      ledger.send([transferSol(ledger.payer, to, BigInt(amount))])
+    }
+    ledger.time = nowInSeconds()
+    transfersIn.set(ledger.mine(), transfers)
+  }
+
+  const lacksBlock = ({ holes }: SolanaNode): Fault => {
+    const [slot, code] = [ledger.head + random.between(1, 2), random.pick([null, -32004, -32007, -32009])]
+    holes.set(slot, code)
+    return { says: `lacks slot ${slot}, and answers ${code}`, end: () => holes.clear() }
+  }
+  const prunes = (node: SolanaNode): Fault => {
+    node.first = ledger.head
+    return { says: `begins at slot ${node.first}`, end: () => void (node.first = 0) }
+  }
+  const refuses = (node: SolanaNode): Fault => {
+    const refused = random.pick(["getBlock", "getBlocks", "getSlot"])
+    const code = random.pick([-32005, -32011, -32014, -32019])
+    const moments = new Random(random.next(), "lies")
+    node.alter = ({ method }, result) => {
+      if (method === refused && moments.chance(0.7)) throw new NodeError(code)
+      return result
+    }
+    return { says: `answers ${refused} with ${code}`, end: () => void (node.alter = (_, result) => result) }
+  }
+
+  return {
+    plugin,
+    config: { chain: ledger.genesisHash },
+    selectors: { sol: { kind: "native_balance", address: CUSTOMERS, direction: "in" } },
+    urls: nodes.map(({ url }) => url),
+    isFinal: true,
+    addressOf: addressOfCustomer,
+    blocks: () =>
+      Array.from(ledger.blocks, ([number, { blockhash }]) => ({
+        number,
+        hash: blockhash,
+        transfers: transfersIn.get(number) ?? [],
+      })),
+    mine,
+    abandon: (slots) => void ledger.skip(slots),
+    snapshot: () => {
+      const { head } = ledger
+      return { showOn: (node) => void (nodes[node]!.last = head), revive: () => void ledger.skip() }
+    },
+    showOn: (node) => void (nodes[node]!.last = Infinity),
+    lie: (node) => random.pick([lacksBlock, lacksBlock, prunes, refuses])(nodes[node]!),
+    hasInventedBlocks: () => false,
+  } satisfies Chain
+})

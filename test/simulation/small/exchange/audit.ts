@@ -1,0 +1,63 @@
+/* Compares the books of the exchange with its customers' requests, the bank and the chain. */
+import type { Oracle } from "../oracle.ts"
+import type { Order } from "./bank.ts"
+import type { readBooks } from "./books.ts"
+
+type Books = ReturnType<typeof readBooks>
+type Payments = ReadonlyArray<Order & { readonly receipt: number }>
+
+export interface Request {
+  readonly amount: number
+  /**
+   * - `unanswered`: its emit has not succeeded, so it may or may not be stored.
+   * - `by hand`: the operator has cancelled it, or it was lost with the database. It still must not be paid twice.
+   */
+  state: "unanswered" | "accepted" | "rolled back" | "by hand"
+}
+
+const sum = (amounts: ReadonlyArray<{ readonly amount: number }>) =>
+  amounts.reduce((all, { amount }) => all + amount, 0)
+
+/** What is wrong with a payment that the bank is about to make. */
+export const faultOfPayment = (
+  { payout, amount }: Order,
+  request: Request | undefined,
+  earlier: Payments,
+  { payouts }: Books,
+): string | null => {
+  if (request?.amount !== amount || request.state === "rolled back") return `invented: ${payout}`
+  if (earlier.some((payment) => payment.payout === payout)) return `doubled: ${payout}`
+  const history = payouts.find(({ id }) => id === payout)?.history
+  return history === "requested debited" ? null : `early or late: ${payout} is paid while its history is "${history}"`
+}
+
+export function* payoutDifferences(requests: ReadonlyMap<string, Request>, payments: Payments, { payouts }: Books) {
+  for (const [id, { state }] of requests) {
+    const history = payouts.find((payout) => payout.id === id)?.history ?? ""
+    const payment = payments.find(({ payout }) => payout === id)
+    const complete = `requested debited ${payment === undefined ? "refunded" : `paid:${payment.receipt}`}`
+    const allowed = {
+      accepted: [complete],
+      unanswered: [complete, ""],
+      "rolled back": [""],
+      "by hand": [complete, "requested debited", "requested", ""],
+    }[state]
+    if (!allowed.includes(history)) yield `${id} has the history "${history}", instead of "${allowed[0]}"`
+  }
+}
+
+export function* depositDifferences(oracle: Oracle, { accounts, entries, payouts }: Books) {
+  const { deposits = [], mail = [] } = Object.groupBy(entries, ({ book }) => book)
+  const held = new Set<string>()
+  for (const { payment, amount } of deposits) {
+    if (amount > 0 && held.has(payment)) yield `doubled: ${payment}`
+    if (amount > 0) held.add(payment)
+    else if (!held.delete(payment)) yield `${payment} is reverted, but not held`
+  }
+  yield* oracle.differences([...held])
+  const [booked, mailed] = [deposits, mail].map((book) => String(book.map(({ amount }) => amount).toSorted()))
+  if (booked !== mailed) yield `the events were ${booked}, but their action has written ${mailed}`
+  const expected = sum(deposits) - sum(payouts.filter(({ history }) => /debited(?! refunded)/.test(history)))
+  const total = accounts.reduce((all, { balance }) => all + balance, 0)
+  if (total !== expected) yield `the balances add up to ${total}, instead of ${expected}`
+}

@@ -1,0 +1,99 @@
+/*
+ * A bank that fails. Its routes `/first` and `/second` treat idempotency keys as Stripe does, `/wire` ignores them, and
+ * `/quote` changes nothing.
+ */
+import { text } from "node:stream/consumers"
+import { Effect } from "effect"
+import { listen } from "../../../support/listen.ts"
+import { sleep } from "../../world/scheduler.ts"
+import type { Scene } from "../scene.ts"
+
+/** How long the bank remembers a key. */
+export const KEY_LASTS_MS = 600_000
+
+/** The longest that the bank works on a request. The actions give up before. */
+export const LONGEST_DELAY_MS = 3000
+
+/** The status of a failure that paid nothing, and that the bank stores under the key. */
+export const KEY_SPENT = 507
+
+const MISHAPS = [
+  "rate limit",
+  "error before",
+  "lost request",
+  "stored failure",
+  "slow",
+  "error after",
+  "lost answer",
+  "garbled answer",
+] as const
+
+type Mishap = (typeof MISHAPS)[number] | null
+
+export interface Order {
+  readonly payout: string
+  readonly amount: number
+}
+
+interface Answer {
+  readonly status: number
+  readonly body?: object
+}
+
+/** `onPayment` is called before each payment is added to `payments`. */
+export const startBank = Effect.fnUntraced(function* ({ randomFor, log }: Scene, onPayment: (order: Order) => void) {
+  const random = randomFor("bank")
+  const keys = new Map<string, { readonly since: number; readonly request: string; answer: Answer }>()
+  const bank = {
+    payments: [] as Array<Order & { readonly key: string; readonly receipt: number }>,
+    failingShare: 0,
+    /** How many requests it is working on. */
+    inProgress: 0,
+  }
+
+  const pay = async (key: string, order: Order, mishap: Mishap): Promise<Answer> => {
+    bank.inProgress++
+    await sleep(random.between(1, mishap === "slow" ? LONGEST_DELAY_MS : 20))
+    bank.inProgress--
+    if (mishap === "stored failure") return { status: KEY_SPENT }
+    if (random.chance(0.25)) return { status: 402, body: { error: "declined", details: [order.amount, null] } }
+    const receipt = bank.payments.length + 1
+    onPayment(order)
+    bank.payments.push({ ...order, key, receipt })
+    return { status: 200, body: { receipt } }
+  }
+
+  const handle = async (route: string, key: string, request: string, mishap: Mishap): Promise<Answer> => {
+    if (route === "/quote") return { status: 200, body: { rate: random.between(1, 1000) } }
+    if (route === "/wire") return pay(key, JSON.parse(request), mishap)
+    const known = keys.get(route + key)
+    if (known !== undefined && Date.now() - known.since < KEY_LASTS_MS)
+      return known.request === request ? known.answer : { status: 400, body: { error: "the key has other arguments" } }
+    const entry = { since: Date.now(), request, answer: { status: 409 } }
+    keys.set(route + key, entry)
+    return (entry.answer = await pay(key, JSON.parse(request), mishap))
+  }
+
+  /** Null closes the connection. */
+  const answerWith = async (mishap: Mishap, work: () => Promise<Answer>): Promise<Answer | null> => {
+    if (mishap === "rate limit") return { status: 429 }
+    if (mishap === "error before") return { status: 503 }
+    if (mishap === "lost request") return null
+    const answer = await work()
+    if (mishap === "error after") return { status: random.pick([500, 502, 504]) }
+    if (mishap === "garbled answer") return { status: 200 }
+    return mishap === "lost answer" ? null : answer
+  }
+
+  const url = yield* listen(async (request, response) => {
+    const body = await text(request).catch(() => null)
+    if (body === null) return
+    const key = String(request.headers["idempotency-key"] ?? "none")
+    const mishap = random.chance(bank.failingShare) ? random.pick(MISHAPS) : null
+    const answer = await answerWith(mishap, () => handle(request.url!, key, body, mishap))
+    log(`the bank: ${request.url} ${body}, key ${key.slice(0, 6)}: ${mishap ?? "answers"} ${answer?.status ?? ""}`)
+    if (answer === null) response.destroy()
+    else response.writeHead(answer.status).end(JSON.stringify(answer.body))
+  })
+  return Object.assign(bank, { url })
+})

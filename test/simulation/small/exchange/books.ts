@@ -1,0 +1,49 @@
+/* The tables of the exchange. No constraint keeps a write from being repeated, so that the oracle sees the repeat. */
+import { defineEntity, type InferEntity, p } from "@mikro-orm/core"
+import { Sqlite } from "../../world/processes.ts"
+
+export const Account = defineEntity({
+  name: "Account",
+  properties: { id: p.integer().primary(), balance: p.integer(), version: p.integer().version() },
+})
+
+/** A credit, or with a negative amount its reversal. The book `mail` copies the book `deposits`, through events. */
+export const Entry = defineEntity({
+  name: "Entry",
+  properties: { id: p.text().primary(), book: p.text(), payment: p.text(), amount: p.integer() },
+})
+
+export const Payout = defineEntity({
+  name: "Payout",
+  properties: {
+    id: p.text().primary(),
+    tenant: p.text(),
+    amount: p.integer(),
+    /** Each step appends a word, as in "requested debited paid:7". */
+    history: p.text(),
+    version: p.integer().version(),
+  },
+})
+
+export const ENTITIES = [Account, Entry, Payout]
+
+export const TABLES = [
+  "account (id integer primary key, balance integer, version integer default 1)",
+  "entry (id text primary key, book text, payment text, amount integer)",
+  "payout (id text primary key, tenant text, amount integer, history text, version integer default 1)",
+].map((table) => `create table if not exists ${table}`)
+
+/** Reads what is committed, through a connection of its own. */
+export const readBooks = (path: string) => {
+  const connection = new Sqlite(path, { timeout: 0 })
+  const all = <Row>(table: string) => connection.prepare<Row>(`select * from ${table} order by rowid`).all()
+  try {
+    return {
+      accounts: all<InferEntity<typeof Account>>("account"),
+      entries: all<InferEntity<typeof Entry>>("entry"),
+      payouts: all<InferEntity<typeof Payout>>("payout"),
+    }
+  } finally {
+    connection.close()
+  }
+}

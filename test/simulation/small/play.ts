@@ -1,0 +1,115 @@
+/*
+ * A small seed: one chain, one ledger and a few dozen steps, in the deterministic world. No payment or payout may be lost,
+ * invented, doubled or early.
+ */
+import { Effect } from "effect"
+import { Resources } from "../../../core/index.ts"
+import { Random } from "../../../server/devnet/simulated/random.ts"
+import { temporaryDatabase } from "../database.ts"
+import { scheduler, sleep } from "../world/scheduler.ts"
+import { type ChainSteps, makeChainSteps } from "./chain-steps.ts"
+import { startChain as bitcoin } from "./chains/bitcoin.ts"
+import { startChain as evm } from "./chains/evm.ts"
+import { startChain as solana } from "./chains/solana.ts"
+import { startExchange } from "./exchange/ledger.ts"
+import { drawWaits, LONGEST_WAIT, makeOperatorSteps, totalOf } from "./operator-steps.ts"
+import { Oracle } from "./oracle.ts"
+import { makeProcessSteps } from "./process-steps.ts"
+import { heal, type Ledger, type Scene, STEP_MS, type Steps } from "./scene.ts"
+import { Server } from "./server.ts"
+import { Trigger } from "./trigger.ts"
+import { startWebhookLedger } from "./webhook-ledger.ts"
+
+/** Seeds take these in turn, so any ten in a row play each ledger on each chain. */
+const CHAINS = [evm, evm, bitcoin, evm, solana]
+const LEDGERS = [startWebhookLedger, startExchange]
+
+const STEPS = 24
+
+/** How long the runtime may take to put everything right, once nothing is wrong any more. */
+const PATIENCE_MS = 400_000
+
+/** Draws the names of a seed's steps. Each seed leaves out some kinds, so that the others meet more often. */
+const drawSteps = (random: Random, kinds: Readonly<Record<"chain" | "ledger" | "process" | "operator", Steps>>) => {
+  const some = (steps: Steps, share: number) => Object.keys(steps).filter(() => random.chance(share))
+  const frequent = ["mine", "fork", "heal", ...some(kinds.chain, 0.6), ...some(kinds.ledger, 0.8)]
+  const names = [
+    // These cost most, because the server starts again.
+    ...Array.from({ length: random.between(0, 2) }, () => random.pick(["kill", ...Object.keys(kinds.process)])),
+    ...some(kinds.operator, 0.25).flatMap((name) => [name, name]),
+    ...(random.chance(0.04) ? ["crowded block"] : []),
+  ]
+  while (names.length < STEPS) names.push(random.pick(frequent))
+  return random.shuffle(names)
+}
+
+/** Ends all faults, and mines empty blocks until the ledger is right twice in a row. Returns what stays wrong. */
+const settle = async (scene: Scene, server: Server, ledger: Ledger, chain: ChainSteps) => {
+  scene.log("* all is well again")
+  heal(scene)
+  const deadline = Date.now() + PATIENCE_MS
+  chain.mine(LONGEST_WAIT + 1, () => [])
+  let wasRight = false
+  for (let round = 0; ; round++) {
+    await sleep(STEP_MS * Math.max(1.5, round / 2))
+    const unfinished = await server.ask(ledger.review)
+    const [network] = (await server.ask(Resources.use(({ networks }) => networks))) ?? []
+    const checkpoint = network?.checkpoint?.cursor.primary ?? 0
+    const wrong = [...ledger.differences()]
+    if (unfinished !== 0) wrong.push(`${unfinished} deliveries are unfinished`)
+    if (checkpoint < scene.oracle.head - server.waits.network)
+      wrong.push(`the network stays at block ${checkpoint}: ${network?.state}, ${network?.error}`)
+    if (wrong.length === 0 ? wasRight : Date.now() > deadline) return wrong
+    wasRight = wrong.length === 0
+    chain.mine(1, () => [])
+  }
+}
+
+const play = async (scene: Scene, ledger: Ledger) => {
+  const random = scene.randomFor("steps")
+  const server = new Server(scene, ledger, drawWaits(random, scene.chain))
+  const chain = makeChainSteps(scene)
+  const requests = Trigger.ofRequestsTo(...scene.chain.urls)
+  const kinds = {
+    chain: chain.steps,
+    ledger: ledger.steps(server),
+    process: { ...makeProcessSteps(scene, server, ledger, chain), ...ledger.restarts?.(server) },
+    operator: makeOperatorSteps(scene, server, ledger, chain),
+  }
+  const steps: Steps = Object.assign(
+    { heal: () => heal(scene, 2), "crowded block": chain.mineCrowded },
+    ...Object.values(kinds),
+  )
+  scene.oracle.demand(totalOf(server.waits))
+  await chain.minePast()
+  await server.start()
+  for (const name of drawSteps(random, kinds)) {
+    const step = () => {
+      scene.log(`* ${name}`)
+      return steps[name]!()
+    }
+    await (name in chain.steps && random.chance(0.4) ? requests.after(random.between(1, 6), step) : step())
+    if (server.process.isDead) await server.start()
+    await sleep(random.between(0, random.pick([20, 1.5 * STEP_MS])))
+  }
+  for (const violation of await settle(scene, server, ledger, chain)) scene.report(violation)
+  server.process.kill()
+}
+
+/** Plays a small seed, and returns its violations. Call it within `inWorld`. */
+export const playSmall = (seed: number, trace: (line: string) => void): Promise<ReadonlyArray<string>> =>
+  Effect.gen(function* () {
+    const violations: Array<string> = []
+    const log = (text: string) => trace(`${scheduler.now.toFixed(2).padStart(9)} ${text}`)
+    const report = (violation: string) => {
+      log(`VIOLATION ${violation}`)
+      violations.push(violation)
+    }
+    const randomFor = (stream: string) => new Random(seed, stream)
+    const chain = yield* CHAINS[seed % CHAINS.length]!(randomFor("chain"), randomFor("nodes").pick([1, 2, 2, 3]))
+    const database = (yield* temporaryDatabase(undefined)).path!
+    const scene: Scene = { chain, oracle: new Oracle(chain, report), database, faults: [], randomFor, log, report }
+    const ledger: Ledger = yield* LEDGERS[seed % LEDGERS.length]!(scene)
+    yield* Effect.promise(() => play(scene, ledger))
+    return violations
+  }).pipe(Effect.scoped, Effect.runPromise)

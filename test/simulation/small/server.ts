@@ -1,0 +1,124 @@
+/* The program under test: a runtime with the product's own timeouts, in a process of the world. */
+import { Cause, ConfigProvider, Effect, Exit, Layer, Logger, ManagedRuntime, Metric } from "effect"
+import { Blockwatcher, layerSqlite } from "../../../core/index.ts"
+import type { RuntimeServices } from "../../../core/services/blockwatcher.ts"
+import { SECRET } from "../restore/proxy.ts"
+import { SimulatedProcess } from "../world/processes.ts"
+import { sleep } from "../world/scheduler.ts"
+import { CUSTOMERS } from "./chains/chain.ts"
+import { ALWAYS } from "./oracle.ts"
+import { type Command, heal, type Ledger, NETWORK, type Scene, STEP_MS } from "./scene.ts"
+
+/** The confirmations of the network, and those of the ledger. */
+export interface Waits {
+  readonly network: number
+  readonly ledger: number
+}
+
+/** The customers who are listed from the start. */
+const FIRST_CUSTOMERS = [0, 1, 2]
+
+export class Server {
+  /** The waits in the program's definitions, which each start applies. */
+  waits: Waits
+  process!: SimulatedProcess
+  #runtime!: ManagedRuntime.ManagedRuntime<RuntimeServices, unknown>
+  readonly #scene: Scene
+  readonly #ledger: Ledger
+  readonly #settings
+
+  constructor(scene: Scene, ledger: Ledger, waits: Waits) {
+    this.#scene = scene
+    this.#ledger = ledger
+    this.waits = waits
+    const random = scene.randomFor("settings")
+    this.#settings = {
+      drainTimeoutMs: random.pick([100, 2000]),
+      actionConcurrency: random.pick([2, 16]),
+      ...(random.chance(0.3) && { actionRetentionMs: 5000, feedRetention: 5 }),
+    }
+    scene.log(
+      JSON.stringify({ ...this.network.config, monitors: Object.keys(scene.chain.selectors), ...this.#settings }),
+    )
+    for (const customer of FIRST_CUSTOMERS) scene.oracle.memberships.set(customer, ALWAYS)
+  }
+
+  get network() {
+    const { plugin, config, urls, isFinal } = this.#scene.chain
+    const wait = isFinal ? {} : { confirmations: this.waits.network }
+    return {
+      id: NETWORK,
+      module: plugin.name,
+      config: { ...config, ...wait, urls, start: 1, poll_interval_ms: STEP_MS },
+    }
+  }
+
+  get monitors() {
+    const sinks = [this.#ledger.sinkId]
+    return Object.entries(this.#scene.chain.selectors).map(([id, selector]) => ({
+      id,
+      network: NETWORK,
+      selector,
+      sinks,
+    }))
+  }
+
+  #layer(pid: number) {
+    const { chain, database, log } = this.#scene
+    const { sink, plugins = [], ...program } = this.#ledger.program(this.waits.ledger)
+    const logger = Logger.make(({ message, cause }) =>
+      log(`[${pid}] ${String(message)}${cause.reasons.length > 0 ? `: ${String(Cause.squash(cause))}` : ""}`),
+    )
+    return Blockwatcher.layer({
+      ...program,
+      storage: layerSqlite({ path: database }),
+      plugins: [chain.plugin, ...plugins],
+      settings: this.#settings,
+      resources: {
+        networks: [this.network],
+        lists: [{ id: CUSTOMERS.list, values: FIRST_CUSTOMERS.map(chain.addressOf) }],
+        sinks: sink === undefined ? [] : [sink],
+        monitors: this.monitors,
+      },
+    }).pipe(
+      Layer.provideMerge(Logger.layer([logger])),
+      Layer.provideMerge(Layer.succeed(Metric.MetricRegistry, new Map())),
+      Layer.provideMerge(ConfigProvider.layer(ConfigProvider.fromEnv({ env: { SECRET } }))),
+    )
+  }
+
+  /** Starts a new process. An earlier one is left as it is. */
+  async start(): Promise<void> {
+    this.process = new SimulatedProcess()
+    this.#scene.log(`process ${this.process.pid} starts with the waits ${JSON.stringify(this.waits)}`)
+    const runtime = (this.#runtime = ManagedRuntime.make(this.#layer(this.process.pid)))
+    await this.process.run(() => runtime.runPromise(Effect.void))
+  }
+
+  /** Ends the process as SIGTERM does. */
+  async stop(): Promise<void> {
+    await this.process.run(() => this.#runtime.dispose())
+    this.process.kill()
+  }
+
+  /** Runs a command. The result is null if it fails, or if the process dies. */
+  async ask<A>(command: Command<A>): Promise<A | null> {
+    const runtime = this.#runtime
+    const exit = await this.process.run(() => runtime.runPromiseExit(command))
+    if (exit === null) return null
+    if (Exit.isSuccess(exit)) return exit.value
+    this.#scene.log(`a command fails: ${String(Cause.squash(exit.cause))}`)
+    return null
+  }
+
+  /** Repeats a command until it succeeds. Meanwhile, faults end one by one. */
+  async insist(command: Command): Promise<void> {
+    for (let attempts = 0; attempts < 60; attempts++) {
+      if (this.process.isDead) await this.start()
+      if (await this.ask(Effect.as(command, true))) return
+      heal(this.#scene, 1)
+      await sleep(STEP_MS)
+    }
+    throw new Error("a command keeps failing")
+  }
+}

@@ -1,0 +1,120 @@
+/* A ledger that gets signed webhooks and uses `receive`, behind a proxy that fails. */
+import { buffer } from "node:stream/consumers"
+import { Effect } from "effect"
+import { isAfter, type Match, receive, ReceiveError, type WebhookRequest } from "../../../client/index.ts"
+import { DeadLetters, Resources } from "../../../core/index.ts"
+import webhook from "../../../plugins/sinks/webhook/index.ts"
+import { listen } from "../../support/listen.ts"
+import { SECRET } from "../restore/proxy.ts"
+import { sleep } from "../world/scheduler.ts"
+import { nameOf, type PaymentEvent } from "./oracle.ts"
+import { addFault, type Ledger, NETWORK, type Scene, STEP_MS } from "./scene.ts"
+import { Trigger } from "./trigger.ts"
+
+const SINK = "ledger"
+
+const MISHAPS = ["unavailable", "rate limit", "not found", "too large", "slow", "lost answer", "late request"] as const
+
+const STATUSES = { unavailable: 503, "rate limit": 429, "not found": 404, "too large": 413 }
+
+export const startWebhookLedger = Effect.fnUntraced(function* (scene: Scene) {
+  const { oracle, log, report } = scene
+  const [random, moments] = [scene.randomFor("ledger"), scene.randomFor("webhooks")]
+  const policies = {
+    buffer: random.pick(["MEMORY", "DURABLE"]),
+    retry: { maxAttempts: random.pick([3, 1000]), initialBackoffMs: 200, maxBackoffMs: 2000 },
+    ...random.pick([{}, { concurrency: 4 }, { aggregate: { windowMs: 200, maxBatch: 5 } }]),
+  }
+  log(`a webhook: ${JSON.stringify(policies)}`)
+  const held = new Map<string, Match<PaymentEvent>>()
+  const names = () => Array.from(held.values(), ({ event }) => nameOf(event))
+  const store = new Map<string, string>()
+  let failingShare = 0
+
+  const takeBack = (id: string) => {
+    if (!held.has(id)) return report(`${id} is reverted, but not held`)
+    log(`the ledger takes back ${nameOf(held.get(id)!.event)}`)
+    held.delete(id)
+  }
+
+  const book = async (request: WebhookRequest) => {
+    for (const change of await receive<PaymentEvent>(request, { secrets: SECRET, store, holds: () => false })) {
+      if (change.type === "apply") {
+        const { id, event } = change.match
+        log(`the ledger credits ${nameOf(event)}`)
+        oracle.checkCredit(event)
+        if (names().includes(nameOf(event))) report(`doubled: ${nameOf(event)}`)
+        held.set(id, change.match)
+      } else if (change.type === "revert") takeBack(change.matchId)
+      else for (const [id, { cursor }] of held) if (isAfter(cursor, change.after)) takeBack(id)
+    }
+  }
+
+  const forward = (request: WebhookRequest): Promise<number> =>
+    book(request).then(
+      () => 200,
+      (error) => (error instanceof ReceiveError ? error.status : Promise.reject(error)),
+    )
+
+  /** Returns the status, or null to close the connection. */
+  const proxy = async (request: WebhookRequest): Promise<number | null> => {
+    if (!moments.chance(failingShare)) return forward(request)
+    const mishap = moments.pick(MISHAPS)
+    log(`the proxy: ${mishap}`)
+    switch (mishap) {
+      case "slow":
+        return sleep(moments.between(1, 2 * STEP_MS)).then(() => forward(request))
+      case "lost answer":
+        return forward(request).then(() => null)
+      case "late request":
+        setTimeout(() => forward(request), moments.between(1, 10 * STEP_MS))
+        return 504
+      default:
+        return STATUSES[mishap]
+    }
+  }
+
+  const url = yield* listen(async (request, response) => {
+    const body = await buffer(request).catch(() => null)
+    const status = body && (await proxy({ headers: request.headers, body }))
+    if (status === null) response.destroy()
+    else response.writeHead(status).end()
+  })
+
+  const config = { url, signing_secrets: ["env:SECRET"] }
+  return {
+    sinkId: SINK,
+    triggers: [Trigger.ofRequestsTo(url)],
+    sharesDatabase: false,
+    program: (confirmations) => ({
+      plugins: [webhook],
+      sink: {
+        id: SINK,
+        module: "webhook",
+        config,
+        resets: true,
+        ...policies,
+        ...(confirmations > 0 && { confirmations }),
+      },
+    }),
+    steps: (server) => ({
+      "fail webhooks": () => {
+        failingShare = random.pick([0.3, 0.8])
+        addFault(scene, "the ledger's proxy fails", () => (failingShare = 0))
+      },
+      "pause or resume the sink": () => {
+        const command = random.pick(["pauseSink", "resumeSink", "resumeSink"] as const)
+        log(command)
+        return server.ask(Resources.use((resources) => resources[command](SINK)))
+      },
+    }),
+    review: Effect.gen(function* () {
+      const [resources, letters] = [yield* Resources, yield* DeadLetters]
+      if ((yield* resources.sinks)[0]!.state === "PAUSED") yield* resources.resumeSink(SINK)
+      yield* letters.offerRetractions(NETWORK, SINK)
+      yield* letters.replayAll({ network: NETWORK }, 1000)
+      return (yield* resources.networks)[0]!.inFlightEvents
+    }),
+    differences: () => oracle.differences(names()),
+  } satisfies Ledger
+})
