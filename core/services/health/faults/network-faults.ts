@@ -1,4 +1,5 @@
 import { counted } from "../../../base/format.ts"
+import { knownRow } from "../../../model/causes.ts"
 import { type Condition, textOf } from "../../../model/condition.ts"
 import type { Trouble } from "../../../plugin/trouble.ts"
 import { countRecent, UNSAMPLED } from "../../../model/network-gap.ts"
@@ -33,9 +34,7 @@ const ofCondition = (resource: string, condition: Condition, troubles: ReadonlyA
   }
 }
 
-/** Whether a trouble of a network lets it read as usual. Such a trouble explains no error, and must not turn one into a warning. */
-const leavesReadingIntact = ({ cause }: Trouble): boolean =>
-  cause === "stored_unreadable" || cause === "finality_assumed"
+const leavesReadingIntact = ({ cause }: Trouble): boolean => knownRow(cause)?.leavesReadingIntact === true
 
 const ofReading = (
   { id, state, conditions }: NetworkConditions,
