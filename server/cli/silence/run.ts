@@ -4,7 +4,7 @@ import { isLink, pastedId, readExplorerLink, readPrefixed, unwrapped } from "../
 import { formatTime } from "../../../core/base/format.ts"
 import { periodMs } from "../../../core/model/duration.ts"
 import { normaliseTime, parseTime } from "../../../core/model/time.ts"
-import { chainIdOf } from "../../../plugins/sources/evm-rpc/setup/chain-names.ts"
+import { chainIdOf } from "../../../plugins/sources/evm-rpc/chains/names.ts"
 import { failed } from "../client/command-failed.ts"
 import { each, print, send } from "../client/command.ts"
 import { operation, type ResultOf } from "../client/operation.ts"

@@ -4,7 +4,7 @@ import type { Cursor, SourceError, SourceRefused } from "../../../../core/plugin
 import { findEarliest, findStart } from "../../../shared/json-rpc/index.ts"
 import type { StartCheck } from "../../../shared/json-rpc/old-head.ts"
 import type { Config } from "../config.ts"
-import { nodeHeadOf } from "./head/known-chains.ts"
+import { nodeHeadOf } from "./head/local-or-public.ts"
 import { proveHead } from "./head/proven-head.ts"
 import { blockByHash, blockByNumber, fetchLatestHeader, headerOrNull, lacks } from "../reading/block-reads.ts"
 import type { Chain } from "../reading/chain.ts"

@@ -13,7 +13,7 @@ import { makeTransport } from "../../../shared/json-rpc/index.ts"
 import { oldHeadLimits } from "../../../shared/json-rpc/old-head.ts"
 import { ANSWER_SECONDS, readNodeUrl, unusableNode } from "../../../shared/json-rpc/recognise.ts"
 import { isLocalChain, LOCAL_CHAINS } from "../config.ts"
-import { nodeHeadOf } from "../following/head/known-chains.ts"
+import { nodeHeadOf } from "../following/head/local-or-public.ts"
 import { findLimits } from "./node-limits.ts"
 import { evmDialect } from "../rpc/client.ts"
 

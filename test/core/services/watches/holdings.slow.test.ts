@@ -3,7 +3,7 @@ import { DatabaseSync } from "node:sqlite"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Address } from "viem"
-import { majorTokensOf } from "../../../../plugins/sources/evm-rpc/wording/major-tokens.ts"
+import { majorTokensOf } from "../../../../plugins/sources/evm-rpc/chains/major-tokens.ts"
 import { ACCOUNT } from "../../../support/anvil.ts"
 import { DAY, HOUR, THIEF, usd, USDC } from "../../../support/constants.ts"
 import control from "../../../support/contracts/Control.json" with { type: "json" }

@@ -10,7 +10,7 @@ import type { Head } from "../../reading/head-read.ts"
 import { unavailable } from "../../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
 import { RECORDS } from "../../stored.ts"
-import { nodeHeadOf } from "./known-chains.ts"
+import { nodeHeadOf } from "./local-or-public.ts"
 import { proveHead } from "./proven-head.ts"
 
 /** The depth that replaces a tag on chains that do not have it, in blocks. */

@@ -3,7 +3,7 @@ import type { SourcePoll } from "../../../../../core/plugin/index.ts"
 import type { Chain } from "../../reading/chain.ts"
 import { isUsable, type RpcNode } from "../../rpc/nodes.ts"
 import type { Header } from "../../wire/header.ts"
-import { minesOnDemand, NEVER_IDLE } from "./known-chains.ts"
+import { minesOnDemand, NEVER_IDLE } from "./local-or-public.ts"
 import { HeadPace } from "./pace.ts"
 import { readPastBlocks } from "./regular-blocks.ts"
 

@@ -3,7 +3,7 @@ import type { Arrival, Refresh, SourceError, WatchedHolder } from "../../../../.
 import { fetchLatestHeader } from "../../reading/block-reads.ts"
 import { unavailable } from "../../rpc/errors.ts"
 import type { Nodes } from "../../rpc/nodes.ts"
-import { majorTokensOf } from "../../wording/major-tokens.ts"
+import { majorTokensOf } from "../../chains/major-tokens.ts"
 import { type Memory, readMemory } from "../memory.ts"
 import { findSightings } from "./balances.ts"
 import { readHistory } from "./history.ts"

@@ -2,7 +2,8 @@
 import { Predicate } from "effect"
 import { formatDuration, parseHttpUrl } from "../../../../../core/plugin/index.ts"
 import { type Config, LOCAL_CHAINS } from "../../config.ts"
-import { publishedGapMs, SAFE_ORIGIN } from "./quota.ts"
+import { SAFE_ORIGIN } from "./origin.ts"
+import { publishedGapMs } from "./quota.ts"
 
 export type ListName = "queue" | "old"
 

@@ -4,8 +4,7 @@
  */
 import { Clock, Effect, Semaphore } from "effect"
 import { type Egress, type HttpResponse, retryAfterMs } from "../../../../../core/plugin/index.ts"
-
-export const SAFE_ORIGIN = "https://api.safe.global"
+import { SAFE_ORIGIN } from "./origin.ts"
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS

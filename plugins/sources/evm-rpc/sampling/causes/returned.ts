@@ -1,6 +1,6 @@
 import { BigInt as BigInts, Effect, Result } from "effect"
 import type { Token } from "../../wording/event.ts"
-import { majorTokensOf, wrappedCoinOf } from "../../wording/major-tokens.ts"
+import { majorTokensOf, wrappedCoinOf } from "../../chains/major-tokens.ts"
 import type { Chain } from "../../reading/chain.ts"
 import { NO_TOKEN } from "../../reading/details/tokens.ts"
 import { readState } from "../../reading/state/reader.ts"

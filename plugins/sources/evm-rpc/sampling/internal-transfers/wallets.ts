@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { oncePerObject } from "../../../../../core/plugin/index.ts"
-import { wrappedCoinOf } from "../../wording/major-tokens.ts"
+import { wrappedCoinOf } from "../../chains/major-tokens.ts"
 import type { Chain, Reading } from "../../reading/chain.ts"
 import { readState } from "../../reading/state/reader.ts"
 import { COIN, type Holding, holdingOf, keyOf } from "../../routing/holdings.ts"

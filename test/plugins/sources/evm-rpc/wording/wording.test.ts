@@ -3,7 +3,7 @@ import * as chains from "viem/chains"
 import { assert, describe, it } from "vitest"
 import type { JsonObject } from "../../../../../core/plugin/index.ts"
 import evmMempool from "../../../../../plugins/sources/evm-mempool/index.ts"
-import { CHAINS } from "../../../../../plugins/sources/evm-rpc/wording/chains.ts"
+import { CHAINS } from "../../../../../plugins/sources/evm-rpc/chains/table.ts"
 import {
   fieldsOf,
   HASH,

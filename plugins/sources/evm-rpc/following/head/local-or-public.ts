@@ -3,7 +3,7 @@ import type { NodeHead } from "../../../../shared/json-rpc/old-head.ts"
 import { isLocalChain, LOCAL_CHAINS } from "../../config.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
 import type { Header } from "../../wire/header.ts"
-import { CHAINS } from "../../wording/chains.ts"
+import { CHAINS } from "../../chains/table.ts"
 
 const MINUTE = 60_000
 const HOUR = 60 * MINUTE

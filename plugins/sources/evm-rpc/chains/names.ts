@@ -1,4 +1,4 @@
-import { CHAINS } from "../wording/chains.ts"
+import { CHAINS } from "./table.ts"
 
 /** The short names of EIP-3770, which Safe puts before addresses, and the names that people write. */
 const NAMES: Readonly<Record<number, string>> = {

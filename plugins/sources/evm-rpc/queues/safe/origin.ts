@@ -1,0 +1,2 @@
+/** The origin of the services that Safe itself runs. */
+export const SAFE_ORIGIN = "https://api.safe.global"
