@@ -14,6 +14,7 @@ import {
   urlOrReference,
   WEB_SOCKET,
 } from "../../shared/json-rpc/index.ts"
+import { LOCAL_CHAINS } from "./chains/table.ts"
 
 /** Where inspections look ABIs up. Without a URL, the public service is asked. */
 const AbiServices = Schema.Union([
@@ -107,9 +108,6 @@ export const resolveEndpoints = Effect.fnUntraced(function* (
   if (problems.length > 0) return yield* PluginRefused.of(problems)
   return { nodes, socket: sockets[0] ?? null }
 })
-
-/** The default chain ids of anvil, Hardhat, Ganache and `geth --dev`. Public services know nothing of them, and should learn nothing. */
-export const LOCAL_CHAINS: ReadonlySet<number> = new Set([1337, 31_337])
 
 /** Whether a chain is one for development. These clients can also run a fork that has a public chain's id. */
 export const isLocalChain = (chainId: number, client: unknown): boolean =>

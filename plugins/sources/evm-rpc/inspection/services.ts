@@ -14,7 +14,8 @@ import {
 } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { separateCredentials } from "../../../shared/json-rpc/index.ts"
-import { type Config, LOCAL_CHAINS } from "../config.ts"
+import { LOCAL_CHAINS } from "../chains/table.ts"
+import { type Config } from "../config.ts"
 import { type AbiEntry, mergeAbis, readAbi, readErrors } from "./abi.ts"
 import { readGivenAbi } from "./given-abi.ts"
 

@@ -1,24 +1,12 @@
 /* Some chains log payments of their coin as the `Transfer` of a token, which a monitor of all tokens would report again. */
 import { isListReference, type Overlap, type Repetition } from "../../../../core/plugin/index.ts"
+import { knownChain } from "../chains/table.ts"
 import { eventsOf } from "../selectors/event.ts"
 import type { WatchedEvent } from "../selectors/log-event.ts"
 import type { Selector } from "../selectors/selector.ts"
-import {
-  ARC_CHAINS,
-  ARC_TOKEN,
-  BOOTLOADER,
-  CELO_TOKENS,
-  POLYGON_CHAINS,
-  POLYGON_TOKEN,
-} from "../reading/traces/parsing/chain-quirks.ts"
+import { ARC_TOKEN, BOOTLOADER, POLYGON_TOKEN } from "../reading/traces/parsing/chain-quirks.ts"
 import { SYSTEM_ADDRESS, ZK_BASE_TOKEN } from "../wire/coin-logs.ts"
 import { TRANSFER_TOPIC } from "../wire/token-transfer.ts"
-
-/** The chains that have EIP-7708 or have scheduled it: Ethereum, Sepolia, Hoodi and Arc. Others show it by their logs. */
-const EIP_7708_CHAINS: ReadonlySet<number> = new Set([1, 11_155_111, 560_048, ...ARC_CHAINS])
-
-/** The ids of the chains of the ZK Stack: ZKsync, Abstract and their testnets, Lens, Cronos zkEVM, Sophon and ZERO. */
-const ZK_STACK_CHAINS: ReadonlySet<number> = new Set([324, 300, 2741, 11_124, 232, 388, 50_104, 543_210])
 
 /** Which payments of coin other monitors report: a transaction's own value, also what a Safe logs, or all in traces. */
 export type CoinReach = (typeof REACHES)[number]
@@ -33,14 +21,15 @@ const IS_OWN_VALUE =
 /** The coin's token contract, if other monitors report the payments that are made through it. */
 const coinTokenOf = (chainId: number, reach: CoinReach): string | undefined => {
   if (reach === "transaction") return undefined
+  const chain = knownChain(chainId)
   // Celo's token moves the coin without a call of the receiver, so a Safe logs nothing.
-  return POLYGON_CHAINS.has(chainId) ? POLYGON_TOKEN : reach === "any" ? CELO_TOKENS.get(chainId) : undefined
+  return chain?.family === "polygon" ? POLYGON_TOKEN : reach === "any" ? chain?.celoToken : undefined
 }
 
 /** A condition for the `Transfer` logs that are no deposit of their own. With the reach `transaction`, it reads that field. */
 export const repeatsCoin = (chainId: number, reach: CoinReach): string => {
   if (reach === "transaction") {
-    const ofArc = ARC_CHAINS.has(chainId) ? `address == '${ARC_TOKEN}' || ` : ""
+    const ofArc = knownChain(chainId)?.family === "arc" ? `address == '${ARC_TOKEN}' || ` : ""
     return `${ofArc}${isOneOf([ZK_BASE_TOKEN, SYSTEM_ADDRESS])} && (args.from == '${BOOTLOADER}' || ${IS_OWN_VALUE})`
   }
   const own = coinTokenOf(chainId, reach)
@@ -74,13 +63,14 @@ interface Mirror {
 }
 
 const mirrorsOf = (chainId: number): ReadonlyArray<Mirror> => {
+  const chain = knownChain(chainId)
   const ofToken = REACHES.flatMap((reach) => {
     const address = coinTokenOf(chainId, reach)
     return address === undefined ? [] : [{ address, reach, isKnown: true }]
   })
   return [
-    { address: SYSTEM_ADDRESS, reach: "transaction", isKnown: EIP_7708_CHAINS.has(chainId) },
-    { address: ZK_BASE_TOKEN, reach: "transaction", isKnown: ZK_STACK_CHAINS.has(chainId) },
+    { address: SYSTEM_ADDRESS, reach: "transaction", isKnown: chain?.coinLogs === "eip-7708" },
+    { address: ZK_BASE_TOKEN, reach: "transaction", isKnown: chain?.coinLogs === "zk-stack" },
     ...ofToken.slice(0, 1),
   ]
 }
@@ -155,7 +145,8 @@ export const coinAsTokenWarnings = (
   monitor?: { readonly id: string; readonly predicate: string | null; readonly repeatsMatches?: boolean },
 ): ReadonlyArray<string> => {
   if (monitor?.id.endsWith("-deposits-tokens") !== true || monitor.repeatsMatches || "address" in selector) return []
-  const mirror = ZK_STACK_CHAINS.has(chainId) ? ZK_BASE_TOKEN : ARC_CHAINS.has(chainId) ? SYSTEM_ADDRESS : undefined
+  const chain = knownChain(chainId)
+  const mirror = chain?.coinLogs === "zk-stack" ? ZK_BASE_TOKEN : chain?.family === "arc" ? SYSTEM_ADDRESS : undefined
   if (mirror === undefined || monitor.predicate?.toLowerCase().includes(mirror) === true) return []
   return [`a ledger that also hears of the coin from another monitor counts it twice: ${reasonFor(mirror)}`]
 }

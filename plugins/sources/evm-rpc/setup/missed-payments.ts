@@ -1,11 +1,8 @@
 /* Some chains make payments that their nodes do not show, or that only some nodes show. Monitors of payments say so. */
+import { knownChain } from "../chains/table.ts"
 import { readSelector, type Selector } from "../selectors/selector.ts"
-import { CELO_TOKENS, POLYGON_CHAINS, POLYGON_TOKEN } from "../reading/traces/parsing/chain-quirks.ts"
+import { POLYGON_TOKEN } from "../reading/traces/parsing/chain-quirks.ts"
 import { TRANSFER_TOPIC } from "../wire/token-transfer.ts"
-
-const AVALANCHE_CHAINS: ReadonlySet<number> = new Set([43_114, 43_113])
-const HYPEREVM_CHAINS: ReadonlySet<number> = new Set([999, 998])
-const LINEA_CHAINS: ReadonlySet<number> = new Set([59_144, 59_141])
 
 /**
  * The warning about payments on HyperEVM. Nodes with and without these transactions give a block the same hash and
@@ -15,19 +12,20 @@ const FROM_HYPERCORE =
   "a transfer from HyperCore is a system transaction, which most nodes leave out of blocks, receipts and logs; to be sure of it, use only nodes that show these, such as nanoreth without --hl-node-compliant"
 
 const missedCoin = (chainId: number, isTraced: boolean): string | null => {
-  const token = CELO_TOKENS.get(chainId)
+  const chain = knownChain(chainId)
+  const token = chain?.celoToken
   if (token !== undefined) {
     const when = isTraced ? "is found only by nodes with callTracer" : "is not found"
     return `CELO that is sent through its token contract ${when}; to be sure of it, watch the Transfer events of ${token}`
   }
-  if (POLYGON_CHAINS.has(chainId)) {
+  if (chain?.family === "polygon") {
     const when = isTraced ? "which only some nodes trace" : "which is not found"
     return `bridged POL arrives in a state sync, ${when}; to be sure of it, watch the Deposit events of ${POLYGON_TOKEN}`
   }
-  if (AVALANCHE_CHAINS.has(chainId))
+  if (chain?.family === "avalanche")
     return "AVAX that is imported from the P-Chain or the X-Chain arrives without an EVM transaction, and is not found; to be sure of it, watch the receiver's balance with a state monitor"
-  if (HYPEREVM_CHAINS.has(chainId)) return FROM_HYPERCORE
-  return isTraced && LINEA_CHAINS.has(chainId)
+  if (chain?.family === "hyperevm") return FROM_HYPERCORE
+  return isTraced && chain?.family === "linea"
     ? "many nodes of this chain run Besu, whose trace_block can mark a payment as reverted; use nodes with callTracer"
     : null
 }
@@ -47,5 +45,7 @@ export const missedPayments = (selector: Selector, chainId: number, isDerived = 
     const missed = missedCoin(chainId, selector.depth === "any")
     return missed === null ? [] : [missed]
   }
-  return HYPEREVM_CHAINS.has(chainId) && !isDerived && selectsTokenTransfers(selector) ? [FROM_HYPERCORE] : []
+  return knownChain(chainId)?.family === "hyperevm" && !isDerived && selectsTokenTransfers(selector)
+    ? [FROM_HYPERCORE]
+    : []
 }

@@ -12,12 +12,12 @@ import {
 import { makeTransport } from "../../../shared/json-rpc/index.ts"
 import { oldHeadLimits } from "../../../shared/json-rpc/old-head.ts"
 import { ANSWER_SECONDS, readNodeUrl, unusableNode } from "../../../shared/json-rpc/recognise.ts"
-import { isLocalChain, LOCAL_CHAINS } from "../config.ts"
+import { knownChain, LOCAL_CHAINS } from "../chains/table.ts"
+import { isLocalChain } from "../config.ts"
 import { nodeHeadOf } from "../following/head/local-or-public.ts"
 import { findLimits } from "./node-limits.ts"
 import { evmDialect } from "../rpc/client.ts"
 
-const POLYGON = 137
 const LEAST_CONFIRMATIONS = 12
 const CONFIRMATION_MS = 30_000
 /** Over how many blocks the block time is measured. Timestamps are whole seconds, so a fast chain needs many. */
@@ -164,7 +164,8 @@ export const recogniseEvm = Effect.fnUntraced(function* (written: string, purpos
   const wait = asked ?? (isLocal ? WAITS.local : usualWait(blockMs))
   const headFirst = mayTrade && purpose === "alerts"
   const isThrifty = mayTrade && asked === WAITS.alerts
-  const audits = purpose === "deposits" || (chainId === POLYGON && !isLocal)
+  const nodesOmitLogs = knownChain(chainId)?.nodesOmitLogs === true
+  const audits = purpose === "deposits" || (nodesOmitLogs && !isLocal)
   const trustsLogs = isThrifty && !audits && blockMs > 0
   const pollMs = isThrifty ? alertsPollMs(blockMs) : isLocal ? 250 : 1000
   const trades = [
@@ -213,7 +214,7 @@ export const recogniseEvm = Effect.fnUntraced(function* (written: string, purpos
         "Saves the calls that check the node's logs. A log that the node omits then goes unnoticed; balances and owners are still read.",
       head_first:
         "After a long stop, goes on at the head, and reads the gap later as far as the node serves it. Remove it if a ledger depends on this network.",
-      audit: `${chainId === POLYGON ? "Polygon's nodes" : "Nodes"} can leave logs out, so they are compared with the receipts.`,
+      audit: `${nodesOmitLogs ? "This chain's nodes" : "Nodes"} can leave logs out, so they are compared with the receipts.`,
     },
   } satisfies RecognisedNode
 })

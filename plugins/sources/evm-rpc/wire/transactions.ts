@@ -1,3 +1,4 @@
+import { knownChain } from "../chains/table.ts"
 import { EMPTY_ROOT, hasEntries } from "./header.ts"
 import { FIRST_LOG } from "./logs.ts"
 import { isUnknownType, mayHoldCalls } from "./transaction-types.ts"
@@ -72,17 +73,14 @@ export const DEPLOYER = "0x0000000000000000000000000000000000008006"
 export const hasOpenReceiver = ({ isRequest, to, value }: Transaction): boolean =>
   (isRequest === true || to === DEPLOYER) && (value ?? 0n) > 0n
 
-/** Harmony's shards count staking transactions in a block's root and gas, but do not list them. */
-const UNLISTED_STAKING: ReadonlySet<number | null> = new Set([1_666_600_000, 1_666_600_001, 1_666_700_000])
-
 /**
  * Whether a block's header shows that it has transactions to list. The root alone proves nothing: on several chains it
- * also covers transactions outside the EVM.
+ * also covers transactions outside the EVM. On Harmony, so does the gas.
  */
 const hasTransactions = (block: Raw, chainId: number | null): boolean =>
   hasEntries(block["transactionsRoot"]) &&
   (optionalInteger(block["gasUsed"]) ?? 0n) > 0n &&
-  !UNLISTED_STAKING.has(chainId)
+  knownChain(chainId)?.family !== "harmony"
 
 /** Reads the transactions of a block that was asked for with them. Throws `MalformedAnswer`. */
 export const readTransactions = (answer: unknown, chainId: number | null): ReadonlyArray<Transaction> => {

@@ -1,3 +1,4 @@
+import { knownChain } from "../chains/table.ts"
 import { hasEntries } from "./header.ts"
 import { MalformedAnswer, optionalInteger, readAddress, readObject, show } from "./values.ts"
 
@@ -10,12 +11,6 @@ export interface Withdrawal {
 
 const WEI_PER_GWEI = 1_000_000_000n
 
-/** The chains whose withdrawals are no payments of coin. Gnosis and Chiado pay them in the token GNO. */
-const PAID_IN_TOKENS: ReadonlySet<number | null> = new Set([100, 10_200])
-
-/** Ethereum, Sepolia, Holesky and Hoodi, and the chains of development nodes. */
-const ETHEREUM: ReadonlySet<number | null> = new Set([1, 11_155_111, 17_000, 560_048, 1337, 31_337])
-
 /** The OP Stack pays its fees to this address, and begins each block with a transaction of this type. */
 const OP_STACK = { miner: "0x4200000000000000000000000000000000000011", type: 0x7e } as const
 
@@ -25,12 +20,14 @@ const isOpStack = ({ miner, transactions }: Readonly<Record<string, unknown>>): 
 
 /** Reads the withdrawals of a block. Throws `MalformedAnswer`. */
 export const readWithdrawals = (answer: unknown, chainId: number | null): ReadonlyArray<Withdrawal> => {
-  if (PAID_IN_TOKENS.has(chainId)) return []
+  const family = knownChain(chainId)?.family
+  // Gnosis pays them in the token GNO, and not in its coin.
+  if (family === "gnosis") return []
   const block = readObject(answer, "a block")
   const listed = block["withdrawals"] ?? []
   if (!Array.isArray(listed)) throw new MalformedAnswer("the withdrawals of a block should be a list")
   // An empty list is wrong only where the root is known to be that of the withdrawals.
-  const isOmitted = listed.length === 0 && (listed !== block["withdrawals"] || ETHEREUM.has(chainId))
+  const isOmitted = listed.length === 0 && (listed !== block["withdrawals"] || family === "ethereum")
   if (isOmitted && hasEntries(block["withdrawalsRoot"]) && !isOpStack(block))
     throw new MalformedAnswer(
       `block ${Number(block["number"])} lists no withdrawals, but its withdrawalsRoot says that it has some; add another node to urls`,

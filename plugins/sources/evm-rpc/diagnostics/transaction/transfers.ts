@@ -1,7 +1,8 @@
 /* The transfers of a transaction that took effect. Addresses are in lower case. */
+import { knownChain } from "../../chains/table.ts"
 import type { Mined } from "../explain/locate.ts"
 import { hasDoubts, toTracedTransaction } from "../../reading/traces/parsing/block-trace.ts"
-import { ARC_CHAINS, ARC_TOKEN, BOOTLOADER, CELO_TOKENS } from "../../reading/traces/parsing/chain-quirks.ts"
+import { ARC_TOKEN, BOOTLOADER } from "../../reading/traces/parsing/chain-quirks.ts"
 import { systemPayments } from "../../wire/coin-logs.ts"
 import type { TransfersWithGaps, TokenTransfer } from "../../wire/logged-transfers.ts"
 import type { LoggedPayment } from "../../wire/receipt.ts"
@@ -54,8 +55,9 @@ export const withoutRepeats = (
       .map(({ token }) => token),
   )
   return transfers.filter(({ token, from, to, value, isWrapping }) => {
-    if (token === ARC_TOKEN && ARC_CHAINS.has(chainId)) return !paid.has(`${from} ${to} ${value * WEI_PER_ARC_UNIT}`)
-    if (!isWrapping) return token !== CELO_TOKENS.get(chainId) || !paid.has(`${from} ${to} ${value}`)
+    if (token === ARC_TOKEN && knownChain(chainId)?.family === "arc")
+      return !paid.has(`${from} ${to} ${value * WEI_PER_ARC_UNIT}`)
+    if (!isWrapping) return token !== knownChain(chainId)?.celoToken || !paid.has(`${from} ${to} ${value}`)
     const { symbol, decimals } = tokenOf(token)
     if (decimals !== 18 || logsSupply.has(token)) return false
     const payment = from === ZERO_ADDRESS ? `${to} ${token} ${value}` : `${token} ${from} ${value}`

@@ -1,9 +1,10 @@
 import { Clock, Effect, Metric, Result, type Scope } from "effect"
 import type { SourcePoll } from "../../../../../core/plugin/index.ts"
+import { knownChain } from "../../chains/table.ts"
 import type { Chain } from "../../reading/chain.ts"
 import { isUsable, type RpcNode } from "../../rpc/nodes.ts"
 import type { Header } from "../../wire/header.ts"
-import { minesOnDemand, NEVER_IDLE } from "./local-or-public.ts"
+import { minesOnDemand } from "./local-or-public.ts"
 import { HeadPace } from "./pace.ts"
 import { readPastBlocks } from "./regular-blocks.ts"
 
@@ -87,7 +88,7 @@ export const makeLagWatch = Effect.fnUntraced(function* (
   const rhythmOf: LagWatch["rhythmOf"] = (by, latest) => ({
     node: by.client.label,
     blockMs: pace.msPerBlock,
-    isNeverIdle: NEVER_IDLE.has(chainId),
+    isNeverIdle: knownChain(chainId)?.idles === "never",
     isOnDemand: minesOnDemand(chainId, by),
     past: readPastBlocks((numbers) => nodes.on(by, () => chain.headersOn(by, numbers)), latest).pipe(
       Effect.orElseSucceed(() => null),

@@ -1,30 +1,9 @@
 import { Effect, Predicate } from "effect"
 import type { NodeHead } from "../../../../shared/json-rpc/old-head.ts"
-import { isLocalChain, LOCAL_CHAINS } from "../../config.ts"
+import { isLocalChain } from "../../config.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
 import type { Header } from "../../wire/header.ts"
-import { CHAINS } from "../../chains/table.ts"
-
-const MINUTE = 60_000
-const HOUR = 60 * MINUTE
-
-/** Generous estimates of how long a block waits to be finalized on an ordinary day, with the chains' ids. */
-const FINALITY: ReadonlyArray<readonly [ms: number, chains: ReadonlyArray<number>]> = [
-  // BNB Smart Chain, Gnosis, Polygon, Avalanche
-  [5 * MINUTE, [56, 100, 137, 43_114]],
-  // Ethereum, Hoodi, Sepolia
-  [20 * MINUTE, [1, 560_048, 11_155_111]],
-  // OP Mainnet, Base, Arbitrum One
-  [40 * MINUTE, [10, 8453, 42_161]],
-  // These wait for proofs: ZKsync Era, Polygon zkEVM, Abstract, Linea, Scroll, and their test chains
-  [16 * HOUR, [324, 1101, 2741, 59_144, 534_352, 300, 2442, 11_124, 59_141, 534_351]],
-]
-
-export const usualFinalityMs = (chainId: number): number | undefined =>
-  FINALITY.find(([, chains]) => chains.includes(chainId))?.[0]
-
-/** The chains that make blocks without transactions, or never lack any. */
-export const NEVER_IDLE: ReadonlySet<number> = new Set([1, 10, 56, 100, 137, 8453, 42_161, 43_114, 560_048, 11_155_111])
+import { knownChain, LOCAL_CHAINS } from "../../chains/table.ts"
 
 const answerOf = ({ client }: RpcNode, method: string): Effect.Effect<unknown> =>
   Effect.orElseSucceed(client.call({ method, params: [] }), () => null)
@@ -63,7 +42,7 @@ export const nodeHeadOf = (
     number,
     timestamp,
     isPublic: Effect.fnUntraced(function* (isCredible) {
-      if (!CHAINS.has(chainId) || LOCAL_CHAINS.has(chainId)) return false
+      if (knownChain(chainId)?.idles === undefined) return false
       const client = yield* ask("web3_clientVersion")
       if (isLocalChain(chainId, client)) return false
       const isReal = isCredible || Predicate.isString(client) || (number === 0 && timestamp === 0)

@@ -1,6 +1,7 @@
 import { Clock, Effect } from "effect"
 import type { SourcePoll, SourceRefused } from "../../../../../core/plugin/index.ts"
 import { stalenessOf } from "../../../../shared/json-rpc/old-head.ts"
+import { knownChain } from "../../chains/table.ts"
 import { type Config, NEAR_BATCH } from "../../config.ts"
 import { blockTimeOf } from "../../reading/block-times.ts"
 import type { Chain } from "../../reading/chain.ts"
@@ -12,7 +13,7 @@ import type { Header } from "../../wire/header.ts"
 import type { HeadAnnouncements } from "./announcements.ts"
 import type { Confirmations } from "./confirmations.ts"
 import type { DepthReports } from "./depth-reports.ts"
-import { nodeHeadOf, usualFinalityMs } from "./local-or-public.ts"
+import { nodeHeadOf } from "./local-or-public.ts"
 import { LONGEST, PollSchedule } from "./poll-schedule.ts"
 import { RECENT_BLOCKS, type RecentHeaders } from "./recent-headers.ts"
 import { HALT_MS } from "./regular-blocks.ts"
@@ -100,7 +101,7 @@ export class HeadPoller {
     const { lowestTagged } = this.#depths
     const ofSink = lowestTagged !== null && lowestTagged.number < last ? lowestTagged : undefined
     const time = ofSink === undefined ? this.#confirmations.taggedTime : blockTimeOf(ofSink).time
-    const usualMs = usualFinalityMs(this.#config.chain_id)
+    const usualMs = knownChain(this.#config.chain_id)?.usualFinalityMs
     return {
       latest: latest.number,
       confirmed: last,

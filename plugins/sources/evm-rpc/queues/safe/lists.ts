@@ -1,7 +1,8 @@
 /* Which of Safe's two lists of proposals a network reads: that of the Queue Service, and the old one of the Transaction Service. */
 import { Predicate } from "effect"
 import { formatDuration, parseHttpUrl } from "../../../../../core/plugin/index.ts"
-import { type Config, LOCAL_CHAINS } from "../../config.ts"
+import { knownChain, LOCAL_CHAINS } from "../../chains/table.ts"
+import { type Config } from "../../config.ts"
 import { SAFE_ORIGIN } from "./origin.ts"
 import { publishedGapMs } from "./quota.ts"
 
@@ -12,32 +13,6 @@ export const URL_KEYS = { queue: "queue_url", old: "url" } as const
 
 export type SafeConfig = Pick<Config, "chain_id" | "safe_service">
 
-/** The names of chains in the URLs of Safe's own service, from the package @safe-global/api-kit. */
-const CHAIN_NAMES: Readonly<Record<number, string>> = {
-  1: "eth",
-  10: "oeth",
-  56: "bnb",
-  100: "gno",
-  130: "unichain",
-  137: "pol",
-  143: "monad",
-  146: "sonic",
-  204: "opbnb",
-  324: "zksync",
-  480: "wc",
-  5000: "mantle",
-  8453: "base",
-  42161: "arb1",
-  42220: "celo",
-  43114: "avax",
-  57073: "ink",
-  59144: "linea",
-  80094: "berachain",
-  84532: "basesep",
-  534352: "scr",
-  11155111: "sep",
-}
-
 /** The URL of each list that is read, or the reference to it. Safe's own services are asked only if no URL is set. */
 export const urlsOf = ({
   chain_id,
@@ -46,7 +21,7 @@ export const urlsOf = ({
   if (service === undefined) return {}
   if ((service.queue_url ?? service.url) !== undefined) return { queue: service.queue_url, old: service.url }
   if (LOCAL_CHAINS.has(chain_id)) return {}
-  const name = CHAIN_NAMES[chain_id]
+  const name = knownChain(chain_id)?.safeServiceName
   return { queue: `${SAFE_ORIGIN}/queue`, old: name && `${SAFE_ORIGIN}/tx-service/${name}` }
 }
 

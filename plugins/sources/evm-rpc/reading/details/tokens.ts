@@ -7,7 +7,7 @@ import { stateRequest, type Unread } from "../../selectors/reads/request.ts"
 import { outputDecoder } from "../../selectors/reads/values.ts"
 import { nameParameters } from "../../wire/abi.ts"
 import { SYSTEM_ADDRESS } from "../../wire/coin-logs.ts"
-import { CHAINS } from "../../chains/table.ts"
+import { knownChain } from "../../chains/table.ts"
 import { fetchLatestHeader } from "../block-reads.ts"
 import type { ReadBlock } from "../state/node-reader.ts"
 import { readState } from "../state/reader.ts"
@@ -57,7 +57,7 @@ export class Tokens {
 
   constructor(nodes: Nodes, chainId: number) {
     this.#nodes = nodes
-    const symbol = CHAINS.get(chainId)?.coin
+    const symbol = knownChain(chainId)?.coin
     this.#coin = symbol === undefined ? NO_TOKEN : { symbol, name: null, decimals: 18 }
   }
 

@@ -222,7 +222,12 @@ describe("a chain", () => {
     const known = Object.values(chains)
       .filter((chain) => chain?.nativeCurrency !== undefined)
       .map(({ id, nativeCurrency }) => `${id} ${nativeCurrency.symbol} ${nativeCurrency.decimals}`)
-    for (const [id, { coin }] of CHAINS) assert.include(known, `${id} ${coin} 18`)
+    for (const { id, coin } of CHAINS) if (coin !== undefined) assert.include(known, `${id} ${coin} 18`)
+  })
+
+  it("has its coin if users can name it", () => {
+    assert.include(on(1101), { text: "1 ETH from Treasury to Vault" })
+    assert.isEmpty(CHAINS.filter(({ names, coin }) => names !== undefined && coin === undefined))
   })
 
   it("is otherwise given neither", () =>

@@ -1,11 +1,10 @@
 // What some chains do differently in traces. Where it can be, a chain is known by frames that no other chain can have.
+import { knownChain } from "../../../chains/table.ts"
 import { DEPLOYER } from "../../../wire/transactions.ts"
 import { areDigits, ZERO_ADDRESS } from "../../../wire/values.ts"
 import { byPath, type Calls, type Frame } from "./frames.ts"
 
 const addressOf = (number: number): string => `0x${number.toString(16).padStart(40, "0")}`
-
-const ZKSYNC_CHAINS: ReadonlySet<number | null> = new Set([324, 300])
 
 /** Runs the transactions of ZKsync, and collects their fees. */
 export const BOOTLOADER = addressOf(0x8001)
@@ -18,7 +17,7 @@ const VALUE_SIMULATOR = addressOf(0x8009)
  * have no code: contracts can pay them, but they make no calls.
  */
 const isZkSync = ({ from, to, frames }: Calls, chainId: number | null): boolean =>
-  ZKSYNC_CHAINS.has(chainId) ||
+  knownChain(chainId)?.family === "zksync" ||
   (from === ZERO_ADDRESS && to === BOOTLOADER) ||
   from === BOOTLOADER ||
   frames.some(
@@ -73,16 +72,8 @@ const withoutNitroSystem = (root: Calls, frames: ReadonlyArray<Frame>): Readonly
   })
 }
 
-/** The token contracts of CELO. Elsewhere, a call of the precompile's address succeeds and moves nothing. */
-export const CELO_TOKENS: ReadonlyMap<number | null, string> = new Map([
-  [42_220, "0x471ece3750da237f93b8e339c536989b8978a438"],
-  [11_142_220, "0x471ece3750da237f93b8e339c536989b8978a438"],
-  [44_787, "0xf194afdf50b03e69bd7d057c1aa9e10c9954e4c9"],
-])
-
 /** Arc has EIP-7708. This token logs the payments that are made through it once more, and no trace shows them. */
 export const ARC_TOKEN = "0x3600000000000000000000000000000000000000"
-export const ARC_CHAINS: ReadonlySet<number> = new Set([5042, 5_042_002])
 
 const CELO_TRANSFER = addressOf(0xfd)
 
@@ -101,10 +92,9 @@ const withCeloTransfer = (frame: Frame, token: string): Frame => {
 
 /** The frames of a trace as Ethereum would show them: without fees, mints and the calls that only carry others. */
 export const standardFrames = (calls: Calls, chainId: number | null): ReadonlyArray<Frame> => {
-  const token = CELO_TOKENS.get(chainId)
+  const token = knownChain(chainId)?.celoToken
   const frames = token === undefined ? calls.frames : calls.frames.map((frame) => withCeloTransfer(frame, token))
   return withoutNitroSystem(calls, isZkSync(calls, chainId) ? withoutZkSyncSystem(frames) : frames)
 }
 
-export const POLYGON_CHAINS: ReadonlySet<number> = new Set([137, 80_002])
 export const POLYGON_TOKEN = addressOf(0x1010)
