@@ -1,7 +1,7 @@
 // npm run test:setup
 // Lists the programs that the tests outside `npm test` need, and installs the missing ones.
 import { execFileSync } from "node:child_process"
-import { existsSync, mkdirSync, renameSync, rmSync, writeFileSync } from "node:fs"
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { provideBitcoind } from "./bitcoind-program.ts"
 import {
@@ -42,6 +42,16 @@ const installWithApt = (aptGet: string, name: string): void => {
   }
 }
 
+/** Puts a package's own files into an empty folder, where `npm install` would. That command cannot leave out dependencies. */
+const unpack = (npmScript: string, { name, version }: NpmPackage, prefix: string): void => {
+  run(process.execPath, npmScript, "pack", "--loglevel=error", "--pack-destination", prefix, `${name}@${version}`)
+  const archive = join(prefix, readdirSync(prefix)[0]!)
+  const folder = join(prefix, "node_modules", name)
+  mkdirSync(folder, { recursive: true })
+  run("tar", "-xzf", archive, "-C", folder, "--strip-components=1")
+  rmSync(archive)
+}
+
 /**
  * Installs a package into a temporary folder and then renames that, so that an interrupted installation is never found.
  * npm runs on our own Node, because on an older one it silently leaves out optional binaries, such as Hardhat's EVM.
@@ -52,7 +62,8 @@ const installWithNpm = (npmScript: string, npm: NpmPackage): void => {
   mkdirSync(temporary, { recursive: true })
   try {
     const flags = ["--prefix", temporary, "--include=optional", "--ignore-scripts", "--no-audit", "--no-fund"]
-    run(process.execPath, npmScript, "install", ...flags, ...specifiersOf(npm))
+    if (npm.isBare) unpack(npmScript, npm, temporary)
+    else run(process.execPath, npmScript, "install", ...flags, ...specifiersOf(npm))
     rmSync(prefix, { recursive: true, force: true })
     renameSync(temporary, prefix)
   } finally {

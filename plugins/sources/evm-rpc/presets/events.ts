@@ -104,14 +104,15 @@ const fitted = (event: AbiEvent, { inputs: usual }: AbiEvent): ReadonlyArray<str
 
 /**
  * Chooses which of these events a selector lists. Those that the contract lacks would cause a warning, so they are left
- * out, unless an upgrade can add them or none is left.
+ * out, unless an upgrade or a Safe's delegate call can add them, or none is left.
  */
 const choose = (
   subject: Contract,
   forms: ReadonlyArray<string>,
   ofAbi: ReadonlyArray<string>,
 ): ReadonlyArray<string> => {
-  const canChange = subject.facts.proxies.some(({ kind }) => kind !== "eip-1167")
+  const { kinds, proxies } = subject.facts
+  const canChange = kinds.includes("safe") || proxies.some(({ kind }) => kind !== "eip-1167")
   const present = forms.filter((form) => mayEmit(subject, [form]))
   const chosen = canChange || present.length + ofAbi.length === 0 ? forms : present
   const all = chosen.flatMap((form) => [...declarations(subject, parse(form)).map((one) => indexedAs(form, one)), form])

@@ -116,6 +116,8 @@ export const likenessOf = ({ name, inputs }: AbiEvent | AbiFunction): Likeness =
   if (has(SETTINGS) && (isChange || (has(WEAK_CHANGES) && SETTINGS.has(subject)))) return "clear"
   // As in `ReserveBorrowing(asset, enabled)`.
   const isFlag = inputs.length <= 3 && inputs.at(-1)?.type === "bool"
+  // The flag of `ModuleUninstallResult(module, result)` only says whether a call has succeeded.
+  if (isFlag && subject === "result" && !isChange) return "traffic"
   if (has(SETTINGS) && isFlag) return "clear"
   if (has(ACTS))
     return !isChange ? "traffic" : words.some((word) => /^(?:en|dis)abled?$/.test(word)) ? "likely" : "doubtful"

@@ -28,9 +28,12 @@ export type Case = (
   readonly empower?: (timelock: Address) => Promise<unknown>
 }>
 
-export const takeStep = async (chain: Anvil, to: Address, [, actor, signature, ...args]: Step): Promise<unknown> => {
-  if (typeof actor === "function") return actor()
-  await chain.client.impersonateAccount({ address: actor })
-  await chain.client.setBalance({ address: actor, value: ETHER })
-  return new StandardContracts(chain).transact({ account: actor, to, data: callData(signature!, ...args) })
+/** Sends a call in the name of any address, also of a contract. */
+export const sendAs = async (chain: Anvil, sender: Address, to: Address, ...call: Parameters<typeof callData>) => {
+  await chain.client.impersonateAccount({ address: sender })
+  await chain.client.setBalance({ address: sender, value: ETHER })
+  return new StandardContracts(chain).transact({ account: sender, to, data: callData(...call) })
 }
+
+export const takeStep = (chain: Anvil, to: Address, [, actor, signature, ...args]: Step): Promise<unknown> =>
+  typeof actor === "function" ? actor() : sendAs(chain, actor, to, signature!, ...args)

@@ -8,6 +8,12 @@ import { DAY, HOUR, THIEF, WALLET } from "../../../../support/constants.ts"
 import own from "../../../../support/contracts/Controllers.json" with { type: "json" }
 import published from "../../../../support/contracts/published.json" with { type: "json" }
 import standIns from "../../../../support/contracts/Roles.json" with { type: "json" }
+import {
+  addSafe7579,
+  deployKernel,
+  EXECUTOR,
+  type ModularAccount,
+} from "../../../../support/protocols/modular-accounts.ts"
 import { type Artifact, callData, openZeppelin, StandardContracts } from "../../../../support/standard-contracts.ts"
 import { DELAY, deployGovernor, VOTE } from "../queues/queues.ts"
 import type { Case, Step } from "./case.ts"
@@ -36,6 +42,14 @@ const moduleSteps = (sender: Address): ReadonlyArray<Step> => [
   [/EnabledModule.*0x90F7…b906/, sender, "enableModule(address)", THIEF],
   [/DisabledModule.*0x90F7…b906/, sender, "disableModule(address,address)", HEAD, THIEF],
 ]
+
+const modularCase = ({ address, install, uninstall }: ModularAccount): Awaited<ReturnType<Case>> => ({
+  address,
+  steps: [
+    [/the executor 0x7575…7575 was installed/, address, ...install(EXECUTOR)],
+    [/the executor 0x7575…7575 was removed/, address, ...uninstall(EXECUTOR)],
+  ],
+})
 
 const deployDelay = (contracts: StandardContracts) =>
   contracts.deploy(published.Delay, "address, address, address, uint256, uint256", ACCOUNT, WALLET, WALLET, DAY, DAY)
@@ -87,6 +101,7 @@ export const CASES: Readonly<Record<Kind, ReadonlyArray<Case>>> = {
       const next = await contracts.deploy(published.GnosisSafe)
       return { address, steps: [[/its code was replaced/, address, "changeMasterCopy(address)", next]] }
     },
+    async (contracts, chain) => modularCase(await addSafe7579(chain, await contracts.safe("1.4.1"))),
   ],
   "smart-account": [
     async (contracts) => {
@@ -103,6 +118,7 @@ export const CASES: Readonly<Record<Kind, ReadonlyArray<Case>>> = {
       steps: [],
       blindSpot: /Other keys or modules of the smart account/,
     }),
+    async (_, chain) => modularCase(await deployKernel(chain)),
   ],
   timelock: [
     async (contracts) => {
