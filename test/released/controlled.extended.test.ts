@@ -15,7 +15,7 @@ import { questionsTo } from "./watches/questions.ts"
 const before: Controlled = JSON.parse(readFileSync(recorded("0.8.0", "controlled.json"), "utf8"))
 const { controller, safe } = before.addresses
 
-it.live("a watch of 0.8.0 keeps guarding an unfamiliar controller, and reports none of its old acts", () =>
+it.live("a watch of 0.8.0 reports the new acts of an unfamiliar controller, and none of its old ones", () =>
   Effect.gen(function* () {
     const path = join(yield* temporaryFolder, "released.db")
     writeFileSync(path, gunzipSync(readFileSync(recorded("0.8.0", "controlled.db.gz"))))
@@ -25,6 +25,16 @@ it.live("a watch of 0.8.0 keeps guarding an unfamiliar controller, and reports n
     yield* untilInspected("2026-01-03")
     assert.include(yield* levels, before.levels)
     assert.deepStrictEqual(yield* matches, before.matches)
+
+    const warnings = { "setOracle(address)": /setting-changed$/, "setSlack(uint256)": /control-changed-calls/ }
+    for (const [setter, id] of Object.entries(warnings)) {
+      const at = yield* services.execute(safe, controller, callData(setter, THIEF))
+      const warning = yield* untilMatch(
+        `${setter} is reported`,
+        (match) => match.block === at && id.test(match.monitor),
+      )
+      assert.strictEqual(warning.severity, "WARNING")
+    }
 
     const block = yield* services.execute(safe, controller, callData("transferOwnership(address)", THIEF))
     const ownerChanged = `${NETWORK}-${idPart(controller)}-owner-changed`

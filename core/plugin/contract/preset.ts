@@ -194,6 +194,8 @@ export interface Upkeep {
   readonly isUnverified?: boolean | undefined
   /** Whether the monitor watches a controller of the address. Its messages then name the address. */
   readonly isOfController?: boolean | undefined
+  /** @internal The canonical address of the controller whose own choices decide on the monitor, if a watch lists it. */
+  readonly standsInFor?: string | undefined
   /**
    * Whether the monitor was kept from paging, and so only warns. It is replaced when an inspection lifts that; with
    * `since`, even while its alert is open.

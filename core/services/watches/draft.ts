@@ -4,10 +4,13 @@ import { checkDefinitions } from "../../definitions/check-definitions.ts"
 import type { Notice } from "../../model/notice.ts"
 import { problemsText } from "../../model/problem.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
+import { addressKey } from "../../model/watch.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import { Storage } from "../../storage/storage.ts"
 import type { ExistingMonitor } from "../presets/offers/existing.ts"
 import { isAdoptable, isHandedOver } from "./adoption.ts"
+import { type StandIn, standInStatus } from "./stand-ins.ts"
+import { stateOf } from "./state.ts"
 
 export const existingOn = (catalog: Catalog, network: string): Map<string, ExistingMonitor> =>
   new Map(catalog.monitorsOf(network).map(({ stored: { definition } }) => [definition.id, { definition }]))
@@ -70,6 +73,18 @@ export const makeDraft = Effect.fnUntraced(function* (network: string) {
     /** Whether a monitor changes in this commit, and no address before the present one has it. */
     isChangedFirst: (id: string) => changed.has(id) && !derived.has(id),
     isShared: (id: string) => catalog.watches.ownersOf(id).length > 1,
+    standIn: (id: string, controller: string): StandIn => ({
+      controller,
+      status: standInStatus(catalog.watches, network, id, controller),
+    }),
+    /** Whether another address has a monitor as a stand-in for this controller. */
+    standsInFor: (id: string, controller: string) =>
+      catalog.watches
+        .ownersOf(id)
+        .some(
+          (owner) =>
+            stateOf(catalog.watches.derivations.get(addressKey(owner))).standIns?.[id]?.controller === controller,
+        ),
     notices: [] as Array<Notice>,
     isAdoptable: (id: string) => existing.has(id) && isAdoptable(catalog, id),
     isHandedOver: (id: string) => isHandedOver(catalog, id),

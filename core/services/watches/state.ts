@@ -1,6 +1,7 @@
 import type { Json } from "../../model/fields.ts"
 import type { Derivation } from "../../model/watch.ts"
 import type { Party, PresetValues, Upkeep } from "../../plugin/contract/preset.ts"
+import type { StandIn } from "./stand-ins.ts"
 
 /** How long a monitor's new values wait, in ms since 1970. Between the two bounds, they wait for the end of its alert. */
 export type Wait = { readonly since: number; readonly atLeast: number; readonly atMost: number }
@@ -90,6 +91,8 @@ export type State = {
    * API, and is left alone.
    */
   readonly monitors: Readonly<Record<string, DerivedMonitor>>
+  /** The stand-ins that it generates, by id, even the withdrawn ones. Release 0.8.0 has none. */
+  readonly standIns?: Readonly<Record<string, StandIn>>
   /** The newest primary when the address was added, if that is known. Backtests end there. */
   readonly headWhenAdded?: number
   /** The presets whose monitors a release up to 0.7.0 has held back for a backtest. The next derivation starts them. */

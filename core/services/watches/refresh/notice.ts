@@ -21,6 +21,20 @@ const onlyIn = (ids: ReadonlyArray<string>, monitors: Monitors, others: Monitors
 }
 
 /**
+ * Leaves out of the changed monitors those that only tell more of a controller which others watch as before. A Safe has
+ * such a monitor for each address that it controls, and each would cause a notice.
+ */
+const newsAmong = (changed: ReadonlyArray<string>, monitors: Monitors): ReadonlyArray<string> => {
+  const known = new Set(
+    Object.entries(monitors).flatMap(([id, { covers = [] }]) => (changed.includes(id) ? [] : covers)),
+  )
+  return changed.filter((id) => {
+    const { isOfController, reveals, covers } = monitors[id] ?? {}
+    return !(isOfController && reveals === "plan" && covers?.every((one) => known.has(one)))
+  })
+}
+
+/**
  * Writes the notice that tells what a refresh has changed. Returns null if there is nothing to say.
  *
  * @param changed the ids of the monitors that the refresh has added, replaced or removed. One that another address has too
@@ -34,10 +48,11 @@ export const refreshNotice = (
   changed: ReadonlyArray<string>,
   unwatched: ReadonlyArray<string>,
 ): Notice | null => {
-  const present = changed.filter((id) => id in after)
+  const news = newsAmong(changed, { ...before, ...after })
+  const present = news.filter((id) => id in after)
   const { paging = [], warning = [] } = Object.groupBy(present, (id) => (after[id]!.warnsOnly ? "warning" : "paging"))
   const raised = paging.filter((id) => before[id]?.warnsOnly)
-  const former = changed.filter((id) => id in before)
+  const former = news.filter((id) => id in before)
   const parts = [
     ["Now watched", onlyIn(paging, after, before)],
     ["Now watched with warnings only, because anyone may have sent it", onlyIn(warning, after, before)],

@@ -1,4 +1,4 @@
-import { Effect, Option, Schema, Struct } from "effect"
+import { Effect, Option, Record, Schema, Struct } from "effect"
 import type { Clue, Json, Refresh, SourceError } from "../../../../core/plugin/index.ts"
 import { headersOrNull } from "../reading/gaps.ts"
 import { unavailable } from "../rpc/errors.ts"
@@ -15,6 +15,18 @@ import type { KnownRoles } from "./roles.ts"
 /* What one inspection for a watch tells the next. */
 
 const Addresses = Schema.Array(Schema.String)
+
+const RememberedSettings = Schema.Struct({
+  traffic: Schema.Record(Schema.String, Schema.Finite),
+  administrators: Addresses,
+  // Release 0.6.0 did not store these two.
+  members: Schema.optionalKey(Addresses),
+  restricted: Schema.optionalKey(Schema.Array(Schema.String)),
+})
+
+/** Leaves out of a contract's settings what each inspection reads anew. */
+const toRemembered = (settings: typeof RememberedSettings.Type) =>
+  Struct.pick(settings, ["traffic", "administrators", "members", "restricted"])
 
 const Memory = Schema.Struct({
   /** The heads of the inspections that a reorganisation could still undo, newest first. */
@@ -51,15 +63,9 @@ const Memory = Schema.Struct({
   /**
    * What the contract's past has shown about its settings: see `SettingsPast`. Release 0.5.0 did not store it.
    */
-  settings: Schema.optionalKey(
-    Schema.Struct({
-      traffic: Schema.Record(Schema.String, Schema.Finite),
-      administrators: Addresses,
-      // Release 0.6.0 did not store these two.
-      members: Schema.optionalKey(Addresses),
-      restricted: Schema.optionalKey(Schema.Array(Schema.String)),
-    }),
-  ),
+  settings: Schema.optionalKey(RememberedSettings),
+  /** The same for its unfamiliar controllers, by address. Release 0.8.0 did not store it, and drops it. */
+  controllerSettings: Schema.optionalKey(Schema.Record(Schema.String, RememberedSettings)),
   /** The accounts that may become contracts. Release 0.6.0 did not store them. */
   undeployed: Schema.optionalKey(Addresses),
   /** The access controllers of the address and of its controllers, by address. Release 0.6.0 did not store them. */
@@ -140,6 +146,7 @@ interface InspectionFacts {
   readonly undeployed: ReadonlyArray<string>
   readonly access: Memory["access"]
   readonly settings?: Memory["settings"]
+  readonly controllerSettings: NonNullable<Memory["controllerSettings"]>
   readonly holdings: {
     readonly tokens: ReadonlyArray<Token>
     readonly surplus?: NonNullable<Memory["surplus"]>
@@ -194,7 +201,11 @@ export const remember = (
       isUnverified: token.isUnverified === true,
     })),
     undeployed: found.undeployed,
-    ...(settings && { settings: Struct.pick(settings, ["traffic", "administrators", "members", "restricted"]) }),
+    ...(settings && { settings: toRemembered(settings) }),
+    controllerSettings: {
+      ...(isPartial(before, found) && before?.controllerSettings),
+      ...Record.map(found.controllerSettings, toRemembered),
+    },
     access: { ...(isPartial(before, found) && before?.access), ...found.access },
     named: before?.named ?? controllers.map(({ address }) => address),
     grants: mergeGrants(

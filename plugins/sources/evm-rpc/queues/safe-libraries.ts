@@ -9,7 +9,7 @@ import { isMultiSendCode, looksLikeBatch, MULTI_SENDS, unpack } from "../wire/ca
  * SignMessageLib and CreateCall in all versions, from the package @safe-global/safe-deployments. Safe's libraries for
  * migrations are left out, because they replace the Safe's code.
  */
-const LIBRARIES = new Set([
+export const LIBRARIES: ReadonlySet<string> = new Set([
   "0xa65387f16b013cf2af4605ad8aa5ec25a2cba3a2",
   "0x98ffbbf51bb33a056b08ddf711f289936aaff717",
   "0x357147caf9c0cca67dfa0cf5369318d8193c8407",

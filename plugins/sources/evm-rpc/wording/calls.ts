@@ -142,14 +142,15 @@ const roundRobin = <A>(items: ReadonlyArray<A>, groupOf: (item: A) => unknown): 
 
 /**
  * Orders calls by which should be shown first. So that padding hides nothing, the kinds take turns, and so do the
- * contracts within a kind. Contracts that the operator knows come first, and then large amounts.
+ * contracts within a kind, and their functions. Contracts that the operator knows come first, and then large amounts.
  */
 const byImportance = <D extends Deed>(deeds: ReadonlyArray<D>, caller: string, { nameOf }: Context) => {
   const isKnown = ({ kind, call: { to } }: D) =>
     Number(kind !== "payment" && kind !== "delegate" && (to === caller || nameOf(to) !== undefined))
   const sorted = deeds.toSorted((a, b) => rankOf(a.kind) - rankOf(b.kind) || isKnown(b) - isKnown(a) || b.size - a.size)
+  const byFunction = roundRobin(sorted, ({ kind, call }) => kind + call.to + call.input.slice(0, 10))
   return roundRobin(
-    roundRobin(sorted, ({ kind, call }) => kind + call.to),
+    roundRobin(byFunction, ({ kind, call }) => kind + call.to),
     ({ kind }) => kind,
   )
 }

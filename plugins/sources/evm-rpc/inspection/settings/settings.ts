@@ -12,7 +12,7 @@ import { NO_PAST, readSettingsPast, type SettingsPast } from "./past.ts"
 import { haveSameSubject, isImpersonal, likenessOf, mentions, namesPower } from "./rule.ts"
 
 /** What a watch remembers of a contract's settings. Release 0.6.0 stored only the past. */
-interface Remembered extends SettingsPast {
+export interface Remembered extends SettingsPast {
   /** The holders of its roles and of those of its direct controllers, in lower case. */
   readonly members?: ReadonlyArray<string>
   /** The names of the doubtful events whose function refuses a stranger, so that whoever causes them is empowered. */

@@ -11,7 +11,7 @@ import { OTHER_SETTINGS } from "../../wording/settings.ts"
 import { getter, SAMPLED } from "../control/watch.ts"
 import { DEFAULT_SENTENCE, type Draft, labelOf, preset } from "../preset.ts"
 import { type Choice, chooseSettings, type SettingEvent, type SettingGetter } from "./choice.ts"
-import { controllerNumber, digitsOf, empoweredBy, GATE_COMMENT, MUTING, mutingGate } from "./muting.ts"
+import { controllerNumber, digitsOf, empoweredBy, GATE_COMMENT, MUTING, mutingGate, SENDER_NONCE } from "./muting.ts"
 
 /** The characters of a gate's key that the tests of its settings may take. The rest is for the addresses of controllers. */
 const TESTS_LENGTH = 2_000
@@ -95,7 +95,7 @@ const eventMonitors = (subject: Inspected, events: ReadonlyArray<SettingEvent>):
         logs: { [OTHER_SETTINGS]: { address, event, optional: true } },
       },
       ...(doubtful.length > 0 && { predicate: `${passing(subject, doubtful)}\n|| ${controller} > 0` }),
-      gate: gateOf(subject, group, digits, "(has(transaction.nonce) ? transaction.nonce : block.number)"),
+      gate: gateOf(subject, group, digits, SENDER_NONCE),
       comments: {
         selector: "The list in logs has the other changes of the same transaction, so that one message tells them all.",
         ...(doubtful.length > 0 && {

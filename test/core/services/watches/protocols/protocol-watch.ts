@@ -46,6 +46,7 @@ export const startProtocolWatch = Effect.gen(function* () {
   const messagesOf = (act: () => Promise<unknown>) => Effect.andThen(wait(act), newMessages)
 
   return {
+    harness,
     deployer,
     messagesOf,
     /** Returns the addresses of a contract's direct controllers. */
@@ -55,6 +56,7 @@ export const startProtocolWatch = Effect.gen(function* () {
       ),
     /** Watches contracts by their names, with the defaults. */
     watch: Effect.fnUntraced(function* (contracts: Readonly<Record<string, { readonly address: Address }>>) {
+      yield* harness.pass(60)
       yield* harness.putWatch(Object.entries(contracts).map(([name, { address }]) => ({ name, address })))
       assert.deepStrictEqual((yield* newMessages).map(wording), [])
     }),

@@ -1,47 +1,17 @@
-import { createRequire } from "node:module"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { type Address, concat, encodeAbiParameters, encodePacked, type Hex, keccak256, maxUint256, pad } from "viem"
-import { parseAbiParameters, parseEther, size, toHex, zeroAddress, zeroHash } from "viem"
+import { type Address, concat, encodeAbiParameters, type Hex, keccak256, maxUint256, pad } from "viem"
+import { parseAbiParameters, parseEther, toHex, zeroHash } from "viem"
 import { shortHex } from "../../../../../core/base/format.ts"
 import { ACCOUNT } from "../../../../support/anvil.ts"
 import { EMITTER_BYTECODE, emitterCall } from "../../../../support/emitter.ts"
+import { artifact, batch, BOB, type Call, execution } from "../../../../support/safe-calls.ts"
 import { callData, SAFE_VERSIONS, StandardContracts } from "../../../../support/standard-contracts.ts"
 import { wait } from "../../../../support/wait.ts"
 import { startListening } from "./listening.ts"
 
-const BOB = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 const SENT = ". Sent by 0xf39F…2266"
 const FROM_MODULE = "execTransactionFromModule(address,uint256,bytes,uint8)"
-
-const artifact = (version: string, folder: string, name: string) =>
-  createRequire(import.meta.url)(`safe-${version}/build/artifacts/contracts/${folder}${name}.sol/${name}.json`)
-
-interface Call {
-  readonly to: Address
-  readonly value?: bigint
-  readonly data?: Hex
-  readonly operation?: number
-}
-
-/** The owner must be the caller, which counts as its signature. */
-const execution = ({ to, value = 0n, data = "0x", operation = 0 }: Call, owner: Address = ACCOUNT, refund?: Address) =>
-  callData(
-    "execTransaction(address,uint256,bytes,uint8,uint256,uint256,uint256,address,address,bytes)",
-    to,
-    value,
-    data,
-    operation,
-    ...(refund === undefined ? [0n, 0n, 0n, zeroAddress, zeroAddress] : [100_000n, 900_000n, 10n ** 6n, refund, BOB]),
-    `${pad(owner)}${"00".repeat(32)}01`,
-  )
-
-const batch = (multiSend: Address, calls: ReadonlyArray<Call>, tail: Hex = "0x"): Call => {
-  const entries = calls.map(({ to, value = 0n, data = "0x", operation = 0 }) =>
-    encodePacked(["uint8", "address", "uint256", "uint256", "bytes"], [operation, to, value, BigInt(size(data)), data]),
-  )
-  return { to: multiSend, operation: 1, data: callData("multiSend(bytes)", concat([...entries, tail])) }
-}
 
 const transfer = (tokens: bigint) => callData("transfer(address,uint256)", BOB, tokens * 10n ** 6n)
 const nobody = (i: number) => pad(toHex(0x10000 + i), { size: 20 })

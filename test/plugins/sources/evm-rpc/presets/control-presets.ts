@@ -64,7 +64,10 @@ export const startControlPresets = Effect.gen(function* () {
     return inspection
   })
 
-  /** Within 30 s there are exactly these alarms. `*` stands for any text, and addresses are shortened. */
+  /**
+   * Within 30 s there are exactly these alarms, which are critical unless they begin with `warning: `. `*` stands for any
+   * text, and addresses are shortened.
+   */
   const alarms = Effect.fnUntraced(function* (...expected: ReadonlyArray<string>) {
     yield* sample
     const found = yield* waitFor(expected.join("; "), fresh, ({ length }) => length >= expected.length, 20_000)
@@ -72,8 +75,9 @@ export const startControlPresets = Effect.gen(function* () {
     assert.lengthOf(found, expected.length, messages.map(({ text }) => text).join("\n"))
     for (const [i, { text, severity }] of messages.entries()) {
       const parts = expected[i]!.replaceAll(/0x\w{40}/g, (address) => shortHex(address)).split("*")
-      assert.match(text, new RegExp(`^${parts.map((part) => RegExp.escape(part)).join(".*")}$`), text)
-      assert.strictEqual(severity, "critical")
+      const line = severity === "warning" ? `warning: ${text}` : text
+      assert.match(line, new RegExp(`^${parts.map((part) => RegExp.escape(part)).join(".*")}$`), text)
+      assert.strictEqual(severity, expected[i]!.startsWith("warning: ") ? "warning" : "critical")
       seen.add(found[i]!.id)
     }
     return messages

@@ -52,15 +52,19 @@ it.live("control is followed from a proxy to a Safe, and each change along it is
     assert.strictEqual(found.names![safe], `Safe ${shortHex(safe)}`)
     const definitions = controlMonitors(found).map(({ definition }) => definition)
     assert.lengthOf(new Set(definitions.map(({ id }) => id)), definitions.length)
+    // Its code and the calls of its Safe are watched only if the timelock itself is added.
     for (const { definition } of controlMonitors(yield* inspect(timelock)))
-      if (!definition.id.endsWith("code-changed")) assert.deepInclude(definitions, definition)
+      if (!/code-changed$|-calls-/.test(definition.id)) assert.deepInclude(definitions, definition)
 
     yield* write(proxy, ADMIN_SLOTS["eip-1967"], OTHER)
     yield* alarms(`admin is ${OTHER}, was ${admin} on ${proxy}, ${BY_ACCOUNT}`)
     yield* wait(() => chain.execute(safe, safe, callData("addOwnerWithThreshold(address,uint256)", OTHER, 1n)))
     yield* alarms(`AddedOwner on ${safe}: ${OTHER} is now an owner, ${BY_ACCOUNT}`)
     yield* writeInSafe(safe, "0x0", writer)
-    yield* alarms(`Its code was replaced: implementation is ${writer}, was * on ${safe}, ${BY_ACCOUNT}`)
+    yield* alarms(
+      `warning: *makes a delegate call to ${writer}*`,
+      `Its code was replaced: implementation is ${writer}, was * on ${safe}, ${BY_ACCOUNT}`,
+    )
     yield* alarms()
   }),
 )
