@@ -67,7 +67,11 @@ export const makeChainSteps = (scene: Scene) => {
 
   const answerFrom = (snapshot: Snapshot, share: number, says: string) =>
     afflict((node) => ({ says, onRequest: () => moments.chance(share) && snapshot.showOn(node) }))
-  const balance = () => answerFrom(forks.at(-1) ?? chain.snapshot(), 0.4, "is a load balancer with one stale machine")
+  const balance = () => {
+    const stale = forks.at(-1) ?? chain.snapshot()
+    if (stale.showBodiesOn !== undefined && random.chance(0.4)) afflict(stale.showBodiesOn)
+    else answerFrom(stale, 0.4, "is a load balancer with one stale machine")
+  }
 
   return {
     mine,

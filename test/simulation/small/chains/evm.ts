@@ -2,13 +2,15 @@ import { Effect } from "effect"
 import plugin from "../../../../plugins/sources/evm-rpc/index.ts"
 import { FAULT_KINDS } from "../../../../server/devnet/simulated/catalog.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
-import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
+import { answer } from "../../../../server/devnet/simulated/methods.ts"
+import { type SimulatedNode, simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, transfer, TRANSFER } from "../../../../server/devnet/simulated/transfer.ts"
+import type { ChainView } from "../../../../server/devnet/simulated/view.ts"
 import { created, CREATED, FACTORY } from "../../../support/factory.ts"
 import { nameOf } from "../../lineup.ts"
 import { childOf, hitsOf } from "../../oracle.ts"
 import { FIRST_CHILD } from "../../setup.ts"
-import { type Block, type Chain, CUSTOMERS, nowInSeconds, type StartChain, type Transfer } from "./chain.ts"
+import { type Block, type Chain, CUSTOMERS, type Fault, nowInSeconds, type StartChain, type Transfer } from "./chain.ts"
 
 const [TOKEN, OTHER_TOKEN, PAYER, WALLET, FIRST_CUSTOMER] = [1, 2, 3, 4, 100]
 
@@ -45,6 +47,20 @@ const FAULTS = Object.groupBy(
   FAULT_KINDS.filter((kind) => kind.isFound && !UNRELATED.test(nameOf(kind))),
   (kind) => (OMISSIONS.test(nameOf(kind)) ? "omissions" : nameOf(kind).includes("trace") ? "traces" : "others"),
 )
+
+const showBodies = (node: SimulatedNode, chain: ChainView): Fault => {
+  const asked = new Set<string>()
+  node.fault = (method, params) => {
+    const [block, isWhole] = params
+    if (isWhole !== true || asked.has(block)) return undefined
+    asked.add(block)
+    return answer({ ...node.shown, chain }, method, params)
+  }
+  return {
+    says: "is a load balancer that sends heavy calls to a stale machine",
+    end: () => void (node.fault = () => undefined),
+  }
+}
 
 /** An EVM chain with payments in a token, in the tokens of a factory, in its coin, or by contracts. */
 export const startChain: StartChain = Effect.fnUntraced(function* (random, count) {
@@ -111,7 +127,11 @@ export const startChain: StartChain = Effect.fnUntraced(function* (random, count
     abandon: (depth) => void chain.reorg(depth, { length: 0 }),
     snapshot: () => {
       const fork = chain.fork()
-      return { showOn: (node) => void (nodes[node]!.chain = fork), revive: () => void chain.switchTo(fork) }
+      return {
+        showOn: (node) => void (nodes[node]!.chain = fork),
+        showBodiesOn: (node) => showBodies(nodes[node]!, fork),
+        revive: () => void chain.switchTo(fork),
+      }
     },
     showOn: (node) => void (nodes[node]!.chain = chain),
     lie,
