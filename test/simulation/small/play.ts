@@ -83,6 +83,9 @@ const play = async (scene: Scene, ledger: Ledger) => {
   scene.oracle.demand(totalOf(server.waits))
   await chain.minePast()
   await server.start()
+  const check = async () => (await settle(scene, server, ledger, chain)).forEach(scene.report)
+  // If the past is read from a faulty node, a later fork or rewind could hide what went wrong.
+  if (!chain.areNodesWell()) await sleep(2 * STEP_MS).then(check)
   for (const name of drawSteps(random, kinds)) {
     const step = () => {
       scene.log(`* ${name}`)
@@ -92,7 +95,7 @@ const play = async (scene: Scene, ledger: Ledger) => {
     if (server.process.isDead) await server.start()
     await sleep(random.between(0, random.pick([20, 1.5 * STEP_MS])))
   }
-  for (const violation of await settle(scene, server, ledger, chain)) scene.report(violation)
+  await check()
   server.process.kill()
 }
 

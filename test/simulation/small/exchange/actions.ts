@@ -35,7 +35,7 @@ const DEBITED = {
 }
 
 /** How a mistaken release differs. What it cannot read or rerun must be parked, and neither lost nor paid again. */
-export const RELEASES = ["other arguments", "other order", "no calls", "other schemas"] as const
+export const RELEASES = ["other arguments", "other order", "no repeats", "no calls", "other schemas"] as const
 
 export interface ExchangeOptions {
   readonly bankUrl: string
@@ -68,8 +68,9 @@ const operationsOf = ({ bankUrl, release }: ExchangeOptions) => {
     Provider.post({ ...route(name), keyLastsMs: KEY_LASTS_MS, needsNewKey: ({ status }) => status === KEY_SPENT })
   return {
     quote: Provider.post({ ...route("quote"), repeat: "safe", output: Schema.Struct({ rate: Schema.Int }) }),
-    first: keyed("first"),
+    first: release === "no repeats" ? Provider.post({ ...route("first"), repeat: "never" }) : keyed("first"),
     second: keyed("second"),
+    closed: Provider.post({ ...route("closed"), repeat: "safe" }),
     wire: Provider.post({ ...route("wire"), repeat: "never" }),
     sdk: Provider.operation({
       name: "sdk",
@@ -93,7 +94,7 @@ const operationsOf = ({ bankUrl, release }: ExchangeOptions) => {
 
 export const actionsOf = (options: ExchangeOptions) => {
   const { release, takesTurns, stumble, onPayoutRun } = options
-  const { quote, first, second, wire, sdk } = operationsOf(options)
+  const { quote, first, second, closed, wire, sdk } = operationsOf(options)
   const retry = { maxAttempts: options.maxAttempts, initialBackoffMs: 300, maxBackoffMs: 2000 }
   const policy = { timeoutMs: TIMEOUT_MS, retry }
 
@@ -170,7 +171,8 @@ export const actionsOf = (options: ExchangeOptions) => {
     ...policy,
     name: "pay.keyed",
     on: DEBITED.keyed,
-    calls: { quote, first, second },
+    // A call that is never repeated allows no other that pays.
+    calls: { quote, first, second: release === "no repeats" ? closed : second },
     run: ({ em, calls, event }) =>
       Effect.gen(function* () {
         onPayoutRun(event)

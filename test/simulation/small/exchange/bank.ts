@@ -1,6 +1,6 @@
 /*
  * A bank that fails. Its routes `/first` and `/second` treat idempotency keys as Stripe does, `/wire` ignores them, and
- * `/quote` changes nothing.
+ * `/quote` and `/closed` change nothing.
  */
 import { text } from "node:stream/consumers"
 import { Effect } from "effect"
@@ -65,6 +65,7 @@ export const startBank = Effect.fnUntraced(function* ({ randomFor, log }: Scene,
 
   const handle = async (route: string, key: string, request: string, mishap: Mishap): Promise<Answer> => {
     if (route === "/quote") return { status: 200, body: { rate: random.between(1, 1000) } }
+    if (route === "/closed") return { status: 402 }
     if (route === "/wire") return pay(key, JSON.parse(request), mishap)
     const known = keys.get(route + key)
     if (known !== undefined && Date.now() - known.since < KEY_LASTS_MS)

@@ -6,6 +6,7 @@ import type { DeliveryView } from "../../../../core/actions/views.ts"
 import { Actions, EventStore } from "../../../../core/index.ts"
 import { refuseConnections } from "../../world/network.ts"
 import { sleep } from "../../world/scheduler.ts"
+import { LONGEST_WAIT } from "../operator-steps.ts"
 import { nameOf } from "../oracle.ts"
 import { addFault, type Ledger, type Scene, STEP_MS } from "../scene.ts"
 import type { Server } from "../server.ts"
@@ -111,6 +112,7 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
       if (random.chance(0.5)) await server.stop()
       server.process.kill()
       scene.chain.mine([{ customer: 0, amount: 1_000_000 + requests.size }])
+      for (let left = LONGEST_WAIT; left > 0; left--) scene.chain.mine([])
       oracle.look()
       release = next
       log(`the release: ${release}`)
