@@ -119,6 +119,27 @@ export const calls = (test: Test): void => {
       assert.deepStrictEqual([sent.length, open.most], [3, 1])
     }))
 
+  test("a call that is made after its run has ended is not sent", (databases) =>
+    Effect.gen(function* () {
+      const { sent, pay } = provider("never")
+      let late: Effect.Effect<unknown, unknown> = Effect.void
+      const action = Action.make({
+        name: "pays",
+        on: Deposited,
+        calls: { pay },
+        retry: { maxAttempts: 1 },
+        run: ({ calls }) =>
+          Effect.suspend(() => {
+            late = calls.pay({ to: "one", amount: 1n })
+            return Effect.fail(new Error("no"))
+          }),
+      })
+      const { actions, until } = yield* start(databases, [action])
+      yield* Effect.andThen(actions.emit(Deposited, { id: "a", amount: 1n }), until("failed", "pays"))
+      assert.isTrue(yield* Effect.isFailure(Effect.sandbox(late)))
+      assert.isEmpty(sent)
+    }))
+
   const others: Readonly<Record<string, (context: any) => Effect.Effect<unknown>>> = {
     "has other arguments": ({ calls }) => calls.pay({ to: "other", amount: 1n }),
     "is not made any more": () => Effect.void,

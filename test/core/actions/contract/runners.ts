@@ -48,6 +48,38 @@ export const runners = (test: Test): void => {
       assert.lengthOf((yield* actions.list({ state: "waiting" })).deliveries, 1)
     }))
 
+  test("a run whose delivery was released and cancelled meanwhile writes nothing", (databases) =>
+    Effect.gen(function* () {
+      const goOn = yield* Deferred.make<void>()
+      let runs = 0
+      const slow = Action.make({
+        name: "slow",
+        on: [Noted, Transfers],
+        run: ({ em, event }) =>
+          Effect.suspend(() => {
+            runs++
+            em.create(Credit, { id: event.id, amount: "1" })
+            return Deferred.await(goOn)
+          }),
+      })
+      // The stop waits for both runs.
+      yield* Effect.scoped(
+        Effect.gen(function* () {
+          const started = yield* start(databases, [slow])
+          yield* writeMatch(started, ["slow"], { id: "a" })
+          yield* started.actions.emit(Noted, { text: "a" })
+          yield* waitUntil("both run", () => runs === 2)
+          for (const sql of [started.sql, started.runtimeSql])
+            yield* sql(
+              "update blockwatcher_action_deliveries set state = 'cancelled', holder = null, lease_until = null",
+            )
+          yield* Deferred.succeed(goOn, undefined)
+        }),
+      )
+      const { sql } = yield* start(databases, [])
+      assert.isEmpty(yield* sql("select id from credits"))
+    }))
+
   test("several runners share the deliveries of one database, and none runs twice", (databases) =>
     Effect.gen(function* () {
       const ran = new Map<string, Array<string>>()
