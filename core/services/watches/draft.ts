@@ -78,7 +78,7 @@ export const makeDraft = Effect.fnUntraced(function* (network: string) {
       status: standInStatus(catalog.watches, network, id, controller),
     }),
     /** Whether another address has a monitor as a stand-in for this controller. */
-    standsInFor: (id: string, controller: string) =>
+    isStandInFor: (id: string, controller: string) =>
       catalog.watches
         .ownersOf(id)
         .some(

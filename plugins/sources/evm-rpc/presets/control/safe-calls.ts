@@ -27,11 +27,16 @@ const LIBRARY_LIST = `[${Array.from(LIBRARIES, (address) => `'${evmAddress.forma
 const IS_DELEGATE = "c.via == 'delegatecall' && !has(c.through)"
 
 /**
- * The target of an execution that was sent straight to the Safe, as text. An expression cannot turn an address into text,
- * so this is cut from the transaction's first argument.
+ * The target of a delegate call, as text. An expression cannot turn an address into text, so this is cut from the first
+ * argument of a transaction that was sent straight to the Safe. In a batch or through a relayer the block stands for it,
+ * because an honest delegate call must not mute one to a thief's code.
  */
-const OUTER_TARGET = `(has(transaction.to) && transaction.to == address && byteLength(transaction.input) >= 36
-? transaction.input.substring(34, 74) : '')`
+const DELEGATE_TARGET = `(has(transaction.to) && transaction.to == address && byteLength(transaction.input) >= 36
+&& !transaction.input.contains('${selectorOf("multiSend(bytes)").slice(2)}')
+? transaction.input.substring(34, 74) : string(block.number))`
+
+/** Tests for a batch that an expression could not search within its limit of steps. It counts as one with unknown effects. */
+const IS_TOO_LONG = "size(calls) > 1000"
 
 /**
  * The largest batch that a key can describe within the limits of an expression. A larger one is told apart by its block,
@@ -89,7 +94,7 @@ const callsOfTarget = (safe: Inspected, target: Contract): MonitorDraft => {
     ...draftOf(safe, variant, "A payment does not count, but any other call in its batch does."),
     title: `A controller has called ${labelOf({ ...safe, ...target })}`,
     message: MESSAGE + selectorsText(target),
-    predicate: `has(calls) && calls.exists(c, !has(c.through) && ${isCall})`,
+    predicate: `has(calls) && !(${IS_TOO_LONG}) && calls.exists(c, !has(c.through) && ${isCall})`,
     // What the target is asked to call counts too, or every `multicall` would be a repeat.
     gate: controllerGate(functionsOf(`has(c.through) ? c.through == '${target.address}'\n: ${isCall}`)),
   }
@@ -103,8 +108,8 @@ const opaqueCalls = (safe: Inspected): MonitorDraft => ({
   ),
   title: `${labelOf(safe)} ran a transaction with unknown effects`,
   message: MESSAGE,
-  predicate: `!has(calls) ? name == 'ExecutionSuccess'\n: calls.exists(c, ${IS_DELEGATE} && !(c.to in ${LIBRARY_LIST}))`,
-  gate: controllerGate(`(!has(calls) ? 'unknown'\n: ${OUTER_TARGET}\n+ ${functionsOf(IS_DELEGATE)})`),
+  predicate: `!has(calls) ? name == 'ExecutionSuccess'\n: ${IS_TOO_LONG} || calls.exists(c, ${IS_DELEGATE} && !(c.to in ${LIBRARY_LIST}))`,
+  gate: controllerGate(`(!has(calls) ? 'unknown'\n: ${DELEGATE_TARGET}\n+ ${functionsOf(IS_DELEGATE)})`),
 })
 
 /** Generates the monitors of a Safe's executions. A Safe before 1.1 logs none, which a blind spot says. */

@@ -131,7 +131,9 @@ it.live("a foreign delegate call, a malformed batch and an unknown execution eac
     for (let i = 0; i < 6; i++) yield* wait(() => run(delegate(1)))
     assert.lengthOf(yield* linesOf(() => run(delegate(1))), 5)
     assertLines(yield* linesOf(() => run(delegate(2))), warning)
-    assertLines(yield* linesOf(() => run({ to: BOB }, delegate(3))), warning)
+    for (let i = 3; i < 9; i++) assertLines(yield* linesOf(() => run({ to: BOB }, delegate(i))), warning)
+    const padding = Array.from({ length: 6_000 }, () => ({ to: BOB }))
+    assertLines(yield* linesOf(() => run(...padding, call(pools[0], "tune(uint256)", 1))), /unknown effects/)
     assertLines(yield* linesOf(() => run(batch(multiSend, [{ to: BOB }], "0x01"))), warning)
 
     // This owner keeps the Safe's transaction in its code, after 41 bytes that send it, so no input shows it.
