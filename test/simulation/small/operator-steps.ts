@@ -43,6 +43,7 @@ export const makeOperatorSteps = (scene: Scene, server: Server, ledger: Ledger, 
     readonly left: Array<number>
   } | null = null
   let backups = 0
+  let hasRewound = false
 
   const changeList = (change: "add" | "remove", customer: number, options: ListEdit = {}) => {
     log(`the list: ${change} customer ${customer} ${JSON.stringify(options)}`)
@@ -120,8 +121,8 @@ export const makeOperatorSteps = (scene: Scene, server: Server, ledger: Ledger, 
     noteLoss?.()
     for (const customer of left) memberships.set(customer, ALWAYS)
     for (const customer of joined) await addWithPast(customer)
-    // The ledger may have taken back a block of the backup, to which the chain has returned.
-    if (chain.mayHaveReturned()) await server.insist(rewindTo(0))
+    // The ledger may have taken back a block of the backup, for a rewind or for a fork that the chain has left again.
+    if (hasRewound || chain.mayHaveReturned()) await server.insist(rewindTo(0))
   }
 
   return {
@@ -131,7 +132,10 @@ export const makeOperatorSteps = (scene: Scene, server: Server, ledger: Ledger, 
       return customer === undefined ? undefined : isJoining ? add(customer) : remove(customer)
     },
     "change confirmations": changeConfirmations,
-    rewind: () => void server.ask(rewindTo(Math.max(1, oracle.head - random.between(2, 12)))),
+    rewind: () => {
+      hasRewound = true
+      void server.ask(rewindTo(Math.max(1, oracle.head - random.between(2, 12))))
+    },
     recheck: () => void server.ask(Resources.use(({ recheckNetwork }) => recheckNetwork(NETWORK, { last: 12 }))),
     // The predicate is always true, so the same payments are due.
     "edit a monitor": () => {
