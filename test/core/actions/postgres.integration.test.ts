@@ -9,6 +9,7 @@ import { waitUntil } from "../../support/wait.ts"
 import { runtimeDatabases } from "../storage/postgres/databases.ts"
 import { postgresServer } from "../../support/postgres-server.ts"
 import { actionsContract } from "./contract.ts"
+import { callsInParallel } from "./contract/calls.ts"
 import { Noted, testOn } from "./contract/fixtures.ts"
 import { plans } from "./plans.ts"
 import { Account, type Databases, entities, prepare, start } from "./program.ts"
@@ -71,6 +72,7 @@ describe("actions that write another PostgreSQL database", { concurrent: true },
 
 plans(testOn(unshared))
 roundTrips(testOn(unshared))
+callsInParallel(testOn(unshared))
 
 it.live("two processes that write the same accounts in opposite orders do not deadlock", () =>
   Effect.gen(function* () {

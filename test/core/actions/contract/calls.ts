@@ -2,6 +2,8 @@ import { assert } from "@effect/vitest"
 import { Deferred, Effect, Ref, Schema } from "effect"
 import { Action } from "../../../../core/actions/action.ts"
 import { NothingDone, Provider, type Repeat } from "../../../../core/actions/provider.ts"
+import { wait, waitFor } from "../../../support/wait.ts"
+import { watch } from "../../../support/watched-orm.ts"
 import { Account, Credit, start } from "../program.ts"
 import { AT_ONCE, Deposited, type Test } from "./fixtures.ts"
 
@@ -35,6 +37,22 @@ const provider = (
 }
 
 const fails = (times: number) => (sent: number) => (sent <= times ? Effect.fail(new Error("no answer")) : Effect.void)
+
+/** An action that pays, and then writes a row. */
+const paying = (pay: ReturnType<typeof provider>["pay"], afterCall: Effect.Effect<unknown, Error> = Effect.void) =>
+  Action.make({
+    name: "pays",
+    on: Deposited,
+    calls: { pay },
+    retry: AT_ONCE,
+    run: ({ calls, em }) =>
+      calls.pay({ to: "one", amount: 1n }).pipe(
+        Effect.andThen(afterCall),
+        Effect.map(() => em.create(Credit, { id: crypto.randomUUID(), amount: "1" })),
+      ),
+  })
+
+const RECORDS_CALL = /insert into blockwatcher_provider_calls/
 
 /** The part of the contract about calls to providers. */
 export const calls = (test: Test): void => {
@@ -138,6 +156,30 @@ export const calls = (test: Test): void => {
       yield* Effect.andThen(actions.emit(Deposited, { id: "a", amount: 1n }), until("failed", "pays"))
       assert.isTrue(yield* Effect.isFailure(Effect.sandbox(late)))
       assert.isEmpty(sent)
+    }))
+
+  test("a call whose intent the database refuses is not sent until an attempt has recorded it", (databases) =>
+    Effect.gen(function* () {
+      const { sent, pay } = provider("never")
+      const { actions, orm, until } = yield* start(databases, [paying(pay)])
+      let records = 0
+      watch(orm, { statement: (sql) => assert.isFalse(RECORDS_CALL.test(sql) && ++records === 1) })
+      yield* actions.emit(Deposited, { id: "a", amount: 1n })
+      assert.strictEqual((yield* until("succeeded", "pays")).attempts, 1)
+      assert.lengthOf(sent, 1)
+    }))
+
+  test("a call whose recorded result no longer fits its schema is not sent again", (databases) =>
+    Effect.gen(function* () {
+      const { sent, pay } = provider("never")
+      const spoil: Effect.Effect<unknown> = Effect.suspend(() =>
+        sql("update blockwatcher_provider_calls set result = '{}'"),
+      )
+      const action = paying(pay, Effect.andThen(spoil, Effect.fail(new Error("too late"))))
+      const { actions, sql, until } = yield* start(databases, [action])
+      yield* actions.emit(Deposited, { id: "a", amount: 1n })
+      assert.strictEqual((yield* until("parked", "pays")).code, "call_diverged")
+      assert.lengthOf(sent, 1)
     }))
 
   const others: Readonly<Record<string, (context: any) => Effect.Effect<unknown>>> = {
@@ -283,5 +325,33 @@ export const calls = (test: Test): void => {
         .pipe(Effect.andThen(Effect.map(Effect.currentSpan, ({ traceId }) => traceId)), Effect.withSpan("host"))
       yield* until("succeeded", "pays", 2)
       assert.match(sent[0]!.traceparent!, new RegExp(`^00-${trace}-[0-9a-f]{16}-01$`))
+    }))
+}
+
+/** The part about calls that needs transactions side by side, as on PostgreSQL. */
+export const callsInParallel = (test: Test): void => {
+  test("a claim that waits for an earlier run's intent sees it, and does not send the call again", (databases) =>
+    Effect.gen(function* () {
+      const { sent, pay } = provider("never")
+      const { actions, orm, sql, until } = yield* start(databases, [paying(pay)])
+      const [isRecording, mayCommit] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+      let recording: object | null = null
+      watch(orm, {
+        statement: (text, on) => void (RECORDS_CALL.test(text) && (recording ??= on)),
+        ends: async (on) => {
+          if (on !== recording) return
+          isRecording.resolve()
+          await mayCommit.promise
+        },
+      })
+      yield* actions.emit(Deposited, { id: "a", amount: 1n })
+      yield* wait(() => isRecording.promise)
+      yield* sql("update blockwatcher_action_deliveries set state = 'waiting', holder = null, lease_until = null")
+      const waiting = sql(`select pid from pg_stat_activity
+        where datname = current_database() and wait_event_type = 'Lock' and query like '%into blockwatcher_runs%'`)
+      yield* waitFor("the next claim waits", waiting, (rows) => rows.length > 0)
+      mayCommit.resolve()
+      assert.strictEqual((yield* until("parked", "pays")).code, "outcome_unknown")
+      assert.lengthOf(sent, 1)
     }))
 }
