@@ -86,6 +86,7 @@ export function* describeRestore(restored: Restored): Iterable<string> {
       time === null ? "an earlier time as `since`" : `\`since: "${new Date(Date.parse(time) - 60_000).toISOString()}"\``
     yield "  Resources, lists and the audit log are as in the backup. Repeat later changes: an address that was added since is not watched."
     yield `  Add such addresses with changeList, and pass ${since}, or their payments in the meantime are missed.`
+    yield "  If you rewound a network after the backup, repeat that rewind, or receivers may lack the matches that it retracted."
     yield "  Networks that were created after the backup get no reset. Receivers must check all their matches."
   }
   yield "  Alerts that fired after the backup may never be resolved. Before you start the server, close all open alerts at each receiver"
