@@ -75,7 +75,7 @@ const readErrorCodes = Effect.fnUntraced(function* ({ ask, url }: Program) {
     yield* replay("kind: RETRACTED"),
   ]
   return yield* Effect.forEach(refused, (query) =>
-    Effect.promise(async () => (await graphql(url, query)).errors[0]?.extensions?.code),
+    Effect.promise(async () => (await graphql(url, query, {}, { connection: "close" })).errors[0]?.extensions?.code),
   )
 })
 

@@ -114,7 +114,8 @@ export const startProgram = Effect.fnUntraced(function* (given: Options) {
     Effect.provideService(Metric.MetricRegistry, new Map()),
   )
   const { url } = Context.get(services, GraphqlServer)
-  const ask = (query: string) => Effect.promise(() => graphqlData(url, query))
+  // On a busy machine, the server can close an idle connection just as a request reuses it.
+  const ask = (query: string) => Effect.promise(() => graphqlData(url, query, {}, { connection: "close" }))
   const until = (query: string, holds: (data: any) => boolean) => waitFor(query, ask(query), holds, PATIENCE_MS)
   const untilCheckpoint = (id: string, block: number) =>
     until(

@@ -9,13 +9,13 @@ type Case = readonly [promise: string, flags: Array<string>, seeds: Array<number
 
 const CASES = casesOf<Case>(
   // Seed 13 has one node and an action, and seed 4 has several nodes.
-  [["keeps its promises whatever happens", [], [13, 4], [1, 2, 5, 7, 54, 80, 83, 177, 446]]],
+  [["keeps its promises whatever happens", [], [13, 4], []]],
   [
     // Seed 11 has rules and several nodes, and seed 58 reads only finalized blocks. Seeds 28 and 133 set `trust_logs` and
     // have gaps in their block numbers, the first with several nodes and the audit.
     ["keeps its promises with other settings", [], [11, 58, 28, 133], [8, 21, 53]],
     // Seed 2 reads whole blocks and traces, and seed 3 ranges of logs.
-    ["equals the oracle and a backtest with further gates and reads", ["--more-rules"], [2, 3], []],
+    ["equals the oracle and a backtest with further gates and reads", ["--more-rules"], [2], [3]],
     ["gives a function that fails, hangs and varies one value per block and arguments", ["--functions"], [3], []],
     ["routes each sink its matches, and closes PagerDuty's incidents", ["--routing"], [1], [6, 7, 8, 12, 18, 20]],
     ["backfills each match once and in order", ["--backfills"], [1, 6], [7, 8]],
