@@ -5,10 +5,14 @@ import { Refused } from "../../core/index.ts"
 
 const root = join(import.meta.dirname, "../..")
 
-/** Every module that can be imported without starting a program. */
+/** Every module that can be imported without starting a program, or changing how this worker resolves imports. */
 const MODULES = globSync("{client,core,plugins,server,testing}/**/*.ts", {
   cwd: root,
-  exclude: ["**/{main,*-main,*.d}.ts", "server/console/{app/**,vite.config.ts}", "server/devnet/contract/**"],
+  exclude: [
+    "**/{main,*-main,test-imports,*.d}.ts",
+    "server/console/{app/**,vite.config.ts}",
+    "server/devnet/contract/**",
+  ],
 })
 
 it("the message of every error class that a module exports can be assigned", { timeout: 180_000 }, async () => {
