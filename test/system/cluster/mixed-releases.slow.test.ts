@@ -195,6 +195,18 @@ for (const release of RELEASES.filter(hasTodaysTables))
 
         yield* continueAfter(moveTo(current))
 
+        // Only today's server derives the monitor of a Safe's calls, but the release must run it.
+        const chat = yield* startReceiver()
+        yield* current.put("Sink", { id: "chat", module: "webhook", config: { url: chat.origin } })
+        yield* current.put("Route", { id: "warnings", match: { severity: ["WARNING"] }, sinks: ["chat"] })
+        yield* untilGuarded(last.proposer, "control-changed-calls")
+        yield* moveTo(released)
+        yield* wait(() => contracts.execute(last.proposer, timelock.address, callData("getMinDelay()")))
+        yield* current.waitUntil("the Safe's call is reported", () =>
+          chat.requests.some(({ body }) => String(body).includes("control-changed-calls")),
+        )
+        yield* moveTo(current)
+
         // Release 0.7.0 does not know Maker's wards, but must run the monitor that today's server derives for them.
         const vault = yield* wait(() => contracts.deploy(standIns.Wards))
         yield* current.ask(`mutation { changeWatch(id: "w", add: [{ network: "n", address: "${vault}" }]) { id } }`)

@@ -5,7 +5,7 @@ import { Feed } from "../../../../../core/index.ts"
 import type { Message } from "../../../../../core/plugin/index.ts"
 import { Deployer, startSourcify } from "../../../../support/protocols/deployer.ts"
 import { wait, waitFor } from "../../../../support/wait.ts"
-import { networkOf, startWatchHarness } from "../../../../support/watch-harness.ts"
+import { idPart, networkOf, startWatchHarness } from "../../../../support/watch-harness.ts"
 
 /** Something that an admin or a user does, in one transaction. */
 export type Act = () => Promise<TransactionReceipt>
@@ -34,6 +34,10 @@ export const startProtocolWatch = Effect.gen(function* () {
     return yield* waitFor("the chat has every match", told, ({ length }) => length >= items.length)
   })
 
+  let listed: ReadonlyArray<string> = []
+  const isOfController = ({ monitor }: Message) =>
+    monitor.includes("control-changed") || !listed.some((part) => monitor.includes(part))
+
   let seen = 0
   /** Returns the messages that have come since its last use. */
   const newMessages = Effect.map(delivered, (all) => {
@@ -56,6 +60,7 @@ export const startProtocolWatch = Effect.gen(function* () {
       ),
     /** Watches contracts by their names, with the defaults. */
     watch: Effect.fnUntraced(function* (contracts: Readonly<Record<string, { readonly address: Address }>>) {
+      listed = Object.values(contracts).map(({ address }) => idPart(address))
       yield* harness.pass(60)
       yield* harness.putWatch(Object.entries(contracts).map(([name, { address }]) => ({ name, address })))
       assert.deepStrictEqual((yield* newMessages).map(wording), [])
@@ -76,11 +81,12 @@ export const startProtocolWatch = Effect.gen(function* () {
       }
       assert.deepStrictEqual(wrong, {})
     }),
-    /** Runs the acts of users, and returns the wording of what `setting-changed` reports, by the act's name. */
+    /** Runs the acts of users, and returns the wording of what `setting-changed` reports, by the act's name. No controller's monitor may report one. */
     falseWarnings: Effect.fnUntraced(function* (acts: Readonly<Record<string, Act>>) {
       const reported: Record<string, ReadonlyArray<string>> = {}
       for (const [name, act] of Object.entries(acts)) {
         const messages = yield* messagesOf(act)
+        assert.deepStrictEqual(messages.filter(isOfController).map(wording), [], name)
         if (messages.some(isOfSettings)) reported[name] = messages.filter(isOfSettings).map(wording)
       }
       return reported
