@@ -109,3 +109,5 @@ export const examine = Effect.fnUntraced(function* (
     ],
   }
 })
+
+export const hasModules = ({ facts }: Contract): boolean => facts.powers.some(({ role }) => role === "module")

@@ -79,6 +79,21 @@ it.live("each change of a module gives one page and no warning, also if its acco
   }),
 )
 
+it.live("a Safe that gets the adapter pages for that, and for its modules from the inspection that follows", () =>
+  Effect.gen(function* () {
+    const { chain, contracts, watch, until, sampled, messages, monitors, told } = yield* startWatchHarness()
+    const safe = yield* wait(() => contracts.safe("1.4.1"))
+    yield* watch([safe])
+    const { install } = yield* wait(() => addSafe7579(chain, safe))
+    assert.strictEqual((yield* told(/EnabledModule/)).severity, "critical")
+    yield* until("it is inspected", () => Effect.map(monitors, (all) => all.some(({ id }) => id.endsWith("-modules"))))
+    yield* wait(() => contracts.execute(safe, safe, callData(...install(EXECUTOR))))
+    const pages = () => messages.filter(({ text }) => text.includes("was installed")).map(({ severity }) => severity)
+    yield* until("the module is reported", () => Effect.map(sampled, () => pages().length > 0))
+    assert.deepStrictEqual(pages(), ["critical"])
+  }),
+)
+
 it.live("a stored watch gains the modules at its next inspection, and reports no earlier one", () =>
   Effect.gen(function* () {
     const { chain, node, watch, sampled, refreshAfter, messages, expectPage } = yield* startWatchHarness()
