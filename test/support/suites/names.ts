@@ -3,7 +3,7 @@ export const SUITES = {
   extended: "the tests that need no other program, but take too long for npm test",
   integration: "the tests that need PostgreSQL, a browser, a broker or another program",
   slow: "the slow files, the scaled files at a larger size, the heaviest files of watches, and the mutants",
-  guarantees: "the part of slow with payments, payouts, the simulation, kills, incidents and releases",
+  guarantees: "the part of slow with payments, payouts, the simulation, kills and releases",
   "other-slow": "the rest of slow, of which .ci/run runs one shard",
   mutants: "the part of slow that breaks rules on purpose",
   installs: "installations of both packages, the documented programs, and the files for deployments",

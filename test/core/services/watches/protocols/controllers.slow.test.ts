@@ -132,7 +132,7 @@ it.live("a foreign delegate call, a malformed batch and an unknown execution eac
     assert.lengthOf(yield* linesOf(() => run(delegate(1))), 5)
     assertLines(yield* linesOf(() => run(delegate(2))), warning)
     for (let i = 3; i < 9; i++) assertLines(yield* linesOf(() => run({ to: BOB }, delegate(i))), warning)
-    const padding = Array.from({ length: 6_000 }, () => ({ to: BOB }))
+    const padding = Array.from({ length: 6_000 }, () => ({ to: BOB }) as const)
     assertLines(yield* linesOf(() => run(...padding, call(pools[0], "tune(uint256)", 1))), /unknown effects/)
     assertLines(yield* linesOf(() => run(batch(multiSend, [{ to: BOB }], "0x01"))), warning)
 
