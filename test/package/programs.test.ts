@@ -237,7 +237,7 @@ describe(".ci/run", () => {
   it("runs npm test as a newcomer does, then what every change must pass, and prints the time of each", () => {
     const suites = ["integration", "tarball", "guarantees"]
     const { stdout, ...result } = runCi()
-    assert.deepStrictEqual(result, { status: 0, runs: runsOf(...suites, "other-slow --shard=11/16") })
+    assert.deepStrictEqual(result, { status: 0, runs: runsOf(...suites, "other-slow --shard=11/20") })
     assert.deepStrictEqual(
       [...stdout.match(/(?<=^ +\d+ s {2}).*/gm)!],
       ["npm ci", "lint", "types", "test", "extended", "test:setup", ...suites, "shard", "in all"],
@@ -245,12 +245,12 @@ describe(".ci/run", () => {
   })
 
   it.each([
-    ["fffffff0", 16],
-    ["00000100", 1],
+    ["00000130", 20],
+    ["00000140", 1],
     ["", 1],
   ])("lets the commit %j choose shard %i, and prints how to repeat it", (commit, shard) => {
     const { stdout, runs } = runCi("none", ["shard"], { commit })
-    assert.deepStrictEqual(runs, ["run test:setup", `run test:suite -- other-slow --shard=${shard}/16`])
+    assert.deepStrictEqual(runs, ["run test:setup", `run test:suite -- other-slow --shard=${shard}/20`])
     assert.include(stdout, `npm ${runs[1]}\n`)
   })
 
