@@ -69,7 +69,7 @@ export function* describeRestore(restored: Restored): Iterable<string> {
   if (leftOut.length > 0) yield `Tables of other programs were not restored: ${leftOut.join(", ")}.`
   yield* describeConsequences(restored)
   for (const { network, after } of forgotten) {
-    yield `Warning: a reset after an earlier restore made receivers forget the matches of ${network} from block ${nextOf(after)} on.`
+    yield `Warning: since the backup, a rewind, reorganisation or reset made receivers forget the matches of ${network} from block ${nextOf(after)} on.`
     yield `  To deliver them again, start the server and run: ${rewindCommand(network, after, null)}`
   }
   if (isUnsafeMove) {

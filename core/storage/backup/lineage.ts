@@ -1,5 +1,5 @@
 /* How the database that a restore replaces, attached as `replaced`, is related to the backup. */
-import type { Cursor } from "../../model/cursor.ts"
+import { type Cursor, startOf } from "../../model/cursor.ts"
 import { DATABASE_ID, GENERATION, RESET_RECORD } from "../generation.ts"
 import { sql } from "../sql.ts"
 import { type Native, rows } from "../sqlite/native.ts"
@@ -54,4 +54,23 @@ export const forgottenAfter = (native: Native, network: string): Cursor | null =
     AND value = '' AND EXISTS (SELECT 1 FROM replaced.sinks WHERE json_valid(definition) AND definition ->> 'resets')`,
   ).get(network, RESET_RECORD)
   return reset === undefined ? null : { primary: reset[0], secondary: reset[1] }
+}
+
+/**
+ * The end of the last block that no rewind or reorganisation has changed for receivers since the backup, if that is before
+ * `resumed`, where the backup reads on. The replaced database must continue the backup.
+ *
+ * For example, the backup counts a payment in block 90 as delivered, and ends at block 100. A later rewind retracted that
+ * payment, and reading on from block 101 would never deliver it again. The result is then the end of block 89.
+ */
+export const rolledBackAfter = (native: Native, network: string, resumed: Cursor): Cursor | null => {
+  const isRetractedSince = "r.ended = 1 AND b.ended = 0"
+  // Late matches and those that a gate held are stored behind the cursor without any rollback.
+  const isReadAgain = "b.pk IS NULL AND r.late = 0 AND r.emission IS NULL"
+  const [first] = rows<readonly [number | null]>(
+    native,
+    `SELECT min(r.primary_pos) FROM replaced.matches r LEFT JOIN main.matches b USING (pk)
+    WHERE r.network = ? AND (r.primary_pos, r.secondary_pos) <= (?, ?) AND (${isRetractedSince} OR ${isReadAgain})`,
+  ).get(network, resumed.primary, resumed.secondary)!
+  return first === null ? null : startOf(first)
 }

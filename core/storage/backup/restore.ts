@@ -1,6 +1,6 @@
 import { basename } from "node:path"
 import { Clock, Effect } from "effect"
-import type { Cursor } from "../../model/cursor.ts"
+import { type Cursor, minCursor } from "../../model/cursor.ts"
 import { firstNumber, GENERATION, generationAt, restoredAt } from "../generation.ts"
 import { unknownMigration } from "../migrations/index.ts"
 import type { Native } from "../sqlite/native.ts"
@@ -9,7 +9,7 @@ import { auditRestore, type Consequences, readConsequences, rereadingIn } from "
 import type { Database } from "./database.ts"
 import { attempt, isDamage, MaintenanceFailed } from "./error.ts"
 import { checksumHolds, isStandardInput, openablePath, workFile } from "./file.ts"
-import { continuesBackup, forgottenAfter, wasRestoredSince } from "./lineage.ts"
+import { continuesBackup, forgottenAfter, rolledBackAfter, wasRestoredSince } from "./lineage.ts"
 import { markRestored, resumeCursor, setCounter, startGeneration } from "./new-generation.ts"
 import { column, counterOf, isIntact, migrationsOf, raiseLastKey, snapshot, useFile } from "./sqlite-file.ts"
 import { COUNTERS, GENERATED_KEYS } from "./tables.ts"
@@ -39,7 +39,7 @@ export interface Restored extends Consequences {
   readonly takenOver: TakenOver | null
   /** Whether a backup was moved although its server had not stopped cleanly, and so may have run on. */
   readonly isUnsafeMove: boolean
-  /** Where receivers were reset to before the backup's end, because an older backup was restored first. */
+  /** Where a reset, rewind or reorganisation has taken receivers back to since the backup, if that is before its end. */
   readonly forgotten: ReadonlyArray<{ readonly network: string; readonly after: Cursor }>
   /** The file that holds the replaced database. */
   readonly keptAs: string | null
@@ -93,17 +93,20 @@ const prepare = (native: Native, replaced: string | null, { file, mode, fixed, n
   if (replaced !== null) native.prepare("ATTACH ? AS replaced").run(replaced)
   native.exec("BEGIN")
   const isSuperseded = replaced !== null && wasRestoredSince(native)
-  const takenOver =
-    replaced !== null && mode !== "new-generation" && continuesBackup(native) ? takeOver(native, fixed) : null
+  const isContinued = replaced !== null && continuesBackup(native)
+  const takenOver = isContinued && mode !== "new-generation" ? takeOver(native, fixed) : null
   const isAllLost = takenOver === null && (mode !== "move" || isSuperseded)
   const networks = inBackup.map((network) => ({
     ...network,
     isLost: takenOver === null ? isAllLost : !takenOver.networks.includes(network.id),
   }))
   const lost = networks.filter(({ isLost }) => isLost)
-  const forgotten = lost.flatMap(({ id }) => {
-    const after = isSuperseded ? forgottenAfter(native, id) : null
-    return after === null ? [] : [{ network: id, after }]
+  const forgotten = lost.flatMap(({ id, cursor }) => {
+    const cursors = [
+      isSuperseded ? forgottenAfter(native, id) : null,
+      isContinued && isAllLost && cursor !== null ? rolledBackAfter(native, id, cursor) : null,
+    ].filter((after) => after !== null)
+    return cursors.length === 0 ? [] : [{ network: id, after: cursors.reduce(minCursor) }]
   })
   const isNewGeneration = isAllLost || lost.length > 0
   if (isNewGeneration) {

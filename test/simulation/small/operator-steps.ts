@@ -116,13 +116,14 @@ export const makeOperatorSteps = (scene: Scene, server: Server, ledger: Ledger, 
     log(`restore: ${way}`)
     if (way === "lost file") for (const suffix of ["", "-wal", "-shm"]) rmSync(scene.database + suffix, { force: true })
     const mode = way === "new generation" ? "new-generation" : "auto"
-    const { isNewGeneration } = await Effect.runPromise(restore(database, file, mode))
+    const { isNewGeneration, forgotten } = await Effect.runPromise(restore(database, file, mode))
     if (!isNewGeneration) return
     noteLoss?.()
     for (const customer of left) memberships.set(customer, ALWAYS)
     for (const customer of joined) await addWithPast(customer)
-    // The ledger may have taken back a block of the backup, for a rewind or for a fork that the chain has left again.
-    if (hasRewound || chain.mayHaveReturned()) await server.insist(rewindTo(0))
+    for (const { after } of forgotten) await server.insist(rewindTo(after.primary))
+    // Only the lost file knew whether a rewind, or a fork that the chain has left again, took back a block of the backup.
+    if (way === "lost file" && (hasRewound || chain.mayHaveReturned())) await server.insist(rewindTo(0))
   }
 
   return {
