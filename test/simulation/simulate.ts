@@ -56,7 +56,7 @@ if (process.env["SIMULATION_WORKER"] === undefined) {
   await (workers === 1 ? playHere() : Promise.all(Array.from({ length: workers }, playInWorker)))
   const list = failed.toSorted((a, b) => a - b).join(" ")
   console.log(
-    `${played} of ${count} seeds played in ${Math.round(process.uptime())} s, ${failed.length} failed: ${list}`,
+    `${played} of ${count} seeds played in ${Math.round(process.uptime())} s, ${failed.length} failed${list && `: ${list}`}`,
   )
   process.exitCode = failed.length > 0 || played < count ? 1 : 0
 } else await playForParent()

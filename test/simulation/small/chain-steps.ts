@@ -78,7 +78,7 @@ export const makeChainSteps = (scene: Scene) => {
     /** Mines a block with more payments than one commit holds. */
     mineCrowded: () => mine(1, () => newTransfers(170)),
     /** Whether the server may have left blocks that were later on the chain again. */
-    mayHaveReturned: () => !chain.isFinal && (hasReturned || chain.hasInventedBlocks()),
+    mayHaveReturned: () => !chain.isFinal && (hasReturned || chain.inventedForks.length > 0),
     areNodesWell: () => faulty.size === 0,
     /** Mines the blocks before the first start. A long past may have an old fork, on which a machine has stayed. */
     minePast: async () => {

@@ -1,6 +1,6 @@
 /* What a ledger may get and must hold, computed from the chain and the operator's changes. It shares no code with the runtime. */
 import { BlockWaits } from "../operators/block-waits.ts"
-import type { Chain } from "./chains/chain.ts"
+import type { Block, Chain } from "./chains/chain.ts"
 
 /** The fields of a match's event that identify a payment, on any chain. */
 export interface PaymentEvent {
@@ -41,6 +41,7 @@ export class Oracle {
   readonly #payments = new Map<string, { readonly customer: number; readonly block: number }>()
   #canonical = new Set<string>()
   #wait = Infinity
+  #notedInventedForks = 0
 
   constructor(chain: Chain, report: (violation: string) => void) {
     this.#chain = chain
@@ -51,28 +52,20 @@ export class Oracle {
   look(): void {
     const blocks = this.#chain.blocks()
     this.head = blocks.at(-1)!.number
-    this.#waits.note(blocks, this.#wait)
-    this.#canonical = new Set()
-    for (const block of blocks) {
-      for (const { customer, amount } of block.transfers) {
-        const name = nameOf({ block, value: `${amount}` })
-        this.#payments.set(name, { customer, block: block.number })
-        this.#canonical.add(name)
-      }
-    }
+    this.#canonical = new Set(this.#noteFork(blocks))
   }
 
   /** Notes the confirmations that the network and the ledger demand together from now on. */
   demand(wait: number): void {
+    this.#noteInventedForks()
     this.#wait = wait
     this.look()
   }
 
   /** Judges a payment at the moment when a ledger is told to credit it. */
   checkCredit(event: PaymentEvent): void {
+    this.#noteInventedForks()
     const [name, block] = [nameOf(event), this.#waits.of(event.block.hash)]
-    // Nothing tells a node's own fork from a real one. It must be retracted in the end.
-    if (block === undefined && this.#chain.hasInventedBlocks()) return
     if (block === undefined || !this.#is("allowed", name)) this.#report(`invented: ${name}`)
     else if (block.depth < block.wait) this.#report(`early: ${name} had ${block.depth} of ${block.wait} confirmations`)
   }
@@ -86,6 +79,24 @@ export class Oracle {
       ...orphaned.map((name) => `orphaned: ${name}`),
       ...held.filter((name, i) => held.indexOf(name) < i).map((name) => `doubled: ${name}`),
     ]
+  }
+
+  /** Notes the depths and payments of a fork's blocks, and returns the names of the payments. */
+  #noteFork(blocks: ReadonlyArray<Block>): ReadonlyArray<string> {
+    this.#waits.note(blocks, this.#wait)
+    return blocks.flatMap((block) =>
+      block.transfers.map(({ customer, amount }) => {
+        const name = nameOf({ block, value: `${amount}` })
+        this.#payments.set(name, { customer, block: block.number })
+        return name
+      }),
+    )
+  }
+
+  /** Notes the nodes' own forks. Nothing tells such a fork from a real one, so the same rules hold for its payments. */
+  #noteInventedForks(): void {
+    for (const fork of this.#chain.inventedForks.slice(this.#notedInventedForks)) this.#noteFork(fork)
+    this.#notedInventedForks = this.#chain.inventedForks.length
   }
 
   #is(status: "due" | "allowed", name: string): boolean {

@@ -68,6 +68,6 @@ export const startChain: StartChain = Effect.fnUntraced(function* (random, count
     },
     showOn: (node) => void (nodes[node]!.state.chain = chain),
     lie,
-    hasInventedBlocks: () => false,
+    inventedForks: [],
   } satisfies Chain
 })

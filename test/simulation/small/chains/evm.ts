@@ -2,6 +2,7 @@ import { Effect } from "effect"
 import plugin from "../../../../plugins/sources/evm-rpc/index.ts"
 import { FAULT_KINDS } from "../../../../server/devnet/simulated/catalog.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
+import type { NodeFault } from "../../../../server/devnet/simulated/fault.ts"
 import { answer } from "../../../../server/devnet/simulated/methods.ts"
 import { type SimulatedNode, simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, transfer, TRANSFER } from "../../../../server/devnet/simulated/transfer.ts"
@@ -68,7 +69,7 @@ export const startChain: StartChain = Effect.fnUntraced(function* (random, count
   const isAudited = random.chance(0.25)
   const chain = new SimulatedChain({ timestampOf: nowInSeconds })
   const nodes = yield* Effect.replicateEffect(simulatedNode(chain), count)
-  const lies = new Set<string>()
+  const inventedForks: Array<ReadonlyArray<Block>> = []
 
   const mine = (transfers: ReadonlyArray<Transfer>) => {
     const pool = FIRST_CHILD + random.between(0, 5)
@@ -86,13 +87,13 @@ export const startChain: StartChain = Effect.fnUntraced(function* (random, count
     chain.mine(1, logs, transactions)
   }
 
-  const blocks = (): ReadonlyArray<Block> => {
-    const logs = chain.canonicalLogs(1)
+  const blocksOf = (fork: ChainView): ReadonlyArray<Block> => {
+    const logs = fork.canonicalLogs(1)
     const hits = Map.groupBy(
       ([[TOKEN], "children"] as const).flatMap((tokens) => hitsOf({ id: "", tokens, above: null }, logs, () => 0)),
       ({ block }) => block,
     )
-    return chain.fromGenesis.map(({ number, hash, transactions }) => ({
+    return fork.fromGenesis.map(({ number, hash, transactions }) => ({
       number,
       hash,
       transfers: [...(hits.get(number) ?? []), ...transactions.map((one) => one.calls?.[0] ?? one)].map(
@@ -100,6 +101,15 @@ export const startChain: StartChain = Effect.fnUntraced(function* (random, count
       ),
     }))
   }
+
+  const recordingForks = (fault: NodeFault): NodeFault => ({
+    ...fault,
+    view: (honest) => {
+      const shown = fault.view!(honest)
+      if (inventedForks.at(-1)?.at(-1)?.hash !== shown.chain.head.hash) inventedForks.push(blocksOf(shown.chain))
+      return shown
+    },
+  })
 
   const lie: Chain["lie"] = (index) => {
     const kinds = random.pick([
@@ -111,8 +121,8 @@ export const startChain: StartChain = Effect.fnUntraced(function* (random, count
     const [node, fault] = [nodes[index]!, random.pick(kinds).make(random)]
     // Two nodes with the same lie would vouch for each other.
     if (nodes.some(({ faults }) => faults.values().some(({ name }) => name === fault.name))) return null
-    lies.add(fault.name)
-    return { says: `${fault.says} (${fault.name})`, end: node.misbehave(fault) }
+    const end = node.misbehave(fault.name === "own-fork" ? recordingForks(fault) : fault)
+    return { says: `${fault.says} (${fault.name})`, end }
   }
 
   return {
@@ -122,7 +132,7 @@ export const startChain: StartChain = Effect.fnUntraced(function* (random, count
     urls: nodes.map(({ url }) => url),
     isFinal: false,
     addressOf: (customer) => addressOf(FIRST_CUSTOMER + customer),
-    blocks,
+    blocks: () => blocksOf(chain),
     mine,
     abandon: (depth) => void chain.reorg(depth, { length: 0 }),
     snapshot: () => {
@@ -135,6 +145,6 @@ export const startChain: StartChain = Effect.fnUntraced(function* (random, count
     },
     showOn: (node) => void (nodes[node]!.chain = chain),
     lie,
-    hasInventedBlocks: () => lies.has("own-fork"),
+    inventedForks,
   } satisfies Chain
 })

@@ -66,6 +66,6 @@ export const startChain: StartChain = Effect.fnUntraced(function* (random, count
     },
     showOn: (node) => void (nodes[node]!.last = Infinity),
     lie: (node) => random.pick([lacksBlock, lacksBlock, prunes, refuses])(nodes[node]!),
-    hasInventedBlocks: () => false,
+    inventedForks: [],
   } satisfies Chain
 })
