@@ -1,4 +1,5 @@
 /* Follows the README's section "Four ways to use it", and the API's example of graphql-ws, as they are printed. */
+import { DatabaseSync } from "node:sqlite"
 import { assert, vi } from "vitest"
 import { codeBlocks } from "../support/code-blocks.ts"
 import { graphql } from "../support/graphql.ts"
@@ -23,6 +24,26 @@ export const installAsPrinted = (project: Project, source: string) => {
 
 const PATIENCE = { timeout: 100_000, interval: 250 }
 
+/** Waits until the README's action has credited and reverted, and its table holds exactly the credits that stand. */
+const assertKeepsLedger = async (project: Project, program: ReturnType<Project["start"]>) => {
+  await program.until(/credit (\w+): \d+[^]*revert \1/)
+  const database = new DatabaseSync(project.path("layer.db"), { readOnly: true })
+  try {
+    await vi.waitFor(() => {
+      const standing = new Map<string, object>()
+      for (const [, verb, id, amount] of program.output().matchAll(/(credit|revert) (\w+)(?:: (\d+))?/g)) {
+        if (verb === "credit") standing.set(id!, [id, amount])
+        else standing.delete(id!)
+      }
+      const rows = database.prepare("select id, amount from deposit").all().map(Object.values)
+      assert.isNotEmpty(rows)
+      assert.sameDeepMembers(rows, [...standing.values()])
+    }, PATIENCE)
+  } finally {
+    database.close()
+  }
+}
+
 /** Starts the demo in a project that has the packages, and tries each way on it. Only the ports are changed. */
 export const tryFourWays = async (project: Project, env: NodeJS.ProcessEnv = {}): Promise<void> => {
   // npx would not pass on the signal that stops the demo.
@@ -35,9 +56,12 @@ export const tryFourWays = async (project: Project, env: NodeJS.ProcessEnv = {})
 
   const save = (page: string, file: string) =>
     project.write(file, printed(page, "ts", `// ${file}\n`).replace("127.0.0.1:4000", new URL(url).host))
-  const assertPrints = async (page: string, file: string, output: RegExp) => {
+  const start = (page: string, file: string) => {
     save(page, file)
-    const program = project.start(["node", file], { ...env, RPC_URL: nodeUrl })
+    return project.start(["node", file], { ...env, RPC_URL: nodeUrl })
+  }
+  const assertPrints = async (page: string, file: string, output: RegExp) => {
+    const program = start(page, file)
     await program.until(output)
     await program.stop()
   }
@@ -46,6 +70,9 @@ export const tryFourWays = async (project: Project, env: NodeJS.ProcessEnv = {})
     assert.deepStrictEqual(errors, [])
     return data
   }
+
+  // It starts first, so that it can see the same reorganisation as the subscriber.
+  const ledger = start("README.md", "layer.ts")
 
   assert.include(await (await fetch(url, { headers: { accept: "text/html" } })).text(), "GraphiQL")
   await vi.waitFor(async () => {
@@ -59,7 +86,8 @@ export const tryFourWays = async (project: Project, env: NodeJS.ProcessEnv = {})
 
   await assertPrints("README.md", "live.ts", /"text":"[^"]*DEVD/)
   await assertPrints("docs/reference/api.md", "feed.ts", /MatchEmitted[^]*large-transfers[^]*MatchRetracted/)
-  await assertPrints("README.md", "layer.ts", /Transfer[^]*value/)
+  await assertKeepsLedger(project, ledger)
+  await ledger.stop()
 
   save("README.md", "my-plugins/hello.ts")
   await vi.waitFor(async () => {

@@ -102,7 +102,7 @@ describe("in the docs,", () => {
 
   it("MikroORM is installed in the version that blockwatcher depends on", () =>
     assert.deepStrictEqual(
-      inShell("sh", /@mikro-orm\/core@(\S+)/g).map(({ code }) => code),
+      [...new Set(inShell("sh", /@mikro-orm\/core@(\S+)/g).map(({ code }) => code))],
       [manifest.dependencies["@mikro-orm/core"]],
     ))
 

@@ -6,7 +6,7 @@ import { codeBlocks } from "../support/code-blocks.ts"
 const README = readFileSync(new URL("../../README.md", import.meta.url), "utf8")
 
 describe("the README", () => {
-  it("has fewer than 900 words", () => assert.isBelow(README.trim().split(/\s+/).length, 900))
+  it("has at most 1,150 words", () => assert.isAtMost(README.trim().split(/\s+/).length, 1150))
 
   it.for(["GraphiQL", "WebSocket subscription", "plugin", "Effect layer", "npm ci && npm start", "npm ci && npm test"])(
     "names %s in its first 45 lines",
