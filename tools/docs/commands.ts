@@ -3,7 +3,7 @@ import { Effect, Option } from "effect"
 import { CliOutput, Command, type HelpDoc } from "effect/cli"
 import { loadCommands } from "../../server/cli/commands.ts"
 import { version } from "../../server/package.ts"
-import { escaped, table } from "./table.ts"
+import { escaped, LIST, table } from "./table.ts"
 
 /** What `--help` would print, as data. */
 const helpOf = async (path: ReadonlyArray<string>): Promise<HelpDoc.HelpDoc> => {
@@ -36,8 +36,6 @@ const SHARED_FROM = 10
 
 /** A flag that at least this many subcommands of one command have is described under that command. */
 const SHARED_IN_GROUP_FROM = 3
-
-const LIST = new Intl.ListFormat("en-GB")
 
 interface Described {
   readonly path: ReadonlyArray<string>

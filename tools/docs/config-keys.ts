@@ -1,6 +1,6 @@
 import type { Schema } from "effect"
 import { jsonSchemaOf, type Shape } from "../../core/plugin/config/json-schema.ts"
-import { table } from "./table.ts"
+import { LIST, table } from "./table.ts"
 
 const code = (value: unknown) => `\`${JSON.stringify(value)}\``
 
@@ -25,5 +25,29 @@ export const rowsOf = ({ anyOf, properties = {}, required = [] }: Shape, parent?
 
 export const HEAD = ["key", "type", "default", "description"]
 
-export const configKeys = (plugin: { config: Schema.Top; sensitive?: ReadonlyArray<string> }): string =>
-  table(HEAD, rowsOf(jsonSchemaOf(plugin.config, plugin.sensitive) as Shape))
+interface Plugin {
+  readonly name: string
+  readonly config: Schema.Top
+  readonly sensitive?: ReadonlyArray<string>
+}
+
+/** Plugins that share a page and many keys. The table of the `first`, to which `link` leads, describes those keys. */
+const FAMILIES = [
+  { first: "evm-rpc", link: "[`evm-rpc`](#configuration)", others: ["evm-mempool"] },
+  { first: "nats", link: "[NATS](#nats)", others: ["amqp", "kafka"] },
+  { first: "slack", link: "[Slack](#slack)", others: ["discord", "telegram", "teams"] },
+]
+
+const configRows = ({ config, sensitive }: Plugin) => rowsOf(jsonSchemaOf(config, sensitive) as Shape)
+
+/** The table of each plugin's keys, under the plugin's name. */
+export const configTables = (plugins: ReadonlyArray<Plugin>): Array<[name: string, text: string]> =>
+  plugins.map((plugin) => {
+    const rows = configRows(plugin)
+    const family = FAMILIES.find(({ others }) => others.includes(plugin.name))
+    if (family === undefined) return [plugin.name, table(HEAD, rows)]
+    const described = new Set(configRows(plugins.find(({ name }) => name === family.first)!).map(String))
+    const own = rows.filter((cells) => !described.has(String(cells)))
+    const shared = rows.filter((cells) => described.has(String(cells))).map(([key]) => key!)
+    return [plugin.name, `${table(HEAD, own)}\n\n${LIST.format(shared)} are as for ${family.link}.`]
+  })

@@ -17,16 +17,19 @@ const tableNameOf = ([code, { cause = code }]: Entry): string => {
   return cause.startsWith("monitor_") ? "faults-of-monitors" : "other-faults"
 }
 
+/** Faults that differ only in their code share a row. */
 const tableOf = (entries: ReadonlyArray<Entry>): string => {
   const hasTexts = entries.some(([, { text }]) => text !== undefined)
+  const cellsOf = ([, row]: Entry) => [
+    row.severity,
+    ...(hasTexts ? [row.text ?? ""] : []),
+    row.withoutCommands ?? remedyOf(row, EXAMPLE),
+  ]
+  const nameOf = ([code, { cause = code }]: Entry) => (cause === code ? `\`${code}\`` : `\`${code}\` (\`${cause}\`)`)
+  const groups = Map.groupBy(entries, (entry) => cellsOf(entry).join())
   return table(
     ["code", "severity", ...(hasTexts ? ["meaning"] : []), "remedy"],
-    entries.map(([code, row]) => [
-      (row.cause ?? code) === code ? `\`${code}\`` : `\`${code}\` (\`${row.cause}\`)`,
-      row.severity,
-      ...(hasTexts ? [row.text ?? ""] : []),
-      row.withoutCommands ?? remedyOf(row, EXAMPLE),
-    ]),
+    Array.from(groups.values(), (same) => [same.map(nameOf).join(", "), ...cellsOf(same[0]!)]),
   )
 }
 

@@ -1,9 +1,9 @@
-/** Fills what stands between `<!-- npm run docs: NAME -->` and `<!-- end -->`. NAME is `commands`, `variables`, `metrics`, a plugin's folder, or a table of keys, faults or presets. */
+/** Fills what stands between `<!-- npm run docs: NAME -->` and `<!-- end -->`. NAME is `commands`, `variables`, `metrics`, a plugin's name, or a table of keys, faults or presets. */
 import { globSync, readFileSync } from "node:fs"
-import { basename, dirname, join } from "node:path"
+import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { commandSections } from "./commands.ts"
-import { configKeys } from "./config-keys.ts"
+import { configTables } from "./config-keys.ts"
 import { faultTables } from "./faults.ts"
 import { metricsTable } from "./metrics.ts"
 import { presetSections } from "./presets.ts"
@@ -19,6 +19,9 @@ const files = (pattern: string) => globSync(pattern, { cwd: root }).map((file) =
 
 /** The pages and generated types that differ from the definitions, each with the text that it should have. */
 export const stalePages = async (): Promise<Map<string, string>> => {
+  const modules = await Promise.all(
+    files("plugins/{sources,sinks}/*/index.ts").map((file) => import(pathToFileURL(file).href)),
+  )
   const parts = new Map([
     ["commands", await commandSections()],
     ["variables", variablesTable()],
@@ -26,10 +29,8 @@ export const stalePages = async (): Promise<Map<string, string>> => {
     ...resourceTables(),
     ...faultTables(),
     ...presetSections(),
+    ...configTables(modules.map((module) => module.default)),
   ])
-  for (const file of files("plugins/{sources,sinks}/*/index.ts")) {
-    parts.set(basename(dirname(file)), configKeys((await import(pathToFileURL(file).href)).default))
-  }
   const unused = new Set(parts.keys())
   const stale = new Map<string, string>()
   for (const page of files("docs/**/*.md")) {

@@ -4,11 +4,11 @@ import type { Shape } from "../../core/plugin/config/json-schema.ts"
 import { HEAD, rowsOf } from "./config-keys.ts"
 import { table } from "./table.ts"
 
-/** The keys of `gate` and `match` have their own tables. */
+/** The keys of `gate` and `match` have their own tables, and the page describes `id` once. */
 const keysTable = (shape: Shape): string =>
   table(
     HEAD,
-    rowsOf(shape).filter(([key]) => !/^`(gate|match)\./.test(key!)),
+    rowsOf(shape).filter(([key]) => key !== "`id`" && !/^`(gate|match)\./.test(key!)),
   )
 
 /** A key that several types of gate share has one row. */

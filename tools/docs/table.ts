@@ -5,6 +5,8 @@ export const escaped = (text: string): string =>
     .replaceAll("|", "\\|")
     .replaceAll(/\s+/g, " ")
 
+export const LIST = new Intl.ListFormat("en-GB")
+
 type Cells = ReadonlyArray<string>
 
 /** The cells are Markdown. */

@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { assert, describe, it } from "@effect/vitest"
@@ -5,7 +6,6 @@ import { Effect, Struct } from "effect"
 import { vi } from "vitest"
 import { follow } from "../../../client/index.ts"
 import type { SinkEvent } from "../../../core/index.ts"
-import { codeBlocks } from "../../support/code-blocks.ts"
 import { printed } from "../../support/guide-receiver.ts"
 import { waitForCheckpoint } from "../../support/network.ts"
 import { launchNode, temporaryFolder, writeFiles } from "../../support/process.ts"
@@ -188,8 +188,8 @@ describe("follow", () => {
 
   it.live("passes the manual's test vector, in pieces of any size", () =>
     Effect.gen(function* () {
-      const { code } = codeBlocks("json").find((block) => block.code.includes('"connections"'))!
-      const { connections, changes, error } = JSON.parse(code)
+      const vector = new URL("../../../docs/reference/feed-vector.json", import.meta.url)
+      const { connections, changes, error } = JSON.parse(readFileSync(vector, "utf8"))
       const asked: Array<unknown> = []
       const url = yield* startMock(async (request, response) => {
         const { stream } = connections[asked.length]
