@@ -21,6 +21,8 @@ export interface SeedsOptions {
    * values of lists are applied, and the cause of the `Conflict` is `WaitsShortened`.
    */
   readonly mayShorten?: ReadonlyArray<string>
+  /** @internal Set for the check of a folder that is refused in any case, because other files of it cannot be read. */
+  readonly isRefused?: boolean
   /** The paths in the directory that were not read. No watch leaves while one of them may hold it. */
   readonly ignored?: ReadonlyArray<string>
 }
@@ -39,7 +41,10 @@ export class Seeds extends Context.Service<
       options?: SeedsOptions,
     ) => Effect.Effect<number, Refused | Conflict | StorageError>
     /** Like `apply`, but stores nothing. */
-    readonly check: (files: ReadonlyArray<SeedFile>) => Effect.Effect<number, Refused | Conflict | StorageError>
+    readonly check: (
+      files: ReadonlyArray<SeedFile>,
+      options?: SeedsOptions,
+    ) => Effect.Effect<number, Refused | Conflict | StorageError>
   }
 >()("blockwatcher/Seeds") {
   static readonly layer: Layer.Layer<Seeds, never, Engine | Storage | Plugins | Egress | Secrets> = Layer.unwrap(

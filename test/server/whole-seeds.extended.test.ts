@@ -276,11 +276,20 @@ describe("a live folder", () => {
     }),
   )
 
-  it.live("has a critical fault while a refusal keeps new values out of a list", () =>
+  const longerList = { "lists/x.json": list("x", 1, 2) }
+  const otherChain = { ...network(0), config: { ...network(0).config, chain_id: 2 } }
+  it.live.each<readonly [string, Folder]>([
+    ["a broken draft", { "monitors/draft.yaml": "id: [", ...longerList }],
+    ["a conflict", { "networks/net.json": otherChain, ...longerList }],
+    ["an unreadable file", longerList],
+    ["a mistake in its own file", { "lists/x.json": "{" }],
+  ])("has a critical fault while %s keeps new values out of a list", ([reason, change]) =>
     Effect.gen(function* () {
-      const { write, follow, outcomeOf, runtime } = yield* setUp()
-      yield* Effect.andThen(write({ ...BASE, "lists/x.json": list("x", 1) }), follow)
-      yield* outcomeOf(write({ "monitors/draft.yaml": "id: [", "lists/x.json": list("x", 1, 2) }))
+      const { directory, write, follow, outcomeOf, runtime } = yield* setUp({ readsChain: true })
+      yield* Effect.andThen(write({ ...BASE, ...BEFORE_MOVE, "lists/x.json": list("x", 1) }), follow)
+      yield* waitForCheckpoint(runtime, "net", 1)
+      if (reason === "an unreadable file") symlinkSync("nothing", join(directory, "lists/link.yaml"))
+      assert.strictEqual(yield* outcomeOf(write(change)), "refused")
       const fault = (yield* Effect.provideContext(faults, runtime)).find(({ cause }) => cause === "seed_file_left_out")
       assert.include(fault?.text, "lists/x.json")
     }),

@@ -73,6 +73,20 @@ export const findLeftOut = Effect.fnUntraced(function* (current: CurrentDefiniti
   return { blockingFiles: [...blockingFiles], drafts }
 })
 
+/**
+ * The files of the stored lists that these seeds change or lack. While the seeds are refused, a new customer in such a file
+ * stays out of the list, and that customer's payments go unseen.
+ */
+export const unappliedLists = (current: CurrentDefinitions, seeds: ReadonlyArray<Seed>): ReadonlyArray<string> => {
+  const seedOf = recordsOf(seeds.map((seed) => ({ ...seed, id: idOf(seed) })))
+  const { records, followed } = current.catalog.seeds
+  const paths = records.flatMap(({ kind, id, hash }) => {
+    if (kind !== "list" || seedOf(kind, id)?.hash === hash) return []
+    return (seedOf(kind, id) ?? followed(kind, id))?.path ?? []
+  })
+  return [...new Set(paths.map(fileOf))]
+}
+
 /** Why no other file's change is applied while these files are left out. */
 export const blockedBy = (blockingFiles: ReadonlyArray<string>): Conflict =>
   new Conflict({

@@ -27,8 +27,8 @@ export const findShorterWaits = (
   }),
 ]
 
-/** A way from a network to a sink that may keep a ledger. */
-interface Way {
+/** A path from a network to a sink that may keep a ledger. */
+interface DeliveryPath {
   readonly network: string
   readonly sink: string
 }
@@ -48,7 +48,7 @@ const usersOfLists = (
 }
 
 /**
- * Names the monitors through which a set may send payments on a way with a shorter wait. For example, a monitor moves from
+ * Names the monitors through which a set may send payments on a path with a shorter wait. For example, a monitor moves from
  * a sink with 12 confirmations to one with none, or takes over a token that another monitor sent to the first sink.
  */
 export const findMonitorsThatWaitLess = (
@@ -59,31 +59,33 @@ export const findMonitorsThatWaitLess = (
   const networks = [...catalog.networks.values(), ...set.networks].map(({ definition }) => definition)
   const networkWaits = new Map(networks.map((network) => [network.id, networkWaitOf(plugins, network)]))
   const sinks = new Map(set.sinks.map(({ definition }) => [definition.id, definition]))
-  const waitsOn = ({ network, sink }: Way) => [
+  const waitsOn = ({ network, sink }: DeliveryPath) => [
     networkWaits.get(network) ?? 0,
     confirmationsOn(sinks.has(sink) ? sinks.get(sink)!.confirmations : catalog.sinkWaits.get(sink), network) ?? 0,
   ]
   const isDestination = (sink: string) =>
     sinks.has(sink) ? plugins.sink(sinks.get(sink)!.module)?.destination : catalog.isDestination(sink)
-  const waysOf = ({ network }: MonitorDefinition, ids: ReadonlyArray<string>): ReadonlyMap<string, Way> =>
+  const pathsOf = ({ network }: MonitorDefinition, ids: ReadonlyArray<string>): ReadonlyMap<string, DeliveryPath> =>
     new Map(ids.filter((id) => !isDestination(id)).map((sink) => [`${network} ${sink}`, { network, sink }]))
-  const waysBefore = (id: string) => {
+  const storedPathsOf = (id: string) => {
     const stored = catalog.monitors.get(id)?.stored.definition
-    return stored?.enabled ? waysOf(stored, catalog.effectiveSinks(stored)) : new Map<string, Way>()
+    return stored?.enabled ? pathsOf(stored, catalog.effectiveSinks(stored)) : new Map<string, DeliveryPath>()
   }
   const narrowed = set.monitors.flatMap(({ stored }) => (isNarrowed(catalog, stored) ? stored.definition : []))
-  const givenUp = [...narrowed, ...usersOfLists(catalog, set, "remove")].map(({ id }) => waysBefore(id))
-  const distinct = [...new Map(givenUp.map((ways) => [[...ways.keys()].join(), ways])).values()]
+  const pathsOfNarrowed = [...narrowed, ...usersOfLists(catalog, set, "remove")].map(({ id }) => storedPathsOf(id))
+  const distinctPaths = [...new Map(pathsOfNarrowed.map((paths) => [[...paths.keys()].join(), paths])).values()]
   const { routes, concerned } = routingAfter(catalog, set, new Set())
-  const takers = new Map([...usersOfLists(catalog, set, "add"), ...concerned].map((one) => [one.id, one]))
-  return [...takers.values()].flatMap((monitor) => {
-    const ofNetwork = distinct.filter((ways) => ways.values().some(({ network }) => network === monitor.network))
-    const after = waysOf(monitor, monitor.enabled ? levelsOf(monitor).flatMap((level) => routes.of(level)) : [])
-    const isShorterThan = (before: ReadonlyMap<string, Way>) =>
+  const candidates = new Map([...usersOfLists(catalog, set, "add"), ...concerned].map((one) => [one.id, one]))
+  return [...candidates.values()].flatMap((monitor) => {
+    const narrowedOnNetwork = distinctPaths.filter((paths) =>
+      paths.values().some(({ network }) => network === monitor.network),
+    )
+    const after = pathsOf(monitor, monitor.enabled ? levelsOf(monitor).flatMap((level) => routes.of(level)) : [])
+    const isShorterThan = (before: ReadonlyMap<string, DeliveryPath>) =>
       after
         .entries()
-        .some(([key, way]) => !before.has(key) && before.values().some((old) => lostWait(waitsOn(old), waitsOn(way))))
-    return [waysBefore(monitor.id), ...ofNetwork].some(isShorterThan) ? `monitor ${monitor.id}` : []
+        .some(([key, path]) => !before.has(key) && before.values().some((old) => lostWait(waitsOn(old), waitsOn(path))))
+    return [storedPathsOf(monitor.id), ...narrowedOnNetwork].some(isShorterThan) ? `monitor ${monitor.id}` : []
   })
 }
 
