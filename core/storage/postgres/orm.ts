@@ -11,10 +11,7 @@ import { clientOptions, type OnConnect } from "./session.ts"
 
 const LONGEST_CLOSE = "2 seconds"
 
-/**
- * Closes a MikroORM, with a timeout. A connection that broke during COMMIT or ROLLBACK never returns to its pool, and
- * the pool would wait for it forever.
- */
+/** Closes a MikroORM, with a timeout, because its pool waits for every connection that is still in use. */
 export const closeOrm = (orm: Pick<MikroORM, "close">): Effect.Effect<void> =>
   Effect.promise(() => orm.close(true)).pipe(Effect.interruptible, Effect.timeoutOption(LONGEST_CLOSE), Effect.asVoid)
 

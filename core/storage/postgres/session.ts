@@ -1,3 +1,4 @@
+import { releaseBrokenClients } from "./broken-clients.ts"
 import type { NativeClient } from "./native.ts"
 import { prepareMarked } from "./prepared.ts"
 import { Silence } from "./error.ts"
@@ -73,6 +74,7 @@ export const clientOptions = (use: ClientUse, onConnect?: OnConnect) => ({
   keepAliveInitialDelayMillis: SILENCE_MS,
   max: CONNECTIONS,
   idleTimeoutMillis: IDLE_MS,
+  onPoolCreated: releaseBrokenClients,
   onConnect: async (client: NativeClient) => {
     await start[use](client)
     await onConnect?.(client)

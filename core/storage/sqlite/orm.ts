@@ -42,7 +42,10 @@ class SharedDialect extends NodeSqliteDialect {
     const native = this.#native
     const mutex = this.#mutex
     const shared = new SharedConnection(native)
-    const run = (statement: string) => async () => void native.exec(statement)
+    const run = (statement: string) => async () => {
+      shared.requireBegun()
+      native.exec(statement)
+    }
 
     /** Begins a transaction, and releases `mutex` while it waits for another connection's lock. */
     const begin = Effect.suspend(() => {
@@ -61,8 +64,13 @@ class SharedDialect extends NodeSqliteDialect {
     return {
       init: async () => {},
       acquireConnection: () => Effect.runPromise(Effect.as(mutex.take(1), shared)),
-      releaseConnection: async () => void (await Effect.runPromise(mutex.release(1))),
-      beginTransaction: async () => void (await Effect.runPromise(begin)),
+      releaseConnection: async () => {
+        shared.failedBegin = null
+        await Effect.runPromise(mutex.release(1))
+      },
+      beginTransaction: async () => {
+        await Effect.runPromise(begin).catch((cause: unknown) => (shared.failedBegin = { cause }))
+      },
       commitTransaction: run("COMMIT"),
       // SQLite may already have rolled back after a failed commit.
       rollbackTransaction: async () => {
@@ -78,6 +86,11 @@ class SharedDialect extends NodeSqliteDialect {
 }
 
 class SharedConnection implements DatabaseConnection {
+  /**
+   * Why the current transaction could not begin. Its statements and its commit fail with that cause. BEGIN itself must
+   * not fail, because MikroORM would then never release the connection, and the whole runtime would wait for it.
+   */
+  failedBegin: { readonly cause: unknown } | null = null
   readonly #native: Native
   readonly #prepared = new BoundedMap<string, Statement>(PREPARED)
 
@@ -85,7 +98,12 @@ class SharedConnection implements DatabaseConnection {
     this.#native = native
   }
 
+  requireBegun(): void {
+    if (this.failedBegin !== null) throw this.failedBegin.cause
+  }
+
   async executeQuery<R>(query: CompiledQuery): Promise<Result<R>> {
+    this.requireBegun()
     try {
       return this.#execute(query)
     } catch (cause) {
@@ -95,6 +113,7 @@ class SharedConnection implements DatabaseConnection {
   }
 
   async *streamQuery<R>(query: CompiledQuery): AsyncGenerator<{ rows: Array<R> }> {
+    this.requireBegun()
     for (const row of this.#native.prepare<R>(query.sql).iterate(...valuesOf(query))) yield { rows: [row] }
   }
 

@@ -50,6 +50,32 @@ describe("a program's transaction over the runtime's connection", () => {
     }).pipe(Effect.scoped),
   )
 
+  it.live("lets go of the connection if it cannot begin, because writes are refused", () =>
+    Effect.gen(function* () {
+      const { storage, execute, write, texts } = yield* opened(file("refused.db"))
+      yield* execute("pragma query_only = on")
+      yield* Effect.flip(write("refused"))
+      assert.isNull(yield* storage.pipeline("net"))
+      yield* execute("pragma query_only = off")
+      yield* Effect.all([write("first"), write("second")], { concurrency: 2 })
+      assert.deepStrictEqual(yield* texts, ["first", "second"])
+    }).pipe(Effect.scoped),
+  )
+
+  it.live("lets go of the connection if another connection holds the lock for too long", () =>
+    Effect.gen(function* () {
+      const path = file("locked-for-long.db")
+      const { storage, write, texts } = yield* opened(path)
+      const { native: other } = yield* open(path)
+      other.exec("BEGIN IMMEDIATE")
+      yield* Effect.flip(write("too late"))
+      other.exec("COMMIT")
+      yield* storage.claim("net", lease())
+      yield* write("in time")
+      assert.deepStrictEqual(yield* texts, ["in time"])
+    }).pipe(Effect.scoped),
+  )
+
   it.live("lets go of the connection when SQLite has taken it back already, as on a full disk", () =>
     Effect.gen(function* () {
       const { storage, execute, write, texts } = yield* opened(file("full.db"))
