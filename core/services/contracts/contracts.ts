@@ -17,7 +17,7 @@ import type { StorageError } from "../../storage/error.ts"
 import { Storage } from "../../storage/storage.ts"
 import { inspectAddress } from "../presets/presets.ts"
 import type { Backtests } from "../trials/backtests.ts"
-import { type ProfileView, profileView } from "../watches/profile.ts"
+import { blindSpotsInWatch, type ProfileView, profileView } from "../watches/profile.ts"
 import { type Holding, largestFirst, makeHoldings } from "./holdings.ts"
 import { type MissingPreset, missingPresets } from "./missing-presets.ts"
 import { findWatched, type Watched, type WatchedAddress } from "./watched.ts"
@@ -159,8 +159,8 @@ export const makeContractQueries = Effect.fnUntraced(function* (
         duration: INSPECTIONS.waitS * 1000,
         orElse: tooBusy,
       })
-      const { summary, blindSpots = [], suggestions, proxies } = inspection
-      return { summary, blindSpots, suggestions, proxies, inspectedAt: yield* Clock.currentTimeMillis }
+      const { summary, blindSpots = [], closedByWatch = [], suggestions, proxies } = inspection
+      return { summary, blindSpots, closedByWatch, suggestions, proxies, inspectedAt: yield* Clock.currentTimeMillis }
     }),
     {
       capacity: INSPECTIONS.kept,
@@ -269,18 +269,17 @@ export const makeContractQueries = Effect.fnUntraced(function* (
     coverage: Effect.fnUntraced(function* (network, address) {
       const { definition, revision } = yield* known(network)
       if (plugins.source(definition.module)?.presets === undefined) return null
-      const {
-        suggestions,
-        proxies: _,
-        ...inspected
-      } = yield* Cache.get(inspections, [network, address, revision] as const)
+      const inspection = yield* Cache.get(inspections, [network, address, revision] as const)
+      const { summary, suggestions, inspectedAt } = inspection
       const watched = yield* watchedOn(network)
       if (watched === null) return yield* new NotFound({ resource: `network "${network}"` })
       const existing = new Map(monitors.ordered(network).map((entry) => [idOf(entry), entry.stored]))
       const canonical = watched.plugin.address.parse(address) ?? address
       const implementationOf = yield* proxyOf(network, revision, canonical, watched)
       const missing = implementationOf === null ? missingPresets(canonical, suggestions, watched, existing) : []
-      return { ...inspected, implementationOf, missing }
+      const isInWatch = watches.addresses.has(addressKey({ network, address: canonical }))
+      const blindSpots = isInWatch ? blindSpotsInWatch(inspection) : inspection.blindSpots
+      return { summary, blindSpots, inspectedAt, implementationOf, missing }
     }),
   }
 })

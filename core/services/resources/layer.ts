@@ -1,10 +1,12 @@
 import { Clock, Effect, Layer, Result, Stream } from "effect"
 import { isBuiltInSink, unpausable } from "../../actions/sink.ts"
 import { Conflict, NotFound } from "../../definitions/error.ts"
+import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
 import { describeLeftover } from "../../definitions/seeds/leftovers.ts"
 import { MonitorLists } from "../../flow/lists/monitor-lists.ts"
 import type { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../../model/resource.ts"
 import type { Match } from "../../model/sink-event.ts"
+import { addressKey } from "../../model/watch.ts"
 import type { Egress } from "../../plugin/egress.ts"
 import { Plugins } from "../../plugin/registry.ts"
 import type { Secrets } from "../../plugin/secrets.ts"
@@ -34,6 +36,7 @@ import { testMonitor } from "../trials/test-monitor.ts"
 import { makeRecogniseNode } from "../presets/recognise-node.ts"
 import { makeSinkTrials } from "../trials/try-sink.ts"
 import { monitorView, networkView, ruleViews, sinkView } from "./views-of.ts"
+import { blindSpotsInWatch } from "../watches/profile.ts"
 import { watchView } from "../watches/views.ts"
 import { Resources, type ResumeOptions } from "../resources.ts"
 
@@ -174,10 +177,13 @@ const make = Effect.gen(function* () {
     presets: Effect.provideContext(listPresets, context),
     inspectAddress: Effect.fn("Resources.inspectAddress")(function* (network, address, { vouched, abis, cohort } = {}) {
       const { definition } = yield* known(network)
-      return yield* Effect.provideContext(
+      const inspection = yield* Effect.provideContext(
         inspectAddress(backtests, definition, address, { vouched, abis, cohort }),
         context,
       )
+      const canonical = pluginOfNetwork(plugins, definition)?.address.parse(inspection.address) ?? inspection.address
+      const isInWatch = catalog.watches.addresses.has(addressKey({ network, address: canonical }))
+      return isInWatch ? { ...inspection, blindSpots: blindSpotsInWatch(inspection) } : inspection
     }),
     advise: Effect.fn("Resources.advise")(function* (inspection, preset, fired) {
       const { definition } = yield* known(inspection.network)

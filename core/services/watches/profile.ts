@@ -11,15 +11,23 @@ export interface ProfileView extends Profile {
   readonly controllerMonitors: ReadonlyArray<string>
 }
 
+/** The blind spots that an address still has when it is in a watch. */
+export const blindSpotsInWatch = ({
+  blindSpots,
+  closedByWatch,
+}: Pick<Inspection, "blindSpots" | "closedByWatch">): ReadonlyArray<string> => [
+  ...new Set(blindSpots).difference(new Set(closedByWatch)),
+]
+
 /** The part of an inspection that a derivation stores for people. It leaves out the blind spots that a watch closes. */
 export const profileOf = (inspection: Inspection): Profile => {
-  const { control = null, signers = [], proxies, holdings = [], blindSpots = [], closedByWatch = [] } = inspection
+  const { control = null, signers = [], proxies, holdings = [] } = inspection
   return {
     control: control && [...control, ...signers],
     ...(inspection.parties && { parties: inspection.parties }),
     proxies: proxies.map(({ kind, implementations }) => ({ kind, implementations })),
     held: holdings,
-    blindSpots: [...new Set(blindSpots)].filter((text) => !closedByWatch.includes(text)),
+    blindSpots: blindSpotsInWatch(inspection),
   }
 }
 

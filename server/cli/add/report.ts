@@ -5,8 +5,11 @@ import type { PlacedMonitor } from "../../../core/services/presets/offers/existi
 import { hasLevels } from "../../../core/services/presets/offers/former-limits.ts"
 import { isDue, type Offer, type Subject, valuesText } from "../../../core/services/presets/offers/offers.ts"
 import { outlookOf } from "../../../core/services/presets/offers/outlook.ts"
+import { blindSpotsInWatch } from "../../../core/services/watches/profile.ts"
 import { oneLine } from "../client/table.ts"
 import { idOf, type ReadSeeds, sinksIn } from "../offline.ts"
+import type { WatchSeed } from "../watch/file.ts"
+import { watchOf } from "./watched.ts"
 
 /* What `add` says, as paragraphs. */
 
@@ -72,9 +75,19 @@ const omission = ({ preset, missing, monitors, leftOut }: Offer, taken: Readonly
   return [leftOut ?? `${preset.name} was not chosen.`]
 }
 
+/** What stays unseen at an address. A watch that lists it closes some blind spots, but only with its own monitors. */
+const blindSpotsOf = (inspection: Subject["inspection"], watches: ReadonlyArray<WatchSeed>): ReadonlyArray<string> => {
+  const watch = watchOf(inspection, watches)
+  if (watch === undefined) return inspection.blindSpots ?? []
+  return [
+    ...blindSpotsInWatch(inspection),
+    `The watch ${watch.id} does not update monitors that are in files. The console's page Contracts lists what the watch itself misses.`,
+  ]
+}
+
 /** What is watched, what is not, and what that costs. */
 export const coverage = Effect.fnUntraced(function* (
-  subject: Subject,
+  subject: Subject & { readonly watches: ReadonlyArray<WatchSeed> },
   seeds: ReadSeeds,
   chosen: Chosen,
   command: string,
@@ -121,7 +134,7 @@ export const coverage = Effect.fnUntraced(function* (
         .map(({ preset, values, widened }) => widened ?? `${preset.name} has ${valuesText(values)}`),
     ]),
     ...section("Not watched", [
-      ...(inspection.blindSpots ?? []),
+      ...blindSpotsOf(inspection, subject.watches),
       ...all.filter((one) => !running.includes(one)).map(({ definition }) => `${definition["id"]} is disabled.`),
     ]),
     ...section(

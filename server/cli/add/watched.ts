@@ -11,6 +11,14 @@ const stringsIn = (value: unknown): ReadonlyArray<string> => {
   return Predicate.isObjectOrArray(value) ? Object.values(value).flatMap(stringsIn) : []
 }
 
+/** The watch that lists the inspected address, if any. */
+export const watchOf = ({ network, address }: Subject["inspection"], watches: ReadonlyArray<WatchSeed>) =>
+  watches.find(({ addresses }) =>
+    addresses.some(
+      (entry) => entry.network === network && pastedId(entry.address).toLowerCase() === address.toLowerCase(),
+    ),
+  )
+
 /**
  * By id, the watch that derives each of these monitors. A file would take such a monitor from it. Only the address itself
  * and its controllers are looked for in the watches, since any other would cost an inspection.

@@ -7,6 +7,7 @@ import type { PlacedMonitor } from "../../../core/services/presets/offers/existi
 import { distinct } from "../../../core/services/presets/offers/offers.ts"
 import { about, outlookOf } from "../../../core/services/presets/offers/outlook.ts"
 import type { InspectionView } from "../../../core/services/presets/presets.ts"
+import { blindSpotsInWatch } from "../../../core/services/watches/profile.ts"
 import { section } from "../add/report.ts"
 import { saidOnce } from "../client/said-once.ts"
 import { oneLine, table } from "../client/table.ts"
@@ -75,10 +76,9 @@ const nameSome = (some: ReadonlyArray<Surveyed>, all: ReadonlyArray<Surveyed>): 
 /** Says each blind spot once, under the addresses that have it. Those that the most addresses share come last. */
 const blindSpotsOf = (all: ReadonlyArray<Surveyed>): ReadonlyArray<string> => {
   const inspected = all.filter(({ result }) => Result.isSuccess(result))
-  const pairs = inspected.flatMap((surveyed) => {
-    const { blindSpots, closedByWatch } = previewOf(surveyed)!.inspection
-    return [...new Set(blindSpots).difference(new Set(closedByWatch))].map((text) => ({ surveyed, text }))
-  })
+  const pairs = inspected.flatMap((surveyed) =>
+    blindSpotsInWatch(previewOf(surveyed)!.inspection).map((text) => ({ surveyed, text })),
+  )
   const spots = Array.from(
     Map.groupBy(pairs, ({ text }) => text),
     ([text, own]) => ({ text, some: own.map(({ surveyed }) => surveyed) }),

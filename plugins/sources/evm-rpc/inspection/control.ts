@@ -237,7 +237,7 @@ const UNSEEN: ReadonlyArray<Unseen> = [
   [
     (facts) => standardsOf(facts).some(({ roles, traits }) => roles !== undefined && !traits.includes("oneRole")),
     (which) =>
-      `Of the roles of ${which}, only those that the standard gives control are followed, such as the default admin role, ADMIN_ROLE, PROPOSER_ROLE and UPGRADER_ROLE. If a Safe with another role, such as that of a risk admin, gets new owners, or a timelock with one schedules a call, that is not seen unless you watch that holder. Nor is a role that is granted without an event.`,
+      `Of the roles of ${which}, none is followed except those that the standard gives control, such as the default admin role, ADMIN_ROLE, PROPOSER_ROLE and UPGRADER_ROLE. If a Safe with another role, such as that of a risk admin, gets new owners, or a timelock with one schedules a call, that is not seen unless you watch that holder. Nor is a role that is granted without an event.`,
   ],
   [
     (facts) => otherPowersOver({ facts }).length > MAX_OTHER_POWERS,
@@ -264,7 +264,7 @@ const UNSEEN: ReadonlyArray<Unseen> = [
 ]
 
 export const LATER_CONTROL =
-  "A new owner, admin or implementation is reported. Unless the address is in a watch, it is itself watched only after you add this address again."
+  "Unless the address is in a watch, a later owner, admin or implementation is not itself watched until you add the address again. Only the change is reported."
 
 const unseenIn = (contracts: ReadonlyArray<Contract>): ReadonlyArray<string> => [
   ...UNSEEN.flatMap(([holds, text]) => {

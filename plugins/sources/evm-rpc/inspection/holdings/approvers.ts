@@ -13,6 +13,6 @@ export const knownApprovers = ({ tokens, major }: Holdings): ReadonlyArray<strin
 /** The blind spot of a wallet that knows more tokens than the predicate lists. */
 export const approvalBlindSpots = (holdings: Holdings): ReadonlyArray<string> => {
   const unlisted = knownApprovers(holdings).slice(MAX_APPROVERS)
-  const text = `An unlimited approval in somebody else's transaction, as by a permit, warns for at most ${MAX_APPROVERS} contracts. For these tokens it is only info: ${firstFew(unlisted, 5)}.`
+  const text = `An unlimited approval in somebody else's transaction, as by a permit, does not warn beyond the first ${MAX_APPROVERS} contracts. For these tokens it is only info: ${firstFew(unlisted, 5)}.`
   return unlisted.length > 0 ? [text] : []
 }
