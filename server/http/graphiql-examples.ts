@@ -172,6 +172,93 @@ query Activity {
 }
 `
 
+/**
+ * Makes dead letters and replays them. Its network comes first and needs the demo's variable, so that any other server
+ * refuses the step before anything is stored. The confirmations keep the demo's reorganisations from retracting a dead
+ * letter, which could then not be replayed.
+ */
+const THROTTLE = `# In the demo, a throttle makes dead letters,
+# and you replay them. Press the run button,
+# and choose each of the four steps in turn.
+
+# 1. Sends every transfer to a sink that takes
+# one an hour. The others become dead letters.
+mutation Throttle {
+  putNetwork(
+    input: {
+      id: "throttle-demo"
+      plugin: {
+        evm_rpc: {
+          chain_id: 31337
+          urls: ["env:BLOCKWATCHER_DEVNET_URL"]
+          confirmations: 5
+          poll_interval_ms: 500
+        }
+      }
+    }
+  ) { id }
+  putSink(
+    input: {
+      id: "throttle-demo"
+      plugin: { log: { format: json } }
+      throttle: {
+        maxDeliveries: 1
+        windowMs: 3600000
+      }
+      # With DURABLE, the others would wait.
+      buffer: MEMORY
+    }
+  ) { id }
+  putMonitor(
+    input: {
+      id: "throttle-demo"
+      network: "throttle-demo"
+      title: "Any transfer"
+      severity: INFO
+      select: {
+        evm_rpc: {
+          event: {
+            event: "event Transfer(address indexed from, address indexed to, uint256 value)"
+            include: [token]
+          }
+        }
+      }
+      sinks: ["throttle-demo"]
+    }
+  ) { id }
+}
+
+# 2. After a few seconds, lists the dead letters.
+# The console's overview shows their fault too.
+query DeadLetters {
+  deadLetters(sink: "throttle-demo", first: 3) {
+    totalCount
+    nodes { matchId reason }
+  }
+  faults { text remedy }
+}
+
+# 3. Stops the monitor, and replays them, which
+# ignores the throttle. The demo's terminal
+# prints a line for each, and the fault ends.
+mutation Replay {
+  updateMonitor(
+    input: { id: "throttle-demo", enabled: false }
+  ) { enabled }
+  replayDeadLetters(
+    sink: "throttle-demo"
+    first: 10000
+  ) { delivered failed skipped }
+}
+
+# 4. Removes what the first step added.
+mutation CleanUp {
+  deleteMonitor(id: "throttle-demo", discard: true)
+  deleteSink(id: "throttle-demo", discard: true)
+  deleteNetwork(id: "throttle-demo")
+}
+`
+
 /** The operations in GraphiQL's tabs. */
 export const EXAMPLES: ReadonlyArray<string> = [
   OVERVIEW,
@@ -181,6 +268,7 @@ export const EXAMPLES: ReadonlyArray<string> = [
   MATCHES,
   CHANGE_KEY,
   RETRACTIONS,
+  THROTTLE,
   ATTENTION,
   ACTIVITY,
 ]

@@ -116,7 +116,7 @@ layer(server, { excludeTestServices: true })("what a console asks", (it) => {
   })
 
   test("GraphiQL's queries run", async (url) => {
-    for (const example of EXAMPLES) if (/^query /m.test(example)) await graphqlData(url, example)
+    for (const example of EXAMPLES) if (!/^(mutation|subscription) /m.test(example)) await graphqlData(url, example)
   })
 
   test("plugins have schemas", async (url) => {

@@ -107,30 +107,47 @@ describe("GraphiQL in a browser", () => {
     }).pipe(Effect.scoped),
   )
 
-  it.live("leads from a network to a first match of the demo, and then changes one key", () =>
-    Effect.gen(function* () {
-      const demo = yield* launchNode([BIN, "devnet"], { cwd: yield* temporaryFolder, env: { BLOCKWATCHER_PORT: "0" } })
-      const origin = () => /open (http:\/\/[\d.:]+)/i.exec(demo.output.stdout + demo.output.stderr)?.[1]
-      yield* demo.waitUntil("the demo prints its address", () => origin() !== undefined)
-      const { context } = yield* launchBrowser
-      yield* Effect.promise(async () => {
-        const page = await context.newPage()
-        page.setDefaultTimeout(PATIENCE_MS)
-        await page.goto(`${origin()}/graphql`)
-        const run = async (tab: string, result: string) => {
-          await openTab(page, tab)
-          await execute(page)
-          await shows(page, result)
-        }
-        await run("AddNetwork", `"putNetwork": {`)
-        await run("AddSink", `"putSink": {`)
-        await run("AddMonitor", `"putMonitor": {`)
-        await run("Matches", `"monitor": "example"`)
-        await stop(page)
-        await run("ChangeKey", `"predicate": "args.value > 1000 * 1000000"`)
-        await shows(page, `"severity": "INFO"`)
-      })
-    }).pipe(Effect.scoped),
+  it.live(
+    "leads from a network to a first match of the demo, changes one key, and offers the steps of a throttle",
+    () =>
+      Effect.gen(function* () {
+        const demo = yield* launchNode([BIN, "devnet"], {
+          cwd: yield* temporaryFolder,
+          env: { BLOCKWATCHER_PORT: "0" },
+        })
+        const origin = () => /open (http:\/\/[\d.:]+)/i.exec(demo.output.stdout + demo.output.stderr)?.[1]
+        yield* demo.waitUntil("the demo prints its address", () => origin() !== undefined)
+        const { context } = yield* launchBrowser
+        yield* Effect.promise(async () => {
+          const page = await context.newPage()
+          page.setDefaultTimeout(PATIENCE_MS)
+          await page.goto(`${origin()}/graphql`)
+          const run = async (tab: string, result: string) => {
+            await openTab(page, tab)
+            await execute(page)
+            await shows(page, result)
+          }
+          await run("AddNetwork", `"putNetwork": {`)
+          await run("AddSink", `"putSink": {`)
+          await run("AddMonitor", `"putMonitor": {`)
+          await run("Matches", `"monitor": "example"`)
+          await stop(page)
+          await run("ChangeKey", `"predicate": "args.value > 1000 * 1000000"`)
+          await shows(page, `"severity": "INFO"`)
+
+          await openTab(page, "Throttle")
+          for (const [name, field] of Object.entries({
+            Throttle: "putNetwork",
+            DeadLetters: "deadLetters",
+            Replay: "replayDeadLetters",
+            CleanUp: "deleteNetwork",
+          })) {
+            await execute(page)
+            await page.getByRole("menuitem", { name }).click()
+            await shows(page, `"${field}":`)
+          }
+        })
+      }).pipe(Effect.scoped),
   )
 
   it.live("brings the token, once it is entered as a header, with queries and subscriptions", () =>
