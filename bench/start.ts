@@ -1,4 +1,4 @@
-/* The CPU time that a new process takes to import the runtime, or until `serve` is up without networks. */
+/* The CPU time that a new process takes to import the runtime, until `serve` is up, or until the demo's first line. */
 import { execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
 import { cpSync, mkdtempSync, symlinkSync } from "node:fs"
@@ -40,6 +40,22 @@ const serving = (root: string, database: string): Promise<number> =>
     NODE_COMPILE_CACHE: join(dirname(database), "compile-cache"),
   })
 
+/** Makes a process print its CPU time in place of its first line, and exit. A message would wait for the imports. */
+const FIRST_LINE_REPORTER = `data:text/javascript,console.log = () => {
+  process.stdout.write(JSON.stringify(process.cpuUsage()));
+  process.exit();
+}`
+
+/** The demo until its first line, with an empty compile cache, as after an installation. */
+const untilFirstLine = async (root: string, database: string): Promise<number> => {
+  const cwd = mkdtempSync(join(dirname(database), "demo-"))
+  const args = ["--import", FIRST_LINE_REPORTER, resolve(root, "bin/blockwatcher.js"), "devnet"]
+  const env = { BLOCKWATCHER_PORT: "0", NODE_COMPILE_CACHE: cwd }
+  const output = execFileSync(process.execPath, args, { cwd, env, encoding: "utf8", timeout: 30_000 })
+  const { user, system } = JSON.parse(output) as NodeJS.CpuUsage
+  return (user + system) / 1000
+}
+
 const oncePerRoot = <A>(prepare: (root: string, folder: string) => A) => {
   const prepared = new Map<string, A>()
   return (root: string, database: string): A => {
@@ -79,4 +95,6 @@ export const startWorkloads: Record<string, (checkout: string, database: string)
     return serving(checkout, database)
   },
   "start-compiled": (checkout, database) => restarting(compiled(checkout, database), database),
+  "first-line": untilFirstLine,
+  "first-line-compiled": (checkout, database) => untilFirstLine(compiled(checkout, database), database),
 }

@@ -6,7 +6,18 @@ import { setFlagsFromString } from "v8"
 
 const NEEDED = 24
 const root = fileURLToPath(new URL("..", import.meta.url))
-const source = root + "server/cli/main.ts"
+
+/** Imports a module of the command line. A checkout runs the sources; the published package has only compiled files. */
+const importCli = (name) => {
+  const source = root + "server/cli/" + name + ".ts"
+  return import(pathToFileURL(existsSync(source) ? source : root + "dist/server/cli/" + name + ".js").href)
+}
+
+const run = async ([command, ...flags]) => {
+  await import("./resolve-cache.js")
+  if (command === "devnet") (await importCli("devnet-first-line")).printFirstLine(flags)
+  await importCli("main")
+}
 
 if (Number(process.versions.node.split(".")[0]) < NEEDED) {
   console.error(
@@ -25,12 +36,8 @@ if (Number(process.versions.node.split(".")[0]) < NEEDED) {
   setFlagsFromString("--no-allocation-site-pretenuring")
   // Halves the start-up time from the second run on.
   module.enableCompileCache()
-  // A checkout runs the sources; the published package contains only the compiled files.
-  const main = pathToFileURL(existsSync(source) ? source : root + "dist/server/cli/main.js").href
-  import("./resolve-cache.js")
-    .then(() => import(main))
-    .catch((error) => {
-      console.error(error)
-      process.exit(1)
-    })
+  run(process.argv.slice(2)).catch((error) => {
+    console.error(error)
+    process.exit(1)
+  })
 }

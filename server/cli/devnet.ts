@@ -4,6 +4,7 @@ import { Command, Flag } from "effect/cli"
 import type { Match, SinkEvent } from "../../core/model/sink-event.ts"
 import { QuietRollbacks } from "../../core/runtime/network/rollback-log.ts"
 import { LogSinkWriter } from "../../plugins/sinks/log/writer.ts"
+import { earlyBuildLayer } from "../console/build.ts"
 import type { DevnetError } from "../devnet/error.ts"
 import type { SimulatedOptions } from "../devnet/simulated/devnet.ts"
 import { type Environment, type EnvironmentDefaults, readEnvironment } from "../environment.ts"
@@ -58,6 +59,7 @@ const withoutServersDotEnv = ConfigProvider.layer(
   }),
 )
 
+/** The flags. `printFirstLine` must know them too, because it runs before they are parsed. */
 const flags = {
   simulated: Flag.Boolean("simulated").pipe(
     Flag.withDescription("Uses an in-memory chain and three unreliable nodes instead of a real node."),
@@ -149,6 +151,7 @@ export const devnet = Command.make("devnet", flags, ({ simulated, faults, seed }
     const environment = withLinks(
       yield* readEnvironment(defaultsWith(simulated ? "server/devnet/simulated/seeds" : "seeds")),
     )
+    const earlyBuild = yield* Layer.build(earlyBuildLayer(packageRoot))
     const { engineLayer, runServer } = yield* loadServer
     const node = yield* simulated
       ? startSimulated({
@@ -161,6 +164,7 @@ export const devnet = Command.make("devnet", flags, ({ simulated, faults, seed }
     )
     return yield* runServer(environment, engineLayer(environment), node).pipe(
       Effect.provide(ConfigProvider.layerAdd(urlVariables, { asPrimary: true })),
+      Effect.provide(earlyBuild),
     )
   }).pipe(
     Effect.scoped,

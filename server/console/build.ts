@@ -1,10 +1,10 @@
 import { execFile } from "node:child_process"
 import { createHash } from "node:crypto"
-import { existsSync } from "node:fs"
-import { mkdir, mkdtemp, readdir, readFile, rename, rm, stat } from "node:fs/promises"
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync } from "node:fs"
+import { readdir, rename, rm, stat } from "node:fs/promises"
 import { join, relative } from "node:path"
 import { promisify, stripVTControlCharacters } from "node:util"
-import { Effect, Schema } from "effect"
+import { Context, Effect, type Fiber, Layer, Schema } from "effect"
 
 export class ConsoleUnavailable extends Schema.TaggedError<ConsoleUnavailable>()("ConsoleUnavailable", {
   message: Schema.String,
@@ -37,19 +37,19 @@ const BUILD_TIMEOUT_MS = 300_000
 const KEEP_MS = 3_600_000
 
 /** The paths of the files in a folder, relative to it, with `/` on every system. */
-export const filesIn = async (folder: string): Promise<ReadonlyArray<string>> =>
-  (await readdir(folder, { recursive: true, withFileTypes: true }))
+export const filesIn = (folder: string): ReadonlyArray<string> =>
+  readdirSync(folder, { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map((entry) => relative(folder, join(entry.parentPath, entry.name)).replaceAll("\\", "/"))
     .toSorted()
 
-const hashOfInputs = async (root: string): Promise<string> => {
+const hashOfInputs = (root: string): string => {
   const folders = INPUT_FOLDERS.filter((folder) => existsSync(join(root, folder)))
-  const files = folders.map(async (folder) => (await filesIn(join(root, folder))).map((file) => `${folder}/${file}`))
-  const sources = (await Promise.all(files)).flat().filter((file) => !file.endsWith(".d.ts"))
+  const files = folders.flatMap((folder) => filesIn(join(root, folder)).map((file) => `${folder}/${file}`))
+  const sources = files.filter((file) => !file.endsWith(".d.ts"))
   const hash = createHash("sha256")
   for (const file of [...sources, ...OTHER_INPUTS]) {
-    if (existsSync(join(root, file))) hash.update(`\0${file}\0`).update(await readFile(join(root, file)))
+    if (existsSync(join(root, file))) hash.update(`\0${file}\0`).update(readFileSync(join(root, file)))
   }
   return hash.digest("hex").slice(0, 16)
 }
@@ -61,26 +61,42 @@ const removeOldBuilds = async (cache: string): Promise<void> => {
   }
 }
 
+/** Runs Vite. An interruption kills it and waits for its end, so that it writes nothing afterwards. */
+const runVite = (root: string, outDir: string) => {
+  const args = [VITE, "build", "--config", CONFIG, "--configLoader", "native", "--outDir", outDir]
+  // The server's variables hold secrets, and a NODE_ENV that would change the build.
+  const env = { PATH: process.env["PATH"] }
+  return Effect.acquireUseRelease(
+    Effect.try(() => promisify(execFile)(process.execPath, args, { cwd: root, env, timeout: BUILD_TIMEOUT_MS })),
+    (running) => Effect.tryPromise(() => running),
+    (running) =>
+      Effect.promise(() => {
+        running.child.kill("SIGKILL")
+        return Promise.allSettled([running])
+      }),
+  )
+}
+
 /**
  * Builds the console into a folder. It appears under its name at once and whole, so several servers can build at the
  * same time.
  */
-const buildInto = async (root: string, folder: string, signal: AbortSignal): Promise<void> => {
+const buildInto = Effect.fnUntraced(function* (root: string, folder: string) {
   const cache = join(root, CACHE)
-  await mkdir(cache, { recursive: true })
-  // Another server may be removing them too.
-  await removeOldBuilds(cache).catch(() => {})
-  const draft = await mkdtemp(`${folder}-`)
-  try {
-    const args = [VITE, "build", "--config", CONFIG, "--configLoader", "native", "--outDir", draft]
-    // The server's variables hold secrets, and a NODE_ENV that would change the build.
-    const env = { PATH: process.env["PATH"] }
-    await promisify(execFile)(process.execPath, args, { cwd: root, env, signal, timeout: BUILD_TIMEOUT_MS })
-    await rename(draft, folder).catch((error: unknown) => existsSync(folder) || Promise.reject(error))
-  } finally {
-    await rm(draft, { recursive: true, force: true })
-  }
-}
+  yield* Effect.try(() => mkdirSync(cache, { recursive: true }))
+  const draft = yield* Effect.acquireRelease(
+    Effect.try(() => mkdtempSync(`${folder}-`)),
+    (path) => Effect.ignore(Effect.tryPromise(() => rm(path, { recursive: true, force: true }))),
+  )
+  yield* runVite(root, draft)
+  yield* Effect.uninterruptible(
+    Effect.tryPromise(() =>
+      rename(draft, folder).catch((error: unknown) => existsSync(folder) || Promise.reject(error)),
+    ),
+  )
+  // Another server may be removing them too. A build that was only half removed would be taken for a whole one.
+  yield* Effect.uninterruptible(Effect.ignore(Effect.tryPromise(() => removeOldBuilds(cache))))
+}, Effect.scoped)
 
 const whyNotBuilt = (cause: unknown): string => {
   const { syscall, code, stderr } = cause as NodeJS.ErrnoException & { readonly stderr?: string }
@@ -94,12 +110,10 @@ const whyNotBuilt = (cause: unknown): string => {
 /** The folder of the built console. A package has one. A checkout builds it in a child process, unless it is cached. */
 export const builtConsole = Effect.fnUntraced(function* (root: string) {
   if (!existsSync(join(root, APP))) return join(root, PACKAGED)
-  const attempt = <A>(run: (signal: AbortSignal) => Promise<A>) =>
-    Effect.tryPromise({
-      try: run,
-      catch: (cause) => new ConsoleUnavailable({ message: whyNotBuilt(cause).replaceAll(root, "."), cause }),
-    })
-  const folder = join(root, CACHE, yield* attempt(() => hashOfInputs(root)))
+  const unavailable = ({ cause }: Error) =>
+    new ConsoleUnavailable({ message: whyNotBuilt(cause).replaceAll(root, "."), cause })
+  const hash = yield* Effect.try(() => hashOfInputs(root)).pipe(Effect.mapError(unavailable))
+  const folder = join(root, CACHE, hash)
   if (existsSync(folder)) return folder
   if (!existsSync(join(root, VITE))) {
     return yield* new ConsoleUnavailable({
@@ -107,6 +121,22 @@ export const builtConsole = Effect.fnUntraced(function* (root: string) {
         "The console cannot be built without the development dependencies. Run `npm ci --include=dev`, then load this page again.",
     })
   }
-  yield* attempt((signal) => buildInto(root, folder, signal))
+  yield* Effect.mapError(buildInto(root, folder), unavailable)
   return folder
 })
+
+/** The build that began before the server, if any. The server waits for it, instead of starting a second one. */
+export const EarlyBuild = Context.Reference<Fiber.Fiber<unknown, ConsoleUnavailable> | null>(
+  "blockwatcher/EarlyBuild",
+  {
+    defaultValue: () => null,
+  },
+)
+
+/**
+ * Builds the console in the background. If that fails, the server tries again, and reports why.
+ *
+ * Every step up to Vite's start is synchronous, so that Vite already runs while the server's imports block this thread.
+ */
+export const earlyBuildLayer = (root: string): Layer.Layer<never> =>
+  Layer.effect(EarlyBuild, Effect.forkScoped(builtConsole(root), { startImmediately: true }))

@@ -6,7 +6,7 @@ import { promisify } from "node:util"
 import { gzip } from "node:zlib"
 import { Effect, Exit, Fiber } from "effect"
 import { acceptsGzip, notFound, sendRefusal } from "../http/reply.ts"
-import { builtConsole, ConsoleUnavailable, filesIn } from "./build.ts"
+import { builtConsole, ConsoleUnavailable, EarlyBuild, filesIn } from "./build.ts"
 
 const ASSETS = "/assets/"
 
@@ -46,13 +46,14 @@ interface Content {
  * the file system.
  */
 const readBuild = async (folder: string) => {
-  const assets = new Map<string, Content>()
-  for (const name of await filesIn(join(folder, ASSETS))) {
+  const readAsset = async (name: string): Promise<readonly [string, Content]> => {
     const plain = await readFile(join(folder, ASSETS, name))
     const gzipped = await promisify(gzip)(plain, { level: 9 })
     const type = TYPES[extname(name)] ?? "application/octet-stream"
-    assets.set(ASSETS + name, { type, plain, ...(gzipped.length < plain.length && { gzipped }) })
+    return [ASSETS + name, { type, plain, ...(gzipped.length < plain.length && { gzipped }) }]
   }
+  // One after another, the files would wait for hundreds of turns of a busy event loop.
+  const assets = new Map(await Promise.all(filesIn(join(folder, ASSETS)).map(readAsset)))
   return { page: await readFile(join(folder, "index.html"), "utf8"), assets }
 }
 
@@ -85,12 +86,18 @@ const send = (request: IncomingMessage, response: ServerResponse, status: number
 
 export const isConsolePath = (path: string): boolean => path === "/" || path.startsWith(ASSETS)
 
-/** Serves the console of the package at `root`. It is loaded for the first request, so other servers pay nothing. */
+/**
+ * Serves the console of the package at `root`. It is loaded as soon as an early build ends. Without one, it is loaded
+ * for the first request, so that a server whose console nobody opens pays nothing.
+ */
 export const makeConsole = Effect.fnUntraced(function* (root: string, prefix = "") {
   const scope = yield* Effect.scope
+  const earlyBuild = yield* EarlyBuild
+  const loadOnceBuilt = earlyBuild === null ? load(root) : Effect.andThen(Fiber.await(earlyBuild), load(root))
   // In the server's scope, so that a stop ends the build.
-  const loading = Effect.flatMap(Effect.forkIn(load(root), scope), Fiber.join)
+  const loading = Effect.flatMap(Effect.forkIn(loadOnceBuilt, scope), Fiber.join)
   const build = yield* Effect.cachedWithTTL(loading, (exit) => (Exit.isSuccess(exit) ? Infinity : RETRY_AFTER))
+  if (earlyBuild !== null) yield* Effect.forkScoped(build)
 
   return (path: string, request: IncomingMessage, response: ServerResponse): Effect.Effect<void> => {
     if (request.method !== "GET" && request.method !== "HEAD")

@@ -166,6 +166,7 @@ describe("the package", () => {
   it.concurrent("says how to get anvil when devnet finds none", async () => {
     const { exit, output } = tarball.start([process.execPath, COMMAND, "devnet"], { PATH: "" })
     assert.strictEqual(await exit, 1)
+    assert.match(output(), /^Starting the demo/m)
     assert.match(output(), /anvil is not on PATH; install Foundry.*--simulated/)
   })
 

@@ -6,7 +6,7 @@ import * as NodeServices from "@effect/platform-node/NodeServices"
 import { Effect } from "effect"
 import { expect, it, onTestFinished } from "vitest"
 import { parse } from "../../core/definitions/seeds/yaml.ts"
-import { parseDotEnv } from "../../server/cli/dot-env.ts"
+import { parseDotEnv } from "../../server/cli/read-dot-env.ts"
 import { dotEnvFile, type NewFile, seedFile, writeNewFiles } from "../../server/cli/new-files.ts"
 
 const TEXTS = [

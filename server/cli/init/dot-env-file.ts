@@ -2,7 +2,7 @@ import { spawnSync } from "node:child_process"
 import { Console, Effect, FileSystem } from "effect"
 import { decodeText } from "../../../core/base/decode-text.ts"
 import { CommandFailed } from "../client/command-failed.ts"
-import { parseDotEnv } from "../dot-env.ts"
+import { parseDotEnv } from "../read-dot-env.ts"
 import { dotEnvFile, type Variable } from "../new-files.ts"
 
 /* Adds to the `.env` of the working directory, and keeps it out of git. */

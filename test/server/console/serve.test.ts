@@ -1,15 +1,17 @@
-import { existsSync, mkdirSync, readdirSync, symlinkSync } from "node:fs"
+import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs"
 import { once } from "node:events"
 import { createServer, get, type IncomingMessage } from "node:http"
 import type { AddressInfo } from "node:net"
 import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Logger, Redacted } from "effect"
+import { Effect, Layer, Logger, Redacted } from "effect"
 import { TestClock } from "effect/testing"
+import { earlyBuildLayer } from "../../../server/console/build.ts"
 import { makeConsole } from "../../../server/console/serve.ts"
 import { packageRoot } from "../../../server/package.ts"
 import { assertServesConsole } from "../../support/console-files.ts"
 import { temporaryFolder, writeFiles } from "../../support/process.ts"
+import { waitUntil } from "../../support/wait.ts"
 import { serveFake } from "../serve-fake.ts"
 
 const CACHE = "node_modules/.cache/blockwatcher-console"
@@ -94,6 +96,58 @@ describe("in a checkout, the console", () => {
       const root = yield* checkout()
       yield* writeFiles(root, { "node_modules/.cache": "a file" })
       assert.include((yield* (yield* serve(root))("/")).text, `must be able to write to ${CACHE}`)
+    }),
+  )
+})
+
+describe("an early build of the console", () => {
+  /** Notes its process in `builds`, writes its first file, and does not go on until the file `go` exists. */
+  const HELD_CONFIG = `
+    import { appendFileSync, existsSync, writeFileSync } from "node:fs"
+    import { setTimeout } from "node:timers/promises"
+    writeFileSync(process.argv.at(-1) + "/index.html", "half")
+    appendFileSync("builds", process.pid + " ")
+    while (!existsSync("go")) await setTimeout(20)
+    export default { root: import.meta.dirname + "/app", base: "./" }`
+
+  const startHeldBuild = Effect.fnUntraced(function* (root: string) {
+    yield* writeFiles(root, { "server/console/vite.config.ts": HELD_CONFIG, builds: "" })
+    const context = yield* Layer.build(earlyBuildLayer(root))
+    const builds = () => readFileSync(join(root, "builds"), "utf8").match(/\d+/g) ?? []
+    yield* waitUntil("Vite runs", () => builds().length > 0)
+    return { context, builds }
+  })
+
+  it.live("begins before the server, which starts meanwhile and does not build again", () =>
+    Effect.gen(function* () {
+      const root = yield* checkout()
+      const { context, builds } = yield* startHeldBuild(root)
+      const ask = yield* Effect.provide(serve(root), context)
+      const [script] = yield* Effect.all([scriptOf(ask), writeFiles(root, { go: "" })], { concurrency: 2 })
+      assert.include(script, "first")
+      assert.lengthOf(builds(), 1)
+    }),
+  )
+
+  it.live("ends with a stop, and leaves no process and no file", () =>
+    Effect.gen(function* () {
+      const root = yield* checkout()
+      const { builds } = yield* Effect.scoped(
+        Effect.tap(startHeldBuild(root), ({ context }) => Effect.provide(serve(root), context)),
+      )
+      assert.throws(() => process.kill(Number(builds()[0]), 0), "ESRCH")
+      assert.isEmpty(readdirSync(join(root, CACHE)))
+    }),
+  )
+
+  it.live("is repeated if it dies", () =>
+    Effect.gen(function* () {
+      const root = yield* checkout()
+      const { context, builds } = yield* startHeldBuild(root)
+      process.kill(Number(builds()[0]), "SIGKILL")
+      yield* writeFiles(root, { go: "" })
+      assert.include(yield* scriptOf(yield* Effect.provide(serve(root), context)), "first")
+      assert.lengthOf(readdirSync(join(root, CACHE)), 1)
     }),
   )
 })

@@ -3,7 +3,7 @@ import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { parse } from "yaml"
-import { parseDotEnv } from "../../../server/cli/dot-env.ts"
+import { parseDotEnv } from "../../../server/cli/read-dot-env.ts"
 import { launchProgram, writeFiles } from "../../support/process.ts"
 import { ABI, imported, network, NOTED, PAID, PAY, plain, run } from "./project.ts"
 
