@@ -180,6 +180,7 @@ query Activity {
 const THROTTLE = `# In the demo, a throttle makes dead letters,
 # and you replay them. Press the run button,
 # and choose each of the four steps in turn.
+# Wait ten seconds after the first.
 
 # 1. Sends every transfer to a sink that takes
 # one an hour. The others become dead letters.
@@ -228,7 +229,7 @@ mutation Throttle {
   ) { id }
 }
 
-# 2. After a few seconds, lists the dead letters.
+# 2. Lists the first dead letters.
 # The console's overview shows their fault too.
 query DeadLetters {
   deadLetters(sink: "throttle-demo", first: 3) {
