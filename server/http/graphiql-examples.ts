@@ -239,10 +239,13 @@ query DeadLetters {
   faults { text remedy }
 }
 
-# 3. Stops the monitor, and replays them, which
-# ignores the throttle. The demo's terminal
-# prints a line for each, and the fault ends.
+# 3. Removes the cause, stops the monitor, and
+# replays the dead letters. The demo's terminal
+# prints each of them, and the fault ends.
 mutation Replay {
+  updateSink(
+    input: { id: "throttle-demo", throttle: null }
+  ) { id }
   updateMonitor(
     input: { id: "throttle-demo", enabled: false }
   ) { enabled }

@@ -39,8 +39,7 @@ it.live("the demo shows a gate, and has no fault but the dead letters that Graph
 
       assert.include((yield* step("Replay")).replayDeadLetters, { failed: 0, skipped: 0 })
       yield* waitUntil("the sink prints the dead letter", () => isDelivered(matchId))
-      // A match that was on its way when the monitor stopped needs another replay.
-      yield* waitFor("the fault ends", Effect.andThen(step("Replay"), faults), (all) => all.length === 0)
+      yield* waitFor("the fault ends", faults, (all) => all.length === 0)
 
       yield* step("CleanUp")
       assert.deepStrictEqual(yield* ask(RESOURCES), before)
