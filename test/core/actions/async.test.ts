@@ -134,6 +134,29 @@ describe("a promise", () => {
     }),
   )
 
+  it.live("makes a call or emits an event once, although it waits for it twice", () =>
+    Effect.gen(function* () {
+      let payments = 0
+      const pay = Provider.operation({ ...operation, call: async () => `${++payments}` })
+      const pays = Action.make({
+        ...common,
+        name: "pays",
+        calls: { pay },
+        run: async ({ calls, emit }) => {
+          const payment = calls.pay("")
+          await payment
+          const emitted = emit(Deposited, { id: await payment, amount: 1n })
+          await Effect.runPromise(emitted)
+          await emitted
+        },
+      })
+      const { actions, sql, until } = yield* start(databases, [pays])
+      yield* Effect.andThen(actions.emit(Noted, { text: "a" }), until("succeeded", "pays"))
+      assert.strictEqual(payments, 1)
+      assert.lengthOf(yield* sql("select 1 from blockwatcher_events where type = 'deposited'"), 1)
+    }),
+  )
+
   it.live("never succeeds with a part of its work left out", () =>
     Effect.gen(function* () {
       const work = Effect.sync(() => {})
@@ -144,6 +167,7 @@ describe("a promise", () => {
         [Action.make({ ...common, name: "c", run: async () => work }), "a promise of an Effect"],
         [Action.make({ ...common, name: "d", calls, run: async (c) => void c.calls.pay("") }), "did not await"],
         [Action.make({ ...common, name: "e", calls, run: (c) => c.calls.pay("") }), "pay awaited an Effect"],
+        [Action.make({ ...common, name: "f", run: () => undefined as never }), "must return an Effect or a promise"],
       ] as const
       const { actions, until } = yield* start(
         databases,

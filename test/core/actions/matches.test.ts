@@ -272,8 +272,9 @@ describe("the sink of a program's actions", () => {
           aggregate: {},
           concurrency: 2,
           buffer: "DURABLE",
+          confirmations: 12,
         }),
-        ["retry", "throttle", "aggregate", "concurrency", "buffer"],
+        ["retry", "throttle", "aggregate", "concurrency", "buffer", "confirmations"],
       )
       assert.deepStrictEqual(yield* put({ id: "other" }), ["module"])
       assert.deepStrictEqual(yield* put({ module: "log" }), ["id", "module"])

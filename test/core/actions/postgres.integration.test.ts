@@ -1,5 +1,5 @@
 import { afterAll, assert, describe, it } from "@effect/vitest"
-import { MikroORM } from "@mikro-orm/postgresql"
+import { defineEntity, MikroORM, p } from "@mikro-orm/postgresql"
 import { Context, Effect, Exit, Latch, Layer, Scope } from "effect"
 import { Action } from "../../../core/actions/action.ts"
 import { EventStore } from "../../../core/actions/event-store.ts"
@@ -113,5 +113,25 @@ it.live("two processes that write the same accounts in opposite orders do not de
     const { sql } = yield* start(databases, [])
     assert.deepStrictEqual(yield* sql("select balance from accounts"), [{ balance: "2" }, { balance: "2" }])
     assert.isEmpty(yield* sql("select 1 from pg_stat_database where datname = current_database() and deadlocks > 0"))
+  }),
+)
+
+it.live("a version that is a time in whole seconds is refused, because it would lose one of two changes", () =>
+  Effect.gen(function* () {
+    const Dated = defineEntity({
+      name: "Dated",
+      properties: { id: p.text().primary(), balance: p.integer(), version: p.datetime(0).version() },
+    })
+    const add = Action.async({
+      name: "add",
+      on: Noted,
+      retry: { maxAttempts: 1 },
+      run: async ({ em }) => (await em.findOneOrFail(Dated, "a")).balance++,
+    })
+    const store = EventStore.postgres(yield* postgres.database, [Dated])
+    const { actions, sql, until } = yield* start({ name: "program", storage: yield* storage, store }, [add])
+    yield* sql("insert into dated (id, balance) values ('a', 0)")
+    yield* actions.emit(Noted, { text: "" })
+    assert.include((yield* until("failed", "add")).reason, "a time that the database rounds")
   }),
 )

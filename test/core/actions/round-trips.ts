@@ -85,6 +85,27 @@ export const roundTrips = (test: Test): void => {
       assert.lengthOf(statements('insert into "accounts"'), 1)
     }))
 
+  test("runs that commit together write to the schema of their manager", (empty) =>
+    Effect.gen(function* () {
+      const hasSchema = yield* Latch.make()
+      const open = Action.make({
+        name: "open",
+        on: Noted,
+        run: ({ em, event }) =>
+          Effect.map(hasSchema.await, () => {
+            em.schema = "branch"
+            em.create(Account, { id: event.payload.text, balance: "0" })
+          }),
+      })
+      const { sql, until } = yield* start(recorded(empty, "open", [..."bcde"]).databases, [open])
+      yield* Effect.acquireRelease(
+        sql("create schema branch; create table branch.accounts (like accounts including all)"),
+        () => sql("drop schema branch cascade"),
+      )
+      yield* Effect.andThen(hasSchema.open, until("succeeded", "open", 4))
+      assert.lengthOf(yield* sql("select id from branch.accounts"), 4)
+    }))
+
   test("a run whose new row is refused fails none of the runs that commit with it", (empty) =>
     Effect.gen(function* () {
       const open = Action.make({

@@ -9,6 +9,7 @@ import { waitFor } from "../../support/wait.ts"
 import { databaseFiles } from "../storage/sqlite/files.ts"
 import { actionsContract } from "./contract.ts"
 import { AT_ONCE, Noted, testOn, Transfers, writeMatch } from "./contract/fixtures.ts"
+import { lostCommits } from "./contract/lost-commits.ts"
 import { Credit, type Databases, entities, prepare, start } from "./program.ts"
 
 const file = databaseFiles()
@@ -42,6 +43,8 @@ const another = Effect.gen(function* () {
 describe("actions that write the runtime's own SQLite database", () => actionsContract(own))
 describe("actions that write another SQLite database", () =>
   actionsContract(another, ["running", "calls", "runners", "sharing", "standing"]))
+
+lostCommits(testOn(another))
 
 testOn(another)("a backlog in one store does not hold up the other", (databases) =>
   Effect.gen(function* () {

@@ -182,6 +182,59 @@ export const calls = (test: Test): void => {
       assert.lengthOf(sent, 1)
     }))
 
+  test("a call whose input does not fit its schema is not sent", (databases) =>
+    Effect.gen(function* () {
+      const { sent, pay } = provider("never")
+      const action = Action.make({
+        name: "pays",
+        on: Deposited,
+        calls: { pay },
+        retry: { maxAttempts: 1 },
+        run: ({ calls }) => calls.pay({ to: "one", amount: 1.5 as never }),
+      })
+      const { actions, until } = yield* start(databases, [action])
+      yield* actions.emit(Deposited, { id: "a", amount: 1n })
+      assert.include((yield* until("failed", "pays")).reason, "the input of pay does not fit")
+      assert.isEmpty(sent)
+    }))
+
+  test("a call that its client interrupts is repeated, and gets no fallback", (databases) =>
+    Effect.gen(function* () {
+      const { sent, pay } = provider("keyed", (n) => (n === 1 ? Effect.interrupt : Effect.void))
+      const action = Action.make({
+        name: "pays",
+        on: Deposited,
+        calls: { pay },
+        retry: AT_ONCE,
+        run: ({ calls }) =>
+          Effect.catchCause(calls.pay({ to: "one", amount: 1n }), () => calls.pay({ to: "fallback", amount: 1n })),
+      })
+      const { actions, until } = yield* start(databases, [action])
+      yield* Effect.andThen(actions.emit(Deposited, { id: "a", amount: 1n }), until("succeeded", "pays"))
+      assert.strictEqual(sent.map(({ to }) => to).join(), "one,one")
+    }))
+
+  test("a defect of a call is replayed as a defect, so that the rerun takes the same branch", (databases) =>
+    Effect.gen(function* () {
+      const { sent, pay } = provider("keyed", (n) => (n === 1 ? Effect.die(new Error("declined")) : Effect.void))
+      let runs = 0
+      const action = Action.make({
+        name: "pays",
+        on: Deposited,
+        calls: { pay },
+        run: ({ calls, em }) =>
+          calls.pay({ to: "one", amount: 1n }).pipe(
+            Effect.catch(() => calls.pay({ to: "fallback", amount: 1n })),
+            Effect.exit,
+            Effect.map(() => em.create(Credit, { id: ++runs === 1 ? "taken" : "free", amount: "1" })),
+          ),
+      })
+      const { actions, sql, until } = yield* start(databases, [action])
+      yield* sql("insert into credits (id, amount) values ('taken', '0')")
+      yield* Effect.andThen(actions.emit(Deposited, { id: "a", amount: 1n }), until("succeeded", "pays"))
+      assert.deepStrictEqual([runs, sent.map(({ to }) => to)], [2, ["one"]])
+    }))
+
   const others: Readonly<Record<string, (context: any) => Effect.Effect<unknown>>> = {
     "has other arguments": ({ calls }) => calls.pay({ to: "other", amount: 1n }),
     "is not made any more": () => Effect.void,

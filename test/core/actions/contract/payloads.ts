@@ -3,7 +3,7 @@ import { Effect, Schema } from "effect"
 import { Action } from "../../../../core/actions/action.ts"
 import { EventType } from "../../../../core/actions/event-type.ts"
 import { start } from "../program.ts"
-import type { Test } from "./fixtures.ts"
+import { type Test, Transfers, writeMatch } from "./fixtures.ts"
 
 const version = <A, I>(number: number, schema: Schema.Codec<A, I>) =>
   EventType.make({ name: "order", version: number, schema })
@@ -57,6 +57,17 @@ export const payloads = (test: Test): void => {
         { item: "secret item", count: 1n },
         { item: "b", count: 2n },
       ])
+    }))
+
+  test("a match whose payload is damaged or missing is parked", (databases) =>
+    Effect.gen(function* () {
+      const reads = Action.make({ name: "reads", on: Transfers, run: () => Effect.void })
+      const started = yield* start(databases, [reads], { settings: { retentionMs: Date.now() } })
+      for (const id of ["damaged", "missing"]) yield* writeMatch(started, [], { id })
+      yield* started.runtimeSql("update blockwatcher_events set payload = case match_id when 'damaged' then '{' end")
+      yield* started.runtimeSql(`insert into blockwatcher_action_deliveries (event_seq, action, state, attempts, due, created_at)
+        select seq, 'reads', 'waiting', 0, 0, 0 from blockwatcher_events`)
+      assert.deepInclude(yield* started.until("parked", "reads", 2), { code: "payload_unreadable" })
     }))
 
   test("a payload without an encoding is of the first one, and one in an unknown encoding is parked", (databases) =>

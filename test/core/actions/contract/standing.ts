@@ -5,7 +5,7 @@ import type { MatchState } from "../../../../core/storage/events.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { isSoak } from "../../../support/seed.ts"
 import { start } from "../program.ts"
-import { Noted, type Test, Transfers, writeMatch } from "./fixtures.ts"
+import { AT_ONCE, Noted, type Test, Transfers, writeMatch } from "./fixtures.ts"
 
 /** Event 0 is the match, 1 its retraction, 2 the match of the second life, and so on. */
 type Step = readonly ["happens" | "runs", number]
@@ -84,6 +84,21 @@ export const standing = (test: Test): void => {
       yield* sql("delete from blockwatcher_handled_deliveries")
       yield* run("match_id is not null")
       assert.deepStrictEqual(yield* read, written)
+    }))
+
+  test("a match is tried again if its state cannot be read, or if its apply throws", (databases) =>
+    Effect.gen(function* () {
+      let [reads, applies] = [0, 0]
+      const states = new Map<string, MatchState>()
+      states.get = () => (++reads === 1 ? assert.fail("no database") : { canonical: true, life: 1 })
+      const apply = () => {
+        if (++applies === 1) throw new Error("no ledger")
+      }
+      const action = Action.whileStanding({ on: Transfers, retry: AT_ONCE, apply, revert: () => {} })
+      const started = yield* start(databases, [action], { states })
+      yield* writeMatch(started, ["transfers"], { id: "m" })
+      const { attempts } = yield* started.until("succeeded", "transfers")
+      assert.deepStrictEqual({ attempts, applies }, { attempts: 2, applies: 2 })
     }))
 
   test("an apply that returns only one of its emits fails instead of losing the other", (databases) =>

@@ -1,3 +1,4 @@
+import { EventEmitter } from "node:events"
 import { inspect } from "node:util"
 import { assert, layer } from "@effect/vitest"
 import { Context, Effect, Layer, Logger, Schema } from "effect"
@@ -144,6 +145,43 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
     assert.strictEqual(sent(), "plain 0 paid, plain 0, plain 0")
   })
 
+  test("a repeat that times out before it is sent leaves the first request in doubt", function* ({ order }) {
+    const { retry, sent } = yield* order([["lose answer", "unreachable"]], ({ run, call }) =>
+      run === 2
+        ? Effect.raceFirst(call("bank", 0), Effect.fail("timeout"))
+        : call("bank", 0).pipe(Effect.catch(() => call("card", 1))),
+    )
+    yield* Effect.replicateEffect(retry, 2)
+    assert.strictEqual(sent(), "bank 0 paid, bank 0")
+    assert.strictEqual(yield* retry, "succeeded")
+  })
+
+  test("a transport error of a repeat says nothing about the first request", function* ({ order }) {
+    const { retry, sent } = yield* order([["lose answer", { error: { _tag: "TransportError" } }]], ({ call }) =>
+      call("plain", 0).pipe(Effect.catch(() => call("card", 1))),
+    )
+    assert.deepStrictEqual([yield* retry, sent()], ["attempts_exhausted", "plain 0 paid, plain 0"])
+  })
+
+  test("a refused call may be corrected, with a new key, unless a fallback has followed it", function* ({ order }) {
+    const alone = yield* order([["refuse"]], ({ run, call }) => call("card", 0, `${run}`))
+    assert.deepStrictEqual([yield* alone.retry, alone.sent()], ["succeeded", "card 0, card 1 paid"])
+    const followed = yield* order([["refuse"]], ({ run, call, conflictOnce }) =>
+      Effect.andThen(call("card", 0, `${run}`).pipe(Effect.catch(() => call("bank", 1))), conflictOnce),
+    )
+    assert.deepStrictEqual([followed.first, followed.sent()], ["call_diverged", "card 0, bank 1 paid"])
+  })
+
+  test("an error that cannot be recorded counts as a failed attempt", function* ({ order }) {
+    const error = {
+      get body() {
+        throw new Error("the body was consumed")
+      },
+    }
+    const { first, reason } = yield* order([[{ error }]], ({ call }) => Effect.ignore(call("lookup", 0)))
+    assert.deepStrictEqual([first, yield* reason], ["attempts_exhausted", "the body was consumed"])
+  })
+
   test("a status in a message is no refusal where the same status in a field is none", function* ({ order }) {
     const fallingBack = (...fates: ReadonlyArray<Fate>) =>
       order([fates], ({ call }) => call("plain", 0).pipe(Effect.catch(() => call("card", 1))))
@@ -251,6 +289,7 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
       new TypeError("Cannot read properties of undefined (reading 'id')"),
       new Error("socket hang up"),
       new Error("the request timed out"),
+      { socket: Object.assign(new EventEmitter(), { earlierResponse: { status: 402 } }) },
       loop,
       502,
       null,

@@ -60,6 +60,7 @@ describe("Provider.post", () => {
       const { pay, answering } = yield* bank
       const cases: ReadonlyArray<readonly [Answer, string, string]> = [
         [respond(402, { body: '{"code":"funds"}' }), "ProviderRefused", 'HTTP 402: {"code":"funds"}'],
+        [respond(422, { body: '{"paid":false}' }), "ProviderRefused", '{"paid":false}'],
         [respond(401, { body: `bad key ${SECRET}` }), "NothingDone", "bad key ***"],
         [respond(429), "NothingDone", "HTTP 429"],
         [respond(409), "ProviderFailed", "HTTP 409"],

@@ -19,7 +19,7 @@ describe("a recorded error without a schema", () => {
         amount: 2n ** 80n,
         token: "USDC",
         at: new Date(5),
-        list: ["bigint", null, undefined, NaN],
+        list: ["bigint", null, undefined, NaN, true, false],
         by: new Map([[1, new Set("a")]]),
         raw: Buffer.from("a"),
       }

@@ -1,5 +1,7 @@
 import { assert, describe, it } from "vitest"
+import { Schema } from "effect"
 import { renderMessage } from "../../../../core/flow/message/render.ts"
+import { NetworkDefinition } from "../../../../core/model/resource.ts"
 import type { Alert } from "../../../../core/model/sink-event.ts"
 import type { SourcePlugin } from "../../../../core/plugin/index.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
@@ -238,4 +240,11 @@ describe("an absence", () => {
 it("max_once says that it holds further events back", () => {
   const message = messageOf(one, { monitor: { selector, gate: { type: "max_once", windowMs: 600_000 } } })
   assert.strictEqual(fieldsOf(message)["Cooldown"], "Further events are not reported for 10 min")
+})
+
+it("a match has a message although the plugin of its network, which has names, is missing", () => {
+  const definition = { id: "net", module: "missing", config: {}, names: { a: "Treasury" } }
+  const network = Schema.decodeUnknownSync(NetworkDefinition)(definition)
+  const { text } = renderMessage([{ id: "0", monitor: "watch", network: "net", event: { value: "7" } }], { network })
+  assert.include(text, "value 7")
 })

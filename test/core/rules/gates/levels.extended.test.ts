@@ -123,6 +123,25 @@ describe("an alert with two levels", () => {
     }),
   )
 
+  it.effect("does not pass the acknowledgement of its pruned warning on to its page", () =>
+    Effect.gen(function* () {
+      const { resources, feed, mine, pass, pages, storage } = yield* startOnCall(1)
+      yield* resources().deleteRoute("all")
+      yield* resources().putRoute({ id: "pages", match: { severity: ["critical"] }, sinks: ["hook"] })
+      yield* resources().putMonitor(twoLevels("m"))
+      yield* mine(["a", 8])
+      assert.strictEqual(yield* feed().acknowledge({ monitor: "m" }), 1)
+      yield* mine(["a", 4])
+      const { id, alert } = pages()[0]!
+      // More than a monitor keeps beyond the feed.
+      yield* mine(...Array.from({ length: 201 }, (_, i) => [`k${i}`, 8] as const))
+      for (let block = 0; block < 8; block++) yield* mine(["b", block % 2 === 0 ? 8 : 50])
+      yield* pass(25)
+      assert.isNull(yield* storage.matchById(alert!.id))
+      assert.deepInclude(yield* storage.openAlert(alert!.id), { id, acknowledgement: null })
+    }),
+  )
+
   it.effect("is silenced by the severity of each match, and pages when the silence of its page ends", () =>
     Effect.gen(function* () {
       const { resources, mine, pager, chat, time } = yield* startOnCall()

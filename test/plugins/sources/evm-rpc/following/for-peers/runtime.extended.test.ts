@@ -1,6 +1,7 @@
 import { writeFileSync } from "node:fs"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Fiber, Scope, Stream } from "effect"
+import { lacksBlock } from "../../../../../../server/devnet/simulated/faults/heights.ts"
 import { noArchive } from "../../../../../../server/devnet/simulated/faults/state.ts"
 import { badGateway } from "../../../../../../server/devnet/simulated/faults/transport.ts"
 import { simulatedNode } from "../../../../../../server/devnet/simulated/node.ts"
@@ -122,6 +123,19 @@ describe("a read on another network", () => {
       writeFileSync(file, third.url)
       net.mine(1, one)
       yield* waitUntil("the third matches", () => pairs("m").length === 3)
+    }),
+  )
+
+  it.live("asks another node if the first lacks the block after that of its time", () =>
+    Effect.gen(function* () {
+      const { net, base, baseNode, start, pairs } = yield* twoChains()
+      net.mine(1, one)
+      base.mine(300)
+      baseNode.misbehave(lacksBlock(7))
+      const urls = [baseNode.url, (yield* simulatedNode(base)).url]
+      yield* start([monitorOf("events", EVENTS)], { base: { urls, start: 300 } })
+      yield* waitUntil("it matches", () => pairs("events").length > 0)
+      assert.deepStrictEqual(pairs("events"), [[1, 6]])
     }),
   )
 

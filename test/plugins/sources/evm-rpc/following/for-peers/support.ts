@@ -54,7 +54,12 @@ export const twoChains = Effect.fnUntraced(function* (options: ChainOptions = {}
   const networkOf = (id: "net" | "base", config: object = {}) => ({
     id,
     module: "evm-rpc",
-    config: { ...quick, ...(id === "net" ? { url: netNode.url } : { url: baseNode.url, chain_id: 8453 }), ...config },
+    config: {
+      ...quick,
+      ...(id === "base" && { chain_id: 8453 }),
+      ...(!("urls" in config) && { url: (id === "net" ? netNode : baseNode).url }),
+      ...config,
+    },
   })
   const start = Effect.fnUntraced(function* (
     monitors: ReadonlyArray<any>,

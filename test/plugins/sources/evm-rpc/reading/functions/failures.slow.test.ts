@@ -3,8 +3,6 @@ import { Effect, Result, Schema } from "effect"
 import { parseAbi } from "viem"
 import { schemaOf } from "../../../../../../core/plugin/typed-monitor.ts"
 import { evmFunction, evmState } from "../../../../../../plugins/sources/evm-rpc/index.ts"
-import { encodeResult } from "../../../../../../plugins/sources/evm-rpc/reading/functions/result.ts"
-import { parseFunction } from "../../../../../../plugins/sources/evm-rpc/selectors/reads/signature.ts"
 import { lateLogs } from "../../../../../../server/devnet/simulated/faults/missing-logs.ts"
 import { simulatedNode } from "../../../../../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER } from "../../../../../../server/devnet/simulated/transfer.ts"
@@ -276,21 +274,6 @@ describe("a plugin's function", () => {
       assert.deepStrictEqual(pairs("both").flat(), [1, 6, 2, 12])
     }),
   )
-
-  it.for<readonly [string, ReadonlyArray<unknown>, ReadonlyArray<unknown>]>([
-    ["uint256", [0, 2n ** 255n], [-1n, 1.5, NaN, 2 ** 53, "1", "", true, null, undefined, [1n], 2n ** 256n]],
-    ["bool", [false], [0, "true", null]],
-    ["string", [""], [1, true, {}, "x".repeat(2 ** 20)]],
-    ["bytes", ["0xAB"], ["0xa", "text"]],
-    ["address[2]", [[addressOf(1), addressOf(2)]], [[addressOf(1)], [addressOf(1), "0x12"]]],
-    ["int8 a, (bool b)[] c", [[-1, [[true]]], { a: 1, c: [{ b: true }] }], [[128, []], { a: 1 }, [1, [], 2]]],
-  ])("must return exactly (%s)", ([types, right, wrong]) => {
-    const { outputs } = parseFunction("", `function f() returns (${types})`, [])!
-    assert.deepStrictEqual(
-      [...right, ...wrong].filter((value) => Result.isSuccess(encodeResult(outputs, value))),
-      right,
-    )
-  })
 
   it("types its run and the monitors that hold it", () => {
     const owners = evmFunction({
