@@ -42,13 +42,24 @@ export const sizeOf = ({ members, skipped }: ValueHistory): number =>
   members.flatMap(({ series }) => series).reduce((sum, { length }) => sum + length, skipped.length)
 
 /**
+ * How many steps between samples show a monitor's pace. One or two may be short: a monitor's first samples, and one
+ * after a halt of the chain, can come just before the next is due.
+ */
+const PACE_STEPS = 3
+
+/**
  * Whether samples are missing that no source reported, as while a monitor was disabled. They are regular in either time
  * or primaries, so both must jump.
  */
 const followsPause = (points: ReadonlyArray<Point>, next: Point): boolean => {
-  const [before, last] = [points.at(-2), points.at(-1)]
-  if (before?.[2] == null || last?.[2] == null || next[1] - last[1] < 10_000) return false
-  return ([0, 1] as const).every((part) => next[part] - last[part] > 3 * (last[part] - before[part]))
+  const last = points.at(-1)
+  if (last?.[2] == null || next[1] - last[1] < 10_000) return false
+  const steps = points
+    .slice(-3 * PACE_STEPS)
+    .flatMap((to, i, recent) => (to[2] === null || recent[i - 1]?.[2] == null ? [] : [{ from: recent[i - 1]!, to }]))
+    .slice(-PACE_STEPS)
+  const jumps = (part: 0 | 1) => steps.every(({ from, to }) => next[part] - last[part] > 3 * (to[part] - from[part]))
+  return steps.length === PACE_STEPS && jumps(0) && jumps(1)
 }
 
 /** Inserts a point in order, or replaces that of its primary. A gap never replaces a value. */

@@ -51,6 +51,19 @@ describe("a history of values", () => {
     assert.strictEqual(valuesOf().join(" "), "1 2 3 4 5 - 50")
   })
 
+  it.each([
+    ["at its start", [30, 34, 62, 92]],
+    ["twice at its start", [30, 34, 35, 62, 92]],
+    ["later", [30, 60, 90, 119, 120, 150]],
+  ])("has no gap after samples that were close together %s", (_, blocks) => {
+    const { sample, store, valuesOf } = record()
+    for (const block of [...blocks, 900, 930, 2_000]) {
+      sample(block)
+      store()
+    }
+    assert.strictEqual(valuesOf().join(" "), `${blocks.join(" ")} - 900 930 - 2000`)
+  })
+
   it("follows few of many members, and one that passes the predicate", () => {
     const { sample, store, valuesOf } = record()
     const round = (block: number, isHit: (member: number) => boolean) => {

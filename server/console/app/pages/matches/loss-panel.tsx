@@ -7,6 +7,7 @@ import { LinkButton } from "../../ui/button.tsx"
 import { Loading } from "../../ui/loaded.tsx"
 import { ValuePlot } from "../../ui/value-plots/plot.tsx"
 import { counted, formatDuration, formatPeriod, visible } from "../../ui/values.tsx"
+import { lineOfLoss } from "./loss-line.ts"
 import { Figure, Party, type Story, type StoryMatch } from "./story.tsx"
 
 const BALANCES = graphql(`
@@ -50,10 +51,11 @@ export const LossPanel = ({ loss, story }: { readonly loss: Loss<StoryMatch>; re
 
   // The monitor may be gone or edited, and its values are not those of a fork that was left.
   const hasHistory = !match.retracted && stored?.points.some(({ time }) => Date.parse(time) <= from) === true
-  const peaks = [...(drain ? [drain] : []), highest].map((peak) => ({ time: iso(timeOf(peak)), value: peak.value }))
-  const told = loss.readings.map((reading) => ({ time: iso(timeOf(reading)), value: reading.balance ?? null }))
-  const byTime = new Map([...(hasHistory ? stored.points : peaks), ...told].map((at) => [Date.parse(at.time), at]))
-  const times = [...byTime.keys()].toSorted((a, b) => a - b)
+  const peaks = [...(drain ? [drain] : []), highest].map((peak) => ({ time: timeOf(peak), value: peak.value }))
+  const told = loss.readings.map((reading) => ({ time: timeOf(reading), value: reading.balance ?? null }))
+  const history = hasHistory ? stored.points.map(({ time, value }) => ({ time: Date.parse(time), value })) : []
+  const { points, isBridged } = lineOfLoss(history, [...peaks, ...told], { from, to })
+  const times = points.map(({ time }) => time)
   const padding = hasHistory ? 0 : (times.at(-1)! - times[0]!) / 10
   return (
     <section className="panel padded story" aria-label="The loss">
@@ -105,12 +107,13 @@ export const LossPanel = ({ loss, story }: { readonly loss: Loss<StoryMatch>; re
       {name !== undefined && !values.isLoading && (
         <div>
           <ValuePlot
-            series={{ name, decimals, unit, points: times.map((time) => byTime.get(time)!) }}
+            series={{ name, decimals, unit, points: points.map(({ time, value }) => ({ time: iso(time), value })) }}
             marks={[{ key: null, from: from + 1, to, isAlert: true }]}
             from={Math.min(times[0]! - padding, to - 10_000)}
             to={times.at(-1)! + padding}
             isFromZero
           />
+          {isBridged && <p className="hint">Some readings during the fall are missing.</p>}
           {!hasHistory && <p className="hint">Only the readings in its matches are shown.</p>}
         </div>
       )}
