@@ -114,14 +114,41 @@ it("opens a map of 16 addresses fitted, and enlarges it on request", async () =>
   const page = await app.open("/contracts?map=markets", "read")
   const hiddenPixels = () =>
     pictureOf(page).evaluate((frame) => frame.scrollWidth - frame.clientWidth + frame.scrollHeight - frame.clientHeight)
-  for (const width of [1280, 390]) {
-    await page.setViewportSize({ width, height: 720 })
-    assert.strictEqual(await hiddenPixels(), 0)
-    assert.isBelow((await pictureOf(page).boundingBox())!.height, 720)
-  }
+  await page.setViewportSize({ width: 1280, height: 720 })
+  assert.strictEqual(await hiddenPixels(), 0)
+  assert.isBelow((await pictureOf(page).boundingBox())!.height, 720)
   await press(page, "button", "Full size")
   assert.closeTo((await boxOf(page, "Market 16").boundingBox())!.width, 200, 1)
   await assertFitsPhone(page)
+})
+
+it("draws a contract without a controller among the contracts, and every box at full size on a phone", async () => {
+  const page = await app.open("/contracts?map=protocol", "read")
+  const placeOf = async (title: string) => (await boxOf(page, title).first().boundingBox())!
+  assert.closeTo((await placeOf("Feed")).x, (await placeOf("Vault")).x, 1)
+  assert.isAbove((await placeOf("Feed")).x, (await placeOf("Deployer")).x)
+  const titles = async () => new Set(await pictureOf(page).locator("strong").allInnerTexts())
+  const wide = await titles()
+  await page.setViewportSize({ width: 390, height: 720 })
+  await page.getByText("Each address stands above its controllers.").waitFor()
+  assert.deepEqual(await titles(), wide)
+  for (const title of wide) assert.isAbove((await placeOf(title)).width, 200, title)
+  await assertAccessible(page)
+})
+
+it("folds the controls that precede the contracts on a phone", async () => {
+  const page = await app.open("/contracts")
+  await page.setViewportSize({ width: 390, height: 720 })
+  for (const [fold, control] of [
+    ["Manage", page.getByRole("button", { name: /^Silence the watch/ })],
+    ["Filters", page.getByRole("combobox", { name: "Network" })],
+  ] as const) {
+    const opener = page.getByRole("button", { name: fold }).first()
+    await opener.waitFor()
+    assert.strictEqual(await control.count(), 0)
+    await opener.click()
+    await control.waitFor()
+  }
 })
 
 it("leads with a holder that was not inspected, names its role, and says calmly that others may exist", async () => {
@@ -131,7 +158,7 @@ it("leads with a holder that was not inspected, names its role, and says calmly 
   ] as const) {
     const page = await app.open(`/contracts?${view}=markets`, "read")
     assert.deepEqual(await verdictsIn(find(page, "Market 1")), ["One holder, no delay", "2 signers, after 2 d"])
-    assert.match(await find(page, "Market 1").innerText(), /pending owner[^]*These are the known ones/)
+    assert.match(await find(page, "Market 1").innerText(), /pending owner[^]*Other controllers may exist/)
     assert.deepEqual(await verdictsIn(find(page, "Market 10")), ["2 signers, after 2 d"])
     assert.notMatch(await page.locator("main").innerText(), /Maybe others|somebody unknown/)
   }

@@ -25,7 +25,7 @@ it.live("Contracts and the map show the one pauser of a real token with a thousa
     for (const view of ["watch", "map"])
       yield* wait(async () => {
         const page = await app.open(`/contracts?${view}=protocol`)
-        await page.getByText("These are the known ones").waitFor()
+        await page.getByText("Other controllers may exist").waitFor()
         await assertFitsPhone(page)
         assert.include(await page.locator("p:visible", { hasText: WALLET }).innerText(), "PAUSER_ROLE")
         assert.include(await page.getByRole("table").innerText(), "MINTER_ROLE")

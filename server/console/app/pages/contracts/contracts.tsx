@@ -10,6 +10,7 @@ import { Select, TextField } from "../../ui/fields.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Page } from "../../ui/page.tsx"
 import { nextOf, Pager, usePaging } from "../../ui/pager.tsx"
+import { FoldedOnPhone } from "../../ui/phone.tsx"
 import { NetworkSelect } from "../../ui/pickers.tsx"
 import { useSettled } from "../../ui/typing.ts"
 import { counted } from "../../ui/values.tsx"
@@ -83,21 +84,26 @@ const ListPage = () => {
           value={search}
           onChange={(value) => setParameters({ search: value })}
         />
-        <NetworkSelect
-          label="Network"
-          isLabelHidden
-          value={network}
-          onChange={(id) => setParameters({ network: id })}
-        />
-        {(all.length > 0 || watch !== "") && (
-          <Select
-            label="Watch"
+        <FoldedOnPhone label="Filters" startsOpen={network !== "" || watch !== ""}>
+          <NetworkSelect
+            label="Network"
             isLabelHidden
-            options={[{ value: "", label: "In any watch or none" }, ...all.map(({ id }) => ({ value: id, label: id }))]}
-            value={watch}
-            onChange={(id) => setParameters({ watch: id })}
+            value={network}
+            onChange={(id) => setParameters({ network: id })}
           />
-        )}
+          {(all.length > 0 || watch !== "") && (
+            <Select
+              label="Watch"
+              isLabelHidden
+              options={[
+                { value: "", label: "In any watch or none" },
+                ...all.map(({ id }) => ({ value: id, label: id })),
+              ]}
+              value={watch}
+              onChange={(id) => setParameters({ watch: id })}
+            />
+          )}
+        </FoldedOnPhone>
       </div>
       <Loaded query={query}>
         {({ contracts: { nodes, pageInfo, totalCount } }) => (

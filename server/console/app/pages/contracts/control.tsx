@@ -52,8 +52,8 @@ export const byVerdict = (actors: ReadonlyArray<Actor>): ReadonlyArray<readonly 
 }
 
 /** Says that a list of actors may be incomplete. That is true of most contracts, so it is no warning. */
-export const KnownOnes = ({ actors }: { readonly actors: ReadonlyArray<Actor> }) =>
-  actors.some(({ kind }) => kind === "OTHERS") && <p className="hint">These are the known ones.</p>
+export const OtherControllers = ({ actors }: { readonly actors: ReadonlyArray<Actor> }) =>
+  actors.some(({ kind }) => kind === "OTHERS") && <p className="hint">Other controllers may exist.</p>
 
 /** How many verdicts or holders are shown at first. */
 export const FEW = 5
@@ -95,7 +95,7 @@ export const Verdicts = ({ parties }: { readonly parties: ReadonlyArray<Party> }
   return (
     <>
       <Few>{lines}</Few>
-      <KnownOnes actors={actors} />
+      <OtherControllers actors={actors} />
     </>
   )
 }

@@ -16,8 +16,9 @@ import { Table } from "../../ui/table.tsx"
 import { useSettled } from "../../ui/typing.ts"
 import { counted, shortHex, Time, visible } from "../../ui/values.tsx"
 import { actorsOf, byAddress, isImmediate, isOpaque, isUnknown, type Party, unknownParty, withRoles } from "./actors.ts"
-import { andMore, byVerdict, Few, KnownOnes, PartyFields, titleOf, toneOf } from "./control.tsx"
-import { type Mapped, Picture } from "./picture.tsx"
+import { andMore, byVerdict, Few, OtherControllers, PartyFields, titleOf, toneOf } from "./control.tsx"
+import type { Mapped } from "./graph.ts"
+import { Picture } from "./picture.tsx"
 import { Control } from "./profile.tsx"
 import "./map.css"
 
@@ -128,7 +129,7 @@ const Actors = ({ group }: { readonly group: ReadonlyArray<Mapped> }) => {
           </Fragment>
         ))}
       </Few>
-      <KnownOnes actors={actors} />
+      <OtherControllers actors={actors} />
       {steps.length > 0 && (
         <details>
           <summary>Each step{group.length > 1 && ` for ${titleOf(parties[0]!)}`}</summary>

@@ -1,148 +1,27 @@
-/* Draws who controls what. An arrow leads from a controller to what it controls. */
-import { type EdgeLabel, Graph, type GraphLabel, layout, type NodeLabel, type Point } from "@dagrejs/dagre"
+/* Draws who controls what: as one diagram, or on a phone as a tree for each address. */
+import type { Point } from "@dagrejs/dagre"
 import { useMemo, useState } from "react"
-import type { Tone } from "../../ui/badge.tsx"
 import { Button } from "../../ui/button.tsx"
-import { counted, shortHex, visible } from "../../ui/values.tsx"
-import {
-  type Actor,
-  actorsOf,
-  byAddress,
-  byRole,
-  delayText,
-  immediateLinksOf,
-  isImmediate,
-  isOpaque,
-  linksOf,
-  type Party,
-  unknownParty,
-} from "./actors.ts"
-import { byVerdict, FEW, titleOf, toneOf } from "./control.tsx"
+import { useIsPhone } from "../../ui/phone.tsx"
+import { type Arrow, BOX, type Box, type ControlGraph, graphOf, type Groups, labelOf } from "./graph.ts"
 
-/** A watched address with all who control it. */
-export interface Mapped {
-  readonly network: string
-  /** The address itself, and then its controllers. */
-  readonly parties: ReadonlyArray<Party>
-  readonly actors: ReadonlyArray<Actor>
-  /** Its control in sentences. */
-  readonly steps: ReadonlyArray<string>
-  /** Whether an inspection has given its parties. */
-  readonly isKnown: boolean
-}
+const LABEL = "The map of control. The table says the same."
 
-type Groups = ReadonlyArray<ReadonlyArray<Mapped>>
-
-interface Box extends NodeLabel {
-  readonly title: string
-  readonly address: string
-  readonly lines: ReadonlyArray<readonly [text: string, tone?: Tone]>
-  readonly isWatched: boolean
-}
-
-interface Arrow extends EdgeLabel {
-  readonly roles: ReadonlySet<string>
-  /** It is bad on the way of a single key that has no delay. */
-  tone: "bad" | "neutral"
-}
-
-const BOX = { width: 200, line: 18, padding: 12 }
-
-/** Begins the address of a box that stands for many holders. */
-const CROWD = "Holders at "
-
-/**
- * Replaces the many holders of a party's roles by one party, which is as dangerous as the worst of them. The holders of
- * the rarest roles keep their boxes, and so does every holder that has controllers of its own.
- */
-const withCrowds = (parties: ReadonlyArray<Party>): ReadonlyArray<Party> => {
-  const all = byAddress(parties)
-  const folded = parties.flatMap((party): ReadonlyArray<Party> => {
-    let room = FEW
-    const ends = party.powers.filter(({ holder }) => linksOf(all.get(holder)!).length === 0)
-    const many = byRole(ends)
-      .filter(({ length }) => (room -= length) < 0)
-      .flat()
-    const count = new Set(many.map(({ holder }) => holder)).size
-    if (count < 2) return [party]
-    const keys = many.filter(({ holder }) => all.get(holder)!.obeys === "KEY")
-    const { delay } = keys.find((key) => !key.delay) ?? keys[0] ?? many[0]!
-    const crowd = unknownParty(CROWD + party.address, counted(count, "known holder"))
-    const joint = byRole(many).map(([first]) => ({ ...first!, holder: crowd.address, delay }))
-    return [
-      { ...party, powers: [...new Set(party.powers).difference(new Set(many)), ...joint] },
-      { ...crowd, obeys: keys.length > 0 ? "KEY" : null, mayObeyOthers: false },
-    ]
-  })
-  const linked = new Set(folded.flatMap(linksOf).map(({ holder }) => holder))
-  return folded.filter(({ address }, i) => i === 0 || linked.has(address))
-}
-
-/** The lines of an arrow's label. */
-const labelOf = (roles: ReadonlySet<string>): ReadonlyArray<string> =>
-  roles.size > FEW ? [counted(roles.size, "role")] : [...roles]
-
-/**
- * Describes a party. `group` holds the watched addresses for which it stands, and is empty for a mere controller.
- * `alone` is set for a key that can act without a delay.
- */
-const boxOf = (party: Party, group: ReadonlyArray<Mapped>, alone: Actor | undefined): Box => {
-  const { address, name, noun, rule, obeys } = party
-  const [watched] = group
-  const isKey = obeys === "KEY"
-  const isShown = name === null || address.startsWith(CROWD) || name.includes(shortHex(address))
-  const lines: Array<Box["lines"][number]> = []
-  if (group.length > 1) lines.push([`and ${group.length - 1} more, controlled alike`])
-  else if (!isShown) lines.push([`${isKey ? "key" : noun} ${shortHex(address)}`])
-  if (rule !== null && !isKey) lines.push([visible(rule)])
-  if (watched?.isKnown === false) lines.push(["Control is unknown", "warning"])
-  else if (watched)
-    lines.push(
-      ...byVerdict(watched.actors)
-        .slice(0, FEW)
-        .map(([text, [actor]]) => [text, toneOf(actor!)] as const),
-    )
-  else if (alone) lines.push([`Can act alone, ${delayText(alone)}`, "bad"])
-  else if (isOpaque(party)) lines.push(["Its control is not known"])
-  const title = name === null ? `${isKey ? "key" : noun} ${titleOf(party)}` : titleOf(party)
-  const height = BOX.padding + BOX.line * (1 + lines.length)
-  return { title, address, lines, isWatched: watched !== undefined, width: BOX.width, height }
-}
-
-/** Lays out the first address of each group, and all who control it. */
-const graphOf = (groups: Groups) => {
-  const graph = new Graph<GraphLabel, Box, Arrow>()
-  graph.setGraph({ rankdir: "LR", nodesep: 12, edgesep: 12, ranksep: 36, marginx: 16, marginy: 16 })
-  const drawn = groups.map(([first]) => ({ network: first!.network, parties: withCrowds(first!.parties) }))
-  const watched = new Map(groups.map((group) => [group[0]!.network + group[0]!.parties[0]!.address, group]))
-  const alone = new Map(
-    drawn.flatMap(({ network, parties }) =>
-      actorsOf(parties)
-        .filter(isImmediate)
-        .map((actor) => [network + actor.party.address, actor]),
-    ),
-  )
-  for (const { network, parties } of drawn)
-    for (const party of byAddress(parties).values()) {
-      const id = network + party.address
-      const group = watched.get(id) ?? []
-      // Another inspection may have reached an address that this one has not.
-      if (parties.includes(party) || graph.node(id) === undefined)
-        graph.setNode(id, boxOf(group[0]?.parties[0] ?? party, group, alone.get(id)))
-      for (const { holder, role } of linksOf(party)) {
-        const from = network + holder
-        if (from === id) continue
-        const roles = new Set(graph.edge(from, id)?.roles).add(visible(role))
-        const width = Math.max(...labelOf(roles).map(({ length }) => length)) * 7
-        graph.setEdge(from, id, { roles, tone: "neutral", width, height: 14 * labelOf(roles).length, labelpos: "c" })
-      }
-    }
-  for (const { network, parties } of drawn)
-    for (const [holder, address] of immediateLinksOf(parties))
-      if (holder !== address) graph.edge(network + holder, network + address).tone = "bad"
-  layout(graph)
-  return graph
-}
+const PartyBox = ({ box: { title, address, lines, isWatched } }: { readonly box: Box }) => (
+  <div
+    className="map-box"
+    data-tone={["bad", "warning"].find((tone) => lines.some((line) => line[1] === tone))}
+    data-watched={isWatched || undefined}
+    title={`${title}\n${address}`}
+  >
+    <strong>{title}</strong>
+    {lines.map(([text, tone]) => (
+      <span key={text} data-tone={tone}>
+        {text}
+      </span>
+    ))}
+  </div>
+)
 
 /**
  * The line of an arrow. The layout's inner points lie in turn between and in the columns of boxes. The line is level
@@ -161,8 +40,7 @@ const curveOf = (from: Point, { points = [] }: Arrow, to: Point): string => {
   return `M${from.x + half} ${from.y}${curves.join("")}H${to.x - half}`
 }
 
-export const Picture = ({ groups }: { readonly groups: Groups }) => {
-  const graph = useMemo(() => graphOf(groups), [groups])
+const Diagram = ({ graph }: { readonly graph: ControlGraph }) => {
   const [isFitted, setFitted] = useState(true)
   const { width = 0, height = 0 } = graph.graph()
   const arrows = graph
@@ -178,7 +56,7 @@ export const Picture = ({ groups }: { readonly groups: Groups }) => {
       <div
         className="panel map-picture"
         role="img"
-        aria-label="The map of control. The table says the same."
+        aria-label={LABEL}
         // oxlint-disable-next-line jsx-a11y/no-noninteractive-tabindex -- The keyboard must be able to scroll it.
         tabIndex={0}
       >
@@ -209,8 +87,7 @@ export const Picture = ({ groups }: { readonly groups: Groups }) => {
             )),
           )}
           {graph.nodes().map((id) => {
-            const { x = 0, y = 0, title, address, lines, isWatched, ...size } = graph.node(id)
-            const worst = (["bad", "warning"] as const).find((tone) => lines.some((line) => line[1] === tone))
+            const { x = 0, y = 0, ...size } = graph.node(id)
             return (
               <foreignObject
                 key={id}
@@ -219,24 +96,51 @@ export const Picture = ({ groups }: { readonly groups: Groups }) => {
                 width={size.width}
                 height={size.height}
               >
-                <div
-                  className="map-box"
-                  data-tone={worst}
-                  data-watched={isWatched || undefined}
-                  title={`${title}\n${address}`}
-                >
-                  <strong>{title}</strong>
-                  {lines.map(([text, tone]) => (
-                    <span key={text} data-tone={tone}>
-                      {text}
-                    </span>
-                  ))}
-                </div>
+                <PartyBox box={graph.node(id)} />
               </foreignObject>
             )
           })}
         </svg>
       </div>
+    </div>
+  )
+}
+
+/**
+ * Draws a box with its controllers below it. The controllers of a party are drawn only where it is nearest to the root,
+ * which also ends cycles.
+ */
+const Tree = ({ graph, root }: { readonly graph: ControlGraph; readonly root: string }) => {
+  const holdersOf = (id: string) => graph.predecessors(id) ?? []
+  const parents = new Map<string, string | null>([[root, null]])
+  // The loop also visits the holders that it adds.
+  for (const id of parents.keys()) for (const holder of holdersOf(id)) if (!parents.has(holder)) parents.set(holder, id)
+  const branchesOf = (id: string) =>
+    holdersOf(id).map((holder) => (
+      <div key={holder} className="map-branch" data-immediate={graph.edge(holder, id).tone === "bad" || undefined}>
+        <p className="hint">{labelOf(graph.edge(holder, id).roles).join(", ")}</p>
+        <PartyBox box={graph.node(holder)} />
+        {parents.get(holder) === id && branchesOf(holder)}
+      </div>
+    ))
+  return (
+    <div>
+      <PartyBox box={graph.node(root)} />
+      {branchesOf(root)}
+    </div>
+  )
+}
+
+export const Picture = ({ groups }: { readonly groups: Groups }) => {
+  const graph = useMemo(() => graphOf(groups), [groups])
+  if (!useIsPhone()) return <Diagram graph={graph} />
+  const roots = groups.map(([first]) => first!.network + first!.parties[0]!.address)
+  return (
+    <div className="panel padded stack map-trees" role="img" aria-label={LABEL}>
+      <p className="muted">Each address stands above its controllers.</p>
+      {roots.map((root) => (
+        <Tree key={root} graph={graph} root={root} />
+      ))}
     </div>
   )
 }

@@ -7,6 +7,7 @@ import { Status } from "../../ui/badge.tsx"
 import { LinkButton } from "../../ui/button.tsx"
 import { CopyAsSeed } from "../../ui/editing.tsx"
 import { AddressName } from "../../ui/identifiers.tsx"
+import { FoldedOnPhone } from "../../ui/phone.tsx"
 import { labelOf } from "../../ui/schema-form/schema.ts"
 import { formatLocalTime } from "../../ui/time-field.tsx"
 import { counted, sentence, Time, visible } from "../../ui/values.tsx"
@@ -108,13 +109,15 @@ export const WatchRow = ({ watch }: { readonly watch: Watch }) => {
       </div>
       <div className="row">
         <LinkButton href={paths.contracts({ map: id })}>Map of control</LinkButton>
-        <WithScope scope="ADMIN">
-          <TuneButton watch={id} title={`the watch ${id}`} />
-        </WithScope>
-        <SilenceButton title={`the watch ${id}`} match={{ watches: [id] }} />
-        <WithScope scope="ADMIN">
-          <CopyAsSeed kind="WATCH" id={id} />
-        </WithScope>
+        <FoldedOnPhone label="Manage">
+          <WithScope scope="ADMIN">
+            <TuneButton watch={id} title={`the watch ${id}`} />
+          </WithScope>
+          <SilenceButton title={`the watch ${id}`} match={{ watches: [id] }} />
+          <WithScope scope="ADMIN">
+            <CopyAsSeed kind="WATCH" id={id} />
+          </WithScope>
+        </FoldedOnPhone>
       </div>
     </li>
   )
