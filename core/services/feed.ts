@@ -16,7 +16,7 @@ import type {
   MatchRetracted,
   Unacknowledged,
 } from "../history/feed/item.ts"
-import type { MatchCountsRequest, SeverityCount } from "../history/feed/match-counts.ts"
+import type { MatchCount, MatchCountsRequest, SeverityCount } from "../history/feed/match-counts.ts"
 import type { AlertMatch } from "../history/feed/resolutions.ts"
 import { type JsonReads, type TypedReads, withTypedReads } from "../history/feed/typed.ts"
 import type { Engine } from "../runtime/engine/engine.ts"
@@ -70,6 +70,12 @@ interface FeedLookups {
   readonly matchCountsBySeverity: (
     request: MatchCountsRequest,
   ) => Effect.Effect<ReadonlyArray<SeverityCount>, Refused | NotFound | StorageError>
+  /** The part of the warnings in `matchCountsBySeverity` that routine monitors made. */
+  readonly routineMatchCounts: (
+    request: MatchCountsRequest,
+  ) => Effect.Effect<ReadonlyArray<MatchCount>, Refused | StorageError>
+  /** Whether a monitor of events sets no severity and no gate, and reaches only actions and function sinks. */
+  readonly isRoutine: (monitor: string) => Effect.Effect<boolean>
   /** The silences that hold now for a whole monitor, or for one key. Each of its destinations is under the one that ends last. */
   readonly silences: (
     monitor: string,

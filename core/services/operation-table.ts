@@ -209,6 +209,8 @@ const OPERATIONS = {
     acknowledgements: local,
     unacknowledged: local,
     matchCountsBySeverity: local,
+    routineMatchCounts: local,
+    isRoutine: local,
     silences: local,
   },
   activity: { sinks: local, monitors: local, unconfirmed: local, matchCounts: local, matchCountsOf: local },

@@ -41,6 +41,10 @@ describe("the console's view of actions", () => {
       .waitFor()
     await row(/actions\/notify Succeeded/).waitFor()
     await row(/actions\/audit Parked .*memo/).waitFor()
+    assert.sameMembers((await page.getByRole("alert").innerText()).match(/actions\/\w+/g)!, [
+      "actions/audit",
+      "actions/credit",
+    ])
     await assertAccessible(page)
     await assertFitsPhone(page)
 
@@ -50,5 +54,43 @@ describe("the console's view of actions", () => {
 
     const results = await app.open("/matches?since=1970-01-01T00:00:00Z")
     await results.getByText("Retraction failed at actions/credit").waitFor()
+  })
+})
+
+describe("the console's view of a program's matches", () => {
+  const feed = new ScriptedFeed()
+  const alarms = [
+    allTransfers(["ledger"], { id: "declared", severity: "warning" }),
+    allTransfers(["ledger"], { id: "gated", gate: { type: "max_once", windowMs: 1 } }),
+    allTransfers(["ledger"], { id: "routed" }),
+    allTransfers([], { id: "unsent" }),
+  ]
+  const app = useConsole({
+    plugins: [scriptedSource(feed)],
+    actions: [Action.make({ name: "credit", on, run: () => Effect.void })],
+    resources: {
+      networks: [{ id: "test", module: "scripted", config: {} }],
+      sinks: [
+        { id: "ledger", deliver: () => Effect.void },
+        { id: "log", module: "log", config: {} },
+      ],
+      routes: [{ id: "people", match: { monitors: ["routed"] }, sinks: ["log"] }],
+      monitors: [allTransfers(["actions"]), allTransfers(["ledger"], { id: "function" }), ...alarms],
+    },
+  })
+
+  it("shows deposits as routine, and every possible alarm as a warning", async () => {
+    const page = await app.open("/matches")
+    feed.append([{ ...transfer(1), time: Date.now() }])
+    const badgeOf = (id: string) =>
+      page
+        .locator(".match-row", { has: page.getByTitle(id, { exact: true }) })
+        .locator(".badge")
+        .innerText()
+    for (const id of ["all", "function"]) assert.strictEqual(await badgeOf(id), "Routine", id)
+    for (const { id } of alarms) assert.strictEqual(await badgeOf(id), "Warning", id)
+    assert.lengthOf((await app.api("{ matches(severity: [WARNING]) { nodes { id } } }")).matches.nodes, 6)
+    await (await app.open("/")).getByText(/4 warning\s+2 routine/).waitFor()
+    await (await app.open("/monitors/all")).getByText("only your program gets its matches").waitFor()
   })
 })

@@ -38,6 +38,7 @@ import { runPoller, runReader } from "./reader.ts"
 import { RecentPages } from "./recent-pages.ts"
 import { RecentTokens } from "./recent-tokens.ts"
 import { countBySeverity, type MatchCountsRequest } from "./match-counts.ts"
+import { countRoutine, type FindSink, isRoutine } from "./routine.ts"
 import { type AlertMatch, isFiring, lastUpdatesOf, resolutionsOf } from "./resolutions.ts"
 import { type FindSubject, Subjects } from "./subjects.ts"
 import { type Acceptance, Subscription } from "./subscription.ts"
@@ -57,10 +58,12 @@ export interface Definitions {
   readonly catalog: Catalog
   readonly sync: Effect.Effect<void, Conflict | StorageError>
   readonly subjects?: FindSubject
+  readonly findSink?: FindSink
 }
 
 /** Builds the feed; its shared reader runs in the scope. */
-export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, { catalog, sync, subjects }: Definitions) {
+export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, definitions: Definitions) {
+  const { catalog, sync, subjects, findSink = () => undefined } = definitions
   const storage = yield* Storage
   const withStorage = Effect.provideService(Storage, storage)
   const withSubjects = Effect.provideService(Subjects, subjects ?? (yield* Subjects))
@@ -183,6 +186,8 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, { catal
     unacknowledged: (first?: number) =>
       withStorage(Effect.andThen(syncFor({ severity: ["critical"] }), unacknowledged(first))),
     matchCountsBySeverity: (request: MatchCountsRequest) => countBySeverity(storage, catalog.monitors, request),
+    routineMatchCounts: (request: MatchCountsRequest) => countRoutine(storage, catalog, findSink, request),
+    isRoutine: (monitor: string) => Effect.sync(() => isRoutine(catalog, findSink, catalog.monitors.get(monitor))),
     silences: (monitor: string, key?: string, severity?: "critical") => silencesOf(catalog, monitor, key, severity),
   }
 })

@@ -1,7 +1,7 @@
 /* How many matches there were in each step of a range of time. */
 import { Clock, Effect } from "effect"
 import { NotFound, Refused } from "../../definitions/error.ts"
-import { idOf, type MonitorTable } from "../../definitions/monitor-table.ts"
+import { idOf, type MonitorEntry, type MonitorTable } from "../../definitions/monitor-table.ts"
 import { durationMs } from "../../model/duration.ts"
 import type { Severity } from "../../model/message.ts"
 import { severityOf } from "../../model/resource.ts"
@@ -88,6 +88,28 @@ export const totalsOf = Effect.fnUntraced(function* (
 /** The stored counts that one read may cover, which keeps it to a few ms. */
 const ROWS_PER_READ = 10_000
 
+/** The monitors whose matches a request counts. */
+export const monitorsOf = (
+  table: MonitorTable,
+  { network, monitor }: MatchCountsRequest,
+): ReadonlyArray<MonitorEntry> => (monitor === undefined ? table.ordered(network) : [table.get(monitor) ?? []].flat())
+
+/** Adds up the matches of some monitors in each step. */
+export const sumCounts = Effect.fnUntraced(function* (
+  storage: Storage["Service"],
+  monitors: ReadonlyArray<string>,
+  steps: Steps,
+) {
+  const size = Math.ceil((ROWS_PER_READ * steps.period.ms) / (steps.count * steps.ms))
+  const sums = Array<number>(steps.count).fill(0)
+  for (let next = 0; next < monitors.length; next += size) {
+    yield* awaitSlice
+    const found = yield* storage.monitorCounts(null, monitors.slice(next, next + size), steps)
+    for (const counts of found.values()) for (const [i, count] of counts.entries()) sums[i]! += count
+  }
+  return sums
+})
+
 /**
  * Counts the matches of each step by severity. Most monitors need not be read, because whichever of `warning` and
  * `info` has more monitors gets what is left of the total.
@@ -99,25 +121,18 @@ export const countBySeverity = Effect.fnUntraced(function* (
 ) {
   const steps = yield* stepsOf(request)
   const totals = yield* totalsOf(storage, request, steps)
-  const monitors =
-    request.monitor === undefined ? table.ordered(request.network) : [table.get(request.monitor) ?? []].flat()
   const ids: Record<Severity, Array<string>> = { critical: [], warning: [], info: [] }
-  for (const monitor of monitors) ids[severityOf(monitor.stored.definition)].push(idOf(monitor))
+  for (const monitor of monitorsOf(table, request)) ids[severityOf(monitor.stored.definition)].push(idOf(monitor))
   const [rare, common] =
     ids.info.length > ids.warning.length ? (["warning", "info"] as const) : (["info", "warning"] as const)
   const divided = totals.map((total) => ({ ...total, critical: 0, warning: 0, info: 0, [common]: total.count }))
   if (totals.every(({ count }) => count === 0)) return divided
-  const size = Math.ceil((ROWS_PER_READ * steps.period.ms) / (steps.count * steps.ms))
   for (const severity of ["critical", rare] as const) {
-    const sums = [...(yield* storage.countCorrections(request, severity, steps))]
-    for (let next = 0; next < ids[severity].length; next += size) {
-      yield* awaitSlice
-      const found = yield* storage.monitorCounts(null, ids[severity].slice(next, next + size), steps)
-      for (const counts of found.values()) for (const [i, count] of counts.entries()) sums[i] = (sums[i] ?? 0) + count
-    }
+    const corrections = yield* storage.countCorrections(request, severity, steps)
+    const sums = yield* sumCounts(storage, ids[severity], steps)
     for (const [i, step] of divided.entries()) {
       // Matches may have arrived since the total was read.
-      step[severity] = Math.max(0, Math.min(sums[i] ?? 0, step[common]))
+      step[severity] = Math.max(0, Math.min(sums[i]! + (corrections[i] ?? 0), step[common]))
       step[common] -= step[severity]
     }
   }

@@ -7,7 +7,12 @@ import { Feed } from "../feed.ts"
 
 export const layerFeed = Layer.effect(
   Feed,
-  Effect.flatMap(Effect.all([Engine, Storage]), ([{ catalog, sync, plugins }, storage]) =>
-    makeFeed(defaultLimits, { catalog, sync, subjects: subjectsIn(catalog, plugins, storage) }),
+  Effect.flatMap(Effect.all([Engine, Storage]), ([{ catalog, sinks, sync, plugins }, storage]) =>
+    makeFeed(defaultLimits, {
+      catalog,
+      sync,
+      subjects: subjectsIn(catalog, plugins, storage),
+      findSink: (id) => sinks.get(id)?.definition,
+    }),
   ),
 )

@@ -147,6 +147,16 @@ builder.queryFields((t) => {
           Activity.use(({ matchCounts }) => matchCounts({ ...defined(filter), since: since.getTime(), step })),
         ),
     }),
+    routineMatchCounts: t.field({
+      type: [MatchCountType],
+      description: "The part of the warnings in `matchCountsBySeverity` that `routine` monitors made.",
+      args,
+      resolve: (_, { since, step, ...filter }, context) =>
+        readPage(
+          context,
+          Feed.use((feed) => feed.routineMatchCounts({ ...defined(filter), since: since.getTime(), step })),
+        ),
+    }),
     matchCountsBySeverity: t.field({
       type: [SeverityCountType],
       description: "`matchCounts` by severity. A match keeps the one that it was made with.",

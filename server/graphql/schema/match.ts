@@ -119,6 +119,16 @@ export const MatchType = builder.objectRef<MatchNode>("Match").implement({
           ),
         ),
     }),
+    routine: t.boolean({
+      description: "Whether its monitor is `routine` now, and it belongs to no alert.",
+      extensions: NOT_SHARED,
+      resolve: ({ monitor, alert }, _, context) =>
+        alert == null &&
+        run(
+          context,
+          Feed.use((feed) => feed.isRoutine(monitor)),
+        ),
+    }),
     retracted: t.boolean({
       description: "Whether it no longer holds. False in a subscription, where the retraction is a later item.",
       resolve: ({ retracted = false }) => retracted,

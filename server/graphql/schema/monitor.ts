@@ -1,12 +1,14 @@
 import { Effect, Struct } from "effect"
 import { NotFound } from "../../../core/definitions/error.ts"
 import { MonitorDefinition, severityOf } from "../../../core/model/resource.ts"
+import { Feed } from "../../../core/services/feed.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { toGraphQLError } from "../errors.ts"
 import { DISCARD, toMonitorInput } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
 import { resourceMutations } from "../resource-mutations.ts"
+import { run } from "../run.ts"
 import { CursorType } from "./cursor.ts"
 import { GATE_INPUTS, GateType } from "./gate.ts"
 import { MonitorType, NetworkType } from "./refs.ts"
@@ -19,6 +21,15 @@ MonitorType.implement({
     id: t.exposeID("id", { description: "Its user-defined name." }),
     title: t.string({ description: "The heading of its messages.", resolve: ({ id, title }) => title ?? id }),
     severity: t.field({ type: SeverityType, description: "How urgent its matches are.", resolve: severityOf }),
+    routine: t.boolean({
+      description:
+        "Whether it selects events, sets no severity and no gate, and reaches only actions and function sinks. The console then shows its matches without a warning's colour.",
+      resolve: ({ id }, _, context) =>
+        run(
+          context,
+          Feed.use((feed) => feed.isRoutine(id)),
+        ),
+    }),
     labels: t.field({
       type: "JSON",
       description: "Names and values by which routes and silences select it.",

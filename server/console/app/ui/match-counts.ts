@@ -1,9 +1,12 @@
-import { graphql } from "../api/graphql.ts"
+import { graphql, type ResultOf } from "../api/graphql.ts"
 import { useApi } from "../api/queries.ts"
 import { useNow } from "./values.tsx"
 
 const COUNTS = graphql(`
   query MatchCounts($network: ID, $monitor: ID, $since: DateTime!, $step: String!) {
+    routineMatchCounts(network: $network, monitor: $monitor, since: $since, step: $step) {
+      count
+    }
     matchCounts: matchCountsBySeverity(network: $network, monitor: $monitor, since: $since, step: $step) {
       time
       count
@@ -13,6 +16,13 @@ const COUNTS = graphql(`
     }
   }
 `)
+
+/** The steps of a plot, in which routine matches do not count as warnings. */
+export const plottedCounts = ({ matchCounts, routineMatchCounts }: ResultOf<typeof COUNTS>) =>
+  matchCounts.map((step, i) => {
+    const routine = Math.min(step.warning, routineMatchCounts[i]?.count ?? 0)
+    return { ...step, warning: step.warning - routine, routine }
+  })
 
 /**
  * The periods that a plot can show. Longer ones are polled less often, because they cost the server more and change

@@ -32,7 +32,13 @@ type Message = ResultOf<typeof WholeMessage>
 const furtherLinks = ({ links, fields }: Message) =>
   links.filter(({ url }) => !fields.some((field) => field.url === url) && !/\/#\/(matches\/|new-silence\?)/.test(url))
 
-export const MessageBadge = ({ status, lapsed, severity }: Pick<Message, "status" | "lapsed" | "severity">) => {
+interface BadgeProps extends Pick<Message, "status" | "lapsed" | "severity"> {
+  /** Whether the match is a program's ordinary work, which is a warning only by default. */
+  readonly isRoutine: boolean
+}
+
+export const MessageBadge = ({ status, lapsed, severity, isRoutine }: BadgeProps) => {
+  if (isRoutine && severity === "WARNING") return <Badge tone="neutral">Routine</Badge>
   if (status !== "RESOLVED") return <SeverityBadge severity={severity} />
   return lapsed ? <Badge tone="neutral">Ended</Badge> : <Badge tone="good">Resolved</Badge>
 }
@@ -113,15 +119,17 @@ export const MessageCard = ({
   message,
   match,
   isRetracted,
+  isRoutine = false,
 }: {
   readonly message: Message
   /** With it, the card leads to the page of its transaction. */
   readonly match?: MessageMatch
   readonly isRetracted?: boolean
+  readonly isRoutine?: boolean
 }) => (
   <article className="message panel padded stack">
     <div className="row">
-      {isRetracted ? <Badge tone="neutral">Retracted</Badge> : <MessageBadge {...message} />}
+      {isRetracted ? <Badge tone="neutral">Retracted</Badge> : <MessageBadge {...message} isRoutine={isRoutine} />}
       <strong>{message.title}</strong>
       {message.time !== null && (
         <span className="muted">

@@ -2,7 +2,7 @@ import { useState } from "react"
 import { counted, formatDuration, formatInteger, formatTime } from "./values.tsx"
 import "./plots.css"
 
-const SEVERITIES = ["critical", "warning", "info"] as const
+const SEVERITIES = ["critical", "warning", "info", "routine"] as const
 
 interface Count extends Partial<Readonly<Record<(typeof SEVERITIES)[number], number>>> {
   readonly time: string
@@ -47,7 +47,7 @@ const stepName = (time: string): string => formatTime(Date.parse(time)).replace(
  * beside thousands.
  */
 const Bar = ({ step, top }: { readonly step: Count; readonly top: number }) => {
-  const parts = { critical: 0, warning: 0, info: step.count, ...step }
+  const parts = { critical: 0, warning: 0, routine: 0, info: step.count, ...step }
   return SEVERITIES.filter((severity) => parts[severity] > 0).map((severity) => (
     <span key={severity} className={`plot-${severity}`} style={{ height: `${(100 * parts[severity]) / top}%` }} />
   ))

@@ -13,6 +13,7 @@ import { Table } from "../../ui/table.tsx"
 import { toast } from "../../ui/toast.tsx"
 import { visible } from "../../ui/values.tsx"
 import { sinkOf } from "../sinks/unconfirmed.tsx"
+import { actionStateOf } from "./action-states.ts"
 import { POLL_MS } from "./live-matches.ts"
 import { type Match, type SinkOutcome, outcomesOf, SURROUNDINGS } from "./outcomes.tsx"
 
@@ -26,6 +27,21 @@ const REPLAY = graphql(`
     }
   }
 `)
+
+/** Names the sinks and actions that have given up on a match or its retraction. Their table may be screens away. */
+export const Failures = ({ match: { deliveries } }: { readonly match: Match }) => {
+  const failed = deliveries.flatMap(({ sink, state, deadLetter, retraction, actions }) => [
+    ...((state === "DEAD" && deadLetter !== null) || retraction?.state === "DEAD" ? [sink] : []),
+    ...(actions ?? []).map(actionStateOf).flatMap((action) => (action.tone === "bad" ? action.sink : [])),
+  ])
+  return (
+    failed.length > 0 && (
+      <Notice tone="bad" title={`This match needs attention at ${[...new Set(failed)].join(", ")}`}>
+        The table below says what went wrong, and what to do.
+      </Notice>
+    )
+  )
+}
 
 /** What happened at each sink, and why. */
 export const Deliveries = ({ match }: { readonly match: Match }) => {

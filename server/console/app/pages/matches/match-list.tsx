@@ -43,9 +43,11 @@ interface Row {
   readonly details?: ReactNode
 }
 
-const MatchRow = memo(({ node: { id, network, time, retracted, message }, details }: Row) => (
+const MatchRow = memo(({ node: { id, network, time, retracted, routine, message }, details }: Row) => (
   <li className="match-row">
-    <span>{retracted ? <Badge tone="neutral">Retracted</Badge> : <MessageBadge {...message} />}</span>
+    <span>
+      {retracted ? <Badge tone="neutral">Retracted</Badge> : <MessageBadge {...message} isRoutine={routine} />}
+    </span>
     <strong className="truncate" title={message.title}>
       {message.title}
     </strong>

@@ -14,7 +14,7 @@ import { Facts, Page, Section } from "../../ui/page.tsx"
 import { Age, counted, ExactTime, formatInteger, Json, visible } from "../../ui/values.tsx"
 import { AcknowledgeButton, Acknowledged, MatchAcknowledgement } from "./acknowledge.tsx"
 import { AlertEnd } from "./alert-end.tsx"
-import { Deliveries } from "./deliveries.tsx"
+import { Deliveries, Failures } from "./deliveries.tsx"
 import { POLL_MS } from "./live-matches.ts"
 import { LossPanel } from "./loss-panel.tsx"
 import { MatchDeliveries } from "./outcomes.tsx"
@@ -30,6 +30,7 @@ const MATCH = graphql(
       match(id: $id) {
         ...StoryMatch
         firing
+        routine
         silences {
           until
           sinks
@@ -107,6 +108,7 @@ const Summary = ({ match }: { readonly match: DetailedMatch }) => {
         message={match.message}
         match={loss?.transaction ? undefined : match}
         isRetracted={match.retracted}
+        isRoutine={match.routine}
       />
       <Origin match={match} />
     </div>
@@ -148,6 +150,7 @@ const Details = ({ match }: { readonly match: DetailedMatch }) => (
         A reorganisation or a rewind removed its block, so it no longer holds.
       </Notice>
     )}
+    <Failures match={match} />
     <Summary match={match} />
     <Section title="What happened at each sink">
       <Deliveries match={match} />
@@ -174,7 +177,9 @@ export const Match = ({ id }: { readonly id: string }) => {
       actions={
         found && (
           <>
-            {found.needsAcknowledgement && <AcknowledgeButton target={{ match: found.id }} variant="primary" />}
+            {found.needsAcknowledgement && (
+              <AcknowledgeButton target={{ match: found.id }} variant={found.routine ? undefined : "primary"} />
+            )}
             <LinkButton href={paths.matches({ monitor: found.monitor })}>More like this</LinkButton>
             <WithScope scope="OPERATE">
               <LinkButton

@@ -7,6 +7,7 @@ export const ListedMatch = graphql(`
     network
     time
     retracted
+    routine
     message(retraction: false) {
       title
       severity

@@ -2,7 +2,7 @@ import type { ReactNode } from "react"
 import { useParameters } from "../../shell/location.ts"
 import { Select } from "../../ui/fields.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
-import { PERIODS, useFittingPeriod, useMatchCounts } from "../../ui/match-counts.ts"
+import { PERIODS, plottedCounts, useFittingPeriod, useMatchCounts } from "../../ui/match-counts.ts"
 import { Section } from "../../ui/page.tsx"
 import { CountPlot } from "../../ui/plots.tsx"
 import { formatInteger, Time } from "../../ui/values.tsx"
@@ -78,9 +78,9 @@ export const Activity = ({ monitor }: OfMonitor) => {
         <div className="padded stack">
           {stop && <p>{stop}</p>}
           <Loaded query={query}>
-            {({ matchCounts }) =>
-              matchCounts.some(({ count }) => count > 0) ? (
-                <CountPlot label={`Matches: ${period.label}`} counts={matchCounts} />
+            {(counts) =>
+              counts.matchCounts.some(({ count }) => count > 0) ? (
+                <CountPlot label={`Matches: ${period.label}`} counts={plottedCounts(counts)} />
               ) : (
                 stop === null && <p className="muted">No matches in the {period.label.toLowerCase()}.</p>
               )

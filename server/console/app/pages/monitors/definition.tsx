@@ -1,7 +1,7 @@
 import type { ReactNode } from "react"
 import { Link } from "wouter"
 import { paths } from "../../shell/paths.ts"
-import { SeverityBadge } from "../../ui/badge.tsx"
+import { Badge, SeverityBadge } from "../../ui/badge.tsx"
 import { DefinitionSection } from "../../ui/definition.tsx"
 import { factsOf, Value } from "../../ui/entries.tsx"
 import { Facts } from "../../ui/page.tsx"
@@ -51,21 +51,42 @@ const selectorFacts = (selector: Monitor["selector"]) => {
   })
 }
 
+/** Shows every severity that a monitor's matches can have. */
+const Severities = ({ monitor: { severity, routine, gate } }: OfMonitor) => {
+  if (routine)
+    return (
+      <>
+        <Badge tone="neutral">Routine</Badge>
+        <p className="hint">
+          It sets no severity, and only your program gets its matches. Routes and filters take them as warnings.
+        </p>
+      </>
+    )
+  if (severity === "CRITICAL" || !gate?.criticalWhen) return <SeverityBadge severity={severity} />
+  return (
+    <>
+      <SeverityBadge severity={severity} /> or <SeverityBadge severity="CRITICAL" />
+      <p className="hint">Its gate decides when an alert is critical.</p>
+    </>
+  )
+}
+
 /** The most characters of a monitor's expressions that are shown without a click. */
 const LONGEST_SHOWN = 200
 
 export const Definition = ({ monitor }: OfMonitor) => {
-  const { id, network, severity, selector, predicate, gate, message, seed, effectiveFrom } = monitor
+  const { id, network, selector, predicate, gate, message, seed, effectiveFrom } = monitor
   const labels = Object.entries(monitor.labels as Readonly<Record<string, string>>).map((pair) => pair.join("="))
   const rules = [...selectorFacts(selector), ["Predicate", code(predicate)] as const, ...(gate ? gateFacts(gate) : [])]
   // A monitor that `add` has generated belongs to no watch.
   const isFolded = monitor.watch !== null || [predicate, gate?.repeatWhen].join("").length > LONGEST_SHOWN
+  const isTemplate = /\{[{%#]/.test(message ?? "")
   return (
     <DefinitionSection kind="MONITOR" id={id}>
       <Facts
         items={[
           ["Id", code(id)],
-          ["Severity", <SeverityBadge key="severity" severity={severity} />],
+          ["Severity", <Severities key="severity" monitor={monitor} />],
           [
             "Network",
             <Link key="network" href={paths.network(network.id)}>
@@ -73,7 +94,7 @@ export const Definition = ({ monitor }: OfMonitor) => {
             </Link>,
           ],
           ...(isFolded ? [] : rules),
-          ["Message", code(message)],
+          ["Message", !isTemplate && code(message)],
           [
             "Labels",
             labels.length > 0 && (
@@ -94,6 +115,12 @@ export const Definition = ({ monitor }: OfMonitor) => {
         <details>
           <summary>Selector, predicate and gate</summary>
           <Facts items={rules} />
+        </details>
+      )}
+      {isTemplate && (
+        <details>
+          <summary>Template of its messages</summary>
+          <Facts items={[["Template", code(message)]]} />
         </details>
       )}
     </DefinitionSection>

@@ -41,6 +41,7 @@ const SEARCH = graphql(
             id
             title
             severity
+            routine
             gate {
               criticalWhen
             }
@@ -77,12 +78,12 @@ const COLUMNS: ReadonlyArray<Column<Monitor>> = [
   // Without colour, or every row would look like a warning.
   {
     title: "Severity",
-    cell: ({ severity, gate }) =>
+    cell: ({ severity, routine, gate }) =>
       severity === "CRITICAL" ? (
         capitalised(severity)
       ) : (
         <span className="muted">
-          {capitalised(severity)}
+          {routine ? "Routine" : capitalised(severity)}
           {gate?.criticalWhen && " or critical"}
         </span>
       ),

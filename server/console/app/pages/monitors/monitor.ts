@@ -8,6 +8,7 @@ export const MONITOR = graphql(
         id
         title
         severity
+        routine
         ...MonitorState
         labels
         message

@@ -9,7 +9,7 @@ import { LinkButton } from "../../ui/button.tsx"
 import { DefinitionSection } from "../../ui/definition.tsx"
 import { Faults } from "../../ui/faults.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
-import { useFittingPeriod, useMatchCounts } from "../../ui/match-counts.ts"
+import { plottedCounts, useFittingPeriod, useMatchCounts } from "../../ui/match-counts.ts"
 import { NextStep } from "../../ui/next-step.tsx"
 import { Facts, Page, Section } from "../../ui/page.tsx"
 import { CountPlot } from "../../ui/plots.tsx"
@@ -159,10 +159,10 @@ const MatchesOverTime = ({ id }: { readonly id: string }) => {
   const period = useFittingPeriod(undefined)
   return (
     <Loaded query={useMatchCounts(period, { network: id })}>
-      {({ matchCounts }) => (
+      {(counts) => (
         <div className="panel padded">
           <p className="muted">{period.label}</p>
-          <CountPlot label={`Matches in the ${period.label.toLowerCase()}`} counts={matchCounts} />
+          <CountPlot label={`Matches in the ${period.label.toLowerCase()}`} counts={plottedCounts(counts)} />
         </div>
       )}
     </Loaded>

@@ -1,7 +1,7 @@
 import { useParameters } from "../../shell/location.ts"
 import { Select } from "../../ui/fields.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
-import { PERIODS, useFittingPeriod, useMatchCounts } from "../../ui/match-counts.ts"
+import { PERIODS, plottedCounts, useFittingPeriod, useMatchCounts } from "../../ui/match-counts.ts"
 import { Section } from "../../ui/page.tsx"
 import { CountPlot } from "../../ui/plots.tsx"
 
@@ -23,9 +23,9 @@ export const Activity = () => {
       }
     >
       <Loaded query={query}>
-        {({ matchCounts }) => (
+        {(counts) => (
           <div className="panel padded">
-            <CountPlot label={`Matches, ${period.label.toLowerCase()}`} counts={matchCounts} />
+            <CountPlot label={`Matches, ${period.label.toLowerCase()}`} counts={plottedCounts(counts)} />
           </div>
         )}
       </Loaded>

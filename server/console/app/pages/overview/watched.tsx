@@ -108,7 +108,7 @@ export const Watched = () => {
       {({ watches, largestHoldings }) =>
         watches.length > 0 && (
           <div className="columns">
-            <Section title="Watched" description="Contracts says who controls each address, and what you would miss.">
+            <Section title="Watched" description="Open an address to see who controls it, and what you would miss.">
               <ul className="overview-list panel">
                 {watches.map((watch) => (
                   <WatchSummary key={watch.id} watch={watch} />

@@ -25,6 +25,7 @@ const MATCHES = graphql(`
           id
           monitor
           retracted
+          routine
           message(retraction: false) {
             title
             text
@@ -85,10 +86,10 @@ const POLL_MS = 15_000
 
 const rankOf = ({ message }: Match): number => ["CRITICAL", "WARNING", "INFO"].indexOf(message.severity)
 
-const MatchItem = ({ match: { id, monitor, retracted, message, deliveries } }: { readonly match: Match }) => (
+const MatchItem = ({ match: { id, monitor, retracted, routine, message, deliveries } }: { readonly match: Match }) => (
   <li className="stack">
     <div className="row">
-      {retracted ? <Badge tone="neutral">Retracted</Badge> : <MessageBadge {...message} />}
+      {retracted ? <Badge tone="neutral">Retracted</Badge> : <MessageBadge {...message} isRoutine={routine} />}
       <Link href={paths.match(id)}>
         <strong>{message.title}</strong>
       </Link>
