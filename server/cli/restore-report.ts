@@ -68,9 +68,9 @@ export function* describeRestore(restored: Restored): Iterable<string> {
   }
   if (leftOut.length > 0) yield `Tables of other programs were not restored: ${leftOut.join(", ")}.`
   yield* describeConsequences(restored)
-  for (const { network, after } of forgotten) {
+  for (const { network, after, start } of forgotten) {
     yield `Warning: since the backup, a rewind, reorganisation or reset made receivers forget the matches of ${network} from block ${nextOf(after)} on.`
-    yield `  To deliver them again, start the server and run: ${rewindCommand(network, after, null)}`
+    yield `  To deliver them again, start the server and run: ${rewindCommand(network, after, start)}`
   }
   if (isUnsafeMove) {
     yield "Warning: when this backup was made, the server was running or had not stopped cleanly. If it was running, ids would repeat:"

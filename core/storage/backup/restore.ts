@@ -3,7 +3,7 @@ import { Clock, Effect } from "effect"
 import { type Cursor, minCursor } from "../../model/cursor.ts"
 import { firstNumber, GENERATION, generationAt, restoredAt } from "../generation.ts"
 import { unknownMigration } from "../migrations/index.ts"
-import type { Native } from "../sqlite/native.ts"
+import { type Native, rows } from "../sqlite/native.ts"
 import { makeRunner } from "../sqlite/queries/runner.ts"
 import { auditRestore, type Consequences, readConsequences, rereadingIn } from "./consequences.ts"
 import type { Database } from "./database.ts"
@@ -40,7 +40,7 @@ export interface Restored extends Consequences {
   /** Whether a backup was moved although its server had not stopped cleanly, and so may have run on. */
   readonly isUnsafeMove: boolean
   /** Where a reset, rewind or reorganisation has taken receivers back to since the backup, if that is before its end. */
-  readonly forgotten: ReadonlyArray<{ readonly network: string; readonly after: Cursor }>
+  readonly forgotten: ReadonlyArray<{ readonly network: string; readonly after: Cursor; readonly start: Cursor | null }>
   /** The file that holds the replaced database. */
   readonly keptAs: string | null
   /** An embedding program's tables that are in the backup and were not restored. */
@@ -82,6 +82,13 @@ interface Request {
   readonly now: number
 }
 
+/** The cursor after which a network started. A rewind to before it must move the start. */
+const startIn = (native: Native, network: string): Cursor | null => {
+  const select = "SELECT start_primary, start_secondary FROM pipelines WHERE network = ? AND start_primary IS NOT NULL"
+  const start = rows<readonly [number, number]>(native, select).get(network)
+  return start === undefined ? null : { primary: start[0], secondary: start[1] }
+}
+
 /** Turns the copy of a backup into the restored database. */
 const prepare = (native: Native, replaced: string | null, { file, mode, fixed, now }: Request) => {
   const generation = generationAt(now)
@@ -106,7 +113,7 @@ const prepare = (native: Native, replaced: string | null, { file, mode, fixed, n
       isSuperseded ? forgottenAfter(native, id) : null,
       isContinued && isAllLost && cursor !== null ? rolledBackAfter(native, id, cursor) : null,
     ].filter((after) => after !== null)
-    return cursors.length === 0 ? [] : [{ network: id, after: cursors.reduce(minCursor) }]
+    return cursors.length === 0 ? [] : [{ network: id, after: cursors.reduce(minCursor), start: startIn(native, id) }]
   })
   const isNewGeneration = isAllLost || lost.length > 0
   if (isNewGeneration) {

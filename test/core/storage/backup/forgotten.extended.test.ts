@@ -61,6 +61,23 @@ describe("a restore that starts a new generation over a readable database", () =
     }),
   )
 
+  it.live("moves the start with its rewind, if a later rewind did", () =>
+    Effect.gen(function* () {
+      const { network, start, catchUp } = yield* makeInstallation
+      network.config.start = 4
+      const database = onSqlite(yield* newPath)
+      yield* Effect.scoped(Effect.tap(start(database), (runtime) => waitForCheckpoint(runtime, "net", 5)))
+      const file = yield* backUp(database)
+      yield* start(database).pipe(
+        Effect.tap((runtime) => resourcesOf(runtime).rewindNetwork("net", endOf(0), { moveStart: true })),
+        Effect.tap(catchUp),
+        Effect.scoped,
+      )
+      const report = describeRestore(yield* restore(database, file, "new-generation"))
+      assert.include([...report].join("\n"), "rewind --network net --to 0 --move-start")
+    }),
+  )
+
   it.live("asks for no rewind if only later blocks were reorganised", () =>
     Effect.gen(function* () {
       const { chain, run, database, file } = yield* backedUp
