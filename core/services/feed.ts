@@ -70,11 +70,11 @@ interface FeedLookups {
   readonly matchCountsBySeverity: (
     request: MatchCountsRequest,
   ) => Effect.Effect<ReadonlyArray<SeverityCount>, Refused | NotFound | StorageError>
-  /** The part of the warnings in `matchCountsBySeverity` that routine monitors made. */
+  /** @internal The part of the warnings in `matchCountsBySeverity` that routine monitors made. */
   readonly routineMatchCounts: (
     request: MatchCountsRequest,
   ) => Effect.Effect<ReadonlyArray<MatchCount>, Refused | StorageError>
-  /** Whether a monitor of events sets no severity and no gate, and reaches only actions and function sinks. */
+  /** @internal Whether a monitor of events sets no severity and no gate, and reaches only actions and function sinks. */
   readonly isRoutine: (monitor: string) => Effect.Effect<boolean>
   /** The silences that hold now for a whole monitor, or for one key. Each of its destinations is under the one that ends last. */
   readonly silences: (

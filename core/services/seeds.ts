@@ -21,7 +21,10 @@ export interface SeedsOptions {
    * values of lists are applied, and the cause of the `Conflict` is `WaitsShortened`.
    */
   readonly mayShorten?: ReadonlyArray<string>
-  /** @internal Set for the check of a folder that is refused in any case, because other files of it cannot be read. */
+  /**
+   * @internal Set for the check of a folder that is refused in any case, because other files of it cannot be read. The
+   * check then raises the fault for lists whose changes stay out.
+   */
   readonly isRefused?: boolean
   /** The paths in the directory that were not read. No watch leaves while one of them may hold it. */
   readonly ignored?: ReadonlyArray<string>

@@ -4,7 +4,6 @@ import { it } from "@effect/vitest"
 import { Effect } from "effect"
 import { assert, beforeAll, describe } from "vitest"
 import manifest from "../../package.json" with { type: "json" }
-import { codeBlocks } from "../support/code-blocks.ts"
 import { freePort } from "../support/free-port.ts"
 import { documented, LEDGER_SECRET, signed } from "../support/guide-receiver.ts"
 import { listen } from "../support/listen.ts"
@@ -90,8 +89,8 @@ describe("the client's package, in an empty project under Node 20,", () => {
 
   it.live("follows the feed of the manual's test vector", () =>
     Effect.gen(function* () {
-      const vector = codeBlocks("json").find(({ code }) => code.includes('"connections"'))!
-      const { connections, changes, error } = JSON.parse(vector.code)
+      const vector = readFileSync(join(root, "docs/reference/feed-vector.json"), "utf8")
+      const { connections, changes, error } = JSON.parse(vector)
       const url = yield* listen((_, response) =>
         response.writeHead(200, { "content-type": "text/event-stream" }).end(connections.shift().stream.join("")),
       )

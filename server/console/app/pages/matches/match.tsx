@@ -178,7 +178,10 @@ export const Match = ({ id }: { readonly id: string }) => {
         found && (
           <>
             {found.needsAcknowledgement && (
-              <AcknowledgeButton target={{ match: found.id }} variant={found.routine ? undefined : "primary"} />
+              <AcknowledgeButton
+                target={{ match: found.id }}
+                variant={found.routine && found.message.severity !== "CRITICAL" ? undefined : "primary"}
+              />
             )}
             <LinkButton href={paths.matches({ monitor: found.monitor })}>More like this</LinkButton>
             <WithScope scope="OPERATE">
