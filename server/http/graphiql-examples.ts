@@ -236,7 +236,7 @@ query DeadLetters {
     totalCount
     nodes { matchId reason }
   }
-  faults { text remedy }
+  faults { resource text remedy }
 }
 
 # 3. Removes the cause, stops the monitor, and
