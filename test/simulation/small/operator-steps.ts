@@ -1,7 +1,7 @@
 /* An operator's work, done as the manual says. Each step tells the oracle what the manual promises for it. */
 import { rmSync } from "node:fs"
 import { Effect } from "effect"
-import { endOf, Resources } from "../../../core/index.ts"
+import { endOf, faults, Resources } from "../../../core/index.ts"
 import type { ListEdit } from "../../../core/services/resources/lists.ts"
 import { restore } from "../../../core/storage/backup/restore.ts"
 import { sqliteDatabase } from "../../../core/storage/backup/sqlite.ts"
@@ -25,6 +25,17 @@ export const totalOf = ({ network, ledger }: Waits): number => Math.max(network,
 
 /** A time before every block. */
 const LONG_AGO = new Date("2020-01-01")
+
+/** Runs the backfill that each fault `past_unsent` names. A list's `since` holds back matches that a sink may have. */
+export const backfillUnsent = Effect.fnUntraced(function* ({ log }: Scene, { sinkId }: Ledger) {
+  const { backfillMonitor } = yield* Resources
+  for (const { code, resource, remedy } of yield* faults) {
+    if (code !== "past_unsent") continue
+    log(`the operator follows a remedy: ${remedy}`)
+    const [, from, to] = /--from (\d+) --to (\d+)/.exec(remedy)!
+    yield* backfillMonitor(resource!, { from: Number(from), to: Number(to), sinks: [sinkId] })
+  }
+})
 
 export const makeOperatorSteps = (scene: Scene, server: Server, ledger: Ledger, chain: ChainSteps) => {
   const { oracle, log } = scene

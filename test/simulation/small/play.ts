@@ -12,7 +12,7 @@ import { startChain as bitcoin } from "./chains/bitcoin.ts"
 import { startChain as evm } from "./chains/evm.ts"
 import { startChain as solana } from "./chains/solana.ts"
 import { startExchange } from "./exchange/ledger.ts"
-import { drawWaits, LONGEST_WAIT, makeOperatorSteps, totalOf } from "./operator-steps.ts"
+import { backfillUnsent, drawWaits, LONGEST_WAIT, makeOperatorSteps, totalOf } from "./operator-steps.ts"
 import { Oracle } from "./oracle.ts"
 import { makeProcessSteps } from "./process-steps.ts"
 import { heal, type Ledger, type Scene, STEP_MS, type Steps } from "./scene.ts"
@@ -52,6 +52,7 @@ const settle = async (scene: Scene, server: Server, ledger: Ledger, chain: Chain
   let wasRight = false
   for (let round = 0; ; round++) {
     await sleep(STEP_MS * Math.max(1.5, round / 2))
+    if (deadline - Date.now() < PATIENCE_MS / 2) await server.ask(backfillUnsent(scene, ledger))
     const unfinished = await server.ask(ledger.review)
     const [network] = (await server.ask(Resources.use(({ networks }) => networks))) ?? []
     const checkpoint = network?.checkpoint?.cursor.primary ?? 0
