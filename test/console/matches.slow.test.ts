@@ -243,6 +243,7 @@ describe("the console's overview and matches", () => {
     await outcome(reader, "down").toMatch(/Waiting.*failing.*503/s)
     await outcome(reader, "quiet").toMatch(/Silenced.*lunch/s)
     await outcome(reader, "unused").toContain("does not name this destination")
+    await reader.getByText("This match needs attention at refusing", { exact: true }).waitFor()
     await reader.getByText("Event as JSON").click()
     const event = await reader.locator("details pre").innerText()
     assert.include(event, `"${value}"`)
@@ -258,6 +259,7 @@ describe("the console's overview and matches", () => {
     chat.always(({ path }) => respond(path === "/down" ? 503 : 200, { body: "ok" }))
     await press(page, "button", "Replay to refusing")
     await outcome(page, "refusing").toContain("Delivered")
+    await page.getByText("This match needs attention").waitFor({ state: "detached" })
 
     feeds.why.fork(0, "other", [], [])
     await page.getByText("This match is retracted").waitFor()
