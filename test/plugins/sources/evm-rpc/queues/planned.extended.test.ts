@@ -327,8 +327,9 @@ it.live("an owning Safe that signs first opens the incident of the proposal, and
   Effect.gen(function* () {
     const { ask, askCouncil, execute, upgrade, story, incidents, council, ...plan } = yield* startPlan()
     const proposal = yield* ask(upgrade().schedule, 0n, [])
-    const approval = yield* askCouncil(proposal.safeTxHash, [])
+    // An approval that is read before its proposal warns twice: of an unknown hash, and then of its content.
     yield* story(proposal, "warning")
+    const approval = yield* askCouncil(proposal.safeTxHash, [])
     yield* story(approval, "warning")
     yield* incidents(0, 0)
 
