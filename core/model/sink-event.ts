@@ -40,6 +40,8 @@ export interface Match<Event = JsonObject> {
   readonly monitor: string
   readonly network: string
   readonly event: Event
+  /** The id of the payment that the match reports, if its source declares one. Other matches may report it too. */
+  readonly payment_id?: string
   readonly alert?: Alert
   /** For a `sum` gate: the total as a decimal string, and the number of hits in it. */
   readonly sum?: string
@@ -70,8 +72,22 @@ const inStoredOrder = (alert: Alert | undefined) =>
   alert?.severity === undefined ? alert : { ...Struct.omit(alert, ["severity"]), severity: alert.severity }
 
 /** @internal The stored form of a match: its JSON, byte for byte what every attempt sends. */
-export const encodePayload = ({ id, monitor, network, event, alert, sum, count, incident }: Match): string =>
-  JSON.stringify({ id, monitor, network, event, alert: inStoredOrder(alert), sum, count, incident })
+export const encodePayload = ({
+  id,
+  monitor,
+  network,
+  payment_id,
+  event,
+  alert,
+  sum,
+  count,
+  incident,
+}: Match): string =>
+  JSON.stringify({ id, monitor, network, payment_id, event, alert: inStoredOrder(alert), sum, count, incident })
+
+/** The id of the payment that a stored match reports, if any. Most other payloads are not parsed. */
+export const paymentIdOf = (payload: string): string | undefined =>
+  payload.includes('"payment_id":') ? (JSON.parse(payload) as Match).payment_id : undefined
 
 /** What a gate added to a stored match. Most payloads have none of it, and are not parsed. */
 export const gateFieldsOf = (payload: string): Pick<Match, "alert" | "sum" | "count" | "incident"> =>

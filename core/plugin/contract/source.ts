@@ -92,6 +92,12 @@ export interface SelectorDescription {
    * They must be the same from every node, and differ between forks.
    */
   readonly identity: ReadonlyArray<string>
+  /**
+   * The path of the string that identifies the payment which an event reports, such as `payment.id`. Matches with the
+   * same value count once in `Action.whileStanding` and `receive`, whatever their monitor, network or source. So the value
+   * must name its chain, and stay the same when the payment is mined again. It is null if the event pays nothing.
+   */
+  readonly paymentId?: string
   readonly hints?: FieldHints
   /**
    * Whether the events are samples: repeated readings of a value. A sample on which a monitor cannot be evaluated is
