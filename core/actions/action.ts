@@ -5,7 +5,7 @@ import { type Problem, under } from "../model/problem.ts"
 import { decodeConfig } from "../plugin/config/decode-config.ts"
 import { ignoreRejection, isThenable } from "../plugin/guard/shape.ts"
 import type { TypedMonitor } from "../plugin/typed-monitor.ts"
-import type { DatabaseClient } from "./client/client.ts"
+import { type DatabaseClient, ISOLATION_LEVELS } from "./client/client.ts"
 import { awaitingQueries } from "./client/handler.ts"
 import type {
   ActionContext,
@@ -267,6 +267,8 @@ const clientProblems = (client: DatabaseClient, calls: Operations): ReadonlyArra
     const makers = "fromPg, fromDrizzle, fromKysely, fromPrisma or fromEffectSql"
     return [{ path: "client", message: `must come from ${makers}, or have the functions transaction and query` }]
   }
+  if (client.isolation !== undefined && !ISOLATION_LEVELS.includes(client.isolation))
+    return [{ path: "client.isolation", message: 'must be "read committed", "repeatable read" or "serializable"' }]
   if (client.poolSize !== undefined && !(client.poolSize >= 1))
     return [{ path: "client.poolSize", message: "must be a number of at least 1" }]
   if (Object.keys(calls).length === 0) return []

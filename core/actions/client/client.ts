@@ -5,6 +5,7 @@
  *
  * @example
  * const client: DatabaseClient<postgres.TransactionSql> = {
+ *   isolation: "read committed",
  *   transaction: (work) => sql.begin(work),
  *   query: (tx, text, values) => tx.unsafe(text, values),
  * }
@@ -27,7 +28,17 @@ export interface Work<Tx> {
   readonly takeFirstStatements?: () => ReadonlyArray<string>
 }
 
+export const ISOLATION_LEVELS = ["read committed", "repeatable read", "serializable"] as const
+
+export type Isolation = (typeof ISOLATION_LEVELS)[number]
+
 export interface ClientOptions {
+  /**
+   * The isolation level of each run's transaction. Choose `read committed` if the action updates atomically or takes a lock
+   * before it reads, and `serializable` if it reads without a lock and then writes. Without a level, the start warns, and
+   * runs get `repeatable read`, or `serializable` if the client's own transactions have that.
+   */
+  readonly isolation?: Isolation | undefined
   /**
    * How many connections the client's pool has. Actions take at most half of them, so that the program's requests go on.
    * The default is the `max` of a pool that `fromPg` or `fromDrizzle` gets, and otherwise 10.

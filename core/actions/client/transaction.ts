@@ -19,10 +19,7 @@ const ignore = () => {}
 /** What the runner has decided: to commit after these last statements, or with null to roll back. */
 type Decision = (() => Promise<void>) | null
 
-/**
- * A transaction of the program's client, which the runner holds open for one run. Its isolation is `repeatable read`, so
- * of two runs that read and write one row, the second conflicts instead of overwriting the first.
- */
+/** A transaction of the program's client, which the runner holds open for one run. */
 export class ClientTransaction {
   readonly #client: DatabaseClient
   readonly #opened = Promise.withResolvers<void>()
@@ -38,7 +35,10 @@ export class ClientTransaction {
   constructor(client: DatabaseClient, timeoutMs: number) {
     this.#client = client
     let failure: unknown
-    const firstStatements = ["set transaction isolation level repeatable read", settingsFor(timeoutMs)]
+    const firstStatements = [
+      `set transaction isolation level ${client.isolation ?? "repeatable read"}`,
+      settingsFor(timeoutMs),
+    ]
     const work = (tx: unknown) => this.#hold(tx, firstStatements).catch((error) => Promise.reject((failure = error)))
     work.takeFirstStatements = () => firstStatements.splice(0)
     // A client may swallow the error of `work`, or report instead that its rollback failed.

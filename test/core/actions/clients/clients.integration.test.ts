@@ -315,6 +315,8 @@ it.live("a client that cannot keep the promise is refused before any run", () =>
     const define = (rest: object) => () => crediting(ledger, undefined, rest)
     assert.throws(() => fromPg(new Client() as never), /must be a Pool/)
     assert.throws(define({ client: pool }), /must come from fromPg/)
+    for (const isolation of ["READ COMMITTED", "read uncommitted", "", null] as Array<never>)
+      assert.throws(define({ client: fromPg(pool, { isolation }) }), /isolation.*must be "read committed", /)
     assert.throws(define({ calls: { pay: { repeat: "keyed" } } }), /would hold the transaction of the client open/)
     const client = { ...ledger.client, transaction: (work: (tx: Pool) => Promise<void>) => work(pool) }
     assert.include(yield* reasonOf(start(storeAt(url), [define({ client })()])), "outside a transaction")
