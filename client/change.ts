@@ -46,6 +46,8 @@ export interface Match<Event = AnyEvent> {
    */
   readonly cursor: Cursor
   readonly event: AsJson<Event>
+  /** The id of the payment that the match reports, if its selector includes `payment`. Other matches may report it too. */
+  readonly payment_id?: string
   readonly alert?: Alert
   /** For a `sum` gate: the total as a decimal string, and the number of hits in it. */
   readonly sum?: string

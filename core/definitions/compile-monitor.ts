@@ -8,6 +8,7 @@ import type { EventShape } from "../model/fields.ts"
 import { observesMisses, windowOf } from "../model/gate.ts"
 import { matchIdDeriver } from "../model/match-id.ts"
 import { MATCHING_KEYS } from "../model/matching-keys.ts"
+import { paymentIdReader } from "../model/payment-id.ts"
 import { firstProblems, type Problem, under } from "../model/problem.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
 import { sharedJson, unshared } from "../model/shared-json.ts"
@@ -136,9 +137,12 @@ export const compileMonitor = (
   const compiled = sharedExpressions(written, shape, lists, sharing)
   const problems = expressionProblems(plugin, written, described, compiled)
   if (problems.length > 0) return Result.fail(problems)
-  const matchId = Result.try(() => matchIdDeriver(shape, { network, monitor: id }))
-  if (Result.isFailure(matchId)) {
-    const message = `the plugin ${plugin.name} describes it wrongly: ${errorText(matchId.failure)}`
+  const ids = Result.try(() => ({
+    matchId: matchIdDeriver(shape, { network, monitor: id }),
+    ...(described.paymentId != null && { paymentId: paymentIdReader(shape.fields, described.paymentId) }),
+  }))
+  if (Result.isFailure(ids)) {
+    const message = `the plugin ${plugin.name} describes it wrongly: ${errorText(ids.failure)}`
     return Result.fail([{ path: "selector", message }])
   }
   const [test, expressions] = [Result.getOrThrow(compiled.predicate), Result.getOrThrow(compiled.gate)]
@@ -176,7 +180,7 @@ export const compileMonitor = (
         ),
       }),
       render: rendererOf(shape),
-      matchId: matchId.success,
+      ...ids.success,
       findings: new Findings(),
       skipped: new SkippedStatus(),
     },

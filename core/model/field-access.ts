@@ -1,9 +1,17 @@
-import type { Fields, FieldValue } from "./fields.ts"
+import type { Fields, FieldType, FieldValue, RecordType } from "./fields.ts"
 
 /*
  * Generated accessors for records. V8 optimises `record[name]` for one name per place in the code, so shared code that
  * sees every name is several times slower. Names enter the source only as JSON string literals.
  */
+
+/** The type of the field at a dotted path. Throws if there is none, and names the key of the description with that path. */
+export const typeAt = (root: RecordType, path: string, key: "identity" | "paymentId"): FieldType =>
+  path.split(".").reduce<FieldType>((type, name) => {
+    const next = type.kind === "record" && Object.hasOwn(type.fields, name) ? type.fields[name] : undefined
+    if (next === undefined) throw new Error(`the ${key} path '${path}' names no field of the shape ('${name}')`)
+    return next
+  }, root)
 
 const literal = (name: string): string => JSON.stringify(name)
 

@@ -1,7 +1,7 @@
 import { hash } from "node:crypto"
 import { oncePerObject } from "../base/shared-values.ts"
 import type { Cursor } from "./cursor.ts"
-import { fieldReader } from "./field-access.ts"
+import { fieldReader, typeAt } from "./field-access.ts"
 import { FieldMismatch } from "./field-mismatch.ts"
 import { type EventShape, type Fields, type FieldType, type FieldValue, ofForm, type RecordType } from "./fields.ts"
 
@@ -195,16 +195,8 @@ const identityWriters = oncePerObject(({ fields, identity }: EventShape) =>
 
 /** Writes the value at a dotted path, or null if a parent record is absent. */
 const pathWriter = (root: RecordType, path: string): Write => {
-  const names = path.split(".")
-  let type: FieldType = root
-  for (const name of names) {
-    const next: FieldType | undefined =
-      type.kind === "record" && Object.hasOwn(type.fields, name) ? type.fields[name] : undefined
-    if (next === undefined) throw new Error(`the identity path '${path}' names no field of the shape ('${name}')`)
-    type = next
-  }
-  const write = writer(type, path)
-  const reads = names.map(fieldReader)
+  const write = writer(typeAt(root, path, "identity"), path)
+  const reads = path.split(".").map(fieldReader)
   return (out, fields) => {
     let value: FieldValue | undefined = fields
     for (const read of reads) {

@@ -34,6 +34,8 @@ export interface CompiledMonitor {
   readonly mayMatch?: ((fields: Fields) => boolean) | undefined
   readonly render: (fields: Fields) => JsonObject
   readonly matchId: (cursor: Cursor, index: number, fields: Fields) => string
+  /** Reads the id of an event's payment. Missing if the selector declares no payments. */
+  readonly paymentId?: (fields: Fields) => string | undefined
   readonly findings: Findings
   readonly skipped: SkippedStatus
 }
@@ -281,6 +283,8 @@ export const matchEvents = (
       const gate = "gate" in verdict ? verdict.gate?.gate : undefined
       const name = gate !== undefined && "incident" in gate && isCritical(monitor.id) ? gate.incident : undefined
       const incident = name && incidentKey(network, name, event.cursor.primary)
+      // A total is no payment, although it shows the event of its last hit.
+      const paymentId = monitor.gate?.gate.type === "sum" ? undefined : monitor.paymentId?.(fields)
       report.matches.push({
         id: shown.id,
         monitor: monitor.id,
@@ -292,10 +296,11 @@ export const matchEvents = (
           monitor: monitor.id,
           network,
           event: shown.event,
+          ...(paymentId && { payment_id: paymentId }),
           ...(incident && { incident }),
         }),
         // Without `event`, deliveries read the whole payload.
-        event: incident === undefined ? shown.event : undefined,
+        event: incident === undefined && paymentId === undefined ? shown.event : undefined,
         sinks,
         ...("path" in verdict ? { failure: deadReason(verdict) } : verdict),
       })

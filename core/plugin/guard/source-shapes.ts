@@ -219,6 +219,7 @@ export const description = orRefusal(
   struct({
     fields: recordType,
     identity: texts,
+    paymentId: optional(text),
     wordingKeys: optional(texts),
     plotted: optional((value) => (Array.isArray(value) ? texts : text)(value)),
     hints: optional(recordOf(optional(text))),

@@ -91,6 +91,10 @@ export const MatchType = builder.objectRef<MatchNode>("Match").implement({
       type: "JSON",
       description: "What matched. Integers of ABI types are decimal strings, whatever their size.",
     }),
+    paymentId: t.exposeID("payment_id", {
+      nullable: true,
+      description: "The id of the payment that it reports, if its selector declares one. Count each payment once.",
+    }),
     alert: t.expose("alert", { type: AlertType, nullable: true, description: "Set for EDGE and ABSENCE gates." }),
     sum: t.exposeString("sum", { nullable: true, description: "For a SUM gate: the total, in decimal digits." }),
     count: t.exposeInt("count", { nullable: true, description: "For a SUM gate: the number of hits in the total." }),

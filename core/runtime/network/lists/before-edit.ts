@@ -38,7 +38,7 @@ export const siftEarlier = Effect.fnUntraced(function* (
     const isUnknown =
       gate !== null ||
       [pruned.matches, pruned.restored, pruned.deleted].some((ranges) => covers(ranges, primary)) ||
-      kinds.values().some((kind) => kind !== match.event?.["kind"])
+      kinds.values().some((kind) => kind !== (JSON.parse(match.payload) as Match).event["kind"])
     if (primary >= pruned.listsFrom && (isNew(event) || !isUnknown)) safe.add(event)
     else doubtful.add(primary)
   }
