@@ -49,7 +49,8 @@ import { forgetFork, makeNodes } from "./rpc/nodes.ts"
 import { followSubscription } from "./rpc/subscription.ts"
 import { runChain } from "./following/run.ts"
 import { scanChain } from "./following/scan.ts"
-import { describeSelector, hashWarnings, Selector } from "./selectors/selector.ts"
+import { paymentWarnings } from "./selectors/payment.ts"
+import { describeSelector, hashWarnings, readSelector, Selector } from "./selectors/selector.ts"
 import { subjectsIn, watchedIn } from "./selectors/watched-in.ts"
 import { resolveStart } from "./following/start.ts"
 import { withoutRepeatedChanges } from "./sampling/gap-changes.ts"
@@ -60,6 +61,7 @@ import { makeSafeService, SafeService } from "./queues/safe/service.ts"
 import { fingerprint } from "./wire/log-identity.ts"
 import { evmWording } from "./wording/wording.ts"
 
+export type { Payment } from "../../shared/payment.ts"
 export { type EvmFunction, evmFunction, type EvmFunctionDefinition, type EvmFunctionTools } from "./typed/function.ts"
 export * from "./typed/monitors.ts"
 export type * from "./typed/payloads.ts"
@@ -105,6 +107,7 @@ export default SourcePlugin.make({
     ...coinAsTokenWarnings(selector, config.chain_id, monitor),
     ...oldListWarnings(selector, config),
     ...hashWarnings(selector),
+    ...paymentWarnings(selector, readSelector(selector)),
   ],
   overlapOf: (selector, config, predicate) => coinOverlapOf(selector, config.chain_id, predicate),
   make: Effect.fn("evm-rpc.make")(function* (config) {

@@ -4,8 +4,7 @@ import { knownChain } from "../chains/table.ts"
 import { eventsOf } from "../selectors/event.ts"
 import type { WatchedEvent } from "../selectors/log-event.ts"
 import type { Selector } from "../selectors/selector.ts"
-import { ARC_TOKEN, BOOTLOADER, POLYGON_TOKEN } from "../reading/traces/parsing/chain-quirks.ts"
-import { SYSTEM_ADDRESS, ZK_BASE_TOKEN } from "../wire/coin-logs.ts"
+import { ARC_TOKEN, BOOTLOADER, POLYGON_TOKEN, SYSTEM_ADDRESS, ZK_BASE_TOKEN } from "../wire/coin-logs.ts"
 import { TRANSFER_TOPIC } from "../wire/token-transfer.ts"
 
 /** Which payments of coin other monitors report: a transaction's own value, also what a Safe logs, or all in traces. */

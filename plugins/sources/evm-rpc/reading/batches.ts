@@ -9,6 +9,7 @@ import type { RpcFailure } from "../rpc/errors.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import type { Log } from "../wire/logs.ts"
+import { paymentsOfLogs } from "../wire/payments.ts"
 import { blockEvents } from "./block-events.ts"
 import { blockTimeOf } from "./block-times.ts"
 import type { Block } from "./blocks.ts"
@@ -78,7 +79,13 @@ const buildBatch = Effect.fnUntraced(function* (
   const found = yield* withTransfersAndInnerCalls(chain, routing, blocks, after, {
     events: inOrder(
       blockEvents(blocks, routing.blocks, after),
-      toEvents(logs, routing.logs, (block) => timestamps.get(block) ?? null, after),
+      toEvents(
+        logs,
+        routing.logs,
+        (block) => timestamps.get(block) ?? null,
+        after,
+        paymentsOfLogs(chain.chainId, logs),
+      ),
     ),
     ...extent,
     interests: routing.version,

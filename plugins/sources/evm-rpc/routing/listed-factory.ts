@@ -94,7 +94,13 @@ const split = (listed: ListedFactories, event: SourceEvent): ReadonlyArray<Sourc
     const factory = one?.fieldOf((fields["address"] ?? fields["to"]) as string, cursor.primary)
     if (one === undefined || factory == null) return []
     // Copied by name, because the fields of a log are getters of its class.
-    const all = { ...Object.fromEntries(one.names.map((name) => [name, fields[name] ?? null])), factory }
+    const all = {
+      ...Object.fromEntries(one.names.map((name) => [name, fields[name] ?? null])),
+      factory,
+      get payment() {
+        return fields["payment"] ?? null
+      },
+    }
     return [seenBy([id], () => all)]
   })
   const others = ids.filter((id) => !listed.has(id))

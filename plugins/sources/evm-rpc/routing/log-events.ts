@@ -1,5 +1,6 @@
 import type { Cursor, Fields, SourceEvent } from "../../../../core/plugin/index.ts"
 import { encodedOf, FIRST_LOG, type Log, transactionOf } from "../wire/logs.ts"
+import type { PaymentOfLog } from "../wire/payments.ts"
 import type { LogShape } from "./log-bucket.ts"
 import type { LogRouting } from "./log-routing.ts"
 
@@ -22,13 +23,21 @@ class LogEvent implements SourceEvent {
   readonly block: BlockFields
   readonly #log: Log
   readonly #shape: LogShape
+  readonly #paymentOf: PaymentOfLog
   #args: Fields | undefined = undefined
 
-  constructor(log: Log, shape: LogShape, interests: ReadonlyArray<string>, block: BlockFields) {
+  constructor(
+    log: Log,
+    shape: LogShape,
+    interests: ReadonlyArray<string>,
+    block: BlockFields,
+    paymentOf: PaymentOfLog,
+  ) {
     this.interests = interests
     this.block = block
     this.#log = log
     this.#shape = shape
+    this.#paymentOf = paymentOf
   }
 
   get cursor(): Cursor {
@@ -72,6 +81,10 @@ class LogEvent implements SourceEvent {
     return encodedOf(this.#log)
   }
 
+  get payment() {
+    return this.#paymentOf(this.#log)
+  }
+
   get transaction() {
     return transactionOf(this.#log)
   }
@@ -87,6 +100,7 @@ export const toEvents = (
   routing: LogRouting,
   timestampOf: (block: number) => number | null,
   after: Cursor,
+  paymentOf: PaymentOfLog,
 ): ReadonlyArray<SourceEvent> => {
   const events: Array<SourceEvent> = []
   let block: BlockFields | undefined
@@ -103,7 +117,7 @@ export const toEvents = (
     for (const { shape, interests } of routing.routes(topic0, log)) {
       if (block === undefined || block.number !== log.block)
         block = { number: log.block, hash: log.blockHash, timestamp: log.timestamp ?? timestampOf(log.block) }
-      events.push(new LogEvent(log, shape, interests, block))
+      events.push(new LogEvent(log, shape, interests, block, paymentOf))
     }
   }
   return events

@@ -11,12 +11,12 @@ import { UINT256 } from "../wire/abi.ts"
 import { type LogList, logsType, OtherLogs, parseLogs } from "./other-logs.ts"
 import { parseReads, type Read, Reads, readsType } from "./reads/read.ts"
 
-const Include = Schema.Array(Schema.Literals(["transaction", "token", "gas", "calls"]))
+const Include = Schema.Array(Schema.Literals(["transaction", "token", "gas", "calls", "payment"]))
 
 /** The keys with which a selector asks for details: fields that cost further requests. */
 export const includeKey = {
   include: Schema.optionalKey(Include).annotateKey({
-    description: "What to add to each event, at the cost of further requests.",
+    description: "What to add to each event. All but payment cost further requests.",
   }),
 }
 export const readsKey = {
@@ -100,6 +100,7 @@ const hintOf = (include: string) => `add "include": ["${include}"] to the select
 const HINTS: FieldHints = {
   token: hintOf("token"),
   calls: hintOf("calls"),
+  payment: hintOf("payment"),
   logs: 'add "logs": { "NAME": { "address": …, "event": … } } to an event or call selector',
   via: 'add "depth": "any" to a call or transaction selector',
   ...Object.fromEntries(Object.keys(TRANSACTION).map((name) => [`transaction.${name}`, hintOf("transaction")])),
@@ -129,7 +130,7 @@ export const logsOf = (
   problems: Array<Problem>,
 ): ReadonlyArray<LogList> => parseLogs(logs, placeholdersOf(fields), problems)
 
-type Described = SelectorDescription | { readonly problems: ReadonlyArray<Problem> }
+export type Described = SelectorDescription | { readonly problems: ReadonlyArray<Problem> }
 
 /** Adds the fields of `include`, `logs` and `reads`, or their problems, to the description of a selector. */
 export const describeDetails = (selector: DetailedSelector, described: Described): Described => {

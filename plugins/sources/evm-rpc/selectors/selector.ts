@@ -7,6 +7,7 @@ import { describeEvents, EventSelector, readEvents, type WatchedEvents } from ".
 import { describeFactory } from "./factory.ts"
 import { describeLists } from "./addresses-and-lists.ts"
 import { NativeTransferSelector, readTransfers, transferDescription, type WatchedTransfers } from "./native-transfer.ts"
+import { describePayment } from "./payment.ts"
 import { peersOf, pluginsOf, wordingKeysOf } from "./reads/read.ts"
 import { describeState, readStateSelector, StateSelector, type WatchedState } from "./state.ts"
 import type { WatchedTransactions } from "./transaction.ts"
@@ -100,5 +101,5 @@ export const describeSelector = (
     ...(extensions.length > 0 && { extensions }),
     ...(wordingKeys.length > 0 && { wordingKeys }),
   }
-  return describeDetails(selector, describeFactory(factory, described))
+  return describeDetails(selector, describePayment(selector, watched, describeFactory(factory, described)))
 }

@@ -1,7 +1,7 @@
 /* Some chains make payments that their nodes do not show, or that only some nodes show. Monitors of payments say so. */
 import { knownChain } from "../chains/table.ts"
 import { readSelector, type Selector } from "../selectors/selector.ts"
-import { POLYGON_TOKEN } from "../reading/traces/parsing/chain-quirks.ts"
+import { POLYGON_TOKEN } from "../wire/coin-logs.ts"
 import { TRANSFER_TOPIC } from "../wire/token-transfer.ts"
 
 /**

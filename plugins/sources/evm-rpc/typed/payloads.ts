@@ -1,6 +1,7 @@
 /* The events of each kind of selector, by a monitor's options. test/types/values.slow.test.ts compares them with selectors/. */
 import type { Address, Hex } from "viem"
 import type { Including } from "../../../shared/including.ts"
+import type { WithPayment } from "../../../shared/payment.ts"
 import type { At, Decoded, Each, Flat, ItemOf, Returned, Selected, ValueOf } from "./abi.ts"
 
 type Nullable<T> = { readonly [K in keyof T]: T[K] | null }
@@ -72,6 +73,7 @@ type Logs<Written> = Flat<{
 }>
 
 type Details<Options> = { block: Block } & Including<Options, "token", { token: Token }> &
+  WithPayment<Options> &
   (Options extends { readonly reads: infer Written } ? { reads: Reads<Written> } : unknown) &
   (Options extends { readonly logs: infer Written } ? { logs: Logs<Written> } : unknown)
 

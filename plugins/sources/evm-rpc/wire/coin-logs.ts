@@ -12,6 +12,18 @@ export const SYSTEM_ADDRESS = "0xfffffffffffffffffffffffffffffffffffffffe"
 /** The emitter of such logs on the ZK Stack, where they also cover fees and their refunds. */
 export const ZK_BASE_TOKEN = "0x000000000000000000000000000000000000800a"
 
+/** Runs the transactions of ZKsync, and collects their fees. */
+export const BOOTLOADER = "0x0000000000000000000000000000000000008001"
+
+/** Arc has EIP-7708. This token logs the payments that are made through it once more, and no trace shows them. */
+export const ARC_TOKEN = "0x3600000000000000000000000000000000000000"
+
+/** Arc's coin has 18 decimals, and its token contract shows the same funds with 6. */
+export const WEI_PER_ARC_UNIT = 10n ** 12n
+
+/** The token contract of Polygon's coin. */
+export const POLYGON_TOKEN = "0x0000000000000000000000000000000000001010"
+
 /** Whether the `Transfer` logs of an address, given in lower case, are payments of coin. No chain has a token there. */
 export const logsCoin = (address: string): boolean => address === SYSTEM_ADDRESS || address === ZK_BASE_TOKEN
 

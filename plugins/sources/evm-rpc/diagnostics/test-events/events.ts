@@ -4,6 +4,7 @@ import type { DetailedSelector } from "../../selectors/details.ts"
 import { readSelector, type Selector, type Watched } from "../../selectors/selector.ts"
 import { Frame } from "../../reading/traces/parsing/frames.ts"
 import { logDefaults, logMiss, otherLogDefaults } from "./logs.ts"
+import { type OfChain, testPayment } from "./payments.ts"
 import { comparisonsOf, sampleDefaults, sampleMiss } from "./samples.ts"
 import { callDefaults, callMiss, paymentDefaults, paymentMiss, someAddress } from "./transactions.ts"
 
@@ -51,7 +52,7 @@ const defaultsOfKind = (watched: Watched, event: Event, problems: Array<Problem>
  * Builds and checks the events of a monitor's tests. It also serves `evm-mempool`, whose events have a part of these
  * fields.
  */
-export const testEvents: TestEvents<unknown, Selector> = {
+export const testEvents: TestEvents<OfChain, Selector> = {
   defaults: (event) => {
     const watched = watchedIn(event)
     const { written, interest, index } = event
@@ -77,8 +78,10 @@ export const testEvents: TestEvents<unknown, Selector> = {
     const watched = watchedIn(event)
     if (watched.kind === "state") return comparisonsOf(watched, fields, event)
     const logs = otherLogDefaults(logsIn(event.interest.selector), event.written["logs"], fields, [])
+    const pays = "payment" in fields && (watched.kind === "event" || watched.kind === "native_transfer")
+    const payment = pays ? testPayment(watched, fields, event) : null
     // An included transaction has the sender, the receiver and the value of its call.
-    return { logs, transaction: { to: fields["address"] ?? null, ...fields } }
+    return { logs, payment, transaction: { to: fields["address"] ?? null, ...fields } }
   },
 
   miss: (fields, event) => {

@@ -61,6 +61,17 @@ export const otherLogDefaults = (lists: OtherLogs, written: unknown, own: Fields
     }),
   )
 
+/** Encodes the topics of a test's event. */
+export const topicsOf = (event: WatchedEvent, fields: Fields): ReadonlyArray<string> => {
+  const indexed = indexedOf(event).map((parameter) => {
+    const value = (fields["args"] as Fields)[parameter.name]
+    const read = isWord(parameter.type) && topicOf(parameter, typeof value === "boolean" ? value : String(value))
+    // The field of any other type holds its topic.
+    return read && "topic" in read ? read.topic : String(value)
+  })
+  return event.topic0 === null ? indexed : [event.topic0, ...indexed]
+}
+
 /**
  * Says why the selector would not select a test's event; null if it would. It encodes the event as a log, and routes
  * that. Any address counts as a child of a factory.
@@ -68,13 +79,7 @@ export const otherLogDefaults = (lists: OtherLogs, written: unknown, own: Fields
 export const logMiss = (watched: WatchedEvents, written: unknown, fields: Fields): string | null => {
   const event = { ...chooseItem(watched.events, written, "", []), lists: [] }
   const addresses = watched.factory === null ? watched.addresses : null
-  const indexed = indexedOf(event).map((parameter) => {
-    const value = (fields["args"] as Fields)[parameter.name]
-    const read = isWord(parameter.type) && topicOf(parameter, typeof value === "boolean" ? value : String(value))
-    // The field of any other type holds its topic.
-    return read && "topic" in read ? read.topic : String(value)
-  })
-  const topics = event.topic0 === null ? indexed : [event.topic0, ...indexed]
+  const topics = topicsOf(event, fields)
   const place = { block: 0, blockHash: "", timestamp: null, index: 0, transactionHash: null, transactionIndex: null }
   const log = { ...place, address: fields["address"] as string, topics, data: "0x" }
   const shape = { ...makeShapes()(event), fits: null }

@@ -2,8 +2,7 @@
 import { knownChain } from "../../chains/table.ts"
 import type { Mined } from "../explain/locate.ts"
 import { hasDoubts, toTracedTransaction } from "../../reading/traces/parsing/block-trace.ts"
-import { ARC_TOKEN, BOOTLOADER } from "../../reading/traces/parsing/chain-quirks.ts"
-import { systemPayments } from "../../wire/coin-logs.ts"
+import { ARC_TOKEN, BOOTLOADER, systemPayments, WEI_PER_ARC_UNIT } from "../../wire/coin-logs.ts"
 import type { TransfersWithGaps, TokenTransfer } from "../../wire/logged-transfers.ts"
 import type { LoggedPayment } from "../../wire/receipt.ts"
 import { ZERO_ADDRESS } from "../../wire/values.ts"
@@ -37,9 +36,6 @@ export const coinTransfers = (
       : [],
   }
 }
-
-/** Arc's coin has 18 decimals, and its token contract shows the same funds with 6. */
-const WEI_PER_ARC_UNIT = 10n ** 12n
 
 /** Drops what is counted elsewhere, and the deposits and withdrawals of contracts that do not wrap the coin. */
 export const withoutRepeats = (

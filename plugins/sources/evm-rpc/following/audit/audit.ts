@@ -34,6 +34,7 @@ import { isTransient, type RpcFailure } from "../../rpc/errors.ts"
 import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
 import { fingerprint } from "../../wire/log-identity.ts"
 import type { Log } from "../../wire/logs.ts"
+import { paymentsOfLogs } from "../../wire/payments.ts"
 import type { AuditPosition } from "./position.ts"
 import { AuditQueue, type DueBlocks, emittedRange, type EmittedRange, unemittedLogs } from "./queue.ts"
 
@@ -77,6 +78,8 @@ const unaudited = Metric.counter("blockwatcher_rpc_unaudited_blocks_total", {
 /** The logs that receipts contain and that were not emitted. */
 interface Comparison {
   readonly missed: ReadonlyArray<Log>
+  /** The other wanted logs of their blocks. */
+  readonly emitted: ReadonlyArray<Log>
   readonly timestamps: ReadonlyMap<number, number | null>
 }
 
@@ -273,7 +276,9 @@ export class ReceiptAudit {
     const timestamps = new Map(compared.flatMap((one) => [...one.timestamps]))
     const hashes = new Map(missed.map(({ block, blockHash }) => [block, blockHash]))
     for (const { anchor } of made) hashes.set(anchor.primary, anchor.hash)
-    const events = toEvents(missed, routing.logs, (block) => timestamps.get(block) ?? null, piece.after)
+    // Among equal payments, those that were emitted have taken the first ids, wherever they stand.
+    const paymentOf = paymentsOfLogs(this.#chain.chainId, [...compared.flatMap((one) => one.emitted), ...missed])
+    const events = toEvents(missed, routing.logs, (block) => timestamps.get(block) ?? null, piece.after, paymentOf)
     const late = {
       events: withFactories(routing.listed, events),
       resume: [...hashes].map(([primary, hash]) => ({ primary, hash })),
@@ -319,12 +324,11 @@ export class ReceiptAudit {
         const creations = logs.filter((log) => isUnverified(log) && routing.logs.creations?.isCreation(log))
         yield* verifyBlocks(node, creations, end)
         note(logs)
-        const missed = unemittedLogs(
-          piece,
-          logs.filter((log) => isWanted(log, routing)),
-        )
+        const wanted = logs.filter((log) => isWanted(log, routing))
+        const missed = unemittedLogs(piece, wanted)
+        const emitted = missed.length === 0 ? [] : [...new Set(wanted).difference(new Set(missed))]
         const needHeaders = missed.filter((log) => isUnverified(log) || log.timestamp === null)
-        return { missed, timestamps: yield* verifyBlocks(node, needHeaders, end) }
+        return { missed, emitted, timestamps: yield* verifyBlocks(node, needHeaders, end) }
       }),
       { from, ...(by === null || !others ? {} : { avoid: new Set([by]) }) },
     )

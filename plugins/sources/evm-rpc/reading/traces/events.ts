@@ -16,6 +16,7 @@ import {
 } from "./parsing/block-trace.ts"
 import { isDelegate, movesValue } from "./parsing/frames.ts"
 import type { Header } from "../../wire/header.ts"
+import { counter, paymentAt } from "../../wire/payments.ts"
 import type { Transaction } from "../../wire/transactions.ts"
 import { blockOf, callFields, FIRST_TRANSACTION, type CallSite, OWN_CALL, transactionFields } from "../block-events.ts"
 import type { Block } from "../blocks.ts"
@@ -27,18 +28,8 @@ import { type Receivers, receiversIn } from "./receivers.ts"
 /** The cursor's `secondary` for withdrawal 0. */
 const FIRST_WITHDRAWAL = 2 ** 29
 
-/** Returns a function that tells how often it got the same values before. */
-const counter = () => {
-  const counts = new Map<string, number>()
-  return (...values: ReadonlyArray<unknown>): number => {
-    const key = values.join()
-    const before = counts.get(key) ?? 0
-    counts.set(key, before + 1)
-    return before
-  }
-}
-
 const transferEvents = (
+  chainId: number,
   { header, withdrawals = [] }: Block,
   receivers: Receivers,
   traced: ReadonlyArray<TracedTransaction>,
@@ -54,9 +45,11 @@ const transferEvents = (
   ) => {
     const interests = wanted?.interests({ from, to, value }, header.number) ?? []
     if (interests.length === 0) return
+    const before = equalBefore(transaction && secondary, from, to, value)
     events.push({
       cursor: { primary: header.number, secondary },
-      index: equalBefore(secondary, from, to, value),
+      // Each withdrawal has a cursor of its own.
+      index: transaction === null ? 0 : before,
       interests,
       time: timeOf(header),
       fields: () => ({
@@ -68,6 +61,10 @@ const transferEvents = (
         path,
         transaction: transaction && { hash: transaction.hash, index: transaction.index },
         block: blockOf(header),
+        get payment() {
+          const place = { chainId, blockHash: header.hash, transaction: transaction?.hash ?? null, equalBefore: before }
+          return paymentAt({ asset: null, from, to: to!, amount: value! }, place)
+        },
       }),
     })
   }
@@ -219,7 +216,7 @@ export const withTransfersAndInnerCalls = Effect.fnUntraced(function* (
           ])
     const trace = read?.traces.get(header.hash)
     const { receivers, unproven } = yield* receiversIn(chain, block, transfers, trace)
-    const events = [...transferEvents(block, receivers, traced, routing), ...calls]
+    const events = [...transferEvents(chain.chainId, block, receivers, traced, routing), ...calls]
     added.push(events.filter(({ cursor }) => isAfter(cursor, after)))
     const untraced = traces === null || trace === undefined ? [] : yield* skippedIn(traces, header, trace, wanted)
     const isNew = ({ interest }: Skipped) =>

@@ -1,5 +1,6 @@
 import { Schema } from "effect"
 import { ALL_CALLS, type TraceRouting } from "../../../routing/trace-routing.ts"
+import { BOOTLOADER } from "../../../wire/coin-logs.ts"
 import {
   DEPLOYER,
   hasOpenReceiver,
@@ -7,7 +8,7 @@ import {
   SELECTOR_LENGTH,
   type Transaction,
 } from "../../../wire/transactions.ts"
-import { BOOTLOADER, standardFrames } from "./chain-quirks.ts"
+import { standardFrames } from "./chain-quirks.ts"
 import { isDoubtfulPayment, Sums, sumsOf, withoutCopies } from "./ambiguous-payments.ts"
 import { type Calls, Frame, isDelegate, movesValue } from "./frames.ts"
 

@@ -1,13 +1,11 @@
 // What some chains do differently in traces. Where it can be, a chain is known by frames that no other chain can have.
 import { knownChain } from "../../../chains/table.ts"
+import { BOOTLOADER } from "../../../wire/coin-logs.ts"
 import { DEPLOYER } from "../../../wire/transactions.ts"
 import { areDigits, ZERO_ADDRESS } from "../../../wire/values.ts"
 import { byPath, type Calls, type Frame } from "./frames.ts"
 
 const addressOf = (number: number): string => `0x${number.toString(16).padStart(40, "0")}`
-
-/** Runs the transactions of ZKsync, and collects their fees. */
-export const BOOTLOADER = addressOf(0x8001)
 
 /** Passes on every call with a value on ZKsync, in the name of its sender. */
 const VALUE_SIMULATOR = addressOf(0x8009)
@@ -72,9 +70,6 @@ const withoutNitroSystem = (root: Calls, frames: ReadonlyArray<Frame>): Readonly
   })
 }
 
-/** Arc has EIP-7708. This token logs the payments that are made through it once more, and no trace shows them. */
-export const ARC_TOKEN = "0x3600000000000000000000000000000000000000"
-
 const CELO_TRANSFER = addressOf(0xfd)
 
 /**
@@ -96,5 +91,3 @@ export const standardFrames = (calls: Calls, chainId: number | null): ReadonlyAr
   const frames = token === undefined ? calls.frames : calls.frames.map((frame) => withCeloTransfer(frame, token))
   return withoutNitroSystem(calls, isZkSync(calls, chainId) ? withoutZkSyncSystem(frames) : frames)
 }
-
-export const POLYGON_TOKEN = addressOf(0x1010)
