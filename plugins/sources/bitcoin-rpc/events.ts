@@ -4,8 +4,9 @@ import { addressFormatOf, addressOfScript, isMwebPool } from "./address.ts"
 import type { Chain } from "./chains.ts"
 import type { Header } from "./node.ts"
 import { type OpReturn, opReturnsOf } from "./op-return.ts"
+import { paymentIn } from "./payment.ts"
 import { hashText, outputsOf, type RawBlock } from "./raw-block.ts"
-import { includesOpReturn, type Selector } from "./selector.ts"
+import { includesOpReturn, includesPayment, type Selector } from "./selector.ts"
 
 interface OutputInterest {
   readonly id: string
@@ -26,6 +27,8 @@ export class Matcher {
   readonly #outputs: AddressIndex<OutputInterest>
   readonly #wantsOutputs: boolean
   readonly #wantsOpReturn: boolean
+  /** The ids of the interests that include `payment`. */
+  readonly #ofPayments = new Set<string>()
 
   constructor(chain: Chain, { interests }: Pick<InterestSet<Selector>, "interests">) {
     this.#chain = chain
@@ -36,6 +39,7 @@ export class Matcher {
       else if (selector.kind === "output") {
         const entry = { id, least: BigInt(selector.min_value ?? 0), coinbase: selector.coinbase === true }
         this.#outputs.add(entry, selector.to, interest)
+        if (includesPayment(selector)) this.#ofPayments.add(id)
       }
     }
     this.#wantsOpReturn = interests.some(({ selector }) => includesOpReturn(selector))
@@ -70,7 +74,7 @@ export class Matcher {
           .filter((one) => takesOutput(one, value, coinbase))
           .map(({ id }) => id)
         if (interests.length === 0) continue
-        const fields = () => ({
+        const plainFields = () => ({
           kind: "output",
           to: to ?? addressOfScript(this.#chain, script),
           value,
@@ -83,6 +87,12 @@ export class Matcher {
           },
           block,
         })
+        const fields = () => {
+          const plain = plainFields()
+          return interests.some((id) => this.#ofPayments.has(id))
+            ? { ...plain, payment: paymentIn(this.#chain, plain) }
+            : plain
+        }
         events.push({ cursor: { primary: height, secondary: 1 + position }, index, interests, time, fields })
       }
     }

@@ -5,6 +5,8 @@ import {
   type MonitorTyping,
   typedMonitor,
 } from "../../../core/plugin/index.ts"
+import type { Including } from "../../shared/including.ts"
+import type { WithPayment } from "../../shared/payment.ts"
 import { anyAddress } from "./address.ts"
 import type { OpReturn } from "./op-return.ts"
 import { describeWith, Selector } from "./selector.ts"
@@ -64,9 +66,11 @@ export interface BitcoinBlock {
 
 type OptionsOf<Kind> = MonitorOptions<Extract<typeof Selector.Encoded, { readonly kind: Kind }>>
 
-type IncludedBy<Options> = Options extends { readonly include: readonly ["op_return" | "OP_RETURN"] }
-  ? { readonly op_return: ReadonlyArray<OpReturn> }
-  : unknown
+type IncludedBy<Options> = Including<
+  Options,
+  "op_return" | "OP_RETURN",
+  { readonly op_return: ReadonlyArray<OpReturn> }
+>
 
 const typing: MonitorTyping<Selector> = {
   selector: Selector,
@@ -80,7 +84,8 @@ export const bitcoinOutput = <const Options extends object>(
   options: Exactly<Options, OptionsOf<"output">>,
 ): MonitorOf<
   Options,
-  BitcoinOutput<Options extends { readonly to: {} } ? string : string | null, IncludedBy<Options>>
+  BitcoinOutput<Options extends { readonly to: {} } ? string : string | null, IncludedBy<Options>> &
+    WithPayment<Options>
 > => typedMonitor(typing, "output", options)
 
 /** A monitor of coins that leave addresses: the inputs of transactions. */

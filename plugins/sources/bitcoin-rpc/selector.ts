@@ -2,6 +2,7 @@ import { Schema } from "effect"
 import type { AddressFormat, RecordType, SelectorDescription, SourcePlugin } from "../../../core/plugin/index.ts"
 import { addressListFormat, isListReference } from "../../../core/plugin/index.ts"
 import { Addresses, addressProblems } from "../../shared/blocks/addresses.ts"
+import { PAYMENT, PAYMENT_ID } from "../../shared/payment.ts"
 
 const expectedAmount = { message: "expected a whole number of the smallest unit, such as 100000000 for one coin" }
 
@@ -19,8 +20,9 @@ const OutputSelector = Schema.Struct({
   coinbase: Schema.optionalKey(Schema.Boolean).annotateKey({
     description: "Also selects newly mined coins, which cannot be spent at first and vanish in a fork.",
   }),
-  include: Schema.optionalKey(Schema.Array(Schema.Literals(["op_return", "OP_RETURN"]))).annotateKey({
-    description: "With op_return, in either spelling, the event has the data of its transaction's OP_RETURN outputs.",
+  include: Schema.optionalKey(Schema.Array(Schema.Literals(["op_return", "OP_RETURN", "payment"]))).annotateKey({
+    description:
+      "With op_return, in either spelling, the event has the data of its transaction's OP_RETURN outputs. With payment, it has the payment and its id.",
   }),
 })
 export type OutputSelector = typeof OutputSelector.Type
@@ -39,7 +41,9 @@ export const Selector = Schema.Union([
 export type Selector = typeof Selector.Type
 
 export const includesOpReturn = (selector: Selector): boolean =>
-  selector.kind === "output" && (selector.include ?? []).length > 0
+  selector.kind === "output" && (selector.include ?? []).some((name) => name.toLowerCase() === "op_return")
+
+export const includesPayment = ({ include = [] }: OutputSelector): boolean => include.includes("payment")
 
 const record = (fields: RecordType["fields"]): RecordType => ({ kind: "record", fields })
 
@@ -66,6 +70,7 @@ const OUTPUT: SelectorDescription = {
   identity: ["block.hash", "transaction.hash", "output.index"],
   hints: {
     from: "an output has no sender, and the inputs of its transaction name none",
+    payment: 'add "include": ["payment"] to the selector',
     "transaction.op_return": 'add "include": ["op_return"] to the selector',
   },
 }
@@ -78,6 +83,12 @@ const OUTPUT_WITH_OP_RETURN: SelectorDescription = {
     ...OUTPUT.fields.fields,
     transaction: record({ hash: STRING, index: NUMBER, op_return: { kind: "list", items: OP_RETURN } }),
   }),
+}
+
+const describeOutput = (selector: OutputSelector): SelectorDescription => {
+  const output = includesOpReturn(selector) ? OUTPUT_WITH_OP_RETURN : OUTPUT
+  if (!includesPayment(selector)) return output
+  return { ...output, fields: record({ ...output.fields.fields, payment: PAYMENT }), paymentId: PAYMENT_ID }
 }
 
 const [INT, BOOL] = [{ kind: "int" }, { kind: "bool" }] as const
@@ -116,7 +127,7 @@ export const describeWith =
     if (selector.kind === "block") return BLOCK
     if (selector.kind === "spend") return describeSpend(selector, address)
     const { to } = selector
-    const output = includesOpReturn(selector) ? OUTPUT_WITH_OP_RETURN : OUTPUT
+    const output = describeOutput(selector)
     if (isListReference(to))
       return { ...output, lists: [{ list: to.list, path: "to", field: ["to"], ...addressListFormat(address) }] }
     const problems = addressProblems("to", to, address)

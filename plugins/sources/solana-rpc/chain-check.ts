@@ -7,18 +7,24 @@ import { getChain, getSlot, LAG_SLOTS } from "./rpc.ts"
 const TEST_CHAINS = new Set(["devnet", "testnet"])
 const FOLLOWED = "the chain that is followed"
 
+interface ClusterCheck extends ChainCheck<string> {
+  /** Returns the value of the config key `chain` for the nodes. It is known once one of them has passed the check. */
+  readonly followed: () => string
+}
+
 /**
  * The check that all nodes serve the same chain. Without `chain`, the first node that answers decides. After a restart,
  * the hashes of the stored blocks must link.
  */
-export const chainCheck = ({ chain, url, urls }: Config): ChainCheck<string> => {
+export const chainCheck = ({ chain, url, urls }: Config): ClusterCheck => {
   const heads = { head: getSlot, caughtUpBlocks: LAG_SLOTS }
-  if (chain !== undefined) return { ...heads, id: chainOf(chain), identify: getChain }
+  if (chain !== undefined) return { ...heads, id: chainOf(chain), identify: getChain, followed: () => chain }
   const isAlone = [url ?? [], urls ?? []].flat().length === 1
   let followed: string | undefined
   return {
     ...heads,
     id: FOLLOWED,
+    followed: () => followed!,
     identify: Effect.fnUntraced(function* (client: RpcClient) {
       const served = yield* getChain(client)
       if (followed === undefined && (isAlone || !TEST_CHAINS.has(served))) {

@@ -80,9 +80,10 @@ interface Chains {
 
 /**
  * Makes the readers of a network's chain.
+ * @param followed gives the chain that the nodes serve, once one of them has passed its check
  * @param mayUseSignatures whether the nodes' index of addresses may choose the blocks
  */
-export const makeChains = (nodes: Nodes, mayUseSignatures: boolean): Chains => {
+export const makeChains = (nodes: Nodes, followed: () => string, mayUseSignatures: boolean): Chains => {
   const recent = new RecentBlocks()
   const head = makeHead(nodes)
   const giveWay = makeGiveWay()
@@ -151,7 +152,7 @@ export const makeChains = (nodes: Nodes, mayUseSignatures: boolean): Chains => {
       route: Effect.fnUntraced(function* (read) {
         yield* Effect.yieldNow
         const { block, spots } = yield* withCredits({ changes: [], unknown: {}, ...read }, routing, history)
-        const [events, steps] = [routing.eventsOf(block), routing.funds.stepsOf(block.changes)]
+        const [events, steps] = [routing.eventsOf(block, followed()), routing.funds.stepsOf(block.changes)]
         // The links were checked with each node's answer, so that another node can take over.
         return { block: { ...anchorOf(block), time: timeOf(block), parent: null, events, steps }, spots }
       }),

@@ -6,15 +6,17 @@ import { isAssociated } from "./associated-accounts.ts"
 import { type Block, type Change, changesOf, type Header } from "./block.ts"
 import { FundsRouting } from "./funds/steps.ts"
 import { ownerOf, receivedIn, senderOf } from "./gains.ts"
+import { paymentIn } from "./payment.ts"
 import {
   type AddressKey,
   addressKeys,
   type ChangeSelector,
   type Included,
-  isOfTokenDeposits,
+  includesPayment,
   listedBy,
   mintsOf,
   type Selector,
+  takesCredits,
   walletsOf,
 } from "./selector.ts"
 import { transactionFields } from "./transaction-fields.ts"
@@ -46,7 +48,12 @@ const otherChanges = ({ transaction, kind, index }: Change): ReadonlyArray<Field
  * The fields of the event for a change.
  * @param include what any of the event's interests includes. Each sees only the fields of its own selector.
  */
-const fieldsOf = (change: Change, { slot, hash, timestamp }: Header, include: ReadonlyArray<Included>): Fields => {
+const fieldsOf = (
+  chain: string,
+  change: Change,
+  { slot, hash, timestamp }: Header,
+  include: ReadonlyArray<Included>,
+): Fields => {
   const paidIn = "paid" in change ? transactionFields(change.paid.transaction) : null
   const common = {
     kind: change.kind,
@@ -54,6 +61,7 @@ const fieldsOf = (change: Change, { slot, hash, timestamp }: Header, include: Re
     value: valueOf(change),
     received: receivedIn(change),
     balance: change.after,
+    ...(include.includes("payment") && { payment: paymentIn(chain, change) }),
     ...(include.includes("changes") && { sender: senderOf(change) }),
     transaction: {
       ...transactionFields(change.transaction),
@@ -124,7 +132,8 @@ export class Routing {
   readonly #indexes = new Map<Change["kind"], Map<AddressKey, AddressIndex<Route>>>()
   /** What each interest's selector includes, by its id. */
   readonly #included = new Map<string, ReadonlyArray<Included>>()
-  #includesChanges = false
+  /** Whether an interest tells payments from moves within a wallet, such as unwrapping. */
+  #needsTokenBalances = false
 
   constructor(interests: ReadonlyArray<Interest<Selector>>) {
     const listed = interests.map(({ selector }) => listedBy(selector))
@@ -139,11 +148,11 @@ export class Routing {
 
   #add(interest: Interest<ChangeSelector>): void {
     const { id, selector } = interest
-    if (isOfTokenDeposits(selector)) this.ofDeposits.add(id)
+    if (takesCredits(selector)) this.ofDeposits.add(id)
     for (const wallet of walletsOf(selector))
       this.wallets.set(wallet, new Set([...(this.wallets.get(wallet) ?? []), ...mintsOf(selector)]))
     if (selector.include !== undefined) this.#included.set(id, selector.include)
-    if (selector.include?.includes("changes")) this.#includesChanges = true
+    if (selector.include?.includes("changes") || includesPayment(selector)) this.#needsTokenBalances = true
     const [key = selector.kind === "native_balance" ? "address" : "account", written] = addressKeys(selector)[0] ?? []
     const indexes = this.#indexes.get(selector.kind) ?? new Map<AddressKey, AddressIndex<Route>>()
     const index = indexes.get(key) ?? new AddressIndex<Route>((address) => address)
@@ -154,7 +163,7 @@ export class Routing {
   /** What a block lacks that an interest needs; undefined if nothing. */
   unknownIn({ unknown }: Block): string | undefined {
     // Whatever a block lacks, it lacks token balances too.
-    if (this.funds.isUsed || this.#includesChanges) return unknown.token_balance
+    if (this.funds.isUsed || this.#needsTokenBalances) return unknown.token_balance
     return [...this.#indexes.keys()].map((kind) => unknown[kind]).find((part) => part !== undefined)
   }
 
@@ -171,7 +180,8 @@ export class Routing {
     return this.#selecting(change, slot).filter((id) => this.ofDeposits.has(id))
   }
 
-  eventsOf({ changes, ...header }: Block): ReadonlyArray<SourceEvent> {
+  /** Returns the events of a block. `chain` is the value of that config key for the cluster. */
+  eventsOf({ changes, ...header }: Block, chain: string): ReadonlyArray<SourceEvent> {
     const { slot } = header
     const events: Array<SourceEvent> = []
     for (const change of changes) {
@@ -184,7 +194,7 @@ export class Routing {
         index: change.index,
         interests,
         time: timeOf(header),
-        fields: () => (fields ??= fieldsOf(change, header, include)),
+        fields: () => (fields ??= fieldsOf(chain, change, header, include)),
       })
     }
     return events

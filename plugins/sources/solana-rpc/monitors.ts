@@ -1,5 +1,6 @@
 import { type Exactly, type MonitorOf, type MonitorOptions, typedMonitor } from "../../../core/plugin/index.ts"
 import type { Including } from "../../shared/including.ts"
+import type { WithPayment } from "../../shared/payment.ts"
 import { describeSelector, Selector } from "./selector.ts"
 
 type Transaction = {
@@ -78,6 +79,7 @@ type Included<Options> = Including<
   "signers",
   { readonly transaction: { readonly signers: ReadonlyArray<string> } }
 > &
+  WithPayment<Options> &
   Including<
     Options,
     "changes",

@@ -2,12 +2,13 @@ import { Schema } from "effect"
 import type { ListUse, Problem, RecordType, SelectorDescription } from "../../../core/plugin/index.ts"
 import { addressListFormat, durationMs, isListReference } from "../../../core/plugin/index.ts"
 import { Addresses, addressProblems, writtenAddresses } from "../../shared/blocks/addresses.ts"
+import { PAYMENT, PAYMENT_ID } from "../../shared/payment.ts"
 import { solanaAddress } from "./address.ts"
 
 const addresses = (what: string) =>
   Schema.optionalKey(Addresses).annotateKey({ description: `${what}: one address, several or a list.` })
 
-const Included = Schema.Literals(["signers", "changes"])
+const Included = Schema.Literals(["signers", "changes", "payment"])
 export type Included = typeof Included.Type
 
 const change = (unit: string) => ({
@@ -21,7 +22,8 @@ const change = (unit: string) => ({
     ]).annotate({ message: `expected an amount in ${unit}: an integer, as a string if it is above 2^53 - 1` }),
   ).annotateKey({ description: `The least change, in ${unit}.` }),
   include: Schema.optionalKey(Schema.Array(Included)).annotateKey({
-    description: "Adds the transaction's signers, or its other changes of balances and the sender.",
+    description:
+      "Adds the transaction's signers, its other changes of balances and the sender, or the payment and its id.",
   }),
 })
 
@@ -64,11 +66,18 @@ export type Selector = typeof Selector.Type
 export type ChangeSelector = Exclude<Selector, FundsSelector>
 
 /** Whether a selector looks for payments to certain wallets or token accounts, as those of the preset `deposits` do. */
-export const isOfTokenDeposits = (selector: Selector): boolean =>
+const isOfTokenDeposits = (selector: Selector): boolean =>
   selector.kind === "token_balance" &&
   selector.direction === "in" &&
   selector.include?.includes("changes") === true &&
   (selector.owner ?? selector.account) !== undefined
+
+export const includesPayment = ({ include = [] }: ChangeSelector): boolean => include.includes("payment")
+
+/** Whether a selector gets the credits of plain SOL in accounts of wrapped SOL, which no other event reports as paid. */
+export const takesCredits = (selector: ChangeSelector): boolean =>
+  isOfTokenDeposits(selector) ||
+  (selector.kind === "token_balance" && includesPayment(selector) && (selector.owner ?? selector.account) !== undefined)
 
 /** The mints that a selector names itself, and not through a list. */
 export const mintsOf = (selector: Selector): ReadonlyArray<string> =>
@@ -194,6 +203,7 @@ const withIncluded = ({ kind, include = [] }: ChangeSelector): RecordType => ({
   kind: "record",
   fields: {
     ...FIELDS[kind].fields,
+    ...(include.includes("payment") && { payment: PAYMENT }),
     ...(include.includes("changes") && { sender: { kind: "address", optional: true } }),
     ...(include.includes("changes") && kind === "token_balance" && { paid_in: { ...TRANSACTION, optional: true } }),
     transaction: {
@@ -210,6 +220,7 @@ const withIncluded = ({ kind, include = [] }: ChangeSelector): RecordType => ({
 const hintOf = (what: Included) => `add "include": ["${what}"] to the selector`
 
 const HINTS = {
+  payment: hintOf("payment"),
   sender: hintOf("changes"),
   "transaction.changes": hintOf("changes"),
   "transaction.signers": hintOf("signers"),
@@ -251,6 +262,6 @@ export const describeSelector = (
   const shape =
     selector.kind === "funds"
       ? { fields: selector.long_window === undefined ? FUNDS : FUNDS_WITH_PEAKS }
-      : { fields: withIncluded(selector), hints: HINTS }
+      : { fields: withIncluded(selector), hints: HINTS, ...(includesPayment(selector) && { paymentId: PAYMENT_ID }) }
   return { ...shape, identity: ["block.hash", "transaction.hash"], lists }
 }

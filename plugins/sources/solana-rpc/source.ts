@@ -33,8 +33,9 @@ const EXPERIMENTAL =
   "solana-rpc is experimental: it was tested against LiteSVM behind a mock node and against one recorded mainnet block, but not against a Solana node"
 
 export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config) {
-  const nodes = yield* connectNodes(config, dialect, chainCheck(config))
-  const { once, keeping, following } = makeChains(nodes, config.whole_blocks !== true)
+  const { followed, ...cluster } = chainCheck(config)
+  const nodes = yield* connectNodes(config, dialect, cluster)
+  const { once, keeping, following } = makeChains(nodes, followed, config.whole_blocks !== true)
 
   const check = yield* makeStartCheck
   /** The newest finalized slot. A block must confirm it, because a false head would skip every slot up to it. */
@@ -78,7 +79,10 @@ export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config
     // A new chain has kept no blocks, and a recheck should find what an index has left out.
     recheck: (request) =>
       Stream.suspend(() =>
-        recheckBlocks(withBalances(makeChains(nodes, false).once, watchedFunds, request.answers ?? noAnswers), request),
+        recheckBlocks(
+          withBalances(makeChains(nodes, followed, false).once, watchedFunds, request.answers ?? noAnswers),
+          request,
+        ),
       ),
     head: urgently(Effect.flatMap(once.head, (head) => withProcessed(nodes, head))),
     isLocal: nodes

@@ -8,7 +8,7 @@ const DEPOSIT_ID = /-[\da-z]{8}-deposits(-|$)/
 export const warnings: NonNullable<SourcePlugin<unknown, Selector>["warnings"]> = (selector, _, monitor) => {
   if (selector.kind === "funds" || selector.direction !== "in" || monitor === undefined) return []
   const isOfPreset = DEPOSIT_ID.test(monitor.id) || monitor.message === DEPOSIT_MESSAGE
-  if (!isOfPreset || /\breceived\b/.test(monitor.predicate ?? "")) return []
+  if (!isOfPreset || /\b(received|payment)\b/.test(monitor.predicate ?? "")) return []
   const remedy = "Write it again with the preset deposits, or set its predicate to `received > 0`"
   const credit = "Then credit the field `received` instead of `value`"
   return [

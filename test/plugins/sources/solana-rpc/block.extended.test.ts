@@ -26,7 +26,7 @@ const routing = new Routing([
 /** Whether the text was read. What is read must also decode, or the runtime would skip the event. */
 const isRead = (answer: string): boolean => {
   try {
-    for (const event of routing.eventsOf(readBlock((parseExactly(answer) as any)?.result, slot))) {
+    for (const event of routing.eventsOf(readBlock((parseExactly(answer) as any)?.result, slot), "mainnet")) {
       const { value, balance } = event.fields() as { readonly value: bigint; readonly balance: bigint }
       assert.isTrue(value > 0n && value < 2n ** 64n && balance >= 0n)
     }
