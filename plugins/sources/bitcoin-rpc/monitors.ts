@@ -5,9 +5,11 @@ import {
   type MonitorTyping,
   typedMonitor,
 } from "../../../core/plugin/index.ts"
+import { type DepositMonitors, depositMonitors, type DepositOptions } from "../../shared/deposits.ts"
 import type { Including } from "../../shared/including.ts"
 import type { WithPayment } from "../../shared/payment.ts"
 import { anyAddress } from "./address.ts"
+import { BITCOIN_DEPOSITS } from "./deposits.ts"
 import type { OpReturn } from "./op-return.ts"
 import { describeWith, Selector } from "./selector.ts"
 
@@ -97,3 +99,13 @@ export const bitcoinSpend = <const Options extends object>(
 export const bitcoinBlock = <const Options extends object>(
   options: Exactly<Options, OptionsOf<"block">>,
 ): MonitorOf<Options, BitcoinBlock> => typedMonitor(typing, "block", options)
+
+/**
+ * The monitors of the deposits to a list of addresses. There is one, with the id `NETWORK-LIST-coin`. An output has no
+ * sender, so change that goes to a listed address counts as a deposit.
+ *
+ * @example
+ * const on = bitcoinDeposits({ network: "btc", list: "btc-customers" })
+ */
+export const bitcoinDeposits = (options: DepositOptions): DepositMonitors<BitcoinOutput<string>> =>
+  depositMonitors("bitcoinDeposits", BITCOIN_DEPOSITS, typing, options)

@@ -1,11 +1,12 @@
-import { firstFew, isListReference, type TestEvent, type TestEvents } from "../../../core/plugin/index.ts"
+import { type Fields, firstFew, isListReference, type TestEvent, type TestEvents } from "../../../core/plugin/index.ts"
 import { writtenAddresses } from "../../shared/blocks/addresses.ts"
-import { leastOf, madeUp, placeOf, withChoices } from "../../shared/test-events.ts"
+import { fieldAt, leastOf, madeUp, placeOf, withChoices } from "../../shared/test-events.ts"
 import { addressFormatOf, addressOfScript, anyAddress } from "./address.ts"
 import { CHAINS } from "./chains.ts"
 import type { Config } from "./config.ts"
 import { takesOutput } from "./events.ts"
 import type { BitcoinSpend } from "./monitors.ts"
+import { type PaidOutput, paymentIn } from "./payment.ts"
 import type { Selector, SpendSelector } from "./selector.ts"
 
 /** The script of a test event. It pays to the hash of a public key, which all three chains can do. */
@@ -17,8 +18,23 @@ const spendersOf = ({ from }: SpendSelector, { interest, config, primary }: Test
   return writtenAddresses(from).flatMap((text) => parse(text) ?? [])
 }
 
-const strangerOf = ({ config }: TestEvent<Config, Selector>) =>
-  addressOfScript(CHAINS[config?.chain ?? "bitcoin"], SCRIPT)
+const chainOf = ({ config }: TestEvent<Config, Selector>) => CHAINS[config?.chain ?? "bitcoin"]
+
+const strangerOf = (event: TestEvent<Config, Selector>) => addressOfScript(chainOf(event), SCRIPT)
+
+/** The index of an output that a test leaves out. Outputs of one transaction follow each other, and so are separate payments. */
+const nextIndex = (fields: Fields, { earlier, time }: TestEvent<Config, Selector>): number => {
+  const hash = fieldAt(fields, "transaction.hash")
+  const last = earlier.findLast((one) => one.time === time && fieldAt(one.fields, "transaction.hash") === hash)
+  return last === undefined ? 0 : (fieldAt(last.fields, "output.index") as number) + 1
+}
+
+const paymentFields = (fields: Fields, event: TestEvent<Config, Selector>): Fields => {
+  const given = fields as unknown as PaidOutput
+  const output =
+    fieldAt(event.written as Fields, "output.index") === null ? { index: nextIndex(fields, event) } : given.output
+  return { output, payment: paymentIn(chainOf(event), { ...given, output }) }
+}
 
 export const testEvents: TestEvents<Config, Selector> = {
   defaults: (event) => {
@@ -46,7 +62,7 @@ export const testEvents: TestEvents<Config, Selector> = {
 
   derive: (fields, event) => {
     const { selector } = event.interest
-    if (selector.kind !== "spend") return {}
+    if (selector.kind !== "spend") return "payment" in fields ? paymentFields(fields, event) : {}
     const { value, outputs: given } = fields as unknown as BitcoinSpend
     const watched = new Set<string | null>(spendersOf(selector, event))
     const paid = "outputs" in event.written ? given : [{ to: strangerOf(event), value, change: false }]

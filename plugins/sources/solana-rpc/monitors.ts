@@ -1,6 +1,8 @@
 import { type Exactly, type MonitorOf, type MonitorOptions, typedMonitor } from "../../../core/plugin/index.ts"
+import { type AccountDepositOptions, type DepositMonitors, depositMonitors } from "../../shared/deposits.ts"
 import type { Including } from "../../shared/including.ts"
 import type { WithPayment } from "../../shared/payment.ts"
+import { SOLANA_DEPOSITS } from "./deposits.ts"
 import { describeSelector, Selector } from "./selector.ts"
 
 type Transaction = {
@@ -107,3 +109,17 @@ export const solanaTokenBalance = <const Options extends object>(
 export const solanaFunds = <const Options extends object>(
   options: Exactly<Options, OptionsOf<"funds">>,
 ): MonitorOf<Options, SolanaFunds> => typedMonitor(typing, "funds", options)
+
+type WithChanges = { readonly include: readonly ["changes"] }
+
+/**
+ * The monitors of the deposits to a list of wallets, in SOL, wrapped or not, and in the tokens with the given mints. Their
+ * ids are `NETWORK-LIST-coin` and `NETWORK-LIST-tokens`.
+ *
+ * @example
+ * const on = solanaDeposits({ network: "solana", list: "sol-customers", tokens: [USDC], own: ["sol-wallets"] })
+ */
+export const solanaDeposits = (
+  options: AccountDepositOptions,
+): DepositMonitors<(SolanaNativeBalance | (SolanaTokenBalance & PaidIn<WithChanges>)) & Included<WithChanges>> =>
+  depositMonitors("solanaDeposits", SOLANA_DEPOSITS, typing, options)

@@ -4,15 +4,18 @@ import { durationMs, type Fields, type TestEvent, type TestEvents } from "../../
 import { writtenAddresses } from "../../shared/blocks/addresses.ts"
 import { afterStep, type History, NO_HISTORY, worstSince } from "../../shared/blocks/balance-history.ts"
 import { balanceFields } from "../../shared/blocks/balances.ts"
+import { paymentOf } from "../../shared/payment.ts"
 import { fieldAt, leastOf, madeUp, placeOf, withChoices } from "../../shared/test-events.ts"
 import { SOL_DECIMALS } from "./address.ts"
 import { associatedAccount, isAssociated, TOKEN_PROGRAMS } from "./associated-accounts.ts"
 import type { Change } from "./block.ts"
+import type { Config } from "./config.ts"
 import { conditionsOf } from "./events.ts"
 import { watchedFunds } from "./funds/steps.ts"
+import { assetOfMint, chainIdOf } from "./payment.ts"
 import { addressKeys, type FundsSelector, type Selector } from "./selector.ts"
 
-type Event = TestEvent<unknown, Selector>
+type Event = TestEvent<Config, Selector>
 
 const someAddress = (role: string): string => base58.encode(madeUp(role))
 
@@ -71,7 +74,20 @@ const fundsFields = (selector: FundsSelector, fields: Fields, { written, earlier
   }
 }
 
-export const testEvents: TestEvents<unknown, Selector> = {
+/** Adds the payment to the derived fields of a change. A test gives no account's index, so its address stands in for that. */
+const withPayment = (derived: Fields, fields: Fields, { written, config }: Event): Fields => {
+  const paid = {
+    chain: chainIdOf(config?.chain ?? "mainnet"),
+    asset: "mint" in fields ? assetOfMint(fields["mint"] as string) : null,
+    from: fieldAt(fields, "sender") as string | null,
+    to: (fields["owner"] ?? fields["address"]) as string,
+    amount: (written["received"] === undefined ? derived : fields)["received"] as bigint,
+    transaction: (fieldAt(fields, "paid_in.hash") ?? fieldAt(fields, "transaction.hash")) as string,
+  }
+  return { ...derived, payment: paymentOf(paid, (derived["account"] ?? fields["account"] ?? paid.to) as string) }
+}
+
+export const testEvents: TestEvents<Config, Selector> = {
   defaults: (event) => {
     const { selector } = event.interest
     const { block, transaction } = placeOf(event, base58.encode)
@@ -99,11 +115,13 @@ export const testEvents: TestEvents<unknown, Selector> = {
       received: isIn && fields["owner_changed"] !== true ? value : 0n,
       transaction: { signers: [fieldAt(fields, "transaction.fee_payer") as string] },
     }
-    if (selector.kind === "native_balance") return common
+    if (selector.kind === "native_balance") return withPayment(common, fields, event)
     const { account, owner, mint } = fields as Record<"account" | "owner" | "mint", string>
-    return (event.written["account"] ?? selector.account) === undefined
-      ? { ...common, account: associatedAccount(owner, mint, TOKEN_PROGRAMS[0]!), associated: true }
-      : { ...common, associated: isAssociated(account, owner, mint) }
+    const ofAccount =
+      (event.written["account"] ?? selector.account) === undefined
+        ? { account: associatedAccount(owner, mint, TOKEN_PROGRAMS[0]!), associated: true }
+        : { associated: isAssociated(account, owner, mint) }
+    return withPayment({ ...common, ...ofAccount }, fields, event)
   },
 
   miss: (fields, { interest, primary }) => {

@@ -1,4 +1,6 @@
 import { type Exactly, type MonitorOf, typedMonitor } from "../../../../core/plugin/index.ts"
+import { type AccountDepositOptions, type DepositMonitors, depositMonitors } from "../../../shared/deposits.ts"
+import { EVM_DEPOSITS, type TOKEN_TRANSFER } from "../selectors/deposits.ts"
 import { describeSelector, Selector } from "../selectors/selector.ts"
 import type { CallOptions, EventOptions, OptionsOf } from "./options.ts"
 import type { EvmBlock, EvmCall, EvmEvent, EvmNativeTransfer, EvmState, EvmTransaction } from "./payloads.ts"
@@ -50,3 +52,16 @@ export const evmBlock = <const Options extends object>(
 export const evmState = <const Options extends object>(
   options: Exactly<Options, OptionsOf<"state">>,
 ): MonitorOf<Options, EvmState<Options>> => monitorOf("state", options)
+
+/**
+ * The monitors of the deposits to a list of addresses, in the coin and in some ERC-20 tokens. Their ids are
+ * `NETWORK-LIST-coin` and `NETWORK-LIST-tokens`. The coin needs a node with call traces, and `coin: false` leaves it out.
+ *
+ * @example
+ * const on = evmDeposits({ network: "eth", list: "customers", tokens: [USDC], own: ["wallets"] })
+ */
+export const evmDeposits = (
+  options: AccountDepositOptions,
+): DepositMonitors<
+  EvmNativeTransfer<{ readonly depth: "any" }> | EvmEvent<{ readonly event: typeof TOKEN_TRANSFER }>
+> => depositMonitors("evmDeposits", EVM_DEPOSITS, typing, options)

@@ -1,0 +1,136 @@
+/* Declares the deposits of a list at once. The functions of programs and the preset `deposits` both build on this. */
+import { Result, Schema } from "effect"
+import { DefinitionInvalid, refuseInvalid } from "../../core/actions/error.ts"
+import { addressFault } from "../../core/model/fields.ts"
+import { ResourceId } from "../../core/model/resource.ts"
+import type { AddressFormat, JsonObject, MonitorTyping, Problem, TypedMonitor } from "../../core/plugin/index.ts"
+import { decodeConfig, typedMonitor } from "../../core/plugin/index.ts"
+import type { Payment } from "./payment.ts"
+
+export interface DepositOptions {
+  /** The id of the network. */
+  readonly network: string
+  /** The id of the list of deposit addresses. The program's `resources` or seeds must hold it. */
+  readonly list: string
+}
+
+/** The options of a chain that has tokens, and whose payments name their senders. */
+export interface AccountDepositOptions extends DepositOptions {
+  /** The addresses of the tokens to credit. By default there are none, because anyone can make a token. */
+  readonly tokens?: ReadonlyArray<string>
+  /**
+   * The ids of the lists of your other wallets, such as the one that sends gas. What they pay is no deposit. Nor is what
+   * one deposit address pays to another.
+   */
+  readonly own?: ReadonlyArray<string>
+  /** Whether to credit the chain's own coin. The default is true. */
+  readonly coin?: boolean
+}
+
+/** Monitors whose predicates let only payments through. */
+export type DepositMonitors<Event> = readonly [DepositMonitor<Event>, ...Array<DepositMonitor<Event>>]
+
+type DepositMonitor<Event> = TypedMonitor<Event & { readonly payment: Payment }>
+
+/** What is to be credited. */
+export type Deposits = Required<Omit<AccountDepositOptions, "network">>
+
+/** What one monitor of deposits matches. */
+export interface DepositRule {
+  /** The end of the monitor's id. It names no token and no sender, so that a change of those only edits the monitor. */
+  readonly part: "coin" | "tokens"
+  readonly selector: JsonObject & { readonly kind: string }
+  readonly predicate: string
+}
+
+/** How a chain's deposits are found. */
+export interface DepositChain {
+  /** The format of a token's address, or null if the chain has neither tokens nor senders. */
+  readonly tokenFormat: AddressFormat | null
+  readonly rulesOf: (deposits: Deposits) => ReadonlyArray<DepositRule>
+}
+
+/** Returns the condition that a field holds one of the service's own addresses. */
+export const isOwn = (field: string, { list, own }: Deposits): string =>
+  `(${[...new Set([list, ...own])].map((id) => `${field} in list('${id}')`).join(" || ")})`
+
+/**
+ * Returns the rules for some deposits, each with its monitor's id after the network's. The order and spelling of the
+ * options change no rule, so that they cause no edit of a running monitor.
+ */
+export const depositRules = ({ tokenFormat, rulesOf }: DepositChain, deposits: Deposits) => {
+  const tokens = [...new Set(deposits.tokens.map((token) => tokenFormat!.format(tokenFormat!.parse(token)!)))]
+  return rulesOf({ ...deposits, tokens: tokens.toSorted(), own: deposits.own.toSorted() }).map((rule) => ({
+    ...rule,
+    id: `${deposits.list}-${rule.part}`,
+  }))
+}
+
+// A key that is undefined is refused, because an unset variable must not leave out a token or an own wallet.
+const Options = Schema.Struct({
+  network: ResourceId,
+  list: ResourceId,
+  tokens: Schema.optionalKey(Schema.Array(Schema.String)),
+  own: Schema.optionalKey(Schema.Array(ResourceId)),
+  coin: Schema.optionalKey(Schema.Boolean),
+})
+
+/** The most characters of a network's and a list's ids together, so that `NETWORK-LIST-tokens` is a monitor's id. */
+const MAX_NAMES_LENGTH = 120
+
+function* problemsOf(
+  { tokenFormat }: DepositChain,
+  network: string,
+  { list, tokens, own, coin }: Deposits,
+): Iterable<Problem> {
+  if (network.length + list.length > MAX_NAMES_LENGTH)
+    yield {
+      path: "list",
+      message: `is too long for the monitors' ids; with network, it may have ${MAX_NAMES_LENGTH} characters`,
+    }
+  if (!coin && tokens.length === 0)
+    yield {
+      path: "coin",
+      message: "is false and there are no tokens, so nothing would be watched; remove it, or name tokens",
+    }
+  if (tokenFormat === null) {
+    if (tokens.length > 0) yield { path: "tokens", message: "cannot be watched on this chain; remove the key" }
+    if (own.length > 0)
+      yield {
+        path: "own",
+        message:
+          "cannot be used, because an output has no sender; remove the key, and send no change to a deposit address",
+      }
+    return
+  }
+  for (const [i, token] of tokens.entries())
+    if (tokenFormat.parse(token) === null)
+      yield {
+        path: `tokens.${i}`,
+        message: addressFault(tokenFormat, token) ?? "is not an address of this chain; give the token's address",
+      }
+}
+
+/**
+ * Makes the typed monitors of a chain's deposits. Throws `DefinitionInvalid` if the options are wrong.
+ *
+ * @param name the public function, for the error
+ */
+export const depositMonitors = <Selector>(
+  name: string,
+  chain: DepositChain,
+  typing: MonitorTyping<Selector>,
+  options: AccountDepositOptions,
+): DepositMonitors<never> => {
+  const what = `the argument of ${name}`
+  const { network, ...given } = Result.getOrThrowWith(
+    decodeConfig(Options, options),
+    (problems) => new DefinitionInvalid({ what, problems }),
+  )
+  const deposits = { tokens: [], own: [], coin: true, ...given }
+  refuseInvalid(what, [...problemsOf(chain, network, deposits)])
+  const [first, ...others] = depositRules(chain, deposits).map(({ id, selector, predicate }) =>
+    typedMonitor(typing, selector.kind, { id: `${network}-${id}`, network, predicate, ...selector }),
+  )
+  return [first!, ...others]
+}

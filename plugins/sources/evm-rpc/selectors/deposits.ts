@@ -1,0 +1,20 @@
+import { type DepositChain, type DepositRule, isOwn } from "../../../shared/deposits.ts"
+import { evmAddress } from "../../../shared/evm-address.ts"
+
+export const TOKEN_TRANSFER = "event Transfer(address indexed from, address indexed to, uint256 value)"
+
+/** How deposits are found on an EVM chain. The coin is read from call traces, so that what contracts pay counts too. */
+export const EVM_DEPOSITS: DepositChain = {
+  tokenFormat: evmAddress,
+  rulesOf: (deposits) => {
+    const { list, tokens, coin } = deposits
+    const rule = (part: DepositRule["part"], selector: DepositRule["selector"]): DepositRule => ({
+      part,
+      selector: { ...selector, include: ["payment"] },
+      predicate: `has(payment) && !(has(payment.from) && ${isOwn("payment.from", deposits)})`,
+    })
+    const ofCoin = rule("coin", { kind: "native_transfer", depth: "any", to: { list } })
+    const ofTokens = rule("tokens", { kind: "event", address: tokens, event: TOKEN_TRANSFER, args: { to: { list } } })
+    return [...(coin ? [ofCoin] : []), ...(tokens.length > 0 ? [ofTokens] : [])]
+  },
+}
