@@ -19,11 +19,14 @@ const QUERY = `subscription ($network: ID, $monitor: ID, $after: String) {
     position
     ... on MatchEmitted {
       life late emissionCursor { primary secondary }
-      match { id monitor network cursor { primary secondary } event sum count alert { status key since id reminder update reason } }
+      match { id monitor network cursor { primary secondary } event paymentId sum count alert { status key since id reminder update reason } }
     }
     ... on MatchRetracted { matchId }
   }
 }`
+
+/** Servers up to 0.9.0 know no payments. */
+const QUERIES = [QUERY, QUERY.replace(" paymentId", "")]
 
 interface ApiAlert extends Pick<Alert, "key" | "id"> {
   readonly status: "FIRING" | "RESOLVED"
@@ -35,6 +38,7 @@ interface ApiAlert extends Pick<Alert, "key" | "id"> {
 
 interface ApiMatch extends Pick<Match, "id" | "monitor" | "network" | "event"> {
   readonly cursor: { readonly primary: string; readonly secondary: number }
+  readonly paymentId?: string | null
   readonly alert: ApiAlert | null
   readonly sum: string | null
   readonly count: number | null
@@ -61,9 +65,10 @@ const alertOf = ({ status, key, since, id, reminder, update, reason }: ApiAlert)
 })
 
 /** Converts a match of the API to the form that webhooks have. */
-const matchOf = ({ cursor, alert, sum, count, ...same }: ApiMatch): Match => ({
+const matchOf = ({ cursor, paymentId, alert, sum, count, ...same }: ApiMatch): Match => ({
   ...same,
   cursor: { primary: Number(cursor.primary), secondary: cursor.secondary },
+  ...(paymentId && { payment_id: paymentId }),
   ...(alert && { alert: alertOf(alert) }),
   ...(typeof sum === "string" && { sum }),
   ...(typeof count === "number" && { count }),
@@ -93,5 +98,5 @@ export const follow = <Event = AnyEvent>(
   options: FollowOptions,
 ): AsyncGenerator<FeedChange<Event>, void, undefined> => {
   const { network, monitor } = options
-  return followFeed(endpointOf(options), QUERY, { network, monitor }, options, changesOf)
+  return followFeed(endpointOf(options), QUERIES, { network, monitor }, options, changesOf)
 }

@@ -1,25 +1,14 @@
 /* Decides what a delivery changes. docs/reference/protocols.md states the same rules for other languages. */
-import { type Change, type Cursor, isAfter } from "../change.ts"
-import type { Delivery, Member, RequestOrigin, Reset } from "./delivery.ts"
+import { type Change, isAfter, type Match } from "../change.ts"
+import type { Delivery, Member, RequestOrigin, Reset, Retraction } from "./delivery.ts"
 import { ReceiveError } from "./error.ts"
-import type { Records } from "./store.ts"
+import { abandonedWith, applySurvivors, begin, end, lifeOf, record, resetsOf, standingOf } from "./standing.ts"
+import type { Records, Standing } from "./store.ts"
 import { TOLERANCE_SECONDS } from "./verify.ts"
 
-const lifeOf = async (records: Records, id: string): Promise<number> => (await records.get("match", id))?.life ?? 0
-
-const resetsOf = async (records: Records, network: string) => (await records.get("resets", network)) ?? []
-
-/** The cursor with which the caller holds a match, or null. A store cannot be searched, so resets take effect here. */
-const heldAt = async (records: Records, id: string): Promise<Cursor | null> => {
-  const applied = (await records.get("match", id))?.applied
-  if (applied === undefined) return null
-  const later = (await resetsOf(records, applied.network)).slice(applied.resets)
-  return later.some(({ after }) => isAfter(applied.cursor, after)) ? null : applied.cursor
-}
-
-const retract = async (records: Records, matchId: string, life: number): Promise<Array<Change>> => {
+const retract = async (records: Records, retraction: Retraction): Promise<Array<Change>> => {
+  const { matchId, life } = retraction
   if (life < (await lifeOf(records, matchId))) return []
-  const held = await heldAt(records, matchId)
   const isInherited = await records.isInherited(matchId)
   // A retraction that has overtaken its match looks the same, and a revert of that would take away what was never counted.
   if (isInherited === null) {
@@ -27,8 +16,11 @@ const retract = async (records: Records, matchId: string, life: number): Promise
       `blockwatcher: match ${matchId} is retracted, but the store has never seen it. That is normal if it was still queued. If earlier code counted it, undo it yourself, and give receive the option holds. If there was no earlier code, holds: () => false ends this warning.`,
     )
   }
-  records.set("match", matchId, { life })
-  return held === null && !isInherited ? [] : [{ type: "revert", matchId }]
+  const abandoned = await abandonedWith(records, retraction)
+  const changes = await end(records, matchId, life)
+  // Their own lives were not retracted, and the new database may still send them.
+  for (const id of abandoned) changes.push(...(await end(records, id, (await lifeOf(records, id)) - 1)))
+  return isInherited ? [{ type: "revert", matchId }, ...changes] : changes
 }
 
 /** Whether a match is a late request of a lost database. The restored one does not know it, and could never retract it. */
@@ -62,7 +54,7 @@ const trackAlert = async (
   if (alert.status === "resolved") records.set("alert", alert.id, { ...known, resolution: id })
   if (alert.id !== id || generation === null || life <= generation) return []
   records.set("alert", id, { ...known, generation })
-  return known?.resolution === undefined ? [] : retract(records, known.resolution, generation)
+  return known?.resolution === undefined ? [] : retract(records, { matchId: known.resolution, life: generation })
 }
 
 const trackProgress = async (records: Records, { match, life }: Member, { generation, timestamp }: RequestOrigin) => {
@@ -76,19 +68,42 @@ const trackProgress = async (records: Records, { match, life }: Member, { genera
   })
 }
 
+/**
+ * Handles a life that is sent again. A new database may do that, and may name a payment that the match had lacked. The match
+ * is then reverted if another one has credited that payment meanwhile.
+ */
+const repeat = async (records: Records, member: Member): Promise<Array<Change>> => {
+  const { match } = member
+  const standing = match.payment_id === undefined ? null : await standingOf(records, match.id)
+  if (standing === null) return []
+  if (standing.payment === match.payment_id) record(records, member, standing)
+  if (standing.payment !== undefined) return []
+  const applied = await begin(records, { ...member, match: { ...match, cursor: standing.cursor } })
+  return applied.length === 0 ? [{ type: "revert", matchId: match.id }] : []
+}
+
+/** Whether a new life tells the caller nothing. It needs the current cursor for resets, and may have closed an alert. */
+const isUnchanged = ({ cursor, payment }: Standing, match: Match): boolean =>
+  match.alert === undefined &&
+  match.payment_id === payment &&
+  !isAfter(cursor, match.cursor) &&
+  !isAfter(match.cursor, cursor)
+
 const apply = async (records: Records, member: Member, origin: RequestOrigin): Promise<Array<Change>> => {
   const { match, life } = member
-  const { id, network, cursor, alert } = match
-  if (life <= (await lifeOf(records, id)) || (await isFromLostDatabase(records, member, origin.timestamp))) return []
-  const held = await heldAt(records, id)
-  const isInherited = await records.isInherited(id)
+  const known = await lifeOf(records, match.id)
+  if (life === known) return repeat(records, member)
+  if (life < known || (await isFromLostDatabase(records, member, origin.timestamp))) return []
   await trackProgress(records, member, origin)
-  records.set("match", id, { life, applied: { network, cursor, resets: (await resetsOf(records, network)).length } })
-  const changes = await trackAlert(records, member, origin)
-  if (held === null && !isInherited) return [...changes, { type: "apply", match }]
-  // The caller needs the current cursor for resets, and may have closed the alert.
-  const isNews = held === null || alert !== undefined || isAfter(held, cursor) || isAfter(cursor, held)
-  return isNews ? [...changes, { type: "revert", matchId: id }, { type: "apply", match }] : changes
+  const standing = await standingOf(records, match.id)
+  if (standing !== null && isUnchanged(standing, match)) {
+    record(records, member, standing)
+    return []
+  }
+  const undone: Array<Change> = (await records.isInherited(match.id))
+    ? [{ type: "revert", matchId: match.id }]
+    : await end(records, match.id, life)
+  return [...(await trackAlert(records, member, origin)), ...undone, ...(await begin(records, member))]
 }
 
 /**
@@ -117,11 +132,11 @@ const applyReset = async (records: Records, network: string, reset: Reset): Prom
   if (await isOvertaken(records, network, reset))
     throw new ReceiveError("EXPIRED", `this reset of network ${network} is older than matches that it would undo`)
   records.set("resets", network, [...resets, reset])
-  return [{ type: "reset", network, after: reset.after }]
+  return [{ type: "reset", network, after: reset.after }, ...(await applySurvivors(records, network, reset.after))]
 }
 
 export const changesOf = async (records: Records, delivery: Delivery): Promise<Array<Change>> => {
-  if (delivery.type === "retracted") return retract(records, delivery.matchId, delivery.life)
+  if (delivery.type === "retracted") return retract(records, delivery)
   if (delivery.type === "reset") return applyReset(records, delivery.network, delivery.reset)
   const changes: Array<Change> = []
   for (const member of delivery.members) changes.push(...(await apply(records, member, delivery.origin)))

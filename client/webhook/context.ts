@@ -14,6 +14,11 @@ export interface Context {
   readonly life?: number
   /** The database's generation, if it was restored. Only lives that began after that are higher. */
   readonly generation?: number
+  /** For matches of payments and their retractions: the id of the database. */
+  readonly database?: number
+  /** For the retraction of a payment's match: the ids of that payment, and of all networks that the database has. */
+  readonly payment?: string
+  readonly networks?: ReadonlyArray<string>
 }
 
 /** What the context's signature covers. It has no dot, so it cannot pass for the signed `ID.TIMESTAMP.BODY`. */

@@ -7,6 +7,13 @@ import type { Verified } from "./verify.ts"
 export interface Member {
   readonly match: Match
   readonly life: number
+  /** The id of the database that has sent the match. Only requests about payments name it. */
+  readonly database: number | undefined
+}
+
+export interface Retraction extends Pick<Context, "database" | "payment" | "networks"> {
+  readonly matchId: string
+  readonly life: number
 }
 
 /** When a request was sent, and by which database. */
@@ -24,7 +31,7 @@ export interface Reset extends RequestOrigin {
 /** What the body and the headers of a request say together. */
 export type Delivery =
   | { readonly type: "matches"; readonly members: ReadonlyArray<Member>; readonly origin: RequestOrigin }
-  | { readonly type: "retracted"; readonly matchId: string; readonly life: number }
+  | ({ readonly type: "retracted" } & Retraction)
   | { readonly type: "reset"; readonly network: string; readonly reset: Reset }
 
 type SentMatch = Omit<Match, "cursor">
@@ -59,13 +66,13 @@ const runsFromId = async (id: string, matches: ReadonlyArray<SentMatch>): Promis
   return hex === id ? [[matches.length, 1]] : undefined
 }
 
-const membersOf = (matches: ReadonlyArray<SentMatch>, runs: ReadonlyArray<Run>): Array<Member> => {
+const membersOf = (matches: ReadonlyArray<SentMatch>, runs: ReadonlyArray<Run>, database?: number): Array<Member> => {
   if (runs.reduce((sum, [count]) => sum + count, 0) !== matches.length) throw malformed()
   let end = 0
   return runs.flatMap((run) =>
     matches.slice(end, (end += run[0])).map((match) => {
       const cursor = run.length === 2 ? impliedCursor(match.event) : { primary: run[2], secondary: run[3] }
-      return { match: { ...match, cursor }, life: run[1] }
+      return { match: { ...match, cursor }, life: run[1], database }
     }),
   )
 }
@@ -75,7 +82,7 @@ export const readDelivery = async ({ id, timestamp, ...texts }: Verified): Promi
   const context: Context | null = texts.context === null ? null : parse(texts.context)
   const origin = { timestamp, generation: context?.generation ?? null }
   if (type === "retracted" && typeof body.match_id === "string") {
-    return { type, matchId: body.match_id, life: context?.life ?? lifeIn(id, body.match_id) }
+    return { ...context, type, matchId: body.match_id, life: context?.life ?? lifeIn(id, body.match_id) }
   }
   if (type === "reset") {
     const { network, after } = body
@@ -91,5 +98,5 @@ export const readDelivery = async ({ id, timestamp, ...texts }: Verified): Promi
       "the digest is too large for its headers to describe each match; answer 413, and the sink sends it in parts",
     )
   }
-  return { type: "matches", members: membersOf(matches, runs), origin }
+  return { type: "matches", members: membersOf(matches, runs, context?.database), origin }
 }

@@ -23,7 +23,8 @@ const turns = new WeakMap<Store, Promise<unknown>>()
 
 /**
  * Verifies a request of the `webhook` sink, and returns what to change, in order. A repeated or outdated request changes
- * nothing. Rejects with a `ReceiveError`, or with the error of the store or of the connection.
+ * nothing. Of the matches with one `payment_id`, you hold exactly one for as long as any of them stands.
+ * Rejects with a `ReceiveError`, or with the error of the store or of the connection.
  */
 export const receive = async <Event = AnyEvent>(
   request: WebhookRequest,

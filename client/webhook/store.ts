@@ -1,4 +1,4 @@
-import type { Cursor } from "../change.ts"
+import type { Cursor, Match } from "../change.ts"
 import type { Reset } from "./delivery.ts"
 import { ReceiveError } from "./error.ts"
 
@@ -11,16 +11,34 @@ export interface Store {
 
 export type Holds = (matchId: string) => boolean | PromiseLike<boolean>
 
+/** Where a match was found, and the payment that it reports. */
+export interface Standing {
+  readonly network: string
+  readonly cursor: Cursor
+  /** How many resets the network had had when the match arrived. Only later ones can undo it. */
+  readonly resets: number
+  readonly payment?: string
+  /** For a payment's match: the ids of the databases that have sent it, and so can retract it. */
+  readonly databases?: ReadonlyArray<number>
+}
+
 /** What a store holds as JSON, under the key `KIND:ID`. Users' databases keep this, so it must stay readable. */
 interface Kinds {
   readonly match: {
     /** The highest life of the match that was seen. */
     readonly life: number
-    /**
-     * Where the match was applied. Missing if that life is retracted. `resets` is how many the network had had by then.
-     */
-    readonly applied?: { readonly network: string; readonly cursor: Cursor; readonly resets: number }
+    /** Missing if that life is retracted. */
+    readonly applied?: Standing
   }
+  /** The id of the match that the caller holds for a payment, and the payment's other matches. A reset may have undone any. */
+  readonly payment: { readonly held: string | undefined; readonly spares: ReadonlyArray<Match> }
+  /** By network: how many `overlap` entries it has. */
+  readonly overlaps: { readonly count: number }
+  /**
+   * By `NUMBER:NETWORK`, from 1: a payment that is held through this network, and that a reset may leave with a spare.
+   * `highest` is the highest held cursor of this and all earlier entries, so a reset reads only the newest entries.
+   */
+  readonly overlap: { readonly payment: string; readonly highest: Cursor }
   /** The resets of a network, oldest first. */
   readonly resets: ReadonlyArray<Reset>
   /** By network: the highest cursor and timestamp of the matches that its newest restored database has found. */

@@ -21,6 +21,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   resourcesStamp: [],
   monitorProgress: [],
   monitorProgressPage: [],
+  networkIds: [],
   change: ["change"],
   seeds: [],
   putAuditRow: ["putAuditRow"],

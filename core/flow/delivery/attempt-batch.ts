@@ -34,6 +34,8 @@ import {
   livesOf,
   mayReopen,
   readReopened,
+  reportsPayment,
+  retractedPaymentOf,
   type Row,
 } from "./envelope.ts"
 import { lacksOriginals, readOriginals, renderItems } from "./items.ts"
@@ -89,6 +91,8 @@ const deliveryOf = (batch: AttemptBatch, envelope: Envelope, attempt: number, no
   const { id, body, reopens } = envelope
   const delivery = Object.defineProperty({ attempt, id, body, nonce }, SOURCE, { value: [batch, envelope] })
   for (const [name, descriptor] of GETTERS) Object.defineProperty(delivery, name, descriptor)
+  const payments = batch.paymentsOf(envelope)
+  if (payments !== undefined) Object.defineProperty(delivery, "payments", { value: payments })
   return reopens === undefined ? delivery : Object.defineProperty(delivery, "reopens", { value: reopens })
 }
 
@@ -138,6 +142,8 @@ export class AttemptBatch {
   /** The receipts that were read, by key. They are valid as long as the sink's receipts have `#version`. */
   #known: Map<string, Lives> | null = null
   #version: number
+  /** The ids of all networks. They are read for each attempt that retracts a payment. */
+  #networks: ReadonlyArray<string> | undefined
   #attempt: Attempt | null = null
   #reading: Semaphore.Semaphore | null = null
 
@@ -153,6 +159,13 @@ export class AttemptBatch {
 
   get generations(): Generations {
     return generationsOf(this.#context.owned.storage)
+  }
+
+  paymentsOf(envelope: Envelope): Delivery["payments"] {
+    const { databaseId: database } = this.#context.owned.storage
+    if (reportsPayment(envelope)) return { database }
+    const payment = retractedPaymentOf(envelope)
+    return payment === undefined ? undefined : this.#networks && { database, payment, networks: this.#networks }
   }
 
   add(envelope: Envelope): void {
@@ -172,10 +185,10 @@ export class AttemptBatch {
     for (const { rows } of this.#envelopes) {
       if (mayReopen(rows[0]!) || (mayHaveReceipts && rows.some(concernsReceipt))) return false
     }
-    return true
+    return !this.#envelopes.some(retractedPaymentOf)
   }
 
-  /** Reads the receipts and the reopened alerts that the next attempt needs. */
+  /** Reads the receipts, the reopened alerts and the networks that the next attempt needs. */
   prepare(): Effect.Effect<void, StorageError> {
     const { owned, receipts } = this.#context
     if (this.#version !== receipts.version) {
@@ -190,7 +203,9 @@ export class AttemptBatch {
     const reopening = fresh.filter(({ rows }) => mayReopen(rows[0]!))
     return receipts.read([...new Set(keys)], (this.#known ??= new Map())).pipe(
       Effect.andThen(readReopened(owned, receipts.sink, reopening)),
-      Effect.map(() => {
+      Effect.andThen(this.#envelopes.some(retractedPaymentOf) ? owned.storage.networkIds() : Effect.undefined),
+      Effect.map((networks) => {
+        this.#networks = networks
         this.#prepared = this.#envelopes.length
       }),
     )

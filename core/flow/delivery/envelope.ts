@@ -7,6 +7,7 @@ import {
   gateFieldsOf,
   type Match,
   matchBody,
+  paymentIdOf,
   retractedBody,
   retractionId,
   type SinkEvent,
@@ -107,6 +108,14 @@ export const followsFiring = (row: Row): boolean =>
 /** Whether a row's match resolves an alert. */
 export const isResolving = (row: Row): boolean =>
   row.event === undefined && row.payload.includes('"status":"resolved"') && alertOf(row)?.status === "resolved"
+
+/** Whether an envelope has a match that reports a payment. */
+export const reportsPayment = ({ event }: Envelope): boolean =>
+  event.type === "digest" ? event.matches.some((match) => "payment_id" in match) : "payment_id" in event
+
+/** The id of the payment whose match an envelope retracts, if it does. */
+export const retractedPaymentOf = ({ event, rows }: Envelope): string | undefined =>
+  event.type === "retracted" ? paymentIdOf(rows[0]!.payload) : undefined
 
 /** Whether the row retracts a match that resolved an alert. */
 export const mayReopen = (row: Row): boolean => row.kind === "retracted" && isResolving(row)

@@ -53,7 +53,7 @@ export type RetryingStorage = {
     Name in keyof StorageOperations as StorageOperations[Name] extends Operation ? Exclude<Name, keyof Commits> : never
   ]: StorageOperations[Name]
 } & Commits &
-  Pick<StorageOperations, "generation" | "earlierGenerations" | "failover">
+  Pick<StorageOperations, "databaseId" | "generation" | "earlierGenerations" | "failover">
 
 /**
  * Wraps each operation of the storage in `untilStored`. Every attempt has the same arguments, so use `untilStored`

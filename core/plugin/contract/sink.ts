@@ -74,6 +74,15 @@ export interface Delivery extends Partial<Receipts> {
   readonly lives?: ReadonlyArray<{ readonly life: number; readonly cursor?: Cursor | undefined }>
   /** The number of the database's last restore, or 0. Only lives that began after it are higher. Not set for a test message. */
   readonly generation?: number
+  /**
+   * @internal For a delivery about payments: the id of the database. A retraction also has the id of its payment, and those
+   * of all networks that exist now. By these, `receive` finds the matches that nothing is left to retract.
+   */
+  readonly payments?: {
+    readonly database: number
+    readonly payment?: string
+    readonly networks?: ReadonlyArray<string>
+  }
   /** For the retraction of a resolving match: the firing match of its alert, if that alert is now firing again. */
   readonly reopens?: Match | undefined
   /** Renders the delivery for people: one item, except that a digest of `aggregate` has one for each match. */

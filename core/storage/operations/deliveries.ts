@@ -28,7 +28,7 @@ export interface DeliveryRow extends Provenance {
   readonly attempts: number
   /** Whether the checkpoint waits for this delivery. */
   readonly slot: boolean
-  /** The match's stored payload; empty for a retraction, unless the match resolved or escalated an alert, or has an `incident`. */
+  /** The match's stored payload; empty for a retraction, unless the match resolved or escalated an alert, or has an `incident` or a payment. */
   readonly payload: string
   /** The payload's event, if it is already parsed. */
   readonly event?: JsonObject
@@ -112,9 +112,10 @@ export interface DeliveryOperations {
   ) => Read<{ readonly rows: number; readonly lastSeq: number }>
 }
 
-/** The payload of the delivery `d` of the match `m`. A retraction needs it only if the match resolved an alert or has an `incident`. */
+/** The payload of the delivery `d` of the match `m`. A retraction needs it only if the match resolved an alert, or has an `incident` or a payment. */
 export const SENT_PAYLOAD = `CASE WHEN d.kind = 'match' OR m.payload LIKE '%"status":"resolved"%'
-  OR m.payload LIKE '%"escalation":"%' OR m.payload LIKE '%"incident":"${INCIDENT_PREFIX}%' THEN m.payload ELSE '' END`
+  OR m.payload LIKE '%"escalation":"%' OR m.payload LIKE '%"incident":"${INCIDENT_PREFIX}%'
+  OR m.payload LIKE '%"payment_id":"%' THEN m.payload ELSE '' END`
 
 const [d, m] = [columnsOf(DeliveryEntity, "d"), columnsOf(MatchEntity, "m")]
 

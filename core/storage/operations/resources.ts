@@ -25,6 +25,8 @@ export interface ResourceOperations {
   readonly resourcesStamp: (version: number) => Read<string | null>
   /** The current version of the stored resources. */
   readonly resourcesVersion: Read<number>
+  /** The ids of all stored networks. */
+  readonly networkIds: () => Read<ReadonlyArray<string>>
   /**
    * The progress of the monitors of one or more networks. It is much cheaper than `resources`, because it decodes no
    * definitions.
@@ -78,6 +80,7 @@ const OF_NETWORKS = sql`SELECT ${PROGRESS} FROM monitors WHERE network ${amongJs
 export const resourceSql = {
   resourcesVersion: sql`SELECT value FROM counters WHERE name = '${RESOURCES}'`,
   resourcesStamp: sql`SELECT stamp FROM resource_changes WHERE slot = $1 AND version = $2`,
+  networkIds: sql`SELECT id FROM networks ORDER BY id`,
   monitorProgress: OF_NETWORKS,
   monitorProgressPage: sql`${OF_NETWORKS} AND id > $2 ORDER BY id LIMIT $3`,
 }
@@ -125,6 +128,11 @@ export const resourceOperations = ({ read }: Database): Omit<ResourceOperations,
     read("resourcesStamp", function* () {
       const [row] = yield* all<[string]>(resourceSql.resourcesStamp, version % LOGGED_VERSIONS, version)
       return row?.[0] ?? null
+    }),
+
+  networkIds: () =>
+    read("networkIds", function* () {
+      return (yield* all<[string]>(resourceSql.networkIds)).flat()
     }),
 
   monitorProgress: (networks) =>

@@ -17,20 +17,26 @@ const runsOf = (matches: ReadonlyArray<Match>, lives: NonNullable<Delivery["live
   return runs
 }
 
-const contextOf = (event: SinkEvent | ResetEvent, { lives, generation }: Delivery): Context | null => {
+const contextOf = (event: SinkEvent | ResetEvent, { lives, generation, payments }: Delivery): Context | null => {
   if (event.type === "reset") return generation === undefined ? null : { generation }
   if (lives === undefined) return null
-  if (event.type === "retracted") return { life: lives[0]!.life }
+  if (event.type === "retracted") return { life: lives[0]!.life, ...payments }
   return {
     matches: runsOf(event.type === "digest" ? event.matches : [event], lives),
     ...(generation ? { generation } : {}),
+    ...payments,
   }
 }
 
-/** The value of the context header. It is empty if it would be too long, and a receiver that needs it then asks for parts. */
+const escaped = (character: string): string => `\\u${character.charCodeAt(0).toString(16).padStart(4, "0")}`
+
+/**
+ * The value of the context header, in ASCII. If it would be too long, it has only the life of a retraction. For a digest it
+ * is then empty, and a receiver that needs it asks for parts.
+ */
 export const contextHeader = (event: SinkEvent | ResetEvent, delivery: Delivery): string | null => {
   const context = contextOf(event, delivery)
   if (context === null) return null
-  const text = JSON.stringify(context)
-  return text.length > MAX_BYTES ? "{}" : text
+  const text = JSON.stringify(context).replaceAll(/[^ -~]/g, escaped)
+  return text.length > MAX_BYTES ? JSON.stringify({ life: context.life }) : text
 }

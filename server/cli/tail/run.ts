@@ -76,7 +76,7 @@ export const runTail = Effect.fnUntraced(function* ({ url, network, monitor, sev
   let isLost = false
   const steps = followFeed(
     yield* endpointAt(address),
-    textOf(live),
+    [textOf(live)],
     filter,
     {
       after: matches.pageInfo.endCursor,
