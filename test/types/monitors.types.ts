@@ -1,12 +1,12 @@
 /* Never run: `npm run types` checks it. */
 import { Action, Blockwatcher, Feed, functionSink, layerSqlite } from "blockwatcher"
 import type { Absence, JsonObject, MonitorDefinition, NetworkDefinition, PayloadOf, SinkDefinition } from "blockwatcher"
-import { bitcoinOutput } from "blockwatcher/plugins/bitcoin-rpc"
+import { bitcoinDeposits, bitcoinOutput, type Payment } from "blockwatcher/plugins/bitcoin-rpc"
 import { mempoolCall } from "blockwatcher/plugins/evm-mempool"
-import { evmCall, evmEvent, evmNativeTransfer, evmState } from "blockwatcher/plugins/evm-rpc"
+import { evmCall, evmDeposits, evmEvent, evmNativeTransfer, evmState } from "blockwatcher/plugins/evm-rpc"
 import type { EvmRpcConfig, EvmRpcSelector } from "blockwatcher/plugins/evm-rpc"
 import { httpJsonFields } from "blockwatcher/plugins/http-json"
-import { solanaTokenBalance } from "blockwatcher/plugins/solana-rpc"
+import { solanaDeposits, solanaTokenBalance } from "blockwatcher/plugins/solana-rpc"
 import type { WebhookConfig } from "blockwatcher/plugins/webhook"
 import { Context, Effect, type Layer, Stream } from "effect"
 import { type Abi, erc20Abi, getAbiItem, type Hex, parseAbiItem } from "viem"
@@ -110,6 +110,19 @@ export const includeAndReads = () => {
   expectTypeOf(peaks!).not.toHaveProperty("other")
   const answer = payload(httpJsonFields({ ...base, fields: { n: "int", all: { type: "double", path: "a.*.b" } } }))
   expectTypeOf(answer.fields).toEqualTypeOf<Readonly<{ n: bigint | null; all: ReadonlyArray<number> | null }>>()
+}
+
+export const declaredDeposits = () => {
+  const listed = { network: "main", list: "customers" }
+  Action.whileStanding({
+    name: "credit",
+    on: [...evmDeposits({ ...listed, tokens: [text] }), ...bitcoinDeposits(listed), ...solanaDeposits(listed)],
+    apply: ({ event: match }) => void expectTypeOf(match.payload.payment).toEqualTypeOf<Payment>(),
+    revert: ({ event: match }) => void expectTypeOf(match.payload.block.number).toEqualTypeOf<number>(),
+  })
+  expectTypeOf(payload(bitcoinOutput({ ...base, include: ["payment"] })).payment).toEqualTypeOf<Payment | null>()
+  // @ts-expect-error an output has no sender
+  bitcoinDeposits({ ...listed, own: ["wallets"] })
 }
 
 export const gates = () => {

@@ -66,6 +66,7 @@ const DESCRIBED: ReadonlyArray<Case> = [
   ["mempoolCall", transfer],
   ["mempoolTransaction", {}],
   ["bitcoinOutput", { include: ["OP_RETURN"] }],
+  ["bitcoinOutput", { include: ["payment", "op_return"] }],
   ["bitcoinOutput", {}],
   ["bitcoinBlock", {}],
   ["bitcoinSpend", { from: "bc1qw508d6qejxtdg4y5r3zarvary0c5xw7kv8f3t4" }],
@@ -73,6 +74,7 @@ const DESCRIBED: ReadonlyArray<Case> = [
   ["solanaTokenBalance", {}],
   ["solanaNativeBalance", { include: ["signers"] }],
   ["solanaTokenBalance", { include: ["signers", "changes"] }],
+  ["solanaTokenBalance", { include: ["payment"] }],
   ["solanaFunds", { owner: "1".repeat(32), window: "1h" }],
   [
     "httpJsonFields",

@@ -8,6 +8,7 @@ import { Config } from "./config.ts"
 import { describeWith, Selector } from "./selector.ts"
 import { wording } from "./wording.ts"
 
+export type { Payment } from "../../shared/payment.ts"
 export * from "./monitors.ts"
 export type BitcoinRpcConfig = Input<typeof Config.Encoded>
 export type BitcoinRpcSelector = Input<typeof Selector.Encoded>

@@ -1,6 +1,8 @@
 import type { Inspection, MonitorDraft, Preset, PresetParameter } from "../../../core/plugin/index.ts"
+import { withPayments } from "../../shared/deposit-preset.ts"
 import { type Amount, draftsFrom } from "../../shared/preset-values.ts"
 import { type Chain, DECIMALS } from "./chains.ts"
+import { BITCOIN_DEPOSITS } from "./deposits.ts"
 import { fundsLeaving } from "./funds-leaving.ts"
 import { LIST, watchedBy } from "./preset-list.ts"
 
@@ -51,16 +53,23 @@ const payments = (
     }),
 })
 
+const plainDeposits = payments(
+  {
+    name: "deposits",
+    description: "An address is paid.",
+    amount: { description: "the smallest deposit to report, in whole coins" },
+  },
+  (to) => ({ title: `Deposit to ${to}`, severity: "info", message: "Deposit: {{ message.text }}" }),
+)
+
 export const PRESETS: ReadonlyArray<Preset<Chain>> = [
   fundsLeaving,
-  payments(
-    {
-      name: "deposits",
-      description: "An address is paid.",
-      amount: { description: "the smallest deposit to report, in whole coins" },
-    },
-    (to) => ({ title: `Deposit to ${to}`, severity: "info", message: "Deposit: {{ message.text }}" }),
-  ),
+  withPayments(plainDeposits, {
+    ...BITCOIN_DEPOSITS,
+    isToken: () => false,
+    plainId: (_, list) => `${list}-deposits`,
+    coinComment: CHANGE,
+  }),
   payments(
     {
       name: "large-transfer",

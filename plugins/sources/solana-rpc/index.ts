@@ -8,6 +8,7 @@ import { describeSelector, Selector } from "./selector.ts"
 import { warnings } from "./warnings.ts"
 import { wording } from "./wording.ts"
 
+export type { Payment } from "../../shared/payment.ts"
 export * from "./monitors.ts"
 export type SolanaRpcConfig = Input<typeof Config.Encoded>
 export type SolanaRpcSelector = Input<typeof Selector.Encoded>

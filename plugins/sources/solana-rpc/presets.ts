@@ -1,6 +1,8 @@
 import type { JsonObject, MonitorDraft, Preset } from "../../../core/plugin/index.ts"
+import { withPayments } from "../../shared/deposit-preset.ts"
 import { draftsFrom, type Values } from "../../shared/preset-values.ts"
 import { shortAddress } from "../../shared/worded-values.ts"
+import { SOLANA_DEPOSITS } from "./deposits.ts"
 import { fundsLeaving } from "./funds/preset.ts"
 import { WRAPPED_SOL } from "./funds/tokens.ts"
 import { type Facts, idPart, type Inspected, unlessMint } from "./inspect.ts"
@@ -56,7 +58,7 @@ const deposit = (id: string, title: string, selector: JsonObject, comment: strin
 
 const SMALLEST_UNIT = "min_value is in the smallest unit."
 
-const deposits: Preset<Facts> = {
+const plainDeposits: Preset<Facts> = {
   name: "deposits",
   description: "A wallet receives SOL or a token.",
   parameters: [
@@ -115,5 +117,12 @@ const deposits: Preset<Facts> = {
       return [coin, deposit(`${id}-tokens`, `Token deposit to ${name}`, any, anyone)]
     }),
 }
+
+const deposits = withPayments(plainDeposits, {
+  ...SOLANA_DEPOSITS,
+  isToken: ({ facts }) => facts.kind === "mint",
+  plainId: (subject, list) => `${idPart(subject)}-deposits-${list}`,
+  coinComment: "Wrapped SOL is the coin too, and the monitor of tokens reports it.",
+})
 
 export const PRESETS: ReadonlyArray<Preset<Facts>> = [fundsLeaving, largeTransfer, deposits]

@@ -1,7 +1,7 @@
 import { Effect, Record } from "effect"
 import { shellWord } from "../../../core/base/text.ts"
 import type { Inspection, PresetValues } from "../../../core/plugin/contract/preset.ts"
-import type { PlacedMonitor } from "../../../core/services/presets/offers/existing.ts"
+import type { ExistingMonitor, PlacedMonitor, PresetOrigin } from "../../../core/services/presets/offers/existing.ts"
 import { hasLevels } from "../../../core/services/presets/offers/former-limits.ts"
 import { isDue, type Offer, type Subject, valuesText } from "../../../core/services/presets/offers/offers.ts"
 import { outlookOf } from "../../../core/services/presets/offers/outlook.ts"
@@ -50,14 +50,19 @@ const earlierIds = ({ existing, inspection }: Subject, { offers }: Chosen): Read
   )
 }
 
+const whyKept = ({ origin: before }: ExistingMonitor, { address }: PresetOrigin): string => {
+  if (before === undefined) return "may have been edited"
+  if (before.isEdited) return "was edited"
+  return before.address === address ? "watches more" : `was written for ${before.address}`
+}
+
 /** The files that stay although the presets would write something else. `command` repeats this `add`. */
 export const keptFiles = (subject: Subject, seeds: ReadSeeds, chosen: Chosen, command: string) => {
   const fileOf = (id: string) => seeds.locationOf(seeds.all("monitor").find((seed) => idOf(seed) === id)!)
   const differing = chosen.monitors
     .filter(({ state }) => state === "differs")
     .flatMap(({ definition: { id }, change, origin }) => {
-      const isEdited = subject.existing.get(id)!.origin?.isEdited
-      const why = isEdited === undefined ? "may have been edited" : isEdited ? "was edited" : "watches more"
+      const why = whyKept(subject.existing.get(id)!, origin)
       return [
         `${fileOf(id)} ${why}. Today's version ${change}.`,
         `  To get it, note your edits, delete ${id} from the seeds, and run: ${command} ${presetFlags(origin.preset, origin.values)}`,

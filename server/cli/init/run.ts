@@ -87,7 +87,7 @@ const chooseNetwork = Effect.fnUntraced(function* (options: Options, seeds: Read
   yield* Console.log([`The node serves ${node.summary}`, ...(node.limits ?? [])].join("\n  "))
   const id = Option.getOrElse(options.network, () => node.id)
   yield* refuseTaken(seeds, "network", id, "choose another id with --network, or another directory")
-  return { id, node }
+  return { id, node, purpose }
 })
 
 const sinkFiles = (definition: { readonly id: string; readonly module: string }): ReadonlyArray<NewFile> => [
@@ -95,26 +95,35 @@ const sinkFiles = (definition: { readonly id: string; readonly module: string })
   routeFile(definition),
 ]
 
+const depositSteps = (directory: string, flags: string) => [
+  ["  list deposit addresses", `one on each line of ${join(directory, "lists", "LIST.txt")}`],
+  [
+    "  watch their payments",
+    `npx blockwatcher add ADDRESS --preset deposits --set payments=true --set list=LIST ${flags}`,
+  ],
+]
+
 const nextCommands = Effect.fnUntraced(function* (
   directory: string,
   configured: string | null,
-  network: string | undefined,
+  network: Effect.Success<ReturnType<typeof chooseNetwork>> | null,
   sink: string | undefined,
 ) {
   const seeds = isSameDirectory(directory, configured) ? "" : ` --seeds ${shellWord(directory)}`
   const isUp = yield* isServerUp
   const rows = [
-    ...(network === undefined
+    ...(network === null
       ? []
-      : [["  say what you own", `npx blockwatcher watch ADDRESS --network ${network}${seeds}`]]),
+      : [["  say what you own", `npx blockwatcher watch ADDRESS --network ${network.id}${seeds}`]]),
+    ...(network?.purpose === "deposits" ? depositSteps(directory, `--network ${network.id}${seeds}`) : []),
     [
-      isUp || network === undefined ? "  start or restart the server" : "  run the server",
+      isUp || network === null ? "  start or restart the server" : "  run the server",
       serveCommand(directory, configured),
     ],
     ...(sink === undefined || sink === "log" ? [] : [["  then post a test", `npx blockwatcher test-sink ${sink}`]]),
   ]
   const busy = `The server's port is in use. A server on these seeds loads them by itself. If it is the demo or another program, set BLOCKWATCHER_PORT in .env, and the same port in ${PUBLIC_URL}.`
-  const note = network === undefined ? "A server is running. To restart it, stop it first." : busy
+  const note = network === null ? "A server is running. To restart it, stop it first." : busy
   return ["Next", table(rows[0]!, rows.slice(1)), ...(isUp ? [note] : [])].join("\n")
 })
 
@@ -186,7 +195,7 @@ export const runInit = Effect.fnUntraced(
           `Without a heartbeat, nobody is told if the server itself is down. Add one with: ${init} --heartbeat-url URL`,
     ].filter((note) => typeof note === "string")
     if (notes.length > 0) yield* Console.log(`${notes.join("\n")}\n`)
-    yield* Console.log(yield* nextCommands(directory, configured ?? directory, network?.id, sink?.definition.id))
+    yield* Console.log(yield* nextCommands(directory, configured ?? directory, network, sink?.definition.id))
   },
   Effect.provideService(References.MinimumLogLevel, "None"),
 )

@@ -140,7 +140,8 @@ export const place = (
     before.address === from.address
       ? before.preset === from.preset
       : change !== null && namedBy(definition.id, definition).includes(from.address.toLowerCase())
-  if (!mayRewrite) return as("exists")
+  // The monitors of a list's payments belong to no address, and the user must learn that other values did not reach them.
+  if (!mayRewrite) return "payments" in from.values && change !== null ? as("differs", change) : as("exists")
   if (before.isEdited)
     return change === null || before.revision === origin.revision ? as("exists") : as("differs", change)
   // An inspection that found less than the last one must not make a monitor blind.

@@ -1,5 +1,7 @@
 import type { JsonObject, PresetParameter } from "../../../../core/plugin/index.ts"
+import { withPayments } from "../../../shared/deposit-preset.ts"
 import type { Inspected } from "../inspection/inspect.ts"
+import { EVM_DEPOSITS } from "../selectors/deposits.ts"
 import { eventSelector, mayEmit } from "./events.ts"
 import { type CoinReach, repeatsCoin } from "./mirrored-coin.ts"
 import {
@@ -146,7 +148,7 @@ const tokenDeposits = (token: Inspected, path: string, to: string | JsonObject, 
   }
 }
 
-export const deposits = preset({
+const plainDeposits = preset({
   name: "deposits",
   description: "A wallet receives the chain's coin or a token.",
   parameters: [
@@ -158,7 +160,8 @@ export const deposits = preset({
     },
     {
       name: "depth",
-      description: "any also finds coin that contracts pay, and needs a node with call traces",
+      description:
+        "any also finds coin that contracts pay, and needs a node with call traces; payments always uses any",
       type: "text",
       default: "transaction",
     },
@@ -201,4 +204,11 @@ export const deposits = preset({
       },
     ]
   },
+})
+
+export const deposits = withPayments(plainDeposits, {
+  ...EVM_DEPOSITS,
+  isToken: (subject) => is(subject, "erc20"),
+  plainId: (subject, list) => `${idPart(subject)}-deposits-${list}`,
+  coinComment: "Finds payments by contracts too, and so needs a node with call traces.",
 })

@@ -1,0 +1,101 @@
+/* The parameter `payments` of the preset `deposits`, with which it writes the monitors that a program would declare. */
+import { Schema } from "effect"
+import type { Inspection, MonitorDraft, Preset, PresetParameter } from "../../core/plugin/index.ts"
+import { ListReference } from "../../core/plugin/index.ts"
+import { type DepositChain, depositRules, type Deposits } from "./deposits.ts"
+import { draftsFrom, type Values } from "./preset-values.ts"
+
+const PAYMENTS: PresetParameter = {
+  name: "payments",
+  description: "true writes the monitors for a new ledger of the deposits to list, which give each payment one id",
+  type: "text",
+}
+
+/** The further parameters of a chain with tokens and senders. */
+const OF_ACCOUNTS: ReadonlyArray<PresetParameter> = [
+  {
+    // `add --set tokens=…` goes to every preset that has a parameter of that name, and is meant for `funds-leaving`.
+    name: "assets",
+    description: "with payments, the tokens to credit besides the address, separated by commas",
+    type: "address",
+    many: true,
+  },
+  {
+    name: "own",
+    description: "with payments, the ids of the lists of your other wallets, whose payments are no deposits",
+    type: "text",
+  },
+  { name: "coin", description: "with payments, false leaves out the chain's coin", type: "text" },
+]
+
+interface PresetChain<Facts> extends DepositChain {
+  readonly isToken: (inspection: Inspection<Facts>) => boolean
+  /** The id of the monitor that the preset writes for an address and a list without `payments`. */
+  readonly plainId: (inspection: Inspection<Facts>, list: string) => string
+  /** What the user must know about the monitor of the coin. */
+  readonly coinComment: string
+}
+
+const flagOf = (values: Values, name: string, otherwise: boolean): boolean => {
+  const text = values.text(name) ?? `${otherwise}`
+  if (text !== "true" && text !== "false") values.refuse(name, "is neither true nor false")
+  return text !== "false"
+}
+
+const readDeposits = (values: Values, tokens: ReadonlyArray<string>): Deposits => {
+  const [list = "", coin] = [values.list("list"), flagOf(values, "coin", true)]
+  const own = values.text("own")?.split(/[\s,]+/) ?? []
+  if (list === "")
+    values.problems.push({ path: "list", message: "is missing: payments needs the id of a list of deposit addresses" })
+  if (!own.every((id) => Schema.is(ListReference)({ list: id })))
+    values.refuse("own", "is not the ids of lists, separated by commas")
+  if (!coin && tokens.length === 0) values.refuse("coin", "leaves nothing to watch; name tokens in assets")
+  if (values.text("amount") !== undefined)
+    values.refuse("amount", "cannot be combined with payments; test payment.amount in a monitor's predicate")
+  return { list, tokens, own, coin }
+}
+
+const paymentDrafts = <Facts>(
+  chain: PresetChain<Facts>,
+  subject: Inspection<Facts>,
+  values: Values,
+  inspected: Readonly<Record<string, Inspection<Facts>>>,
+): ReadonlyArray<MonitorDraft> => {
+  for (const [key, named] of Object.entries(inspected)) {
+    const message = `${named.address} was not recognised as a token; check the address and the network`
+    if (!chain.isToken(named)) values.problems.push({ path: key.split(".")[0]!, message })
+  }
+  const tokens = [subject, ...Object.values(inspected)].filter(chain.isToken).map(({ address }) => address)
+  const deposits = readDeposits(values, tokens)
+  const caution = `${subject.address} is taken for a deposit address, and is watched only if the list ${deposits.list} holds it`
+  return depositRules(chain, deposits).map(({ part, ...rule }) => ({
+    ...rule,
+    title: `${part === "coin" ? "Deposit" : "Token deposit"} to the list ${deposits.list}`,
+    severity: "info",
+    message: "Deposit: {{ message.text }}",
+    ...(!chain.isToken(subject) && { caution }),
+    // That monitor's matches have no payment, so a ledger would count them too.
+    overlaps: { id: chain.plainId(subject, deposits.list), selector: {} },
+    comments: {
+      selector:
+        part === "coin" ? chain.coinComment : "To credit another token, add it here, and keep the monitor's id.",
+      predicate: "Credit payment.amount once for each payment.id.",
+    },
+  }))
+}
+
+/** Gives a chain's preset `deposits` the parameter `payments`. Without that, it writes what it does alone. */
+export const withPayments = <Facts>(plain: Preset<Facts>, chain: PresetChain<Facts>): Preset<Facts> => ({
+  ...plain,
+  parameters: [...plain.parameters, PAYMENTS, ...(chain.tokenFormat === null ? [] : OF_ACCOUNTS)],
+  misfit: (subject, written) => (written["payments"] === "true" ? null : plain.misfit(subject, written)),
+  generate: (subject, written, inspected) =>
+    draftsFrom(written, (values) => {
+      if (flagOf(values, "payments", false)) return paymentDrafts(chain, subject, values, inspected)
+      for (const { name } of OF_ACCOUNTS) if (name in written) values.refuse(name, "needs payments=true")
+      const drafts = plain.generate(subject, written, inspected)
+      if (!("problems" in drafts)) return drafts
+      values.problems.push(...drafts.problems)
+      return []
+    }),
+})

@@ -1,0 +1,52 @@
+import { assert, it } from "@effect/vitest"
+import { bitcoinDeposits } from "blockwatcher/plugins/bitcoin-rpc"
+import { evmDeposits } from "blockwatcher/plugins/evm-rpc"
+import { solanaDeposits } from "blockwatcher/plugins/solana-rpc"
+import { Effect, Struct } from "effect"
+import { BITCOIN_ADDRESS, SOLANA_ADDRESS } from "../../released/on-call/resources.ts"
+import { startChains } from "../../released/presets.ts"
+import { ACCOUNT } from "../../support/anvil.ts"
+
+it.live("the preset deposits writes with payments the monitors that a program declares, or says what is wrong", () =>
+  Effect.gen(function* () {
+    const { resources, contracts, mint } = yield* startChains("0.6.0")
+    const [token, vault] = [contracts[0]!, contracts[2]!]
+    yield* resources.putList({ id: "hot", values: [] })
+    const generate = Effect.fnUntraced(function* (network: string, address: string, values: object) {
+      const inspection = yield* resources.inspectAddress(network, address)
+      return yield* resources.generateMonitors(inspection, "deposits", { payments: "true", list: network, ...values })
+    })
+    const [evm, solana] = [
+      { network: "evm", list: "evm" },
+      { network: "solana", list: "solana" },
+    ]
+    for (const [address, values, declared] of [
+      [token, { assets: vault, own: "hot, evm" }, evmDeposits({ ...evm, tokens: [vault, token], own: ["hot"] })],
+      [token, { coin: "false" }, evmDeposits({ ...evm, tokens: [token], coin: false })],
+      [ACCOUNT, {}, evmDeposits(evm)],
+      [BITCOIN_ADDRESS, {}, bitcoinDeposits({ network: "bitcoin", list: "bitcoin" })],
+      [mint, { own: "hot" }, solanaDeposits({ ...solana, tokens: [mint], own: ["hot"] })],
+      [SOLANA_ADDRESS, { assets: mint }, solanaDeposits({ ...solana, tokens: [mint] })],
+    ] as const) {
+      const generated = yield* generate(declared[0].network, address, values)
+      assert.deepStrictEqual<unknown>(
+        generated.map(({ definition }) => Struct.omit(definition, ["title", "severity", "message"])),
+        declared,
+      )
+      for (const { definition, warning } of generated) {
+        const stored = yield* resources.putMonitor({ ...definition, sinks: [] })
+        assert.deepStrictEqual([warning, stored.warning, stored.error], [null, null, null])
+      }
+    }
+    for (const [values, message] of [
+      [{ list: "" }, "list: is missing"],
+      [{ payments: "yes" }, "is neither true nor false"],
+      [{ payments: "", own: "hot" }, "needs payments=true"],
+      [{ own: "it's" }, "is not the ids of lists"],
+      [{ coin: "false" }, "leaves nothing to watch"],
+      [{ amount: "5" }, "cannot be combined with payments"],
+      [{ assets: ACCOUNT }, "was not recognised as a token"],
+    ] as const)
+      assert.include((yield* Effect.flip(generate("evm", ACCOUNT, values))).message, message)
+  }),
+)
