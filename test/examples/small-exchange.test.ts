@@ -21,7 +21,7 @@ const topics = [toEventSelector("Transfer(address,address,uint256)"), pad(ACCOUN
 /** More than a 64-bit column holds. */
 const UNIT = 10n ** 30n + 1n
 
-/** c8cbbf5 has the same programs as b9a265bb, and 0.5.0 to 0.8.0 the same as 0.4.0. */
+/** c8cbbf5 has the same programs as b9a265bb, and 0.5.0 to 0.9.0 the same as 0.4.0. */
 const FOLDERS = {
   today: join(import.meta.dirname, "../../examples"),
   b9a265bb: recorded("b9a265bb", "examples"),

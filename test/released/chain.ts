@@ -37,7 +37,8 @@ const bloomOf = (items: ReadonlyArray<Hex>) => {
 
 const makeBlock = (label: number, number: number, parent: number | undefined) => {
   const place = { blockHash: blockHash(label), blockNumber: toHex(number), transactionIndex: "0x0" }
-  const transactionHash = hashOf(`transaction ${label}`)
+  const value = Math.trunc(label)
+  const transactionHash = hashOf(`transaction ${value}`)
   const log = (address: Hex, event: string, indexed: ReadonlyArray<Hex>, data: Hex) => ({
     ...place,
     transactionHash,
@@ -49,17 +50,17 @@ const makeBlock = (label: number, number: number, parent: number | undefined) =>
   const created = POOLS.get(label)
   const logs = [
     ...(created === undefined ? [] : [log(FACTORY, POOL_CREATED, [created], "0x")]),
-    ...(number % 2 === 0 ? [...POOLS.values()].map((pool) => log(pool, SWAP, [], word(label))) : []),
-    log(TOKEN, TRANSFER, [SENDER, RECIPIENT], word(label)),
+    ...(number % 2 === 0 ? [...POOLS.values()].map((pool) => log(pool, SWAP, [], word(value))) : []),
+    log(TOKEN, TRANSFER, [SENDER, RECIPIENT], word(value)),
   ].map((one, index) => Object.assign(one, { logIndex: toHex(index) }))
   const logsBloom = bloomOf(logs.flatMap(({ address, topics }) => topics.concat(address)))
   const call = { ...place, from: SENDER, to: TOKEN, type: "0x0" }
-  const input = concat(["0xa9059cbb", pad(RECIPIENT), word(label)])
+  const input = concat(["0xa9059cbb", pad(RECIPIENT), word(value)])
   const gasUsed = "0xc350"
   const frame = { type: "CALL", gas: gasUsed, gasUsed }
-  const payment = { ...frame, from: TOKEN, to: RECIPIENT, value: toHex(label), input: "0x" }
+  const payment = { ...frame, from: TOKEN, to: RECIPIENT, value: toHex(value), input: "0x" }
   return {
-    label,
+    label: value,
     trace: {
       txHash: transactionHash,
       result: { ...frame, from: SENDER, to: TOKEN, value: "0x0", input, calls: [payment] },
@@ -179,7 +180,10 @@ const answer = (blocks: ReadonlyArray<Block>, droppedState: number, { method, pa
 
 const makeBlocks = (labels: ReadonlyArray<number>) => labels.map((label, i) => makeBlock(label, i, labels[i - 1]))
 
-/** A node whose chain is a list of labels. A label decides a block's hash, its state, and the value of its one transfer. */
+/**
+ * A node whose chain is a list of labels. A label decides a block's hash, its state, and the value of its one transfer.
+ * A fraction changes only the hash, so the block 3.1 mines the transaction of the block 3 again.
+ */
 export const startNode = Effect.fnUntraced(function* (labels: ReadonlyArray<number>) {
   let blocks = makeBlocks(labels)
   let droppedState = -1

@@ -13,13 +13,19 @@ const commitOf = (release: Release): string => readFileSync(recorded(release, "c
 export const isInHistory = (release: Release): boolean =>
   spawnSync("git", ["cat-file", "-e", commitOf(release)], { cwd: root }).status === 0
 
-/** Extracts a release from git's history, and returns a program that runs its `serve` with today's dependencies. */
-export const checkOutServer = Effect.fnUntraced(function* (release: Release) {
+/** Extracts a release from git's history, and returns its folder, which has today's dependencies. */
+export const checkOut = Effect.fnUntraced(function* (release: Release) {
   const folder = yield* temporaryFolder
   const archive = join(folder, "sources.tar")
   execFileSync("git", ["archive", "--output", archive, commitOf(release), "--", ".", ":!test"], { cwd: root })
   execFileSync("tar", ["-xf", archive], { cwd: folder })
   symlinkSync(join(root, "node_modules"), join(folder, "node_modules"))
+  return folder
+})
+
+/** Returns a program that runs the `serve` of a release. */
+export const checkOutServer = Effect.fnUntraced(function* (release: Release) {
+  const folder = yield* checkOut(release)
   yield* writeFiles(folder, { "serve.js": `process.argv.push("serve"); await import("./bin/blockwatcher.js")` })
   return join(folder, "serve.js")
 })

@@ -1,5 +1,5 @@
 import { execFileSync } from "node:child_process"
-import { cpSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
+import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { registerHooks } from "node:module"
 import { join, resolve } from "node:path"
 import { fileURLToPath, pathToFileURL } from "node:url"
@@ -32,6 +32,9 @@ for (const [name, source] of Object.entries(COPIED)) {
   const filter = (file: string) => !/(README\.md|exchange\/main\.ts)$/.test(file)
   cpSync(join(checkout, source), join(folder, name), { recursive: true, filter })
 }
+// Under its own name, Vitest would load this test, which is written for Node's runner.
+if (isSince(release, "0.9.0"))
+  renameSync(join(folder, "examples/deposits/ledger.test.ts"), join(folder, "examples/deposits/ledger.node-test.ts"))
 
 // A dump loads into newer versions, but not into older ones.
 process.env["BLOCKWATCHER_TEST_POSTGRES_VERSION"] = "15"
@@ -86,21 +89,21 @@ const saveSqlite = Effect.fnUntraced(function* (file: string) {
   write("sqlite.backup.gz", gzipSync(readFileSync(`${file}.backup`)))
 }, Effect.scoped)
 
-const savePostgres = (url: string) =>
+const savePostgres = (name: string, url: string) =>
   Effect.sync(() => {
     const dump = execFileSync(postgresTool("pg_dump"), ["--inserts", "--no-owner", "--no-privileges", url], {
       encoding: "utf8",
       maxBuffer: Infinity,
     })
     // Only psql understands these lines.
-    write("postgres.sql.gz", gzipSync(dump.replaceAll(/^\\(un)?restrict .*$/gm, "")))
+    write(`${name}.sql.gz`, gzipSync(dump.replaceAll(/^\\(un)?restrict .*$/gm, "")))
   })
 
 await Effect.gen(function* () {
   const file = join(yield* temporaryFolder, "rows.db")
   yield* recordDatabase("sqlite", layerSqlite({ path: file }), saveSqlite(file))
   const url = (yield* postgres).url("postgres")
-  yield* recordDatabase("postgres", layerPostgres({ url }), savePostgres(url))
+  yield* recordDatabase("postgres", layerPostgres({ url }), savePostgres("postgres", url))
   const surface: Record<string, ReadonlyArray<string>> = {}
   for (const [name, read] of Object.entries(SURFACE)) surface[name] = yield* read(checkout)
   for (const [name, read] of Object.entries(SURFACE_WITH_SEEDS)) surface[name] = yield* read(checkout, release)
@@ -122,6 +125,18 @@ await Effect.gen(function* () {
     const path = `${file}.controlled`
     write("controlled.json", JSON.stringify(yield* fillControlled(layerSqlite({ path }))))
     write("controlled.db.gz", gzipSync(readFileSync(path)))
+  }
+  if (release === "0.9.0") {
+    const { fillLedgers } = yield* Effect.promise(() => import("./ledger/steps.ts"))
+    const { runtime, store, unansweredKey } = yield* fillLedgers(checkout, yield* postgres)
+    yield* savePostgres("ledger-runtime", runtime)
+    yield* savePostgres("ledger-store", store)
+    write("ledger.json", JSON.stringify({ unansweredKey }))
+  }
+  if (isSince(release, "0.9.0")) {
+    const { assertShapes } = yield* Effect.promise(() => import("blockwatcher/testing"))
+    const { Withdrawal } = yield* Effect.promise(() => import("./event-types.ts"))
+    assertShapes([Withdrawal], join(folder, "event-shapes.json"))
   }
   if (isSince(release, "c8cbbf5")) {
     const { generateAll } = yield* Effect.promise(() => import("./presets.ts"))

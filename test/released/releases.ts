@@ -14,6 +14,7 @@ export const COMMITS = {
   "0.6.0": "2a89d0ca",
   "0.7.0": "5317f2d8",
   "0.8.0": "9760a131",
+  "0.9.0": "012c0734",
 } as const
 
 export type Release = keyof typeof COMMITS
@@ -23,6 +24,9 @@ export const RELEASES = Object.keys(COMMITS) as ReadonlyArray<Release>
 /** Whether a release has what `first` introduced. */
 export const isSince = (release: Release, first: Release): boolean =>
   RELEASES.indexOf(release) >= RELEASES.indexOf(first)
+
+/** Whether a release's slowest tests take turns in CI, because a later release has the same tables and the same steps. */
+export const takesTurns = (release: Release): boolean => release === "0.7.0" || release === "0.8.0"
 
 /** The path of a file or folder in the recording of a release. */
 export const recorded = (release: Release, path = ""): string =>

@@ -1,0 +1,59 @@
+import { NodeRuntime } from "@effect/platform-node"
+import { defineEntity, type EntityManager, p } from "@mikro-orm/core"
+import { Effect, Layer, Schema } from "effect"
+import { Action, Blockwatcher, EventStore, EventType, layerSqlite, Provider } from "blockwatcher"
+import evmRpc, { evmEvent } from "blockwatcher/plugins/evm-rpc"
+
+export const Account = defineEntity({
+  name: "Account",
+  properties: {
+    id: p.text().primary(),
+    balance: p.bigint().columnType("text"),
+    version: p.integer().version(),
+  },
+})
+
+const { RPC_URL = "", DATABASE_URL = "", BANK_URL = "", TOKEN = "", WALLET = "", DATA = "data" } = process.env
+const Amount = Schema.Struct({ from: Schema.String, value: Schema.BigInt })
+export const Withdrawal = EventType.make({ name: "withdrawal", version: 1, schema: Amount })
+const Debited = EventType.make({ name: "debited", version: 1, schema: Amount })
+const add = (em: EntityManager, id: string, value: bigint) =>
+  Effect.tryPromise(async () => {
+    const account = (await em.findOne(Account, id)) ?? em.create(Account, { id, balance: 0n })
+    account.balance += value
+  })
+
+const TRANSFER = "event Transfer(address indexed from, address indexed to, uint256 value)"
+const deposit = Action.whileStanding({
+  on: evmEvent({ id: "deposits", network: "devnet", address: TOKEN, event: TRANSFER, args: { to: WALLET } }),
+  apply: ({ em, event }) => add(em, event.payload.args.from, event.payload.args.value),
+  revert: ({ em, event }) => add(em, event.payload.args.from, -event.payload.args.value),
+})
+const debit = Action.make({
+  name: "debit",
+  on: Withdrawal,
+  run: ({ em, emit, event: { payload } }) =>
+    Effect.gen(function* () {
+      const account = yield* Effect.tryPromise(() => em.findOne(Account, payload.from))
+      if (account === null || payload.value <= 0n || account.balance < payload.value) return
+      account.balance -= payload.value
+      yield* emit(Debited, payload)
+    }),
+})
+const pay = Action.make({
+  name: "pay",
+  on: Debited,
+  calls: { payOut: Provider.post({ name: "bank.payout", url: BANK_URL, input: Amount, keyLastsMs: 86_400_000 }) },
+  run: ({ em, calls, event: { payload } }) =>
+    calls.payOut(payload).pipe(Effect.catchTag("ProviderRefused", () => add(em, payload.from, payload.value))),
+})
+
+const config = { chain_id: 31337, urls: [RPC_URL], start: 0, confirmations: 0 }
+export const exchange = Blockwatcher.layer({
+  storage: layerSqlite({ path: `${DATA}/exchange.db` }),
+  eventStore: EventStore.postgres(DATABASE_URL, [Account]),
+  plugins: [evmRpc],
+  actions: [deposit, debit, pay],
+  resources: { networks: [{ id: "devnet", module: "evm-rpc", config }] },
+})
+if (import.meta.main) NodeRuntime.runMain(Layer.launch(exchange))

@@ -1,0 +1,11 @@
+export type {
+  SolanaFunds,
+  SolanaNativeBalance,
+  SolanaRpcConfig,
+  SolanaRpcSelector,
+  SolanaTokenBalance,
+  default,
+  solanaFunds,
+  solanaNativeBalance,
+  solanaTokenBalance,
+} from "blockwatcher/plugins/solana-rpc"
