@@ -189,6 +189,12 @@ const inMonitorAt0023: typeof inMonitor = (monitor, module) => {
   ]
 }
 
+const SOURCES_OF_PAYMENTS = new Set(["evm-rpc", "bitcoin-rpc", "solana-rpc"])
+
+/** What 0.9.0 and all earlier releases refuse. A user's own source decides for itself what `include` means. */
+const inMonitorAt0029: typeof inMonitor = ({ selector }, module = "") =>
+  SOURCES_OF_PAYMENTS.has(module) ? included(selector, "payment") : []
+
 /** For each kind of resource, what a definition uses and a release lacks. */
 interface Lacks {
   readonly inNetwork: typeof inNetwork
@@ -211,6 +217,7 @@ const RELEASES: Readonly<Record<string, Lacks>> = {
 export const unsupportedFeaturesOf = (migration: string, monitor: MonitorDefinition, module: string | undefined) => [
   ...(RELEASES[migration]?.inMonitor(monitor, module) ?? []),
   ...(RELEASES[migration]?.inGate?.(monitor) ?? []),
+  ...inMonitorAt0029(monitor, module),
 ]
 
 /** Finds the derived monitors that a downgrade removes, by the migration that it returns to. */

@@ -71,6 +71,40 @@ describeEachDatabase("a downgrade of %s", (name) => {
     }),
   )
 
+  it.live("refuses the monitors of built-in sources that include payment, until that is removed", () =>
+    Effect.gen(function* () {
+      const database = yield* newDatabase
+      const builtIn = ["bitcoin-rpc", "evm-rpc", "solana-rpc"]
+      const modules = [...builtIn, "own-source"]
+      const put = (including: ReadonlyArray<string>) =>
+        Effect.gen(function* () {
+          const storage = Context.get(yield* Layer.build(database.storage), Storage)
+          for (const id of modules) {
+            const network = { id, module: id, journalDepth: null, config: {} }
+            const selector = { include: including.includes(id) ? ["payment"] : [] }
+            const monitor = { id, network: id, selector, predicate: null, gate: null, sinks: [], enabled: true }
+            yield* storage.change({
+              putNetworks: [{ definition: network, revision: revisionOf(network) }],
+              putMonitors: [
+                {
+                  definition: monitor,
+                  revision: revisionOf(monitor),
+                  matchRevision: revisionOf(selector),
+                  effectiveFrom: null,
+                },
+              ],
+            })
+          }
+        }).pipe(Effect.scoped)
+
+      yield* put(modules)
+      const message = yield* refusalOf(database)
+      for (const id of builtIn) assert.include(message, `remove payment in selector.include from the monitor "${id}"`)
+      yield* put(["own-source"])
+      assert.strictEqual(yield* downgradeTo("0028-unconfirmed", database), "0028-unconfirmed")
+    }),
+  )
+
   it.live("deletes the derived monitors of a preset that 0.5.0 lacks, and its notes of repeated matches", () =>
     Effect.gen(function* () {
       const database = yield* newDatabase
