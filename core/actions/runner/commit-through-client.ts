@@ -6,16 +6,15 @@ import { clientFailed, databaseErrorIn } from "../client/failure.ts"
 import { LeftTransaction } from "../client/handler.ts"
 import { IN_RUN } from "../client/transaction.ts"
 import { codeOf } from "../../storage/error.ts"
-import { StagingRefused } from "../error.ts"
-import { recordApplied } from "../store/applied.ts"
+import { writeChanges } from "../store/applied.ts"
 import { SUCCEED_HELD } from "../store/deliveries.ts"
 import { StoreFailed } from "../store/error.ts"
 import { writeEvents } from "../store/outbox.ts"
 import { Overtaken, readHandled } from "../store/records.ts"
 import type { Session } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
-import type { Executed } from "./execute.ts"
 import type { Job } from "./job.ts"
+import type { RunRecords } from "./writes.ts"
 
 const IS_OPEN = `current_setting('${IN_RUN}', true) = 'on'`
 
@@ -53,19 +52,16 @@ const SWALLOWED =
 /** Commits a run in the transaction of its client, together with its events and records. */
 export const commitThroughClient = Effect.fnUntraced(function* (
   job: Job,
-  { standing, timeoutMs }: Action,
+  { timeoutMs }: Action,
   written: Store,
-  { staging, emitted }: Pick<Executed, "staging" | "emitted">,
   { transaction, session }: RunTransaction,
-  now: number,
+  { emitted, changes, now }: RunRecords,
 ): Effect.fn.Return<void, StoreFailed> {
   const isOwn = job.store === written
   const lastStatements = async () => {
-    if (staging.hasChanges())
-      throw new StagingRefused({ reason: "an action with a client cannot change entities: write through its tx" })
     await recordRun(session, job, isOwn, now)
     await writeEvents(session, emitted, now)
-    if (standing) await recordApplied(session, job.claimed)
+    await writeChanges(session, changes)
   }
   const failed = (cause: unknown) =>
     clientFailed(written.name, OPERATION, codeOf(databaseErrorIn(cause)) === ABORTED ? new Error(SWALLOWED) : cause)

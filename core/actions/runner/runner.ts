@@ -7,10 +7,12 @@ import type { Store } from "../store/store.ts"
 import { readBacklog } from "../store/views.ts"
 import { makeSweep } from "../retention.ts"
 import { makeClaim } from "./claims.ts"
-import type { Job } from "./job.ts"
+import { complete } from "./completer.ts"
+import { execute } from "./executor.ts"
+import { type Job, shownId } from "./job.ts"
 import { type Backlog, exposeBacklog } from "./metrics.ts"
-import { type InRunner, processJob, type Running } from "./process.ts"
 import { releaseAbandoned, releaseUnkeyed, tryUnreadableAgain } from "./recovery.ts"
+import type { InRunner, Running } from "./running.ts"
 import { Slots } from "./slots.ts"
 import { makeFailUnknown } from "./unknown-actions.ts"
 
@@ -46,6 +48,24 @@ const SWEEP_EVERY = "10 seconds"
 
 /** How long releasing the remaining deliveries may take after the drain, in ms. */
 const CLOSE_MS = 2_000
+
+/** Works on a claimed delivery, and stores its result. An interrupt releases it. */
+const processJob = (job: Job, running: InRunner): Effect.Effect<void> => {
+  const { action } = job.claimed
+  const delivery = shownId(job.store.name, job.held.pk)
+  return execute(job, running).pipe(
+    Effect.flatMap((result) => complete(job, result, running)),
+    Effect.map((outcome) => running.metrics.ended(action, outcome)),
+    Effect.catchCause((cause) =>
+      Effect.logError(
+        `delivery ${delivery} to action ${action} could not be settled; it is retried when its lease expires`,
+        cause,
+      ),
+    ),
+    Effect.annotateLogs({ action, delivery }),
+    Effect.uninterruptible,
+  )
+}
 
 /**
  * Runs the deliveries of all stores. When the scope closes, running actions get the drain timeout to finish, and the

@@ -4,7 +4,7 @@ import type { Registry } from "../registry.ts"
 import type { StoreFailed } from "../store/error.ts"
 import { type DuePosition, failUnknown, markKnown, readOverdue } from "../store/known-actions.ts"
 import type { Store } from "../store/store.ts"
-import type { Running } from "./process.ts"
+import type { Running } from "./running.ts"
 
 /** How many overdue deliveries one query reads. */
 const PAGE = 500

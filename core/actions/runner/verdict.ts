@@ -1,14 +1,12 @@
 import type { RecordedCall } from "../store/calls.ts"
 import type { Code } from "../store/deliveries.ts"
+import type { JobResult } from "./result.ts"
 
 /**
  * A decision that ends a run regardless of the action's result: the delivery is parked, a later run has begun, or the
  * run counts as a failed attempt.
  */
-export type RunVerdict =
-  | { readonly kind: "park"; readonly code: Code; readonly reason: string; readonly reader: number | null }
-  | { readonly kind: "overtaken" }
-  | { readonly kind: "retry"; readonly reason: string }
+export type RunVerdict = Extract<JobResult, { readonly kind: "park" | "overtaken" | "retry" }>
 
 const parked = (code: Code, reason: string): RunVerdict => ({ kind: "park", code, reason, reader: null })
 

@@ -35,6 +35,7 @@ export class OverlappingRun {
   }
 
   noteDiscarded(): void {
+    this.#running.delete(this)
     this.#discarded.resolve()
   }
 }

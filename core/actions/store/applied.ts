@@ -23,7 +23,7 @@ export const readApplied = async (session: Session, { action, matchId }: Claimed
 }
 
 /** Records a match as applied, or forgets it for a retraction. A match that is applied already keeps its payload. */
-export const recordApplied = (
+const recordApplied = (
   session: Session,
   { kind, action, matchId, pk, life, encoding, payload }: Claimed,
 ): Promise<number> =>
@@ -35,6 +35,13 @@ export const recordApplied = (
           on conflict (action, match_id) do update set delivery_pk = excluded.delivery_pk, life = excluded.life`,
         [action, matchId, pk, life, encoding, payload],
       )
+
+/** A change of the applied matches: the delivery that applies or reverts one. */
+export type RowChange = Claimed
+
+export const writeChanges = async (session: Session, changes: ReadonlyArray<RowChange>): Promise<void> => {
+  for (const change of changes) await recordApplied(session, change)
+}
 
 /** The actions that have applied matches, and until when a process has announced each. One index lookup per action. */
 export const readAppliers = async (

@@ -1,45 +1,29 @@
 import { OptimisticLockError } from "@mikro-orm/core"
-import { Clock, Effect, Schedule } from "effect"
-import { backoffSchedule } from "../../base/backoff.ts"
-import type { Action } from "../action.ts"
+import type { Effect } from "effect"
 import { insertRows, type NewRow } from "../staging/inserts.ts"
 import { changedRows, findStale } from "../staging/stale.ts"
-import { recordApplied } from "../store/applied.ts"
-import { checkHeld, giveBack, holdDeliveries, Lost, succeed, succeedAll } from "../store/deliveries.ts"
+import type { Staging } from "../staging/staging.ts"
+import { writeChanges } from "../store/applied.ts"
+import { holdDeliveries, Lost, succeedAll } from "../store/deliveries.ts"
 import type { StoreFailed } from "../store/error.ts"
 import { lockRows } from "../store/lock-rows.ts"
 import { inOneTrip } from "../store/one-trip.ts"
 import { writeEvents } from "../store/outbox.ts"
 import { AlreadyHandled, endNumbers, holdNumbers, Overtaken, readHandled, recordHandled } from "../store/records.ts"
-import type { Session } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
 import type { Kind } from "../store/transactions.ts"
-import { commitThroughClient } from "./commit-through-client.ts"
-import type { Executed } from "./execute.ts"
 import type { Job } from "./job.ts"
-
-const untilStored = backoffSchedule(20, 1_000).pipe(Schedule.upTo({ duration: "50 seconds" }))
-
-/** Updates a claimed delivery. While the database is unavailable, it retries for less than the lease margin. */
-export const settleDelivery = (
-  { store }: Job,
-  operation: string,
-  work: (session: Session) => Promise<void>,
-): Effect.Effect<void, StoreFailed> =>
-  store
-    .write(operation, work)
-    .pipe(Effect.retry({ while: ({ failure }) => failure !== "refused", schedule: untilStored }))
+import type { RunRecords } from "./writes.ts"
 
 /** A successful run to commit. */
-interface Ending extends Pick<Executed, "staging" | "emitted"> {
+interface Ending extends RunRecords {
+  readonly staging: Staging
   readonly job: Job
   readonly written: Store
   /** The rows that the run inserts, if it changes nothing else. Null if its changes need a flush. */
   readonly inserts: ReadonlyArray<NewRow> | null
   /** Whether the delivery is in the store that actions write to. */
   readonly own: boolean
-  readonly now: number
-  readonly standing: boolean
   /** The rows to lock before the first write. */
   readonly rows: ReadonlyArray<string>
   /** Whether the run wrote or emitted anything. */
@@ -90,15 +74,19 @@ const endings: Kind<Ending> = {
     return refused
   },
   each: async (session, ending) => {
-    const { job, staging, emitted, standing, now } = ending
+    const { staging, emitted, changes, now } = ending
+    await writeChanges(session, changes)
     const changed = await staging.flush(session)
     await writeEvents(session, emitted, now)
-    if (standing) await recordApplied(session, job.claimed)
-    ending.wrote = changed || standing || emitted.length > 0
+    ending.wrote = changed || changes.length + emitted.length > 0
   },
   canCombine: ({ inserts }) => inserts !== null,
   combined: async (session, all) => {
     const { written, now } = all[0]!
+    await writeChanges(
+      session,
+      all.flatMap(({ changes }) => changes),
+    )
     await insertRows(
       written.orm.em,
       session,
@@ -109,10 +97,7 @@ const endings: Kind<Ending> = {
       all.flatMap(({ emitted }) => emitted),
       now,
     )
-    for (const ending of all) {
-      if (ending.standing) await recordApplied(session, ending.job.claimed)
-      ending.wrote = ending.standing || ending.inserts!.length + ending.emitted.length > 0
-    }
+    for (const ending of all) ending.wrote = ending.changes.length + ending.inserts!.length + ending.emitted.length > 0
   },
   finish: async (session, all) => {
     const { now } = all[0]!
@@ -131,30 +116,15 @@ const endings: Kind<Ending> = {
   },
 }
 
-/** Commits a run, in its client's transaction or in a group with other finished runs. */
-export const commitRun = Effect.fnUntraced(function* (
+/** Commits the staged writes of a run, in a group with other finished runs. */
+export const commitStaged = (
   job: Job,
-  action: Action,
   written: Store,
-  { staging, emitted, open }: Executed,
-): Effect.fn.Return<void, StoreFailed> {
-  const { store, held } = job
-  const now = yield* Clock.currentTimeMillis
-  const own = store === written
-  if (!own) yield* store.read("check a lease", (session) => checkHeld(session, held, now))
-  if (open !== undefined) yield* commitThroughClient(job, action, written, { staging, emitted }, open, now)
-  else {
-    const { standing = false } = action
-    const inserts = staging.newRows()
-    const rows = written.database === "postgres" ? changedRows(staging.em) : []
-    yield* written.writeOf(endings, { job, written, inserts, own, staging, emitted, standing, rows, now, wrote: false })
-  }
-  staging.noteCommitted()
-  if (!own) yield* settleDelivery(job, "end a delivery", (session) => succeed(session, held, now))
-})
-
-/** Releases a delivery as if it had never been claimed. */
-export const release = Effect.fnUntraced(function* (job: Job): Effect.fn.Return<void, StoreFailed> {
-  const now = yield* Clock.currentTimeMillis
-  yield* settleDelivery(job, "release a delivery", (session) => giveBack(session, job.held, now))
-})
+  staging: Staging,
+  records: RunRecords,
+): Effect.Effect<void, StoreFailed> => {
+  const inserts = staging.newRows()
+  const rows = written.database === "postgres" ? changedRows(staging.em) : []
+  const own = job.store === written
+  return written.writeOf(endings, { ...records, job, written, inserts, own, staging, rows, wrote: false })
+}

@@ -1,22 +1,19 @@
 import { randomUUID } from "node:crypto"
-import { Clock, type Context, Effect, type Exit, Schema, type Scope } from "effect"
+import { Clock, type Context, Effect, type Exit, Schema } from "effect"
 import { replaceMessage } from "../../base/replace-message.ts"
 import { deliveryId, gateFieldsOf } from "../../model/sink-event.ts"
 import type { Action, ActionContext, EventOf, Subscription } from "../action.ts"
-import type { RunTransaction } from "../client/connections.ts"
-import { ON_PROMISE } from "../client/handler.ts"
 import type { MatchStates } from "../context.ts"
 import type { EventType } from "../event-type.ts"
 import { writerOf } from "../payload.ts"
-import { Staging } from "../staging/staging.ts"
 import type { Claimed } from "../store/claim.ts"
 import type { NewEvent } from "../store/outbox.ts"
 import type { Store } from "../store/store.ts"
 import { RunCalls } from "./calls.ts"
 import type { Job } from "./job.ts"
-import type { OutsideWrites } from "./outside-writes.ts"
 import { currentTraceparent, spanOf } from "./trace.ts"
 import type { RunVerdict } from "./verdict.ts"
+import type { RunWrites } from "./writes.ts"
 
 /** A run exceeded its action's `timeoutMs`. */
 class RunTimedOut extends Schema.TaggedError<RunTimedOut>()("RunTimedOut", { ms: Schema.Int }) {
@@ -29,13 +26,10 @@ class RunTimedOut extends Schema.TaggedError<RunTimedOut>()("RunTimedOut", { ms:
 }
 
 /** The result of a run, before it is committed. */
-export interface Executed {
+interface FinishedRun {
   readonly exit: Exit.Exit<unknown, unknown>
   /** Overrides `exit` if set. */
   readonly verdict: RunVerdict | null
-  readonly staging: Staging
-  /** The open transaction, if the action has a client. */
-  readonly open: RunTransaction | undefined
   readonly emitted: ReadonlyArray<NewEvent>
   /** How long the run took, in ms. */
   readonly ms: number
@@ -46,7 +40,6 @@ export interface Environment {
   readonly written: Store
   readonly matches: MatchStates
   readonly subscribers: (type: string) => ReadonlyArray<string>
-  readonly outsideWrites: OutsideWrites
   /** The services that actions require. */
   readonly services: Context.Context<never>
 }
@@ -86,36 +79,20 @@ const emitter =
       })
     })
 
-/** Calls an action's `run`, with the transaction of its client if it has one. */
-const runAction = (action: Action, context: ActionContext, open: RunTransaction | undefined) => {
-  if (open === undefined) return action.run(context)
-  const { transaction, revokesTransactions } = open
-  const onPromise = revokesTransactions ? undefined : (promise: Promise<unknown>) => transaction.keepFor(promise)
-  const keeping = Object.assign(context, { [ON_PROMISE]: onPromise })
-  return action.client!.isContextual
-    ? Effect.provideContext(action.run(keeping), transaction.tx as Context.Context<never>)
-    : action.run(Object.assign(keeping, { tx: transaction.tx }))
-}
-
 /** Runs an action once, in its own scope and span. Only its calls are stored at this point. */
-export const execute = Effect.fnUntraced(function* (
+export const runAction = Effect.fnUntraced(function* (
   job: Job,
   action: Action,
-  subscription: Subscription,
-  payload: unknown,
-  open: RunTransaction | undefined,
-  { written, matches, subscribers, services, outsideWrites }: Environment,
-): Effect.fn.Return<Executed> {
+  event: ActionContext["event"],
+  writes: RunWrites,
+  { written, matches, subscribers, services }: Environment,
+): Effect.fn.Return<FinishedRun> {
   const { claimed } = job
-  const event = eventOf(subscription, claimed, payload)
-  const overlap = outsideWrites.watch(action.name, event.id)
-  const staging = new Staging(written, claimed.tenant, overlap, (through) => outsideWrites.report(action.name, through))
   const emitted: Array<NewEvent> = []
   const runCalls = new RunCalls(written, job.run, action.calls, job.calls)
-  const context: ActionContext = {
+  const context: Omit<ActionContext, "em"> = {
     event,
     tenant: claimed.tenant,
-    em: staging.em,
     emit: emitter(claimed, subscribers, emitted),
     matches,
     calls: runCalls.calls as ActionContext["calls"],
@@ -125,11 +102,8 @@ export const execute = Effect.fnUntraced(function* (
   const exit = yield* Effect.suspend(() => {
     // If this throws, the delivery was claimed without its key and must not run.
     action.oneAtATime?.(event)
-    // `services` provides the action's other requirements.
-    return runAction(action, context, open) as Effect.Effect<unknown, unknown, Scope.Scope>
+    return writes.run(context)
   }).pipe(
-    Effect.scoped,
-    (run) => staging.collect(run),
     Effect.timeoutOrElse({
       duration: action.timeoutMs,
       orElse: () => Effect.fail(new RunTimedOut({ ms: action.timeoutMs })),
@@ -147,8 +121,8 @@ export const execute = Effect.fnUntraced(function* (
     Effect.provideContext(services),
     Effect.exit,
   )
-  for (const joined of staging.events)
+  for (const joined of writes.joinedEvents)
     emitted.push({ ...joined, tenant: claimed.tenant ?? joined.tenant, depth: claimed.depth + 1 })
   const ms = (yield* Clock.currentTimeMillis) - began
-  return { exit, verdict: yield* runCalls.finish(exit), staging, open, emitted, ms }
+  return { exit, verdict: yield* runCalls.finish(exit), emitted, ms }
 })

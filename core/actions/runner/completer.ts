@@ -1,0 +1,108 @@
+/* Stores how the work on a delivery has ended, and tells whoever follows its changes. */
+import { Clock, Effect, Random, Schedule } from "effect"
+import { backoffSchedule } from "../../base/backoff.ts"
+import { shortened } from "../../base/text.ts"
+import { retryDelayMs } from "../../model/policy.ts"
+import { type Code, fail, giveBack, Lost, park, retryLater, succeed } from "../store/deliveries.ts"
+import type { StoreFailed } from "../store/error.ts"
+import { recordHandled } from "../store/records.ts"
+import type { Session } from "../store/session.ts"
+import type { Job } from "./job.ts"
+import type { RunOutcome } from "./metrics.ts"
+import type { JobResult } from "./result.ts"
+import type { Running } from "./running.ts"
+
+/** How long a delivery waits after its client had no connection, in ms. */
+const RECONNECT_MS = 1_000
+
+/** The maximum length of a stored failure reason. */
+const MAX_REASON = 1_000
+
+const RESTORED_REASON =
+  "the database was restored, and this event may have been handled after the backup; check with the providers, then retry or cancel it"
+
+const untilStored = backoffSchedule(20, 1_000).pipe(Schedule.upTo({ duration: "50 seconds" }))
+
+/** Updates a claimed delivery. While the database is unavailable, it retries for less than the lease margin. */
+export const settleDelivery = (
+  { store }: Job,
+  operation: string,
+  work: (session: Session) => Promise<void>,
+): Effect.Effect<void, StoreFailed> =>
+  store
+    .write(operation, work)
+    .pipe(Effect.retry({ while: ({ failure }) => failure !== "refused", schedule: untilStored }))
+
+/** Whether a failed attempt is logged. A day of retries has thousands, so only attempts 1, 8, 64 and so on are. */
+export const isLogged = (attempt: number): boolean => Math.log2(attempt) % 3 === 0
+
+/** Stores the result of a delivery, and returns the outcome that metrics count. */
+export const complete = Effect.fnUntraced(function* (
+  job: Job,
+  result: JobResult,
+  running: Running,
+): Effect.fn.Return<RunOutcome, StoreFailed> {
+  const { claimed, held } = job
+  const now = yield* Clock.currentTimeMillis
+  const reason = "reason" in result ? shortened(result.reason, MAX_REASON) : ""
+  const subject = `a delivery to action ${claimed.action}`
+  /** Stores the new state. It ignores a lost lease, because the new holder then settles the delivery. */
+  const store = (operation: string, state: string, code: Code | null, work: (session: Session) => Promise<void>) =>
+    settleDelivery(job, operation, work).pipe(
+      Effect.catchIf(
+        ({ cause }) => cause instanceof Lost,
+        () => Effect.void,
+      ),
+      Effect.andThen(() => running.changed(job, state, code)),
+    )
+  const postpone = (attempts: number, delayMs: number) =>
+    store("try a delivery later", "waiting", null, (session) =>
+      retryLater(session, held, { attempts, due: now + delayMs, reason }),
+    )
+
+  switch (result.kind) {
+    case "committed":
+      yield* running.changed(job, "succeeded", null)
+      return "succeeded"
+    case "skipped":
+    case "repeated":
+      yield* store("end a delivery", "succeeded", null, (session) => succeed(session, held, now))
+      return result.kind === "skipped" ? "succeeded" : "repeated"
+    case "retry": {
+      const { retry } = running.registry.actions.get(claimed.action)!
+      const attempts = claimed.attempts + 1
+      if (attempts >= retry.maxAttempts)
+        return yield* complete(job, { kind: "fail", code: "attempts_exhausted", reason, attempts }, running)
+      const often = attempts === 1 ? "once" : `${attempts} times`
+      if (isLogged(attempts)) yield* Effect.logWarning(`${subject} has failed ${often} and is retried: ${reason}`)
+      yield* postpone(attempts, retryDelayMs(retry, attempts, yield* Random.next, null))
+      return "retried"
+    }
+    case "fail":
+      yield* Effect.logError(`${subject} failed: ${result.code}: ${reason}`)
+      yield* store("fail a delivery", "failed", result.code, (session) =>
+        fail(session, held, { ...result, reason }, now),
+      )
+      return "failed"
+    case "park":
+      yield* Effect.logWarning(`${subject} is parked: ${result.code}: ${reason}`)
+      yield* store("park a delivery", "parked", result.code, (session) => park(session, held, { ...result, reason }))
+      return "parked"
+    case "restored":
+      yield* Effect.logWarning(`${subject} is parked: restored: ${RESTORED_REASON}`)
+      yield* store("park a delivery", "parked", "restored", async (session) => {
+        await park(session, held, { code: "restored", reason: RESTORED_REASON, reader: null })
+        await recordHandled(session, [result.key], now)
+      })
+      return "parked"
+    case "postponed":
+      yield* postpone(claimed.attempts, RECONNECT_MS)
+      return "given_back"
+    case "interrupted":
+    case "overtaken":
+      yield* store("release a delivery", "waiting", null, (session) => giveBack(session, held, now))
+      return result.kind === "overtaken" ? "overtaken" : "given_back"
+    case "lost":
+      return "overtaken"
+  }
+})

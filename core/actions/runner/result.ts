@@ -1,0 +1,25 @@
+import type { Code } from "../store/deliveries.ts"
+
+/** How the work on a claimed delivery has ended. The executor gives one result, and the completer stores it. */
+export type JobResult =
+  /** A run has committed, and its delivery has succeeded with it. */
+  | { readonly kind: "committed" }
+  /** The delivery needed no run. */
+  | { readonly kind: "skipped" }
+  /** An earlier run had handled the delivery. */
+  | { readonly kind: "repeated" }
+  /** An attempt has failed. The delivery fails if it was the last. */
+  | { readonly kind: "retry"; readonly reason: string }
+  /** The delivery fails, however many attempts are left. */
+  | { readonly kind: "fail"; readonly code: Code; readonly reason: string; readonly attempts: number }
+  | { readonly kind: "park"; readonly code: Code; readonly reason: string; readonly reader: number | null }
+  /** The delivery is parked after a restore. The record with this key lets it run when an operator retries it. */
+  | { readonly kind: "restored"; readonly key: string }
+  /** No run could begin. That uses up no attempt. */
+  | { readonly kind: "postponed"; readonly reason: string }
+  /** The runner stops. */
+  | { readonly kind: "interrupted" }
+  /** Another run has come between. Whoever claims the delivery next decides again. */
+  | { readonly kind: "overtaken" }
+  /** The delivery has another holder, who settles it. */
+  | { readonly kind: "lost" }

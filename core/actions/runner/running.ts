@@ -1,0 +1,29 @@
+import type { Effect } from "effect"
+import type { DeliveryName } from "../keys.ts"
+import type { Registry } from "../registry.ts"
+import type { Code } from "../store/deliveries.ts"
+import type { Store } from "../store/store.ts"
+import type { ActionMetrics } from "./metrics.ts"
+import type { Environment } from "./run-action.ts"
+import type { BeginWrites } from "./writes.ts"
+
+/** The dependencies for processing a delivery. */
+export interface Running extends Environment {
+  readonly registry: Registry
+  /** How the runs of each action begin their writes. */
+  readonly writers: ReadonlyMap<string, BeginWrites>
+  readonly generation: () => number
+  readonly metrics: ActionMetrics
+  /** Called when a delivery's state changes. */
+  readonly changed: (
+    delivery: { readonly store: Store; readonly claimed: DeliveryName },
+    state: string,
+    code: Code | null,
+  ) => Effect.Effect<void>
+}
+
+/** The dependencies for processing a delivery, including those that the runner itself provides. */
+export interface InRunner extends Running {
+  /** Frees the run's concurrency slot while it waits for its commit. */
+  readonly withoutSlot: <A, E>(action: string, commit: Effect.Effect<A, E>) => Effect.Effect<A, E>
+}

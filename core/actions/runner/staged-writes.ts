@@ -1,0 +1,31 @@
+import { Effect, type Scope } from "effect"
+import type { Action } from "../action.ts"
+import { Staging } from "../staging/staging.ts"
+import type { Store } from "../store/store.ts"
+import { commitStaged } from "./commit-staged.ts"
+import type { Job } from "./job.ts"
+import type { OutsideWrites } from "./outside-writes.ts"
+import { type BeginWrites, RERUNS } from "./writes.ts"
+
+/** Makes the staging of a run, which reports the writes that miss it. */
+export const stagingOf = ({ claimed }: Job, event: string, written: Store, outsideWrites: OutsideWrites): Staging =>
+  new Staging(written, claimed.tenant, outsideWrites.watch(claimed.action, event), (through) =>
+    outsideWrites.report(claimed.action, through),
+  )
+
+/** The writes of an action without a client. Its `em` collects them, and no transaction is open until the commit. */
+export const stagedWrites =
+  (action: Action<unknown, Scope.Scope>, written: Store, outsideWrites: OutsideWrites): BeginWrites =>
+  (job, event) =>
+    Effect.sync(() => {
+      const staging = stagingOf(job, event, written, outsideWrites)
+      return {
+        run: (context) =>
+          staging.collect(Effect.scoped(Effect.suspend(() => action.run({ ...context, em: staging.em })))),
+        joinedEvents: staging.events,
+        commit: (records) => Effect.map(commitStaged(job, written, staging, records), () => staging.noteCommitted()),
+        abandon: () => staging.noteDiscarded(),
+        classify: (cause) => ({ kind: "error", cause }),
+        rerunsAfter: () => RERUNS,
+      }
+    })
