@@ -139,7 +139,10 @@ export const compileMonitor = (
   if (problems.length > 0) return Result.fail(problems)
   const ids = Result.try(() => ({
     matchId: matchIdDeriver(shape, { network, monitor: id }),
-    ...(described.paymentId != null && { paymentId: paymentIdReader(shape.fields, described.paymentId) }),
+    ...(described.paymentId != null && {
+      paymentId: paymentIdReader(shape.fields, described.paymentId),
+      paymentIdPath: described.paymentId,
+    }),
   }))
   if (Result.isFailure(ids)) {
     const message = `the plugin ${plugin.name} describes it wrongly: ${errorText(ids.failure)}`

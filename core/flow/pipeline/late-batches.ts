@@ -65,7 +65,7 @@ export const makeLateBatches = Effect.fnUntraced(function* (context: BatchContex
       const hash = hashes.get(found.cursor.primary)
       return hash === undefined ? [] : [{ ...found, hash }]
     }
-    const fresh = yield* withoutDuplicates(matched.matches, batch)
+    const fresh = yield* withoutDuplicates(matched.matches, batch, monitors)
     yield* skipped.note({ get: currentOf }, skippedWithoutHash([...fresh, ...matched.observations], hashes))
     const found = fresh.flatMap(withHash)
     let records = (batch.records ?? []).filter(isCommitted).flatMap(withHash)

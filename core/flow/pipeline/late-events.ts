@@ -12,6 +12,7 @@ import type { NewMatch } from "../../storage/storage.ts"
 import type { InterestVersions } from "./interest-versions.ts"
 import type { CompiledMonitor, MatchReport, Sighting } from "./matcher.ts"
 import type { NetworkMonitors } from "./monitors.ts"
+import { exchangePaymentIds } from "./stored-payment-ids.ts"
 
 /** The interests of a version, by id. Each deferred sample is a batch of its own, and a large watch has thousands. */
 const interestsById = oncePerObject(
@@ -115,35 +116,55 @@ export const plottedOnChain = Effect.fnUntraced(function* (
   return plotted.filter(({ cursor }) => primaries.has(cursor.primary))
 })
 
-/** Finds the matches that are stored under another id, by their fingerprints, and those that are not stored at all. */
-const compareWithStored = Effect.fnUntraced(function* (matches: ReadonlyArray<NewMatch>, { fingerprint }: LateBatch) {
-  if (fingerprint === undefined || matches.length === 0) return { moved: new Set<NewMatch>(), unstored: matches }
+/** Pairs matches with the stored ones of the same fingerprint, one to one, and those with the same id first. */
+const pairWithStored = Effect.fnUntraced(function* (matches: ReadonlyArray<NewMatch>, { fingerprint }: LateBatch) {
+  const pairs = new Map<NewMatch, Pick<NewMatch, "id" | "payload">>()
+  if (fingerprint === undefined || matches.length === 0) return pairs
   const { network, storage } = yield* OwnedNetwork
   const [from, to] = [matches[0]!.cursor.primary, matches.at(-1)!.cursor.primary]
   const payloads = yield* storage.payloads(network, from, to, [...new Set(matches.map(({ monitor }) => monitor))])
   const read = (payload: string) => {
     const { id, monitor, event } = JSON.parse(payload) as Match
-    return { id, key: `${monitor} ${checked("the result of fingerprint", identifier, fingerprint(event))}` }
+    return { id, payload, key: `${monitor} ${checked("the result of fingerprint", identifier, fingerprint(event))}` }
   }
-  const stored = new Map(payloads.map(read).map(({ id, key }) => [id, key]))
+  const stored = new Map(payloads.map(read).map((one) => [one.id, one]))
   const unpaired = new Map<NewMatch, string>()
   for (const match of matches) {
     const { id, key } = read(match.payload)
-    if (stored.get(id) === key) stored.delete(id)
-    else unpaired.set(match, key)
+    const same = stored.get(id)
+    if (same?.key === key) {
+      pairs.set(match, same)
+      stored.delete(id)
+    } else unpaired.set(match, key)
   }
-  const left = Map.groupBy(stored.values(), (key) => key)
-  const moved = new Set(unpaired.keys().filter((match) => left.get(unpaired.get(match)!)?.pop() !== undefined))
-  return { moved, unstored: [...unpaired.keys()].filter((match) => !moved.has(match)) }
+  const left = Map.groupBy(stored.values(), ({ key }) => key)
+  for (const [match, key] of unpaired) {
+    const twin = left.get(key)?.shift()
+    if (twin !== undefined) pairs.set(match, twin)
+  }
+  return pairs
 })
 
 /**
- * Leaves out the late matches that are stored under another id. Matches with one fingerprint are paired one to one, those
- * with the same id first; these stay in the list, because storage recognises them.
+ * Leaves out the late matches that are stored under another id, and keeps new ones from repeating the payment id of a
+ * stored one. Matches that are stored under the same id stay in the list, because storage recognises them.
  */
-export const withoutDuplicates = Effect.fnUntraced(function* (matches: ReadonlyArray<NewMatch>, batch: LateBatch) {
-  const { moved } = yield* compareWithStored(matches, batch)
-  return moved.size === 0 ? matches : matches.filter((match) => !moved.has(match))
+export const withoutDuplicates = Effect.fnUntraced(function* (
+  matches: ReadonlyArray<NewMatch>,
+  batch: LateBatch,
+  monitors: ReadonlyMap<string, CompiledMonitor>,
+) {
+  const pairs = yield* pairWithStored(matches, batch)
+  if (pairs.size === 0) return matches
+  const payloads = new Map(
+    Map.groupBy(matches, ({ monitor }) => monitors.get(monitor))
+      .entries()
+      .flatMap(([monitor, own]) => exchangePaymentIds(monitor?.paymentIdPath, own, (one) => pairs.get(one)?.payload)),
+  )
+  return matches.flatMap((match) => {
+    if (pairs.has(match) && pairs.get(match)!.id !== match.id) return []
+    return payloads.has(match) ? { ...match, payload: payloads.get(match)! } : match
+  })
 })
 
 /**
@@ -170,7 +191,8 @@ export const lostToEdits = Effect.fnUntraced(function* (
       withInterests(event, (interest) => doubted.has(placeOf(event.cursor.primary, interest))),
     ),
   )
-  const { unstored } = yield* compareWithStored(matches, batch)
+  const pairs = yield* pairWithStored(matches, batch)
+  const unstored = matches.filter((one) => !pairs.has(one))
   const lost = new Set([...unstored, ...observations].map(({ cursor, monitor }) => placeOf(cursor.primary, monitor)))
   return ofEdited.filter(({ from, interest }) => !monitors.has(interest) || lost.has(placeOf(from, interest)))
 })

@@ -36,6 +36,8 @@ export interface CompiledMonitor {
   readonly matchId: (cursor: Cursor, index: number, fields: Fields) => string
   /** Reads the id of an event's payment. Missing if the selector declares no payments. */
   readonly paymentId?: (fields: Fields) => string | undefined
+  /** The path of the field that `paymentId` reads. */
+  readonly paymentIdPath?: string
   readonly findings: Findings
   readonly skipped: SkippedStatus
 }

@@ -100,7 +100,7 @@ const read = Effect.fnUntraced(function* (job: Backfill, reach: Reach, stepper: 
   const { to, effectiveFrom } = reach
   // What a gate holds, and what a sample is compared with, is known only to a run from the first block. From
   // `effectiveFrom` on, that run is the network's: another one would emit other matches.
-  const { gate, samples = false } = tested.active.compiled
+  const { gate, samples = false, paymentIdPath } = tested.active.compiled
   const isStateful = gate !== null || samples
   const [from, scanTo] = isStateful ? [job.from, minCursor(to, effectiveFrom)] : [job.next, to]
   const hasLivePart = isAfter(to, scanTo) && job.sinks.length > 0
@@ -122,7 +122,8 @@ const read = Effect.fnUntraced(function* (job: Backfill, reach: Reach, stepper: 
       const next = pieces.add(match, emission)
       return next === null ? Effect.void : store(next)
     })
-  const found = isStateful ? { add: emit, reach: () => Effect.void } : withStored(job, to, proof.source, emit)
+  const recognition = { fingerprint: proof.source.fingerprint, paymentIdPath }
+  const found = isStateful ? { add: emit, reach: () => Effect.void } : withStored(job, to, recognition, emit)
 
   const range = { from, to: scanTo.primary }
   const backtest = {

@@ -7,6 +7,7 @@ import { newestOf } from "../../../../rules/gates/emission.ts"
 import { compareCursors, type Cursor, formatCursor, isAfter, startOf } from "../../../../model/cursor.ts"
 import { isEscalation, type Match } from "../../../../model/sink-event.ts"
 import { OwnedNetwork } from "../../../../flow/ownership/owned-network.ts"
+import { exchangePaymentIds } from "../../../../flow/pipeline/stored-payment-ids.ts"
 import type { Source } from "../../../../plugin/contract/source.ts"
 import type { Backfill, BackfilledMatch, CanonicalMatch, MatchPlace } from "../../../../storage/storage.ts"
 
@@ -66,30 +67,40 @@ const asBackfilled = ({ id, cursor, time, payload, event }: Stored): BackfilledM
 const transactionOf = ({ event: { transaction }, cursor }: Pick<Stored, "event" | "cursor">): unknown =>
   Predicate.hasProperty(transaction, "hash") ? transaction.hash : formatCursor(cursor)
 
+/** How a monitor's events are recognised when they are read again. */
+interface Recognition {
+  readonly fingerprint: Source<unknown>["fingerprint"]
+  readonly paymentIdPath: string | undefined
+}
+
 /** Joins what was found in one primary with what is stored there. */
 const join = (
   { revision }: Backfill,
   found: ReadonlyArray<BackfilledMatch>,
   stored: ReadonlyArray<Stored>,
-  fingerprint: Source<unknown>["fingerprint"],
+  { fingerprint, paymentIdPath }: Recognition,
 ): ReadonlyArray<BackfilledMatch> => {
-  const [foundIds, storedIds] = [new Set(found.map(({ id }) => id)), new Set(stored.map(({ id }) => id))]
+  if (stored.length === 0) return found
+  const [foundIds, storedById] = [new Set(found.map(({ id }) => id)), new Map(stored.map((one) => [one.id, one]))]
   const others = new Set(stored.filter(({ id, alert }) => !foundIds.has(id) && alert === undefined))
-  if (others.size === 0) return found
   // A node that numbers logs differently gives the same event another id.
   const twins = Map.groupBy(others, ({ event }) => fingerprint?.(event))
   // So does a selector of another kind, as when `transaction` becomes `native_transfer`.
   const byTransaction = Map.groupBy(others, transactionOf)
+  const pairs = new Map(
+    found.map((match) => [
+      match,
+      storedById.get(match.id) ?? (fingerprint && twins.get(fingerprint(match.event))?.shift()),
+    ]),
+  )
+  const payloads = exchangePaymentIds(paymentIdPath, found, (match) => pairs.get(match)?.payload)
   const paired = found.map((match): BackfilledMatch => {
-    const twin = storedIds.has(match.id) ? undefined : fingerprint && twins.get(fingerprint(match.event))?.shift()
-    if (twin !== undefined) {
-      others.delete(twin)
-      return asBackfilled(twin)
-    }
+    const twin = pairs.get(match)
+    if (twin !== undefined && others.delete(twin)) return asBackfilled(twin)
     const lookalikes = (byTransaction.get(transactionOf(match)) ?? []).filter(
       (other) => other.revision !== revision && other.event["kind"] !== match.event["kind"],
     )
-    return { ...match, lookalikes }
+    return { ...match, payload: payloads.get(match) ?? match.payload, lookalikes }
   })
   // The monitor may have been edited because these were wrong.
   const rest = Array.from(others, (match): BackfilledMatch =>
@@ -102,13 +113,13 @@ const join = (
 type Emit<E, R> = (match: BackfilledMatch, emission: string | null) => Effect.Effect<void, E, R>
 
 /** For a monitor that judges each event alone: passes on the found matches and the stored ones, in order. */
-export const withStored = <E, R>(job: Backfill, to: Cursor, { fingerprint }: Source<unknown>, emit: Emit<E, R>) => {
+export const withStored = <E, R>(job: Backfill, to: Cursor, recognition: Recognition, emit: Emit<E, R>) => {
   const blocks = new StoredBlocks(job, startOf(job.next), to)
   /** The matches that were found in the current primary. */
   const found: Array<BackfilledMatch> = []
 
   const emitAll = (matches: ReadonlyArray<BackfilledMatch>, stored: ReadonlyArray<Stored>) =>
-    Effect.forEach(join(job, matches, stored, fingerprint), (match) => emit(match, null), { discard: true })
+    Effect.forEach(join(job, matches, stored, recognition), (match) => emit(match, null), { discard: true })
 
   /** Passes on all matches before a primary, because nothing more will be found there. */
   const reach = Effect.fnUntraced(function* (next: number) {
