@@ -108,10 +108,15 @@ const withoutNames = (value: unknown): unknown =>
 const identityOf = ({ identity }: EventShape, fields: Fields): unknown =>
   withoutNames(identity.map((path) => valueAt(fields, path.split("."))))
 
-/** The fields of an event as a monitor sees them, or null if it does not select the event. The runtime tests the lists. */
+/**
+ * The fields of an event as a monitor sees them, or null if it does not select the event. The runtime tests the lists.
+ *
+ * @param seen the monitor's earlier events of the same block, among which a source numbers equal payments
+ */
 export const fieldsFor = Effect.fnUntraced(function* (
   place: Place,
   interest: Interest<unknown>,
+  seen: Event["earlier"],
 ): Effect.fn.Return<Fields | null, Problems> {
   const mined = place.block.events[place.index]!
   if (isDeepStrictEqual(interest.selector, mined.selector)) return mined.isSelected ? mined.fields : null
@@ -123,7 +128,8 @@ export const fieldsFor = Effect.fnUntraced(function* (
   const hooks = guardTestEvents(plugin)
   const defaults = yield* hooks.defaults(eventAt(place, interest, mined.fields))
   if ("problems" in defaults) return null
-  const event = eventAt(place, interest, fitted(shape.fields, mined.fields, defaults.fields) as Fields)
+  const own = eventAt(place, interest, fitted(shape.fields, mined.fields, defaults.fields) as Fields)
+  const event = { ...own, earlier: [...own.earlier.filter(({ time }) => time < own.time), ...seen] }
   const fields = yield* Effect.orElseSucceed(completeFields({ plugin, shape, lists: undefined }, event), () => null)
   if (fields === null || !isDeepStrictEqual(identityOf(shape, fields), identityOf(shape, mined.fields))) return null
   return (yield* hooks.miss(fields, event)) ? null : fields

@@ -4,6 +4,7 @@ import { Effect, Option, Predicate, Stream } from "effect"
 import { pluginOfNetwork } from "../definitions/network-plugin.ts"
 import { type Confirmations, newestConfirmed } from "../model/confirmations.ts"
 import { type Cursor, endOf, isAfter, nextOf } from "../model/cursor.ts"
+import type { Fields } from "../model/fields.ts"
 import { problemsText } from "../model/problem.ts"
 import { SourceRefused, SourceUnavailable } from "../plugin/contract/error.ts"
 import type {
@@ -46,19 +47,21 @@ const readBatch = Effect.fnUntraced(function* (
   const events: Array<SourceEvent> = []
   for (const block of blocks) {
     const time = eventTime ? block.time : null
+    const seen = new Map(interests.map(({ id }) => [id, [] as Array<{ fields: Fields; time: number }>]))
     for (const index of block.events.keys()) {
       const cursor = { primary: block.primary, secondary: index }
       if (!isAfter(cursor, after)) continue
       for (const interest of interests) {
-        const fields = yield* fieldsFor({ chain, block, index }, interest).pipe(
+        const fields = yield* fieldsFor({ chain, block, index }, interest, seen.get(interest.id)!).pipe(
           Effect.catch((problems) => {
             mistakes.add(`monitor ${interest.id}: ${problemsText(problems)}`)
             return Effect.succeed(null)
           }),
         )
+        if (fields === null) continue
+        seen.get(interest.id)!.push({ fields, time: block.time })
         // The salt gives each fork and each test its own match ids, also if the source makes up no hashes.
-        if (fields !== null)
-          events.push({ cursor, index: block.salt, interests: [interest.id], time, fields: () => fields })
+        events.push({ cursor, index: block.salt, interests: [interest.id], time, fields: () => fields })
       }
     }
   }
