@@ -25,7 +25,7 @@ const unconfirmed = (network: string, sinks: Sinks) => {
 }
 
 const delayed = (network: string, ms: number) =>
-  `The network ${network} waits for confirmations, so each alarm comes about ${formatDuration(Math.round(ms / 1000) * 1000, 2)} late. If it credits no deposits, set its confirmations to 0. Otherwise first give the same confirmations to each sink and action that credits them. A ledger that reads the feed needs a network of its own.`
+  `The network ${network} waits for confirmations, so each alarm comes about ${formatDuration(Math.round(ms / 1000) * 1000, 2)} late. If it credits no deposits, set its confirmations to 0. Otherwise first give the same confirmations to each sink and action that credits them. A ledger that reads the feed needs a network of its own; include payment in its monitors before you move them.`
 
 export const about = (calls: number) => formatCount(Math.round(Number(calls.toPrecision(2))))
 

@@ -40,6 +40,6 @@ export const describePayment = (selector: DetailedSelector, parsed: Parsed, desc
 export const paymentWarnings = (selector: DetailedSelector, { events }: Parsed): ReadonlyArray<string> =>
   includesPayment(selector) && events?.every(({ topic0, topics }) => topic0 !== null && !canPay(topic0, topics))
     ? [
-        "payment is always null for these events; only Transfer(address indexed, address indexed, uint256) and SafeReceived(address indexed, uint256) have one",
+        "payment is always null for these events; for a token, select Transfer(address indexed from, address indexed to, uint256 value)",
       ]
     : []

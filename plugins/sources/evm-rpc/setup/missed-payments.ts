@@ -11,16 +11,19 @@ import { TRANSFER_TOPIC } from "../wire/token-transfer.ts"
 const FROM_HYPERCORE =
   "a transfer from HyperCore is a system transaction, which most nodes leave out of blocks, receipts and logs; to be sure of it, use only nodes that show these, such as nanoreth without --hl-node-compliant"
 
+/** Ends the advice to add a second monitor, which reports some payments of the first one too. */
+const COUNT_ONCE = 'and give both monitors "include": ["payment"], or a ledger can count a payment twice'
+
 const missedCoin = (chainId: number, isTraced: boolean): string | null => {
   const chain = knownChain(chainId)
   const token = chain?.celoToken
   if (token !== undefined) {
     const when = isTraced ? "is found only by nodes with callTracer" : "is not found"
-    return `CELO that is sent through its token contract ${when}; to be sure of it, watch the Transfer events of ${token}`
+    return `CELO that is sent through its token contract ${when}; to be sure of it, watch the Transfer events of ${token}, ${COUNT_ONCE}`
   }
   if (chain?.family === "polygon") {
     const when = isTraced ? "which only some nodes trace" : "which is not found"
-    return `bridged POL arrives in a state sync, ${when}; to be sure of it, watch the Deposit events of ${POLYGON_TOKEN}`
+    return `bridged POL arrives in a state sync, ${when}; to be sure of it, watch the Deposit events of ${POLYGON_TOKEN}, ${COUNT_ONCE}`
   }
   if (chain?.family === "avalanche")
     return "AVAX that is imported from the P-Chain or the X-Chain arrives without an EVM transaction, and is not found; to be sure of it, watch the receiver's balance with a state monitor"

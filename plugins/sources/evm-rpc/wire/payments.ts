@@ -18,6 +18,9 @@ export type Movement = Pick<Payment, "asset" | "from" | "to" | "amount">
 /** The topic of `SafeReceived(address indexed sender, uint256 value)`. */
 export const SAFE_RECEIVED_TOPIC = "0x3d0ce9bfc3ed7d6862dbb28b2dea94561fe714a1b4d019aa8af39730d1ad7c3d"
 
+/** The topic of the `Deposit` with which Polygon's token pays out bridged coin. It indexes a token and the receiver. */
+const BRIDGED_TOPIC = "0x4e2ca0515ed1aef1395f66b5303bb5d6f1bf9d61a353fa53f73f8ac9973fa9f6"
+
 /** Turns a `Transfer` log into the payment of coin that it records, as a trace shows it; null if it records none. */
 type CoinLog = (logged: Movement) => Movement | null
 
@@ -48,21 +51,23 @@ const COIN_LOGS = new Map<string, { readonly chains?: ReadonlyArray<number>; rea
 
 /** Whether logs with this first topic and this number of topics can pay. The `Transfer` of an NFT has one or four. */
 export const canPay = (topic0: string | null | undefined, topics: number): boolean =>
-  (topic0 === TRANSFER_TOPIC && topics === 3) || (topic0 === SAFE_RECEIVED_TOPIC && topics === 2)
+  topics === 3 ? topic0 === TRANSFER_TOPIC || topic0 === BRIDGED_TOPIC : topics === 2 && topic0 === SAFE_RECEIVED_TOPIC
 
 /** What a log pays, or null. It is read without a monitor's ABI, so that all monitors agree. */
 export const movementIn = (
   chainId: number,
   { address, topics, data }: Pick<Log, "address" | "topics" | "data">,
 ): Movement | null => {
-  const word = data.slice(0, HASH_LENGTH)
-  if (!canPay(topics[0]?.toLowerCase(), topics.length) || !isWordHex(word) || !topics.every(isWordHex)) return null
+  const [topic0, word] = [topics[0]?.toLowerCase(), data.slice(0, HASH_LENGTH)]
+  if (!canPay(topic0, topics.length) || !isWordHex(word) || !topics.every(isWordHex)) return null
   const [from, to] = topics.slice(1).map((topic) => `0x${topic.slice(-40).toLowerCase()}`) as [string, string?]
   const amount = BigInt(word)
   // Any contract can log `SafeReceived`, but only about itself.
   if (to === undefined) return { asset: null, from, to: address, amount }
   const [logged, coin] = [{ asset: address, from, to, amount }, COIN_LOGS.get(address)]
-  return coin === undefined || coin.chains?.includes(chainId) === false ? logged : coin.read(logged)
+  const isCoin = coin !== undefined && (coin.chains?.includes(chainId) ?? true)
+  if (topic0 === BRIDGED_TOPIC && !(isCoin && address === POLYGON_TOKEN)) return null
+  return isCoin ? coin.read(logged) : logged
 }
 
 /** Where a payment is made. */

@@ -19,7 +19,7 @@ const ETHEREUM = 1
 const movementOfLog = ({ events }: WatchedEvents, written: unknown, fields: Fields, chainId: number) => {
   const event = chooseItem(events, written, "", [])
   if (!canPay(event.topic0, event.topics)) return null
-  const amount = fieldAt(fields, `args.${event.parameters.at(-1)!.name}`) as bigint
+  const amount = fieldAt(fields, `args.${event.parameters.find(({ indexed }) => !indexed)!.name}`) as bigint
   const log = { address: fields["address"] as string, topics: topicsOf(event, fields) }
   return movementIn(chainId, { ...log, data: numberToHex(amount, { size: 32 }) })
 }

@@ -203,7 +203,9 @@ export const ledgerWarnings = (
   const trusts = config.trust_logs === true && config.audit === undefined
   if (keepers === null || !(skips || trusts)) return []
   const keys = [...(skips ? ["head_first"] : []), ...(trusts ? ["trust_logs"] : [])].join(" and ")
-  const otherwise = isDerived ? "route them elsewhere" : "move the monitor to another network"
+  const otherwise = isDerived
+    ? "route them elsewhere"
+    : "move the monitor to another network. A monitor of deposits must include payment first, or one can count twice"
   return [
     `its network has ${keys}, so ${keepers} may miss matches${skips ? ", or get them out of order" : ""}. If a ledger depends on them, remove ${keys}, or ${otherwise}`,
   ]

@@ -195,6 +195,6 @@ const tracesLater = Effect.fnUntraced(function* (
 const waitsFor = ({ number }: Header, failures: ReadonlyArray<RpcFailure>): RpcFailure =>
   new RpcFailure({
     kind: failures.every(isTransient) ? failures[0]!.kind : "missing",
-    reason: `waiting for the trace of block ${number}: ${failures.map(({ reason }) => reason).join("; ")}; if this lasts, add a node with traces to urls, or move the monitors with depth "any" to a network of their own`,
+    reason: `waiting for the trace of block ${number}: ${failures.map(({ reason }) => reason).join("; ")}; if this lasts, add a node with traces to urls, or move the monitors with depth "any" to a network of their own; a block that both networks read is credited twice, unless its matches include payment`,
     retryAfterMs: Math.min(...failures.map(({ retryAfterMs }) => retryAfterMs ?? 0)),
   })

@@ -5,7 +5,6 @@ import type { Outflow } from "./outflows.ts"
 
 /* The events with which Safes and wrapped coins tell that the chain's coin has moved. */
 
-export const SAFE_RECEIVED = hashOfText("SafeReceived(address,uint256)")
 export const DEPOSIT = hashOfText("Deposit(address,uint256)")
 export const WITHDRAWAL = hashOfText("Withdrawal(address,uint256)")
 

@@ -8,10 +8,11 @@ import { systemPayments } from "../../wire/coin-logs.ts"
 import type { Header } from "../../wire/header.ts"
 import { tokenTransfers } from "../../wire/logged-transfers.ts"
 import { type Log, readLogs } from "../../wire/logs.ts"
+import { SAFE_RECEIVED_TOPIC } from "../../wire/payments.ts"
 import type { Fork } from "../fork.ts"
 import type { Step } from "../step.ts"
 import { balancesOf, totalOf } from "./outflows.ts"
-import { paymentIn, SAFE_RECEIVED } from "./payment-logs.ts"
+import { paymentIn } from "./payment-logs.ts"
 
 /* Finds what the holder of a balance got in the transaction that made it fall. That never excuses the fall. */
 
@@ -26,7 +27,9 @@ const coinIn = Effect.fnUntraced(function* (chain: Chain, header: Header, holder
   const paid = systemPayments(logs)
   if (paid.length > 0)
     return totalOf(paid.filter(({ to }) => to === holder)) - totalOf(paid.filter(({ from }) => from === holder))
-  const own = logs.filter(({ address, topics }) => address === holder && topics[0]?.toLowerCase() === SAFE_RECEIVED)
+  const own = logs.filter(
+    ({ address, topics }) => address === holder && topics[0]?.toLowerCase() === SAFE_RECEIVED_TOPIC,
+  )
   if (own.length === 0) return 0n
   const requests = balancesOf(holder)
   const { answers } = yield* readState(chain.nodes, header, requests)

@@ -16,7 +16,8 @@ import type { Fork } from "../fork.ts"
 import { decodeSample, type MemberAnswers, sampleKey } from "../sample.ts"
 import type { Span } from "../step.ts"
 import { coinOutflows, logsIn, type Outflow, totalOf } from "../causes/outflows.ts"
-import { DEPOSIT, paymentIn, SAFE_RECEIVED, WITHDRAWAL } from "../causes/payment-logs.ts"
+import { SAFE_RECEIVED_TOPIC } from "../../wire/payments.ts"
+import { DEPOSIT, paymentIn, WITHDRAWAL } from "../causes/payment-logs.ts"
 
 /* The holdings of a watch's wallets, and what went in and out of them between two samples. */
 
@@ -177,7 +178,7 @@ export class WatchWallets {
   #received(asset: string, span: Span): Reading<ReadonlyArray<{ readonly value: bigint }>> {
     if (asset !== COIN)
       return Effect.map(this.#transfers(span, "to"), (all) => all.filter(({ from }) => from !== span.holder))
-    return Effect.map(logsIn(this.#chain, span, [[SAFE_RECEIVED]]), (logs) => logs.flatMap(paymentIn))
+    return Effect.map(logsIn(this.#chain, span, [[SAFE_RECEIVED_TOPIC]]), (logs) => logs.flatMap(paymentIn))
   }
 
   /**
@@ -214,7 +215,7 @@ export class WatchWallets {
   ) {
     const payees = [...this.#all.values()].map(({ asset, holder }) => (asset === COIN ? holder : asset))
     const ends = { before: { block: { number: header.number - 1 } }, after: { block: header } }
-    const topics = [[SAFE_RECEIVED, DEPOSIT], [addressTopic(span.holder!)]]
+    const topics = [[SAFE_RECEIVED_TOPIC, DEPOSIT], [addressTopic(span.holder!)]]
     const logs = yield* logsIn(this.#chain, { ...ends, request: span.request }, topics, [...new Set(payees)])
     // Under EIP-7702, the holder also sends transactions, whose payments are known already.
     const isDirectly = ({ to, transaction }: Outflow) =>
