@@ -47,6 +47,7 @@ const LIVE: ReadonlyArray<Case> = [
   ["evmTransaction", { creation: true }],
   ["evmTransaction", { to: PAYEE, ...details, depth: "any" }],
   ["evmNativeTransfer", { ...details, depth: "any" }],
+  ["evmNativeTransfer", { depth: "any", include: ["payment"] }],
   ["evmBlock", {}],
   ["evmState", { every: 1, reads, window: "1h", include: ["transaction"] }],
   ["evmState", { every: 1, each: [{ key: ACCOUNT }], reads: { coin: { balance: "$key" } } }],
@@ -55,7 +56,10 @@ const LIVE: ReadonlyArray<Case> = [
 const DESCRIBED: ReadonlyArray<Case> = [
   ...LIVE,
   ["evmEvent", { event: PAID }],
-  ["evmEvent", { event: PAID, reads, include: [...details.include, "calls"], logs: { paid: { event: PAID } } }],
+  [
+    "evmEvent",
+    { event: PAID, reads, include: [...details.include, "calls", "payment"], logs: { paid: { event: PAID } } },
+  ],
   [
     "evmState",
     { window: "1h", include: ["minted"], reads: { coin: { balance: ACCOUNT, trusted: PAYEE, announced_by: PAID } } },

@@ -8,32 +8,19 @@ import { type Address, erc20Abi, getAddress, parseEther } from "viem"
 import released from "../../released/recorded/c7e196f/presets.json" with { type: "json" }
 import { ACCOUNT } from "../../support/anvil.ts"
 import { codeBlocks } from "../../support/code-blocks.ts"
-import payments from "../../support/contracts/Payments.json" with { type: "json" }
 import { LEDGER_SECRET, startGuideReceiver } from "../../support/guide-receiver.ts"
 import { type Hardhat, startHardhat } from "../../support/hardhat.ts"
 import { temporaryFolder, writeFiles } from "../../support/process.ts"
-import { callData, type StandardContracts } from "../../support/standard-contracts.ts"
+import { callData } from "../../support/standard-contracts.ts"
 import { waitFor } from "../../support/wait.ts"
 import { CHAINS, command, serve } from "./installation.ts"
+import { CALL, deployPayer, REVERT, SELF_DESTRUCT, type Step, STEPS } from "./payer.ts"
 
 /** The customers' addresses, named after the monitors that watch them. */
 const OF_GUIDE = "0x1111111111111111111111111111111111111111"
 const OF_PRESET = "0x2222222222222222222222222222222222222222"
 const OF_TRACING_PRESET = "0x3333333333333333333333333333333333333333"
 const OF_OLD_PRESET = "0x4444444444444444444444444444444444444444"
-
-const STEPS = "(uint8,address,uint256,bytes)[]"
-const [CALL, SELF_DESTRUCT, REVERT] = [0, 5, 6]
-
-type Step = readonly [operation: number, to: Address, value: bigint, data: string]
-
-/** Deploys a contract that pays as it is told. Returns the function that makes it run some steps. */
-const deployPayer = Effect.fnUntraced(function* (contracts: StandardContracts) {
-  const payer = yield* Effect.promise(() => contracts.deploy(payments.Payer, STEPS, []))
-  const run = (steps: ReadonlyArray<Step>, value: bigint) =>
-    Effect.promise(() => contracts.transact({ to: payer, data: callData(`run(${STEPS})`, steps), value }))
-  return { payer, run }
-})
 
 /** Writes the guide's seeds, with a network from `init`, and routes all monitors to the ledger. */
 const writeSeeds = Effect.fnUntraced(function* (cwd: string, chain: Hardhat, ledgerUrl: string) {
