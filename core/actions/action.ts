@@ -214,6 +214,9 @@ export const Action = {
    * Defines an action that applies each canonical match once and reverts it when it is retracted, in whatever order the
    * deliveries run. `revert` gets the payload that `apply` got. Both may return an Effect, a promise or nothing.
    * This holds only for their writes through `em` or `tx`.
+   *
+   * Matches that include `payment` count once for each payment, whichever monitors and networks report it: the first
+   * is applied, and it is reverted when none of them stands.
    */
   whileStanding: <const On extends OneOrMore<MatchOf | TypedMonitor>, Applied, Reverted, Tx = undefined>(
     definition: Omit<Definition<On, Tx>, "name"> & {

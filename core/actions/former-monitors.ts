@@ -15,6 +15,8 @@ export const RenamedMonitors = Context.Reference<ReadonlyMap<string, string>>("b
 export interface FormerMonitor {
   /** The action, under the name that it had then. */
   readonly action: Action
+  /** The name that the action has now. */
+  readonly declaredAs: string
   readonly monitor: string
   /** The monitor's new id, if it was only renamed. The action then also runs the matches that still wait. */
   readonly renamedTo: string | undefined
@@ -44,7 +46,7 @@ export const findFormerMonitors = Effect.fnUntraced(function* (
     return [...former.difference(new Set(current))].flatMap((monitor) => {
       const renamedTo = current.find((id) => renamed.get(id) === monitor)
       const names = isNamedAfter(monitor) ? [action.name, monitor] : [action.name]
-      return names.map((name) => ({ action: { ...action, name }, monitor, renamedTo }))
+      return names.map((name) => ({ action: { ...action, name }, declaredAs: action.name, monitor, renamedTo }))
     })
   })
   // The next start no longer sees the rename. One row per transaction cannot deadlock with an announcement.

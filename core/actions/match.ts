@@ -26,7 +26,10 @@ export interface MatchEvent<A> extends Pick<MatchBody, "alert" | "sum" | "count"
   readonly id: string
   readonly monitor: string
   readonly network: string
-  /** The match's id, which is the same in every life and in retractions. Use it as the key of the action's effect. */
+  /**
+   * The match's id, which is the same in every life and in retractions. Use it as the key of the action's effect, unless
+   * the payload has a `payment`, whose id also outlasts a rename.
+   */
   readonly matchId: string
   /** The match's life. It starts at 1, and increases each time a retracted match becomes canonical again. */
   readonly life: number

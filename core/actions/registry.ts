@@ -22,6 +22,8 @@ export interface Registry {
   readonly subscribers: (type: string) => ReadonlyArray<string>
   /** How an action reads events of a type; undefined if it does not get them. */
   readonly subscribed: (action: string, type: string) => Subscribed | undefined
+  /** All names of an action, the current one first. It has several if it was renamed with its monitor. */
+  readonly namesOf: (action: string) => ReadonlyArray<string>
 }
 
 /** The event type that a subscription receives. */
@@ -33,7 +35,7 @@ const add = (map: Map<string, Array<string>>, key: string, name: string): void =
 }
 
 /** How an action reads the matches of a former monitor: by the first of its schemas that fits the payload. */
-const subscribedToFormer = ({ action, monitor, renamedTo }: FormerMonitor): Subscribed => {
+export const subscribedToFormer = (action: Action, monitor: string, renamedTo?: string): Subscribed => {
   const current = action.on.filter((one) => one.kind === "match" && one.monitor === (renamedTo ?? one.monitor))
   const subscription: Subscription = {
     kind: "match",
@@ -68,12 +70,19 @@ export const makeRegistry = Effect.fnUntraced(function* (
     ]),
   )
   const actions = new Map(all.map((action) => [action.name, action]))
+  const allNames = new Map(names.map((name) => [name, [name]]))
   for (const one of former) {
     const { name } = one.action
+    const shared = allNames.get(one.declaredAs)!
+    if (!shared.includes(name)) shared.push(name)
+    allNames.set(name, shared)
     actions.set(name, one.action)
     read.set(
       name,
-      (read.get(name) ?? new Map<string, Subscribed>()).set(matchType(one.monitor), subscribedToFormer(one)),
+      (read.get(name) ?? new Map<string, Subscribed>()).set(
+        matchType(one.monitor),
+        subscribedToFormer(one.action, one.monitor, one.renamedTo),
+      ),
     )
   }
   const typesOf = (action: string) =>
@@ -92,5 +101,6 @@ export const makeRegistry = Effect.fnUntraced(function* (
       .flatMap((action) => [...typesOf(action), ...marksOf(action)].toSorted().map((type) => ({ action, type }))),
     subscribers: (type) => subscribers.get(type) ?? [],
     subscribed: (action, type) => read.get(action)?.get(type),
+    namesOf: (action) => allNames.get(action)!,
   }
 })

@@ -124,7 +124,8 @@ export const commitStaged = (
   records: RunRecords,
 ): Effect.Effect<void, StoreFailed> => {
   const inserts = staging.newRows()
-  const rows = written.database === "postgres" ? changedRows(staging.em) : []
+  const ofPayment = job.payment === undefined ? [] : [job.payment]
+  const rows = written.database === "postgres" ? [...changedRows(staging.em), ...ofPayment] : []
   const own = job.store === written
   return written.writeOf(endings, { ...records, job, written, inserts, own, staging, rows, wrote: false })
 }

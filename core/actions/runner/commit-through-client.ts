@@ -6,12 +6,12 @@ import { clientFailed, databaseErrorIn } from "../client/failure.ts"
 import { LeftTransaction } from "../client/handler.ts"
 import { IN_RUN } from "../client/transaction.ts"
 import { codeOf } from "../../storage/error.ts"
-import { writeChanges } from "../store/applied.ts"
+import { statementOf } from "../store/applied.ts"
 import { SUCCEED_HELD } from "../store/deliveries.ts"
 import { StoreFailed } from "../store/error.ts"
 import { writeEvents } from "../store/outbox.ts"
 import { Overtaken, readHandled } from "../store/records.ts"
-import type { Session } from "../store/session.ts"
+import type { Session, Value } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
 import type { Job } from "./job.ts"
 import type { RunRecords } from "./writes.ts"
@@ -19,20 +19,38 @@ import type { RunRecords } from "./writes.ts"
 const IS_OPEN = `current_setting('${IN_RUN}', true) = 'on'`
 
 /**
- * Records a delivery as handled, and as succeeded if it is in this store. It is one statement, because a round trip
- * costs more than all of its parts. It throws `Overtaken` if a later run has begun, the lease is lost, or the delivery was
- * handled. Whoever claims the delivery next finds out which.
+ * Records a delivery as handled, and as succeeded if it is in this store, and writes its changes of applied matches. It is
+ * one statement, because a round trip costs more than all of its parts. It throws `Overtaken` if a later run has begun, the
+ * lease is lost, the delivery was handled, or its payment has changed. Whoever claims the delivery next finds out which.
  */
-const recordRun = async (session: Session, { run, held, claimed }: Job, isOwn: boolean, now: number): Promise<void> => {
+const recordRun = async (
+  session: Session,
+  { run, held, claimed }: Job,
+  isOwn: boolean,
+  { changes, now }: RunRecords,
+): Promise<void> => {
   const current = `blockwatcher_runs where subject = ? and number = ? and ${IS_OPEN}`
   // A finished delivery without a match has no later runs.
   const latest =
     isOwn && claimed.matchId === null ? `delete from ${current} returning 1` : `select from ${current} for update`
+  const parts: Array<string> = [latest]
+  const values: Array<Value> = [run.subject, run.number]
+  /** The condition that the newest part has found its row. Each part depends on it, which also fixes their order. */
+  const hasPassed = () => `exists (table part_${parts.length - 1})`
+  if (isOwn) {
+    parts.push(`${SUCCEED_HELD} and ${hasPassed()} returning 1`)
+    values.push(now, held.pk, held.holder)
+  }
+  for (const change of changes) {
+    const statement = statementOf(change, hasPassed())
+    parts.push(`${statement.sql} returning 1`)
+    values.push(...statement.values)
+  }
   const recorded = await session.run(
-    `with latest as (${latest}) ${isOwn ? `, held as (${SUCCEED_HELD} and exists (table latest) returning 1)` : ""}
-      insert into blockwatcher_handled_deliveries (delivery, handled_at) select ?, ? from ${isOwn ? "held" : "latest"}
+    `with ${parts.map((sql, i) => `part_${i} as (${sql})`).join(", ")}
+      insert into blockwatcher_handled_deliveries (delivery, handled_at) select ?, ? where ${hasPassed()}
       on conflict do nothing`,
-    [run.subject, run.number, ...(isOwn ? [now, held.pk, held.holder] : []), run.key, now],
+    [...values, run.key, now],
   )
   if (recorded > 0) return
   throw (await session.all(`select 1 as open where ${IS_OPEN}`)).length > 0
@@ -55,13 +73,12 @@ export const commitThroughClient = Effect.fnUntraced(function* (
   { timeoutMs }: Action,
   written: Store,
   { transaction, session }: RunTransaction,
-  { emitted, changes, now }: RunRecords,
+  records: RunRecords,
 ): Effect.fn.Return<void, StoreFailed> {
   const isOwn = job.store === written
   const lastStatements = async () => {
-    await recordRun(session, job, isOwn, now)
-    await writeEvents(session, emitted, now)
-    await writeChanges(session, changes)
+    await recordRun(session, job, isOwn, records)
+    await writeEvents(session, records.emitted, records.now)
   }
   const failed = (cause: unknown) =>
     clientFailed(written.name, OPERATION, codeOf(databaseErrorIn(cause)) === ABORTED ? new Error(SWALLOWED) : cause)

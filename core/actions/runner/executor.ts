@@ -1,11 +1,12 @@
 /* Works on a claimed delivery until it has a result: decides what to run, and runs it again after conflicts. */
 import { Cause, Clock, Effect, Exit, Random, Result } from "effect"
 import { retryDelayMs } from "../../model/policy.ts"
+import { matchType } from "../../storage/events.ts"
 import { restoredAt } from "../../storage/generation.ts"
 import type { Action } from "../action.ts"
 import { restoredKey } from "../keys.ts"
-import type { Registry } from "../registry.ts"
-import { type RowChange, writeChanges } from "../store/applied.ts"
+import { type Registry, subscribedToFormer } from "../registry.ts"
+import { areOutdated, type RowChange, writeChanges } from "../store/applied.ts"
 import { LEASE_MARGIN_MS } from "../store/claim.ts"
 import { extend, Lost } from "../store/deliveries.ts"
 import type { StoreFailed } from "../store/error.ts"
@@ -14,7 +15,7 @@ import { holdNumber, readHandled, readRecords } from "../store/records.ts"
 import type { Job } from "./job.ts"
 import type { JobResult } from "./result.ts"
 import { eventOf } from "./run-action.ts"
-import { failedAttempt, fencedOff, runOnce, type Task } from "./run-once.ts"
+import { failedAttempt, fencedOff, type Rerun, runOnce, type Task } from "./run-once.ts"
 import type { InRunner, Running } from "./running.ts"
 import { stepOf } from "./standing.ts"
 
@@ -50,14 +51,16 @@ export const execute = Effect.fnUntraced(function* (
     return { kind: "fail", code: "event_chain_limit", reason, attempts: claimed.attempts }
   }
   const action = registry.actions.get(claimed.action)!
-  const decided = yield* Effect.exit(stepOf(job, action, running))
+  const decided = yield* Effect.exit(stepOf(job, running))
   if (Exit.isFailure(decided)) return yield* failedAttempt(job, decided.cause)
   const step = decided.value
   if (step.kind === "skip") return { kind: "skipped" }
   if (step.kind === "record") return yield* record(job, step.changes, running)
 
   const { source, changes } = step
-  const { read, subscription } = registry.subscribed(action.name, source.type)!
+  // A payment's applied match may be of a monitor that only an earlier database of the runtime knew.
+  const { read, subscription } =
+    registry.subscribed(action.name, source.type) ?? subscribedToFormer(action, source.type.slice(matchType("").length))
   const payload = read({ version: source.version, encoding: source.encoding, text: source.payload })
   if (Result.isFailure(payload)) return { kind: "park", code: "payload_unreadable", ...payload.failure }
   const generation = running.generation()
@@ -85,6 +88,21 @@ const record = (job: Job, changes: ReadonlyArray<RowChange>, { written }: Runnin
       }),
     )
 
+/**
+ * Runs a task once. A failure does not count if another process has meanwhile handled another match of the same payment,
+ * because that explains a duplicate key in `apply`, or a missing row in `revert`.
+ */
+const runUnlessOvertaken = Effect.fnUntraced(function* (
+  job: Job,
+  task: Task,
+  running: InRunner,
+): Effect.fn.Return<JobResult | Rerun> {
+  const result = yield* runOnce(job, task, running)
+  if (job.payment === undefined || (result.kind !== "rerun" && result.kind !== "retry")) return result
+  const isOutdated = running.written.read("read a payment", (session) => areOutdated(session, task.changes))
+  return (yield* Effect.orElseSucceed(isOutdated, () => false)) ? { kind: "overtaken" } : result
+})
+
 const runUntilOver = Effect.fnUntraced(function* (
   job: Job,
   task: Task,
@@ -92,7 +110,7 @@ const runUntilOver = Effect.fnUntraced(function* (
 ): Effect.fn.Return<JobResult> {
   const makesCalls = Object.keys(task.action.calls).length > 0
   let leasedAt = yield* Clock.currentTimeMillis
-  let result = yield* runOnce(job, task, running)
+  let result = yield* runUnlessOvertaken(job, task, running)
   for (let reruns = 0; result.kind === "rerun"; reruns++) {
     const { error, ms, limit } = result
     if (reruns >= limit)
@@ -104,7 +122,7 @@ const runUntilOver = Effect.fnUntraced(function* (
     const now = yield* Clock.currentTimeMillis
     // A conflict wrote nothing, so only calls can have changed the records.
     if (error.failure === "conflict" && !makesCalls && now - leasedAt < EXTEND_LEASE_AFTER_MS) {
-      result = yield* runOnce({ ...job, isRerun: true }, task, running)
+      result = yield* runUnlessOvertaken({ ...job, isRerun: true }, task, running)
       continue
     }
     const next = yield* Effect.result(refreshed(job, task.action, running))
@@ -115,7 +133,7 @@ const runUntilOver = Effect.fnUntraced(function* (
     }
     leasedAt = now
     if (next.success.handled) return { kind: "repeated" }
-    result = yield* runOnce({ ...next.success, isRerun: true }, task, running)
+    result = yield* runUnlessOvertaken({ ...next.success, isRerun: true }, task, running)
   }
   return result
 })

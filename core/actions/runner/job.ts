@@ -1,3 +1,4 @@
+import type { AppliedRow } from "../store/applied.ts"
 import type { RecordedCall } from "../store/calls.ts"
 import type { Claimed } from "../store/claim.ts"
 import type { Held } from "../store/deliveries.ts"
@@ -15,6 +16,10 @@ export interface Job {
   /** Whether an earlier run already handled the delivery. */
   readonly handled: boolean
   readonly calls: ReadonlyArray<RecordedCall>
+  /** The payment that its match reports, if its action counts payments. */
+  readonly payment: string | undefined
+  /** The rows of its match and its payment, if its action has applied them. */
+  readonly applied: ReadonlyArray<AppliedRow>
   /** Whether the delivery runs again because its commit failed. */
   readonly isRerun: boolean
 }

@@ -85,9 +85,12 @@ export const startRunner = Effect.fnUntraced(function* (
   let isBlocked = false
   /** How many runs have ended since the last claim. */
   let ended = 0
+  const payments = new Set<string>()
   const process = (job: Job): Effect.Effect<void> => {
     slots.take(job.claimed.action)
+    if (job.payment !== undefined) payments.add(job.payment)
     const over = Effect.sync(() => {
+      if (job.payment !== undefined) payments.delete(job.payment)
       slots.release(job.claimed.action)
       ended++
       wanted.openUnsafe()
@@ -114,7 +117,7 @@ export const startRunner = Effect.fnUntraced(function* (
       yield* FiberSet.run(runs, process(job))
     }
   })
-  const claims = stores.map((store) => makeClaim(store, slots, options))
+  const claims = stores.map((store) => makeClaim(store, slots, { ...options, payments }))
 
   /**
    * How many free slots a claim waits for, since claiming one delivery costs as much as many. It is half of the slots,

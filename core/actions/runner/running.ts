@@ -12,6 +12,8 @@ export interface Running extends Environment {
   readonly registry: Registry
   /** How the runs of each action begin their writes. */
   readonly writers: ReadonlyMap<string, BeginWrites>
+  /** Whether a network has run in this database, and was not deleted since. */
+  readonly hasNetwork: (network: string) => Effect.Effect<boolean, Error>
   readonly generation: () => number
   readonly metrics: ActionMetrics
   /** Called when a delivery's state changes. */

@@ -1,7 +1,24 @@
-/* Decides whether a delivery to a `whileStanding` action applies, reverts, or only changes its records. */
-import { Effect } from "effect"
-import type { Action } from "../action.ts"
-import { readApplied, type RowChange } from "../store/applied.ts"
+/*
+ * Decides whether a delivery to a `whileStanding` action applies, reverts, or only changes its records.
+ *
+ * A match without a payment is applied while it stands. Of the matches of one payment, the first is applied, and that
+ * same match is reverted when none of them stands. Deliveries run in any order and in any process, so a step commits only
+ * if the rows from which it was decided are unchanged.
+ */
+import { Clock, Effect } from "effect"
+import { type Match, paymentIdOf } from "../../model/sink-event.ts"
+import { matchType } from "../../storage/events.ts"
+import type { Registry } from "../registry.ts"
+import {
+  type AppliedRow,
+  isSameRow,
+  paymentKey,
+  type PaymentRecord,
+  readApplied,
+  type RowChange,
+  type RowId,
+  type StandingMatch,
+} from "../store/applied.ts"
 import type { Claimed } from "../store/claim.ts"
 import type { Job } from "./job.ts"
 import type { Running } from "./running.ts"
@@ -12,22 +29,178 @@ export type Step =
   | { readonly kind: "record"; readonly changes: ReadonlyArray<RowChange> }
   | { readonly kind: "skip" }
 
-/** Decides what a delivery does. Any other action than `whileStanding` simply runs. */
-export const stepOf = Effect.fnUntraced(function* (
-  { claimed }: Job,
-  action: Action,
-  { written, matches }: Running,
-): Effect.fn.Return<Step, Error> {
-  if (action.standing !== true) return { kind: "run", source: claimed, changes: [] }
-  const applied = yield* written.read("read an applied match", (session) => readApplied(session, claimed))
-  const changes = [claimed]
-  if (claimed.kind === "retracted") {
-    // Neither number is enough alone: lives start again with a new network, and keys with a new runtime database.
-    if (applied === null || (applied.life > claimed.life! && applied.pk > claimed.pk)) return { kind: "skip" }
-    return { kind: "run", source: { ...claimed, encoding: applied.encoding, payload: applied.payload }, changes }
+const SKIP: Step = { kind: "skip" }
+
+const isStanding = ({ action }: Claimed, { actions }: Registry): boolean => actions.get(action)!.standing === true
+
+const paymentIn = ({ payload }: Pick<Claimed, "payload">): string | undefined => paymentIdOf(payload ?? "")
+
+/** The payment that a delivery's match reports, if its action counts payments. */
+export const paymentOf = (claimed: Claimed, registry: Registry): string | undefined =>
+  isStanding(claimed, registry) ? paymentIn(claimed) : undefined
+
+const ownRowId = ({ action, matchId }: Claimed): RowId => ({ action, key: matchId! })
+
+/** Where a payment's record may be. A new record takes the first place. */
+const recordIds = ({ action }: Claimed, payment: string, registry: Registry): ReadonlyArray<RowId> =>
+  registry.namesOf(action).map((name) => ({ action: name, key: paymentKey(payment) }))
+
+/** The rows that decide nearly every step, which a claim reads for all its deliveries at once. */
+export const rowsToRead = (claimed: Claimed, payment: string | undefined, registry: Registry): ReadonlyArray<RowId> => {
+  if (!isStanding(claimed, registry)) return []
+  return [ownRowId(claimed), ...(payment === undefined ? [] : recordIds(claimed, payment, registry))]
+}
+
+/**
+ * Whether a later life has made a retraction obsolete. Neither number is enough alone: lives start again with a new
+ * network, and keys with a new runtime database.
+ */
+const isLater = (known: Pick<AppliedRow, "life" | "pk"> | undefined, retraction: Claimed): boolean =>
+  known !== undefined && known.life > retraction.life! && known.pk > retraction.pk
+
+const rowOf = ({ pk, life, encoding, payload }: Claimed, id: RowId): AppliedRow => ({
+  ...id,
+  pk,
+  life: life!,
+  encoding,
+  payload,
+})
+
+/** Reverts an applied match, with the event that `apply` got. */
+const revert = (claimed: Claimed, row: AppliedRow, ...changes: ReadonlyArray<RowChange>): Step => {
+  const source: Claimed = { ...claimed, kind: "retracted", encoding: row.encoding, payload: row.payload }
+  const all: ReadonlyArray<RowChange> = [...changes, { kind: "delete", row }]
+  if (row.key === claimed.matchId) return { kind: "run", source, changes: all }
+  const { id, monitor, network } = JSON.parse(row.payload!) as Match
+  const applied = { matchId: id, type: matchType(monitor), network, life: row.life, emission: null }
+  return { kind: "run", source: { ...source, ...applied }, changes: all }
+}
+
+/** The step of a canonical match or a retraction that counts by itself. */
+const matchStep = (claimed: Claimed, own: AppliedRow | undefined): Step => {
+  if (claimed.kind === "retracted") return own === undefined || isLater(own, claimed) ? SKIP : revert(claimed, own)
+  if (own === undefined)
+    return { kind: "run", source: claimed, changes: [{ kind: "insert", row: rowOf(claimed, ownRowId(claimed)) }] }
+  // An earlier life is still applied, and this change makes its retraction obsolete.
+  return { kind: "record", changes: [renewed(own, claimed, own.payload)] }
+}
+
+const renewed = (row: AppliedRow, { pk, life }: Claimed, payload: string | null): RowChange => ({
+  kind: "update",
+  row,
+  next: { pk, life: life!, payload },
+})
+
+/** What is stored of a payment, as one of its deliveries finds it. */
+interface KnownPayment {
+  readonly id: string
+  /** The row of the payment's record, and where a new one goes. */
+  readonly record: AppliedRow | undefined
+  readonly recordId: RowId
+  readonly standing: PaymentRecord["standing"]
+  /** The match for which `apply` has run. It may be retracted while others stand. */
+  readonly applied: AppliedRow | undefined
+  /** The row of the delivery's own match, and where a new one goes. */
+  readonly own: AppliedRow | undefined
+  readonly ownId: RowId
+}
+
+const readPayment = Effect.fnUntraced(function* (
+  job: Job,
+  id: string,
+  ofMatch: AppliedRow | undefined,
+  { written, registry }: Running,
+): Effect.fn.Return<KnownPayment, Error> {
+  const read = (ids: ReadonlyArray<RowId>) => written.read("read a payment", (session) => readApplied(session, ids))
+  const { claimed } = job
+  const ids = recordIds(claimed, id, registry)
+  const rows = id === job.payment ? job.applied : yield* read(ids)
+  const record = rows.find(({ key }) => key === ids[0]!.key)
+  const stored = record && (JSON.parse(record.payload!) as PaymentRecord)
+  // The row is gone if 0.9.0 has reverted the match.
+  const applied = stored && (rows.find((row) => isSameRow(row, stored.applied)) ?? (yield* read([stored.applied]))[0])
+  const known = { id, record, recordId: ids[0]!, standing: stored?.standing ?? {}, applied }
+  // A match can report another payment in its next life, as when a node had omitted the first of two equal logs.
+  return ofMatch !== undefined && (paymentIn(ofMatch) ?? id) !== id
+    ? { ...known, own: undefined, ownId: { action: claimed.action, key: `${ofMatch.key} ${ids[0]!.key}` } }
+    : { ...known, own: ofMatch, ownId: ownRowId(claimed) }
+})
+
+/** The change that gives a payment this record. */
+const recording = (
+  claimed: Claimed,
+  { record, recordId }: KnownPayment,
+  { action, key }: RowId,
+  standing: PaymentRecord["standing"],
+): RowChange => {
+  const payload = JSON.stringify({ applied: { action, key }, standing } satisfies PaymentRecord)
+  return record ? renewed(record, claimed, payload) : { kind: "insert", row: { ...rowOf(claimed, recordId), payload } }
+}
+
+/** The step of a canonical match of a payment. */
+const reportStep = (claimed: Claimed, payment: KnownPayment, now: number): Step => {
+  const { applied, own, ownId } = payment
+  const match: StandingMatch = { network: claimed.network!, life: claimed.life!, pk: claimed.pk, recordedAt: now }
+  const recorded = recording(claimed, payment, applied ?? ownId, { ...payment.standing, [claimed.matchId!]: match })
+  if (own === undefined) {
+    if (applied !== undefined) return { kind: "record", changes: [recorded] }
+    return { kind: "run", source: claimed, changes: [recorded, { kind: "insert", row: rowOf(claimed, ownId) }] }
   }
-  const state = yield* matches.state(claimed.matchId!)
-  if (state?.canonical !== true || state.life !== claimed.life) return { kind: "skip" }
-  // If an earlier life is still applied, only the record changes, which makes that life's retraction obsolete.
-  return applied === null ? { kind: "run", source: claimed, changes } : { kind: "record", changes }
+  // The match may have been applied before it had a payment. Beside another applied match, that counts twice.
+  if (applied !== undefined && !isSameRow(applied, own)) return revert(claimed, own, recorded)
+  const payload = JSON.stringify({ payment_id: payment.id, ...JSON.parse(own.payload!) })
+  return { kind: "record", changes: [recorded, renewed(own, claimed, payload)] }
+}
+
+/**
+ * Whether another recorded match keeps its payment standing after this retraction.
+ *
+ * A match that the runtime no longer knows is never retracted. If it was lost with its network or database, it must not
+ * keep an orphan credited. But it may have been pruned as final. That is assumed if its network still exists and is not
+ * the one that retracts, or if it stood after the retraction, which an operator may retry a month later.
+ */
+const outlasts = Effect.fnUntraced(function* (
+  [id, { network, life, recordedAt }]: readonly [string, StandingMatch],
+  retraction: Claimed,
+  { matches, hasNetwork }: Running,
+): Effect.fn.Return<boolean, Error> {
+  const isElsewhere = network !== retraction.network
+  const isDeleted = isElsewhere && !(yield* hasNetwork(network))
+  const state = isDeleted ? null : yield* matches.state(id)
+  // A later life counts only once it is delivered, because it may still wait for confirmations.
+  if (state !== null) return state.canonical && state.life <= life
+  return recordedAt > retraction.createdAt || (isElsewhere && !isDeleted)
+})
+
+/** The step of the retraction of a payment's match. */
+const retractionStep = Effect.fnUntraced(function* (
+  claimed: Claimed,
+  payment: KnownPayment,
+  running: Running,
+): Effect.fn.Return<Step, Error> {
+  const { record, applied, own, standing } = payment
+  if (record === undefined || applied === undefined || (own !== undefined && !isSameRow(own, applied)))
+    return matchStep(claimed, own)
+  if (isLater(standing[claimed.matchId!], claimed)) return SKIP
+  const others = Object.entries(standing).filter(([id]) => id !== claimed.matchId)
+  const left = yield* Effect.filter(others, (other) => outlasts(other, claimed, running))
+  if (left.length === 0) return revert(claimed, applied, { kind: "delete", row: record })
+  return { kind: "record", changes: [recording(claimed, payment, applied, Object.fromEntries(left))] }
+})
+
+/** Decides what a delivery does. Any other action than `whileStanding` simply runs. */
+export const stepOf = Effect.fnUntraced(function* (job: Job, running: Running): Effect.fn.Return<Step, Error> {
+  const { claimed } = job
+  if (!isStanding(claimed, running.registry)) return { kind: "run", source: claimed, changes: [] }
+  if (claimed.kind !== "retracted") {
+    const state = yield* running.matches.state(claimed.matchId!)
+    if (state?.canonical !== true || state.life !== claimed.life) return SKIP
+  }
+  const own = job.applied.find(({ key }) => key === claimed.matchId)
+  // The lives of a match differ if its selector has gained or lost the payment between them.
+  const id = job.payment ?? (own && paymentIn(own))
+  if (id === undefined) return matchStep(claimed, own)
+  const payment = yield* readPayment(job, id, own, running)
+  if (claimed.kind === "retracted") return yield* retractionStep(claimed, payment, running)
+  return reportStep(claimed, payment, yield* Clock.currentTimeMillis)
 })

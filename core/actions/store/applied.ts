@@ -1,46 +1,111 @@
+/*
+ * The table `blockwatcher_applied_matches`, which has two kinds of row for each `whileStanding` action. A match has a row,
+ * with the payload that `apply` got, from that call until `revert`. An applied payment has a further row, whose payload is
+ * its `PaymentRecord`. 0.9.0 never looks such a row up.
+ */
+import { hash } from "node:crypto"
 import type { Claimed } from "./claim.ts"
-import type { Session } from "./session.ts"
+import { inOneTrip } from "./one-trip.ts"
+import { Overtaken } from "./records.ts"
+import { IN_LIST, numberOf, type Session, type Value } from "./session.ts"
 
-/** A match that an action has applied, with the payload that it got. */
-export interface Applied extends Pick<Claimed, "encoding" | "payload"> {
-  /** The newest delivery that found the match canonical. */
-  readonly pk: number
+export interface RowId {
+  readonly action: string
+  /** A match's id, or a `paymentKey`. It has both for a match that is also applied for another payment. */
+  readonly key: string
+}
+
+/** A row, with the `pk` and `life` of the delivery that has written it last. */
+export interface AppliedRow extends RowId, Pick<Claimed, "pk" | "encoding" | "payload"> {
   readonly life: number
 }
 
-export const readApplied = async (session: Session, { action, matchId }: Claimed): Promise<Applied | null> => {
-  const [row] = await session.all<Applied>(
-    "select delivery_pk as pk, life, encoding, payload from blockwatcher_applied_matches where action = ? and match_id = ?",
-    [action, matchId],
+/** A match of a payment that an action has got, and whose retraction it has not. */
+export interface StandingMatch extends Pick<AppliedRow, "life" | "pk"> {
+  readonly network: string
+  /** When its delivery found it canonical, in ms. */
+  readonly recordedAt: number
+}
+
+export interface PaymentRecord {
+  /** The row of the match for which `apply` has run. */
+  readonly applied: RowId
+  /** The payment's standing matches, by their ids. */
+  readonly standing: Readonly<Record<string, StandingMatch>>
+}
+
+/** The key of a payment's record. The id is hashed, because a source may choose any text. */
+export const paymentKey = (payment: string): string => `payment:${hash("sha256", payment, "base64url")}`
+
+export const isSameRow = (a: RowId, b: RowId): boolean => a.key === b.key && a.action === b.action
+
+/** Reads the rows that have one of these actions and one of these keys. */
+export const readApplied = async (session: Session, ids: ReadonlyArray<RowId>): Promise<ReadonlyArray<AppliedRow>> => {
+  if (ids.length === 0) return []
+  const listed = IN_LIST[session.database]
+  const rows = await session.all<AppliedRow>(
+    `select action, match_id as "key", delivery_pk as pk, life, encoding, payload from blockwatcher_applied_matches
+      where action ${listed} and match_id ${listed}`,
+    [[...new Set(ids.map(({ action }) => action))], ids.map(({ key }) => key)],
   )
-  if (row === undefined) return null
-  return {
-    pk: Number(row.pk),
-    life: Number(row.life),
-    encoding: row.encoding === null ? null : Number(row.encoding),
-    payload: row.payload,
+  return rows.map((row) => ({ ...row, pk: Number(row.pk), life: Number(row.life), encoding: numberOf(row.encoding) }))
+}
+
+/** A change of one row. An insert needs the row to be missing, and the others need it to be as it was read. */
+export type RowChange =
+  | { readonly kind: "insert" | "delete"; readonly row: AppliedRow }
+  | { readonly kind: "update"; readonly row: AppliedRow; readonly next: Pick<AppliedRow, "pk" | "life" | "payload"> }
+
+/**
+ * The statement of a change, which affects no row if another run has come between. That needs no level of isolation:
+ * `read committed` tests the newest row, and the stricter levels report a conflict.
+ *
+ * @param condition SQL that must hold too
+ */
+export const statementOf = (
+  change: RowChange,
+  condition = "true",
+): { readonly sql: string; readonly values: ReadonlyArray<Value> } => {
+  const { action, key, pk, life, encoding, payload } = change.row
+  const where = `where action = ? and match_id = ? and delivery_pk = ? and coalesce(payload, '') = ? and ${condition}`
+  const asRead = [action, key, pk, payload ?? ""]
+  switch (change.kind) {
+    case "insert":
+      return {
+        sql: `insert into blockwatcher_applied_matches (action, match_id, delivery_pk, life, encoding, payload)
+          select ?, ?, ?, ?, ?, ? where ${condition} on conflict do nothing`,
+        values: [action, key, pk, life, encoding, payload],
+      }
+    case "update":
+      return {
+        sql: `update blockwatcher_applied_matches set delivery_pk = ?, life = ?, payload = ? ${where}`,
+        values: [change.next.pk, change.next.life, change.next.payload, ...asRead],
+      }
+    case "delete":
+      return { sql: `delete from blockwatcher_applied_matches ${where}`, values: asRead }
   }
 }
 
-/** Records a match as applied, or forgets it for a retraction. A match that is applied already keeps its payload. */
-const recordApplied = (
-  session: Session,
-  { kind, action, matchId, pk, life, encoding, payload }: Claimed,
-): Promise<number> =>
-  kind === "retracted"
-    ? session.run("delete from blockwatcher_applied_matches where action = ? and match_id = ?", [action, matchId])
-    : session.run(
-        `insert into blockwatcher_applied_matches (action, match_id, delivery_pk, life, encoding, payload)
-          values (?, ?, ?, ?, ?, ?)
-          on conflict (action, match_id) do update set delivery_pk = excluded.delivery_pk, life = excluded.life`,
-        [action, matchId, pk, life, encoding, payload],
-      )
-
-/** A change of the applied matches: the delivery that applies or reverts one. */
-export type RowChange = Claimed
-
+/** Writes changes, or throws `Overtaken` if another run has changed one of their rows. */
 export const writeChanges = async (session: Session, changes: ReadonlyArray<RowChange>): Promise<void> => {
-  for (const change of changes) await recordApplied(session, change)
+  if (changes.length === 0) return
+  const statements = changes.map((change) => statementOf(change))
+  const counts = await inOneTrip(session, (trip) =>
+    Promise.all(statements.map(({ sql, values }) => trip.run(sql, values))),
+  )
+  if (counts.includes(0)) throw new Overtaken()
+}
+
+/** Whether another run has changed a row since these changes were decided. */
+export const areOutdated = async (session: Session, changes: ReadonlyArray<RowChange>): Promise<boolean> => {
+  const rows = await readApplied(
+    session,
+    changes.map(({ row }) => row),
+  )
+  return changes.some(({ kind, row }) => {
+    const current = rows.find((one) => isSameRow(one, row))
+    return kind === "insert" ? current !== undefined : current?.pk !== row.pk || current.payload !== row.payload
+  })
 }
 
 /** The actions that have applied matches, and until when a process has announced each. One index lookup per action. */

@@ -20,6 +20,8 @@ export interface Claimed {
   readonly depth: number
   /** The time of its match, or else when it was emitted, in ms. */
   readonly occurredAt: number
+  /** When its event was stored, in ms. */
+  readonly createdAt: number
   readonly matchId: string | null
   readonly life: number | null
   readonly kind: "match" | "retracted" | null

@@ -64,7 +64,7 @@ const dueSql = (database: Database, { subscribers, withKeys, withMatches }: DueQ
     with recursive known (action, type) as (values ${places(subscribers.length, 2)}),
       names as (select distinct action from known) ${withKeys ? keys : ""}
     select d.pk, d.action, d.attempts, d.due, d.awaited_key, e.id, e.type, e.version, e.encoding, e.tenant, e.traceparent,
-      e.depth, e.match_id, e.life, e.kind, e.network, e.emission,
+      e.depth, e.match_id, e.life, e.kind, e.network, e.emission, e.created_at,
       ${withMatches ? "coalesce(e.payload, m.payload)" : "e.payload"} as payload,
       ${withMatches ? "coalesce(m.event_time, e.created_at)" : "e.created_at"} as occurred_at
     from (${ofActions} ${withKeys ? ofKeys : ""}) found
@@ -98,6 +98,7 @@ export const readDue = async (session: Session, query: DueQuery): Promise<Readon
       traceparent: row["traceparent"] as string | null,
       depth: Number(row["depth"]),
       occurredAt: Number(row["occurred_at"]),
+      createdAt: Number(row["created_at"]),
       matchId: row["match_id"] as string | null,
       life: numberOf(row["life"]),
       kind: row["kind"] as Claimed["kind"],

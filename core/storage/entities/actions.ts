@@ -11,7 +11,10 @@ export const KnownActionEntity = defineEntity({
   },
 })
 
-/** A match that a `whileStanding` action has applied and not reverted. */
+/**
+ * A match that a `whileStanding` action has applied and not reverted, or the record of a payment that it has applied.
+ * `core/actions/store/applied.ts` owns both kinds of row.
+ */
 export const AppliedMatchEntity = defineEntity({
   name: "AppliedMatch",
   tableName: "blockwatcher_applied_matches",

@@ -6,6 +6,7 @@ import { many } from "./contract/many.ts"
 import { matches } from "./contract/matches.ts"
 import { operators } from "./contract/operators.ts"
 import { payloads } from "./contract/payloads.ts"
+import { payments } from "./contract/payments.ts"
 import { releases } from "./contract/releases.ts"
 import { runners } from "./contract/runners.ts"
 import { running } from "./contract/running.ts"
@@ -28,6 +29,7 @@ const parts = {
   releases,
   sharing,
   standing,
+  payments,
 }
 
 /**

@@ -32,19 +32,22 @@ export interface MatchOf {
   readonly life?: number
   readonly kind?: "match" | "retracted"
   readonly value?: string
+  readonly network?: string
+  readonly payment?: string | undefined
+  readonly createdAt?: number
 }
 
 /** Writes the event of a match, or of its retraction, with a delivery to each action, as committing does. */
 export const writeMatch = Effect.fnUntraced(function* (
   { runtimeSql }: Started,
   actions: ReadonlyArray<string>,
-  { id, life = 1, kind = "match", value = "1" }: MatchOf,
+  { id, life = 1, kind = "match", value = "1", network = "net", payment, createdAt = 0 }: MatchOf,
 ) {
   const event = `${id}-${life}-${kind}`
-  const payload = JSON.stringify({ id, monitor: "transfers", network: "net", event: { value } })
+  const payload = JSON.stringify({ id, monitor: "transfers", network, payment_id: payment, event: { value } })
   yield* runtimeSql(`insert into blockwatcher_events
     (id, type, version, encoding, payload, depth, created_at, match_id, life, kind, network, primary_pos)
-    values ('${event}', 'match:transfers', 1, 1, '${payload}', 0, 0, '${id}', ${life}, '${kind}', 'net', 1)`)
+    values ('${event}', 'match:transfers', 1, 1, '${payload}', 0, ${createdAt}, '${id}', ${life}, '${kind}', '${network}', 1)`)
   for (const action of actions) {
     yield* runtimeSql(`insert into blockwatcher_action_deliveries
       (event_seq, action, match_id, state, attempts, due, created_at)
