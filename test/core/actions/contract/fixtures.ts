@@ -32,6 +32,8 @@ export interface MatchOf {
   readonly life?: number
   readonly kind?: "match" | "retracted"
   readonly value?: string
+  /** Further fields of its event. */
+  readonly fields?: object
   readonly network?: string
   readonly payment?: string | undefined
   readonly createdAt?: number
@@ -41,10 +43,16 @@ export interface MatchOf {
 export const writeMatch = Effect.fnUntraced(function* (
   { runtimeSql }: Started,
   actions: ReadonlyArray<string>,
-  { id, life = 1, kind = "match", value = "1", network = "net", payment, createdAt = 0 }: MatchOf,
+  { id, life = 1, kind = "match", value = "1", fields, network = "net", payment, createdAt = 0 }: MatchOf,
 ) {
   const event = `${id}-${life}-${kind}`
-  const payload = JSON.stringify({ id, monitor: "transfers", network, payment_id: payment, event: { value } })
+  const payload = JSON.stringify({
+    id,
+    monitor: "transfers",
+    network,
+    payment_id: payment,
+    event: { value, ...fields },
+  })
   yield* runtimeSql(`insert into blockwatcher_events
     (id, type, version, encoding, payload, depth, created_at, match_id, life, kind, network, primary_pos)
     values ('${event}', 'match:transfers', 1, 1, '${payload}', 0, ${createdAt}, '${id}', ${life}, '${kind}', '${network}', 1)`)

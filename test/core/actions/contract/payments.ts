@@ -81,6 +81,14 @@ export const payments = (test: Test): void => {
       assert.isEmpty(yield* sql("select * from blockwatcher_applied_matches"))
     }))
 
+  test("events that merely have a field payment count as a match each", (databases) =>
+    Effect.gen(function* () {
+      const { play, notes } = yield* startLedger(databases)
+      const undeclared = { payment: undefined, fields: { payment: { id: "p" }, payment_id: "p" } }
+      yield* play({ id: "a", ...undeclared }, { id: "b", ...undeclared }, retraction({ id: "b", ...undeclared }))
+      assert.deepStrictEqual(yield* notes, ["+a:1", "+b:1", "-b:1"])
+    }))
+
   test("a match of a deleted network or a lost database keeps no orphan applied", (databases) =>
     Effect.gen(function* () {
       const { states, play, notes } = yield* startLedger(databases)

@@ -21,7 +21,7 @@ it.live("two processes that each run a match of one payment apply it once, and r
     const runtime = Blockwatcher.layer({
       storage: layerPostgres({ url }),
       eventStore,
-      plugins: [payingSource(feed)],
+      plugins: [payingSource(feed, "name")],
       actions: actionsOf(pool, async () => {}),
       settings: { actionConcurrency: 0 },
       resources: {
