@@ -1,6 +1,7 @@
 import { Postgres } from "../test/support/postgres.ts"
 import type { Measured } from "./contender.ts"
 import type { ActionsTask } from "./contenders/actions.ts"
+import type { DepositCosts, DepositsTask } from "./contenders/deposits.ts"
 import { runContender } from "./processes.ts"
 
 /** An action's speed beside that of a bare loop. `logs` counts deliveries. */
@@ -28,6 +29,22 @@ export const measureActions = async (folder: string, deliveries: number): Promis
       { name: "on PostgreSQL, with fromPg", action: await onPostgres("fromPg"), bare, target: 0.5 },
       { name: "on SQLite", action: await onSqlite("em"), bare: await onSqlite("bare"), target: 0.7 },
     ]
+  } finally {
+    await server.close()
+  }
+}
+
+/** Measures what a deposit from a chain costs, in each way to credit it. */
+export const measureDeposits = async (folder: string, deposits: number): Promise<ReadonlyMap<string, DepositCosts>> => {
+  const server = await Postgres.start()
+  const costs = new Map<string, DepositCosts>()
+  try {
+    for (const way of ["fromPg", "fromDrizzle", "em", "house account"] as const) {
+      const name = `deposits_${costs.size}`
+      const task: DepositsTask = { url: await server.database(name), path: `${folder}/${name}.db`, deposits, way }
+      costs.set(way, await runContender("deposits", task))
+    }
+    return costs
   } finally {
     await server.close()
   }

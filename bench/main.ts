@@ -7,7 +7,7 @@ import { startNats } from "../test/support/brokers/nats.ts"
 import type { Postgres } from "../test/support/postgres.ts"
 import type { Measured, Reported } from "./contender.ts"
 import type { ProcessesTask, ProcessSpeeds } from "./contenders/action-processes.ts"
-import { measureActions } from "./actions.ts"
+import { measureActions, measureDeposits } from "./actions.ts"
 import type { Following, FollowingTask } from "./contenders/following.ts"
 import type { InsertsTask } from "./contenders/inserts.ts"
 import type { LettersTask, LetterTimes } from "./contenders/dead-letters.ts"
@@ -19,7 +19,15 @@ import type { StatementsTask, StatementTimes } from "./contenders/statements.ts"
 import type { PostgresStatementsTask } from "./contenders/statements-postgres.ts"
 import { compilePipeline, runContender, type ServedChain, serveChain } from "./processes.ts"
 import { reportFollowing, reportLive } from "./report-live.ts"
-import { type Round, report, reportActionProcesses, reportActions, reportLetters, reportStatements } from "./report.ts"
+import {
+  type Round,
+  report,
+  reportActionProcesses,
+  reportActions,
+  reportDeposits,
+  reportLetters,
+  reportStatements,
+} from "./report.ts"
 import { runBareLoop, runWebhook } from "./webhook.ts"
 import {
   LATE,
@@ -76,6 +84,7 @@ const WORKLOADS = [
   "varied-monitors",
   "block-requests",
   "actions",
+  "deposits",
   "reorganisation",
   "following",
   "solana",
@@ -303,6 +312,10 @@ try {
     const { execArgv = [], env } = SERVER_MEMORY
     const args = [...execArgv, join(import.meta.dirname, `${source}.ts`)]
     execFileSync(process.execPath, args, { stdio: "inherit", env: { ...process.env, ...env } })
+  }
+  if (isChosen("deposits")) {
+    console.error("deposits to an action")
+    console.log(reportDeposits(await measureDeposits(folder, DELIVERIES)))
   }
   if (isChosen("actions")) {
     console.error("deliveries to actions")

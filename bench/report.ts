@@ -1,6 +1,7 @@
 import type { ChainStats } from "./chain.ts"
 import type { Measured, Reported } from "./contender.ts"
 import type { ProcessesTask, ProcessSpeeds } from "./contenders/action-processes.ts"
+import type { DepositCosts } from "./contenders/deposits.ts"
 import type { ActionSpeed } from "./actions.ts"
 import type { LetterTimes } from "./contenders/dead-letters.ts"
 import type { IdleMonitorsRun } from "./contenders/idle-monitors.ts"
@@ -251,3 +252,13 @@ export const reportActions = (speeds: ReadonlyArray<ActionSpeed>): string => {
     ...speeds.map(runRow),
   ].join("\n")
 }
+
+/** Renders the speed of deposits, and the round trips to PostgreSQL and the runs that each takes. */
+export const reportDeposits = (costs: ReadonlyMap<string, DepositCosts>): string =>
+  [
+    "",
+    row("deposits: payments from a chain that update a balance", "per second", "trips", "runs"),
+    ...Array.from(costs, ([way, one]) =>
+      row(`    ${way}`, count(speedOf(one)), (one.roundTrips / one.logs).toFixed(2), (one.runs / one.logs).toFixed(2)),
+    ),
+  ].join("\n")
