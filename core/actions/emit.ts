@@ -8,6 +8,7 @@ import { EmitRefused, type InvalidPayload } from "./error.ts"
 import type { EventType } from "./event-type.ts"
 import { writerOf } from "./payload.ts"
 import type { Registry } from "./registry.ts"
+import type { Runner } from "./runner/runner.ts"
 import { currentTraceparent, spanOf } from "./runner/trace.ts"
 import { currentRun } from "./staging/contexts.ts"
 import type { StoreFailed } from "./store/error.ts"
@@ -105,7 +106,7 @@ const typesWithoutSubscriber = new WeakSet<object>()
 /** Keys that show a transaction which was passed as the options, or under a wrong name. The event would commit without it. */
 const MISPLACED_TRANSACTION_KEYS = ["transaction", "trx", "query", "$queryRaw", "transactional"]
 
-export const makeEmit = (written: Store, registry: Registry, wake: Effect.Effect<void>): Emit =>
+export const makeEmit = (written: Store, registry: Registry, runner: Runner): Emit =>
   Effect.fnUntraced(
     function* (type, payload, options = {}) {
       const { tenant, em, client, tx } = options
@@ -137,8 +138,8 @@ export const makeEmit = (written: Store, registry: Registry, wake: Effect.Effect
       else {
         currentRun()?.reportOutsideWrite("the runtime's emit, instead of the action's")
         yield* written.writeOf(emits, { event, now })
-        yield* wake
       }
+      yield* client === undefined && em === undefined ? runner.wake : runner.expectCommit
       return event.id
     },
     (emit, _type, _payload, options) =>

@@ -33,10 +33,15 @@ export interface RunnerOptions extends Running {
 export interface Runner {
   /** Checks for due deliveries now. */
   readonly wake: Effect.Effect<void>
+  /** Checks at doubling intervals, for an event in a transaction of the program, whose commit the runner does not hear. */
+  readonly expectCommit: Effect.Effect<void>
 }
 
 /** The polling interval while idle. Other processes commit events without waking this runner. */
 const IDLE_MS = { contended: 5, least: 250, most: 1_000 }
+
+/** The first interval of `expectCommit`, in ms. A commit 20 ms after its emit is found after 5 + 10 + 20 ms. */
+const EXPECT_COMMIT_MS = 5
 
 /** The longest wait for half of the slots to become free, in ms. Runs may take minutes. */
 const GATHER_MS = 50
@@ -142,6 +147,12 @@ export const startRunner = Effect.fnUntraced(function* (
   }
 
   let idle = IDLE_MS.least
+  /** The next interval of `expectCommit`. It is apart from `idle`, which any other delivery resets. */
+  let expecting = IDLE_MS.most
+  const expectCommit = Effect.sync(() => {
+    expecting = EXPECT_COMMIT_MS
+    wanted.openUnsafe()
+  })
   let nextStore = 0
   let leftOut = 0
   const work = Effect.gen(function* () {
@@ -169,8 +180,10 @@ export const startRunner = Effect.fnUntraced(function* (
     if (isLeftOut) idle = backoff(IDLE_MS.contended, IDLE_MS.most, leftOut, 1.25)
     else idle = any ? IDLE_MS.least : backoff(idle, IDLE_MS.most, 2)
     // The process that a key was left for may not want it.
-    const pause = spared ? Math.min(idle, GATHER_MS) : idle
-    if (!wanted.isOpen() && !(more && slots.free > 0)) yield* Effect.timeoutOption(wanted.await, pause)
+    const pause = Math.min(expecting, spared ? Math.min(idle, GATHER_MS) : idle)
+    if (wanted.isOpen() || (more && slots.free > 0)) return
+    yield* Effect.timeoutOption(wanted.await, pause)
+    if (!wanted.isOpen()) expecting = Math.min(expecting + pause, IDLE_MS.most)
   })
 
   const forAll = (each: (store: Store) => Effect.Effect<boolean, StoreFailed>) =>
@@ -221,5 +234,5 @@ export const startRunner = Effect.fnUntraced(function* (
       yield* Effect.timeoutOption(Fiber.await(closing), CLOSE_MS)
     }),
   )
-  return { wake }
+  return { wake, expectCommit }
 })
