@@ -85,7 +85,9 @@ const emitThroughManager = Effect.fnUntraced(function* (
   const run = currentRun()
   if (run !== undefined && run.phase !== "writing" && em.getContext(false) === run.em) {
     if (run.phase === "ended")
-      return yield* refused("the run of its action has ended; await emit, and stay within the action's timeoutMs")
+      return yield* refused(
+        run.noteRefused("the run of its action has ended; await emit, and stay within the action's timeoutMs"),
+      )
     return void run.events.push(event)
   }
   if (em.config !== written.orm.config)
@@ -136,7 +138,7 @@ export const makeEmit = (written: Store, registry: Registry, runner: Runner): Em
       if (client !== undefined || tx !== undefined) yield* emitThroughClient(written, event, now, options)
       else if (em !== undefined) yield* emitThroughManager(written, event, now, em)
       else {
-        currentRun()?.reportOutsideWrite("the runtime's emit, instead of the action's")
+        currentRun()?.reports.outsideWrite("the runtime's emit, instead of the action's")
         yield* written.writeOf(emits, { event, now })
       }
       yield* client === undefined && em === undefined ? runner.wake : runner.expectCommit

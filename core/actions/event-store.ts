@@ -8,7 +8,7 @@ import type { StorageError } from "../storage/error.ts"
 import type { DatabaseUnusable } from "../storage/open-error.ts"
 import type { OrmOptions } from "../storage/orm.ts"
 import { Storage } from "../storage/storage.ts"
-import { DefinitionInvalid, nameProblems } from "./error.ts"
+import { DefinitionInvalid, nameProblems, refuseInvalid } from "./error.ts"
 import { whenConnectionIsFree } from "./store/callers-transaction.ts"
 import type { EventTablesError } from "./store/error.ts"
 import { hidesStoreTables, hideTables, RUNTIME_TABLES, STORE_TABLES } from "./store/hide-tables.ts"
@@ -20,7 +20,19 @@ export interface EventStoreOptions {
   readonly name?: string
   /** The entity property that holds the tenant. Entities without it are shared. Default: `tenant`. */
   readonly tenantProperty?: string
+  /**
+   * Whether `orm.em` stands for the action's `em` during a run. Default: true. With false, it is MikroORM's plain manager,
+   * as in 0.8.0: its writes commit by themselves, and every rerun repeats them.
+   */
+  readonly joinRuns?: boolean
 }
+
+/** Refuses a value such as the text "false", which would count as true. */
+const checkJoinRuns = (joinRuns: unknown): void =>
+  refuseInvalid(
+    "the event store",
+    typeof joinRuns === "boolean" ? [] : [{ path: "joinRuns", message: "must be true or false" }],
+  )
 
 const checkName = (name: string): Effect.Effect<void, DefinitionInvalid> => {
   const problems = [...nameProblems(name)]
@@ -69,6 +81,9 @@ export class EventStore extends Context.Service<
     readonly orm: MikroORM
     readonly database: "sqlite" | "postgres"
     readonly tenantProperty: string
+    readonly joinRuns?: boolean
+    /** @internal Set if each connection of `orm` waits until a commit is on disk. */
+    readonly hasDurableSessions?: boolean
   }
 >()("blockwatcher/EventStore") {
   /** Matches the tables of a store, for MikroORM's `schemaGenerator.skipTables`. */
@@ -81,8 +96,9 @@ export class EventStore extends Context.Service<
    */
   static readonly layer = (
     orm: MikroORM<any, any, any>,
-    { name = "program", tenantProperty = "tenant" }: EventStoreOptions = {},
+    { name = "program", tenantProperty = "tenant", joinRuns = true }: EventStoreOptions = {},
   ): Layer.Layer<EventStore, EventTablesError | DefinitionInvalid> => {
+    checkJoinRuns(joinRuns)
     const isProtected = hidesStoreTables(orm)
     hideTables(orm, [STORE_TABLES])
     return layerOf(
@@ -98,7 +114,7 @@ export class EventStore extends Context.Service<
           )
         }
         if (database === "sqlite") yield* whenConnectionIsFree({ orm, database }, warnOfRounding(orm))
-        return EventStore.of({ name, orm: orm as MikroORM, database, tenantProperty })
+        return EventStore.of({ name, orm: orm as MikroORM, database, tenantProperty, joinRuns })
       }),
     )
   }
@@ -110,18 +126,20 @@ export class EventStore extends Context.Service<
   static readonly postgres = (
     url: string | Redacted.Redacted,
     entities: NonNullable<OrmOptions["entities"]> = [],
-    { name = "program", tenantProperty = "tenant" }: EventStoreOptions = {},
-  ): Layer.Layer<EventStore, EventTablesError | DatabaseUnusable | DefinitionInvalid> =>
-    layerOf(
-      { _tag: "Postgres", entities, options: { name, tenantProperty } },
+    { name = "program", tenantProperty = "tenant", joinRuns = true }: EventStoreOptions = {},
+  ): Layer.Layer<EventStore, EventTablesError | DatabaseUnusable | DefinitionInvalid> => {
+    checkJoinRuns(joinRuns)
+    return layerOf(
+      { _tag: "Postgres", entities, options: { name, tenantProperty, joinRuns } },
       Effect.gen(function* () {
         yield* checkName(name)
         // The driver is slow to load.
         const { openPostgres } = yield* Effect.promise(() => import("./store/postgres.ts"))
         const orm = yield* openPostgres(name, Redacted.isRedacted(url) ? url : Redacted.make(url), entities)
-        return EventStore.of({ name, orm, database: "postgres", tenantProperty })
+        return EventStore.of({ name, orm, database: "postgres", tenantProperty, joinRuns, hasDurableSessions: true })
       }),
     )
+  }
 
   /**
    * Uses the runtime's database for the program's entities. The program creates its tables in `prepare`, which runs
@@ -130,13 +148,15 @@ export class EventStore extends Context.Service<
    */
   static readonly layerRuntime = ({
     tenantProperty = "tenant",
+    joinRuns = true,
     prepare = async () => {},
     ...options
-  }: OrmOptions & {
-    readonly tenantProperty?: string
-    readonly prepare?: (orm: MikroORM) => Promise<unknown>
-  }): Layer.Layer<EventStore, StorageError | PrepareFailed, Storage> =>
-    layerOf(
+  }: OrmOptions &
+    Omit<EventStoreOptions, "name"> & {
+      readonly prepare?: (orm: MikroORM) => Promise<unknown>
+    }): Layer.Layer<EventStore, StorageError | PrepareFailed, Storage> => {
+    checkJoinRuns(joinRuns)
+    return layerOf(
       { _tag: "Runtime" },
       Effect.gen(function* () {
         const storage = yield* Storage
@@ -155,9 +175,10 @@ export class EventStore extends Context.Service<
           (cause) => new PrepareFailed({ reason: errorText(cause), cause }),
         )
         if (storage.database === "sqlite") yield* warnOfRounding(orm)
-        return EventStore.of({ name: RUNTIME, orm, database: storage.database, tenantProperty })
+        return EventStore.of({ name: RUNTIME, orm, database: storage.database, tenantProperty, joinRuns })
       }),
     )
+  }
 }
 
 /** The program's `prepare` function failed. */

@@ -8,10 +8,8 @@ import type { OutsideWrites } from "./outside-writes.ts"
 import { type BeginWrites, RERUNS } from "./writes.ts"
 
 /** Makes the staging of a run, which reports the writes that miss it. */
-export const stagingOf = ({ claimed }: Job, event: string, written: Store, outsideWrites: OutsideWrites): Staging =>
-  new Staging(written, claimed.tenant, outsideWrites.watch(claimed.action, event), (through) =>
-    outsideWrites.report(claimed.action, through),
-  )
+export const stagingOf = (job: Job, event: string, written: Store, outsideWrites: OutsideWrites): Staging =>
+  new Staging(written, job.claimed.tenant, outsideWrites.watch(job, event))
 
 /** The writes of an action without a client. Its `em` collects them, and no transaction is open until the commit. */
 export const stagedWrites =

@@ -1,7 +1,7 @@
 /* Guards the manager that an action gets as `em`, and its forks. */
-import { type AnyEntity, type EntityManager, LockMode, Utils, wrap } from "@mikro-orm/core"
-import { StagingRefused } from "../error.ts"
-import { changedEntities, isChanged, knownEntities, metaOf } from "./changes.ts"
+import { type EntityManager, LockMode, Utils, wrap } from "@mikro-orm/core"
+import { changedEntities, isChanged, knownEntities } from "./changes.ts"
+import { refuseDiscarding, watchOverwrites } from "./discarding.ts"
 import type { StagedRun } from "./staged-run.ts"
 import { limitReads } from "./tenant.ts"
 
@@ -26,26 +26,23 @@ const AT_THE_END = "an action's changes are written automatically when it succee
 
 const OF_A_FORK = "a fork is for reading, and its changes are not written: use the EntityManager of the action"
 
-export const refuse = (reason: string): never => {
-  throw new StagingRefused({ reason })
-}
-
-export const refuseWrite = (method: string): never =>
-  refuse(
+export const refuseWrite = (run: StagedRun, method: string): never =>
+  run.refuse(
     `em.${method} writes at once, and ${AT_THE_END}: use em.create, em.persist or em.remove, or orm.em.fork() for a write that every rerun may repeat`,
   )
 
 /** Refuses a flush or a step of a transaction. To leave it out would lose the changes of a fork. */
-export const refuseStep = (method: string, em: EntityManager, run: StagedRun): never =>
-  refuse(em === run.em ? `${AT_THE_END}, in one transaction: leave em.${method} out` : OF_A_FORK)
+export const refuseStep = (run: StagedRun, method: string, em: EntityManager): never =>
+  run.refuse(em === run.em ? `${AT_THE_END}, in one transaction: leave em.${method} out` : OF_A_FORK)
 
-const refuseRawAccess = (method: string): never =>
-  refuse(`em.${method} bypasses the action's tenant filter and its transaction: use em.find, em.count and the like`)
+const refuseRawAccess = (run: StagedRun, method: string): never =>
+  run.refuse(`em.${method} bypasses the action's tenant filter and its transaction: use em.find, em.count and the like`)
 
-const refuseDiscarding = (method: string, changed: AnyEntity | undefined): void => {
-  if (changed === undefined) return
-  refuse(
-    `em.${method} would discard a change of ${metaOf(changed).className}, because ${AT_THE_END}: call it before the change`,
+/** Refuses a pessimistic lock, which needs a transaction. */
+export const checkLockMode = (run: StagedRun, lockMode: LockMode = LockMode.NONE): void => {
+  if (run.phase === "writing" || lockMode <= LockMode.OPTIMISTIC) return
+  run.refuse(
+    "an action holds no locks: instead of lockMode, give the entity a version (p.integer().version()), and change it",
   )
 }
 
@@ -60,13 +57,19 @@ const refuseWrites = (guarded: Methods<Guarded>, original: Methods): void => {
   const refuseAll = (names: ReadonlyArray<string>, refusal: typeof refuseStep) => {
     for (const name of names) {
       guarded[name] = function (...args) {
-        return this[RUN].phase === "writing" ? original[name]!.apply(this, args) : refusal(name, this, this[RUN])
+        return this[RUN].phase === "writing" ? original[name]!.apply(this, args) : refusal(this[RUN], name, this)
       }
     }
   }
   refuseAll(["flush", "transactional", ...TRANSACTION_STEPS], refuseStep)
   refuseAll(WRITES, refuseWrite)
   refuseAll(RAW_ACCESS, refuseRawAccess)
+  guarded["fork"] = function (options) {
+    const fork: EntityManager = original["fork"]!.call(this, options)
+    guard(fork, this[RUN])
+    const refuseChange = () => this[RUN].refuse(OF_A_FORK)
+    return Object.assign(fork, { persist: refuseChange, remove: refuseChange })
+  }
   guarded["withSessionContext"] = function (context, work, on) {
     const connection = on ?? original["getConnection"]!.call(this, "write")
     return original["withSessionContext"]!.call(this, context, work, connection)
@@ -79,25 +82,24 @@ const refuseWrites = (guarded: Methods<Guarded>, original: Methods): void => {
   }
 }
 
-/** Tells the run of each read, and refuses one that misses or overwrites a change. */
-const watchReads = (guarded: Methods<Guarded>): void => {
+/** Tells the run of each read, and refuses one that locks, or that misses or overwrites a flushed change. */
+const watchReads = (guarded: Methods<Guarded>, original: Methods): void => {
+  guarded["lock"] = async function (...args) {
+    checkLockMode(this[RUN], args[1])
+    return original["lock"]!.apply(this, args)
+  }
   for (const name of READS) {
     const read = guarded[name]!
     guarded[name] = async function (...args) {
       const [entityName, where, options] = args
       const run = this[RUN]
-      if (run.phase === "running" && options?.lockMode > LockMode.OPTIMISTIC)
-        refuse(
-          "an action holds no locks: instead of lockMode, give the entity a version (p.integer().version()), and change it",
-        )
+      checkLockMode(run, options?.lockMode)
       const meta = name === "populate" || options?.populate ? undefined : this.getMetadata().find(entityName)
       // An entity that is found by its key comes from the manager, with its changes.
       if (name !== "findOne" || meta === undefined || !Utils.extractPK(where, meta, true)) run.checkQuery(meta)
-      const mayOverwrite = name === "refresh" || options?.refresh === true
-      const changed = mayOverwrite ? changedEntities(this) : []
+      const overwritten = watchOverwrites(this, name, args)
       const result = await run.notePending(read.apply(this, args))
-      if (changed.length > 0)
-        refuseDiscarding(name, [...new Set(changed).difference(new Set(changedEntities(this)))][0])
+      if (run.hasDeferredFlush) refuseDiscarding(run, name, overwritten())
       return result
     }
   }
@@ -105,43 +107,49 @@ const watchReads = (guarded: Methods<Guarded>): void => {
 
 /** Tells the run of the entities that its manager will not write. */
 const watchStrays = (guarded: Methods<Guarded>, original: Methods): void => {
+  const guardedFork = guarded["fork"]!
   guarded["fork"] = function (options) {
     // `RequestContext.create` asks for a fork that stands for the current manager.
     if (options?.useContext === true) return this[RUN].em
-    const fork: EntityManager = original["fork"]!.call(this, { ...options, freshEventManager: false })
-    guard(fork, this[RUN])
+    const fork: EntityManager = guardedFork.call(this, { ...options, freshEventManager: false })
     this[RUN].watch(fork)
-    return Object.assign(fork, { persist: () => refuse(OF_A_FORK), remove: () => refuse(OF_A_FORK) })
+    return fork
   }
   guarded["clear"] = function () {
-    if (this === this[RUN].em && this[RUN].phase === "running") {
-      refuseDiscarding("clear", changedEntities(this)[0])
-      this[RUN].watch(this, knownEntities(this))
+    const run = this[RUN]
+    if (this === run.em && run.phase === "running") {
+      if (run.hasDeferredFlush) refuseDiscarding(run, "clear", changedEntities(this))
+      // No snapshot tells a discarded change of a reference or a collection from a later one.
+      const isComparable = (entity: object) => !isChanged(this, entity, this.getComparator().prepareEntity(entity))
+      run.watch(this, knownEntities(this).values().filter(isComparable))
     }
     original["clear"]!.call(this)
   }
   guarded["merge"] = function (...args) {
     const entity = args.find((argument) => Utils.isEntity(argument))
     if (entity !== undefined && wrap(entity, true).isManaged() && isChanged(this, entity))
-      refuseDiscarding("merge", entity)
+      refuseDiscarding(this[RUN], "merge", [entity])
     return original["merge"]!.apply(this, args)
   }
 }
 
 /** The prototypes of guarded managers. All runs share them, because wrapping the methods for each costs as much as its write. */
-const guardedPrototypes = new WeakMap<Methods, Methods<Guarded>>()
+const guardedPrototypes = { joined: new WeakMap<Methods, object>(), apart: new WeakMap<Methods, object>() }
 
-/** Makes a manager refuse every write that would commit by itself, and report its reads and forks to the run. */
+/** Makes a manager refuse every write that would commit by itself, and report its reads and forks to a joined run. */
 export const guard = (em: EntityManager, run: StagedRun): void => {
   if (run.limit !== null) limitReads(em, run.limit)
   const original: Methods = Object.getPrototypeOf(em)
-  if (!guardedPrototypes.has(original)) {
+  const prototypes = run.isJoined ? guardedPrototypes.joined : guardedPrototypes.apart
+  if (!prototypes.has(original)) {
     const prototype: Methods<Guarded> = Object.create(original)
     refuseWrites(prototype, original)
-    watchReads(prototype)
-    watchStrays(prototype, original)
-    guardedPrototypes.set(original, prototype)
+    if (run.isJoined) {
+      watchReads(prototype, original)
+      watchStrays(prototype, original)
+    }
+    prototypes.set(original, prototype)
   }
-  const guarded: Guarded = Object.setPrototypeOf(em, guardedPrototypes.get(original)!)
+  const guarded: Guarded = Object.setPrototypeOf(em, prototypes.get(original)!)
   guarded[RUN] = run
 }

@@ -1,7 +1,6 @@
 import type { AnyEntity } from "@mikro-orm/core"
 import { metaOf } from "./changes.ts"
 import { currentRun } from "./contexts.ts"
-import { refuse } from "./guard.ts"
 import type { StagedRun } from "./staged-run.ts"
 
 const watched = new WeakSet<AnyEntity>()
@@ -20,7 +19,9 @@ export const watchForOtherRuns = (entity: AnyEntity, owner: StagedRun): void => 
       const run = currentRun()
       if (run?.phase === "running" && run !== owner) {
         if (owner.phase !== "committed")
-          refuse(`this entity ${className} belongs to another run: find it again in each run, instead of keeping it`)
+          run.refuse(
+            `this entity ${className} belongs to another run: find it again in each run, instead of keeping it`,
+          )
         run.noteBorrowed(entity)
       }
       store.call(entity, next)

@@ -2,13 +2,15 @@
  * Makes the program's own manager, which its services and repositories hold, stand for the action's manager during a run.
  * Outside a run, every method does what MikroORM made it do.
  */
-import { type EntityManager, type MikroORM, TransactionPropagation } from "@mikro-orm/core"
+import { type EntityManager, IsolationLevel, type MikroORM, TransactionPropagation } from "@mikro-orm/core"
 import { errorText } from "../../base/error-text.ts"
+import { shortened } from "../../base/text.ts"
 import { changedEntities, metaOf } from "./changes.ts"
 import { callWithin, currentRun } from "./contexts.ts"
-import { isGuarded, type Methods, READS, refuse, refuseWrite, TRANSACTION_STEPS, WRITES } from "./guard.ts"
+import { refuseDiscarding, watchOverwrites } from "./discarding.ts"
+import { checkLockMode, isGuarded, type Methods, READS, refuseWrite, TRANSACTION_STEPS, WRITES } from "./guard.ts"
 import { watchForOtherRuns } from "./kept-entities.ts"
-import { isWrite, type OnStatement, watchConnection, watchKysely, watchQueryBuilder } from "./raw-access.ts"
+import { inspectQuery, type SqlWatcher, watchConnection, watchKysely, watchQueryBuilder } from "./raw-access.ts"
 import type { StagedRun } from "./staged-run.ts"
 
 /** A call of a method of one of the program's managers, during a run. */
@@ -28,17 +30,21 @@ const joinsRun = ({ run, resolved }: Call): boolean => resolved === run.em
 /** Refuses a write that commits by itself, unless it goes through a fork. */
 const beforeWrite = (call: Call): void => {
   const { run, resolved, name } = call
-  if (joinsRun(call)) refuseWrite(name)
+  if (joinsRun(call)) refuseWrite(run, name)
   run.unwatch(resolved)
-  if (resolved === resolved.config.get("context")(resolved.name)) run.reportOutsideWrite("a RequestContext of its own")
+  if (resolved === resolved.config.get("context")(resolved.name))
+    run.reports.outsideWrite("a RequestContext of its own")
 }
 
-const beforeStatement =
-  (call: Call): OnStatement =>
-  ({ writes }) => {
+const sqlWatcher = (call: Call): SqlWatcher => ({
+  onStatement: ({ writes }) => {
     if (writes) beforeWrite(call)
     else if (joinsRun(call)) call.run.checkQuery()
-  }
+  },
+  onProtection: (keywords) => {
+    if (joinsRun(call)) call.run.reports.ignoredProtection(`"${keywords}" in SQL`)
+  },
+})
 
 const write = (call: Call) => {
   beforeWrite(call)
@@ -50,6 +56,20 @@ const onActionsManager = (call: Call) => {
   if (!joinsRun(call)) return call.original()
   const result = (call.run.em as unknown as Methods)[call.name]!(...call.args)
   return result === call.run.em ? call.em : result
+}
+
+/** Reads through the action's manager, and refuses to overwrite one of its changes. */
+const read = async (call: Call): Promise<unknown> => {
+  const overwritten = watchOverwrites(call.run.em, call.name, call.args)
+  const result: unknown = await onActionsManager(call)
+  refuseDiscarding(call.run, call.name, overwritten())
+  return result
+}
+
+const clear = (call: Call) => {
+  const { run, name } = call
+  if (joinsRun(call) && run.phase === "running") refuseDiscarding(run, name, changedEntities(run.em))
+  return onActionsManager(call)
 }
 
 /** Makes a fork that writes outside the run. The run watches it until its first write, to notice a forgotten flush. */
@@ -72,7 +92,7 @@ const deferFlush = ({ run, em }: Call): void => {
   const own = new Set(changedEntities(run.em))
   const lost = changedEntities(em).find((entity) => !own.has(entity))
   if (lost !== undefined)
-    refuse(
+    run.refuse(
       `an entity ${metaOf(lost).className} from before this run was changed: find it again in each run, instead of keeping it`,
     )
   run.deferFlush(own)
@@ -81,33 +101,56 @@ const deferFlush = ({ run, em }: Call): void => {
 
 const SEPARATE_PROPAGATIONS = new Set([TransactionPropagation.REQUIRES_NEW, TransactionPropagation.NOT_SUPPORTED])
 
+/** The isolation levels that a run keeps, although each of its reads is a transaction of its own. */
+const KEPT_LEVELS = new Set([IsolationLevel.READ_UNCOMMITTED, IsolationLevel.READ_COMMITTED])
+
+/** How much of the program's error a refusal quotes, so that its advice fits into a delivery's reason. */
+const MAX_QUOTED = 500
+
 /** Runs the program's transaction as a part of the run's, unless the program asks for a separate one. */
 const transactional = async (call: Call): Promise<unknown> => {
   const [work, options] = call.args
   if (SEPARATE_PROPAGATIONS.has(options?.propagation)) return call.em.fork().transactional(work, options)
+  if (options?.isolationLevel && !KEPT_LEVELS.has(options.isolationLevel))
+    call.run.reports.ignoredProtection(`em.transactional with the level ${options.isolationLevel}`)
   try {
     const result: unknown = await work(call.em)
     deferFlush(call)
     return result
   } catch (error) {
     call.run.forbidCommit(
-      `em.transactional failed, and within an action it cannot be rolled back alone: check before you call it (${errorText(error)})`,
+      `em.transactional failed, and within an action it cannot be rolled back alone: check before you call it (${shortened(errorText(error), MAX_QUOTED)})`,
     )
     throw error
   }
 }
 
-const bareConnection = (call: Call) =>
-  joinsRun(call)
-    ? watchConnection(call.original(), () => call.run.reportOutsideWrite(`em.${call.name}()`))
-    : call.original()
+const bareConnection = (call: Call) => {
+  if (!joinsRun(call)) return call.original()
+  return watchConnection(call.original(), {
+    ...sqlWatcher(call),
+    onStatement: ({ writes }) => {
+      if (writes) call.run.reports.outsideWrite(`em.${call.name}()`)
+    },
+  })
+}
+
+const createQueryBuilder = (call: Call) =>
+  watchQueryBuilder(call.original(), sqlWatcher(call), (lockMode) => {
+    if (joinsRun(call)) checkLockMode(call.run, lockMode)
+  })
 
 const each = (names: ReadonlyArray<string>, method: (call: Call) => unknown) =>
   Object.fromEntries(names.map((name) => [name, method]))
 
 /** What each method of the program's managers does during a run. */
 const DURING_A_RUN: Readonly<Record<string, (call: Call) => unknown>> = {
-  ...each([...READS, "persist", "remove", "merge", "clear"], onActionsManager),
+  // The first two call `find` on the manager that they stand for.
+  ...each(["findAndCount", "findByCursor", ...READS], (call) =>
+    joinsRun(call) ? call.run.notePending(read(call)) : call.original(),
+  ),
+  ...each(["persist", "remove", "merge", "lock"], onActionsManager),
+  clear,
   ...each(TRANSACTION_STEPS, (call) => (joinsRun(call) ? onActionsManager(call) : write(call))),
   ...each(WRITES, write),
   ...each(["getConnection", "getDriver"], bareConnection),
@@ -115,10 +158,10 @@ const DURING_A_RUN: Readonly<Record<string, (call: Call) => unknown>> = {
   transactional: (call) => (joinsRun(call) ? call.run.notePending(transactional(call)) : write(call)),
   // A service also serves requests, where it must flush.
   flush: async (call) => (joinsRun(call) ? deferFlush(call) : write(call)),
-  createQueryBuilder: (call) => watchQueryBuilder(call.original(), beforeStatement(call)),
-  getKysely: (call) => watchKysely(call.original(), beforeStatement(call)),
+  createQueryBuilder,
+  getKysely: (call) => watchKysely(call.original(), sqlWatcher(call)),
   execute: async (call) => {
-    beforeStatement(call)({ writes: isWrite(call.args[0]) })
+    inspectQuery(call.args[0], sqlWatcher(call))
     return joinsRun(call) ? callWithin(undefined, call.original) : call.original()
   },
 }

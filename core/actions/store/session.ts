@@ -47,13 +47,21 @@ export interface Sessions {
   /** Runs `work` in a transaction, and rolls back if it throws. */
   readonly begin: <A>(work: (session: Session) => Promise<A>) => Promise<A>
   /**
-   * Runs `work` in a transaction, and rolls back if it throws. Unlike `begin`, it first takes the write lock on SQLite.
+   * Runs `work` in a transaction, and rolls back if it throws. Unlike `begin`, it first takes the write lock on SQLite,
+   * and its commit on PostgreSQL is durable.
    */
   readonly transaction: <A>(work: (session: Session) => Promise<A>) => Promise<A>
 }
 
 /** A no-op write. An SQLite transaction that reads first cannot write if another connection wrote meanwhile. */
 const TAKE_LOCK = "update blockwatcher_runs set number = ? where subject = ''"
+
+/**
+ * Makes a commit wait for the disk, and keeps any stricter setting. Each transaction asks, because a program can change the
+ * setting of any connection, and an operator that of a running server.
+ */
+const COMMIT_DURABLY =
+  "select set_config('synchronous_commit', 'on', true) where current_setting('synchronous_commit') = 'off'"
 
 const QUERY_ID = { queryId: "blockwatcher" }
 
@@ -103,7 +111,7 @@ const outside = (connection: SqlConnection, database: Database): Session =>
 const inside = (database: Database, on: Transaction): Session =>
   sessionOn(database, on, (query) => on.executeQuery(query))
 
-export const sessionsOf = (orm: MikroORM, database: Database): Sessions => {
+export const sessionsOf = (orm: MikroORM, database: Database, { hasDurableSessions = false } = {}): Sessions => {
   const connection = connectionOf(orm.em)
   // Not MikroORM's own transactions: after a COMMIT or ROLLBACK that fails, they never let go of the connection.
   const begin: Sessions["begin"] = async (work) => {
@@ -118,6 +126,7 @@ export const sessionsOf = (orm: MikroORM, database: Database): Sessions => {
     transaction: (work) =>
       begin(async (session) => {
         if (database === "sqlite") await session.run(TAKE_LOCK, [0])
+        else if (!hasDurableSessions) await session.run(COMMIT_DURABLY)
         return work(session)
       }),
   }

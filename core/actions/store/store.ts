@@ -11,6 +11,10 @@ export interface Store extends Transactions {
   readonly database: "sqlite" | "postgres"
   /** The entity property that holds the tenant. */
   readonly tenantProperty: string
+  /** False if the program's managers stay out of the runs of actions. */
+  readonly joinRuns?: boolean | undefined
+  /** Set if the runtime has opened the connections, and has told each to wait until a commit is on disk. */
+  readonly hasDurableSessions?: boolean
   /** Makes sure that the loss of what was just written would be noticed, if the database can lose commits. */
   readonly stamp?: Effect.Effect<void, StorageError> | undefined
   /**
@@ -26,7 +30,7 @@ export const makeStore = (
 ): Effect.Effect<Store, never, Scope.Scope> =>
   Effect.gen(function* () {
     const { name, database } = parts
-    const sessions = sessionsOf(parts.orm, database)
+    const sessions = sessionsOf(parts.orm, database, parts)
     const transactions = yield* makeTransactions(name, database, sessions)
     const parallel = database === "postgres" ? yield* makeTransactions(name, database, sessions) : transactions
     return { ...parts, ...transactions, writeInParallel: parallel.write }

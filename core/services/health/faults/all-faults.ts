@@ -28,8 +28,15 @@ const serverFaults = ({ storage, troubles }: Conditions): ReadonlyArray<Fault> =
   const fault = (trouble: Pick<Trouble, "cause" | "labels" | "detail"> & Pick<Fault, "since">): Fault => {
     // Only a network knows why a write failed.
     const detail = trouble.detail ?? (isOfDatabase(trouble) ? storage : null)
-    const { server: resource = null, plugin, setting, task: subject = plugin ?? setting } = trouble.labels
-    return troubleFault({ ...trouble, detail }, { kind: "server", resource, ...(subject && { subject }) })
+    const {
+      server: resource = null,
+      plugin,
+      setting,
+      action,
+      task: subject = plugin ?? setting ?? action,
+    } = trouble.labels
+    const found = troubleFault({ ...trouble, detail }, { kind: "server", resource, ...(subject && { subject }) })
+    return action === undefined ? found : { ...found, text: `action ${action}: ${found.text}` }
   }
   const own = troubles.filter(
     ({ cause, labels }) =>
