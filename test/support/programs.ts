@@ -179,6 +179,15 @@ export const PROGRAMS = {
     "@effect/sql-pg@4.0.6",
     "effect@4.1.0",
   ]),
+  // Other major versions of those, and libraries that find their transaction in the async context.
+  "other-database-clients": npmPackageWith("drizzle-orm", "1.0.0-rc.6", [
+    "pg@8.23.0",
+    "postgres@3.4.12",
+    "sequelize@6.37.8",
+    "cls-hooked@4.2.2",
+    "typeorm@1.1.4",
+    "typeorm-transactional@0.5.0",
+  ]),
   kcat: { commands: ["kcat"], apt: "kcat" },
   litecoind: { commands: ["litecoind"], apt: "litecoind" },
   "rabbitmq-server": {
