@@ -44,7 +44,7 @@ export {
 // Consume matches with an action, exactly once. `Schema` and `Redacted` serve programs that do not import Effect.
 export { Action, type ActionContext, type Calls, type EventOf, type Subscription } from "./actions/action.ts"
 export type { DatabaseClient } from "./actions/client/client.ts"
-export { fromDrizzle, fromEffectSql, fromKysely, fromPg, fromPrisma } from "./actions/client/libraries.ts"
+export { fromDrizzle, fromEffectSql, fromKysely, fromMikroOrm, fromPg, fromPrisma } from "./actions/client/libraries.ts"
 export { EventStore, type EventStoreOptions, PrepareFailed } from "./actions/event-store.ts"
 export { type EmittedEvent, EventType } from "./actions/event-type.ts"
 export {

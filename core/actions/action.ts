@@ -61,7 +61,7 @@ interface Definition<On, Tx> {
   readonly name: string
   readonly on: On
   /**
-   * The program's own client of the event store's PostgreSQL database, such as `fromDrizzle(db)`. Each run then gets a
+   * The program's own client of the event store's PostgreSQL database, such as `fromDrizzle` makes. Each run then gets a
    * transaction of that client as `tx`, and runs again if it conflicts with another writer. It cannot have `calls`.
    */
   readonly client?: DatabaseClient<Tx> | undefined
@@ -267,7 +267,7 @@ const onProblems = (on: ReadonlyArray<Subscription>): ReadonlyArray<Problem> => 
 
 const clientProblems = (client: DatabaseClient, calls: Operations): ReadonlyArray<Problem> => {
   if (typeof client?.transaction !== "function" || typeof client.query !== "function") {
-    const makers = "fromPg, fromDrizzle, fromKysely, fromPrisma or fromEffectSql"
+    const makers = "fromPg, fromDrizzle, fromKysely, fromPrisma, fromMikroOrm or fromEffectSql"
     return [{ path: "client", message: `must come from ${makers}, or have the functions transaction and query` }]
   }
   if (client.isolation !== undefined && !ISOLATION_LEVELS.includes(client.isolation))

@@ -3,6 +3,7 @@ import type { EntityManager } from "@mikro-orm/core"
 import { Clock, Effect, Predicate } from "effect"
 import type { DatabaseClient } from "./client/client.ts"
 import { clientFailed } from "./client/failure.ts"
+import { type JoinedRun, joinedRun } from "./client/mikro-orm.ts"
 import { findReach, sessionThrough } from "./client/session.ts"
 import { EmitRefused, type InvalidPayload } from "./error.ts"
 import type { EventType } from "./event-type.ts"
@@ -72,6 +73,13 @@ const emitThroughClient = Effect.fnUntraced(function* (
   })
 }, Effect.uninterruptible)
 
+/** Writes an event at once in the transaction of a run, so that a savepoint can roll it back. It inherits the run's tenant. */
+const emitInRun = ({ store, session, cause }: JoinedRun, event: NewEvent, now: number) =>
+  Effect.tryPromise({
+    try: () => writeEvents(session, [{ ...event, tenant: cause.tenant ?? event.tenant, depth: cause.depth + 1 }], now),
+    catch: (error) => clientFailed(store.name, "emit an event", error),
+  }).pipe(Effect.uninterruptible)
+
 const WITHOUT_EM = ". Without em, the event commits even if your writes roll back"
 
 /** Writes an event in the transaction of `em`. If `em` stands for an action's manager, the event commits with that run. */
@@ -135,7 +143,9 @@ export const makeEmit = (written: Store, registry: Registry, runner: Runner): Em
         )
       }
       const now = yield* Clock.currentTimeMillis
-      if (client !== undefined || tx !== undefined) yield* emitThroughClient(written, event, now, options)
+      const run = joinedRun(tx ?? em)
+      if (run?.store === written) yield* emitInRun(run, event, now)
+      else if (client !== undefined || tx !== undefined) yield* emitThroughClient(written, event, now, options)
       else if (em !== undefined) yield* emitThroughManager(written, event, now, em)
       else {
         currentRun()?.reports.outsideWrite("the runtime's emit, instead of the action's")

@@ -2,7 +2,7 @@
 import { Effect } from "effect"
 import { EventStoreUnusable } from "../store/error.ts"
 import type { Store } from "../store/store.ts"
-import type { DatabaseClient } from "./client.ts"
+import type { DatabaseClient, Isolation } from "./client.ts"
 import { clientFailed, databaseErrorIn } from "./failure.ts"
 import { findReach, ON_SQLITE } from "./session.ts"
 import { ClientTransaction } from "./transaction.ts"
@@ -19,8 +19,11 @@ export const POOL_IS_FULL = {
 export interface CheckedClient {
   /** The store's schema, quoted. */
   readonly schema: string
-  /** Whether `tx` refuses statements once its transaction has ended. */
+  /** Whether an action's statements are refused once its transaction has ended. */
   readonly revokesTransactions: boolean
+  readonly isolation: Isolation
+  /** A model whose queries the client runs outside their transaction, if there is one. */
+  readonly leavingModel: string | undefined
 }
 
 /** The rights that a run's last statements need. */
@@ -49,7 +52,17 @@ interface Access {
   readonly missing: string | null
 }
 
-/** Tries one transaction of a client, and refuses the client unless it may write the store's tables. */
+/** The level of a client that names none. It is never lower than that of the client's own transaction `tx`. */
+const defaultIsolation = async (client: DatabaseClient, tx: unknown): Promise<Isolation> => {
+  const rows = await client.query(
+    tx,
+    "select 1 as found where current_setting('transaction_isolation') = 'serializable'",
+    [],
+  )
+  return rows?.length === 1 ? "serializable" : "repeatable read"
+}
+
+/** Tries the transactions of a client, and refuses the client unless it may write the store's tables. */
 export const checkClient = (
   store: Store,
   action: string,
@@ -59,12 +72,19 @@ export const checkClient = (
     new EventStoreUnusable({ store: store.name, reason: `the client of action "${action}" ${problem}`, ...rest })
   const failed = (cause: unknown) => clientFailed(store.name, "check a client", cause)
   const attempt = <A>(work: () => PromiseLike<A>) => Effect.tryPromise({ try: work, catch: failed })
+  const begin = Effect.fnUntraced(function* (isolation: Isolation | null) {
+    const transaction = new ClientTransaction(client, { timeoutMs: CONNECTION_WAIT_MS, isolation, tenant: null })
+    yield* Effect.addFinalizer(() => Effect.promise(() => transaction.abandon()))
+    yield* attempt(() => transaction.opened)
+    return transaction
+  })
+  const tryOut = <A>(work: (tx: unknown) => PromiseLike<A>) =>
+    Effect.scoped(Effect.flatMap(begin(null), ({ tx }) => attempt(() => work(tx))))
 
   return Effect.gen(function* () {
     if (store.database === "sqlite") return yield* unusable(ON_SQLITE)
-    const transaction = new ClientTransaction(client, CONNECTION_WAIT_MS)
-    yield* Effect.addFinalizer(() => Effect.promise(() => transaction.abandon()))
-    yield* attempt(() => transaction.opened)
+    const isolation = client.isolation ?? (yield* tryOut((tx) => defaultIsolation(client, tx)))
+    const transaction = yield* begin(isolation)
     const { tx } = transaction
     const reach = yield* findReach(store, client, tx)
     if ("problem" in reach) return yield* unusable(reach)
@@ -84,13 +104,22 @@ export const checkClient = (
       )
     }
     yield* attempt(() => transaction.commit(async () => {}))
-    const revokesTransactions = yield* Effect.promise(() =>
-      Promise.try(() => client.query(tx, "select 1", [])).then(
-        () => false,
-        (error) => databaseErrorIn(error) === undefined && failed(error).failure === "refused",
-      ),
-    )
-    return { schema, revokesTransactions }
+    const revokesTransactions =
+      client.neverFallsBack === true &&
+      (yield* Effect.promise(() =>
+        Promise.try(() => client.query(tx, "select 1", [])).then(
+          () => false,
+          (error) => databaseErrorIn(error) === undefined && failed(error).failure === "refused",
+        ),
+      ))
+    if (client.isolation === undefined) {
+      yield* Effect.logWarning(
+        `the client of action "${action}" names no isolation, so its runs get ${isolation}; give it the option isolation: ` +
+          '"read committed" if the action updates atomically or locks before it reads, and otherwise "serializable"',
+      )
+    }
+    const leavingModel = client.findLeavingModel && (yield* tryOut(client.findLeavingModel))
+    return { schema, revokesTransactions, isolation, leavingModel }
   }).pipe(
     Effect.scoped,
     Effect.catchTag("StoreFailed", (cause) =>

@@ -1,9 +1,11 @@
 /**
  * The program's own client of the event store's PostgreSQL database. An action with a client runs in one of its
- * transactions, which also records that the delivery was handled. `fromPg`, `fromDrizzle`, `fromKysely`, `fromPrisma` and
- * `fromEffectSql` make one, and any other library needs two functions.
+ * transactions, which also records that the delivery was handled. `fromPg`, `fromDrizzle`, `fromKysely`, `fromPrisma`,
+ * `fromMikroOrm` and `fromEffectSql` make one, and any other library needs two functions. The action runs in the async
+ * context in which `work` is called, so services that find their transaction there join it.
  *
  * @example
+ * // This needs postgres.js 4, because version 3 writes outside the transaction after a lost connection.
  * const client: DatabaseClient<postgres.TransactionSql> = {
  *   isolation: "read committed",
  *   transaction: (work) => sql.begin(work),
@@ -19,14 +21,23 @@ export interface DatabaseClient<Tx = any> extends ClientOptions {
   readonly isContextual?: true
   /** @internal The library's command that drops the tables which it does not know. */
   readonly schemaTool?: string
+  /** @internal Set if code that outlives a transaction cannot fall back to the pool, as it does with Sequelize's CLS. */
+  readonly neverFallsBack?: true
+  /** @internal Writes the changes that the library has collected, as the last step of the action. */
+  readonly flushRun?: (tx: Tx) => PromiseLike<unknown>
+  /** @internal Names a model whose queries run outside this transaction, if there is one. It aborts the transaction. */
+  readonly findLeavingModel?: ((tx: Tx) => Promise<string | undefined>) | undefined
 }
 
 /** The work of a transaction. */
 export interface Work<Tx> {
   (tx: Tx): Promise<void>
   /** Hands over the work's first statements to a client that sends them with its `begin`, which saves two round trips. */
-  readonly takeFirstStatements?: () => ReadonlyArray<string>
+  readonly takeFirstStatements?: (() => ReadonlyArray<string>) | undefined
 }
+
+/** What a client's `transaction` resolves to if it has seen PostgreSQL confirm the commit, which saves a check. */
+export const COMMITTED = Symbol("committed")
 
 export const ISOLATION_LEVELS = ["read committed", "repeatable read", "serializable"] as const
 
@@ -41,7 +52,7 @@ export interface ClientOptions {
   readonly isolation?: Isolation | undefined
   /**
    * How many connections the client's pool has. Actions take at most half of them, so that the program's requests go on.
-   * The default is the `max` of a pool that `fromPg` or `fromDrizzle` gets, and otherwise 10.
+   * The default is the `max` of a pool that `fromPg`, `fromDrizzle` or `fromMikroOrm` gets, and otherwise 10.
    */
   readonly poolSize?: number | undefined
 }

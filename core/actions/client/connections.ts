@@ -1,5 +1,6 @@
 /* Shares the connections of the program's clients among the runs of actions. */
 import { Effect, Exit, Schema, Scope, Semaphore } from "effect"
+import { CAUSES } from "../../model/causes.ts"
 import { makeTrouble } from "../../plugin/trouble.ts"
 import type { Action } from "../action.ts"
 import type { EventStoreUnusable } from "../store/error.ts"
@@ -24,7 +25,7 @@ export interface RunTransaction extends CheckedClient {
 }
 
 /** Begins a run's transaction, which rolls back when the scope closes unless it has committed. */
-export type Begin = Effect.Effect<RunTransaction, NoConnection, Scope.Scope>
+export type Begin = (tenant: string | null) => Effect.Effect<RunTransaction, NoConnection, Scope.Scope>
 
 const makeBegin = Effect.fnUntraced(function* (
   store: Store,
@@ -46,32 +47,42 @@ const makeBegin = Effect.fnUntraced(function* (
     return new NoConnection({ reason: `its client got no connection from its pool: ${reason}` })
   }
 
-  return Effect.suspend(() => {
-    // The permits outlive the run if the action keeps its connection.
-    const permits = Scope.makeUnsafe()
-    let transaction: ClientTransaction | undefined
-    const giveBack = async () => {
-      await transaction?.abandon()
-      Effect.runFork(Scope.close(permits, Exit.void))
-    }
-    const open = Effect.gen(function* () {
-      yield* Effect.addFinalizer(() => Effect.sync(giveBack))
-      for (const limit of limits) yield* Scope.provide(limit.takeScoped(1), permits)
-      const begun = (transaction = new ClientTransaction(client, timeoutMs))
-      yield* Effect.tryPromise({ try: () => begun.opened, catch: failed })
-      isTroubled = false
-      setTrouble(null)
-      return { ...checked, transaction: begun, session: sessionThrough(client, begun.tx, checked.schema) }
-    })
-    const tooLong = () =>
-      new NoConnection({
-        reason:
-          transaction === undefined
-            ? "other runs hold or await the half of the client's pool that actions may use"
-            : `its client ${POOL_IS_FULL.problem}`,
+  return (tenant) =>
+    Effect.suspend(() => {
+      // The permits outlive the run if the action keeps its connection.
+      const permits = Scope.makeUnsafe()
+      let transaction: ClientTransaction | undefined
+      const giveBack = async () => {
+        await transaction?.abandon()
+        Effect.runFork(Scope.close(permits, Exit.void))
+      }
+      const open = Effect.gen(function* () {
+        yield* Effect.addFinalizer(() => Effect.sync(giveBack))
+        for (const limit of limits) yield* Scope.provide(limit.takeScoped(1), permits)
+        const begun = (transaction = new ClientTransaction(client, { timeoutMs, isolation: checked.isolation, tenant }))
+        yield* Effect.tryPromise({ try: () => begun.opened, catch: failed })
+        isTroubled = false
+        setTrouble(null)
+        return { ...checked, transaction: begun, session: sessionThrough(client, begun.tx, checked.schema) }
       })
-    return Effect.tapError(Effect.timeoutOrElse(open, { duration: CONNECTION_WAIT_MS, orElse: tooLong }), report)
-  })
+      const tooLong = () =>
+        new NoConnection({
+          reason:
+            transaction === undefined
+              ? "other runs hold or await the half of the client's pool that actions may use"
+              : `its client ${POOL_IS_FULL.problem}`,
+        })
+      return Effect.tapError(Effect.timeoutOrElse(open, { duration: CONNECTION_WAIT_MS, orElse: tooLong }), report)
+    })
+})
+
+/** Shows a fault instead of refusing the client, because 0.9.0 accepted it, and its actions may not use that model. */
+const reportLeavingModel = Effect.fnUntraced(function* (action: string, model: string) {
+  const { text, remedy } = CAUSES.action_client_leaves_transaction
+  const detail = `an extension of Prisma does so for the model ${model}`
+  const setTrouble = yield* makeTrouble({ action })
+  setTrouble("action_client_leaves_transaction", detail)
+  yield* Effect.logError(`action ${action}: ${text}: ${detail}. ${remedy}`)
 })
 
 /**
@@ -91,6 +102,8 @@ export const openClients = Effect.fnUntraced(function* (
   const begins = new Map<string, Begin>()
   for (const { action, client } of users) {
     if (!checked.has(client)) checked.set(client, yield* checkClient(store, action.name, client))
+    const { leavingModel } = checked.get(client)!
+    if (leavingModel !== undefined) yield* reportLeavingModel(action.name, leavingModel)
     const limits = users.length === 1 ? [ofAll] : [Semaphore.makeUnsafe(Math.max(1, share - 1)), ofAll]
     begins.set(action.name, yield* makeBegin(store, action, client, checked.get(client)!, limits))
   }

@@ -10,6 +10,9 @@ export interface PgConnection {
 
 const ENDS_TRANSACTION = /^\s*(commit|end|abort|rollback)(\s+(work|transaction))?[\s;]*$/i
 
+export const RUN_HAS_ENDED =
+  "the transaction of this run has ended: await each statement, and stay within the action's timeoutMs"
+
 const ignore = () => {}
 
 /** Keeps a lost connection from ending the process, as an event without a listener would. Its next statement fails instead. */
@@ -28,7 +31,7 @@ export const lend = async <Connection extends PgConnection>(
     if (isLent && !ENDS_TRANSACTION.test(args[0]?.text ?? args[0])) return connection.query(...args)
     const reason = isLent
       ? "an action must not end its transaction, which commits when it succeeds: use a savepoint, or throw to roll back"
-      : "the transaction of this run has ended: await each statement, and stay within the action's timeoutMs"
+      : RUN_HAS_ENDED
     return Promise.reject(new Error(reason))
   }
   try {

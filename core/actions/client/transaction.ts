@@ -1,4 +1,5 @@
-import type { DatabaseClient } from "./client.ts"
+import { AsyncLocalStorage } from "node:async_hooks"
+import { COMMITTED, type DatabaseClient, type Isolation } from "./client.ts"
 
 /** A setting that is `on` only within the transaction of a run. */
 export const IN_RUN = "blockwatcher.in_run"
@@ -6,9 +7,23 @@ export const IN_RUN = "blockwatcher.in_run"
 /** How much later than the runner the database gives a run up, in ms. It does so only if the process is frozen or cut off. */
 const GRACE_MS = 2_000
 
-const settingsFor = (timeoutMs: number): string =>
+/** How a transaction begins. */
+export interface TransactionSettings {
+  readonly timeoutMs: number
+  /** Null leaves the level to the client. */
+  readonly isolation: Isolation | null
+  /** The tenant, for the program's policies of row-level security. Null stands for all tenants. */
+  readonly tenant: string | null
+}
+
+/** A text as an expression of SQL. Statements that are sent together have no parameters, and no library misreads hex. */
+const textOf = (text: string): string => `convert_from(decode('${Buffer.from(text).toString("hex")}', 'hex'), 'utf8')`
+
+const settingsFor = ({ timeoutMs, tenant }: TransactionSettings): string =>
   `select concat(set_config('${IN_RUN}', 'on', true), set_config('statement_timeout', '${timeoutMs}', true),
     set_config('idle_in_transaction_session_timeout', '${timeoutMs + GRACE_MS}', true),
+    set_config('blockwatcher.tenant', ${textOf(tenant ?? "")}, true),
+    set_config('blockwatcher.all_tenants', '${tenant === null ? "on" : ""}', true),
     case current_setting('synchronous_commit') when 'off' then set_config('synchronous_commit', 'on', true) end)`
 
 /** Makes a client roll its transaction back. */
@@ -25,6 +40,7 @@ export class ClientTransaction {
   readonly #opened = Promise.withResolvers<void>()
   readonly #decision = Promise.withResolvers<Decision>()
   #tx: unknown
+  #inCallback: ReturnType<typeof AsyncLocalStorage.snapshot> | undefined
   #isCommitting = false
   /** The promise of the action's function while it is pending. It can outlast the run. */
   #working: Promise<unknown> | undefined
@@ -32,13 +48,11 @@ export class ClientTransaction {
   readonly ended: Promise<unknown>
 
   /** Begins the transaction, as soon as the client has a connection. */
-  constructor(client: DatabaseClient, timeoutMs: number) {
+  constructor(client: DatabaseClient, settings: TransactionSettings) {
     this.#client = client
     let failure: unknown
-    const firstStatements = [
-      `set transaction isolation level ${client.isolation ?? "repeatable read"}`,
-      settingsFor(timeoutMs),
-    ]
+    const firstStatements = [settingsFor(settings)]
+    if (settings.isolation !== null) firstStatements.unshift(`set transaction isolation level ${settings.isolation}`)
     const work = (tx: unknown) => this.#hold(tx, firstStatements).catch((error) => Promise.reject((failure = error)))
     work.takeFirstStatements = () => firstStatements.splice(0)
     // A client may swallow the error of `work`, or report instead that its rollback failed.
@@ -57,11 +71,17 @@ export class ClientTransaction {
     return this.#tx
   }
 
+  /** Calls a function in the async context of the library's callback, where the program's services look for their transaction. */
+  within<A>(work: () => A): A {
+    return this.#inCallback!(work)
+  }
+
   async #hold(tx: unknown, firstStatements: ReadonlyArray<string>): Promise<void> {
     // A second transaction would record the delivery as handled without the action's writes.
     if (this.#tx !== undefined)
       throw new Error("the client must not repeat a transaction, because the runner does that")
     this.#tx = tx ?? null
+    this.#inCallback = AsyncLocalStorage.snapshot()
     for (const sql of firstStatements) await this.#client.query(tx, sql, [])
     this.#opened.resolve()
     const lastStatements = await this.#decision.promise
@@ -83,11 +103,11 @@ export class ClientTransaction {
     this.#working = Promise.allSettled([result]).then(() => (this.#working = undefined))
   }
 
-  /** Runs the last statements, and commits. */
-  async commit(lastStatements: () => Promise<void>): Promise<void> {
+  /** Runs the last statements, and commits. Returns whether the client has seen PostgreSQL confirm that. */
+  async commit(lastStatements: () => Promise<void>): Promise<boolean> {
     this.#isCommitting = true
     this.#decision.resolve(lastStatements)
-    await this.ended
+    return (await this.ended) === COMMITTED
   }
 
   /** Rolls back, unless the commit has begun. Resolves when the action no longer keeps the connection. */

@@ -1,10 +1,14 @@
 import { Cause, type Context, Effect, type Scope } from "effect"
 import { codeOf } from "../../storage/error.ts"
 import type { Action, ActionContext } from "../action.ts"
+import type { Isolation } from "../client/client.ts"
 import type { Begin, RunTransaction } from "../client/connections.ts"
-import { clientFailed, databaseErrorIn } from "../client/failure.ts"
+import { clientFailed, databaseErrorIn, SERIALIZATION_FAILURE } from "../client/failure.ts"
 import { ON_PROMISE } from "../client/handler.ts"
+import { noteRun } from "../client/mikro-orm.ts"
 import { StagingRefused } from "../error.ts"
+import { continueIn } from "../staging/contexts.ts"
+import type { StoreFailed } from "../store/error.ts"
 import type { Store } from "../store/store.ts"
 import { commitThroughClient } from "./commit-through-client.ts"
 import type { OutsideWrites } from "./outside-writes.ts"
@@ -17,7 +21,7 @@ const UNIQUE_VIOLATION = "23505"
 
 const CHANGED_ENTITIES = "an action with a client cannot change entities: write through its tx"
 
-/** Calls an action's `run` with the transaction of its client. */
+/** Calls an action's `run` with the transaction of its client, as if from the library's callback. */
 const runIn = (
   { transaction, revokesTransactions }: RunTransaction,
   action: Action<unknown, Scope.Scope>,
@@ -25,9 +29,21 @@ const runIn = (
 ) => {
   const onPromise = revokesTransactions ? undefined : (promise: Promise<unknown>) => transaction.keepFor(promise)
   const keeping = Object.assign(context, { [ON_PROMISE]: onPromise })
-  return action.client!.isContextual
-    ? Effect.provideContext(action.run(keeping), transaction.tx as Context.Context<never>)
-    : action.run(Object.assign(keeping, { tx: transaction.tx }))
+  const { tx } = transaction
+  const { isContextual, flushRun } = action.client!
+  const run = Effect.suspend(() =>
+    isContextual
+      ? Effect.provideContext(action.run(keeping), tx as Context.Context<never>)
+      : action.run(Object.assign(keeping, { tx })),
+  ).pipe(Effect.scoped)
+  const flushed =
+    flushRun === undefined
+      ? run
+      : Effect.andThen(
+          run,
+          Effect.promise(() => flushRun(tx)),
+        )
+  return continueIn((start) => transaction.within(start), flushed)
 }
 
 /** Judges a failure by the database's own error, which libraries wrap. */
@@ -38,16 +54,21 @@ const classify = (store: string, cause: Cause.Cause<unknown>): RunFailure => {
   return error.failure === "conflict" ? { kind: "conflict", error } : { kind: "error", cause: Cause.fail(ofDatabase) }
 }
 
+const adviceOn = ({ cause }: StoreFailed, isolation: Isolation): string | undefined =>
+  codeOf(cause) === SERIALIZATION_FAILURE && isolation !== "read committed"
+    ? 'if a row is busy, update it atomically or lock it, and give the client the option isolation: "read committed"'
+    : undefined
+
 /** The writes of an action with a client, which holds a transaction open for each run. */
 export const clientWrites =
   (action: Action<unknown, Scope.Scope>, begin: Begin, written: Store, outsideWrites: OutsideWrites): BeginWrites =>
   (job, event) =>
-    Effect.map(begin, (open): RunWrites => {
+    Effect.map(begin(job.claimed.tenant), (open): RunWrites => {
+      noteRun(open.transaction.tx, { store: written, session: open.session, cause: job.claimed })
       // The action may read through `em`. The staging notices a change of an entity, which the commit would lose.
       const staging = stagingOf(job, event, written, outsideWrites)
       return {
-        run: (context) =>
-          staging.collect(Effect.scoped(Effect.suspend(() => runIn(open, action, { ...context, em: staging.em })))),
+        run: (context) => staging.collect(runIn(open, action, { ...context, em: staging.em })),
         joinedEvents: staging.events,
         commit: (records) =>
           staging.hasChanges()
@@ -58,6 +79,7 @@ export const clientWrites =
           void open.transaction.abandon()
         },
         classify: (cause) => classify(written.name, cause),
+        adviceOn: (conflict) => adviceOn(conflict, open.isolation),
         rerunsAfter: ({ cause }) => (codeOf(cause) === UNIQUE_VIOLATION ? RERUNS_OF_DUPLICATE : RERUNS),
       }
     })

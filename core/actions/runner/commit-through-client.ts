@@ -2,7 +2,7 @@ import { Effect } from "effect"
 import type { Action } from "../action.ts"
 import { CONNECTION_WAIT_MS } from "../client/check.ts"
 import type { RunTransaction } from "../client/connections.ts"
-import { clientFailed, databaseErrorIn } from "../client/failure.ts"
+import { ABORTED, clientFailed, databaseErrorIn } from "../client/failure.ts"
 import { LeftTransaction } from "../client/handler.ts"
 import { IN_RUN } from "../client/transaction.ts"
 import { codeOf } from "../../storage/error.ts"
@@ -60,9 +60,6 @@ const recordRun = async (
 
 const OPERATION = "commit a run"
 
-/** PostgreSQL's code for a statement after one that has failed. */
-const ABORTED = "25P02"
-
 const SWALLOWED =
   "a statement of the action failed, which aborts its transaction, but the action went on; " +
   "await each statement, and catch its error only around a nested transaction or a savepoint"
@@ -86,11 +83,11 @@ export const commitThroughClient = Effect.fnUntraced(function* (
     const reason = "the database did not answer the client"
     return new StoreFailed({ store: written.name, operation: OPERATION, failure: "away", reason, cause: reason })
   }
-  yield* Effect.tryPromise({ try: () => transaction.commit(lastStatements), catch: failed }).pipe(
+  const isConfirmed = yield* Effect.tryPromise({ try: () => transaction.commit(lastStatements), catch: failed }).pipe(
     // The program's connections may wait for a silent server for ever. The handled record tells a rerun what happened.
     Effect.timeoutOrElse({ duration: timeoutMs + CONNECTION_WAIT_MS, orElse: unanswered }),
   )
-  if (isOwn) return
+  if (isOwn || isConfirmed) return
   // After a failed statement, PostgreSQL answers a commit by rolling back, which some clients report as a success.
   const handled = yield* written.read("read delivery records", (own) => readHandled(own, [job.run.key]))
   if (handled.size === 0) return yield* failed(new Error(SWALLOWED))

@@ -112,9 +112,11 @@ const runUntilOver = Effect.fnUntraced(function* (
   let leasedAt = yield* Clock.currentTimeMillis
   let result = yield* runUnlessOvertaken(job, task, running)
   for (let reruns = 0; result.kind === "rerun"; reruns++) {
-    const { error, ms, limit } = result
-    if (reruns >= limit)
-      return { kind: "retry", reason: `it conflicted with other changes ${reruns} times: ${error.reason}` }
+    const { error, ms, limit, advice } = result
+    if (reruns >= limit) {
+      const reason = `it conflicted with other changes ${reruns} times: ${error.reason}`
+      return { kind: "retry", reason: advice === undefined ? reason : `${reason}; ${advice}` }
+    }
     // After a pause shorter than a commit, the same runs conflict again. It keeps the slot, so fewer new runs start.
     const delays = { initialBackoffMs: Math.max(RERUN_MS.least, ms), maxBackoffMs: RERUN_MS.most }
     const pause = Effect.sleep(retryDelayMs(delays, reruns + 1, yield* Random.next, null))

@@ -29,6 +29,7 @@ export interface Rerun {
   readonly error: StoreFailed
   readonly ms: number
   readonly limit: number
+  readonly advice: string | undefined
 }
 
 /** Why a run failed, and for a bug its file and line. */
@@ -97,7 +98,7 @@ const runAndCommit = Effect.fnUntraced(function* (
 ): Effect.fn.Return<JobResult | Rerun> {
   const rerun = (error: StoreFailed, ms: number): Rerun => {
     running.metrics.ended(action.name, "conflict")
-    return { kind: "rerun", error, ms, limit: writes.rerunsAfter(error) }
+    return { kind: "rerun", error, ms, limit: writes.rerunsAfter(error), advice: writes.adviceOn?.(error) }
   }
   const ran = yield* Effect.exit(Effect.interruptible(runAction(job, action, event, writes, running)))
   if (Exit.isFailure(ran)) return yield* cutOff(job, ran.cause)

@@ -31,6 +31,8 @@ export interface RunWrites {
   readonly classify: (cause: Cause.Cause<unknown>) => RunFailure
   /** How often the run is repeated after such a conflict, before that counts as a failed attempt. */
   readonly rerunsAfter: (conflict: StoreFailed) => number
+  /** What the program can do if such a conflict recurs. */
+  readonly adviceOn?: (conflict: StoreFailed) => string | undefined
 }
 
 /** Begins the writes of a run for the event with this id. No transaction outlasts the scope. */

@@ -4,7 +4,7 @@
  */
 import { AsyncLocalStorage } from "node:async_hooks"
 import { type EntityManager, RequestContext, TransactionContext } from "@mikro-orm/core"
-import { Effect, Fiber } from "effect"
+import { Effect, type Exit, Fiber } from "effect"
 import { CallersTransaction } from "../store/callers-transaction.ts"
 import type { StagedRun } from "./staged-run.ts"
 
@@ -38,6 +38,28 @@ export const runWithin = <A, E, R>(run: StagedRun | undefined, work: Effect.Effe
     Effect.contextWith((services) => {
       const fiber = callWithin(run, () => Effect.runForkWith<R>(services)(work))
       return fiber.pollUnsafe() ?? Effect.onInterrupt(restore(Fiber.join(fiber)), () => Fiber.interrupt(fiber))
+    }),
+  )
+
+/**
+ * Goes on with the current run in the async context that `enter` restores. The result returns through a promise, because
+ * with cls-hooked, a fiber that is resumed directly would take that context along to other runs.
+ */
+export const continueIn = <A, E, R>(
+  enter: <B>(start: () => B) => B,
+  work: Effect.Effect<A, E, R>,
+): Effect.Effect<A, E, R> =>
+  Effect.uninterruptibleMask((restore) =>
+    Effect.contextWith((services) => {
+      const run = runs.getStore()
+      const fiber = enter(() => runs.run(run, () => Effect.runForkWith<R>(services)(work)))
+      const ended = Effect.promise(() => new Promise<Exit.Exit<A, E>>((resolve) => fiber.addObserver(resolve)))
+      const interrupt = () =>
+        Effect.andThen(
+          Effect.sync(() => fiber.interruptUnsafe()),
+          ended,
+        )
+      return Effect.flatten(Effect.onInterrupt(restore(ended), interrupt))
     }),
   )
 

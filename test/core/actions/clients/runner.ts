@@ -16,10 +16,15 @@ import { add, handlerFor, type Ledger, LIBRARIES, type Library, type Opening } f
 
 export interface Task extends Opening {
   readonly library: Library
+  /** Set if the library's MikroORM is also the event store. */
+  readonly isStore?: true
   readonly storageUrl: string
   /** The folder of the files that name points. */
   readonly points: string
 }
+
+export const storeOf = ({ isStore, url }: Task, { orm }: Ledger): ReturnType<typeof EventStore.postgres> =>
+  isStore ? EventStore.layer(orm) : EventStore.postgres(`${url}?schema=blockwatcher`)
 
 export type Point = "between-writes" | "after-write" | "before-commit" | "after-commit"
 
@@ -79,9 +84,10 @@ if (import.meta.main) {
     if (order === WAIT) await Promise.all([once(process, "SIGCONT"), console.log("waits")])
     else if (order !== undefined) process.kill(process.pid, order)
   }
-  const actions = actionsOf(await LIBRARIES[task.library](task), reach)
+  const ledger = await LIBRARIES[task.library](task)
+  const actions = actionsOf(ledger, reach)
   await Actions.layer({ actions, settings: { concurrency: 16, drainTimeoutMs: 5_000, retentionMs: 3_600_000 } }).pipe(
-    Layer.provide([EventStore.postgres(`${task.url}?schema=blockwatcher`), layerPostgres({ url: task.storageUrl })]),
+    Layer.provide([storeOf(task, ledger), layerPostgres({ url: task.storageUrl })]),
     Layer.tap(() => Effect.sync(() => console.log("started"))),
     Layer.launch,
     Effect.runPromise,

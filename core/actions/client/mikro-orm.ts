@@ -1,0 +1,123 @@
+/* Runs an action in a transaction of MikroORM, which the program's managers find in MikroORM's own async context. */
+import type { EntityManager, IsolationLevel, TransactionEventArgs } from "@mikro-orm/core"
+import type { PostgreSqlConnection } from "@mikro-orm/postgresql"
+import { releaseBrokenClients } from "../../storage/postgres/broken-clients.ts"
+import type { NewEvent } from "../store/outbox.ts"
+import type { Session } from "../store/session.ts"
+import type { Store } from "../store/store.ts"
+import { type DatabaseClient, type Isolation, ISOLATION_LEVELS } from "./client.ts"
+import { RUN_HAS_ENDED } from "./revocable.ts"
+
+/** The `tx` of the run to which each transaction context belongs. Every savepoint has a context of its own. */
+const owners = new WeakMap<object, EntityManager>()
+
+/** The `tx` of the run in whose transaction a manager writes now, if any. */
+const joinedTransaction = (em: unknown): object | undefined =>
+  owners.get((em as Partial<EntityManager> | undefined)?.getTransactionContext?.() as object)
+
+/** What a service needs to emit an event as a part of a run. */
+export interface JoinedRun {
+  readonly store: Store
+  readonly session: Session
+  readonly cause: Pick<NewEvent, "tenant" | "depth">
+}
+
+const runs = new WeakMap<object, JoinedRun>()
+
+/** Notes which run a transaction serves, if it is one of MikroORM. */
+export const noteRun = (tx: unknown, run: JoinedRun): void => {
+  const owner = joinedTransaction(tx)
+  if (owner !== undefined) runs.set(owner, run)
+}
+
+/** The run in whose transaction a manager writes now, if any. */
+export const joinedRun = (em: unknown): JoinedRun | undefined => runs.get(joinedTransaction(em)!)
+
+/** Runs a statement of the runtime. MikroORM's placeholder is `?`. */
+export const queryThroughManager: DatabaseClient["query"] = (em, sql, values) => {
+  const inOrder = Array.from(sql.matchAll(/\$(\d+)/g), ([, number]) => values[Number(number) - 1])
+  return em.execute(sql.replaceAll(/\$\d+/g, "?"), inOrder)
+}
+
+const refuseStep = (name: string): never => {
+  throw new Error(
+    `em.${name} would leave the transaction of the action, which commits when it succeeds: use em.transactional`,
+  )
+}
+
+/** Refuses a nested transaction that asks for a stricter level than the run has, because a savepoint ignores its level. */
+const requireLevel = async (em: EntityManager, wanted: string): Promise<void> => {
+  const rows = await queryThroughManager(em, "select current_setting('transaction_isolation') as level", [])
+  const { level } = rows[0] as { readonly level: Isolation }
+  if (ISOLATION_LEVELS.indexOf(wanted as Isolation) <= ISOLATION_LEVELS.indexOf(level)) return
+  throw new Error(
+    `em.transactional asks for ${wanted}, but the action's transaction is ${level}; give fromMikroOrm { isolation: "${wanted}" }`,
+  )
+}
+
+const checkingLevels = new WeakSet<EntityManager>()
+
+/** Makes a manager check the level of each transaction that it nests in that of a run. */
+const checkLevels = (em: EntityManager): void => {
+  if (checkingLevels.has(em)) return
+  checkingLevels.add(em)
+  const own = Object.hasOwn(em, "transactional") ? em.transactional : undefined
+  em.transactional = async (work, options) => {
+    const isNested = joinedTransaction(em) !== undefined && String(options?.propagation) !== "requires_new"
+    if (isNested && options?.isolationLevel !== undefined) await requireLevel(em, options.isolationLevel)
+    return (own ?? Object.getPrototypeOf(em).transactional).call(em, work, options)
+  }
+}
+
+/**
+ * Lends a transaction to a run, which cannot end it. After its end, it refuses every statement. MikroORM itself would still
+ * send those of a savepoint, and those that are made during the rollback, and each would commit by itself.
+ */
+const lendManager = (tx: EntityManager): void => {
+  let isLent = true
+  const outermost = tx.getTransactionContext()
+  const endLoan = ({ transaction }: TransactionEventArgs) => void (isLent &&= transaction !== outermost)
+  const fence = (context: any): object => {
+    const fenced = new Proxy(context, {
+      get: (_, name) => {
+        if (typeof context[name] !== "function") return context[name]
+        return (...args: Array<unknown>) => {
+          if (!isLent) throw new Error(RUN_HAS_ENDED)
+          if (name === "commit" || name === "rollback") refuseStep(name)
+          const result = context[name](...args)
+          return name === "savepoint" ? { execute: () => result.execute().then(fence) } : result
+        }
+      },
+    })
+    owners.set(fenced, tx)
+    return fenced
+  }
+  tx.setTransactionContext(fence(outermost))
+  checkLevels(tx)
+  tx.getEventManager().registerSubscriber({
+    beforeTransactionStart: ({ em, transaction }) => {
+      if (transaction === undefined && joinedTransaction(em) !== undefined) refuseStep("begin")
+      checkLevels(em)
+    },
+    // The program's subscribers may still write before the commit.
+    afterTransactionCommit: endLoan,
+    beforeTransactionRollback: endLoan,
+  })
+}
+
+/** Runs `work` in a new transaction of the program's ORM. */
+export const inManagersTransaction = async (
+  em: EntityManager,
+  isolation: Isolation | undefined,
+  work: (tx: EntityManager) => Promise<void>,
+): Promise<void> => {
+  // MikroORM has no pool to give if the program has made the dialect itself.
+  await (em.getConnection() as PostgreSqlConnection).getNativeClient().then(releaseBrokenClients, () => {})
+  checkLevels(em)
+  // The level must be set before a subscriber of the program makes the first query.
+  const options = isolation === undefined ? {} : { isolationLevel: isolation as IsolationLevel }
+  await em.fork({ disableContextResolution: true }).transactional((tx) => {
+    lendManager(tx)
+    return work(tx)
+  }, options)
+}

@@ -1,0 +1,116 @@
+/* The ways in which a library could send an action's write outside its transaction. */
+import { assert, it } from "@effect/vitest"
+import { Effect, Metric } from "effect"
+import { Action, fromPrisma } from "../../../../core/index.ts"
+import { CAUSES } from "../../../../core/model/causes.ts"
+import { currentTroubles } from "../../../../core/plugin/trouble.ts"
+import { wait } from "../../../support/wait.ts"
+import { AT_ONCE, Noted } from "../contract/fixtures.ts"
+import { start } from "../program.ts"
+import { crediting, storeAt } from "./contract.ts"
+import { CUT_WRITERS, ledgers } from "./fixture.ts"
+import { add } from "./libraries.ts"
+
+const { open } = ledgers()
+
+it.live.each(["Sequelize", "TypeORM"] as const)(
+  "a service on %s finds the run's transaction, from a promise or an Effect",
+  (library) =>
+    Effect.gen(function* () {
+      const { ledger, url, balances } = yield* open(library)
+      const hasFailed = new Set<string>()
+      const credit = async (account: string, event: string) => {
+        await add(ledger, null, account, 1)
+        if (hasFailed.has(account + event)) return
+        hasFailed.add(account + event)
+        throw new Error("each first run fails")
+      }
+      // A conflict must use up no attempt.
+      const common = { on: Noted, client: ledger.client, retry: { ...AT_ONCE, maxAttempts: 2 } }
+      const { actions, until } = yield* start(storeAt(url), [
+        Action.make({ ...common, name: "a", run: ({ event }) => credit("a", event.id) }),
+        Action.make({
+          ...common,
+          name: "b",
+          run: ({ event }) =>
+            Effect.andThen(
+              Effect.yieldNow,
+              Effect.tryPromise(() => credit("b", event.id)),
+            ),
+        }),
+      ])
+      yield* Effect.replicateEffect(actions.emit(Noted, { text: "" }), 6, { concurrency: "unbounded" })
+      for (const name of "ab") yield* until("succeeded", name, 6)
+      assert.deepStrictEqual(yield* balances, [6, 6])
+    }),
+)
+
+it.live.each([
+  { library: "Drizzle on postgres.js 3", isNested: false },
+  { library: "Drizzle 1.0 on postgres.js 3", isNested: true },
+] as const)("a run does not write through the connection that replaces its lost one: %j", ({ library, isNested }) =>
+  Effect.gen(function* () {
+    const { ledger, url, sql, balances } = yield* open(library, 1)
+    const late = Promise.withResolvers<unknown>()
+    const request = () => wait(() => ledger.transaction(() => Effect.void))
+    const writeAfterLoss = async (tx: unknown) => {
+      await Effect.runPromise(Effect.andThen(sql(CUT_WRITERS), Effect.eventually(Effect.sandbox(request()))))
+      await Promise.try(() => ledger.write(tx, "b", 7)).then(() => late.resolve("written"), late.resolve)
+    }
+    const action = crediting(
+      ledger,
+      async (tx, run) => run === 1 && (isNested ? tx.transaction(writeAfterLoss) : writeAfterLoss(tx)),
+    )
+    const { actions, until } = yield* start(storeAt(url), [action])
+    yield* actions.emit(Noted, { text: "a" })
+    assert.notStrictEqual(yield* wait(() => late.promise), "written")
+    yield* until("succeeded", "credit")
+    assert.deepStrictEqual(yield* balances, [1, 0])
+  }),
+)
+
+it.live.each(["Drizzle on postgres.js 3", "Kysely", "Prisma", "MikroORM"] as const)(
+  "writes through %s that go on beside a failure do not follow the rollback",
+  (library) =>
+    Effect.gen(function* () {
+      const { ledger, url, balances } = yield* open(library)
+      const writers: Array<Promise<unknown>> = []
+      const run = ({ tx }: any) =>
+        new Promise((_, fail) => {
+          const write = async () => {
+            for (let balance = 1; balance < 50; balance++) {
+              await ledger.write(tx, "a", balance)
+              fail(new Error("no rate"))
+            }
+          }
+          writers.push((library === "MikroORM" ? tx.transactional(write) : write()).catch(fail))
+        })
+      const { actions, until } = yield* start(storeAt(url), [crediting(ledger, undefined, { run })])
+      yield* actions.emit(Noted, { text: "a" })
+      assert.include((yield* until("failed", "credit")).reason, "no rate")
+      yield* wait(() => Promise.all(writers))
+      assert.deepStrictEqual(yield* balances, [0, 0])
+    }),
+)
+
+it.live("only an extension of Prisma that gives a query its own transaction is a critical fault", () =>
+  Effect.gen(function* () {
+    const { ledger, url } = yield* open("Prisma")
+    const prisma = ledger.orm
+    const extended = (name: string, $allOperations: (call: any) => Promise<unknown>) => {
+      const client = fromPrisma(prisma.$extends({ query: { $allModels: { $allOperations } } }))
+      return crediting(ledger, undefined, { name, client })
+    }
+    yield* start(storeAt(url), [
+      extended("passing", ({ args, query }) => query(args)),
+      extended("refusing", () => Promise.reject(new Error("nobody is signed in"))),
+      extended("batching", async ({ args, query }) => {
+        const batch = [prisma.$executeRaw`select set_config('app.tenant', 'acme', true)`, query(args)]
+        return (await prisma.$transaction(batch, { maxWait: 60_000, timeout: 60_000 }))[1]
+      }),
+    ])
+    const troubles = (yield* currentTroubles).map(({ cause, labels }) => [labels["action"], cause])
+    assert.deepStrictEqual(troubles, [["batching", "action_client_leaves_transaction"]])
+    assert.strictEqual(CAUSES.action_client_leaves_transaction.severity, "critical")
+  }).pipe(Effect.provideService(Metric.MetricRegistry, new Map())),
+)
