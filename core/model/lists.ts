@@ -19,6 +19,8 @@ export interface ListUse {
    * runtime scans the blocks since the change when a batch's `searching` no longer names the list.
    */
   readonly isSearched?: boolean
+  /** @internal Set if a new member can only make the expression false, as in `!(from in list('own'))`. */
+  readonly onlyExcludes?: boolean
   /** Returns what was expected if a value cannot be used here, and otherwise null. Such values are refused. */
   readonly check?: (value: string) => string | null
   /**

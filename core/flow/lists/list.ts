@@ -108,6 +108,12 @@ export class List {
     return added
   }
 
+  /** Whether one of these entries removed a value. */
+  isReducedBy(entries: ReadonlySet<number>): boolean {
+    const oldest = entries.values().reduce((a, b) => Math.min(a, b), Infinity)
+    return this.changedAfter(oldest - 1).some((index) => this.history(index).some((seq) => entries.has(-seq)))
+  }
+
   /** The entries that added the value and, negated, removed it; newest first. */
   history(index: number): ReadonlyArray<number> {
     return [this.#newest.get(index)].concat(this.#earlier.get(index) ?? [])

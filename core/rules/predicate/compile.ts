@@ -96,6 +96,7 @@ export const compileTree = (
   let depth = 0
   let tooDeep = false
   const compiler: Compiler = {
+    root,
     shape,
     isPartial,
     budget: new Budget(),

@@ -22,6 +22,8 @@ export type Scope = { readonly name: string; readonly expression: Expression; re
 
 /** What the parts of the compiler share. */
 export interface Compiler {
+  /** The whole expression. */
+  readonly root: Node
   readonly shape: EventShape
   readonly budget: Budget
   /** Whether the code runs on incomplete events, in which an undefined field is not known yet. */

@@ -40,6 +40,17 @@ export const LIST_USAGE = 'list() takes the id of a list in quotes, and follows 
 
 export const isSharedList = (node: Node): boolean => node.op === "call" && node.args[0] === "list"
 
+/** Whether a condition's being true can only make the whole expression false, as with `b` in `a && !(b || c)`. */
+const onlyExcludes = (root: Node, condition: Node): boolean => {
+  const parts = [{ node: root, isNegated: false }]
+  for (const { node, isNegated } of parts) {
+    if (node === condition) return isNegated
+    if (node.op === "!_") parts.push({ node: node.args, isNegated: !isNegated })
+    if (node.op === "&&" || node.op === "||") parts.push(...node.args.map((operand) => ({ node: operand, isNegated })))
+  }
+  return false
+}
+
 /** Compiles `value in list("id")`. */
 export const inSharedList = (compiler: Compiler, node: NodeOf<"in">, scope: Scope): Expression => {
   const [left, call] = node.args
@@ -57,6 +68,7 @@ export const inSharedList = (compiler: Compiler, node: NodeOf<"in">, scope: Scop
     list: id.args,
     path: "predicate",
     span: { start: id.start, end: id.end },
+    ...(onlyExcludes(compiler.root, node) && { onlyExcludes: true }),
     ...format,
   })
   return {

@@ -4,6 +4,7 @@ import type { MonitorLists } from "../../../flow/lists/monitor-lists.ts"
 import { viewOf } from "../../../flow/lists/view.ts"
 import { type Cursor, isAfter, nextOf } from "../../../model/cursor.ts"
 import { isAlertGate } from "../../../model/gate.ts"
+import type { ListUse } from "../../../model/lists.ts"
 import { OwnedNetwork } from "../../../flow/ownership/owned-network.ts"
 import { withAnswers } from "../../../flow/pipeline/answers.ts"
 import { type ActiveMonitor, interestOf } from "../../../flow/pipeline/interest-versions.ts"
@@ -53,14 +54,17 @@ export const affectedBy = Effect.fnUntraced(function* (entries: Entries, start: 
 
 /**
  * Returns the interests with which to scan again. Where a change concerns one field of the selector, only its new
- * values can add hits, so only they are asked for.
+ * values can add hits, so only they are asked for. That also holds if the predicate excludes the list's members, unless
+ * the change has removed one.
  */
 const interestsFor = (stored: Lists, entries: Entries, monitors: ReadonlyArray<Affected>) => {
   const seqs = new Set(entries.map(({ seq }) => seq))
   const ids = [...new Set(entries.map(({ list }) => list))]
   const added = new Map(ids.map((id) => [id, stored.get(id).addedBy(seqs, MAX_NEW_VALUES)]))
+  const addsNoHits = ({ list, path, onlyExcludes }: ListUse) =>
+    path === "predicate" && onlyExcludes === true && !stored.get(list).isReducedBy(seqs)
   return monitors.flatMap(({ active, lists }): ReadonlyArray<Interest<unknown>> => {
-    const [use, ...others] = lists.uses.filter(({ list }) => added.has(list))
+    const [use, ...others] = lists.uses.filter((one) => added.has(one.list) && !addsNoHits(one))
     if (others.length > 0 || use?.field === undefined) return [interestOf(active)]
     if (added.get(use.list)?.size === 0) return []
     return [

@@ -43,7 +43,7 @@ describe("a payment on Bitcoin", () => {
     }),
   )
 
-  it.live("keeps its id when it is mined again, and in a backtest", () =>
+  it.live("keeps its id when it is mined again, in a backtest, and for explain", () =>
     Effect.gen(function* () {
       const node = yield* startBitcoinNode(extended(undefined, [TWICE]))
       const [monitor] = bitcoinDeposits({ network: "btc", list: "customers" })
@@ -67,6 +67,7 @@ describe("a payment on Bitcoin", () => {
         ),
       )
       assert.deepInclude(backtest.at(-1), { matches: 1 })
+      assert.include(JSON.stringify(yield* resources.explain(monitor.id, { block: 2 })), PAYMENTS[1]!.id)
     }),
   )
 })

@@ -47,7 +47,7 @@ describe("a payment on Solana", () => {
       ledger.mine()
       ledger.send([sync(a.wrapped)])
       const beside = ledger.send([close(a.wrapped, alice), transferSol(carol, alice, 4n * SOL)])
-      const { eventsOf, events } = yield* run({
+      const { eventsOf, events, resources } = yield* run({
         wallet: { kind: "native_balance", address: alice, include },
         owner: { kind: "token_balance", owner: alice, include },
         accounts: { kind: "token_balance", account: [a.usd, a.wrapped], include: ["changes", "payment"] },
@@ -67,6 +67,7 @@ describe("a payment on Solana", () => {
       assert.deepStrictEqual(paymentsIn(eventsOf("accounts")), paymentsIn(eventsOf("owner")))
       assert.deepStrictEqual(paymentsIn(eventsOf("natively")), [{ ...payments[3], to: a.wrapped }])
       assert.strictEqual(new Set(paymentsIn(events).map(({ id }) => id)).size, 5)
+      assert.include(JSON.stringify(yield* resources.explain("owner", { transaction: inTokens })), payments[0].id)
     }),
   )
 
