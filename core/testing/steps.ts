@@ -35,7 +35,7 @@ export interface TestChain<Style extends keyof Steps<unknown> = "promise"> {
    */
   readonly emit: <A = Record<string, unknown>>(
     monitor: TypedMonitor<A> | string,
-    ...events: ReadonlyArray<SomeFields<NoInfer<A>>>
+    ...events: ReadonlyArray<NoInfer<SomeFields<A>>>
   ) => Steps<void>[Style]
   /** Mines empty blocks, by default one. Each is a second later than the one before. */
   readonly mine: (count?: number) => Steps<void>[Style]

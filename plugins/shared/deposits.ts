@@ -1,10 +1,7 @@
 /* Declares the deposits of a list at once. The functions of programs and the preset `deposits` both build on this. */
 import { Result, Schema } from "effect"
-import { DefinitionInvalid, refuseInvalid } from "../../core/actions/error.ts"
-import { addressFault } from "../../core/model/fields.ts"
-import { ResourceId } from "../../core/model/resource.ts"
 import type { AddressFormat, JsonObject, MonitorTyping, Problem, TypedMonitor } from "../../core/plugin/index.ts"
-import { decodeConfig, typedMonitor } from "../../core/plugin/index.ts"
+import { decodeConfig, ListReference, typedMonitor } from "../../core/plugin/index.ts"
 import type { Payment } from "./payment.ts"
 
 export interface DepositOptions {
@@ -66,6 +63,8 @@ export const depositRules = ({ tokenFormat, rulesOf }: DepositChain, deposits: D
   }))
 }
 
+const ResourceId = ListReference.fields.list
+
 // A key that is undefined is refused, because an unset variable must not leave out a token or an own wallet.
 const Options = Schema.Struct({
   network: ResourceId,
@@ -107,12 +106,12 @@ function* problemsOf(
     if (tokenFormat.parse(token) === null)
       yield {
         path: `tokens.${i}`,
-        message: addressFault(tokenFormat, token) ?? "is not an address of this chain; give the token's address",
+        message: tokenFormat.fault?.(token) ?? "is not an address of this chain; give the token's address",
       }
 }
 
 /**
- * Makes the typed monitors of a chain's deposits. Throws `DefinitionInvalid` if the options are wrong.
+ * Makes the typed monitors of a chain's deposits. Throws if the options are wrong.
  *
  * @param name the public function, for the error
  */
@@ -122,13 +121,14 @@ export const depositMonitors = <Selector>(
   typing: MonitorTyping<Selector>,
   options: AccountDepositOptions,
 ): DepositMonitors<never> => {
-  const what = `the argument of ${name}`
-  const { network, ...given } = Result.getOrThrowWith(
-    decodeConfig(Options, options),
-    (problems) => new DefinitionInvalid({ what, problems }),
-  )
+  const invalid = (problems: ReadonlyArray<Problem>) => {
+    const lines = problems.map(({ path, message }) => (path === "" ? message : `${path}: ${message}`))
+    return new TypeError([`the argument of ${name} is not valid:`, ...lines].join("\n  "))
+  }
+  const { network, ...given } = Result.getOrThrowWith(decodeConfig(Options, options), invalid)
   const deposits = { tokens: [], own: [], coin: true, ...given }
-  refuseInvalid(what, [...problemsOf(chain, network, deposits)])
+  const problems = [...problemsOf(chain, network, deposits)]
+  if (problems.length > 0) throw invalid(problems)
   const [first, ...others] = depositRules(chain, deposits).map(({ id, selector, predicate }) =>
     typedMonitor(typing, selector.kind, { id: `${network}-${id}`, network, predicate, ...selector }),
   )
