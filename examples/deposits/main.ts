@@ -3,7 +3,7 @@ import { createServer, type IncomingMessage } from "node:http"
 import { Pool } from "pg"
 import { Blockwatcher, layerPostgres, Refused } from "blockwatcher"
 import { GraphqlServer } from "blockwatcher/server"
-import { balanceOf, migrate, optionsFor } from "./ledger.ts"
+import { balancesOf, migrate, optionsFor } from "./ledger.ts"
 
 const { DATABASE_URL, API_TOKEN, PORT = "3000" } = process.env
 if (!DATABASE_URL || !API_TOKEN) throw new Error("set DATABASE_URL and API_TOKEN")
@@ -23,7 +23,7 @@ const route = async ({ method, url: path = "" }: IncomingMessage): Promise<[stat
   if (customer === undefined || (method !== "GET" && method !== "PUT")) return [404, { error: "no such route" }]
   try {
     if (method === "PUT") await runtime.resources.changeList("customers", { add: [customer] })
-    return [200, { balance: String(await balanceOf(pool, customer)) }]
+    return [200, { balances: await balancesOf(pool, customer) }]
   } catch (error) {
     if (error instanceof Refused) return [400, { error: error.message }]
     console.error(error)

@@ -46,12 +46,14 @@ it.live(
           plugins: [evmRpc, bitcoinRpc, solanaRpc],
           actions: [credit],
           eventStore,
-          resources: { networks, lists },
+          resources: { networks, lists: [...lists, { id: "wallets", values: [] }] },
         }),
       )
       const { orm } = Context.get(services, EventStore)
       const rows = Effect.promise(async () =>
-        (await orm.em.fork().findAll(Deposit)).map(({ network, address, amount }) => `${network} ${address} ${amount}`),
+        (await orm.em.fork().findAll(Deposit)).map(
+          ({ chain, address, amount }) => `${chain.split(":")[0]} ${address} ${amount}`,
+        ),
       )
       const holds = (...expected: ReadonlyArray<string>) =>
         waitFor(
@@ -60,8 +62,8 @@ it.live(
           (found) => `${found.toSorted()}` === `${expected.toSorted()}`,
         )
       const [ether, coins, lamports] = [
-        `devnet ${eth} ${10n ** 20n}`,
-        `btc ${btc} 150000000`,
+        `eip155 ${eth} ${10n ** 20n}`,
+        `bip122 ${btc} 150000000`,
         `solana ${sol} ${2n * SOL}`,
       ]
 

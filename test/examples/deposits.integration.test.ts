@@ -3,9 +3,9 @@ import { once } from "node:events"
 import { join } from "node:path"
 import { promisify } from "node:util"
 import { Effect } from "effect"
-import { pad, toEventSelector } from "viem"
+import { getAddress, pad, toEventSelector } from "viem"
 import { expect, it, onTestFinished } from "vitest"
-import { Anvil } from "../support/anvil.ts"
+import { ACCOUNT, Anvil } from "../support/anvil.ts"
 import { fromBundle } from "../support/bundle/bundled.ts"
 import { emitterCall } from "../support/emitter.ts"
 import { freePort } from "../support/free-port.ts"
@@ -40,10 +40,10 @@ it("examples/deposits credits a new customer, serves the API beside its routes, 
   const service = spawn(process.execPath, argumentsFor("main.ts"), { env, stdio: ["ignore", "ignore", "inherit"] })
   onTestFinished(() => void service.kill("SIGKILL"))
   const ask = (path: string, init?: RequestInit) => fetch(`http://127.0.0.1:${PORT}${path}`, init)
-  const untilBalance = (balance: string) =>
-    expect.poll(async () => (await ask(`/customers/${ALICE}`)).json(), { timeout: PATIENCE_MS }).toEqual({ balance })
+  const untilBalances = (balances: object) =>
+    expect.poll(async () => (await ask(`/customers/${ALICE}`)).json(), { timeout: PATIENCE_MS }).toEqual({ balances })
 
-  await untilBalance("0")
+  await untilBalances({})
   expect((await ask("/customers/alice", { method: "PUT" })).status).toBe(400)
   expect((await ask(`/customers/${ALICE}`, { method: "PUT" })).status).toBe(200)
   const topics = [toEventSelector("Transfer(address,address,uint256)"), pad("0x11"), pad(ALICE)]
@@ -53,8 +53,10 @@ it("examples/deposits credits a new customer, serves the API beside its routes, 
     data: emitterCall({ topics, data: pad("0x05") }),
   })
   await anvil.client.waitForTransactionReceipt({ hash, pollingInterval: 20 })
+  const paid = await anvil.client.sendUnsignedTransaction({ from: ACCOUNT, to: ALICE, value: 3n })
+  await anvil.client.waitForTransactionReceipt({ hash: paid, pollingInterval: 20 })
   await anvil.mine(12)
-  await untilBalance("5")
+  await untilBalances({ ETH: "3", [getAddress(TOKEN)]: "5" })
 
   const query = `/ops/graphql?query=${encodeURIComponent("{ networks { id } }")}`
   expect((await ask(query)).status).toBe(401)

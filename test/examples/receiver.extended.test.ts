@@ -8,7 +8,7 @@ import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { Random } from "../../server/devnet/simulated/random.ts"
 import { addressOf, TRANSFER, transfer } from "../../server/devnet/simulated/transfer.ts"
-import { type GuideReceiver, startGuideReceiver } from "../support/guide-receiver.ts"
+import { type GuideReceiver, startGuideReceiver, startReleasedReceiver } from "../support/guide-receiver.ts"
 import { listen } from "../support/listen.ts"
 import { temporaryFolder } from "../support/process.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
@@ -30,8 +30,10 @@ const startProxy = Effect.fnUntraced(function* (receiver: GuideReceiver) {
 
 const payments = (...values: ReadonlyArray<number>) => values.map((value) => transfer(1, 2, 3, value))
 
-const matchOf = (id: string, args: object = { to: "0x1", value: "5" }) =>
-  JSON.stringify({ type: "match", id, monitor: "m", network: "net", event: { args } })
+const matchOf = (id: string, amount: unknown = "5") => {
+  const payment = { id, chain: "eip155:1", asset: null, to: "0x1", amount, transaction: null }
+  return JSON.stringify({ type: "match", id, monitor: "m", network: "net", payment_id: id, event: { payment } })
+}
 
 describe("the receiver of the guide to deposits", () => {
   it.live.each([
@@ -47,7 +49,7 @@ describe("the receiver of the guide to deposits", () => {
       const first = chain.fork()
       const { url } = yield* simulatedNode(chain)
       const config = { chain_id: 1, urls: [url], confirmations: 0, start: 1, poll_interval_ms: 20 }
-      const selector = { kind: "event", address: addressOf(1), event: TRANSFER }
+      const selector = { kind: "event", address: addressOf(1), event: TRANSFER, include: ["payment"] }
       yield* Layer.build(
         Blockwatcher.layer({
           storage: layerSqlite({ path: `${yield* temporaryFolder}/watcher.db` }),
@@ -100,7 +102,7 @@ describe("the receiver of the guide to deposits", () => {
       const receiver = yield* startGuideReceiver
       const unsigned = yield* Effect.promise(() => fetch(receiver.url, { method: "POST", body: matchOf("a") }))
       assert.strictEqual(unsigned.status, 401)
-      assert.strictEqual(yield* receiver.post("b", matchOf("b", { to: "0x1", value: {} })), 500)
+      assert.strictEqual(yield* receiver.post("b", matchOf("b", {})), 500)
       assert.strictEqual(yield* receiver.post("b", matchOf("b")), 200)
       assert.deepStrictEqual(yield* receiver.deposits, [{ id: "b", amount: "5" }])
     }),
@@ -123,36 +125,38 @@ it.live("the ledger takes simultaneous requests, and follows a reset", () =>
   }),
 )
 
-it.live("the ledger books a log of EIP-7708 as the coin, unless a monitor of the coin reports that payment", () =>
-  Effect.gen(function* () {
-    const { post, totals } = yield* startGuideReceiver
-    const payment = { from: "0x2", to: "0x1", value: "5" }
-    const transaction = { hash: "0xaa" }
-    const address = "0xffffFFFfFFffffffffffffffFfFFFfffFFFfFFfE"
-    const events = {
-      coin: { ...payment, transaction },
-      log: { address, args: payment, transaction },
-      logOfOtherSender: { address, args: { ...payment, from: "0x3" }, transaction },
-    }
-    const after = Effect.fnUntraced(function* (id: string, body: object) {
-      assert.strictEqual(yield* post(id, JSON.stringify(body)), 200)
-      return Object.fromEntries((yield* totals).balances)
-    })
-    const report = (id: string, form: keyof typeof events) =>
-      after(id, { type: "match", id, monitor: form, network: "net", event: events[form] })
-    const retract = (id: string) => after(`${id}-r`, { type: "retracted", match_id: id })
+it.live(
+  "the ledger of 0.9.0 books a log of EIP-7708 as the coin, unless a monitor of the coin reports that payment",
+  () =>
+    Effect.gen(function* () {
+      const { post, totals } = yield* startReleasedReceiver
+      const payment = { from: "0x2", to: "0x1", value: "5" }
+      const transaction = { hash: "0xaa" }
+      const address = "0xffffFFFfFFffffffffffffffFfFFFfffFFFfFFfE"
+      const events = {
+        coin: { ...payment, transaction },
+        log: { address, args: payment, transaction },
+        logOfOtherSender: { address, args: { ...payment, from: "0x3" }, transaction },
+      }
+      const after = Effect.fnUntraced(function* (id: string, body: object) {
+        assert.strictEqual(yield* post(id, JSON.stringify(body)), 200)
+        return Object.fromEntries((yield* totals).balances)
+      })
+      const report = (id: string, form: keyof typeof events) =>
+        after(id, { type: "match", id, monitor: form, network: "net", event: events[form] })
+      const retract = (id: string) => after(`${id}-r`, { type: "retracted", match_id: id })
 
-    // One transaction pays the same amount three times, and the monitor of the coin sees two of the payments.
-    assert.deepStrictEqual(yield* report("a", "log"), { "0x1 null": 5n })
-    assert.deepStrictEqual(yield* report("b", "coin"), { "0x1 null": 5n })
-    assert.deepStrictEqual(yield* report("c", "coin"), { "0x1 null": 10n })
-    assert.deepStrictEqual(yield* report("d", "log"), { "0x1 null": 10n })
-    assert.deepStrictEqual(yield* report("e", "log"), { "0x1 null": 15n })
-    for (const id of ["a", "b", "c", "d"]) yield* retract(id)
-    assert.deepStrictEqual(yield* retract("e"), {})
+      // One transaction pays the same amount three times, and the monitor of the coin sees two of the payments.
+      assert.deepStrictEqual(yield* report("a", "log"), { "0x1 null": 5n })
+      assert.deepStrictEqual(yield* report("b", "coin"), { "0x1 null": 5n })
+      assert.deepStrictEqual(yield* report("c", "coin"), { "0x1 null": 10n })
+      assert.deepStrictEqual(yield* report("d", "log"), { "0x1 null": 10n })
+      assert.deepStrictEqual(yield* report("e", "log"), { "0x1 null": 15n })
+      for (const id of ["a", "b", "c", "d"]) yield* retract(id)
+      assert.deepStrictEqual(yield* retract("e"), {})
 
-    // The preset's monitors report a transaction's own value as the coin, and an equal payment of a contract as a log.
-    yield* report("f", "coin")
-    assert.deepStrictEqual(yield* report("g", "logOfOtherSender"), { "0x1 null": 10n })
-  }),
+      // The preset's monitors report a transaction's own value as the coin, and an equal payment of a contract as a log.
+      yield* report("f", "coin")
+      assert.deepStrictEqual(yield* report("g", "logOfOtherSender"), { "0x1 null": 10n })
+    }),
 )

@@ -3,7 +3,7 @@ import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { headOf } from "../../server/devnet/simulated/methods.ts"
 import { type SimulatedNode, simulatedNode } from "../../server/devnet/simulated/node.ts"
 import type { ChainView, SimulatedBlock } from "../../server/devnet/simulated/view.ts"
-import { startGuideReceiver } from "../support/guide-receiver.ts"
+import { startReleasedReceiver } from "../support/guide-receiver.ts"
 import { Backfills } from "./backfill/backfills.ts"
 import { WaitingRecipients } from "./confirmations/recipients.ts"
 import { WAITING_MONITORS, WAITING_SINKS } from "./confirmations/setup.ts"
@@ -303,6 +303,6 @@ export const makeSimulation = (options: {
     const nodes = yield* Effect.forEach(Array(lineup?.nodes ?? 1).keys(), () => simulatedNode(chain))
     const routing = options.hasRouting ? yield* makeRouting(options.seed) : null
     const other = options.hasMoreRules ? yield* makeOtherNetwork(options.seed, chain) : null
-    const repairs = options.hasRepairs ? new Repairs(options.seed, yield* startGuideReceiver) : null
+    const repairs = options.hasRepairs ? new Repairs(options.seed, yield* startReleasedReceiver) : null
     return new Simulation({ ...options, chain, nodes, routing, repairs, other })
   })

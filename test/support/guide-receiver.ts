@@ -1,4 +1,4 @@
-import { copyFileSync, rmSync } from "node:fs"
+import { copyFileSync, readFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { Effect } from "effect"
@@ -28,12 +28,12 @@ export const signed = (id: string, body: string, context: string | null = null) 
   }
 }
 
-/** Runs the ledger of the manual as it is printed there, but on a free port. */
-export const startGuideReceiver = Effect.gen(function* () {
+/** Runs a ledger on a free port. `table` has a row for each match that it holds. */
+const startLedger = Effect.fnUntraced(function* (program: () => string, table: string) {
   const file = "ledger.js"
   const cwd = yield* temporaryFolder
   const port = yield* Effect.promise(freePort)
-  yield* writeFiles(cwd, { [file]: printed(file).replace("port: 9000", `port: ${port}`) })
+  yield* writeFiles(cwd, { [file]: program().replace("port: 9000", `port: ${port}`) })
   const env = { LEDGER_SIGNING_SECRET: LEDGER_SECRET }
   const { waitUntil, output } = yield* launchProgram([process.execPath, file], { cwd, env })
   yield* waitUntil("the receiver listens", () => output.stdout.includes("listening"))
@@ -59,7 +59,7 @@ export const startGuideReceiver = Effect.gen(function* () {
     /** How many matches it holds, and its balances by `ADDRESS TOKEN`. The token of the chain's coin is `null`. */
     totals: Effect.sync(() => {
       using db = new DatabaseSync(join(cwd, "ledger.db"), { readOnly: true, timeout: 60_000 })
-      const matches = Number(db.prepare("select count(*) as count from reports").get()!["count"])
+      const matches = Number(db.prepare(`select count(*) as count from ${table}`).get()!["count"])
       const balances = new Map<string, bigint>()
       for (const { address, token, amount } of db.prepare("select address, token, amount from deposits").all()) {
         const key = `${address} ${token}`
@@ -69,5 +69,16 @@ export const startGuideReceiver = Effect.gen(function* () {
     }),
   }
 })
+
+/** Runs the ledger of the manual as it is printed there. Its rows have the ids of payments. */
+export const startGuideReceiver = startLedger(() => printed("ledger.js"), "deposits")
+
+const RELEASED = new URL("../released/ledger-0.9.0.js", import.meta.url)
+
+/** Runs the ledger of the manual of 0.9.0 with today's client. Its rows have the ids of matches. */
+export const startReleasedReceiver = startLedger(
+  () => readFileSync(RELEASED, "utf8").replace("blockwatcher/client", CLIENT),
+  "reports",
+)
 
 export type GuideReceiver = Effect.Success<typeof startGuideReceiver>

@@ -8,7 +8,7 @@ import { type Address, erc20Abi, getAddress, parseEther } from "viem"
 import released from "../../released/recorded/c7e196f/presets.json" with { type: "json" }
 import { ACCOUNT } from "../../support/anvil.ts"
 import { codeBlocks } from "../../support/code-blocks.ts"
-import { LEDGER_SECRET, startGuideReceiver } from "../../support/guide-receiver.ts"
+import { LEDGER_SECRET, startReleasedReceiver } from "../../support/guide-receiver.ts"
 import { type Hardhat, startHardhat } from "../../support/hardhat.ts"
 import { temporaryFolder, writeFiles } from "../../support/process.ts"
 import { callData } from "../../support/standard-contracts.ts"
@@ -45,7 +45,7 @@ it.live.each(CHAINS)(
   ({ firstRules }) =>
     Effect.gen(function* () {
       const chain = yield* startHardhat(firstRules)
-      const [cwd, ledger] = yield* Effect.all([temporaryFolder, startGuideReceiver])
+      const [cwd, ledger] = yield* Effect.all([temporaryFolder, startReleasedReceiver])
       const { contracts } = chain
       // The guide's monitor names the first contract of the first account.
       const token = yield* Effect.promise(() => contracts.token())

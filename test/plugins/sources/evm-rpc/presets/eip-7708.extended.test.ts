@@ -13,7 +13,7 @@ import { codeBlocks } from "../../../../support/code-blocks.ts"
 import custody from "../../../../support/contracts/Custody.json" with { type: "json" }
 import incidents from "../../../../support/contracts/Incidents.json" with { type: "json" }
 import { startEip7708Node, SYSTEM_ADDRESS } from "../../../../support/eip-7708-node.ts"
-import { LEDGER_SECRET, startGuideReceiver } from "../../../../support/guide-receiver.ts"
+import { LEDGER_SECRET, startReleasedReceiver } from "../../../../support/guide-receiver.ts"
 import { waitForCheckpoint } from "../../../../support/network.ts"
 import { temporaryFolder, writeFiles } from "../../../../support/process.ts"
 import { startPuppets } from "../../../../support/puppets.ts"
@@ -67,7 +67,7 @@ it.live(
       const payer = yield* startPuppets(node).deploy("PAYER", 0)
       yield* Effect.promise(() => node.client.setBalance({ address: payer, value: parseEther("100") }))
       const forking = yield* startEip7708Node(node)
-      const receiver = yield* startGuideReceiver
+      const receiver = yield* startReleasedReceiver
 
       const origins = ["today", ...RELEASES.filter((release) => isSince(release, "c8cbbf5"))] as const
       const wallets = [{ origin: "guide", shape: "any" as Shape, address: getAddress(addressOf(0xa000)) }]
@@ -88,7 +88,10 @@ it.live(
         plugins: [evmRpc, webhook],
         resources: {
           networks: [{ id: "evm", module: "evm-rpc", config: configOf(forking.url) }],
-          lists: [{ id: "deposits", values: [wallets[0]!.address] }],
+          lists: [
+            { id: "deposits", values: [wallets[0]!.address] },
+            { id: "wallets", values: [] },
+          ],
           sinks: [
             { id: "counter", deliver },
             {
