@@ -160,3 +160,16 @@ it.live(
       assert.deepStrictEqual(yield* report("g", "logOfOtherSender"), { "0x1 null": 10n })
     }),
 )
+
+it.live("the ledger keeps a payment whose matches and retractions arrive at once, until the last is retracted", () =>
+  Effect.gen(function* () {
+    const { post, deposits } = yield* startGuideReceiver
+    const report = (id: string) => post(id, JSON.stringify({ ...JSON.parse(matchOf("paid")), id }))
+    const retract = (id: string) => post(`${id}-r`, JSON.stringify({ type: "retracted", match_id: id }))
+    const requests = [...["a", "b", "c", "d"].map(report), ...["a", "b", "d"].map(retract)]
+    assert.deepStrictEqual([...new Set(yield* Effect.all(requests, { concurrency: "unbounded" }))], [200])
+    assert.deepStrictEqual(yield* deposits, [{ id: "paid", amount: "5" }])
+    yield* retract("c")
+    assert.isEmpty(yield* deposits)
+  }),
+)
