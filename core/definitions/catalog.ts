@@ -6,6 +6,7 @@ import { endOf, type SilenceDefinition, startOf } from "../model/routing.ts"
 import type { SourcePlugin } from "../plugin/contract/source.ts"
 import type { CompiledGate } from "../rules/gates/observation.ts"
 import type { Stored } from "../storage/stored.ts"
+import { isCountedOnce } from "./counted-once.ts"
 import { type MonitorEntry, MonitorTable } from "./monitor-table.ts"
 import { MonitorTotals } from "./monitor-totals.ts"
 import { Overlaps } from "./overlaps.ts"
@@ -43,6 +44,8 @@ export class Catalog {
   subscribers: MonitorSubscribers = new Map()
   /** Rises when the end of a silence or a change of waits may have stored notices, so that their job reads the database. */
   noticeChanges = 0
+  /** Why a network is paused for a monitor that has moved to it. It changes at one moment with the monitors. */
+  pausedByMoves: ReadonlyMap<string, string> = new Map()
   /** Networks that drain before they are removed. */
   readonly deleting = new Set<string>()
   /** Whether a sink is a destination. It is asked each time, because a sink's module or its plugin may change. */
@@ -65,6 +68,7 @@ export class Catalog {
       networkOf: (id) => this.networks.get(id)?.definition,
       sourceOf: (network) => sourceOf?.(network),
       monitorsOf: (network) => this.monitorsOf(network),
+      isCountedOnce: (monitors) => isCountedOnce(this, monitors),
     })
     this.monitors.onChange = (before, after) => {
       if (this.#countedRoutes !== this.routes.changes) return

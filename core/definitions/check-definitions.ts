@@ -71,6 +71,8 @@ export interface CheckedSet {
    * have. A monitor that no derivation lists any more is deleted.
    */
   readonly derivations?: ReadonlyArray<Derivation>
+  /** The stored monitors that the files or the program of this set no longer define. One of `monitors` may replace them. */
+  readonly leftOver?: ReadonlyArray<string>
   /** What people are told of this change. */
   readonly notices?: ReadonlyArray<Notice>
 }

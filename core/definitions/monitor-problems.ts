@@ -1,6 +1,7 @@
 import { Result } from "effect"
 import { messageFailuresOf } from "../flow/message/messages.ts"
 import type { MonitorEntry } from "./catalog.ts"
+import { reportsPayments } from "./counted-once.ts"
 import { errorOf } from "./monitor-errors.ts"
 import { byId } from "./monitor-table.ts"
 import { type Surroundings, warningsOf } from "./warnings.ts"
@@ -83,10 +84,12 @@ export class MonitorProblems {
   }
 
   #check(id: string, now: number): void {
-    const entry = this.#around.catalog.monitors.get(id)
+    const { catalog } = this.#around
+    const entry = catalog.monitors.get(id)
     if (entry && changesUntouched(entry, now)) this.#alwaysChecked.add(id)
     else this.#alwaysChecked.delete(id)
-    if (entry && this.#around.catalog.overlaps.mayRepeat(entry)) this.#mayRepeat.add(id)
+    if (entry && (catalog.overlaps.mayRepeat(entry) || (catalog.subscribers.has(id) && reportsPayments(entry))))
+      this.#mayRepeat.add(id)
     else this.#mayRepeat.delete(id)
     const found = entry && this.#hasProblem(entry, now) ? entry : undefined
     if (found === this.#found.get(id)) return

@@ -11,6 +11,12 @@ interface Resources {
   readonly sourceOf: (network: NetworkDefinition) => SourcePlugin | undefined
   /** The monitors of a network. It is the same array until a monitor is put or deleted. */
   readonly monitorsOf: (network: string) => ReadonlyArray<MonitorEntry>
+  readonly isCountedOnce: (monitors: ReadonlyArray<MonitorEntry>) => boolean
+}
+
+interface Reporter {
+  readonly group: string
+  readonly monitor: MonitorEntry
 }
 
 const NO_OVERLAP: Overlap = { reports: [], repeats: [] }
@@ -22,8 +28,8 @@ const textOf = ({ reason }: Repetition, other: string): string =>
 export class Overlaps {
   readonly #resources: Resources
   readonly #declared = new WeakMap<MonitorEntry, Overlap>()
-  /** For the monitors of a network: the id of one enabled monitor that reports each group of events. */
-  readonly #reporters = new WeakMap<ReadonlyArray<MonitorEntry>, ReadonlyMap<string, string>>()
+  /** For the monitors of a network: the enabled monitors that report each group of events. */
+  readonly #reporters = new WeakMap<ReadonlyArray<MonitorEntry>, ReadonlyMap<string, ReadonlyArray<Reporter>>>()
 
   constructor(resources: Resources) {
     this.#resources = resources
@@ -73,15 +79,20 @@ export class Overlaps {
     return declared
   }
 
-  #reporterOf({ stored }: MonitorEntry, { groups }: Repetition): string | undefined {
-    const monitors = this.#resources.monitorsOf(stored.definition.network)
+  /** Finds a monitor that reports these events too, unless the actions of both count such a payment once. */
+  #reporterOf(entry: MonitorEntry, { groups }: Repetition): string | undefined {
+    const monitors = this.#resources.monitorsOf(entry.stored.definition.network)
     let reporters = this.#reporters.get(monitors)
     if (reporters === undefined) {
       const reported = monitors.flatMap((one) =>
-        this.#declaredBy(one).reports.map((group) => [group, idOf(one)] as const),
+        this.#declaredBy(one).reports.map((group) => ({ group, monitor: one })),
       )
-      this.#reporters.set(monitors, (reporters = new Map(reported)))
+      this.#reporters.set(monitors, (reporters = Map.groupBy(reported, ({ group }) => group)))
     }
-    return groups.map((group) => reporters.get(group)).find((id) => id !== undefined)
+    const other = groups
+      .values()
+      .flatMap((group) => reporters.get(group)?.toReversed() ?? [])
+      .find(({ monitor }) => !this.#resources.isCountedOnce([entry, monitor]))
+    return other && idOf(other.monitor)
   }
 }

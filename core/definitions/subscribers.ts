@@ -1,5 +1,6 @@
 /* The actions and function sinks of this program that name a monitor in their `on`. */
 import { Predicate, Result, type Schema } from "effect"
+import type { Action } from "../actions/action.ts"
 import { absenceFields } from "../model/event-schema.ts"
 import { firstProblems, problemsText, under } from "../model/problem.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
@@ -13,6 +14,8 @@ export interface MonitorSubscriber {
   readonly name: string
   /** The sink through which it gets the matches. */
   readonly sink: string
+  /** The action, unless the subscriber is a function sink. */
+  readonly action?: Pick<Action, "name" | "on" | "standing" | "confirmations">
   readonly monitor: string
   readonly schema: Schema.Top
   /** The typed monitor in its `on`. It is absent if the schema is written by hand. */

@@ -7,12 +7,14 @@ import { type MonitorEntry, trackedOf } from "./monitor-table.ts"
 
 const UNREAD = { code: "past_unread", reason: "the monitor was edited or disabled before they were read" } as const
 
+const isReported = ({ code }: SkippedRange): boolean => code === UNREAD.code || code === "move_unread"
+
 /** The ranges whose events a monitor still waits for. Samples are left out, because the next one tells more. */
 export const unreadRanges = (entry: MonitorEntry): ReadonlyArray<SkippedRange> =>
   Result.getOrUndefined(entry.active)?.compiled.samples === true
     ? []
     : (trackedOf(entry)?.skipped.all ?? []).filter(
-        (range) => range.code === UNREAD.code || automaticRecheckOf(range) === "spare",
+        (range) => isReported(range) || automaticRecheckOf(range) === "spare",
       )
 
 /**
@@ -23,7 +25,7 @@ export const keptUnread = (before: MonitorEntry, next: MonitorDefinition): Reado
   const { network, enabled } = before.stored.definition
   if (network !== next.network) return []
   if (!next.enabled) return unreadRanges(before)
-  const ranges = unreadRanges(before).filter(({ code }) => enabled || code !== UNREAD.code)
+  const ranges = unreadRanges(before).filter((range) => enabled || !isReported(range))
   if (ranges.length === 0) return []
   const [from, to] = [Math.min(...ranges.map((one) => one.from)), Math.max(...ranges.map((one) => one.to))]
   const count = ranges.reduce((sum, one) => sum + one.count, 0)

@@ -7,11 +7,13 @@ import type { Plugins } from "../plugin/registry.ts"
 import type { Catalog, MonitorEntry } from "./catalog.ts"
 import type { CheckedSet } from "./check-definitions.ts"
 import { confirmationsWarnings } from "./confirmations.ts"
+import { isCountedOnce } from "./counted-once.ts"
 import { errorsWithoutWaits, joined, type MonitorProblem, ofFindings } from "./monitor-errors.ts"
 import { decodedConfigOf, pluginOfNetwork } from "./network-plugin.ts"
 import { isUnrouted, ruleWarnings, silenceWarnings, unroutedWarning } from "./rule-warnings.ts"
 import type { SinkRegistry } from "./sink-registry.ts"
 import { subscriberProblems } from "./subscribers.ts"
+import { unevenDepthWarnings } from "./uneven-depths.ts"
 
 /** What a definition is judged against. */
 export interface Surroundings {
@@ -73,7 +75,7 @@ const selectorWarnings = (around: Surroundings, entry: MonitorEntry, selector: u
     // A monitor that still waits for a destination has its own warning.
     ledgerKeepers: isUnrouted(catalog, monitor) ? null : ledgerKeepersOf(around, monitor),
     isDerived: catalog.watches.isDerived(monitor.id),
-    repeatsMatches: catalog.overlaps.problemOf(entry) !== null,
+    isRepetitionHandled: catalog.overlaps.problemOf(entry) !== null || isCountedOnce(catalog, [entry]),
   }
   return Result.isSuccess(config) ? plugin.warnings(selector, config.success, about) : []
 }
@@ -92,7 +94,7 @@ const monitorWarnings = (around: Surroundings, entry: MonitorEntry): ReadonlyArr
   ]
 }
 
-/** Why the actions and function sinks of this program cannot use the matches of a monitor. */
+/** Why the actions and function sinks of this program cannot use the matches of a monitor, or get them too early. */
 export const subscriberWarnings = (
   { catalog, plugins }: Surroundings,
   monitor: MonitorDefinition,
@@ -100,7 +102,11 @@ export const subscriberWarnings = (
   const subscribers = catalog.subscribers.get(monitor.id)
   const network = catalog.networks.get(monitor.network)?.definition
   const plugin = subscribers && network && pluginOfNetwork(plugins, network)
-  return plugin ? subscriberProblems(subscribers, plugin, { ...monitor, sinks: catalog.effectiveSinks(monitor) }) : []
+  if (!plugin) return []
+  return [
+    ...subscriberProblems(subscribers, plugin, { ...monitor, sinks: catalog.effectiveSinks(monitor) }),
+    ...unevenDepthWarnings(catalog, plugins, monitor.id),
+  ]
 }
 
 /** The probable mistakes that show in a monitor's definition, as opposed to those that its source finds. */

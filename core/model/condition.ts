@@ -8,6 +8,8 @@ export const conditionCodes = [
   "network_idle",
   /** The network cannot run as it is defined. */
   "network_failed",
+  /** The network is paused, because matches of a monitor that has moved would be delivered again. */
+  "network_repeats",
   /** The network's source fails, and tries again. */
   "network_error",
   /** The network starts anew after an unexpected failure. */

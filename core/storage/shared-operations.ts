@@ -10,6 +10,7 @@ import { deadLetterOperations } from "./operations/dead-letters.ts"
 import { deliveryOperations } from "./operations/deliveries.ts"
 import { feedOperations } from "./operations/feed.ts"
 import { formerRevisionOperations } from "./operations/former-revisions.ts"
+import { lastMatchOperations } from "./operations/last-matches.ts"
 import { letterGroupOperations } from "./operations/letter-groups.ts"
 import { listOperations } from "./operations/lists.ts"
 import { lookupOperations } from "./operations/lookups.ts"
@@ -61,6 +62,7 @@ export const sharedOperations = (database: Database) => ({
   ...feedOperations(database),
   ...formerRevisionOperations(database),
   ...acknowledgementOperations(database),
+  ...lastMatchOperations(database),
   ...lookupOperations(database),
   ...matchSearchOperations(database),
   ...openAlertOperations(database),

@@ -29,6 +29,7 @@ import type { PruneOperations } from "./operations/pruning.ts"
 import type { ReceiptOperations } from "./operations/receipts.ts"
 import type { RereadOperations } from "./operations/rereads.ts"
 import type { ResourceOperations } from "./operations/resources.ts"
+import type { LastMatchOperations } from "./operations/last-matches.ts"
 import type { JournalGapOperations } from "./operations/journal-gaps.ts"
 import type { RewindPreviewOperations } from "./operations/rewind-preview.ts"
 import type { RollbackOperations } from "./operations/rollback.ts"
@@ -77,6 +78,7 @@ export interface StorageOperations
     UnconfirmedOperations,
     ReceiptOperations,
     JournalGapOperations,
+    LastMatchOperations,
     RewindPreviewOperations,
     RollbackOperations,
     PruneOperations,

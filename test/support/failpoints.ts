@@ -50,6 +50,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   rereads: [],
   advanceRecheck: [],
   prunedHistory: [],
+  lastMatches: [],
   canonicalMatches: [],
   alertSeries: [],
   seriesOf: [],

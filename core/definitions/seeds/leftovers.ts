@@ -2,7 +2,9 @@ import { Effect } from "effect"
 import { CAUSES } from "../../model/causes.ts"
 import type { ResourceKind } from "../../model/resource.ts"
 import type { SeedRecord } from "../../storage/stored.ts"
+import type { Catalog } from "../catalog.ts"
 import type { CurrentDefinitions } from "../check-definitions.ts"
+import { COUNTING_ONCE, isCountedOnce, reportsPayments, selectionOf } from "../counted-once.ts"
 import { storedOf } from "../stored-definitions.ts"
 import { fileOf, IN_PROGRAM, type LeftRecord, MAYBE_IN_PROGRAM, REPLACED } from "./origins.ts"
 
@@ -37,17 +39,29 @@ const wordingOf = ({ path, keptBecause }: LeftRecord): readonly [fact: string, r
   return ["it has left the program's `resources`", remedy]
 }
 
+/** Whether a monitor runs, and a ledger may count its payments a second time under the id that it was renamed to. */
+const mayCountTwice = (catalog: Catalog, id: string): boolean => {
+  const entry = catalog.monitors.get(id)
+  if (!entry?.stored.definition.enabled) return false
+  if (!reportsPayments(entry)) return true
+  const selection = selectionOf(entry.stored.definition)
+  const alike = [...catalog.monitors.values()].filter(
+    ({ stored: { definition } }) => definition.enabled && selectionOf(definition) === selection,
+  )
+  return !isCountedOnce(catalog, alike)
+}
+
 export const describeLeftover = ({ catalog }: CurrentDefinitions, record: LeftRecord): Leftover => {
   const { kind, id, keptBecause } = record
   const [fact, remedy] = wordingOf(record)
-  const isRunning = kind === "monitor" && catalog.monitors.get(id)?.stored.definition.enabled === true
+  const mayDouble = kind === "monitor" && mayCountTwice(catalog, id)
   const stored = kind === "watch" ? "its addresses are still watched" : "it is still stored"
-  const state = isRunning ? "it still runs, so if it was renamed, each event matches twice" : stored
+  const state = mayDouble ? "it still runs, so if it was renamed, each event matches twice" : stored
   return {
     kind,
     id,
     text: `${fact}; ${keptBecause === undefined ? state : `it was not pruned, because ${keptBecause}`}`,
-    remedy: `${remedy} ${CAUSES.resource_left_over.remedy}`,
+    remedy: `${remedy} ${CAUSES.resource_left_over.remedy}${mayDouble ? ` ${COUNTING_ONCE}.` : ""}`,
   }
 }
 

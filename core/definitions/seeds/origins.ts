@@ -1,5 +1,6 @@
 import { RESOURCE_KINDS, type ResourceKind } from "../../model/resource.ts"
 import { deletedIds, type ResourceChanges, type ResourceUpdate, type SeedRecord } from "../../storage/stored.ts"
+import { MoveNotes } from "../moves/notes.ts"
 
 const keyOf = (kind: ResourceKind, id: string): string => `${kind} ${id}`
 
@@ -35,6 +36,8 @@ export class SeedOrigins {
   readonly #left = new Map<string, LeftRecord>()
   /** The seeds that this process follows, as it last applied them. */
   followed = recordsOf([])
+  /** The notes about moved monitors, which are stored among these records. */
+  moves = new MoveNotes()
 
   get records(): ReadonlyArray<SeedRecord> {
     return [...this.#records.values()]
@@ -71,7 +74,10 @@ export class SeedOrigins {
 
   /** Follows what was read from the database. */
   update({ ids, seeds }: ResourceUpdate): void {
-    if (ids === null) this.#records.clear()
+    if (ids === null) {
+      this.#records.clear()
+      this.moves = new MoveNotes()
+    }
     this.change({ seeds })
   }
 
@@ -85,6 +91,7 @@ export class SeedOrigins {
     }
     for (const record of changes.seeds ?? []) {
       this.#records.set(keyOf(record.kind, record.id), record)
+      this.moves.read(record)
       if (record.path === REPLACED) this.noteLeft(record)
     }
   }

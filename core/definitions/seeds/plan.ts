@@ -304,9 +304,18 @@ export const planSeeds = Effect.fnUntraced(function* (
     warnings: [
       ...warnings,
       ...[...lost, ...dropped, ...shortened].map((text) => `after this change, ${text}`),
-      ...renames.map(({ warning }) => warning),
+      ...renames.flatMap(({ warning }) => warning ?? []),
       ...followedWarnings(current, seeds, changes),
     ],
   }
-  return { plan, set, deleted: withOrphans, records: yield* recordsFor(current, seeds, deleted, renames, handedOver) }
+  const isInFolder = recordsOf(origins)
+  const leftOver = [...catalog.monitors.keys()].filter(
+    (id) => catalog.seeds.fileOf("monitor", id) !== null && !isInFolder("monitor", id),
+  )
+  return {
+    plan,
+    set: { ...set, leftOver },
+    deleted: withOrphans,
+    records: yield* recordsFor(current, seeds, deleted, renames, handedOver),
+  }
 })

@@ -1,12 +1,14 @@
 import type { Catalog, MonitorEntry } from "../catalog.ts"
 import type { CheckedSet } from "../check-definitions.ts"
+import { COUNTING_ONCE, isCountedOnce } from "../counted-once.ts"
 import { idOf } from "./check.ts"
 import { fileOf } from "./origins.ts"
 import type { Seed } from "./read.ts"
 
 export interface Rename {
   readonly old: string
-  readonly warning: string
+  /** Null if both monitors may run, because their actions count each payment once. */
+  readonly warning: string | null
   /** Whether the old monitor is left over: a sink gets the matches of both, and no watch derives it. */
   readonly isReplaced: boolean
 }
@@ -29,7 +31,7 @@ export const findRenames = (
   )
   const sinksOf = ({ stored }: MonitorEntry) => catalog.effectiveSinks(stored.definition)
 
-  return [...catalog.monitors].flatMap(([old, entry]) => {
+  return [...catalog.monitors].flatMap(([old, entry]): ReadonlyArray<Rename> => {
     const { definition, matchRevision } = entry.stored
     if (!definition.enabled || files.has(old) || deleted.has(old)) return []
     const alike = byRevision.get(matchRevision)
@@ -42,10 +44,11 @@ export const findRenames = (
       const warning = `the new monitor "${id}" matches the same events as monitor "${old}" of the watch "${owner.watch}", so each event matches twice`
       return [{ old, warning, isReplaced: false }]
     }
+    if (isCountedOnce(catalog, [entry, ...successors])) return [{ old, warning: null, isReplaced: true }]
     const warning =
       `the new monitor "${id}" ${alike ? "matches the same events as" : "is in the file of"} monitor "${old}", which ` +
       `keeps running, so ${alike ? "each event matches" : "events may match"} twice; if it was renamed, keep the old id, ` +
-      "or delete the old monitor in the same step with --prune"
+      `or delete the old monitor in the same step with --prune. ${COUNTING_ONCE}`
     return [{ old, warning, isReplaced: sharing !== undefined }]
   })
 }

@@ -80,6 +80,8 @@ export interface ChainClock {
    * with `afterHead` counts after `latest`. It is also asked while `run` reads for long, to show the true lag.
    */
   readonly head?: Effect.Effect<SourceHead, SourceError>
+  /** @internal Asks the nodes for the name of their chain, as the plugin's `chainOf` would give it. */
+  readonly chainOfNodes?: Effect.Effect<string, SourceError>
   /** Whether the chain is one for development, whose times are made up. Asked only before they would cause a fault. */
   readonly isLocal?: Effect.Effect<boolean, SourceError>
   /**
@@ -234,11 +236,11 @@ export interface Guidance<Config, Selector> {
        */
       readonly isDerived?: boolean
       /**
-       * Whether the monitor has the fault `matches_repeated`, which a warning need not say again.
+       * Whether the monitor needs no warning of repeated matches: it has that fault, or its actions count payments once.
        *
        * @internal
        */
-      readonly repeatsMatches?: boolean
+      readonly isRepetitionHandled?: boolean
     },
   ) => ReadonlyArray<string>
   /**
@@ -262,6 +264,13 @@ export interface Guidance<Config, Selector> {
    * explorer. Undefined for a name that it does not know. Must be pure.
    */
   readonly readsChain?: (config: Config, name: string) => "yes" | "no" | "maybe" | undefined
+  /**
+   * A name that is equal for all configs which read one chain, or null if only `chainOfNodes` can tell it. With
+   * this hook, a monitor cannot move to a network that would repeat its matches. The config must have `start`.
+   *
+   * @internal
+   */
+  readonly chainOf?: (config: Config) => string | null
   /** @internal What a network with this config waits for before it reads a block. Its runs must call `polled` and `confirm`. */
   readonly networkWait?: (config: Config) => Confirmations
   /**

@@ -233,6 +233,7 @@ export const SourcePlugin = {
           | "watchedIn"
           | "subjectsIn"
           | "readsChain"
+          | "chainOf"
           | "networkWait"
           | "abiProblems"
           | "presetKeys"

@@ -219,6 +219,7 @@ export const guardDefinition = oncePerObject((plugin: SourcePlugin): SourcePlugi
           (message) => [{ path: "abi", message }],
         ),
     }),
+    ...(plugin.chainOf && { chainOf: (config) => plugin.chainOf!(config) }),
     ...(plugin.networkWait && { networkWait: (config) => plugin.networkWait!(config) }),
     ...(plugin.deferredIn && { deferredIn: (record) => plugin.deferredIn!(record) }),
     ...(plugin.recognise && {

@@ -6,7 +6,7 @@ import { awaitable } from "./awaitable.ts"
 import { callHook, memberOf, streamHook } from "./call.ts"
 import { asDefect, asRunError, asSourceError } from "./failures.ts"
 import { exposeAnswers, guardRun, reasonOf } from "./run.ts"
-import { checked, finite, immediate, type Shape, texts } from "./shape.ts"
+import { checked, finite, immediate, type Shape, text, texts } from "./shape.ts"
 import * as shapes from "./source-shapes.ts"
 
 const ask = (hook: string, expected: Shape, call: () => unknown) => callHook(hook, call, asSourceError, expected)
@@ -56,6 +56,7 @@ export const guardSource = (
       recheck: (request) => read("recheck", shapes.recheckedPiece, request, (given) => source.recheck!(given)),
     }),
     ...(source.head && { head: ask("head", shapes.head, memberOf(source, "head")) }),
+    ...(source.chainOfNodes && { chainOfNodes: ask("chainOfNodes", text, memberOf(source, "chainOfNodes")) }),
     ...(source.isLocal && { isLocal: ask("isLocal", shapes.boolean, memberOf(source, "isLocal")) }),
     ...(source.blockAt && {
       blockAt: (primary, end) => ask("blockAt", shapes.blockTime, () => source.blockAt!(primary, end)),

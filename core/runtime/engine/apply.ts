@@ -117,6 +117,9 @@ export const apply = Effect.fnUntraced(function* (
     catalog.networks.delete(id)
     catalog.keptWaits.delete(id)
   }
+  const paused = catalog.seeds.moves.pausedNetworks(catalog.monitors)
+  for (const id of new Set(paused.keys()).symmetricDifference(catalog.pausedByMoves)) affected.add(id)
+  catalog.pausedByMoves = paused
 
   for (const id of deleted.sink ?? []) {
     catalog.sinkWaits.delete(id)

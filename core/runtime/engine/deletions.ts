@@ -8,6 +8,7 @@ import type { CheckedSet } from "../../definitions/check-definitions.ts"
 import type { Deleted } from "../../definitions/seeds/prune.ts"
 import { Conflict, type NotFound } from "../../definitions/error.ts"
 import { lostSinks } from "../../definitions/lost-sinks.ts"
+import { notesOfDeleted } from "../../definitions/moves/networks.ts"
 import { waitingEventsOf, waitingText } from "../../definitions/waiting-events.ts"
 import type { Stopped } from "../network/supervisors.ts"
 import { apply, type EngineParts } from "./apply.ts"
@@ -203,10 +204,11 @@ export const makeDeletions = Effect.fnUntraced(function* (
       if (heldBy !== null) return yield* new NotOwner({ network: id, holder: heldBy })
       if (!finished) return yield* unfinished(id)
       const checkpoint = yield* lastCheckpoint(id)
+      const seeds = yield* notesOfDeleted(parts, [id])
       yield* exclusively(
         // Another process may have added a monitor meanwhile.
         Effect.all([unused, noBacklog, requireNoRetractions(id)], { discard: true }).pipe(
-          Effect.andThen(Effect.suspend(() => commit({ deleteNetworks: [id] }))),
+          Effect.andThen(Effect.suspend(() => commit({ deleteNetworks: [id], seeds }))),
           Effect.andThen(apply(parts, { deleted: { network: [id] } })),
         ),
       )

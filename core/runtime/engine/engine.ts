@@ -22,7 +22,9 @@ import type { NotOwner, StaleResources, StorageError } from "../../storage/error
 import { type NewInvalidation, Storage } from "../../storage/storage.ts"
 import type { ResourceChanges, SeedRecord } from "../../storage/stored.ts"
 import { Catalog } from "../../definitions/catalog.ts"
-import type { CheckedSet } from "../../definitions/check-definitions.ts"
+import { type CheckedSet, EMPTY_SET } from "../../definitions/check-definitions.ts"
+import { checkMoves } from "../../definitions/moves/judge.ts"
+import { heldMoveRecord } from "../../definitions/moves/notes.ts"
 import { MonitorProblems } from "../../definitions/monitor-problems.ts"
 import { type Deletions, makeDeletions } from "./deletions.ts"
 import type { Conflict } from "../../definitions/error.ts"
@@ -80,6 +82,11 @@ export class Engine extends Context.Service<
       seeds: ReadonlyArray<SeedRecord>,
       deleted: Deleted,
     ) => Effect.Effect<void, Conflict | NotOwner | StaleResources | StorageError>
+    /** Refuses a move of monitors for which `put` would pause a network. Returns the warnings about other moves. */
+    readonly checkMoves: (
+      set: CheckedSet,
+      deleted: Deleted,
+    ) => Effect.Effect<ReadonlyArray<string>, Conflict | StorageError>
     readonly requireDeletable: Deletions["requireDeletable"]
     /** Stores changes of lists, and applies them. Call it within `exclusively`. */
     readonly changeLists: (
@@ -200,8 +207,25 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
   for (const job of engineJobs(parts, writer, deletions)) yield* Effect.forkIn(job, scope)
   yield* Effect.forkIn(pruneAuditLog(storage, settings.auditRetentionMs ?? AUDIT_RETENTION_MS), scope)
 
+  const putOnly = (set: CheckedSet, seeds: ReadonlyArray<SeedRecord>) =>
+    put(parts, writer, set, seeds, NOTHING_DELETED, (take) => take([]))
+
+  /** Lets a network read although it repeats the matches of the monitors that have moved to it. */
+  const allowRepeats = Effect.fnUntraced(function* (id: string) {
+    const held = [...catalog.seeds.moves.held].flatMap(([monitor, { network }]) => (network === id ? monitor : []))
+    yield* putOnly(
+      EMPTY_SET,
+      held.map((monitor) => heldMoveRecord(monitor, null)),
+    )
+    for (const monitor of held)
+      yield* Effect.logWarning(`network ${id} is resumed, and delivers matches of monitor ${monitor} again`)
+  })
+
   const pauseNetwork = Effect.fnUntraced(function* (id: string, paused: boolean) {
+    // Whoever ends an operator's pause may not have seen the fault of a move.
+    const endsHold = !paused && catalog.pausedByMoves.has(id) && !(yield* storage.pipeline(id))?.paused
     yield* (yield* supervisors.claimed(id)).pause(paused)
+    if (endsHold) yield* writer.exclusively(allowRepeats(id))
     // Not only those of its monitors: it may have undelivered rows for any sink.
     if (!paused) for (const sink of failedSinks(parts)) yield* writer.withLock(retry(parts, "sink", sink))
   })
@@ -226,9 +250,10 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
     exclusively: writer.exclusively,
     asServer: writer.asServer,
     sync: writer.sync,
-    put: (set, seeds) => put(parts, writer, set, seeds, NOTHING_DELETED, (take) => take([])),
+    put: putOnly,
     putAndDelete: (set, seeds, deleted) =>
       put(parts, writer, set, seeds, deleted, (take) => deletions.whileDeletable(set, deleted, take)),
+    checkMoves: (set, deleted) => checkMoves(parts, set, deleted),
     changeLists: writer.commit,
     changeRereads: (network, changes) => Effect.andThen(writer.commit(changes), supervisors.refresh([network])),
     retry: (kind, id) => retry(parts, kind, id),

@@ -1,6 +1,9 @@
-import { Clock, Effect } from "effect"
+import { Clock, Effect, Struct } from "effect"
 import type { CheckedSet } from "../../definitions/check-definitions.ts"
 import { lostSinks } from "../../definitions/lost-sinks.ts"
+import { findArrivals } from "../../definitions/moves/arrivals.ts"
+import { judgeMoves } from "../../definitions/moves/judge.ts"
+import { notesOfDeleted } from "../../definitions/moves/networks.ts"
 import { owedNotices } from "../../definitions/notices.ts"
 import type { Deleted } from "../../definitions/seeds/prune.ts"
 import { shortenedWaitNotice, shortenedWaits } from "../../definitions/shortened-waits.ts"
@@ -43,7 +46,7 @@ export const put = Effect.fnUntraced(function* <E>(
     ...(yield* shortenedWaits(parts, given, named)).map(shortenedWaitNotice),
   ]
   const set = {
-    ...given,
+    ...Struct.omit(given, ["leftOver"]),
     derivations,
     monitors: given.monitors.filter(({ stored }) => !orphans.has(stored.definition.id)),
   }
@@ -65,38 +68,45 @@ export const put = Effect.fnUntraced(function* <E>(
     const before = catalog.monitors.get(definition.id)?.active
     return before?._tag === "Success" && before.success.compiled.lists !== undefined ? [definition.id] : []
   })
+  const arrivals = findArrivals(parts, given, deleted)
   const take = Effect.fnUntraced(function* (closed: ReadonlyArray<string>) {
+    const moves = yield* judgeMoves(parts, set, deleted, arrivals)
     yield* writer.commit({
       ...(deletes && deletionsOf(deleted)),
       putNetworks: set.networks,
       putSinks: set.sinks,
       lists: set.lists,
-      putMonitors: set.monitors.map(({ stored: monitor }) => monitor),
+      putMonitors: moves.monitors.map(({ stored: monitor }) => monitor),
       listUsers,
       putRoutes: set.routes,
       putSilences: set.silences,
       putWatches: set.watches,
       putDerivations: derivations,
       deleteDerivations,
-      seeds: [...seeds, ...derived.seeds],
+      seeds: [...seeds, ...derived.seeds, ...moves.notes, ...(yield* notesOfDeleted(parts, deleted.network))],
       notices: owedNotices(catalog, notices, yield* Clock.currentTimeMillis),
     })
     for (const { text } of notices) yield* Effect.logInfo(text)
+    for (const text of moves.warnings) yield* Effect.logWarning(text)
     for (const id of ended) yield* Effect.logInfo(`silence ${id} has ended, because its monitors are deleted`)
     const lost = lostSinks(catalog, set, deleted)
     const routesBefore = catalog.routes.changes
     const reopened = toReopen.map((networks) => networks.filter((network) => !closed.includes(network)))
-    const affected = yield* apply(parts, { ...set, reopened, deleted, deleteDerivations })
+    const affected = yield* apply(parts, { ...set, monitors: moves.monitors, reopened, deleted, deleteDerivations })
     const cause = catalog.routes.changes === routesBefore ? "monitors" : "routes"
     for (const text of lost) yield* Effect.logWarning(`after a change of ${cause}, ${text}`)
     return affected
   })
-  const affected = yield* guard((closed) =>
-    [...new Set(reenabled)].reduce(
+  const affected = yield* guard((closed) => {
+    // Neither network of a move may read on between its judgement and the commit.
+    const ofMoves = arrivals.flatMap(({ leaves, network }) => (leaves.length === 0 ? [] : [...leaves, network.id]))
+    const stopped = [...new Set(ofMoves).difference(new Set(closed))]
+    const change = [...new Set(reenabled)].reduce(
       (inner, network) => supervisors.get(network)?.reenableMonitors(inner) ?? inner,
-      take(closed),
-    ),
-  )
+      take([...closed, ...stopped]),
+    )
+    return supervisors.withoutPipeline(stopped, change, { drains: true })
+  })
   yield* logWarnings(parts, set)
   yield* supervisors.refresh(affected)
 })

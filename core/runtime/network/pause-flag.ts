@@ -5,8 +5,11 @@ export class PauseFlag {
   #isSet = false
   #writes = 0
 
+  /** Tells why a moved monitor pauses the network whatever the flag says, or null if none does. */
+  byMove: () => string | null = () => null
+
   get isSet(): boolean {
-    return this.#isSet
+    return this.#isSet || this.byMove() !== null
   }
 
   /** How often this process has stored the flag. */

@@ -34,6 +34,9 @@ const inTime = (what: string) =>
 const isFailing = (id: string, { sinks, troubles }: Conditions): boolean =>
   sinks.some((sink) => sink.id === id && sinkFault(sink, undefined, troubles, 0) !== null)
 
+const isPausedOnRequest = ({ state, conditions }: Conditions["networks"][number]): boolean =>
+  state === "PAUSED" && conditions[0]?.code !== "network_repeats"
+
 /** Succeeds with whether this process owns a network. Fails if the database or such a network is in trouble. */
 const checkOwnedNetworks = Effect.fnUntraced(function* (startedAt: number) {
   const engine = yield* Engine
@@ -42,7 +45,7 @@ const checkOwnedNetworks = Effect.fnUntraced(function* (startedAt: number) {
   if (storage !== null) return yield* new Withheld({ message: storage })
   const owned = networks.filter(({ state }) => state !== "STANDBY")
   const problems = owned
-    .flatMap((network) => (network.state === "PAUSED" ? [] : readingFaults(network, troubles)))
+    .flatMap((network) => (isPausedOnRequest(network) ? [] : readingFaults(network, troubles)))
     .flatMap(({ resource, severity, text }) => (severity === "critical" ? `network ${resource}: ${text}` : []))
   if (problems.length > 0) return yield* new Withheld({ message: problems.join("; ") })
   const starting = owned.find((network) => network.state === "STARTING" && !isIdle(network))

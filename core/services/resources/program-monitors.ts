@@ -16,8 +16,10 @@ import type { SeedFile } from "../seeds.ts"
 
 export const subscribersAmong = (actions: ReadonlyArray<Action>, sinks: ReadonlyArray<object>): MonitorSubscribers => {
   const all: Array<MonitorSubscriber> = []
-  for (const { name, on } of actions) {
-    for (const one of on) if (one.kind === "match") all.push({ ...one, name: `action "${name}"`, sink: OUTBOX_SINK })
+  for (const action of actions) {
+    const { name, on } = action
+    for (const one of on)
+      if (one.kind === "match") all.push({ ...one, name: `action "${name}"`, sink: OUTBOX_SINK, action })
   }
   for (const sink of sinks.filter(isHostSink)) {
     for (const one of subscriptionsOf(sink)) all.push({ ...one, name: `sink "${sink.id}"`, sink: sink.id })

@@ -153,11 +153,12 @@ const store = Effect.fnUntraced(function* <S>({ resources, seeds = [], prune = f
   )
   const isPruned = recordsOf(pruned)
   const kept = reduced.filter(({ definition }) => !isPruned("watch", definition.id))
+  const leftOver = left.flatMap(({ kind, id }) => (kind === "monitor" ? id : []))
   const addedIds = new Set(added.map(({ id }) => id))
   const replaced = set.monitors.flatMap((one) => (addedIds.has(monitorId(one)) ? replacementWarning(catalog, one) : []))
   yield* engine
     .putAndDelete(
-      { ...set, watches: [...set.watches, ...kept] },
+      { ...set, watches: [...set.watches, ...kept], leftOver },
       [...defined, ...duplicates].filter(({ kind, id, path }) => catalog.seeds.recordOf(kind, id)?.path !== path),
       deletedBy((kind) => new Set(pruned.filter((one) => one.kind === kind).map(({ id }) => id))),
     )

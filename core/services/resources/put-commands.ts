@@ -6,6 +6,7 @@ import { checkDefinitions, type CheckedSet } from "../../definitions/check-defin
 import { checkUpdate } from "../../definitions/check-update.ts"
 import { type Conflict, type NotFound, Refused, revisionConflict } from "../../definitions/error.ts"
 import type { PutInputs } from "../../definitions/put-inputs.ts"
+import { NOTHING_DELETED } from "../../definitions/seeds/prune.ts"
 import { type DefinedKind, type Definition, storedOf } from "../../definitions/stored-definitions.ts"
 import { withSubscribedSinks } from "../../definitions/subscribers.ts"
 import type { MonitorView, NetworkView, RouteView, SilenceView, SinkView, WatchView } from "../../definitions/views.ts"
@@ -101,10 +102,13 @@ export const checkOne = Effect.fnUntraced(function* (engine: Engine["Service"], 
 const onlyOf = (set: CheckedSet, kind: DefinedKind): Stored<Definition> =>
   kind === "monitor" ? set.monitors[0]!.stored : set[pluralOf(kind)][0]!
 
-/** A change that was stored or validated, with the texts about the waiting events that it drops. */
+/** A change that was stored or validated, with the warnings about the events that it drops or repeats. */
 interface Saved extends CheckedSet {
-  readonly dropped: ReadonlyArray<string>
+  readonly warnings: ReadonlyArray<string>
 }
+
+const withWarnings = <View extends MonitorView | NetworkView>(view: View, warnings: ReadonlyArray<string>): View =>
+  warnings.length === 0 ? view : { ...view, warning: joined([...warnings, view.warning]) }
 
 type Needs = Storage | Plugins | Egress | Secrets
 
@@ -136,12 +140,13 @@ export const makePutCommands = Effect.fnUntraced(function* (
             return yield* revisionConflict(`${kind} "${id}"`, stored, options.ifRevision)
           }
           yield* Effect.provideContext(checkConflicts(engine, checked), context)
+          const moved = yield* engine.checkMoves(checked, NOTHING_DELETED)
           const dropped = kind === "monitor" ? yield* droppedEvents({ catalog, plugins, storage }, checked) : []
           if (options.validateOnly !== true) {
             const records = catalog.seeds.takeOver(kind, id)
             yield* revision === stored && records.length === 0 ? engine.retry(kind, id) : engine.put(checked, records)
           }
-          return { ...checked, dropped } satisfies Saved
+          return { ...checked, warnings: [...dropped, ...moved] } satisfies Saved
         }),
       )
       .pipe(Effect.tap(options.validateOnly === true ? Effect.void : engine.untilStartsFixed))
@@ -159,10 +164,11 @@ export const makePutCommands = Effect.fnUntraced(function* (
       return yield* viewOf(yield* save(kind, check, options))
     })
 
-  const network = ({ networks }: Saved) => networkOf(networks[0]!)
-  const monitor = Effect.fnUntraced(function* ({ monitors, dropped }: Saved) {
+  const network = ({ networks, warnings }: Saved) =>
+    Effect.map(networkOf(networks[0]!), (view) => withWarnings(view, warnings))
+  const monitor = Effect.fnUntraced(function* ({ monitors, warnings }: Saved) {
     const view = monitorView(engine, monitors[0]!, yield* Clock.currentTimeMillis)
-    return dropped.length === 0 ? view : { ...view, warning: joined([...dropped, view.warning]) }
+    return withWarnings(view, warnings)
   })
   const sink = ({ sinks }: Saved) => Effect.succeed(sinkView(engine, sinks[0]!))
   const route = ({ routes }: Saved) => Effect.succeed(ruleViews(catalog, routes)[0]!)

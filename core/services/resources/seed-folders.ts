@@ -69,7 +69,8 @@ export const makeSeedFolderCommands = Effect.gen(function* () {
     const applied = yield* engine.exclusively(
       Effect.gen(function* () {
         const planning = planSeeds(engine, read, options, mayBeDerivedBy(catalog, plugins, read.seeds))
-        const { plan, set, deleted, records } = yield* Effect.provideContext(planning, context)
+        const { plan: planned, set, deleted, records } = yield* Effect.provideContext(planning, context)
+        const plan = { ...planned, warnings: [...planned.warnings, ...(yield* engine.checkMoves(set, deleted))] }
         if (options.ifPlan !== undefined && options.ifPlan !== plan.id) {
           const reason = "the resources have changed since the plan was made, so nothing was applied; apply again"
           return yield* new Conflict({ reason })

@@ -21,6 +21,7 @@ export default SourcePlugin.make({
   sensitive: NODE_SECRETS,
   masksSecrets: true,
   fixed: ["chain"],
+  chainOf: ({ chain }) => chain,
   address: anyAddress,
   describe: describeWith(anyAddress),
   forNetwork: ({ chain }) => {

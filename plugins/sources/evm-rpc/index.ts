@@ -77,6 +77,7 @@ export default SourcePlugin.make({
   sensitive: ["url", "urls.*", "ws_url", "abi_services.*", "safe_service.*"],
   masksSecrets: true,
   fixed: ["chain_id"],
+  chainOf: ({ chain_id }) => `${chain_id}`,
   address: evmAddress,
   blockTimes: true,
   networkWait: ({ confirmations }) => confirmations,

@@ -3,7 +3,7 @@ import { type Input, SourcePlugin } from "../../../core/plugin/index.ts"
 import { NODE_SECRETS } from "../../shared/json-rpc/config.ts"
 import { lazyTestEvents } from "../../shared/test-events.ts"
 import { solanaAddress } from "./address.ts"
-import { Config } from "./config.ts"
+import { chainOf, Config } from "./config.ts"
 import { describeSelector, Selector } from "./selector.ts"
 import { warnings } from "./warnings.ts"
 import { wording } from "./wording.ts"
@@ -21,6 +21,7 @@ export default SourcePlugin.make({
   sensitive: NODE_SECRETS,
   masksSecrets: true,
   fixed: ["chain"],
+  chainOf: ({ chain }) => (chain === undefined ? null : chainOf(chain)),
   address: solanaAddress,
   blockTimes: true,
   // One or two hours, in which an operator can still rewind or recheck.

@@ -85,6 +85,7 @@ export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config
         ),
       ),
     head: urgently(Effect.flatMap(once.head, (head) => withProcessed(nodes, head))),
+    chainOfNodes: orUnavailable(nodes.use(({ client }) => getChain(client))),
     isLocal: nodes
       .use(({ client }) => Effect.map(getChain(client), (name) => !GENESIS_HASHES.has(name)))
       .pipe(orUnavailable),

@@ -22,7 +22,7 @@ const ofTrouble = (resource: string, trouble: Trouble): Fault => {
 const ofCondition = (resource: string, condition: Condition, troubles: ReadonlyArray<Trouble>): Fault => {
   const { code, sink } = condition
   const details = { kind: "network", resource, text: textOf(condition) } as const
-  if (code === "network_failed") return faultOf(code, details)
+  if (code === "network_failed" || code === "network_repeats") return faultOf(code, details)
   if (sink !== undefined) return faultOf(code === "reset_refused" ? code : "network_held", { ...details, sink })
   const [first] = troubles
   if (first === undefined) return faultOf("network_error", details)
@@ -40,6 +40,7 @@ const ofReading = (
   { id, state, conditions }: NetworkConditions,
   allTroubles: ReadonlyArray<Trouble>,
 ): ReadonlyArray<Fault> => {
+  if (conditions[0]?.code === "network_repeats") return [ofCondition(id, conditions[0], [])]
   if (state === "PAUSED") return [faultOf("network_paused", { kind: "network", resource: id, text: "it is paused" })]
   const troubles = allTroubles.filter((trouble) => trouble.labels["network"] === id && !leavesReadingIntact(trouble))
   if (conditions[0]?.code === "network_failed") return [ofCondition(id, conditions[0], troubles)]
@@ -77,7 +78,7 @@ export const despiteDatabase = (
   ...network,
   conditions: network.conditions.filter(({ code, sink }) => {
     if (sink !== undefined) return ofSinks.some(({ resource }) => resource === sink)
-    if (code !== "network_error") return code === "network_failed"
+    if (code !== "network_error") return code === "network_failed" || code === "network_repeats"
     // A source needs the database to start.
     return network.state === "RUNNING" || troubles.some(({ labels }) => labels["network"] === network.id)
   }),

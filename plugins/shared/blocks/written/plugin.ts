@@ -86,6 +86,7 @@ export const BlocksPlugin = {
       config: configOf(definition),
       sensitive: Rpc.NODE_SECRETS,
       fixed: ["chain"],
+      chainOf: ({ chain }) => `${chain}`,
       blockTimes: true,
       networkWait: ({ confirmations }) => confirmations,
       address,

@@ -79,7 +79,8 @@ const exclusionOf = (mirror: string): string => `address != '${mirror}'`
 
 const reasonFor = (mirror: string): string =>
   `${mirror === SYSTEM_ADDRESS ? "on a chain with EIP-7708, " : ""}${mirror} logs payments of coin as a Transfer; ` +
-  `add \`${exclusionOf(mirror)}\` to this monitor's predicate, or list your tokens under address`
+  `add \`${exclusionOf(mirror)}\` to this monitor's predicate, or list your tokens under address. ` +
+  'With include: ["payment"] in both monitors, receive and Action.whileStanding count such a payment once'
 
 /** Matches a predicate that reads `address` or `token`, and so may choose its tokens in a way that only a match can show. */
 const CHOOSES_TOKENS = /(?<![.\w])(?:address|token)\b/
@@ -141,9 +142,10 @@ export const coinOverlapOf = (selector: Selector, chainId: number, predicate: st
 export const coinAsTokenWarnings = (
   selector: Selector,
   chainId: number,
-  monitor?: { readonly id: string; readonly predicate: string | null; readonly repeatsMatches?: boolean },
+  monitor?: { readonly id: string; readonly predicate: string | null; readonly isRepetitionHandled?: boolean },
 ): ReadonlyArray<string> => {
-  if (monitor?.id.endsWith("-deposits-tokens") !== true || monitor.repeatsMatches || "address" in selector) return []
+  if (monitor?.id.endsWith("-deposits-tokens") !== true || monitor.isRepetitionHandled || "address" in selector)
+    return []
   const chain = knownChain(chainId)
   const mirror = chain?.coinLogs === "zk-stack" ? ZK_BASE_TOKEN : chain?.family === "arc" ? SYSTEM_ADDRESS : undefined
   if (mirror === undefined || monitor.predicate?.toLowerCase().includes(mirror) === true) return []

@@ -1,0 +1,143 @@
+/*
+ * A match's id holds its network. So if a monitor has delivered a payment of block 100, and moves to another network of
+ * that chain which starts at block 90, a ledger credits the payment again. The API refuses such a change. Seeds and a
+ * program's `resources` must still be stored, so there the move is held: its network is paused until the start is safe.
+ */
+import { Effect, Result } from "effect"
+import { loadSkipped } from "../../flow/pipeline/skipped.ts"
+import { isAfter, nextOf } from "../../model/cursor.ts"
+import { OUTBOX_SINK } from "../../storage/events.ts"
+import type { SeedRecord } from "../../storage/stored.ts"
+import type { CheckedSet } from "../check-definitions.ts"
+import { actionsOf, reportsPayments } from "../counted-once.ts"
+import { Conflict } from "../error.ts"
+import { idOf, type MonitorEntry } from "../monitor-table.ts"
+import type { Deleted } from "../seeds/prune.ts"
+import { gapText, type Move, pauseFirstText, repetitionText, safeStartText } from "./advice.ts"
+import { type Arrival, findArrivals } from "./arrivals.ts"
+import { findPosition, type MoveParts, type Position } from "./networks.ts"
+import { heldMoveRecord } from "./notes.ts"
+import { BEFORE_ALL, makePastReader } from "./past.ts"
+
+/**
+ * What a move leads to. With `Messages` and `Payments`, matches repeat without harm: only people read them, or all have
+ * the ids of their payments.
+ */
+type Outcome = "Seamless" | "Gap" | "Messages" | "Payments" | "Doubles"
+
+/** Whether a monitor will reach only destinations and the log. Without sinks, a ledger may read it from the feed. */
+const isForPeople = ({ sinks: registry, plugins }: MoveParts, set: CheckedSet, { sinks }: Move): boolean =>
+  sinks.length > 0 &&
+  sinks.every((id) => {
+    const sink = set.sinks.find(({ definition }) => definition.id === id) ?? registry.get(id)
+    const module = sink?.definition.module ?? ""
+    return module === "log" || plugins.sink(module)?.destination === true
+  })
+
+const outcomeOf = (parts: MoveParts, set: CheckedSet, move: Move): Outcome => {
+  const { catalog } = parts
+  const { entry, sinks, past, formerIds, leaves } = move
+  const id = idOf(entry)
+  const after = move.position.after ?? BEFORE_ALL
+  if (!isAfter(past.matchedTo, after)) {
+    const continues = leaves.length > 0 || catalog.seeds.moves.held.has(id)
+    return continues && isAfter(after, past.readTo) ? "Gap" : "Seamless"
+  }
+  if (isForPeople(parts, set, move)) return "Messages"
+  const actions = actionsOf(catalog, id)
+  // An action that is named after a renamed monitor has no records under its new name.
+  const countsOnce =
+    actions.length > 0 && actions.every(({ name, standing }) => standing && (formerIds.length === 0 || name !== id))
+  const hasIds = reportsPayments(entry) && !isAfter(past.paymentsAfter, after)
+  return hasIds && (countsOnce || !sinks.includes(OUTBOX_SINK)) ? "Payments" : "Doubles"
+}
+
+/** The moves among these arrivals, grouped by their network. */
+const findMoves = Effect.fnUntraced(function* (parts: MoveParts, arrivals: ReadonlyArray<Arrival>, deleted: Deleted) {
+  const { monitors } = parts.catalog
+  const pastOf = makePastReader(parts)
+  const moves: Array<Move> = []
+  for (const [network, own] of Map.groupBy(arrivals, (arrival) => arrival.network)) {
+    let position: Position | undefined
+    for (const arrival of own) {
+      const past = yield* pastOf(arrival)
+      if (past === null) continue
+      // Otherwise a later restart would end the pause at the head of that time, and pass over the blocks in between.
+      position ??= yield* findPosition(
+        parts,
+        network,
+        own.some(({ isHeld }) => isHeld),
+      )
+      const leftRunning = arrival.formerIds.filter(
+        (id) => monitors.get(id)?.stored.definition.enabled && !deleted.monitor.has(id),
+      )
+      moves.push({ ...arrival, past, position, leftRunning })
+    }
+  }
+  return Map.groupBy(moves, ({ network }) => network).values()
+})
+
+/** The monitor with the blocks that its move passes over, which are a fault until a backfill has read them. */
+const withGap = (move: Move): MonitorEntry => {
+  const { entry, past, position } = move
+  const [from, to] = [nextOf(past.readTo), position.after!.primary]
+  const skipped = [{ from, to, count: to - from + 1, code: "move_unread", reason: gapText(move) } as const]
+  if (Result.isSuccess(entry.active)) loadSkipped(entry.active.success.compiled, skipped)
+  return { ...entry, stored: { ...entry.stored, skipped } }
+}
+
+const COUNTED_ONCE = "Each has its `payment`, which `Action.whileStanding` and `receive` count once"
+
+/** Judges the arrivals of a change. Returns its warnings, the API's reasons to refuse it, and the monitors and notes to store. */
+export const judgeMoves = Effect.fnUntraced(function* (
+  parts: MoveParts,
+  set: CheckedSet,
+  deleted: Deleted,
+  arrivals: ReadonlyArray<Arrival>,
+) {
+  const { catalog } = parts
+  const warnings: Array<string> = []
+  const refusals: Array<string> = []
+  const withGaps = new Map<MonitorEntry, MonitorEntry>()
+  const notes = new Map<string, SeedRecord>()
+  for (const id of arrivals.map(({ entry }) => idOf(entry)))
+    if (catalog.seeds.moves.held.has(id)) notes.set(id, heldMoveRecord(id, null))
+  const isAbandoned = (id: string) =>
+    catalog.effectiveSinks(catalog.monitors.get(id)!.stored.definition).includes(OUTBOX_SINK) &&
+    actionsOf(catalog, id).length === 0
+
+  for (const moves of yield* findMoves(parts, arrivals, deleted)) {
+    const { Gap = [], Messages, Payments, Doubles } = Object.groupBy(moves, (move) => outcomeOf(parts, set, move))
+    warnings.push(...Gap.map(gapText))
+    for (const move of Gap) {
+      const beginsAfresh = catalog.monitors.get(idOf(move.entry))?.active !== move.entry.active
+      if (beginsAfresh && !isForPeople(parts, set, move)) withGaps.set(move.entry, withGap(move))
+    }
+    if (Messages) warnings.push(repetitionText(Messages))
+    if (Payments) warnings.push(`${repetitionText(Payments)}. ${COUNTED_ONCE}`)
+    if (Doubles === undefined) continue
+    // The start must also suit the monitors that repeat nothing, or they would miss blocks.
+    const concerned = [...new Set([...Doubles, ...moves.filter(({ leaves }) => leaves.length > 0)])]
+    const text = `${repetitionText(Doubles)}. ${safeStartText(concerned)}`
+    warnings.push(`network "${moves[0]!.network.id}" is paused: ${text}`)
+    if (!Doubles.every(({ isHeld }) => isHeld)) refusals.push(text + pauseFirstText(Doubles))
+    for (const { entry, network, formerIds, leftRunning, past } of Doubles) {
+      const note = {
+        network: network.id,
+        formerIds,
+        abandoned: leftRunning.filter(isAbandoned),
+        readTo: past.readTo,
+        text,
+      }
+      notes.set(idOf(entry), heldMoveRecord(idOf(entry), note))
+    }
+  }
+  const monitors = set.monitors.map((entry) => withGaps.get(entry) ?? entry)
+  return { warnings, refusals, monitors, notes: [...notes.values()] }
+})
+
+/** Refuses a change by which a ledger would get matches again under new ids. Returns the warnings about its other moves. */
+export const checkMoves = Effect.fnUntraced(function* (parts: MoveParts, set: CheckedSet, deleted: Deleted) {
+  const { warnings, refusals } = yield* judgeMoves(parts, set, deleted, findArrivals(parts, set, deleted))
+  return refusals.length === 0 ? warnings : yield* new Conflict({ reason: refusals.join("; ") })
+})

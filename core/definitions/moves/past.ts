@@ -1,0 +1,89 @@
+/* What a monitor has delivered on the other networks of a chain. The rows that tell it outlast the monitor. */
+import { Effect } from "effect"
+import { type Cursor, endOf, maxCursor, minCursor, startOf } from "../../model/cursor.ts"
+import type { NetworkDefinition } from "../../model/resource.ts"
+import { reportsPayments } from "../counted-once.ts"
+import { idOf } from "../monitor-table.ts"
+import type { Arrival } from "./arrivals.ts"
+import { areSiblings, findChain, mayBeOneChain, type MoveParts } from "./networks.ts"
+
+export interface Past {
+  readonly networks: ReadonlyArray<string>
+  /** The cursor up to which those networks have read for the monitor. Reading on from there repeats and misses nothing. */
+  readonly readTo: Cursor
+  /** The cursor after which it has no match. */
+  readonly matchedTo: Cursor
+  /** The cursor after which all its matches certainly were made with the ids of their payments. */
+  readonly paymentsAfter: Cursor
+}
+
+export const BEFORE_ALL = startOf(0)
+
+const lastOf = (ranges: ReadonlyArray<readonly [number, number]>): number => Math.max(-1, ...ranges.map(([, to]) => to))
+
+const pastOn = Effect.fnUntraced(function* ({ catalog, storage }: MoveParts, network: string, monitor: string) {
+  const minted = (yield* storage.pipeline(network))?.minted
+  if (minted == null) return null
+  const entry = catalog.monitors.get(monitor)
+  const own = entry?.stored.definition.network === network ? entry : undefined
+  const withPayments = own && reportsPayments(own) ? own : undefined
+  const stored = yield* storage.lastMatches(network, monitor, withPayments?.stored.matchRevision ?? "")
+  const { matches: pruned } = yield* storage.prunedHistory(network, monitor)
+  const last = Math.max(stored.any, lastOf(pruned))
+  const runs = own?.stored.definition.enabled === true && !catalog.seeds.moves.held.has(monitor)
+  if (last < 0 && !runs) return null
+  // Of a pruned match, only its block tells whether the current definition has made it.
+  const edited = withPayments?.effectiveFrom?.primary ?? Infinity
+  const lastDoubtful = Math.min(edited, lastOf(pruned.filter(([from]) => from <= edited)))
+  const matchedTo = minCursor(endOf(last), minted)
+  const paymentsAfter = minCursor(endOf(Math.max(stored.withoutPayment, lastDoubtful)), minted)
+  return { networks: [network], readTo: runs ? minted : matchedTo, matchedTo, paymentsAfter } satisfies Past
+})
+
+const pastOnDeleted = Effect.fnUntraced(function* ({ catalog, storage }: MoveParts, network: string, monitor: string) {
+  const last = lastOf((yield* storage.prunedHistory(network, monitor)).deleted)
+  const end = minCursor(endOf(last), catalog.seeds.moves.deletedNetworks.get(network)!.readTo)
+  return last < 0 ? null : ({ networks: [network], readTo: end, matchedTo: end, paymentsAfter: end } satisfies Past)
+})
+
+/** Makes the function that reads an arrival's past, or null if it has none. It asks each network for its chain once. */
+export const makePastReader = (parts: MoveParts) => {
+  const { catalog, plugins } = parts
+  const { held, deletedNetworks } = catalog.seeds.moves
+  const chains = new Map<NetworkDefinition, string | null | undefined>()
+  const chainOf = Effect.fnUntraced(function* (network: NetworkDefinition) {
+    if (!chains.has(network)) chains.set(network, yield* findChain(parts, network))
+    return chains.get(network)
+  })
+
+  return Effect.fnUntraced(function* ({ entry, network, formerIds }: Arrival) {
+    const found: Array<Past> = []
+    const ids = [idOf(entry), ...formerIds]
+    for (const id of ids) {
+      for (const { definition: other } of catalog.networks.values()) {
+        const past = areSiblings(plugins, network, other) ? yield* pastOn(parts, other.id, id) : null
+        if (past && mayBeOneChain(yield* chainOf(network), yield* chainOf(other))) found.push(past)
+      }
+      for (const [other, { module, chain }] of deletedNetworks) {
+        // A network that is created again under its id gives the matches their old ids.
+        const past = other !== network.id && module === network.module ? yield* pastOnDeleted(parts, other, id) : null
+        if (past && mayBeOneChain(yield* chainOf(network), chain)) found.push(past)
+      }
+    }
+    const noted = ids
+      .flatMap((id) => held.get(id) ?? [])
+      .flatMap(({ network: on, readTo }) => {
+        const other = catalog.networks.get(on)?.definition
+        return found.length > 0 || (other && areSiblings(plugins, network, other)) ? [readTo] : []
+      })
+    if (found.length + noted.length === 0) return null
+    const latest = (key: Exclude<keyof Past, "networks">) =>
+      found.map((past) => past[key]).reduce(maxCursor, BEFORE_ALL)
+    return {
+      networks: [...new Set(found.flatMap(({ networks }) => networks))],
+      readTo: noted.reduce(maxCursor, latest("readTo")),
+      matchedTo: latest("matchedTo"),
+      paymentsAfter: latest("paymentsAfter"),
+    } satisfies Past
+  })
+}
