@@ -106,7 +106,9 @@ function* problemsOf(
     if (tokenFormat.parse(token) === null)
       yield {
         path: `tokens.${i}`,
-        message: tokenFormat.fault?.(token) ?? "is not an address of this chain; give the token's address",
+        message:
+          tokenFormat.fault?.(token) ??
+          "is not a token's address on this chain, or has a wrong checksum; copy it again",
       }
 }
 
