@@ -3,11 +3,12 @@ import { assert, it } from "@effect/vitest"
 import { EntityManager, IsolationLevel, MikroORM, raw, TransactionPropagation } from "@mikro-orm/postgresql"
 import { Clock, Duration, Effect } from "effect"
 import { TestClock } from "effect/testing"
-import { Action, Blockwatcher, EventStore, fromKysely, layerSqlite } from "../../../core/index.ts"
+import { Action, Blockwatcher, EventStore, fromKysely, fromMikroOrm, layerSqlite } from "../../../core/index.ts"
+import { currentTroubles } from "../../../core/plugin/trouble.ts"
 import { ownPostgresServer } from "../../support/postgres-server.ts"
 import { nameIn } from "../../support/postgres.ts"
 import { wait, waitFor, waitUntil } from "../../support/wait.ts"
-import { Noted } from "./contract/fixtures.ts"
+import { AT_ONCE, Noted } from "./contract/fixtures.ts"
 import { Account, Credit, type Databases, entities, prepare, start } from "./program.ts"
 
 const postgres = ownPostgresServer()
@@ -154,6 +155,24 @@ it.live("an isolation level or a lock that protects nothing is a critical fault"
       faults.map(({ cause, severity, subject }) => `${severity} ${cause} ${subject}`),
       Object.keys(IGNORED).map((name) => `critical action_protection_ignored ${name}`),
     )
+  }),
+)
+
+it.live.each([true, false])("fromMikroOrm ends these faults, and writes once, if joinRuns is %s", (joinRuns) =>
+  Effect.gen(function* () {
+    const { orm, databases, sql } = yield* open()
+    let runs = 0
+    const run = async () => {
+      for (const name of ["serializable", "for-update", "kysely", "builder"]) await IGNORED[name]!(orm.em)
+      await orm.em.insert(Credit, { id: `${++runs}`, amount: "1" })
+      if (runs === 1) throw new Error("the first run fails")
+    }
+    const client = fromMikroOrm(orm, { isolation: "serializable" })
+    const action = Action.async({ name: "real", on: Noted, retry: AT_ONCE, client, run })
+    const { actions, until } = yield* start({ ...databases, store: EventStore.layer(orm, { joinRuns }) }, [action])
+    yield* Effect.andThen(actions.emit(Noted, { text: "" }), until("succeeded", "real"))
+    assert.deepStrictEqual(yield* sql("select id from credits"), [{ id: `${runs}` }])
+    assert.isEmpty((yield* currentTroubles).filter(({ labels }) => labels["action"] === "real"))
   }),
 )
 
