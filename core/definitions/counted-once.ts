@@ -5,8 +5,15 @@ import { isAlertGate } from "../model/gate.ts"
 import type { MonitorDefinition } from "../model/resource.ts"
 import { resolveGate } from "../rules/gates/resolve-gate.ts"
 import { OUTBOX_SINK } from "../storage/events.ts"
-import type { Catalog } from "./catalog.ts"
 import { idOf, type MonitorEntry } from "./monitor-table.ts"
+import type { MonitorSubscribers } from "./subscribers.ts"
+
+/** The part of the catalog that says where matches go. */
+interface Recipients {
+  readonly subscribers: MonitorSubscribers
+  readonly effectiveSinks: (monitor: MonitorDefinition) => ReadonlyArray<string>
+  readonly isDestination: (sink: string) => boolean
+}
 
 /** What a warning about two matches of one payment tells the owner of a ledger whose code we cannot see. */
 export const COUNTING_ONCE =
@@ -22,14 +29,14 @@ export const reportsPayments = ({ active, stored: { definition } }: MonitorEntry
 export const selectionOf = ({ selector }: MonitorDefinition): string => revisionOf(Struct.omit(selector, ["include"]))
 
 /** The actions of this program that subscribe to a monitor. */
-export const actionsOf = ({ subscribers }: Catalog, monitor: string) =>
+export const actionsOf = ({ subscribers }: Recipients, monitor: string) =>
   (subscribers.get(monitor) ?? []).flatMap(({ action }) => action ?? [])
 
 /**
  * Whether a payment that all these monitors report is credited once. Besides destinations, they must reach only
  * `Action.whileStanding`. Those must be the same for each monitor that has any, because each action keeps its own records.
  */
-export const isCountedOnce = (catalog: Catalog, monitors: ReadonlyArray<MonitorEntry>): boolean => {
+export const isCountedOnce = (catalog: Recipients, monitors: ReadonlyArray<MonitorEntry>): boolean => {
   const reachesOnlyActions = ({ stored }: MonitorEntry) => {
     const sinks = catalog.effectiveSinks(stored.definition).filter((sink) => !catalog.isDestination(sink))
     return sinks.length === 1 && sinks[0] === OUTBOX_SINK

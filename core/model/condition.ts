@@ -49,6 +49,8 @@ const statementOf = ({ code, detail = "", sink, server, paused }: Condition): st
   switch (code) {
     case "network_idle":
       return "waits for an enabled monitor"
+    case "network_repeats":
+      return `${detail}. Do not resume the network`
     case "network_held":
       return `waits for sink ${sink}: ${detail}`
     case "reset_refused":

@@ -20,8 +20,8 @@ import { heldMoveRecord } from "./notes.ts"
 import { BEFORE_ALL, makePastReader } from "./past.ts"
 
 /**
- * What a move leads to. With `Messages` and `Payments`, matches repeat without harm: only people read them, or all have
- * the ids of their payments.
+ * What a move leads to. With `Messages` and `Payments`, matches repeat, but only people read them, or all have the
+ * ids of their payments.
  */
 type Outcome = "Seamless" | "Gap" | "Messages" | "Payments" | "Doubles"
 
@@ -86,9 +86,13 @@ const withGap = (move: Move): MonitorEntry => {
   return { ...entry, stored: { ...entry.stored, skipped } }
 }
 
-const COUNTED_ONCE = "Each has its `payment`, which `Action.whileStanding` and `receive` count once"
+const COUNTED_ONCE =
+  "Each has its `payment`, which `Action.whileStanding` and `receive` count once. But those blocks are read with the current definition and lists, so a payment from before its address was listed may now be credited"
 
-/** Judges the arrivals of a change. Returns its warnings, the API's reasons to refuse it, and the monitors and notes to store. */
+/**
+ * Judges the arrivals of a change. Returns its warnings, the API's reasons to refuse it, and the monitors and notes to
+ * store.
+ */
 export const judgeMoves = Effect.fnUntraced(function* (
   parts: MoveParts,
   set: CheckedSet,
