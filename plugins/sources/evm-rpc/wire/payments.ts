@@ -99,6 +99,9 @@ export const counter = () => {
   }
 }
 
+/** Equal for the logs of one emitter in one transaction. */
+const keyOf = (log: Log) => `${log.block} ${transactionOf(log)?.hash} ${log.address}`
+
 export type PaymentOfLog = (log: Log) => Payment | null
 
 /**
@@ -108,7 +111,6 @@ export type PaymentOfLog = (log: Log) => Payment | null
 export const paymentsOfLogs = (chainId: number, logs: ReadonlyArray<Log>): PaymentOfLog => {
   let byEmitter: ReadonlyMap<string, ReadonlyArray<Log>> | undefined
   const payments = new Map<Log, Payment | null>()
-  const keyOf = (log: Log) => `${log.block} ${transactionOf(log)?.hash} ${log.address}`
   return (wanted) => {
     if (!payments.has(wanted)) {
       const place = { chainId, blockHash: wanted.blockHash, transaction: transactionOf(wanted)?.hash ?? null }
