@@ -2,7 +2,7 @@
 import { type Change, isAfter, type Match } from "../change.ts"
 import type { Delivery, Member, RequestOrigin, Reset, Retraction } from "./delivery.ts"
 import { ReceiveError } from "./error.ts"
-import { abandonedWith, applySurvivors, begin, end, lifeOf, record, resetsOf, standingOf } from "./standing.ts"
+import { applySurvivors, begin, end, endedBy, lifeOf, record, resetsOf, standingOf } from "./standing.ts"
 import type { Records, Standing } from "./store.ts"
 import { TOLERANCE_SECONDS } from "./verify.ts"
 
@@ -16,10 +16,10 @@ const retract = async (records: Records, retraction: Retraction): Promise<Array<
       `blockwatcher: match ${matchId} is retracted, but the store has never seen it. That is normal if it was still queued. If earlier code counted it, undo it yourself, and give receive the option holds. If there was no earlier code, holds: () => false ends this warning.`,
     )
   }
-  const abandoned = await abandonedWith(records, retraction)
-  const changes = await end(records, matchId, life)
-  // Their own lives were not retracted, and the new database may still send them.
-  for (const id of abandoned) changes.push(...(await end(records, id, (await lifeOf(records, id)) - 1)))
+  const changes: Array<Change> = []
+  // The lives of the other matches were not retracted, and the new database may still send them.
+  for (const id of await endedBy(records, retraction))
+    changes.push(...(await end(records, id, id === matchId ? life : (await lifeOf(records, id)) - 1)))
   return isInherited ? [{ type: "revert", matchId }, ...changes] : changes
 }
 

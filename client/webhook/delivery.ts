@@ -9,11 +9,15 @@ export interface Member {
   readonly life: number
   /** The id of the database that has sent the match. Only requests about payments name it. */
   readonly database: number | undefined
+  /** When its request was sent, in seconds since 1970. */
+  readonly timestamp: number
 }
 
 export interface Retraction extends Pick<Context, "database" | "payment" | "networks"> {
   readonly matchId: string
   readonly life: number
+  /** When its request was sent, in seconds since 1970. */
+  readonly timestamp?: number
 }
 
 /** When a request was sent, and by which database. */
@@ -66,13 +70,17 @@ const runsFromId = async (id: string, matches: ReadonlyArray<SentMatch>): Promis
   return hex === id ? [[matches.length, 1]] : undefined
 }
 
-const membersOf = (matches: ReadonlyArray<SentMatch>, runs: ReadonlyArray<Run>, database?: number): Array<Member> => {
+const membersOf = (
+  matches: ReadonlyArray<SentMatch>,
+  runs: ReadonlyArray<Run>,
+  sent: Pick<Member, "database" | "timestamp">,
+): Array<Member> => {
   if (runs.reduce((sum, [count]) => sum + count, 0) !== matches.length) throw malformed()
   let end = 0
   return runs.flatMap((run) =>
     matches.slice(end, (end += run[0])).map((match) => {
       const cursor = run.length === 2 ? impliedCursor(match.event) : { primary: run[2], secondary: run[3] }
-      return { match: { ...match, cursor }, life: run[1], database }
+      return { match: { ...match, cursor }, life: run[1], ...sent }
     }),
   )
 }
@@ -82,7 +90,7 @@ export const readDelivery = async ({ id, timestamp, ...texts }: Verified): Promi
   const context: Context | null = texts.context === null ? null : parse(texts.context)
   const origin = { timestamp, generation: context?.generation ?? null }
   if (type === "retracted" && typeof body.match_id === "string") {
-    return { ...context, type, matchId: body.match_id, life: context?.life ?? lifeIn(id, body.match_id) }
+    return { ...context, type, timestamp, matchId: body.match_id, life: context?.life ?? lifeIn(id, body.match_id) }
   }
   if (type === "reset") {
     const { network, after } = body
@@ -98,5 +106,5 @@ export const readDelivery = async ({ id, timestamp, ...texts }: Verified): Promi
       "the digest is too large for its headers to describe each match; answer 413, and the sink sends it in parts",
     )
   }
-  return { type: "matches", members: membersOf(matches, runs, context?.database), origin }
+  return { type: "matches", members: membersOf(matches, runs, { database: context?.database, timestamp }), origin }
 }

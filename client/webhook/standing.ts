@@ -60,10 +60,13 @@ const settle = async (records: Records, payment: string, added?: Match): Promise
 }
 
 /** Stores a match as standing in this life, and adds the database that has sent it. */
-export const record = (records: Records, { match, life, database }: Member, standing: Standing): void => {
+export const record = (records: Records, { match, life, database, timestamp }: Member, standing: Standing): void => {
   const databases = [...new Set([standing.databases ?? [], database ?? []].flat())]
   const { id, payment_id: payment } = match
-  records.set("match", id, { life, applied: payment === undefined ? standing : { ...standing, payment, databases } })
+  records.set("match", id, {
+    life,
+    applied: payment === undefined ? standing : { ...standing, payment, databases, timestamp },
+  })
 }
 
 /** Records that a match stands, and applies it unless the caller holds another match of its payment. */
@@ -86,26 +89,34 @@ export const end = async (records: Records, matchId: string, life: number): Prom
 }
 
 /**
- * Finds the matches that a retraction ends besides its own, newest first. A deleted network and a replaced database retract
- * nothing, so their matches would keep an orphaned payment credited. For example, `eth` reports a payment and is renamed
- * to `mainnet`, which reports it again. After a fork, only the match of `mainnet` is retracted, and that of `eth` ends with it.
+ * Finds the matches that a retraction ends. The held one comes last, so that none of the others takes its place first.
  *
- * Only matches that arrived before the retracted one count, so that a late request of the old network ends none of the new.
+ * A deleted network and a replaced database retract nothing, so their matches would keep an orphaned payment credited. For
+ * example, `eth` reports a payment and is renamed to `mainnet`, which reports it again. After a fork, only the match of
+ * `mainnet` is retracted, and that of `eth` ends with it.
+ *
+ * A late request of the old network must end no match of the new one, which it does not name either. So a match that arrived
+ * after the retracted one ends only if it was sent before the retraction, which proves that its network was deleted.
  */
-export const abandonedWith = async (records: Records, { matchId, life, database, payment, networks }: Retraction) => {
-  if (database === undefined || payment === undefined || networks === undefined) return []
+export const endedBy = async (records: Records, retraction: Retraction) => {
+  const { matchId, life, database, payment, networks, timestamp = 0 } = retraction
+  if (database === undefined || payment === undefined || networks === undefined) return [matchId]
   const isNews = life > (await lifeOf(records, matchId)) || (await standingOf(records, matchId)) !== null
   const known = await records.get("payment", payment)
-  if (!isNews || known?.held === undefined) return []
+  if (!isNews || known?.held === undefined) return [matchId]
   const abandoned: Array<string> = []
+  let isEarlier = true
   for (const id of [known.held, ...known.spares.map((spare) => spare.id)]) {
-    if (id === matchId) break
-    const other = await standingOf(records, id)
+    if (id === matchId) isEarlier = false
+    const other = id === matchId ? null : await standingOf(records, id)
     // Servers up to 0.9.0 deliver the payments that a newer one has stored, but do not name their database.
     if (other?.payment !== payment || !other.databases?.length) continue
-    if (!networks.includes(other.network) || !other.databases.includes(database)) abandoned.unshift(id)
+    const isDeleted = !networks.includes(other.network)
+    const isReplaced = !other.databases.includes(database)
+    if (isEarlier ? isDeleted || isReplaced : isDeleted && !isReplaced && other.timestamp! < timestamp)
+      abandoned.unshift(id)
   }
-  return abandoned
+  return known.held === matchId ? [...abandoned, matchId] : [matchId, ...abandoned]
 }
 
 /** Applies a surviving match of each payment whose held match a reset has just undone. */

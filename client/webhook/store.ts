@@ -20,6 +20,8 @@ export interface Standing {
   readonly payment?: string
   /** For a payment's match: the ids of the databases that have sent it, and so can retract it. */
   readonly databases?: ReadonlyArray<number>
+  /** For a payment's match: when it was sent, in seconds since 1970. Its network existed then. */
+  readonly timestamp?: number
 }
 
 /** What a store holds as JSON, under the key `KIND:ID`. Users' databases keep this, so it must stay readable. */

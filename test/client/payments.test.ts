@@ -22,22 +22,25 @@ const report = (id: string, over: Partial<Report> = {}): Report => ({
   ...over,
 })
 
+const NOW = Date.now()
+
 /** A match, or a digest. Every event has the same `payment.id` of its own, which must not matter. */
 const matches = (reports: ReadonlyArray<Report>, database = 1): Request => {
   const event = { payment: { id: "own" } }
   const all = reports.map(({ id, network, payment }) => ({ id, monitor: "m", network, payment_id: payment, event }))
   const body = all.length === 1 ? { type: "match", ...all[0] } : { type: "digest", matches: all }
   const context = { matches: reports.map(({ life, block }) => [1, life, block, 0]), database }
-  return signed("id", JSON.stringify(body), JSON.stringify(context))
+  return signed("id", JSON.stringify(body), JSON.stringify(context), NOW)
 }
 
 const NETWORKS = ["eth", "traces"]
 
-const retraction = ({ id, life, payment }: Report, networks = NETWORKS, database = 1): Request =>
+const retraction = ({ id, life, payment }: Report, networks = NETWORKS, database = 1, sentAt = NOW): Request =>
   signed(
     "id",
     JSON.stringify({ type: "retracted", match_id: id }),
     JSON.stringify({ life, database, payment, networks }),
+    sentAt,
   )
 
 const reset = (network: string, primary: number, generation = 100): Request =>
@@ -94,6 +97,7 @@ describe("receive", () => {
   const renumbered = report("d")
   it.for([
     ["ends the match of a deleted network", [matches([a, b, c]), renamed], "+a,-a"],
+    ["does so although that match came second", [matches([c, a]), retraction(c, ["mainnet"], 1, NOW + 1000)], "+c,-c"],
     ["does so when it overtakes its own match", [matches([a]), renamed, matches([c])], "+a,-a,"],
     ["does so only once", [renamed, matches([a]), renamed], ",+a,"],
     ["of a deleted network ends no match of its successor", [matches([a, c]), retraction(a, ["eth"])], "+a,-a +c"],

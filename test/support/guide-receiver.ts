@@ -19,8 +19,8 @@ export const documented = (file: string): string =>
 export const printed = (file: string): string => documented(file).replace(/blockwatcher[/-]client/, CLIENT)
 
 /** A request as the webhook sink would sign it now. */
-export const signed = (id: string, body: string, context: string | null = null) => {
-  const content = { id, body, context, timestamp: Math.floor(Date.now() / 1000) }
+export const signed = (id: string, body: string, context: string | null = null, sentAt = Date.now()) => {
+  const content = { id, body, context, timestamp: Math.floor(sentAt / 1000) }
   return {
     method: "POST",
     body,
