@@ -15,6 +15,7 @@ export const makeChainSteps = (scene: Scene) => {
   const fallible = [...chain.urls.keys()].toSpliced(random.pick([0, -1, -1, -1]), chain.urls.length > 1 ? 1 : 0)
   /** The faulty nodes, each with what happens before it handles a request. */
   const faulty = new Map<number, ((cutConnection: () => void) => void) | undefined>()
+  const countsPayments = scene.layout.plan !== "never"
   let lastAmount = 0
   let hasReturned = false
 
@@ -29,7 +30,7 @@ export const makeChainSteps = (scene: Scene) => {
     Array.from({ length }, () => ({
       customer: random.pick(RECIPIENTS),
       amount: ++lastAmount,
-    }))
+    })).flatMap((transfer) => (countsPayments && random.chance(0.25) ? [transfer, transfer] : [transfer]))
   /** The transfers of one of so many new blocks. The middle of a long row has few, which keeps a seed cheap. */
   const transfersOf = (index: number, count: number) =>
     index < 5 || index >= count - 5 || random.chance(0.1) ? newTransfers() : []
@@ -48,7 +49,7 @@ export const makeChainSteps = (scene: Scene) => {
     log(`a fork abandons ${depth} blocks`)
     const length = abandoned.length + random.between(0, 2)
     // Real forks mostly hold the same payments again.
-    mine(length, random.chance(0.3) ? () => abandoned.pop()?.transfers ?? [] : undefined)
+    mine(length, random.chance(countsPayments ? 0.5 : 0.3) ? () => abandoned.pop()?.transfers ?? [] : undefined)
   }
 
   /** Gives a well node a fault. */
@@ -75,6 +76,7 @@ export const makeChainSteps = (scene: Scene) => {
 
   return {
     mine,
+    fork,
     /** Mines a block with more payments than one commit holds. */
     mineCrowded: () => mine(1, () => newTransfers(170)),
     /** Whether the server may have left blocks that were later on the chain again. */

@@ -11,7 +11,7 @@ import type { ChainSteps } from "./chain-steps.ts"
 import { type Chain, CUSTOMERS } from "./chains/chain.ts"
 import { LONGEST_DELAY_MS } from "./exchange/bank.ts"
 import { ALWAYS } from "./oracle.ts"
-import { type Ledger, NETWORK, type Scene, STEP_MS, type Steps } from "./scene.ts"
+import { type Ledger, type Scene, STEP_MS, type Steps } from "./scene.ts"
 import type { Server, Waits } from "./server.ts"
 
 export const LONGEST_WAIT = 6
@@ -38,7 +38,7 @@ export const backfillUnsent = Effect.fnUntraced(function* ({ log }: Scene, { sin
 })
 
 export const makeOperatorSteps = (scene: Scene, server: Server, ledger: Ledger, chain: ChainSteps) => {
-  const { oracle, log } = scene
+  const { layout, oracle, log } = scene
   const { memberships } = oracle
   const random = scene.randomFor("operator")
   const [joiners, leavers] = [
@@ -49,7 +49,8 @@ export const makeOperatorSteps = (scene: Scene, server: Server, ledger: Ledger, 
   /** The newest backup, and what the operator must do after a new generation has started from it. */
   let backup: {
     readonly file: string
-    readonly noteLoss: (() => void) | undefined
+    readonly noteLoss: ((networks: number) => void) | undefined
+    readonly networks: ReadonlyArray<string>
     readonly joined: Array<number>
     readonly left: Array<number>
   } | null = null
@@ -86,7 +87,8 @@ export const makeOperatorSteps = (scene: Scene, server: Server, ledger: Ledger, 
   }
 
   const changeConfirmations = async () => {
-    const [before, next] = [server.waits, drawWaits(random, scene.chain)]
+    const before = server.waits
+    const next = { ...drawWaits(random, scene.chain), ...(layout.retiresNetworks && { network: before.network }) }
     const { sink } = ledger.program(next.ledger)
     log(`the waits become ${JSON.stringify(next)}`)
     // No block is mined before the change is complete.
@@ -95,29 +97,29 @@ export const makeOperatorSteps = (scene: Scene, server: Server, ledger: Ledger, 
     // An action's wait is in the program, so only a start changes it.
     if (random.chance(0.2) || (sink === undefined && next.ledger !== before.ledger)) return server.stop()
     const puts = [
-      Resources.use(({ putNetwork }) => putNetwork(server.network)),
+      ...server.networks.map((network) => Resources.use(({ putNetwork }) => putNetwork(network))),
       ...(sink === undefined ? [] : [Resources.use(({ putSink }) => putSink(sink))]),
     ]
     // The new wait is added before the old one is removed.
     for (const put of next.network > before.network ? puts : puts.toReversed()) await server.insist(put)
   }
 
-  const rewindTo = (block: number) =>
-    Resources.use(({ networks, rewindNetwork }) =>
-      Effect.flatMap(networks, ([network]) =>
-        (network!.checkpoint?.cursor.primary ?? 0) > block
-          ? Effect.asVoid(rewindNetwork(NETWORK, endOf(block)))
-          : Effect.void,
-      ),
-    )
+  const someNetwork = () => random.pick(layout.networks).id
+
+  const rewindTo = Effect.fnUntraced(function* (id: string, block: number) {
+    const { networks, rewindNetwork } = yield* Resources
+    const checkpoint = (yield* networks).find((network) => network.id === id)?.checkpoint
+    const to = Math.max(block, (layout.networks.find((network) => network.id === id)?.start ?? 1) - 1)
+    if ((checkpoint?.cursor.primary ?? 0) > to) yield* rewindNetwork(id, endOf(to))
+  })
 
   const backUp = async () => {
     const file = `${scene.database}.backup-${++backups}`
-    backup = { file, noteLoss: ledger.noteBackup?.(), joined: [], left: [] }
+    backup = { file, noteLoss: ledger.noteBackup?.(), networks: server.stored, joined: [], left: [] }
     await Effect.runPromise(database.backUp(file, { beforeUpgrade: false }))
   }
 
-  const restoreBackup = async ({ file, noteLoss, joined, left }: NonNullable<typeof backup>) => {
+  const restoreBackup = async ({ file, noteLoss, networks, joined, left }: NonNullable<typeof backup>) => {
     backup = null
     server.process.kill()
     await sleep(LONGEST_DELAY_MS + STEP_MS)
@@ -127,14 +129,21 @@ export const makeOperatorSteps = (scene: Scene, server: Server, ledger: Ledger, 
     log(`restore: ${way}`)
     if (way === "lost file") for (const suffix of ["", "-wal", "-shm"]) rmSync(scene.database + suffix, { force: true })
     const mode = way === "new generation" ? "new-generation" : "auto"
-    const { isNewGeneration, forgotten } = await Effect.runPromise(restore(database, file, mode))
+    const { isNewGeneration, takenOver, forgotten } = await Effect.runPromise(restore(database, file, mode))
+    const later = server.stored.filter((id) => !networks.includes(id))
+    server.stored = takenOver === null ? networks : [...networks, ...later]
     if (!isNewGeneration) return
-    noteLoss?.()
+    // Taking over keeps the list and the books. Only a network that was deleted after the backup starts a new generation.
+    if (takenOver !== null) return oracle.noteNewNetwork("beside the first")
+    // A network that the backup lacks sends no reset, so the manual has receivers check its matches themselves.
+    if (later.length > 0) oracle.excuseOrphans()
+    noteLoss?.(networks.length)
     for (const customer of left) memberships.set(customer, ALWAYS)
     for (const customer of joined) await addWithPast(customer)
-    for (const { after } of forgotten) await server.insist(rewindTo(after.primary))
+    for (const { network, after } of forgotten) await server.insist(rewindTo(network, after.primary))
     // Only the lost file knew whether a rewind, or a fork that the chain has left again, took back a block of the backup.
-    if (way === "lost file" && (hasRewound || chain.mayHaveReturned())) await server.insist(rewindTo(0))
+    if (way === "lost file" && (hasRewound || chain.mayHaveReturned()))
+      for (const id of networks) await server.insist(rewindTo(id, 0))
   }
 
   return {
@@ -146,9 +155,9 @@ export const makeOperatorSteps = (scene: Scene, server: Server, ledger: Ledger, 
     "change confirmations": changeConfirmations,
     rewind: () => {
       hasRewound = true
-      void server.ask(rewindTo(Math.max(1, oracle.head - random.between(2, 12))))
+      void server.ask(rewindTo(someNetwork(), Math.max(1, oracle.head - random.between(2, 12))))
     },
-    recheck: () => void server.ask(Resources.use(({ recheckNetwork }) => recheckNetwork(NETWORK, { last: 12 }))),
+    recheck: () => void server.ask(Resources.use(({ recheckNetwork }) => recheckNetwork(someNetwork(), { last: 12 }))),
     // The predicate is always true, so the same payments are due.
     "edit a monitor": () => {
       const monitor = { ...random.pick(server.monitors), predicate: `block.number < ${random.between(1000, 9999)}` }
@@ -159,10 +168,11 @@ export const makeOperatorSteps = (scene: Scene, server: Server, ledger: Ledger, 
       void server.ask(Resources.use(({ backfillMonitor }) => backfillMonitor(id, { from, sinks })))
     },
     pause: async () => {
-      await server.insist(Resources.use(({ pauseNetwork }) => pauseNetwork(NETWORK)))
+      const id = someNetwork()
+      await server.insist(Resources.use(({ pauseNetwork }) => pauseNetwork(id)))
       chain.steps.fork()
       await sleep(random.between(0, STEP_MS))
-      await server.insist(Resources.use(({ resumeNetwork }) => resumeNetwork(NETWORK)))
+      await server.insist(Resources.use(({ resumeNetwork }) => resumeNetwork(id)))
     },
     "review failures": () => server.ask(ledger.review),
     "back up or restore": () => (backup === null ? backUp() : restoreBackup(backup)),

@@ -12,6 +12,8 @@ import { startChain as bitcoin } from "./chains/bitcoin.ts"
 import { startChain as evm } from "./chains/evm.ts"
 import { startChain as solana } from "./chains/solana.ts"
 import { startExchange } from "./exchange/ledger.ts"
+import { makeLayoutSteps } from "./layout-steps.ts"
+import { Layout } from "./layout.ts"
 import { backfillUnsent, drawWaits, LONGEST_WAIT, makeOperatorSteps, totalOf } from "./operator-steps.ts"
 import { Oracle } from "./oracle.ts"
 import { makeProcessSteps } from "./process-steps.ts"
@@ -24,18 +26,25 @@ import { startWebhookLedger } from "./webhook-ledger.ts"
 const CHAINS = [evm, evm, bitcoin, evm, solana]
 const LEDGERS = [startWebhookLedger, startExchange]
 
+/** Whether a seed's ledger counts payments instead of matches. Every other ten seeds do, such as 10 to 19. */
+const countsPayments = (seed: number) => seed % 20 >= 10
+
 const STEPS = 24
 
 /** How long the runtime may take to put everything right, once nothing is wrong any more. */
 const PATIENCE_MS = 400_000
 
 /** Draws the names of a seed's steps. Each seed leaves out some kinds, so that the others meet more often. */
-const drawSteps = (random: Random, kinds: Readonly<Record<"chain" | "ledger" | "process" | "operator", Steps>>) => {
+const drawSteps = (
+  random: Random,
+  kinds: Readonly<Record<"chain" | "ledger" | "process" | "operator" | "layout", Steps>>,
+) => {
   const some = (steps: Steps, share: number) => Object.keys(steps).filter(() => random.chance(share))
   const frequent = ["mine", "fork", "heal", ...some(kinds.chain, 0.6), ...some(kinds.ledger, 0.8)]
   const names = [
     // These cost most, because the server starts again.
     ...Array.from({ length: random.between(0, 2) }, () => random.pick(["kill", ...Object.keys(kinds.process)])),
+    ...random.shuffle(Object.keys(kinds.layout)).slice(0, random.between(2, 3)),
     ...some(kinds.operator, 0.25).flatMap((name) => [name, name]),
     ...(random.chance(0.04) ? ["crowded block"] : []),
   ]
@@ -54,12 +63,18 @@ const settle = async (scene: Scene, server: Server, ledger: Ledger, chain: Chain
     await sleep(STEP_MS * Math.max(1.5, round / 2))
     if (deadline - Date.now() < PATIENCE_MS / 2) await server.ask(backfillUnsent(scene, ledger))
     const unfinished = await server.ask(ledger.review)
-    const [network] = (await server.ask(Resources.use(({ networks }) => networks))) ?? []
-    const checkpoint = network?.checkpoint?.cursor.primary ?? 0
+    const networks = await server.ask(Resources.use((resources) => resources.networks))
     const wrong = [...ledger.differences()]
     if (unfinished !== 0) wrong.push(`${unfinished} deliveries are unfinished`)
-    if (checkpoint < scene.oracle.head - server.waits.network)
-      wrong.push(`the network stays at block ${checkpoint}: ${network?.state}, ${network?.error}`)
+    if (networks === null) wrong.push("the networks cannot be read")
+    for (const { id, checkpoint, state, error } of networks ?? []) {
+      // A new network gives up if its nodes serve another chain, and waits for the operator.
+      if (state === "FAILED" && checkpoint === null)
+        await server.ask(Resources.use(({ resumeNetwork }) => resumeNetwork(id)))
+      const block = checkpoint?.cursor.primary ?? 0
+      if (block < scene.oracle.head - server.waits.network)
+        wrong.push(`network ${id} stays at block ${block}: ${state}, ${error}`)
+    }
     if (wrong.length === 0 ? wasRight : Date.now() > deadline) return wrong
     wasRight = wrong.length === 0
     chain.mine(1, () => [])
@@ -71,11 +86,13 @@ const play = async (scene: Scene, ledger: Ledger) => {
   const server = new Server(scene, ledger, drawWaits(random, scene.chain))
   const chain = makeChainSteps(scene)
   const requests = Trigger.ofRequestsTo(...scene.chain.urls)
+  const check = async () => (await settle(scene, server, ledger, chain)).forEach(scene.report)
   const kinds = {
     chain: chain.steps,
     ledger: ledger.steps(server),
     process: { ...makeProcessSteps(scene, server, ledger, chain), ...ledger.restarts?.(server) },
     operator: makeOperatorSteps(scene, server, ledger, chain),
+    layout: makeLayoutSteps(scene, server, chain, check),
   }
   const steps: Steps = Object.assign(
     { heal: () => heal(scene, 2), "crowded block": chain.mineCrowded },
@@ -84,7 +101,6 @@ const play = async (scene: Scene, ledger: Ledger) => {
   scene.oracle.demand(totalOf(server.waits))
   await chain.minePast()
   await server.start()
-  const check = async () => (await settle(scene, server, ledger, chain)).forEach(scene.report)
   // If the past is read from a faulty node, a later fork or rewind could hide what went wrong.
   if (!chain.areNodesWell()) await sleep(2 * STEP_MS).then(check)
   for (const name of drawSteps(random, kinds)) {
@@ -110,9 +126,12 @@ export const playSmall = (seed: number, trace: (line: string) => void): Promise<
       violations.push(violation)
     }
     const randomFor = (stream: string) => new Random(seed, stream)
-    const chain = yield* CHAINS[seed % CHAINS.length]!(randomFor("chain"), randomFor("nodes").pick([1, 2, 2, 3]))
+    const nodes = randomFor("nodes").pick([1, 2, 2, 3])
+    const chain = yield* CHAINS[seed % CHAINS.length]!(randomFor("chain"), nodes, countsPayments(seed))
+    const layout = new Layout(chain, randomFor("layout"), countsPayments(seed))
+    const oracle = new Oracle(chain, countsPayments(seed), report)
     const database = (yield* temporaryDatabase(undefined)).path!
-    const scene: Scene = { chain, oracle: new Oracle(chain, report), database, faults: [], randomFor, log, report }
+    const scene: Scene = { chain, layout, oracle, database, faults: [], randomFor, log, report }
     const ledger: Ledger = yield* LEDGERS[seed % LEDGERS.length]!(scene)
     yield* Effect.promise(() => play(scene, ledger))
     return violations

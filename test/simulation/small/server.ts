@@ -1,13 +1,13 @@
 /* The program under test: a runtime with the product's own timeouts, in a process of the world. */
 import { Cause, ConfigProvider, Effect, Exit, Layer, Logger, ManagedRuntime, Metric } from "effect"
-import { Blockwatcher, layerSqlite } from "../../../core/index.ts"
+import { Blockwatcher, layerSqlite, Resources } from "../../../core/index.ts"
 import type { RuntimeServices } from "../../../core/services/blockwatcher.ts"
 import { SECRET } from "../restore/proxy.ts"
 import { SimulatedProcess } from "../world/processes.ts"
 import { sleep } from "../world/scheduler.ts"
 import { CUSTOMERS } from "./chains/chain.ts"
 import { ALWAYS } from "./oracle.ts"
-import { type Command, heal, type Ledger, NETWORK, type Scene, STEP_MS } from "./scene.ts"
+import { type Command, heal, type Ledger, type Scene, STEP_MS } from "./scene.ts"
 
 /** The confirmations of the network, and those of the ledger. */
 export interface Waits {
@@ -18,11 +18,16 @@ export interface Waits {
 /** The customers who are listed from the start. */
 const FIRST_CUSTOMERS = [0, 1, 2]
 
+/** The ids of the networks in the database, also of those that the program no longer declares. */
+export const storedNetworks = Resources.use(({ networks }) => Effect.map(networks, (all) => all.map(({ id }) => id)))
+
 export class Server {
   /** The waits in the program's definitions, which each start applies. */
   waits: Waits
   process!: SimulatedProcess
   #runtime!: ManagedRuntime.ManagedRuntime<RuntimeServices, unknown>
+  /** The networks that were in the database after the last start, or that a restore has brought back since. */
+  stored: ReadonlyArray<string> = []
   readonly #scene: Scene
   readonly #ledger: Ledger
   readonly #settings
@@ -37,34 +42,32 @@ export class Server {
       actionConcurrency: random.pick([2, 16]),
       ...(random.chance(0.3) && { actionRetentionMs: 5000, feedRetention: 5 }),
     }
-    scene.log(
-      JSON.stringify({ ...this.network.config, monitors: Object.keys(scene.chain.selectors), ...this.#settings }),
-    )
+    scene.log(JSON.stringify({ ...this.networks[0]!.config, ...this.#settings }))
     for (const customer of FIRST_CUSTOMERS) scene.oracle.memberships.set(customer, ALWAYS)
   }
 
-  get network() {
+  get networks() {
     const { plugin, config, urls, isFinal } = this.#scene.chain
     const wait = isFinal ? {} : { confirmations: this.waits.network }
-    return {
-      id: NETWORK,
+    return this.#scene.layout.networks.map(({ id, start }) => ({
+      id,
       module: plugin.name,
-      config: { ...config, ...wait, urls, start: 1, poll_interval_ms: STEP_MS },
-    }
+      config: { ...config, ...wait, urls, start, poll_interval_ms: STEP_MS },
+    }))
   }
 
   get monitors() {
-    const sinks = [this.#ledger.sinkId]
-    return Object.entries(this.#scene.chain.selectors).map(([id, selector]) => ({
+    const { monitors, includesPayment } = this.#scene.layout
+    return monitors.map(({ id, network, selector }) => ({
       id,
-      network: NETWORK,
-      selector,
-      sinks,
+      network: network.id,
+      selector: { ...selector, ...(includesPayment && { include: ["payment"] }) },
+      sinks: [this.#ledger.sinkId],
     }))
   }
 
   #layer(pid: number) {
-    const { chain, database, log } = this.#scene
+    const { chain, layout, database, log } = this.#scene
     const { sink, plugins = [], ...program } = this.#ledger.program(this.waits.ledger)
     const logger = Logger.make(({ message, cause }) =>
       log(`[${pid}] ${String(message)}${cause.reasons.length > 0 ? `: ${String(Cause.squash(cause))}` : ""}`),
@@ -74,8 +77,9 @@ export class Server {
       storage: layerSqlite({ path: database }),
       plugins: [chain.plugin, ...plugins],
       settings: this.#settings,
+      prune: layout.prunes,
       resources: {
-        networks: [this.network],
+        networks: this.networks,
         lists: [{ id: CUSTOMERS.list, values: FIRST_CUSTOMERS.map(chain.addressOf) }],
         sinks: sink === undefined ? [] : [sink],
         monitors: this.monitors,
@@ -89,10 +93,14 @@ export class Server {
 
   /** Starts a new process. An earlier one is left as it is. */
   async start(): Promise<void> {
+    const { layout, oracle, log } = this.#scene
     this.process = new SimulatedProcess()
-    this.#scene.log(`process ${this.process.pid} starts with the waits ${JSON.stringify(this.waits)}`)
+    log(`process ${this.process.pid} starts with the waits ${JSON.stringify(this.waits)}: ${layout.toString()}`)
     const runtime = (this.#runtime = ManagedRuntime.make(this.#layer(this.process.pid)))
-    await this.process.run(() => runtime.runPromise(Effect.void))
+    const stored = (await this.process.run(() => runtime.runPromise(storedNetworks))) ?? this.stored
+    // The manual allows deleting a network only once its last block is final, and pruning does not wait for that.
+    if (layout.prunes && this.stored.some((id) => !stored.includes(id))) oracle.excuseOrphans()
+    this.stored = stored
   }
 
   /** Ends the process as SIGTERM does. */

@@ -7,8 +7,9 @@ import webhook from "../../../plugins/sinks/webhook/index.ts"
 import { listen } from "../../support/listen.ts"
 import { SECRET } from "../restore/proxy.ts"
 import { sleep } from "../world/scheduler.ts"
-import { nameOf, type PaymentEvent } from "./oracle.ts"
-import { addFault, type Ledger, NETWORK, type Scene, STEP_MS } from "./scene.ts"
+import { creditOf, nameOf, type PaymentEvent } from "./oracle.ts"
+import { addFault, type Ledger, type Scene, STEP_MS } from "./scene.ts"
+import { storedNetworks } from "./server.ts"
 import { Trigger } from "./trigger.ts"
 
 const SINK = "ledger"
@@ -27,7 +28,7 @@ export const startWebhookLedger = Effect.fnUntraced(function* (scene: Scene) {
   }
   log(`a webhook: ${JSON.stringify(policies)}`)
   const held = new Map<string, Match<PaymentEvent>>()
-  const names = () => Array.from(held.values(), ({ event }) => nameOf(event))
+  const credits = () => Array.from(held.values(), ({ id, event }) => creditOf(id, event))
   const store = new Map<string, string>()
   let failingShare = 0
 
@@ -40,13 +41,15 @@ export const startWebhookLedger = Effect.fnUntraced(function* (scene: Scene) {
   const book = async (request: WebhookRequest) => {
     for (const change of await receive<PaymentEvent>(request, { secrets: SECRET, store, holds: () => false })) {
       if (change.type === "apply") {
-        const { id, event } = change.match
-        log(`the ledger credits ${nameOf(event)}`)
+        const { id, monitor, network, event } = change.match
+        log(`the ledger credits ${nameOf(event)}, from ${monitor} on ${network}`)
         oracle.checkCredit(event)
-        if (names().includes(nameOf(event))) report(`doubled: ${nameOf(event)}`)
+        if (held.has(id) || oracle.isDoubled(creditOf(id, event), credits())) report(`doubled: ${nameOf(event)}`)
         held.set(id, change.match)
       } else if (change.type === "revert") takeBack(change.matchId)
-      else for (const [id, { cursor }] of held) if (isAfter(cursor, change.after)) takeBack(id)
+      else
+        for (const [id, { network, cursor }] of held)
+          if (network === change.network && isAfter(cursor, change.after)) takeBack(id)
     }
   }
 
@@ -111,10 +114,12 @@ export const startWebhookLedger = Effect.fnUntraced(function* (scene: Scene) {
     review: Effect.gen(function* () {
       const [resources, letters] = [yield* Resources, yield* DeadLetters]
       if ((yield* resources.sinks)[0]!.state === "PAUSED") yield* resources.resumeSink(SINK)
-      yield* letters.offerRetractions(NETWORK, SINK)
-      yield* letters.replayAll({ network: NETWORK }, 1000)
-      return (yield* resources.networks)[0]!.inFlightEvents
+      for (const network of yield* storedNetworks) {
+        yield* letters.offerRetractions(network, SINK)
+        yield* letters.replayAll({ network }, 1000)
+      }
+      return (yield* resources.networks).reduce((all, { inFlightEvents }) => all + inFlightEvents, 0)
     }),
-    differences: () => oracle.differences(names()),
+    differences: () => [...oracle.differences(credits())],
   } satisfies Ledger
 })

@@ -6,7 +6,7 @@ import "../../../../plugins/sources/bitcoin-rpc/source.ts"
 import { Random } from "../../../../server/devnet/simulated/random.ts"
 import { makeBlock, makeTransaction, SCRIPTS } from "../../../support/bitcoin-blocks.ts"
 import { extended, type Reply, rpcError, startBitcoinNode } from "../../../support/bitcoin-node.ts"
-import { type Chain, CUSTOMERS, nowInSeconds, type StartChain, type Transfer } from "./chain.ts"
+import { type Chain, CUSTOMERS, nowInSeconds, type StartChain, transactionsOf, type Transfer } from "./chain.ts"
 
 const METHODS = ["getblock", "getblockhash", "getblockheader", "getblockchaininfo", "getchaintips"]
 
@@ -28,8 +28,11 @@ export const startChain: StartChain = Effect.fnUntraced(function* (random, count
     const { hash, timestamp } = chain.at(-1)!
     const block = makeBlock(hash, Math.max(timestamp + 1, nowInSeconds()), [
       makeTransaction(`coinbase ${transfersIn.size}`, [[SCRIPTS.key(0), 1n]], "coinbase"),
-      ...transfers.map(({ customer, amount }) =>
-        makeTransaction(`payment ${amount}`, [[SCRIPTS.segwit(customer), BigInt(amount)]]),
+      ...transactionsOf(transfers).map(({ customer, amount, count: length }) =>
+        makeTransaction(
+          `payment ${amount}`,
+          Array.from({ length }, () => [SCRIPTS.segwit(customer), BigInt(amount)]),
+        ),
       ),
     ])
     transfersIn.set(block.hash, transfers)
@@ -56,6 +59,7 @@ export const startChain: StartChain = Effect.fnUntraced(function* (random, count
     plugin,
     config: { chain: "bitcoin" },
     selectors: { output: { kind: "output", to: CUSTOMERS } },
+    overlaps: { mined: { kind: "output", to: CUSTOMERS, coinbase: true } },
     urls: nodes.map(({ url }) => url),
     isFinal: false,
     addressOf: (customer) => addressOfScript(CHAINS.bitcoin, Buffer.from(SCRIPTS.segwit(customer), "hex"))!,

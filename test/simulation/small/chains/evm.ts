@@ -1,17 +1,28 @@
 import { Effect } from "effect"
+import { toEventSelector, toHex } from "viem"
 import plugin from "../../../../plugins/sources/evm-rpc/index.ts"
 import { FAULT_KINDS } from "../../../../server/devnet/simulated/catalog.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import type { NodeFault } from "../../../../server/devnet/simulated/fault.ts"
 import { answer } from "../../../../server/devnet/simulated/methods.ts"
 import { type SimulatedNode, simulatedNode } from "../../../../server/devnet/simulated/node.ts"
+import type { TransactionSpec } from "../../../../server/devnet/simulated/pool.ts"
 import { addressOf, transfer, TRANSFER } from "../../../../server/devnet/simulated/transfer.ts"
-import type { ChainView } from "../../../../server/devnet/simulated/view.ts"
+import type { ChainView, LogSpec } from "../../../../server/devnet/simulated/view.ts"
 import { created, CREATED, FACTORY } from "../../../support/factory.ts"
 import { nameOf } from "../../lineup.ts"
 import { childOf, hitsOf } from "../../oracle.ts"
 import { FIRST_CHILD } from "../../setup.ts"
-import { type Block, type Chain, CUSTOMERS, type Fault, nowInSeconds, type StartChain, type Transfer } from "./chain.ts"
+import {
+  type Block,
+  type Chain,
+  CUSTOMERS,
+  type Fault,
+  nowInSeconds,
+  type StartChain,
+  transactionsOf,
+  type Transfer,
+} from "./chain.ts"
 
 const [TOKEN, OTHER_TOKEN, PAYER, WALLET, FIRST_CUSTOMER] = [1, 2, 3, 4, 100]
 
@@ -26,6 +37,26 @@ const SELECTORS = {
   coin: { kind: "transaction", to: CUSTOMERS },
   inner: { kind: "native_transfer", to: CUSTOMERS, depth: "any" },
 }
+
+/** A `transaction` has no payment. */
+const PAYING = { ...SELECTORS, coin: { kind: "native_transfer", to: CUSTOMERS, depth: "transaction" } }
+
+const SAFE_RECEIVED = "event SafeReceived(address indexed sender, uint256 value)"
+
+const word = (value: number) => toHex(value, { size: 32 })
+
+/** The log of a Safe that is paid coin. */
+const safeReceived = (safe: number, sender: number, amount: number): LogSpec => ({
+  address: addressOf(safe),
+  topics: [toEventSelector(SAFE_RECEIVED), word(sender)],
+  data: word(amount),
+})
+
+/** A transaction with its logs. */
+type Sent = TransactionSpec & { readonly logs: ReadonlyArray<LogSpec> }
+
+const coinPaidBy = (transaction: TransactionSpec): ReadonlyArray<Pick<TransactionSpec, "to" | "value">> =>
+  transaction.calls ?? (transaction.value === undefined ? [] : [transaction])
 
 const LINEUPS: ReadonlyArray<ReadonlyArray<keyof typeof SELECTORS>> = [
   ["token"],
@@ -64,26 +95,39 @@ const showBodies = (node: SimulatedNode, chain: ChainView): Fault => {
 }
 
 /** An EVM chain with payments in a token, in the tokens of a factory, in its coin, or by contracts. */
-export const startChain: StartChain = Effect.fnUntraced(function* (random, count) {
+export const startChain: StartChain = Effect.fnUntraced(function* (random, count, countsPayments) {
   const monitors = random.pick(LINEUPS)
   const isAudited = random.chance(0.25)
   const chain = new SimulatedChain({ timestampOf: nowInSeconds })
   const nodes = yield* Effect.replicateEffect(simulatedNode(chain), count)
   const inventedForks: Array<ReadonlyArray<Block>> = []
+  /** By amount, so that a fork mines the same transaction again. */
+  const sent = new Map<number, Sent>()
+
+  const send = ({ customer, amount }: Transfer, length: number, pool: number): Sent => {
+    const [monitor, to] = [random.pick(monitors), FIRST_CUSTOMER + customer]
+    const repeated = <A>(one: A) => Array.from({ length }, () => one)
+    const signed = { hash: word(amount), from: addressOf(PAYER) }
+    const payment = { to: addressOf(to), value: amount }
+    const logsOfSafe = (sender: number) => (countsPayments ? [safeReceived(to, sender, amount)] : [])
+    // A transaction's own value is always one transfer.
+    if (monitor === "coin") return { ...signed, ...payment, logs: logsOfSafe(PAYER) }
+    if (monitor === "inner")
+      return { ...signed, to: addressOf(WALLET), calls: repeated(payment), logs: logsOfSafe(WALLET).flatMap(repeated) }
+    const token = random.chance(0.1) ? OTHER_TOKEN : monitor === "pool" ? pool : TOKEN
+    return { ...signed, to: addressOf(token), logs: repeated(transfer(token, PAYER, to, amount)) }
+  }
 
   const mine = (transfers: ReadonlyArray<Transfer>) => {
     const pool = FIRST_CHILD + random.between(0, 5)
     const isCreated = () => chain.canonicalLogs(1).some(({ log }) => childOf(log) === addressOf(pool))
     const createsPool = monitors.includes("pool") && transfers.length > 0 && random.chance(0.5) && !isCreated()
-    const logs = createsPool ? [created(pool)] : []
-    const transactions = []
-    for (const { customer, amount } of transfers) {
-      const [monitor, to] = [random.pick(monitors), FIRST_CUSTOMER + customer]
-      const payment = { to: addressOf(to), value: amount }
-      if (monitor === "coin") transactions.push(payment)
-      else if (monitor === "inner") transactions.push({ to: addressOf(WALLET), calls: [payment] })
-      else logs.push(transfer(random.chance(0.1) ? OTHER_TOKEN : monitor === "pool" ? pool : TOKEN, PAYER, to, amount))
+    const transactions: Array<Sent> = createsPool ? [{ to: FACTORY, logs: [created(pool)] }] : []
+    for (const one of transactionsOf(transfers)) {
+      if (!sent.has(one.amount)) sent.set(one.amount, send(one, one.count, pool))
+      transactions.push(sent.get(one.amount)!)
     }
+    const logs = transactions.flatMap((one, transaction) => one.logs.map((log) => ({ ...log, transaction })))
     chain.mine(1, logs, transactions)
   }
 
@@ -96,9 +140,10 @@ export const startChain: StartChain = Effect.fnUntraced(function* (random, count
     return fork.fromGenesis.map(({ number, hash, transactions }) => ({
       number,
       hash,
-      transfers: [...(hits.get(number) ?? []), ...transactions.map((one) => one.calls?.[0] ?? one)].map(
-        ({ to, value }) => ({ customer: Number(to) - FIRST_CUSTOMER, amount: Number(value) }),
-      ),
+      transfers: [...(hits.get(number) ?? []), ...transactions.flatMap(coinPaidBy)].map(({ to, value }) => ({
+        customer: Number(to) - FIRST_CUSTOMER,
+        amount: Number(value),
+      })),
     }))
   }
 
@@ -128,7 +173,13 @@ export const startChain: StartChain = Effect.fnUntraced(function* (random, count
   return {
     plugin,
     config: { chain_id: 1, max_block_range: random.pick([5, 1000]), ...(isAudited && { audit: "receipts" }) },
-    selectors: Object.fromEntries(monitors.map((id) => [id, SELECTORS[id]])),
+    selectors: Object.fromEntries(monitors.map((id) => [id, (countsPayments ? PAYING : SELECTORS)[id]])),
+    overlaps: {
+      ...(monitors.includes("token") && { one: { ...SELECTORS.token, args: { to: addressOf(FIRST_CUSTOMER) } } }),
+      ...((monitors.includes("coin") || monitors.includes("inner")) && {
+        safe: { kind: "event", address: CUSTOMERS, event: SAFE_RECEIVED },
+      }),
+    },
     urls: nodes.map(({ url }) => url),
     isFinal: false,
     addressOf: (customer) => addressOf(FIRST_CUSTOMER + customer),

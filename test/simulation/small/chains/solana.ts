@@ -1,25 +1,59 @@
+import { getMintToInstruction } from "@solana-program/token"
 import { Effect } from "effect"
 import plugin from "../../../../plugins/sources/solana-rpc/index.ts"
 import "../../../../plugins/sources/solana-rpc/source.ts"
 import { Random } from "../../../../server/devnet/simulated/random.ts"
-import { addressOf, SOL, SolanaLedger, transferSol } from "../../../support/solana-ledger.ts"
+import { addressOf, signer, SOL, SolanaLedger, transferSol, transferTokens } from "../../../support/solana-ledger.ts"
 import { NodeError, type SolanaNode, solanaNode } from "../../../support/solana-node.ts"
-import { type Chain, CUSTOMERS, type Fault, nowInSeconds, type StartChain, type Transfer } from "./chain.ts"
+import {
+  type Chain,
+  CUSTOMERS,
+  type Fault,
+  nowInSeconds,
+  type StartChain,
+  transactionsOf,
+  type Transfer,
+} from "./chain.ts"
 
 const addressOfCustomer = (customer: number) => addressOf(`customer ${customer}`)
 
+/** Makes a token, and returns a function that pays equal amounts to several accounts of a customer in one transaction. */
+const makeToken = (ledger: SolanaLedger) => {
+  const [{ payer }, mint, source] = [ledger, ledger.createMint("token", 6), addressOf("tokens of the payer")]
+  ledger.send([
+    ...ledger.openAccount(source, payer, mint),
+    getMintToInstruction({ mint: mint.address, token: source, mintAuthority: signer(payer), amount: SOL }),
+  ])
+  return ({ customer, amount }: Transfer, length: number) => {
+    const accounts = Array.from({ length }, (_, i) => addressOf(`account ${i} of customer ${customer}`))
+    for (const account of accounts)
+      if (ledger.tokensIn(account) === null) ledger.send(ledger.openAccount(account, addressOfCustomer(customer), mint))
+    ledger.send(accounts.map((account) => transferTokens(mint, source, payer, account, BigInt(amount))))
+  }
+}
+
+const COIN = { kind: "native_balance", address: CUSTOMERS, direction: "in" }
+const TOKENS = { kind: "token_balance", owner: CUSTOMERS, direction: "in" }
+
 /** Solana, whose source reads only finalized blocks. So a fork shows only as slots that were skipped. */
-export const startChain: StartChain = Effect.fnUntraced(function* (random, count) {
+export const startChain: StartChain = Effect.fnUntraced(function* (random, count, countsPayments) {
   const ledger = new SolanaLedger()
   const transfersIn = new Map<number, ReadonlyArray<Transfer>>()
   const nodes = yield* Effect.replicateEffect(solanaNode(ledger), count)
+  const payTokens = makeToken(ledger)
+
+  const payCoin = ({ customer, amount }: Transfer) => {
+    const to = addressOfCustomer(customer)
+    // An account must be able to pay its rent.
+    if (ledger.balanceOf(to) === 0n) ledger.setBalance(to, SOL)
+    ledger.send([transferSol(ledger.payer, to, BigInt(amount))])
+  }
 
   const mine = (transfers: ReadonlyArray<Transfer>) => {
-    for (const { customer, amount } of transfers) {
-      const to = addressOfCustomer(customer)
-      // An account must be able to pay its rent.
-      if (ledger.balanceOf(to) === 0n) ledger.setBalance(to, SOL)
-      ledger.send([transferSol(ledger.payer, to, BigInt(amount))])
+    for (const transaction of transactionsOf(transfers)) {
+      // Equal transfers to one account would show as one change of its balance.
+      if (transaction.count > 1) payTokens(transaction, transaction.count)
+      else payCoin(transaction)
     }
     ledger.time = nowInSeconds()
     transfersIn.set(ledger.mine(), transfers)
@@ -48,7 +82,8 @@ export const startChain: StartChain = Effect.fnUntraced(function* (random, count
   return {
     plugin,
     config: { chain: ledger.genesisHash },
-    selectors: { sol: { kind: "native_balance", address: CUSTOMERS, direction: "in" } },
+    selectors: { sol: COIN, ...(countsPayments && { token: TOKENS }) },
+    overlaps: { account: { kind: "token_balance", account: addressOf("account 1 of customer 0"), direction: "in" } },
     urls: nodes.map(({ url }) => url),
     isFinal: true,
     addressOf: addressOfCustomer,

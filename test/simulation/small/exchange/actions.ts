@@ -2,9 +2,9 @@
 import { randomUUID } from "node:crypto"
 import type { EntityManager } from "@mikro-orm/core"
 import { Effect, Schema } from "effect"
-import type { MatchOf } from "../../../../core/actions/match.ts"
+import type { MatchEvent, MatchOf } from "../../../../core/actions/match.ts"
 import { Action, Actions, EventStore, EventType, Match, Provider, ProviderRefused } from "../../../../core/index.ts"
-import { amountOf, nameOf, type PaymentEvent } from "../oracle.ts"
+import { amountOf, creditOf, type PaymentEvent } from "../oracle.ts"
 import { KEY_LASTS_MS, KEY_SPENT, type Order } from "./bank.ts"
 import { Account, Entry, Payout } from "./books.ts"
 
@@ -19,6 +19,9 @@ const Payment = Schema.Struct({
   block: Schema.Struct({ number: Schema.Int, hash: Schema.String }),
   args: Schema.optionalKey(Schema.Struct({ value: Schema.String })),
   value: Schema.optionalKey(Schema.String),
+  payment: Schema.optionalKey(
+    Schema.NullOr(Schema.Struct({ id: Schema.String, to: Schema.String, amount: Schema.String })),
+  ),
 })
 
 /** A field that no payload or answer has. */
@@ -27,7 +30,10 @@ const MISSING = { memo: Schema.String }
 const eventType = <A, I>(name: string, schema: Schema.Codec<A, I>) => EventType.make({ name, version: 1, schema })
 
 export const Withdrawal = eventType("withdrawal", Schema.Struct({ ...ORDER, way: Schema.Literals(WAYS) }))
-const Booked = eventType("booked", Schema.Struct({ payment: Schema.String, amount: Schema.Int }))
+const Booked = eventType(
+  "booked",
+  Schema.Struct({ match: Schema.String, name: Schema.String, hasPayment: Schema.Boolean, amount: Schema.Int }),
+)
 const DEBITED = {
   keyed: eventType("debited.keyed", Schema.Struct(ORDER)),
   wire: eventType("debited.wire", Schema.Struct(ORDER)),
@@ -47,7 +53,7 @@ export interface ExchangeOptions {
   readonly takesTurns: boolean
   /** Called at the end of each run, which it may delay or fail. */
   readonly stumble: () => Promise<void>
-  readonly onCredit: (payment: PaymentEvent) => void
+  readonly onCredit: (match: MatchEvent<PaymentEvent>) => void
   readonly onPayoutRun: (event: { readonly id: string; readonly payload: Order }) => void
 }
 
@@ -98,9 +104,9 @@ export const actionsOf = (options: ExchangeOptions) => {
   const retry = { maxAttempts: options.maxAttempts, initialBackoffMs: 300, maxBackoffMs: 2000 }
   const policy = { timeoutMs: TIMEOUT_MS, retry }
 
-  const book = (em: EntityManager, event: PaymentEvent, sign: number) =>
+  const book = (em: EntityManager, { matchId, payload }: MatchEvent<PaymentEvent>, sign: number) =>
     Effect.tryPromise(async () => {
-      const entry = { payment: nameOf(event), amount: sign * amountOf(event) }
+      const entry = { ...creditOf(matchId, payload), amount: sign * amountOf(payload) }
       em.create(Entry, { id: randomUUID(), book: "deposits", ...entry })
       await addToBalance(em, entry.amount)
       await stumble()
@@ -118,10 +124,10 @@ export const actionsOf = (options: ExchangeOptions) => {
     confirmations: options.confirmations,
     ...(takesTurns && { oneAtATime: ({ payload }: { payload: PaymentEvent }) => accountOf(amountOf(payload)) }),
     apply: ({ em, emit, event }) => {
-      options.onCredit(event.payload)
-      return Effect.flatMap(book(em, event.payload, 1), (entry) => emit(Booked, entry))
+      options.onCredit(event)
+      return Effect.flatMap(book(em, event, 1), (entry) => emit(Booked, entry))
     },
-    revert: ({ em, emit, event }) => Effect.flatMap(book(em, event.payload, -1), (entry) => emit(Booked, entry)),
+    revert: ({ em, emit, event }) => Effect.flatMap(book(em, event, -1), (entry) => emit(Booked, entry)),
   })
 
   const mail = Action.async({

@@ -1,5 +1,5 @@
 /* Compares the books of the exchange with its customers' requests, the bank and the chain. */
-import type { Oracle } from "../oracle.ts"
+import type { Credit, Oracle } from "../oracle.ts"
 import type { Order } from "./bank.ts"
 import type { readBooks } from "./books.ts"
 
@@ -48,13 +48,16 @@ export function* payoutDifferences(requests: ReadonlyMap<string, Request>, payme
 
 export function* depositDifferences(oracle: Oracle, { accounts, entries, payouts }: Books) {
   const { deposits = [], mail = [] } = Object.groupBy(entries, ({ book }) => book)
-  const held = new Set<string>()
-  for (const { payment, amount } of deposits) {
-    if (amount > 0 && held.has(payment)) yield `doubled: ${payment}`
-    if (amount > 0) held.add(payment)
-    else if (!held.delete(payment)) yield `${payment} is reverted, but not held`
+  const held: Array<Credit> = []
+  for (const entry of deposits) {
+    const index = held.findIndex(({ match, name }) => match === entry.match && name === entry.name)
+    if (entry.amount > 0) {
+      if (index >= 0 || oracle.isDoubled(entry, held)) yield `doubled: ${entry.name}`
+      held.push(entry)
+    } else if (index >= 0) held.splice(index, 1)
+    else yield `${entry.name} is reverted, but not held`
   }
-  yield* oracle.differences([...held])
+  yield* oracle.differences(held)
   const [booked, mailed] = [deposits, mail].map((book) => String(book.map(({ amount }) => amount).toSorted()))
   if (booked !== mailed) yield `the events were ${booked}, but their action has written ${mailed}`
   const expected = sum(deposits) - sum(payouts.filter(({ history }) => /debited(?! refunded)/.test(history)))

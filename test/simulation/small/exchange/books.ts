@@ -10,7 +10,14 @@ export const Account = defineEntity({
 /** A credit, or with a negative amount its reversal. The book `mail` copies the book `deposits`, through events. */
 export const Entry = defineEntity({
   name: "Entry",
-  properties: { id: p.text().primary(), book: p.text(), payment: p.text(), amount: p.integer() },
+  properties: {
+    id: p.text().primary(),
+    book: p.text(),
+    match: p.text(),
+    name: p.text(),
+    hasPayment: p.boolean().fieldName("hasPayment"),
+    amount: p.integer(),
+  },
 })
 
 export const Payout = defineEntity({
@@ -29,7 +36,7 @@ export const ENTITIES = [Account, Entry, Payout]
 
 export const TABLES = [
   "account (id integer primary key, balance integer, version integer default 1)",
-  "entry (id text primary key, book text, payment text, amount integer)",
+  "entry (id text primary key, book text, match text, name text, hasPayment integer, amount integer)",
   "payout (id text primary key, tenant text, amount integer, history text, version integer default 1)",
 ].map((table) => `create table if not exists ${table}`)
 

@@ -58,9 +58,9 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
       if (moments.chance(0.5)) throw new Error("the program stumbles")
       await sleep(moments.between(1, 1.5 * TIMEOUT_MS))
     },
-    onCredit: (payment) => {
-      log(`the action credits ${nameOf(payment)}`)
-      oracle.checkCredit(payment)
+    onCredit: ({ payload, monitor, network }) => {
+      log(`the action credits ${nameOf(payload)}, from ${monitor} on ${network}`)
+      oracle.checkCredit(payload)
     },
     onPayoutRun: ({ id, payload }) => void payoutOfEvent.set(id, payload.payout),
   }
@@ -146,11 +146,14 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
   const noteBackup = () => {
     const entries = readBooks(path).entries.length
     const accepted = new Set(requests.values().filter(({ state }) => state === "accepted"))
-    return () => {
+    return (networks: number) => {
       if (sharesDatabase) {
         for (const request of requests.values())
           if (!accepted.has(request) && request.state !== "rolled back") request.state = "by hand"
-      } else for (const { payment } of readBooks(path).entries.slice(entries)) oracle.unretractable.add(payment)
+      }
+      // A further network's match leaves no entry, so the books do not show whether it came after the backup.
+      else if (networks > 1) oracle.excuseOrphans()
+      else for (const { name } of readBooks(path).entries.slice(entries)) oracle.unretractable.add(name)
     }
   }
 
@@ -159,7 +162,7 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
     triggers: [Trigger.ofRequestsTo(bank.url), runEnds],
     sharesDatabase,
     program: (confirmations) => {
-      const monitors = Object.keys(scene.chain.selectors)
+      const monitors = [...scene.layout.monitors.map(({ id }) => id), ...scene.layout.formerMonitors]
       return {
         actions: actionsOf({ ...policy, ...hooks, bankUrl: bank.url, monitors, confirmations, release }),
         eventStore: sharesDatabase ? EventStore.layerRuntime({ entities: ENTITIES, prepare }) : ownStore(path),

@@ -1,0 +1,102 @@
+/* The changes of networks and monitors that give a payment several matches. A ledger must count it once all the same. */
+import { Resources } from "../../../core/index.ts"
+import { sleep } from "../world/scheduler.ts"
+import type { ChainSteps } from "./chain-steps.ts"
+import type { Network } from "./layout.ts"
+import { type Scene, STEP_MS, type Steps } from "./scene.ts"
+import { type Server, storedNetworks } from "./server.ts"
+
+/** `check` ends all faults, and waits until every network has delivered all that it has. */
+export const makeLayoutSteps = (scene: Scene, server: Server, chain: ChainSteps, check: () => Promise<void>): Steps => {
+  const { layout, oracle } = scene
+  const random = scene.randomFor("layout steps")
+  let names = 0
+  const newId = (id: string) => `${id.split("-")[0]}-${++names}`
+
+  /** Starts a release with a change, while payments are on their way. A fork often follows. */
+  const deploy = async (change: () => unknown) => {
+    chain.steps.mine()
+    await sleep(random.between(0, 1.5 * STEP_MS))
+    if (random.chance(0.5)) await server.stop()
+    server.process.kill()
+    change()
+    await server.start()
+    chain.steps.mine()
+    await sleep(random.between(0, 2 * STEP_MS))
+    if (random.chance(0.6)) chain.steps.fork()
+  }
+
+  const addMonitors = (network: Network) => {
+    const selectors = random.shuffle(Object.entries({ ...scene.chain.selectors, ...scene.chain.overlaps }))
+    for (const [id, selector] of selectors.slice(0, 2))
+      layout.monitors.push({ id: newId(id), network, selector, isSpare: true })
+  }
+
+  const addNetwork = () => {
+    const network = { id: newId("net"), start: random.pick([1, Math.max(1, oracle.head - 8)]) }
+    layout.networks.push(network)
+    oracle.noteNewNetwork("beside the first")
+    addMonitors(network)
+  }
+
+  const renameMonitor = () => {
+    const monitor = random.pick(layout.monitors)
+    layout.formerMonitors.push(monitor.id)
+    monitor.id = newId(monitor.id)
+  }
+
+  const dropSpareMonitors = () => {
+    for (const { id, isSpare } of layout.monitors) if (isSpare) layout.formerMonitors.push(id)
+    layout.monitors = layout.monitors.filter(({ isSpare }) => !isSpare)
+  }
+
+  /**
+   * Deploys a change that takes a network out of the program. It is deleted at the latest when the others have reported
+   * the same payments. A fork then drops some of those, and the others' retractions must suffice.
+   */
+  const retire = async ({ id }: Network, change: () => void) => {
+    const finishHandover = oracle.noteHandover()
+    await deploy(change)
+    const { head } = oracle
+    await check()
+    if ((await server.ask(storedNetworks))!.includes(id)) {
+      for (const monitor of layout.formerMonitors)
+        await server.ask(Resources.use(({ deleteMonitor }) => deleteMonitor(monitor)))
+      await server.insist(Resources.use(({ deleteNetwork }) => deleteNetwork(id)))
+      server.stored = server.stored.filter((other) => other !== id)
+    }
+    finishHandover()
+    chain.fork(oracle.head - head + random.between(2, 12))
+    // A later rewind or restore could hide an orphan.
+    await check()
+  }
+
+  const renameNetwork = () => {
+    const [network] = layout.networks
+    const rename = () => {
+      network.id = newId(network.id)
+      oracle.noteNewNetwork("instead of the first")
+    }
+    return random.chance(0.5) ? retire(network, rename) : deploy(rename)
+  }
+
+  const dropNetwork = async () => {
+    if (layout.networks.length === 1) await deploy(addNetwork)
+    await retire(layout.networks[1]!, () => {
+      dropSpareMonitors()
+      layout.networks.pop()
+    })
+  }
+
+  if (layout.plan === "never") return {}
+  // Earlier matches have no payment, so another monitor that read their blocks would rightly credit them again.
+  if (layout.plan === "later") return { "include payments": () => deploy(() => (layout.includesPayment = true)) }
+  if (random.chance(0.4)) addMonitors(layout.networks[0])
+  if (random.chance(0.3)) addNetwork()
+  return {
+    "add overlapping monitors": () => deploy(() => addMonitors(random.pick(layout.networks))),
+    "add or empty a second network": () => deploy(layout.networks.length === 1 ? addNetwork : dropSpareMonitors),
+    "rename a monitor": () => deploy(renameMonitor),
+    ...(layout.retiresNetworks && { "rename a network": renameNetwork, "drop a second network": dropNetwork }),
+  }
+}
