@@ -60,11 +60,13 @@ export const startExchange = Effect.fnUntraced(function* ({ server, urls, chain,
   const clockOffsetMs = Date.parse(date) - Date.now()
 
   const sql = (text: string) => wait(() => server.execute(nameIn(urls.store), text))
-  /** How often a ledger holds each item. */
+  /** How often a ledger holds each item, with or without a payment's id. A revert of what it lacked is an item of its own. */
   const itemsIn = (ledger: string) =>
     Effect.map(
-      sql(`select item, sum(change)::int from entry where ledger = '${ledger}' group by item having sum(change) <> 0`),
-      (rows) => Object.fromEntries(rows.map(({ item, sum }) => [item, sum])),
+      sql(`select case when held > 0 then split_part(item, '#', 1) else 'lacked ' || item end as name, sum(held)::int
+        from (select item, sum(change) as held from entry where ledger = '${ledger}' group by item) items
+        where held <> 0 group by name`),
+      (rows) => Object.fromEntries(rows.map(({ name, sum }) => [name, sum])),
     )
   /** The idempotency keys of the bank's requests to pay an amount. */
   const keysOf = (value: number) =>
@@ -83,6 +85,8 @@ export const startExchange = Effect.fnUntraced(function* ({ server, urls, chain,
       confirmations: CONFIRMATIONS,
       clockOffsetMs,
       isClosed: false,
+      payments: "off",
+      isKeyedByPayment: true,
       ...choices,
     }
     const origin = `http://127.0.0.1:${settings.port}`

@@ -24,10 +24,14 @@ export interface Settings {
   readonly clockOffsetMs: number
   /** Whether the ledgers refuse deposits until a request to `/open`. */
   readonly isClosed: boolean
+  /** Whether the monitors include `payment`, which 0.9.0 refuses. With `overlapping`, a further one reports each token again. */
+  readonly payments: "off" | "on" | "overlapping"
+  /** Whether entries name their payment's id. A `revert` gets that id only while its monitor includes `payment`. */
+  readonly isKeyedByPayment: boolean
 }
 
 const settings: Settings = JSON.parse(process.env["SETTINGS"]!)
-const { urls, confirmations, customer } = settings
+const { urls, confirmations, customer, payments } = settings
 let { isClosed } = settings
 
 const realNow = Date.now
@@ -42,20 +46,29 @@ const pool = new Pool({ connectionString: urls.client })
 const client = fromPg(pool)
 
 const event = "event Transfer(address indexed from, address indexed to, uint256 value)"
-const common = { network: "eth", sinks: ["receiver"] }
+const withPayments = { include: ["payment"], predicate: "has(payment)" } as const
+const common = { network: "eth", sinks: ["receiver"], ...(payments !== "off" && withPayments) }
+const tokens = evmEvent({ ...common, id: "tokens", address: settings.token, event, args: { to: customer } })
 const monitors = [
-  evmEvent({ ...common, id: "tokens", address: settings.token, event, args: { to: customer } }),
+  tokens,
   evmNativeTransfer({ ...common, id: "coins", depth: "any", to: customer }),
+  ...(payments === "overlapping" ? [{ ...tokens, id: "tokens-again" }] : []),
 ]
 
-type Deposit = { readonly args: { readonly value: bigint | string } } | { readonly value: bigint | string }
+type Valued = { readonly value: bigint | string }
+type Payment = { readonly id: string; readonly asset: string | null; readonly amount: bigint | string }
+type Deposit = (Valued | { readonly args: Valued }) & { readonly payment?: Payment | null }
 
 const failIfClosed = () => {
   if (isClosed) throw new Error("the ledgers are closed")
 }
 
+/** Names a deposit, as in `coin 5`. A key adds `#` and the payment's id, so that only a revert with that id undoes it. */
 const itemOf = (deposit: Deposit): string => {
   failIfClosed()
+  const { payment } = deposit
+  if (payment && settings.isKeyedByPayment)
+    return `${payment.asset === null ? "coin" : "token"} ${payment.amount}#${payment.id}`
   return "args" in deposit ? `token ${deposit.args.value}` : `coin ${deposit.value}`
 }
 
