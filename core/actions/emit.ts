@@ -114,7 +114,7 @@ const emitThroughManager = Effect.fnUntraced(function* (
 const typesWithoutSubscriber = new WeakSet<object>()
 
 /** Keys that show a transaction which was passed as the options, or under a wrong name. The event would commit without it. */
-const MISPLACED_TRANSACTION_KEYS = ["transaction", "trx", "query", "$queryRaw", "transactional"]
+const MISPLACED_TRANSACTION_KEYS = ["transaction", "trx", "query", "$queryRaw", "transactional", "sequelize"]
 
 export const makeEmit = (written: Store, registry: Registry, runner: Runner): Emit =>
   Effect.fnUntraced(

@@ -10,6 +10,7 @@ import { checkClient, type CheckedClient, CONNECTION_WAIT_MS, POOL_IS_FULL } fro
 import type { DatabaseClient } from "./client.ts"
 import { clientFailed } from "./failure.ts"
 import { sessionThrough } from "./session.ts"
+import { keepStartContext } from "./start-context.ts"
 import { ClientTransaction } from "./transaction.ts"
 
 /** The size of a pool of pg, postgres.js or Effect, unless the program sets another. */
@@ -46,6 +47,11 @@ const makeBegin = Effect.fnUntraced(function* (
     const { reason } = clientFailed(store.name, "begin a transaction", cause)
     return new NoConnection({ reason: `its client got no connection from its pool: ${reason}` })
   }
+  const inStartContext = keepStartContext()
+  const detached: DatabaseClient = {
+    transaction: (work) => inStartContext(() => client.transaction(work)),
+    query: (tx, sql, values) => client.query(tx, sql, values),
+  }
 
   return (tenant) =>
     Effect.suspend(() => {
@@ -59,7 +65,11 @@ const makeBegin = Effect.fnUntraced(function* (
       const open = Effect.gen(function* () {
         yield* Effect.addFinalizer(() => Effect.sync(giveBack))
         for (const limit of limits) yield* Scope.provide(limit.takeScoped(1), permits)
-        const begun = (transaction = new ClientTransaction(client, { timeoutMs, isolation: checked.isolation, tenant }))
+        const begun = (transaction = new ClientTransaction(detached, {
+          timeoutMs,
+          isolation: checked.isolation,
+          tenant,
+        }))
         yield* Effect.tryPromise({ try: () => begun.opened, catch: failed })
         isTroubled = false
         setTrouble(null)

@@ -1,4 +1,5 @@
 /* Drizzle, Kysely and Prisma run a query only when it is awaited or executed, so a forgotten one would lose its write. */
+import { RUN_HAS_ENDED } from "./revocable.ts"
 
 /** Counts the writes that an action has built, but not run. */
 export class LazyWrites {
@@ -34,15 +35,18 @@ const KYSELY_WRITES = new Set(["InsertQueryNode", "UpdateQueryNode", "DeleteQuer
 /** Runs `work` in a transaction of Kysely, and fails if it leaves a write unexecuted. */
 export const refusingLazyKysely = async <Tx>(tx: Tx, work: (tx: Tx) => Promise<void>): Promise<void> => {
   const writes = new LazyWrites()
+  let hasEnded = false
   const counting = (tx as { withPlugin(plugin: object): Tx }).withPlugin({
     transformQuery: ({ node }: { node: { kind: string } }) => {
+      // Older versions would send the query after the rollback, where it commits by itself.
+      if (hasEnded) throw new Error(RUN_HAS_ENDED)
       if (KYSELY_WRITES.has(node.kind)) writes.noteRun(1)
       return node
     },
     transformResult: async ({ result }: { result: unknown }) => result,
   })
   writes.countCalls(counting, ["insertInto", "updateTable", "deleteFrom", "mergeInto"])
-  await work(counting)
+  await work(counting).finally(() => (hasEnded = true))
   writes.refusePending("end each query with .execute(), and await it")
 }
 

@@ -1,7 +1,6 @@
 /* Runs an action in a transaction of MikroORM, which the program's managers find in MikroORM's own async context. */
 import type { EntityManager, IsolationLevel, TransactionEventArgs } from "@mikro-orm/core"
-import type { PostgreSqlConnection } from "@mikro-orm/postgresql"
-import { releaseBrokenClients } from "../../storage/postgres/broken-clients.ts"
+import { type PoolEvents, releaseBrokenClients } from "../../storage/postgres/broken-clients.ts"
 import type { NewEvent } from "../store/outbox.ts"
 import type { Session } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
@@ -85,7 +84,9 @@ const lendManager = (tx: EntityManager): void => {
           if (!isLent) throw new Error(RUN_HAS_ENDED)
           if (name === "commit" || name === "rollback") refuseStep(name)
           const result = context[name](...args)
-          return name === "savepoint" ? { execute: () => result.execute().then(fence) } : result
+          if (name === "savepoint") return { execute: () => result.execute().then(fence) }
+          // `em.getKysely` hands out a copy with plugins.
+          return name === "withPlugin" ? fence(result) : result
         }
       },
     })
@@ -111,8 +112,9 @@ export const inManagersTransaction = async (
   isolation: Isolation | undefined,
   work: (tx: EntityManager) => Promise<void>,
 ): Promise<void> => {
+  const connection = em.getConnection() as unknown as { getNativeClient(): Promise<PoolEvents> }
   // MikroORM has no pool to give if the program has made the dialect itself.
-  await (em.getConnection() as PostgreSqlConnection).getNativeClient().then(releaseBrokenClients, () => {})
+  await connection.getNativeClient().then(releaseBrokenClients, () => {})
   checkLevels(em)
   // The level must be set before a subscriber of the program makes the first query.
   const options = isolation === undefined ? {} : { isolationLevel: isolation as IsolationLevel }

@@ -1,6 +1,6 @@
 import type { PooledClient } from "./native.ts"
 
-interface PoolEvents {
+export interface PoolEvents {
   on(event: "acquire", listener: (client: PooledClient) => void): unknown
   on(event: "release", listener: (error: unknown, client: PooledClient) => void): unknown
 }

@@ -166,10 +166,11 @@ export const clientContract = ({ connect, open, postgres }: Ledgers, library: Li
       const action = crediting(ledger, undefined, { retry: { maxAttempts: 1 }, timeoutMs: 3_600_000 })
       const starting = time.given(start(storeAt(url), [action]))
       const { actions } = yield* starting
-      const [isFull, mayEnd] = [yield* Latch.make(), yield* Latch.make()]
-      const request = ledger.transaction(() => Effect.andThen(isFull.open, mayEnd.await))
+      // With cls-hooked, a latch would resume this test inside the request's transaction.
+      const [isFull, mayEnd] = [Promise.withResolvers<void>(), yield* Latch.make()]
+      const request = ledger.transaction(() => Effect.andThen(Effect.sync(isFull.resolve), mayEnd.await))
       yield* Effect.addFinalizer(() => mayEnd.open)
-      yield* isFull.await
+      yield* wait(() => isFull.promise)
       yield* time.given(actions.emit(Noted, { text: "a" }))
       const second = yield* Effect.forkChild(reasonOf(starting))
       const reason = Effect.map(actions.list({}), ({ deliveries }) => deliveries[0]!.reason)

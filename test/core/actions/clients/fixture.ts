@@ -7,7 +7,7 @@ import type { Isolation } from "../../../../core/actions/client/client.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
 import { nameIn } from "../../../support/postgres.ts"
 import { wait } from "../../../support/wait.ts"
-import { generatePrisma, LIBRARIES, type Library, TABLES } from "./libraries.ts"
+import { generatePrisma, type Ledger, LIBRARIES, type Library, TABLES } from "./libraries.ts"
 
 /** Gives the tests of a file ledgers, each in a new database. */
 export const ledgers = () => {
@@ -18,7 +18,7 @@ export const ledgers = () => {
 
   const connect = (library: Library, url: string, poolSize = 10, isolation?: Isolation) =>
     Effect.acquireRelease(
-      wait(() => LIBRARIES[library]({ url, poolSize, isolation, folder })),
+      wait((): Promise<Ledger> => LIBRARIES[library]({ url, poolSize, isolation, folder })),
       (ledger) => wait(ledger.close),
     )
 

@@ -133,6 +133,21 @@ const onPostgresJs =
     return onDrizzle(from("drizzle-orm/postgres-js").drizzle({ client }), opening, from)
   }
 
+const onKysely =
+  (from: typeof load) =>
+  async (opening: Opening): Promise<Ledger> => {
+    const { CamelCasePlugin, Kysely, PostgresDialect } = from("kysely")
+    const pool = poolOf(opening).on("connect", (connection: any) => connection.on("error", ignore))
+    const db = new Kysely({ dialect: new PostgresDialect({ pool }), plugins: [new CamelCasePlugin()] })
+    return {
+      client: fromKysely(db, opening),
+      read: async (tx, id) => (await tx.selectFrom("accounts").selectAll().where("id", "=", id).execute())[0].balance,
+      write: (tx, id, balance) => tx.updateTable("accounts").set({ balance }).where("id", "=", id).execute(),
+      transaction: through((work) => db.transaction().execute(work)),
+      close: () => db.destroy(),
+    }
+  }
+
 export const LIBRARIES = {
   pg: async (opening) => {
     const pool = poolOf(opening)
@@ -150,18 +165,9 @@ export const LIBRARIES = {
     const db = loadOther("drizzle-orm/node-postgres").drizzle({ client })
     return { ...onDrizzle(db, opening, loadOther), close: () => client.end() }
   },
-  Kysely: async (opening) => {
-    const { CamelCasePlugin, Kysely, PostgresDialect } = load("kysely")
-    const pool = poolOf(opening).on("connect", (connection: any) => connection.on("error", ignore))
-    const db = new Kysely({ dialect: new PostgresDialect({ pool }), plugins: [new CamelCasePlugin()] })
-    return {
-      client: fromKysely(db, opening),
-      read: async (tx, id) => (await tx.selectFrom("accounts").selectAll().where("id", "=", id).execute())[0].balance,
-      write: (tx, id, balance) => tx.updateTable("accounts").set({ balance }).where("id", "=", id).execute(),
-      transaction: through((work) => db.transaction().execute(work)),
-      close: () => db.destroy(),
-    }
-  },
+  Kysely: onKysely(load),
+  // That of MikroORM accepts statements after the end of their transaction.
+  "an older Kysely": onKysely(createRequire(import.meta.url)),
   Prisma: async ({ url, poolSize, isolation, folder }) => {
     const { PrismaClient } = await import(join(folder, "prisma/client.ts"))
     const adapter = new (load("@prisma/adapter-pg").PrismaPg)({ connectionString: url, max: poolSize })

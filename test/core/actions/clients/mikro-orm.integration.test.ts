@@ -56,6 +56,7 @@ describe.each([
           const note = em.create(Note, { text: "flushed" })
           await em.flush()
           assert.isNumber(note.id)
+          assert.lengthOf(await em.getKysely({ convertValues: true }).selectFrom("note").selectAll().execute(), 2)
           const undone = em.transactional(async () => {
             await em.insert(Note, { text: "undone" })
             await runtime.actions.emit(Noted, { text: "undone" }, { em })

@@ -45,6 +45,25 @@ it.live.each(["Sequelize", "TypeORM"] as const)(
     }),
 )
 
+it.live("a run does not join the transaction of the request that has woken the runner", () =>
+  Effect.gen(function* () {
+    const { ledger, url, balances } = yield* open("TypeORM", 10, "read committed")
+    const secondRun = Promise.withResolvers<void>()
+    const action = crediting(ledger, async (_, run) => {
+      if (run === 1) throw new Error("the first run fails")
+      secondRun.resolve()
+    })
+    const { actions, until } = yield* start(storeAt(url), [action])
+    const request = Effect.andThen(
+      actions.emit(Noted, { text: "a" }),
+      wait(() => secondRun.promise),
+    )
+    yield* wait(() => ledger.transaction(() => request))
+    yield* until("succeeded", "credit")
+    assert.deepStrictEqual(yield* balances, [1, 0])
+  }),
+)
+
 it.live.each([
   { library: "Drizzle on postgres.js 3", isNested: false },
   { library: "Drizzle 1.0 on postgres.js 3", isNested: true },
@@ -69,7 +88,7 @@ it.live.each([
   }),
 )
 
-it.live.each(["Drizzle on postgres.js 3", "Kysely", "Prisma", "MikroORM"] as const)(
+it.live.each(["Drizzle on postgres.js 3", "an older Kysely", "Prisma", "MikroORM"] as const)(
   "writes through %s that go on beside a failure do not follow the rollback",
   (library) =>
     Effect.gen(function* () {
