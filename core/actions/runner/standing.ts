@@ -179,8 +179,9 @@ const retractionStep = Effect.fnUntraced(function* (
   running: Running,
 ): Effect.fn.Return<Step, Error> {
   const { record, applied, own, standing } = payment
-  if (record === undefined || applied === undefined || (own !== undefined && !isSameRow(own, applied)))
-    return matchStep(claimed, own)
+  if (record === undefined || applied === undefined) return matchStep(claimed, own)
+  // If a later life without a payment counts by itself, this life must still leave the payment.
+  if (own !== undefined && !isSameRow(own, applied) && !isLater(own, claimed)) return revert(claimed, own)
   if (isLater(standing[claimed.matchId!], claimed)) return SKIP
   const others = Object.entries(standing).filter(([id]) => id !== claimed.matchId)
   const left = yield* Effect.filter(others, (other) => outlasts(other, claimed, running))

@@ -118,6 +118,16 @@ export const payments = (test: Test): void => {
       assert.deepStrictEqual(yield* notes, ["+a:1", "-a:1"])
     }))
 
+  test("a match that stood for another's payment, and has none in its next life, counts once", (databases) =>
+    Effect.gen(function* () {
+      const { happen, run, play, notes } = yield* startLedger(databases)
+      yield* play({ id: "a" }, { id: "b" }, retraction({ id: "a" }))
+      const late = yield* happen(retraction({ id: "b", payment: "p" }))
+      yield* play({ id: "b", life: 2, payment: undefined })
+      yield* run(late)
+      assert.deepStrictEqual(yield* notes, ["+a:1", "+b:2", "-a:1"])
+    }))
+
   for (const [what, first, second, count] of [
     ["gains its payment", undefined, "p", 1],
     ["reports another payment", "p", "q", 2],
