@@ -12,7 +12,8 @@ const FROM_HYPERCORE =
   "a transfer from HyperCore is a system transaction, which most nodes leave out of blocks, receipts and logs; to be sure of it, use only nodes that show these, such as nanoreth without --hl-node-compliant"
 
 /** Ends the advice to add a second monitor, which reports some payments of the first one too. */
-const COUNT_ONCE = 'and give both monitors "include": ["payment"], or a ledger can count a payment twice'
+const COUNT_ONCE =
+  'and give both monitors "include": ["payment"], so that receive and Action.whileStanding count each payment once'
 
 const missedCoin = (chainId: number, isTraced: boolean): string | null => {
   const chain = knownChain(chainId)
