@@ -90,6 +90,13 @@ const DESCRIBED: ReadonlyArray<Case> = [
   ],
 ]
 
+/** These make several monitors, whose predicates let no event without a payment through. */
+const DEPOSITS: ReadonlyArray<Case> = [
+  ["evmDeposits", { tokens: [PAYEE] }],
+  ["bitcoinDeposits", {}],
+  ["solanaDeposits", {}],
+]
+
 const literal = (value: unknown) =>
   inspect(value, { depth: null, maxArrayLength: null, maxStringLength: null, breakLength: Infinity, compact: true })
 
@@ -125,8 +132,27 @@ const PRELUDE = [
 const comparison = ({ id, monitor, plugin }: ReturnType<typeof build>) =>
   `same<Wide<PayloadOf<typeof ${id}>>, ${typeOf(Result.getOrThrow(readSelector(plugin, monitor.selector)).shape.fields)}>();`
 
+const depositsComparison = ([builder, own]: Case, i: number) => {
+  const source = SOURCES.find((one) => builder in one)!
+  const options = { network: "eth", list: "customers", ...own }
+  const monitors: ReadonlyArray<TypedMonitor> = Reflect.get(source, builder)(options)
+  const types = monitors.map(({ selector }) => {
+    const { fields } = Result.getOrThrow(readSelector(source.default, selector)).shape.fields
+    // An output that pays a listed address has one.
+    const receiver = selector["kind"] === "output" && { to: { kind: "address" } as const }
+    return typeOf({
+      kind: "record",
+      fields: { ...fields, ...receiver, payment: { ...fields["payment"]!, optional: false } },
+    })
+  })
+  return `const paid${i} = ${builder}(${literal(options)}); same<Wide<PayloadOf<typeof paid${i}>>, ${types.join(" | ")}>();`
+}
+
 it("every function that makes a monitor has a case", () =>
-  assert.sameMembers([...new Set(DESCRIBED.map(([builder]) => builder))], SOURCES.flatMap(buildersOf)))
+  assert.sameMembers(
+    [...new Set([...DESCRIBED, ...DEPOSITS].map(([builder]) => builder))],
+    SOURCES.flatMap(buildersOf),
+  ))
 
 it.live(`the values of monitors have their types (seed ${seed})`, () =>
   Effect.gen(function* () {
@@ -171,6 +197,7 @@ it.live(`the values of monitors have their types (seed ${seed})`, () =>
 
     const lines = [
       ...PRELUDE,
+      ...DEPOSITS.map(depositsComparison),
       ...others.map(({ code }) => code),
       ...[...single, ...described].map((one) => one.code + (BEYOND_ABITYPE.test(one.code) ? "" : comparison(one))),
     ]
