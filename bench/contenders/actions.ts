@@ -54,7 +54,7 @@ const creditThrough = (pool: Pool) =>
   Action.async({
     name: "credit",
     on: Deposited,
-    client: fromPg(pool),
+    client: fromPg(pool, { isolation: "read committed" }),
     run: ({ event, tx }) => {
       runs++
       return tx.query(`${CREDITED} ($1, $2)`, [event.payload.id, `${event.payload.amount}`])

@@ -33,11 +33,11 @@ const SKIP: Step = { kind: "skip" }
 
 const isStanding = ({ action }: Claimed, { actions }: Registry): boolean => actions.get(action)!.standing === true
 
-const paymentIn = ({ payload }: Pick<Claimed, "payload">): string | undefined => paymentIdOf(payload ?? "")
+const paymentIdIn = ({ payload }: Pick<Claimed, "payload">): string | undefined => paymentIdOf(payload ?? "")
 
-/** The payment that a delivery's match reports, if its action counts payments. */
-export const paymentOf = (claimed: Claimed, registry: Registry): string | undefined =>
-  isStanding(claimed, registry) ? paymentIn(claimed) : undefined
+/** The id of the payment that a delivery's match reports, if its action counts payments. */
+export const countedPaymentId = (claimed: Claimed, registry: Registry): string | undefined =>
+  isStanding(claimed, registry) ? paymentIdIn(claimed) : undefined
 
 const ownRowId = ({ action, matchId }: Claimed): RowId => ({ action, key: matchId! })
 
@@ -121,7 +121,7 @@ const readPayment = Effect.fnUntraced(function* (
   const applied = stored && (rows.find((row) => isSameRow(row, stored.applied)) ?? (yield* read([stored.applied]))[0])
   const known = { id, record, recordId: ids[0]!, standing: stored?.standing ?? {}, applied }
   // A match can report another payment in its next life, as when a node had omitted the first of two equal logs.
-  return ofMatch !== undefined && (paymentIn(ofMatch) ?? id) !== id
+  return ofMatch !== undefined && (paymentIdIn(ofMatch) ?? id) !== id
     ? { ...known, own: undefined, ownId: { action: claimed.action, key: `${ofMatch.key} ${ids[0]!.key}` } }
     : { ...known, own: ofMatch, ownId: ownRowId(claimed) }
 })
@@ -199,7 +199,7 @@ export const stepOf = Effect.fnUntraced(function* (job: Job, running: Running): 
   }
   const own = job.applied.find(({ key }) => key === claimed.matchId)
   // The lives of a match differ if its selector has gained or lost the payment between them.
-  const id = job.payment ?? (own && paymentIn(own))
+  const id = job.payment ?? (own && paymentIdIn(own))
   if (id === undefined) return matchStep(claimed, own)
   const payment = yield* readPayment(job, id, own, running)
   if (claimed.kind === "retracted") return yield* retractionStep(claimed, payment, running)
