@@ -196,7 +196,7 @@ it.live("both ledgers equal Solana, also after a rewind, when a second monitor w
 
     const { assertCredited, matchIds, resources } = yield* deploy({
       starts,
-      on: [...on, solanaTokenBalance({ ...second, account })],
+      on: [...on, solanaTokenBalance({ ...second, account: String(account) })],
     })
     yield* assertCredited(pay(20n), paid(1, 20))
     assert.lengthOf(yield* matchIds, 3)
