@@ -68,6 +68,8 @@ const settle = async (scene: Scene, server: Server, ledger: Ledger, chain: Chain
     if (unfinished !== 0) wrong.push(`${unfinished} deliveries are unfinished`)
     if (networks === null) wrong.push("the networks cannot be read")
     for (const { id, checkpoint, state, error } of networks ?? []) {
+      // A network whose monitors left before its first block never starts.
+      if (checkpoint === null && !scene.layout.monitors.some(({ network }) => network.id === id)) continue
       // A new network gives up if its nodes serve another chain, and waits for the operator.
       if (state === "FAILED" && checkpoint === null)
         await server.ask(Resources.use(({ resumeNetwork }) => resumeNetwork(id)))
