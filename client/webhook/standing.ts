@@ -105,12 +105,14 @@ export const endedBy = async (records: Records, retraction: Retraction) => {
   const known = await records.get("payment", payment)
   if (!isNews || known?.held === undefined) return [matchId]
   const abandoned: Array<string> = []
-  let isEarlier = true
-  for (const id of [known.held, ...known.spares.map((spare) => spare.id)]) {
-    if (id === matchId) isEarlier = false
+  const arrived = [known.held, ...known.spares.map((spare) => spare.id)]
+  const ownPlace = arrived.indexOf(matchId)
+  for (const [place, id] of arrived.entries()) {
     const other = id === matchId ? null : await standingOf(records, id)
     // Servers up to 0.9.0 deliver the payments that a newer one has stored, but do not name their database.
     if (other?.payment !== payment || !other.databases?.length) continue
+    // If the retracted match never arrived, only the times of sending give an order.
+    const isEarlier = ownPlace === -1 ? other.timestamp! <= timestamp : place < ownPlace
     const isDeleted = !networks.includes(other.network)
     const isReplaced = !other.databases.includes(database)
     if (isEarlier ? isDeleted || isReplaced : isDeleted && !isReplaced && other.timestamp! < timestamp)

@@ -70,6 +70,11 @@ describe("receive", () => {
     assert.match(results.flat().join(""), /^\+[abc]$/)
   })
 
+  it("keeps the new network's match after a late retraction of a match that never arrived", async () => {
+    assert.deepStrictEqual(await play([matches([c]), retraction(a, NETWORKS, 1, NOW - 5_000)]), ["+c", ""])
+    assert.deepStrictEqual(await play([matches([b], 2), retraction(a, NETWORKS, 1, NOW - 5_000)]), ["+b", ""])
+  })
+
   it("learns the payment of a match that 0.9.0 or earlier code has counted", async () => {
     const stored = '{"life":1,"applied":{"network":"eth","cursor":{"primary":5,"secondary":0},"resets":0}}'
     const afterUpgrade = (...requests: Array<Request>) => play(requests, new Map([["match:a", stored]]))
