@@ -12,6 +12,8 @@ export interface Running extends Environment {
   readonly registry: Registry
   /** How the runs of each action begin their writes. */
   readonly writers: ReadonlyMap<string, BeginWrites>
+  /** The id of the runtime's database. */
+  readonly databaseId: number
   /** Whether a network has run in this database, and was not deleted since. */
   readonly hasNetwork: (network: string) => Effect.Effect<boolean, Error>
   readonly generation: () => number

@@ -138,9 +138,15 @@ const recording = (
 }
 
 /** The step of a canonical match of a payment. */
-const reportStep = (claimed: Claimed, payment: KnownPayment, now: number): Step => {
+const reportStep = (claimed: Claimed, payment: KnownPayment, database: number, now: number): Step => {
   const { applied, own, ownId } = payment
-  const match: StandingMatch = { network: claimed.network!, life: claimed.life!, pk: claimed.pk, recordedAt: now }
+  const match: StandingMatch = {
+    database,
+    network: claimed.network!,
+    life: claimed.life!,
+    pk: claimed.pk,
+    recordedAt: now,
+  }
   const recorded = recording(claimed, payment, applied ?? ownId, { ...payment.standing, [claimed.matchId!]: match })
   if (own === undefined) {
     if (applied !== undefined) return { kind: "record", changes: [recorded] }
@@ -156,20 +162,20 @@ const reportStep = (claimed: Claimed, payment: KnownPayment, now: number): Step 
  * Whether another recorded match keeps its payment standing after this retraction.
  *
  * A match that the runtime no longer knows is never retracted. If it was lost with its network or database, it must not
- * keep an orphan credited. But it may have been pruned as final. That is assumed if its network still exists and is not
- * the one that retracts, or if it stood after the retraction, which an operator may retry a month later.
+ * keep an orphan credited. But it may have been pruned as final. That is assumed if it is of another network that still
+ * runs in its database, or if it stood after the retraction, which an operator may retry a month later.
  */
 const outlasts = Effect.fnUntraced(function* (
-  [id, { network, life, recordedAt }]: readonly [string, StandingMatch],
+  [id, { database, network, life, recordedAt }]: readonly [string, StandingMatch],
   retraction: Claimed,
-  { matches, hasNetwork }: Running,
+  { matches, databaseId, hasNetwork }: Running,
 ): Effect.fn.Return<boolean, Error> {
   const isElsewhere = network !== retraction.network
   const isDeleted = isElsewhere && !(yield* hasNetwork(network))
   const state = isDeleted ? null : yield* matches.state(id)
   // A later life counts only once it is delivered, because it may still wait for confirmations.
   if (state !== null) return state.canonical && state.life <= life
-  return recordedAt > retraction.createdAt || (isElsewhere && !isDeleted)
+  return recordedAt > retraction.createdAt || (isElsewhere && !isDeleted && database === databaseId)
 })
 
 /** The step of the retraction of a payment's match. */
@@ -203,5 +209,5 @@ export const stepOf = Effect.fnUntraced(function* (job: Job, running: Running): 
   if (id === undefined) return matchStep(claimed, own)
   const payment = yield* readPayment(job, id, own, running)
   if (claimed.kind === "retracted") return yield* retractionStep(claimed, payment, running)
-  return reportStep(claimed, payment, yield* Clock.currentTimeMillis)
+  return reportStep(claimed, payment, running.databaseId, yield* Clock.currentTimeMillis)
 })

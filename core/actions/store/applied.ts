@@ -22,6 +22,8 @@ export interface AppliedRow extends RowId, Pick<Claimed, "pk" | "encoding" | "pa
 
 /** A match of a payment that an action has got, and whose retraction it has not. */
 export interface StandingMatch extends Pick<AppliedRow, "life" | "pk"> {
+  /** The id of the runtime's database that has found it. */
+  readonly database: number
   readonly network: string
   /** When its delivery found it canonical, in ms. */
   readonly recordedAt: number

@@ -1,10 +1,11 @@
 import { assert, it } from "@effect/vitest"
+import { MikroORM } from "@mikro-orm/sqlite"
 import { Context, Effect, Schema } from "effect"
-import { Action, Actions, Match } from "../../../../core/index.ts"
+import { Action, Actions, EventStore, Match } from "../../../../core/index.ts"
 import { databaseFile, type Runtime, startRuntime } from "../../../support/runtime.ts"
 import { allTransfers, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed } from "../../../support/scripted-source.ts"
-import { waitFor } from "../../../support/wait.ts"
+import { wait, waitFor } from "../../../support/wait.ts"
 import { payingSource } from "./source.ts"
 
 const networks = [{ id: "test", module: "scripted", config: {} }]
@@ -62,5 +63,35 @@ it.live("an action that is renamed with its monitor keeps a payment that is mine
     feed.fork(1, "gone", [], [], [])
     yield* untilIdle(deliveries.length + 1)
     assert.deepStrictEqual(calls, ["+old", "-old"])
+  }),
+)
+
+it.live("a lost database's match keeps no orphan applied, although its network runs again", () =>
+  Effect.gen(function* () {
+    const [feed, dbName, calls] = [new ScriptedFeed(), yield* databaseFile, [] as Array<string>]
+    const orm = yield* wait(() => MikroORM.init({ dbName, entities: [], discovery: { warnWhenNoEntities: false } }))
+    yield* Effect.addFinalizer(() => wait(() => orm.close()))
+    const credit = Action.whileStanding({
+      on: Match.of("all", Schema.Unknown),
+      apply: () => void calls.push("+"),
+      revert: () => void calls.push("-"),
+    })
+    const start = (network: string) =>
+      startRuntime({
+        eventStore: EventStore.layer(orm),
+        plugins: [payingSource(feed, "name")],
+        actions: [credit],
+        resources: {
+          networks: [...networks, { ...networks[0]!, id: "second" }],
+          monitors: [allTransfers(["actions"], { network })],
+        },
+      })
+    feed.append([], [transfer(1)])
+    yield* Effect.scoped(Effect.flatMap(start("second"), (runtime) => handled(runtime, 1)))
+    const runtime = yield* start("test")
+    yield* handled(runtime, 1)
+    feed.fork(1, "gone", [], [])
+    yield* handled(runtime, 2)
+    assert.deepStrictEqual(calls, ["+", "-"])
   }),
 )
