@@ -292,6 +292,8 @@ const apply = async <Manager extends EntityManager>(
   for (const { id, paused } of changes.pauseSinks ?? []) await em.nativeUpdate(SinkEntity, { id }, { paused })
   await inBatches(changes.listUsers ?? [], (ids) => noteListUse(em, ids))
   await inBatches(changes.putMonitors ?? [], (monitors) => putMonitors(em, monitors))
+  for (const { id, skipped } of changes.putSkipped ?? [])
+    await em.nativeUpdate(MonitorEntity, { id }, { skipped: JSON.stringify(skipped) })
   for (const job of changes.cancelRereads ?? []) await cancelReread(em, job)
   for (const job of changes.startRereads ?? []) await startReread(em, job, now)
   await changeWatches(em, changes)

@@ -113,6 +113,8 @@ export interface ResourceChanges {
   readonly stamps?: { readonly basedOn: string | null; readonly next: string }
   readonly putNetworks?: ReadonlyArray<Stored<NetworkDefinition>>
   readonly putMonitors?: ReadonlyArray<StoredMonitor>
+  /** @internal Replaces the skipped ranges of monitors, also of those that continue unchanged. */
+  readonly putSkipped?: ReadonlyArray<{ readonly id: string; readonly skipped: ReadonlyArray<SkippedRange> }>
   /** Those of `putMonitors` whose replaced definition uses lists. */
   readonly listUsers?: ReadonlyArray<string>
   readonly putSinks?: ReadonlyArray<Stored<SinkDefinition>>

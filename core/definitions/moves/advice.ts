@@ -28,17 +28,21 @@ const monitorsOf = (moves: ReadonlyArray<Move>): string =>
 const startAfter = (cursor: Cursor): string =>
   cursor.secondary === MAX_SECONDARY ? `${nextOf(cursor)}` : JSON.stringify(cursor)
 
+const unidentifiedOf = (moves: ReadonlyArray<Move>) => moves.flatMap(({ past }) => past.unidentified ?? [])
+
 export const repetitionText = (moves: ReadonlyArray<Move>): string => {
   const { network, position } = moves[0]!
   const former = named(
     "network",
     moves.flatMap(({ past }) => past.networks),
   )
-  return `network "${network.id}" ${position.after === null ? "may" : "would"} read blocks again whose matches ${monitorsOf(moves)} delivered on ${former}, so those matches come twice, under different ids`
+  const isUncertain = position.after === null || unidentifiedOf(moves).length > 0
+  const cause = position.isUnanswered ? ". Its nodes did not answer, so its first block is unknown" : ""
+  return `network "${network.id}" ${isUncertain ? "may" : "would"} read blocks again whose matches ${monitorsOf(moves)} delivered on ${former}, so those matches come twice, under different ids${cause}`
 }
 
 /** Says how these monitors can move without repeating or missing a block. */
-export const safeStartText = (moves: ReadonlyArray<Move>): string => {
+const safeStartText = (moves: ReadonlyArray<Move>): string => {
   const { network, position } = moves[0]!
   const first = moves.map(({ past }) => past.readTo).reduce(minCursor)
   const byStart = Map.groupBy(moves, ({ past }) => startAfter(isAfter(past.matchedTo, first) ? past.readTo : first))
@@ -53,12 +57,25 @@ export const safeStartText = (moves: ReadonlyArray<Move>): string => {
   return [...deletion, ...steps].join(". ")
 }
 
+/** Says how to end a refusal or a hold. It names no start while `chain` can still tell whether that is of another chain. */
+export const remedyText = (moves: ReadonlyArray<Move>): string => {
+  const unknown = unidentifiedOf(moves)
+  if (unknown.length === 0) return safeStartText(moves)
+  const cause = `The nodes of ${named("network", unknown)} did not tell which chain they serve`
+  const otherwise = "If the chains differ, you can resume a network that this move has paused"
+  const { network, position } = moves[0]!
+  // A network that has begun to read can no longer change its `chain`.
+  return unknown.includes(network.id) && position.stored === null
+    ? `${cause}, so set \`chain\` in network "${network.id}". ${otherwise}`
+    : `${cause}. ${otherwise}. Do the following only if the chain is the same. ${safeStartText(moves)}`
+}
+
 /** The advice for a change that was refused, after which the former networks read on. */
 export const pauseFirstText = (moves: ReadonlyArray<Move>): string => {
   const running = moves.flatMap(({ leaves }) => leaves)
-  return running.length === 0
+  return running.length === 0 || unidentifiedOf(moves).length > 0
     ? ""
-    : `. That block rises with each new match, so you may have to pause ${named("network", running)} during the change`
+    : `. That block rises with each new match, so you may have to pause ${named("network", running)} during the change. A paused network retracts nothing, so resume it before you delete it`
 }
 
 export const gapText = ({ entry, network, sinks, past }: Move): string => {

@@ -22,9 +22,16 @@ export interface Arrival {
   readonly isHeld: boolean
 }
 
+/** The keys by which a renamed monitor is recognised: its selection, and its id without that of its network. */
+const keysOf = (monitor: MonitorDefinition): ReadonlyArray<string> => {
+  const { id, network } = monitor
+  const places = Array.from(id, (_, i) => i).filter((i) => id.startsWith(network, i))
+  return [selectionOf(monitor), ...places.map((i) => `${id.slice(0, i)} ${id.slice(i + network.length)}`)]
+}
+
 /**
- * Finds the arrivals of a change without a query. A new monitor replaces one that is deleted or left over, if both have
- * the same selector and share a sink. That is how a network is renamed when its name is part of its monitors' ids.
+ * Finds the arrivals of a change without a query. A new monitor replaces one that is deleted or left over, if they
+ * share a key and a sink. That is how a network is renamed when its name is part of its monitors' ids.
  */
 export const findArrivals = (
   { catalog, plugins }: MoveParts,
@@ -47,6 +54,9 @@ export const findArrivals = (
     const stays = before?.enabled === true && before.network === on
     const isHeld = stays && notes.held.get(id)?.network === on
     if (stays && !isHeld && isDeepStrictEqual(network.config["start"], previous?.config["start"])) return []
+    // A chain that only the config implies is too weak a reason to refuse a move to an existing network without a start.
+    const isChecked = previous === undefined || "start" in network.config || plugins.source(network.module)?.chainOf
+    if (!isChecked && !notes.held.has(id)) return []
     const siblings = stored.filter((other) => areSiblings(plugins, network, other)).map((other) => other.id)
     const mayHavePast = namedChainOf(plugins, network) !== undefined && siblings.length + notes.deletedNetworks.size > 0
     return mayHavePast || notes.held.has(id) ? [{ entry, network, siblings, isHeld }] : []
@@ -56,7 +66,12 @@ export const findArrivals = (
   const definitionsOf = (ids: Iterable<string>) =>
     [...ids].flatMap((id) => catalog.monitors.get(id)?.stored.definition ?? [])
   const { routes } = routingAfter(catalog, set, deleted.route)
-  const gone = Map.groupBy(definitionsOf([...deleted.monitor, ...(set.leftOver ?? [])]), selectionOf)
+  const gone = Map.groupBy(
+    definitionsOf([...deleted.monitor, ...(set.leftOver ?? [])]).flatMap((old) =>
+      keysOf(old).map((key) => ({ key, old })),
+    ),
+    ({ key }) => key,
+  )
   return candidates.map(({ siblings, ...arrival }) => {
     const { definition } = arrival.entry.stored
     const sinks = [...new Set(levelsOf(definition).flatMap((level) => routes.of(level)))]
@@ -65,7 +80,9 @@ export const findArrivals = (
       const sharesSink = before.length + sinks.length === 0 || before.some((sink) => sinks.includes(sink))
       return sharesSink && siblings.includes(old.network)
     }
-    const alike = catalog.monitors.has(definition.id) ? [] : (gone.get(selectionOf(definition)) ?? [])
+    const alike = catalog.monitors.has(definition.id)
+      ? []
+      : keysOf(definition).flatMap((key) => gone.get(key)?.map(({ old }) => old) ?? [])
     // The replaced monitor may be held itself.
     const ids = [definition.id, ...alike.filter(isReplaced).map(({ id }) => id)]
     const all = new Set([...ids, ...ids.flatMap((id) => notes.held.get(id)?.formerIds ?? [])])

@@ -3,21 +3,22 @@
  * that chain which starts at block 90, a ledger credits the payment again. The API refuses such a change. Seeds and a
  * program's `resources` must still be stored, so there the move is held: its network is paused until the start is safe.
  */
-import { Effect, Result } from "effect"
-import { loadSkipped } from "../../flow/pipeline/skipped.ts"
+import { Effect } from "effect"
+import { skippedOfMonitor } from "../../flow/pipeline/skipped.ts"
 import { isAfter, nextOf } from "../../model/cursor.ts"
 import { OUTBOX_SINK } from "../../storage/events.ts"
 import type { SeedRecord } from "../../storage/stored.ts"
 import type { CheckedSet } from "../check-definitions.ts"
 import { actionsOf, reportsPayments } from "../counted-once.ts"
 import { Conflict } from "../error.ts"
-import { idOf, type MonitorEntry } from "../monitor-table.ts"
+import { idOf, trackedOf } from "../monitor-table.ts"
 import type { Deleted } from "../seeds/prune.ts"
-import { gapText, type Move, pauseFirstText, repetitionText, safeStartText } from "./advice.ts"
+import { gapText, type Move, pauseFirstText, remedyText, repetitionText } from "./advice.ts"
 import { type Arrival, findArrivals } from "./arrivals.ts"
 import { findPosition, type MoveParts, type Position } from "./networks.ts"
 import { heldMoveRecord } from "./notes.ts"
 import { BEFORE_ALL, makePastReader } from "./past.ts"
+import { requireNoPausedPayments } from "./paused-payments.ts"
 
 /**
  * What a move leads to. With `Messages` and `Payments`, matches repeat, but only people read them, or all have the
@@ -77,20 +78,20 @@ const findMoves = Effect.fnUntraced(function* (parts: MoveParts, arrivals: Reado
   return Map.groupBy(moves, ({ network }) => network).values()
 })
 
-/** The monitor with the blocks that its move passes over, which are a fault until a backfill has read them. */
-const withGap = (move: Move): MonitorEntry => {
+/** A monitor's skipped blocks, with those that its move passes over. They are a fault until a backfill has read them. */
+const withGap = (move: Move) => {
   const { entry, past, position } = move
   const [from, to] = [nextOf(past.readTo), position.after!.primary]
-  const skipped = [{ from, to, count: to - from + 1, code: "move_unread", reason: gapText(move) } as const]
-  if (Result.isSuccess(entry.active)) loadSkipped(entry.active.success.compiled, skipped)
-  return { ...entry, stored: { ...entry.stored, skipped } }
+  const gap = { from, to, count: to - from + 1, code: "move_unread", reason: gapText(move) } as const
+  const tracked = trackedOf(entry)
+  return { id: idOf(entry), tracked, skipped: [...(tracked ? skippedOfMonitor(tracked).skipped : []), gap] }
 }
 
 const COUNTED_ONCE =
   "Each has its `payment`, which `Action.whileStanding` and `receive` count once. But those blocks are read with the current definition and lists, so a payment from before its address was listed may now be credited"
 
 /**
- * Judges the arrivals of a change. Returns its warnings, the API's reasons to refuse it, and the monitors and notes to
+ * Judges the arrivals of a change. Returns its warnings, the API's reasons to refuse it, and the gaps and notes to
  * store.
  */
 export const judgeMoves = Effect.fnUntraced(function* (
@@ -102,7 +103,7 @@ export const judgeMoves = Effect.fnUntraced(function* (
   const { catalog } = parts
   const warnings: Array<string> = []
   const refusals: Array<string> = []
-  const withGaps = new Map<MonitorEntry, MonitorEntry>()
+  const gaps: Array<ReturnType<typeof withGap>> = []
   const notes = new Map<string, SeedRecord>()
   for (const id of arrivals.map(({ entry }) => idOf(entry)))
     if (catalog.seeds.moves.held.has(id)) notes.set(id, heldMoveRecord(id, null))
@@ -113,16 +114,13 @@ export const judgeMoves = Effect.fnUntraced(function* (
   for (const moves of yield* findMoves(parts, arrivals, deleted)) {
     const { Gap = [], Messages, Payments, Doubles } = Object.groupBy(moves, (move) => outcomeOf(parts, set, move))
     warnings.push(...Gap.map(gapText))
-    for (const move of Gap) {
-      const beginsAfresh = catalog.monitors.get(idOf(move.entry))?.active !== move.entry.active
-      if (beginsAfresh && !isForPeople(parts, set, move)) withGaps.set(move.entry, withGap(move))
-    }
+    for (const move of Gap) if (!isForPeople(parts, set, move)) gaps.push(withGap(move))
     if (Messages) warnings.push(repetitionText(Messages))
     if (Payments) warnings.push(`${repetitionText(Payments)}. ${COUNTED_ONCE}`)
     if (Doubles === undefined) continue
     // The start must also suit the monitors that repeat nothing, or they would miss blocks.
     const concerned = [...new Set([...Doubles, ...moves.filter(({ leaves }) => leaves.length > 0)])]
-    const text = `${repetitionText(Doubles)}. ${safeStartText(concerned)}`
+    const text = `${repetitionText(Doubles)}. ${remedyText(concerned)}`
     warnings.push(`network "${moves[0]!.network.id}" is paused: ${text}`)
     if (!Doubles.every(({ isHeld }) => isHeld)) refusals.push(text + pauseFirstText(Doubles))
     for (const { entry, network, formerIds, leftRunning, past } of Doubles) {
@@ -136,12 +134,13 @@ export const judgeMoves = Effect.fnUntraced(function* (
       notes.set(idOf(entry), heldMoveRecord(idOf(entry), note))
     }
   }
-  const monitors = set.monitors.map((entry) => withGaps.get(entry) ?? entry)
-  return { warnings, refusals, monitors, notes: [...notes.values()] }
+  return { warnings, refusals, gaps, notes: [...notes.values()] }
 })
 
-/** Refuses a change by which a ledger would get matches again under new ids. Returns the warnings about its other moves. */
+/** Refuses a change by which a ledger would get matches twice, or keep an orphan. Returns the warnings about other moves. */
 export const checkMoves = Effect.fnUntraced(function* (parts: MoveParts, set: CheckedSet, deleted: Deleted) {
   const { warnings, refusals } = yield* judgeMoves(parts, set, deleted, findArrivals(parts, set, deleted))
-  return refusals.length === 0 ? warnings : yield* new Conflict({ reason: refusals.join("; ") })
+  if (refusals.length > 0) return yield* new Conflict({ reason: refusals.join("; ") })
+  yield* requireNoPausedPayments(parts, deleted.network)
+  return warnings
 })

@@ -1,9 +1,11 @@
 /* Which chain a network reads, and from where it reads on. */
-import { Effect, Result, type Scope } from "effect"
+import { Effect, Result, type Scope, Struct } from "effect"
+import { revisionOf } from "../../model/canonical.ts"
 import { compareCursors, type Cursor, minCursor } from "../../model/cursor.ts"
 import type { NetworkDefinition } from "../../model/resource.ts"
+import { decodeWithoutSecrets } from "../../plugin/config/plugin-config.ts"
 import type { SourceError, SourceRefused } from "../../plugin/contract/error.ts"
-import type { Source } from "../../plugin/contract/source.ts"
+import type { Source, SourcePlugin } from "../../plugin/contract/source.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import type { Storage } from "../../storage/storage.ts"
 import type { SeedRecord } from "../../storage/stored.ts"
@@ -35,10 +37,26 @@ const ask = <A>(
     Effect.catchCause(() => Effect.succeed(null)),
   )
 
+const impliedChains = new WeakMap<NetworkDefinition, string | undefined>()
+
+/**
+ * Names the chain of a source without `chainOf` by its config apart from `start`. A source that cannot start at a given
+ * number has none, because its cursors may only count what one network has received.
+ */
+const impliedChainOf = (plugin: SourcePlugin, network: NetworkDefinition): string | undefined => {
+  if (!impliedChains.has(network)) {
+    const rest = Struct.omit(network.config, ["start"])
+    const canStart = plugin.resumable && Result.isSuccess(decodeWithoutSecrets(plugin, { ...rest, start: 1 }))
+    impliedChains.set(network, canStart ? revisionOf(rest) : undefined)
+  }
+  return impliedChains.get(network)
+}
+
 /** The chain that a network's config names. It is null if only its nodes know, and undefined if its source has no chains. */
 export const namedChainOf = (plugins: Plugins["Service"], network: NetworkDefinition): string | null | undefined => {
   const plugin = plugins.source(network.module)
-  return plugin?.chainOf && Result.getOrUndefined(Result.map(decodedConfigOf(plugin, network), plugin.chainOf))
+  if (plugin?.chainOf === undefined) return plugin && impliedChainOf(plugin, network)
+  return Result.getOrUndefined(Result.map(decodedConfigOf(plugin, network), plugin.chainOf))
 }
 
 export const mayBeOneChain = (a: string | null | undefined, b: string | null | undefined): boolean =>
@@ -61,6 +79,8 @@ export interface Position {
   readonly after: Cursor | null
   /** The cursor that it has stored. While that is null, it follows any change of `start`. */
   readonly stored: Cursor | null
+  /** Whether `after` is unknown because its nodes did not answer. */
+  readonly isUnanswered?: boolean
 }
 
 /**
@@ -74,10 +94,14 @@ export const findPosition = Effect.fnUntraced(function* (
 ) {
   const { minted: stored = null, start = null } = (yield* parts.storage.pipeline(network.id)) ?? {}
   if (stored !== null && (start === null || compareCursors(start, stored) !== 0)) return { after: stored, stored }
-  const configured = yield* ask(parts, network, (source) => {
-    const fixed = source.configuredStart?.cursor ?? null
-    return fixed !== null || needsFixedStart ? Effect.succeed(fixed) : source.start
+  const answer = yield* ask(parts, network, (source) => {
+    // Without `configuredStart`, a network keeps the start that it has stored.
+    const cursor = source.configuredStart ? (source.configuredStart.cursor ?? null) : stored
+    const asks = cursor === null && (!needsFixedStart || typeof network.config["start"] === "number")
+    return Effect.all({ configured: asks ? source.start : Effect.succeed(cursor) })
   })
+  if (answer === null) return { after: null, stored, isUnanswered: true }
+  const { configured } = answer
   // A network that has read nothing since its start may still follow a changed one.
   return { after: configured && minCursor(configured, stored ?? configured), stored } satisfies Position
 })

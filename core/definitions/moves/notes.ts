@@ -7,7 +7,7 @@ import type { SeedRecord } from "../../storage/stored.ts"
 import type { MonitorTable } from "../monitor-table.ts"
 
 /** A monitor whose network is paused, because it would deliver the monitor's matches again. */
-export interface HeldMove {
+interface HeldMove {
   readonly network: string
   /** The monitors that it replaces under another id. */
   readonly formerIds: ReadonlyArray<string>
@@ -19,7 +19,7 @@ export interface HeldMove {
   readonly text: string
 }
 
-export interface DeletedNetwork {
+interface DeletedNetwork {
   readonly module: string
   /** Its chain, or null if neither its config nor its nodes have told it. */
   readonly chain: string | null

@@ -9,6 +9,8 @@ import { areSiblings, findChain, mayBeOneChain, type MoveParts } from "./network
 
 export interface Past {
   readonly networks: ReadonlyArray<string>
+  /** The networks, also the new one, whose chain is unknown. The cursors may then be those of another chain. */
+  readonly unidentified?: ReadonlyArray<string>
   /** The cursor up to which those networks have read for the monitor. Reading on from there repeats and misses nothing. */
   readonly readTo: Cursor
   /** The cursor after which it has no match. */
@@ -58,16 +60,24 @@ export const makePastReader = (parts: MoveParts) => {
 
   return Effect.fnUntraced(function* ({ entry, network, formerIds }: Arrival) {
     const found: Array<Past> = []
+    const unidentified: Array<string> = []
+    const add = Effect.fnUntraced(function* (past: Past, chain: string | null | undefined) {
+      const own = yield* chainOf(network)
+      if (!mayBeOneChain(own, chain)) return
+      found.push(past)
+      if (own === null) unidentified.push(network.id)
+      if (chain === null) unidentified.push(...past.networks)
+    })
     const ids = [idOf(entry), ...formerIds]
     for (const id of ids) {
       for (const { definition: other } of catalog.networks.values()) {
         const past = areSiblings(plugins, network, other) ? yield* pastOn(parts, other.id, id) : null
-        if (past && mayBeOneChain(yield* chainOf(network), yield* chainOf(other))) found.push(past)
+        if (past) yield* add(past, yield* chainOf(other))
       }
       for (const [other, { module, chain }] of deletedNetworks) {
         // A network that is created again under its id gives the matches their old ids.
         const past = other !== network.id && module === network.module ? yield* pastOnDeleted(parts, other, id) : null
-        if (past && mayBeOneChain(yield* chainOf(network), chain)) found.push(past)
+        if (past) yield* add(past, chain)
       }
     }
     const noted = ids
@@ -77,10 +87,11 @@ export const makePastReader = (parts: MoveParts) => {
         return found.length > 0 || (other && areSiblings(plugins, network, other)) ? [readTo] : []
       })
     if (found.length + noted.length === 0) return null
-    const latest = (key: Exclude<keyof Past, "networks">) =>
+    const latest = (key: Exclude<keyof Past, "networks" | "unidentified">) =>
       found.map((past) => past[key]).reduce(maxCursor, BEFORE_ALL)
     return {
       networks: [...new Set(found.flatMap(({ networks }) => networks))],
+      unidentified,
       readTo: noted.reduce(maxCursor, latest("readTo")),
       matchedTo: latest("matchedTo"),
       paymentsAfter: latest("paymentsAfter"),

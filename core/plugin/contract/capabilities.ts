@@ -265,8 +265,8 @@ export interface Guidance<Config, Selector> {
    */
   readonly readsChain?: (config: Config, name: string) => "yes" | "no" | "maybe" | undefined
   /**
-   * A name that is equal for all configs which read one chain, or null if only `chainOfNodes` can tell it. With
-   * this hook, a monitor cannot move to a network that would repeat its matches. The config must have `start`.
+   * A name that is equal for all configs which read one chain, or null if only `chainOfNodes` can tell it. Without
+   * this hook, only configs that are equal apart from `start` count as one chain. The config must have `start`.
    *
    * @internal
    */

@@ -9,6 +9,7 @@ import type { Deleted } from "../../definitions/seeds/prune.ts"
 import { Conflict, type NotFound } from "../../definitions/error.ts"
 import { lostSinks } from "../../definitions/lost-sinks.ts"
 import { notesOfDeleted } from "../../definitions/moves/networks.ts"
+import { requireNoPausedPayments } from "../../definitions/moves/paused-payments.ts"
 import { waitingEventsOf, waitingText } from "../../definitions/waiting-events.ts"
 import type { Stopped } from "../network/supervisors.ts"
 import { apply, type EngineParts } from "./apply.ts"
@@ -192,7 +193,10 @@ export const makeDeletions = Effect.fnUntraced(function* (
   })
 
   const deleteNetwork = (id: string, { exists, unused }: NetworkCheck, discard: boolean) => {
-    const noBacklog = requireNoBacklog(`network "${id}"`, { network: id }, discard)
+    const noBacklog = Effect.andThen(
+      requireNoBacklog(`network "${id}"`, { network: id }, discard),
+      discard ? Effect.void : requireNoPausedPayments(parts, [id]),
+    )
     const begin = exclusively(
       Effect.andThen(
         Effect.all([exists, unused, ownedHere(id), noBacklog], { discard: true }),
@@ -266,6 +270,13 @@ export const makeDeletions = Effect.fnUntraced(function* (
   const whileDeletable: Deletions["whileDeletable"] = Effect.fnUntraced(
     function* (set, deleted, store) {
       const networks = [...deleted.network]
+      // The API has refused this already, but a program's `resources` must still be stored.
+      for (const id of networks)
+        yield* Effect.catchTag(requireNoPausedPayments(parts, [id]), "Conflict", () =>
+          Effect.logWarning(
+            `network ${id} is pruned while it is paused; check that no reorg has removed its last payments`,
+          ),
+        )
       yield* Effect.forEach(networks, (id) => supervisors.stop(id, "leave"), { concurrency: "unbounded" })
       const checkpoints = yield* Effect.forEach(networks, lastCheckpoint)
       const closed = deleted.sink.size > 0 ? supervisors.networks() : []

@@ -11,6 +11,7 @@ import { logWarnings } from "../../definitions/warnings.ts"
 import { consequencesOf } from "../../definitions/watches/consequences.ts"
 import { silencesEndedBy } from "../../definitions/watches/ended-silences.ts"
 import { unwatchedNotice } from "../../definitions/watches/unwatched.ts"
+import { loadSkipped } from "../../flow/pipeline/skipped.ts"
 import type { StaleResources, StorageError } from "../../storage/error.ts"
 import { deletionsOf, type SeedRecord } from "../../storage/stored.ts"
 import { apply, type EngineParts, reopenedBy } from "./apply.ts"
@@ -76,7 +77,8 @@ export const put = Effect.fnUntraced(function* <E>(
       putNetworks: set.networks,
       putSinks: set.sinks,
       lists: set.lists,
-      putMonitors: moves.monitors.map(({ stored: monitor }) => monitor),
+      putMonitors: set.monitors.map(({ stored: monitor }) => monitor),
+      putSkipped: moves.gaps.map(({ id, skipped }) => ({ id, skipped })),
       listUsers,
       putRoutes: set.routes,
       putSilences: set.silences,
@@ -86,13 +88,14 @@ export const put = Effect.fnUntraced(function* <E>(
       seeds: [...seeds, ...derived.seeds, ...moves.notes, ...(yield* notesOfDeleted(parts, deleted.network))],
       notices: owedNotices(catalog, notices, yield* Clock.currentTimeMillis),
     })
+    for (const { tracked, skipped } of moves.gaps) if (tracked) loadSkipped(tracked, skipped)
     for (const { text } of notices) yield* Effect.logInfo(text)
     for (const text of moves.warnings) yield* Effect.logWarning(text)
     for (const id of ended) yield* Effect.logInfo(`silence ${id} has ended, because its monitors are deleted`)
     const lost = lostSinks(catalog, set, deleted)
     const routesBefore = catalog.routes.changes
     const reopened = toReopen.map((networks) => networks.filter((network) => !closed.includes(network)))
-    const affected = yield* apply(parts, { ...set, monitors: moves.monitors, reopened, deleted, deleteDerivations })
+    const affected = yield* apply(parts, { ...set, reopened, deleted, deleteDerivations })
     const cause = catalog.routes.changes === routesBefore ? "monitors" : "routes"
     for (const text of lost) yield* Effect.logWarning(`after a change of ${cause}, ${text}`)
     return affected

@@ -22,7 +22,7 @@ export interface SupervisorOptions {
   readonly journalDepth: () => number
   /** What pruning must keep. */
   readonly retention: Effect.Effect<Retention, StorageError>
-  /** Reloads where the network's monitors took effect. Runs after a claim and after a rollback. */
+  /** Reloads where the network's monitors took effect. Runs after a claim, a rollback and the hold of a move. */
   readonly reloadMonitors: Effect.Effect<void, StorageError>
   /** Applies the changes of other processes. It may wait for the network's mailbox to be read. */
   readonly sync: Effect.Effect<void, Conflict | StorageError>

@@ -11,6 +11,7 @@ import {
   evm,
   filesOf,
   makeService,
+  ownSource,
   plainAction,
   solana,
   standingAction,
@@ -63,6 +64,88 @@ describe.each([
       }
       yield* release({ resources: on("new", head + 1), prune: true })
       yield* assertLedger("new")
+    }),
+  )
+})
+
+describe("a renamed network of a user's source", () => {
+  it.live("is refused by apply, unless its config differs in more than the start", () =>
+    Effect.gen(function* () {
+      const { resources, network, monitor, on, head } = yield* running(ownSource())
+      assert.strictEqual(startIn(yield* refusalOf(resources.applySeeds(filesOf(on("new", 2))))), head + 1)
+      yield* resources.applySeeds(filesOf({ networks: [network("new", 1, { key: "b" })], monitors: [monitor("new")] }))
+    }),
+  )
+
+  it.live("is paused until it has the start that its fault names", () =>
+    Effect.gen(function* () {
+      const { release, on, pay, faults, assertLedger } = yield* running(ownSource(), "resources")
+      yield* release({ resources: on("new", 1), prune: true })
+      pay()
+      yield* release({ resources: on("new", startIn((yield* faults("network_repeats"))[0]!.text)), prune: true })
+      yield* assertLedger("new")
+    }),
+  )
+})
+
+describe("a move whose nodes do not answer", () => {
+  /** The config of a chain whose node has stopped. */
+  const stopped = (chain: ReturnType<typeof evm | typeof solana>) =>
+    Effect.scoped(
+      Effect.gen(function* () {
+        return (yield* chain).config
+      }),
+    )
+
+  it.live("names no start while the chain is unknown, and runs once it is known to be another", () =>
+    Effect.gen(function* () {
+      const { release, network, monitor, pauseFault, faults } = yield* running(yield* solana())
+      const config = yield* stopped(solana())
+      const { resources } = yield* release({
+        seeds: filesOf({ networks: [network("new", 1, config)], monitors: [monitor("new")] }),
+      })
+      const { text } = yield* pauseFault
+      assert.match(text, /nodes of network "new" did not .*`chain`.*resume/)
+      assert.notInclude(text, "start to")
+      yield* resources.putNetwork(network("new", 1, { ...config, chain: "devnet" }))
+      assert.isEmpty(yield* faults("network_repeats"))
+    }),
+  )
+
+  it.live("says so if only they can tell the start", () =>
+    Effect.gen(function* () {
+      const { resources, network, monitor, head } = yield* running(yield* evm())
+      const files = filesOf({ networks: [network("new", "latest", yield* stopped(evm()))], monitors: [monitor("new")] })
+      const refusal = yield* refusalOf(resources.applySeeds(files))
+      assert.include(refusal, "nodes did not answer")
+      assert.strictEqual(startIn(refusal), head + 1)
+    }),
+  )
+})
+
+describe("a paused network whose payments have moved", () => {
+  it.live.each(["resumed", "discarded"])("is deleted only if it is %s", (how) =>
+    Effect.gen(function* () {
+      const node = yield* evm()
+      const { release, on, pay, hasRead, withPayment, retractions } = yield* makeService(node)
+      pay(2)
+      const { resources } = yield* release({ seeds: filesOf(on("old", 1, withPayment)) })
+      yield* hasRead("old")
+      yield* resources.pauseNetwork("old")
+      const files = filesOf(on("new", 1, withPayment))
+      yield* resources.applySeeds(files)
+      yield* hasRead("new")
+      node.chain.reorg(1)
+      pay()
+      yield* waitUntil("the new network retracts", () => retractions.length === 1)
+      assert.include(yield* refusalOf(resources.deleteNetwork("old")), "resume it")
+      assert.include(yield* refusalOf(resources.applySeeds(files, { prune: true })), "resume it")
+      if (how === "resumed") {
+        yield* resources.resumeNetwork("old")
+        yield* waitUntil("the old network retracts", () => retractions.length === 2)
+        yield* hasRead("old")
+      }
+      yield* resources.deleteNetwork("old", { discard: how === "discarded" })
     }),
   )
 })
@@ -195,6 +278,22 @@ describe("a move in the seeds", () => {
     }),
   )
 
+  it.live.each(["at once", "after a restart"])("that gets too high a start has a fault %s", (when) =>
+    Effect.gen(function* () {
+      const { release, network, on, pay, hasRead, faults, credited, assertLedger } = yield* running(yield* evm())
+      const held = yield* release({ seeds: filesOf(on("new", 1)) })
+      const late = network("new", pay(3))
+      yield* held.resources.putNetwork(late, { validateOnly: true })
+      assert.isEmpty(yield* faults("move_unread"))
+      yield* held.resources.putNetwork(late)
+      const { runtime } = when === "at once" ? held : yield* release({})
+      yield* hasRead("new")
+      yield* runAdvice(runtime, (yield* faults("move_unread"))[0]!.text)
+      yield* waitFor("the fault ends", faults("move_unread"), ({ length }) => length === 0 && credited().length >= 6)
+      yield* assertLedger("new")
+    }),
+  )
+
   it.live("is no longer held once the new network names another chain", () =>
     Effect.gen(function* () {
       const { release, network, on } = yield* running(yield* evm())
@@ -227,6 +326,20 @@ describe("a monitor that is renamed with its network", () => {
       assert.strictEqual(startIn(yield* refusalOf(resources.applySeeds(files, { prune: true }))), head + 1)
       assert.include(yield* refusalOf(resources.applySeeds(files)), 'Delete monitor "deposits"')
       yield* resources.applySeeds(filesOf(on("new", 1, { ...renamed, sinks: ["chat"] })))
+    }),
+  )
+
+  it.live("is recognised by its id if its selector changes too", () =>
+    Effect.gen(function* () {
+      const chain = yield* evm()
+      const { release, on, pay, hasRead } = yield* makeService(chain)
+      const head = pay()
+      const { resources } = yield* release({ seeds: filesOf(on("old", 1, { id: "old-gold" })) })
+      yield* hasRead("old")
+      const renameTo = (id: string) =>
+        resources.applySeeds(filesOf(on("new", 1, { id, selector: { ...chain.selector, args: {} } })), { prune: true })
+      assert.strictEqual(startIn(yield* refusalOf(renameTo("new-gold"))), head + 1)
+      yield* renameTo("new-silver")
     }),
   )
 

@@ -15,6 +15,7 @@ import { makeBlock, makeTransaction, SCRIPTS } from "../../../support/bitcoin-bl
 import { extended, startBitcoinNode } from "../../../support/bitcoin-node.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { databaseFile, resourcesOf, type Runtime, startRuntime } from "../../../support/runtime.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
 import { addressOf as accountOf, SOL, SolanaLedger, transferSol } from "../../../support/solana-ledger.ts"
 import { solanaNode } from "../../../support/solana-node.ts"
 import { waitFor } from "../../../support/wait.ts"
@@ -32,12 +33,13 @@ export const evm = Effect.fnUntraced(function* (chainId = 1) {
   const chain = new SimulatedChain({ chainId }).mine(1)
   const node = yield* simulatedNode(chain)
   return {
+    chain,
     plugin: evmRpc,
-    config: { chain_id: chainId, url: node.url, confirmations: 0, abi_services: false },
+    config: { chain_id: chainId, url: node.url, confirmations: 0, abi_services: false, poll_interval_ms: 20 },
     selector: { kind: "event", address: addressOf(1), event: TRANSFER, args: { to: addressOf(3) } },
     pay: (amount) => chain.mine(1, [transfer(1, 2, 3, amount)]).head.number,
     amountOf: ({ args }) => args.value,
-  } satisfies Chain
+  } satisfies Chain & { chain: SimulatedChain }
 })
 
 export const bitcoin = Effect.fnUntraced(function* () {
@@ -45,7 +47,7 @@ export const bitcoin = Effect.fnUntraced(function* () {
   const script = SCRIPTS.segwit(1)
   return {
     plugin: bitcoinRpc,
-    config: { chain: "bitcoin", url, confirmations: 0 },
+    config: { chain: "bitcoin", url, confirmations: 0, poll_interval_ms: 20 },
     selector: { kind: "output", to: addressOfScript(CHAINS.bitcoin, Buffer.from(script, "hex")) },
     pay: (amount) => {
       const { hash, timestamp } = state.chain.at(-1)!
@@ -66,7 +68,7 @@ export const solana = Effect.fnUntraced(function* (genesis = "genesis") {
   ledger.setBalance(owner, SOL)
   return {
     plugin: solanaRpc,
-    config: { url: node.url },
+    config: { url: node.url, poll_interval_ms: 20 },
     selector: { kind: "native_balance", address: owner, direction: "in" },
     pay: (amount) => {
       ledger.send([transferSol(ledger.payer, owner, BigInt(amount))])
@@ -75,6 +77,21 @@ export const solana = Effect.fnUntraced(function* (genesis = "genesis") {
     amountOf: ({ received }) => received,
   } satisfies Chain
 })
+
+/** A user's source, which does not tell its chain. */
+export const ownSource = (): Chain => {
+  const feed = new ScriptedFeed()
+  return {
+    plugin: scriptedSource(feed),
+    config: {},
+    selector: { name: "Transfer" },
+    pay: (amount) => {
+      feed.append([{ name: "Transfer", value: BigInt(amount) }])
+      return feed.blocks.length
+    },
+    amountOf: ({ args }) => args.value,
+  }
+}
 
 const chat = SinkPlugin.make({
   name: "chat",
@@ -109,10 +126,14 @@ export const startIn = (advice: string): number => Number(/start to (\d+)/.exec(
 export const makeService = Effect.fnUntraced(function* (chain: Chain) {
   const [path, outer] = [yield* databaseFile, yield* Effect.scope]
   const credits = new Map<string, number>()
+  const retractions: Array<object> = []
   const ledger: HostSink = {
     id: "ledger",
     deliver: (sent) =>
-      Effect.sync(() => sent.type === "match" && credits.set(sent.id, Number(chain.amountOf(sent.event)))),
+      Effect.sync(() => {
+        if (sent.type === "match") credits.set(sent.id, Number(chain.amountOf(sent.event)))
+        if (sent.type === "retracted") retractions.push(sent)
+      }),
   }
   const warnings: Array<string> = []
   const logger = Logger.make(({ logLevel, message }) => void (logLevel === "Warn" && warnings.push(String(message))))
@@ -124,7 +145,7 @@ export const makeService = Effect.fnUntraced(function* (chain: Chain) {
   const network = (id: string, start: number | string, config: object = {}) => ({
     id,
     module: chain.plugin.name,
-    config: { ...chain.config, poll_interval_ms: 20, start, ...config },
+    config: { ...chain.config, start, ...config },
   })
   const monitor = (on: string, over: object = {}) => ({
     id: "deposits",
@@ -139,6 +160,7 @@ export const makeService = Effect.fnUntraced(function* (chain: Chain) {
 
   return {
     warnings,
+    retractions,
     network,
     monitor,
     faults,
