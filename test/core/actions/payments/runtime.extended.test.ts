@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { MikroORM } from "@mikro-orm/sqlite"
-import { Context, Effect, Schema } from "effect"
+import { Context, Effect, Layer, Schema } from "effect"
 import { Action, Actions, EventStore, Match } from "../../../../core/index.ts"
 import { databaseFile, type Runtime, startRuntime } from "../../../support/runtime.ts"
 import { allTransfers, transfer } from "../../../support/scripted-network.ts"
@@ -78,7 +78,7 @@ it.live("a lost database's match keeps no orphan applied, although its network r
     })
     const start = (network: string) =>
       startRuntime({
-        eventStore: EventStore.layer(orm),
+        eventStore: Layer.orDie(EventStore.layer(orm)),
         plugins: [payingSource(feed, "name")],
         actions: [credit],
         resources: {
