@@ -2,7 +2,7 @@ import { setImmediate } from "node:timers/promises"
 import type { EntityManager } from "@mikro-orm/core"
 import { Struct } from "effect"
 import { MAX_SECONDARY } from "../model/cursor.ts"
-import type { ListEntry } from "./operations/lists.ts"
+import { INHERITED, type ListEntry } from "./operations/lists.ts"
 import { execute, select } from "./orm.ts"
 import type { ResourceChanges } from "./stored.ts"
 
@@ -45,6 +45,20 @@ const FIXED_MARK = `INSERT INTO list_marks (network, seq, adds_from, removes_fro
   SELECT n.id, e.seq, CAST(? AS bigint), CAST(? AS bigint), 1
   FROM networks n CROSS JOIN list_entries e WHERE n.id = ? AND e.seq > ? AND e.kind = ?`
 
+/** Copies marks. One whose `since` is still being read is left out, so that its values count from the beginning. */
+const INHERIT = `INSERT INTO list_marks (network, seq, adds_from, removes_from, is_open)
+  SELECT CAST(? AS text), m.seq, m.adds_from,
+    CASE WHEN e.kind IN ('add', 'seed') AND m.adds_from <= m.removes_from THEN ${INHERITED} ELSE m.removes_from END, 0
+  FROM list_marks m JOIN list_entries e ON e.seq = m.seq WHERE m.network = ? AND e.list = ? AND m.since IS NULL
+  ON CONFLICT (network, seq) DO NOTHING`
+
+/** Makes the entries that come with a move count from a later primary, on a network that has read nothing. */
+const POSTPONE = `UPDATE list_marks SET is_open = 0, adds_from = ?,
+    removes_from = CASE WHEN e.kind IN ('add', 'seed') THEN ${INHERITED} ELSE ? END
+  FROM list_entries e WHERE e.seq = list_marks.seq AND network = ? AND e.list = ? AND e.seq > ? AND removes_from = 0`
+
+const CLOSED_MARK = "INSERT INTO list_marks (network, seq, adds_from, removes_from, is_open) VALUES (?, ?, 0, 0, 0)"
+
 /** Returns a function that gives fixed marks to the entries after `seq`. See `ListMark` for their numbers. */
 const fixedMarker = (em: EntityManager) => {
   /**
@@ -65,9 +79,13 @@ const fixedMarker = (em: EntityManager) => {
 }
 
 /** Appends to the log. The caller holds the lock of the resources, so entries commit in the order of their numbers. */
-export const changeLists = async (em: EntityManager, { lists = [], deleteLists = [] }: ResourceChanges) => {
-  if (lists.length + deleteLists.length === 0) return
+export const changeLists = async (
+  em: EntityManager,
+  { lists = [], deleteLists = [], inheritances = [] }: ResourceChanges,
+) => {
+  if (lists.length + deleteLists.length + inheritances.length === 0) return
   let seq = Number((await select(em, "SELECT max(seq) AS seq FROM list_entries"))[0]!["seq"] ?? 0)
+  const lastStored = seq
   const append = (list: string, kind: ListEntry["kind"], lines = "") =>
     execute(em, "INSERT INTO list_entries (seq, list, kind, lines) VALUES (?, ?, ?, ?)", ++seq, list, kind, lines)
   const appendValues = async (list: string, kind: ListEntry["kind"], values: ReadonlyArray<string>) => {
@@ -97,6 +115,14 @@ export const changeLists = async (em: EntityManager, { lists = [], deleteLists =
       if (head === undefined) await execute(em, MARK, since, network, before)
       else await markAfterHead(network, head, before)
     }
+  }
+  for (const { list, from, to, next } of inheritances) {
+    await execute(em, POSTPONE, next, next, to, list, lastStored)
+    await execute(em, INHERIT, to, from, list)
+  }
+  for (const [network, list] of new Map(inheritances.map((one) => [one.to, one.list]))) {
+    await append(list, "add")
+    await execute(em, CLOSED_MARK, network, seq)
   }
 }
 

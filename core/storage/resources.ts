@@ -280,7 +280,6 @@ const apply = async <Manager extends EntityManager>(
   }
   for (const id of changes.deleteNetworks ?? []) {
     await removeNetwork(em, id)
-    await removeListMarks(em, id)
     await em.nativeDelete(NetworkEntity, { id })
   }
   for (const id of changes.deleteRoutes ?? []) await em.nativeDelete(RouteEntity, { id })
@@ -299,6 +298,8 @@ const apply = async <Manager extends EntityManager>(
   await changeWatches(em, changes)
   for (const notice of changes.notices ?? []) await em.insert(FaultAlertEntity, noticeRow(notice))
   await changeLists(em, changes)
+  // Only now, because another network may have inherited them.
+  for (const id of changes.deleteNetworks ?? []) await removeListMarks(em, id)
   for (const kind of RESOURCE_KINDS) {
     await inBatches(deletedIds(changes, kind), async (ids) => {
       await em.nativeUpdate(SeedEntity, { kind, id: { $in: [...ids] } }, { path: "" })

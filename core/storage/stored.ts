@@ -6,7 +6,7 @@ import type { Derivation, WatchDefinition } from "../model/watch.ts"
 import type { Skipped } from "../plugin/contract/source.ts"
 import type { AuditRow } from "./operations/audit.ts"
 import type { NewReread, RereadId } from "./operations/rereads.ts"
-import type { ListChange } from "./operations/lists.ts"
+import type { ListChange, ListInheritance } from "./operations/lists.ts"
 
 export interface Stored<D> {
   readonly definition: D
@@ -134,6 +134,8 @@ export interface ResourceChanges {
   /** Removes the networks and all their rows. Feed positions continue if a network is created again. */
   readonly deleteNetworks?: ReadonlyArray<string>
   readonly lists?: ReadonlyArray<ListChange>
+  /** @internal */
+  readonly inheritances?: ReadonlyArray<ListInheritance>
   readonly deleteLists?: ReadonlyArray<string>
   readonly seeds?: ReadonlyArray<SeedRecord>
   readonly notices?: ReadonlyArray<OwedNotice>

@@ -50,6 +50,9 @@ export class Lists {
       const loaded = [...this.#marks].flatMap(([network, { epoch }]) => (epoch === null ? [] : [network]))
       const bySeq = Map.groupBy(yield* storage.listMarks(loaded, this.#seq, entries.at(-1)!.seq), ({ seq }) => seq)
       for (const entry of entries) {
+        if (entry.kind === "add" && entry.lines === "") {
+          for (const { network } of bySeq.get(entry.seq) ?? []) yield* this.#readMarks(network)
+        }
         if (entry.kind === "create") this.all.set(entry.list, new List())
         if (entry.kind === "delete") this.all.delete(entry.list)
         this.all.get(entry.list)?.apply(entry)
@@ -71,17 +74,26 @@ export class Lists {
     this.#seq = stored.#seq
   }).pipe(this.#lock.withPermits(1))
 
-  /** Loads the marks of a network once per ownership, because earlier owners have changed them. */
-  loadMarks({ network, epoch }: Owner) {
+  /** Adds the stored marks of a network that this process lacks. */
+  #readMarks(network: string) {
     return Effect.gen({ self: this }, function* () {
       const storage = yield* Storage
       const marks = this.marksOf(network)
-      if (marks.epoch === epoch) return marks
-      marks.reset()
       for (let after = 0; after < this.#seq; after += MARKS) {
-        for (const row of yield* storage.listMarks([network], after, Math.min(this.#seq, after + MARKS))) marks.add(row)
+        const rows = yield* storage.listMarks([network], after, Math.min(this.#seq, after + MARKS))
+        for (const row of rows) if (!marks.has(row.seq)) marks.add(row)
         yield* Effect.yieldNow
       }
+    })
+  }
+
+  /** Loads the marks of a network once per ownership, because earlier owners have changed them. */
+  loadMarks({ network, epoch }: Owner) {
+    return Effect.gen({ self: this }, function* () {
+      const marks = this.marksOf(network)
+      if (marks.epoch === epoch) return marks
+      marks.reset()
+      yield* this.#readMarks(network)
       marks.epoch = epoch
       return marks
     }).pipe(this.#lock.withPermits(1))

@@ -42,6 +42,7 @@ export class NetworkMarks implements Timeline {
   readonly due = { open: Latch.makeUnsafe(false), past: Latch.makeUnsafe(false) }
   /** The entries that count after a head, each with its list. */
   readonly #fixed = new Map<number, string>()
+  readonly #isKnown = new Column(Uint8Array)
   readonly #addsFrom = new Column(Float64Array)
   readonly #removesFrom = new Column(Float64Array)
 
@@ -72,11 +73,16 @@ export class NetworkMarks implements Timeline {
     }
   }
 
+  has(seq: number): boolean {
+    return this.#isKnown.get(seq) === 1
+  }
+
   add(mark: ListMark): void {
     const { seq, list, addsFrom, removesFrom, since, isOpen } = mark
     this.#addsFrom.set(seq, addsFrom)
     this.#removesFrom.set(seq, removesFrom)
-    this.revision = seq
+    this.#isKnown.set(seq, 1)
+    this.revision = Math.max(this.revision, seq)
     if (isFixed(mark)) this.#fixed.set(seq, list)
     // Only `removesFrom` still tells where the change was made.
     const from = isFixed(mark) ? Math.max(0, removesFrom) : Math.max(addsFrom, removesFrom - 1)
@@ -104,6 +110,7 @@ export class NetworkMarks implements Timeline {
     this.past.clear()
     this.#fixed.clear()
     for (; this.revision > 0; this.revision--) {
+      this.#isKnown.set(this.revision, 0)
       this.#addsFrom.set(this.revision, 0)
       this.#removesFrom.set(this.revision, 0)
     }

@@ -2,6 +2,7 @@ import { Clock, Effect, Struct } from "effect"
 import type { CheckedSet } from "../../definitions/check-definitions.ts"
 import { lostSinks } from "../../definitions/lost-sinks.ts"
 import { findArrivals } from "../../definitions/moves/arrivals.ts"
+import { findInheritances } from "../../definitions/moves/inherited-lists.ts"
 import { judgeMoves } from "../../definitions/moves/judge.ts"
 import { notesOfDeleted } from "../../definitions/moves/networks.ts"
 import { owedNotices } from "../../definitions/notices.ts"
@@ -82,6 +83,7 @@ export const put = Effect.fnUntraced(function* <E>(
       listUsers,
       putRoutes: set.routes,
       putSilences: set.silences,
+      inheritances: yield* findInheritances(parts, arrivals),
       putWatches: set.watches,
       putDerivations: derivations,
       deleteDerivations,

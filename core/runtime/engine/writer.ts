@@ -65,7 +65,7 @@ export const makeWriter = Effect.fnUntraced(function* (parts: EngineParts) {
     const stamps = { basedOn: known.stamp, next: crypto.randomUUID() }
     const version = yield* storage.change({ ...changes, audit, basedOn: known.version, stamps })
     if (requester.operation !== null && audit.length > 0) requester.operation.isCommitted = true
-    if (changes.lists?.length || changes.deleteLists?.length) yield* syncLists
+    if (changes.lists?.length || changes.deleteLists?.length || changes.inheritances?.length) yield* syncLists
     if (version !== known.version) known = { version, stamp: stamps.next }
     catalog.seeds.change(changes)
   })

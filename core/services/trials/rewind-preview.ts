@@ -4,7 +4,7 @@ import type { Catalog } from "../../definitions/catalog.ts"
 import { awaitSlice } from "../../history/feed/time-slices.ts"
 import { NetworkMarks } from "../../flow/lists/network-marks.ts"
 import { type Cursor, isAfter, nextOf } from "../../model/cursor.ts"
-import { isFixed, type ListMark } from "../../storage/operations/lists.ts"
+import { INHERITED, isFixed, type ListMark } from "../../storage/operations/lists.ts"
 import { covers, overlap, type PrunedHistory } from "../../storage/operations/pruned-ranges.ts"
 import type { MatchToRetract } from "../../storage/operations/rewind-preview.ts"
 import { Storage } from "../../storage/storage.ts"
@@ -149,7 +149,9 @@ export const makeRewindPreview = Effect.fnUntraced(function* (backtests: Backtes
    */
   const ofLists = ({ network, to, minted, marks }: Rewind) => {
     const from = nextOf(to)
-    const later = marks.filter((mark) => !isFixed(mark) && mark.addsFrom > from && from <= minted.primary)
+    const later = marks.filter(
+      (mark) => !isFixed(mark) && mark.removesFrom !== INHERITED && mark.addsFrom > from && from <= minted.primary,
+    )
     const grownUntil = new Map<string, number>()
     for (const [list, own] of Map.groupBy(later, (mark) => mark.list)) {
       // `addedBy` returns null if the entries have added more values than its limit, here 0.

@@ -22,13 +22,22 @@ export interface ListChange {
   readonly isSeed: boolean
 }
 
+/** Gives a network those marks of a list that it lacks, and that another network of its chain has. */
+export interface ListInheritance {
+  readonly list: string
+  readonly from: string
+  readonly to: string
+  /** The first primary that the other network has not committed. */
+  readonly next: number
+}
+
 /** A piece of a change. Lists are stored as one log of these, so a change costs the same in a list of any size. */
 export interface ListEntry {
   readonly seq: number
   readonly list: string
   /** `seed` and `unseed` add and remove on behalf of a seed file. */
   readonly kind: "create" | "add" | "remove" | "seed" | "unseed" | "delete"
-  /** The values, one per line. */
+  /** The values, one per line. An `add` without any announces that the network of its mark has inherited marks. */
   readonly lines: string
 }
 
@@ -54,6 +63,12 @@ export interface ListMark {
 }
 
 export const isFixed = ({ addsFrom, removesFrom }: ListMark): boolean => addsFrom > removesFrom
+
+/**
+ * The `removesFrom` of an addition that is inherited and not fixed. Its network starts before that mark without any
+ * rollback, so only a reorganisation lowers it.
+ */
+export const INHERITED = Number.MAX_SAFE_INTEGER
 
 export interface ListOperations {
   readonly listEntries: (after: number, limit: number) => Read<ReadonlyArray<ListEntry>>

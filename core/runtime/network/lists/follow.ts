@@ -7,7 +7,8 @@ import { untilStored } from "../../../flow/ownership/until-stored.ts"
 import { abortable } from "../../../flow/pipeline/answers.ts"
 import type { SourceError } from "../../../plugin/contract/error.ts"
 import { Plugins } from "../../../plugin/registry.ts"
-import type { SourceBatch, SourceRun } from "../../../plugin/contract/source.ts"
+import type { SourceBatch, SourceOutcome, SourceRun } from "../../../plugin/contract/source.ts"
+import { INHERITED } from "../../../storage/operations/lists.ts"
 import { Storage } from "../../../storage/storage.ts"
 import type { RunningSource } from "../network-condition.ts"
 import { SupervisedNetwork } from "../supervised-network.ts"
@@ -26,12 +27,13 @@ const PAST_PAUSE = "1 second"
  * Lowers the marks that lie after the primary at which a run resumes. After a rollback, a payment to an added address
  * may land in a block before the one from which the address counted.
  */
-const rollBackMarks = Effect.fnUntraced(function* (marks: NetworkMarks, next: number) {
+const rollBackMarks = Effect.fnUntraced(function* (marks: NetworkMarks, next: number, which: "own" | "inherited") {
   const { owner, storage } = yield* OwnedNetwork
-  const lowered = marks.after(next).map((seq) => ({ seq, addsFrom: next, isComplete: false }))
+  const seqs = marks.after(next).filter((seq) => (marks.removesFrom(seq) === INHERITED ? "inherited" : "own") === which)
+  const lowered = seqs.map((seq) => ({ seq, addsFrom: next, isComplete: false }))
   if (lowered.length > 0) yield* storage.lowerListMarks(owner, lowered)
   for (const { seq } of lowered) marks.lower(seq, next)
-  for (const mark of marks.past.values()) mark.readFrom = Math.min(mark.readFrom, next)
+  if (which === "own") for (const mark of marks.past.values()) mark.readFrom = Math.min(mark.readFrom, next)
 })
 
 /** Splits the chosen numbers into groups that follow each other in `all`: 1, 2 and 4 of 1 to 4 give `[[1, 2], [4]]`. */
@@ -164,17 +166,17 @@ const whenDue = Effect.fnUntraced(function* <R>(
  * Runs a source while it follows the changes of lists. A change never discards or delays a batch, so frequent changes
  * cannot starve the network. What was read without a change is scanned again next to the run.
  */
-export const withLists = Effect.fnUntraced(function* <A, E, R>(
+export const withLists = Effect.fnUntraced(function* <E, R>(
   running: RunningSource,
   run: SourceRun<unknown>,
-  use: (run: SourceRun<unknown>) => Effect.Effect<A, E, R>,
+  use: (run: SourceRun<unknown>) => Effect.Effect<SourceOutcome, E, R>,
 ) {
   const { network, status } = yield* OwnedNetwork
   const { catalog, interests } = yield* SupervisedNetwork
   const sync = catalog.lists.sync.pipe(untilStored(status), Effect.provideService(Storage, yield* Storage))
   if (catalog.lists.all.size > 0) yield* sync
   const marks = catalog.lists.marksOf(network)
-  yield* rollBackMarks(marks, nextOf(run.resume.cursor))
+  yield* rollBackMarks(marks, nextOf(run.resume.cursor), "own")
   const revisions = new Revisions(run.resume.cursor)
   const searches = new Searches(catalog, network, marks)
 
@@ -182,7 +184,7 @@ export const withLists = Effect.fnUntraced(function* <A, E, R>(
     if (revisions.published !== marks.revision) revisions.publish(interests.raise(), marks.revision)
     return interests.current
   })
-  const following = abortable<NetworkFault, A, E, R>((orAbort) =>
+  const following = abortable<NetworkFault, SourceOutcome, E, R>((orAbort) =>
     use({
       ...run,
       interests: current,
@@ -201,7 +203,7 @@ export const withLists = Effect.fnUntraced(function* <A, E, R>(
       ? Effect.asVoid(marks.due.past.open)
       : Effect.sleep(PAST_PAUSE),
   )
-  return yield* Effect.raceAllFirst([
+  const outcome = yield* Effect.raceAllFirst([
     following,
     whenDue(
       "the blocks around a change of a list",
@@ -211,4 +213,7 @@ export const withLists = Effect.fnUntraced(function* <A, E, R>(
     ),
     whenDue("the blocks back to a list's 'since'", marks.due.past, marks.past, pastRound),
   ])
+  // This precedes the rollback, because the next run cannot tell that there was one.
+  if (outcome._tag === "Invalidated") yield* rollBackMarks(marks, nextOf(outcome.from), "inherited")
+  return outcome
 })
