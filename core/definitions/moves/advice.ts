@@ -1,6 +1,14 @@
 /* What operators are told about monitors that move to one network. */
 import { firstFew } from "../../base/text.ts"
-import { compareCursors, type Cursor, isAfter, MAX_SECONDARY, minCursor, nextOf } from "../../model/cursor.ts"
+import {
+  compareCursors,
+  type Cursor,
+  isAfter,
+  MAX_SECONDARY,
+  maxCursor,
+  minCursor,
+  nextOf,
+} from "../../model/cursor.ts"
 import { idOf } from "../monitor-table.ts"
 import type { Arrival } from "./arrivals.ts"
 import type { Position } from "./networks.ts"
@@ -11,6 +19,8 @@ export interface Move extends Arrival {
   readonly position: Position
   /** The monitors that it replaces, and that keep running. */
   readonly leftRunning: ReadonlyArray<string>
+  /** If its payments count once: the cursor after which a reorg can still replace what its former networks have read. */
+  readonly unfinalAfter: Cursor | null
 }
 
 const named = (kind: "monitor" | "network", all: ReadonlyArray<string>): string => {
@@ -78,8 +88,26 @@ export const pauseFirstText = (moves: ReadonlyArray<Move>): string => {
     : `. That block rises with each new match, so you may have to pause ${named("network", running)} during the change. A paused network retracts nothing, so resume it before you delete it`
 }
 
-export const gapText = ({ entry, network, sinks, past }: Move): string => {
-  const from = nextOf(past.readTo)
+/** Warns if a network begins after blocks that its monitors' former networks have read before they were final. */
+export const unfinalWarnings = (moves: ReadonlyArray<Move>): ReadonlyArray<string> => {
+  const { network, position } = moves[0]!
+  const exposed = moves.filter(({ unfinalAfter }) => unfinalAfter !== null)
+  if (exposed.length === 0 || position.after === null) return []
+  // The start must not repeat a match that counts by itself.
+  const safe = moves.map(({ past, unfinalAfter }) => (unfinalAfter ? past.paymentsAfter : past.matchedTo))
+  const first = safe.reduce(maxCursor, exposed.map(({ unfinalAfter }) => unfinalAfter!).reduce(minCursor))
+  if (!isAfter(position.after, first)) return []
+  const former = named(
+    "network",
+    exposed.flatMap(({ leaves }) => leaves),
+  )
+  return [
+    `network "${network.id}" begins after blocks that ${former} read without confirmations, and that may not be final. If a reorg replaces them, an orphaned payment of ${monitorsOf(exposed)} can stay credited, and one that is mined again is missed. Before the new network reads, set its start to ${startAfter(first)}. If it is too late for that, keep ${former} until those blocks are final, and then backfill from block ${nextOf(first)}`,
+  ]
+}
+
+export const gapText = ({ entry, network, sinks, past, unfinalAfter }: Move): string => {
+  const from = nextOf(unfinalAfter ?? past.readTo)
   const command = `blockwatcher backfill ${idOf(entry)} --from ${from}${sinks.map((sink) => ` --sink ${sink}`).join("")}`
-  return `monitor "${idOf(entry)}" misses the blocks from ${from} on that network "${network.id}" has passed. To get their matches, run \`${command}\``
+  return `monitor "${idOf(entry)}" misses the blocks from ${nextOf(past.readTo)} on that network "${network.id}" has passed${unfinalAfter ? ", and what a reorg puts into the blocks before" : ""}. To get their matches, run \`${command}\``
 }

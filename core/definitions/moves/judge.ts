@@ -9,16 +9,18 @@ import { isAfter, nextOf } from "../../model/cursor.ts"
 import { OUTBOX_SINK } from "../../storage/events.ts"
 import type { SeedRecord } from "../../storage/stored.ts"
 import type { CheckedSet } from "../check-definitions.ts"
+import { listsInUseBy } from "../check-lists.ts"
 import { actionsOf, reportsPayments } from "../counted-once.ts"
 import { Conflict } from "../error.ts"
 import { idOf, trackedOf } from "../monitor-table.ts"
 import type { Deleted } from "../seeds/prune.ts"
-import { gapText, type Move, pauseFirstText, remedyText, repetitionText } from "./advice.ts"
+import { gapText, type Move, pauseFirstText, remedyText, repetitionText, unfinalWarnings } from "./advice.ts"
 import { type Arrival, findArrivals } from "./arrivals.ts"
 import { findPosition, type MoveParts, type Position } from "./networks.ts"
 import { heldMoveRecord } from "./notes.ts"
 import { BEFORE_ALL, makePastReader } from "./past.ts"
 import { requireNoPausedPayments } from "./paused-payments.ts"
+import { findUnfinal } from "./unfinal.ts"
 
 /**
  * What a move leads to. With `Messages` and `Payments`, matches repeat, but only people read them, or all have the
@@ -27,7 +29,7 @@ import { requireNoPausedPayments } from "./paused-payments.ts"
 type Outcome = "Seamless" | "Gap" | "Messages" | "Payments" | "Doubles"
 
 /** Whether a monitor will reach only destinations and the log. Without sinks, a ledger may read it from the feed. */
-const isForPeople = ({ sinks: registry, plugins }: MoveParts, set: CheckedSet, { sinks }: Move): boolean =>
+const isForPeople = ({ sinks: registry, plugins }: MoveParts, set: CheckedSet, { sinks }: Arrival): boolean =>
   sinks.length > 0 &&
   sinks.every((id) => {
     const sink = set.sinks.find(({ definition }) => definition.id === id) ?? registry.get(id)
@@ -35,9 +37,19 @@ const isForPeople = ({ sinks: registry, plugins }: MoveParts, set: CheckedSet, {
     return module === "log" || plugins.sink(module)?.destination === true
   })
 
+/** Whether a monitor reports payments, and has no action that would apply one of them again after its move. */
+const countsPayments = ({ catalog }: MoveParts, { entry, sinks, formerIds }: Arrival): boolean => {
+  const id = idOf(entry)
+  const actions = actionsOf(catalog, id)
+  // An action that is named after a renamed monitor has no records under its new name.
+  const countsOnce =
+    actions.length > 0 && actions.every(({ name, standing }) => standing && (formerIds.length === 0 || name !== id))
+  return reportsPayments(entry) && (countsOnce || !sinks.includes(OUTBOX_SINK))
+}
+
 const outcomeOf = (parts: MoveParts, set: CheckedSet, move: Move): Outcome => {
   const { catalog } = parts
-  const { entry, sinks, past, formerIds, leaves } = move
+  const { entry, past, leaves } = move
   const id = idOf(entry)
   const after = move.position.after ?? BEFORE_ALL
   if (!isAfter(past.matchedTo, after)) {
@@ -45,16 +57,18 @@ const outcomeOf = (parts: MoveParts, set: CheckedSet, move: Move): Outcome => {
     return continues && isAfter(after, past.readTo) ? "Gap" : "Seamless"
   }
   if (isForPeople(parts, set, move)) return "Messages"
-  const actions = actionsOf(catalog, id)
-  // An action that is named after a renamed monitor has no records under its new name.
-  const countsOnce =
-    actions.length > 0 && actions.every(({ name, standing }) => standing && (formerIds.length === 0 || name !== id))
-  const hasIds = reportsPayments(entry) && !isAfter(past.paymentsAfter, after)
-  return hasIds && (countsOnce || !sinks.includes(OUTBOX_SINK)) ? "Payments" : "Doubles"
+  // Marks are inherited only within a chain that is known.
+  const lacksMarks = (past.unidentified ?? []).length > 0 && listsInUseBy(entry).size > 0
+  return countsPayments(parts, move) && !isAfter(past.paymentsAfter, after) && !lacksMarks ? "Payments" : "Doubles"
 }
 
 /** The moves among these arrivals, grouped by their network. */
-const findMoves = Effect.fnUntraced(function* (parts: MoveParts, arrivals: ReadonlyArray<Arrival>, deleted: Deleted) {
+const findMoves = Effect.fnUntraced(function* (
+  parts: MoveParts,
+  set: CheckedSet,
+  arrivals: ReadonlyArray<Arrival>,
+  deleted: Deleted,
+) {
   const { monitors } = parts.catalog
   const pastOf = makePastReader(parts)
   const moves: Array<Move> = []
@@ -72,7 +86,9 @@ const findMoves = Effect.fnUntraced(function* (parts: MoveParts, arrivals: Reado
       const leftRunning = arrival.formerIds.filter(
         (id) => monitors.get(id)?.stored.definition.enabled && !deleted.monitor.has(id),
       )
-      moves.push({ ...arrival, past, position, leftRunning })
+      const isLedger = countsPayments(parts, arrival) && !isForPeople(parts, set, arrival)
+      const unfinalAfter = isLedger ? yield* findUnfinal(parts, arrival, past) : null
+      moves.push({ ...arrival, past, position, leftRunning, unfinalAfter })
     }
   }
   return Map.groupBy(moves, ({ network }) => network).values()
@@ -81,14 +97,14 @@ const findMoves = Effect.fnUntraced(function* (parts: MoveParts, arrivals: Reado
 /** A monitor's skipped blocks, with those that its move passes over. They are a fault until a backfill has read them. */
 const withGap = (move: Move) => {
   const { entry, past, position } = move
-  const [from, to] = [nextOf(past.readTo), position.after!.primary]
+  const [from, to] = [nextOf(move.unfinalAfter ?? past.readTo), position.after!.primary]
   const gap = { from, to, count: to - from + 1, code: "move_unread", reason: gapText(move) } as const
   const tracked = trackedOf(entry)
   return { id: idOf(entry), tracked, skipped: [...(tracked ? skippedOfMonitor(tracked).skipped : []), gap] }
 }
 
 const COUNTED_ONCE =
-  "Each has its `payment`, which `Action.whileStanding` and `receive` count once. But those blocks are read with the current definition and lists, so a payment from before its address was listed may now be credited"
+  "Each has its `payment`, which `Action.whileStanding` and `receive` count once. But those blocks are read with the current definition, so a payment that an earlier one left out may now be credited"
 
 /**
  * Judges the arrivals of a change. Returns its warnings, the API's reasons to refuse it, and the gaps and notes to
@@ -111,13 +127,16 @@ export const judgeMoves = Effect.fnUntraced(function* (
     catalog.effectiveSinks(catalog.monitors.get(id)!.stored.definition).includes(OUTBOX_SINK) &&
     actionsOf(catalog, id).length === 0
 
-  for (const moves of yield* findMoves(parts, arrivals, deleted)) {
+  for (const moves of yield* findMoves(parts, set, arrivals, deleted)) {
     const { Gap = [], Messages, Payments, Doubles } = Object.groupBy(moves, (move) => outcomeOf(parts, set, move))
     warnings.push(...Gap.map(gapText))
     for (const move of Gap) if (!isForPeople(parts, set, move)) gaps.push(withGap(move))
     if (Messages) warnings.push(repetitionText(Messages))
     if (Payments) warnings.push(`${repetitionText(Payments)}. ${COUNTED_ONCE}`)
-    if (Doubles === undefined) continue
+    if (Doubles === undefined) {
+      warnings.push(...unfinalWarnings(moves))
+      continue
+    }
     // The start must also suit the monitors that repeat nothing, or they would miss blocks.
     const concerned = [...new Set([...Doubles, ...moves.filter(({ leaves }) => leaves.length > 0)])]
     const text = `${repetitionText(Doubles)}. ${remedyText(concerned)}`
