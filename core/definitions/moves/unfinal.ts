@@ -27,9 +27,9 @@ export const findUnfinal = Effect.fnUntraced(function* (
     return plugins.source(network.module)?.networkWait !== undefined && networkWaitOrNull(plugins, network) === 0
   })
   if (unconfirmed.length === 0) return null
-  const ids = [idOf(entry), ...formerIds]
+  const ids = new Set([idOf(entry), ...formerIds])
   const edits = (yield* storage.monitorProgress(unconfirmed)).flatMap(({ id, effectiveFrom }): Array<Cursor> =>
-    ids.includes(id) ? [effectiveFrom ?? past.readTo] : [],
+    ids.has(id) ? [effectiveFrom ?? past.readTo] : [],
   )
   const after = [past.paymentsAfter, ...edits].reduce(maxCursor, endOf(past.readTo.primary - UNFINAL_BLOCKS))
   return isAfter(past.readTo, after) ? after : null
