@@ -46,6 +46,8 @@ export class Catalog {
   noticeChanges = 0
   /** Why a network is paused for a monitor that has moved to it. It changes at one moment with the monitors. */
   pausedByMoves: ReadonlyMap<string, string> = new Map()
+  /** The networks whose last payments no other network would retract since a move in this process, with its warning. */
+  readonly unfinalNetworks = new Map<string, string>()
   /** Networks that drain before they are removed. */
   readonly deleting = new Set<string>()
   /** Whether a sink is a destination. It is asked each time, because a sink's module or its plugin may change. */

@@ -107,8 +107,8 @@ const COUNTED_ONCE =
   "Each has its `payment`, which `Action.whileStanding` and `receive` count once. But those blocks are read with the current definition, so a payment that an earlier one left out may now be credited"
 
 /**
- * Judges the arrivals of a change. Returns its warnings, the API's reasons to refuse it, and the gaps and notes to
- * store.
+ * Judges the arrivals of a change. Returns its warnings, the API's reasons to refuse it, the gaps and notes to store,
+ * and the former networks that must still watch for reorgs.
  */
 export const judgeMoves = Effect.fnUntraced(function* (
   parts: MoveParts,
@@ -120,6 +120,7 @@ export const judgeMoves = Effect.fnUntraced(function* (
   const warnings: Array<string> = []
   const refusals: Array<string> = []
   const gaps: Array<ReturnType<typeof withGap>> = []
+  const unfinal = new Map<string, string>()
   const notes = new Map<string, SeedRecord>()
   for (const id of arrivals.map(({ entry }) => idOf(entry)))
     if (catalog.seeds.moves.held.has(id)) notes.set(id, heldMoveRecord(id, null))
@@ -134,7 +135,11 @@ export const judgeMoves = Effect.fnUntraced(function* (
     if (Messages) warnings.push(repetitionText(Messages))
     if (Payments) warnings.push(`${repetitionText(Payments)}. ${COUNTED_ONCE}`)
     if (Doubles === undefined) {
-      warnings.push(...unfinalWarnings(moves))
+      for (const text of unfinalWarnings(moves)) {
+        warnings.push(text)
+        for (const id of moves.flatMap(({ unfinalAfter, leaves }) => (unfinalAfter ? leaves : [])))
+          unfinal.set(id, text)
+      }
       continue
     }
     // The start must also suit the monitors that repeat nothing, or they would miss blocks.
@@ -153,7 +158,7 @@ export const judgeMoves = Effect.fnUntraced(function* (
       notes.set(idOf(entry), heldMoveRecord(idOf(entry), note))
     }
   }
-  return { warnings, refusals, gaps, notes: [...notes.values()] }
+  return { warnings, refusals, gaps, unfinal, notes: [...notes.values()] }
 })
 
 /** Refuses a change by which a ledger would get matches twice, or keep an orphan. Returns the warnings about other moves. */

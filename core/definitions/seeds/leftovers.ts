@@ -54,6 +54,9 @@ const mayCountTwice = (catalog: Catalog, id: string): boolean => {
 export const describeLeftover = ({ catalog }: CurrentDefinitions, record: LeftRecord): Leftover => {
   const { kind, id, keptBecause } = record
   const [fact, remedy] = wordingOf(record)
+  const unfinal = kind === "network" ? catalog.unfinalNetworks.get(id) : undefined
+  if (unfinal !== undefined)
+    return { kind, id, text: `${fact}; ${unfinal}`, remedy: "Delete it through the API, but only after that backfill." }
   const mayDouble = kind === "monitor" && mayCountTwice(catalog, id)
   const stored = kind === "watch" ? "its addresses are still watched" : "it is still stored"
   const state = mayDouble ? "it still runs, so if it was renamed, each event matches twice" : stored

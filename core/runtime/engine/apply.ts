@@ -116,6 +116,7 @@ export const apply = Effect.fnUntraced(function* (
   for (const id of deleted.network ?? []) {
     catalog.networks.delete(id)
     catalog.keptWaits.delete(id)
+    catalog.unfinalNetworks.delete(id)
   }
   const paused = catalog.seeds.moves.pausedNetworks(catalog.monitors)
   for (const id of new Set(paused.keys()).symmetricDifference(catalog.pausedByMoves)) affected.add(id)

@@ -270,13 +270,6 @@ export const makeDeletions = Effect.fnUntraced(function* (
   const whileDeletable: Deletions["whileDeletable"] = Effect.fnUntraced(
     function* (set, deleted, store) {
       const networks = [...deleted.network]
-      // The API has refused this already, but a program's `resources` must still be stored.
-      for (const id of networks)
-        yield* Effect.catchTag(requireNoPausedPayments(parts, [id]), "Conflict", () =>
-          Effect.logWarning(
-            `network ${id} is pruned while it is paused; check that no reorg has removed its last payments`,
-          ),
-        )
       yield* Effect.forEach(networks, (id) => supervisors.stop(id, "leave"), { concurrency: "unbounded" })
       const checkpoints = yield* Effect.forEach(networks, lastCheckpoint)
       const closed = deleted.sink.size > 0 ? supervisors.networks() : []

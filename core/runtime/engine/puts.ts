@@ -91,6 +91,7 @@ export const put = Effect.fnUntraced(function* <E>(
       notices: owedNotices(catalog, notices, yield* Clock.currentTimeMillis),
     })
     for (const { tracked, skipped } of moves.gaps) if (tracked) loadSkipped(tracked, skipped)
+    for (const [id, text] of moves.unfinal) catalog.unfinalNetworks.set(id, text)
     for (const { text } of notices) yield* Effect.logInfo(text)
     for (const text of moves.warnings) yield* Effect.logWarning(text)
     for (const id of ended) yield* Effect.logInfo(`silence ${id} has ended, because its monitors are deleted`)

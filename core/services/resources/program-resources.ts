@@ -189,6 +189,7 @@ export const applyProgram = Effect.fnUntraced(function* <S>(program: Program<S>)
   const left = yield* engine.exclusively(store(program))
   if (program.seeds !== undefined) yield* (yield* Seeds).apply(program.seeds)
   for (const record of left.filter(({ kind }) => program.prune === true && !UNREFERENCED.has(kind))) {
+    if (record.kind === "network" && catalog.unfinalNetworks.has(record.id)) continue
     yield* deleteUnused(record).pipe(
       Effect.catch(({ message }) => reportLeftovers(engine, [{ ...record, keptBecause: message }])),
     )

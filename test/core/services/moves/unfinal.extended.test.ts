@@ -30,6 +30,21 @@ describe("payments that leave a network without confirmations", () => {
     }),
   )
 
+  it.live("keep their network from a program's pruning, so that it retracts an orphan", () =>
+    Effect.gen(function* () {
+      const node = yield* evm()
+      const { release, on, withPayment, pay, hasRead, faults, retractions } = yield* makeService(node)
+      const head = pay(3)
+      yield* release({ resources: on("old", 2, withPayment) })
+      yield* hasRead("old")
+      yield* release({ resources: on("new", head + 1, withPayment), prune: true })
+      assert.match((yield* faults("resource_left_over"))[0]?.text ?? "", /not be final.*backfill from block 2/)
+      node.chain.reorg(1, {})
+      pay(2)
+      yield* waitUntil("the orphan is retracted", () => retractions.length === 1)
+    }),
+  )
+
   it.live("are found by the backfill of the gap, if they are mined again", () =>
     Effect.gen(function* () {
       const { runtime, resources, files, chain, pay, hasRead, faults, credited } = yield* running
