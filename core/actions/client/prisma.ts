@@ -1,5 +1,5 @@
 import { codeOf } from "../../storage/error.ts"
-import { ABORTED, databaseErrorIn } from "./failure.ts"
+import { ABORTED, databaseErrorIn } from "./database-error.ts"
 
 /** A filter that no row passes, so that no table is scanned. */
 const NO_ROW = { where: { OR: [] } }
