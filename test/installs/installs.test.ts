@@ -8,7 +8,7 @@ import { API } from "typescript/unstable/async"
 import { type Address, pad, toEventSelector, toHex } from "viem"
 import { assert, beforeAll, describe, vi } from "vitest"
 import { LEDGER_TESTS } from "../core/testing/ledgers.ts"
-import { generatePrisma } from "../core/actions/clients/libraries.ts"
+import { generatePrisma, linkLibraries } from "../core/actions/clients/libraries.ts"
 import { COMMITS, RELEASES } from "../released/releases.ts"
 import { Anvil } from "../support/anvil.ts"
 import { codeBlocks } from "../support/code-blocks.ts"
@@ -188,6 +188,8 @@ describe("the package's declarations", () => {
         tarball.copy(`test/released/recorded/${COMMITS[release]}/${folder}`, `released/${release}/${folder}`)
     // The test of this example imports a test runner, which the project lacks.
     for (const file of globSync(tarball.path("released/*/examples/shop/shop.test.ts"))) await rm(file)
+    // Since 0.9.0, an example needs pg and its types.
+    linkLibraries(tarball.path("released"))
     tarball.write("released.json", tsconfigOf(["released"]))
     assert.strictEqual(await tarball.run([TSC, "-p", "released.json"]), "")
   })

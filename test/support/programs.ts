@@ -183,6 +183,7 @@ export const PROGRAMS = {
   "other-database-clients": npmPackageWith("drizzle-orm", "1.0.0-rc.6", [
     "pg@8.23.0",
     "postgres@3.4.12",
+    "kysely@0.29.6",
     "sequelize@6.37.8",
     "cls-hooked@4.2.2",
     "typeorm@1.1.4",

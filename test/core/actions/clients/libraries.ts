@@ -166,8 +166,8 @@ export const LIBRARIES = {
     return { ...onDrizzle(db, opening, loadOther), close: () => client.end() }
   },
   Kysely: onKysely(load),
-  // That of MikroORM accepts statements after the end of their transaction.
-  "an older Kysely": onKysely(createRequire(import.meta.url)),
+  // Version 0.29 accepts statements after the end of their transaction.
+  "an older Kysely": onKysely(loadOther),
   Prisma: async ({ url, poolSize, isolation, folder }) => {
     const { PrismaClient } = await import(join(folder, "prisma/client.ts"))
     const adapter = new (load("@prisma/adapter-pg").PrismaPg)({ connectionString: url, max: poolSize })
