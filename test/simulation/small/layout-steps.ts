@@ -1,5 +1,6 @@
 /* The changes of networks and monitors that give a payment several matches. A ledger must count it once all the same. */
-import { Resources } from "../../../core/index.ts"
+import { Effect } from "effect"
+import { DeadLetters, Resources } from "../../../core/index.ts"
 import { sleep } from "../world/scheduler.ts"
 import type { ChainSteps } from "./chain-steps.ts"
 import type { Network } from "./layout.ts"
@@ -62,7 +63,10 @@ export const makeLayoutSteps = (scene: Scene, server: Server, chain: ChainSteps,
     if ((await server.ask(storedNetworks))!.includes(id)) {
       for (const monitor of layout.formerMonitors)
         await server.ask(Resources.use(({ deleteMonitor }) => deleteMonitor(monitor)))
-      await server.insist(Resources.use(({ deleteNetwork }) => deleteNetwork(id)))
+      const deletion = Resources.use(({ deleteNetwork }) => deleteNetwork(id))
+      // The dead letter of a retracted match cannot be replayed, and keeps its network from being deleted.
+      const discard = DeadLetters.use(({ discardAll }) => discardAll({ network: id, kind: "match", ended: true }))
+      await server.insist(Effect.tapError(deletion, () => discard))
       server.stored = server.stored.filter((other) => other !== id)
     }
     finishHandover()
