@@ -36,7 +36,6 @@ export const makeLayoutSteps = (scene: Scene, server: Server, chain: ChainSteps,
   const addNetwork = () => {
     const network = { id: newId("net"), start: random.pick([1, Math.max(1, oracle.head - 8)]) }
     layout.networks.push(network)
-    oracle.noteNewNetwork("beside the first")
     addMonitors(network)
   }
 
@@ -77,10 +76,7 @@ export const makeLayoutSteps = (scene: Scene, server: Server, chain: ChainSteps,
 
   const renameNetwork = () => {
     const [network] = layout.networks
-    const rename = () => {
-      network.id = newId(network.id)
-      oracle.noteNewNetwork("instead of the first")
-    }
+    const rename = () => (network.id = newId(network.id))
     return random.chance(0.5) ? retire(network, rename) : deploy(rename)
   }
 

@@ -124,14 +124,6 @@ export class Oracle {
     }
   }
 
-  /** Notes a network that reads all its blocks with today's list, because it knows no boundary of an earlier change. */
-  noteNewNetwork(role: "beside the first" | "instead of the first"): void {
-    for (const [customer, membership] of this.memberships) {
-      const isForgotten = role === "instead of the first" && membership.dueUntil < Infinity
-      this.memberships.set(customer, { ...membership, allowedFrom: 0, ...(isForgotten && { dueUntil: 0 }) })
-    }
-  }
-
   /** How the credits that a ledger holds differ from the chain, once all its payments are confirmed. */
   *differences(held: ReadonlyArray<Credit>): Generator<string> {
     const unexplained = Map.groupBy(held, ({ name }) => this.#keyOf(name))
