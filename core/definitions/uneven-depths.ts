@@ -5,7 +5,7 @@ import { lostWait } from "../model/wait-order.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import type { Catalog } from "./catalog.ts"
 import { actionsOf, reportsPayments } from "./counted-once.ts"
-import { areSiblings } from "./moves/networks.ts"
+import { areSiblings } from "./moves/chains.ts"
 import { networkWaitOf } from "./network-plugin.ts"
 
 /** Warns if an action gets this monitor's payments after fewer confirmations than those of another monitor of its chain. */

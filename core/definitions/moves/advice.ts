@@ -11,7 +11,7 @@ import {
 } from "../../model/cursor.ts"
 import { idOf } from "../monitor-table.ts"
 import type { Arrival } from "./arrivals.ts"
-import type { Position } from "./networks.ts"
+import type { Position } from "./position.ts"
 import type { Past } from "./past.ts"
 
 export interface Move extends Arrival {

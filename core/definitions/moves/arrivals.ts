@@ -7,8 +7,10 @@ import { selectionOf } from "../counted-once.ts"
 import { routingAfter } from "../lost-sinks.ts"
 import { idOf } from "../monitor-table.ts"
 import type { Deleted } from "../seeds/prune.ts"
-import { areSiblings, type MoveParts, namedChainOf } from "./networks.ts"
+import { areSiblings, namedChainOf } from "./chains.ts"
+import type { MoveParts } from "./parts.ts"
 
+/** A monitor that begins on a network with a change. */
 export interface Arrival {
   readonly entry: MonitorEntry
   readonly network: NetworkDefinition

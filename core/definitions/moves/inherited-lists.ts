@@ -9,7 +9,8 @@ import type { ListInheritance } from "../../storage/operations/lists.ts"
 import { listsInUseBy } from "../check-lists.ts"
 import { reportsPayments } from "../counted-once.ts"
 import type { Arrival } from "./arrivals.ts"
-import { areSiblings, findChain, type MoveParts } from "./networks.ts"
+import { areSiblings, findChain } from "./chains.ts"
+import type { MoveParts } from "./parts.ts"
 
 /** Finds the marks to copy for monitors that move or report payments. The networks that they leave come first. */
 export const findInheritances = Effect.fnUntraced(function* (parts: MoveParts, arrivals: ReadonlyArray<Arrival>) {

@@ -5,8 +5,10 @@ import type { NetworkDefinition } from "../../model/resource.ts"
 import { reportsPayments } from "../counted-once.ts"
 import { idOf } from "../monitor-table.ts"
 import type { Arrival } from "./arrivals.ts"
-import { areSiblings, findChain, mayBeOneChain, type MoveParts } from "./networks.ts"
+import { areSiblings, findChain, mayBeOneChain } from "./chains.ts"
+import type { MoveParts } from "./parts.ts"
 
+/** How far a monitor has come on the other networks of its chain. */
 export interface Past {
   readonly networks: ReadonlyArray<string>
   /** The networks, also the new one, whose chain is unknown. The cursors may then be those of another chain. */

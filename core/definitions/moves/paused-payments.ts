@@ -2,7 +2,7 @@
 import { Effect } from "effect"
 import { Conflict } from "../error.ts"
 import { idOf } from "../monitor-table.ts"
-import type { MoveParts } from "./networks.ts"
+import type { MoveParts } from "./parts.ts"
 
 /** Refuses to delete a network that an operator has paused, if the newest match of one of its monitors is a payment. */
 export const requireNoPausedPayments = Effect.fnUntraced(function* (

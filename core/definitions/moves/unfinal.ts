@@ -7,7 +7,7 @@ import { type Cursor, endOf, isAfter, maxCursor } from "../../model/cursor.ts"
 import { idOf } from "../monitor-table.ts"
 import { networkWaitOrNull } from "../network-plugin.ts"
 import type { Arrival } from "./arrivals.ts"
-import type { MoveParts } from "./networks.ts"
+import type { MoveParts } from "./parts.ts"
 import type { Past } from "./past.ts"
 
 /** How many blocks are assumed not to be final. Ethereum finalises a block within about 96. */

@@ -1,41 +1,14 @@
-/* Which chain a network reads, and from where it reads on. */
-import { Effect, Result, type Scope, Struct } from "effect"
+/* Tells which chain a network reads. */
+import { Effect, Result, Struct } from "effect"
 import { revisionOf } from "../../model/canonical.ts"
-import { compareCursors, type Cursor, minCursor } from "../../model/cursor.ts"
 import type { NetworkDefinition } from "../../model/resource.ts"
 import { decodeWithoutSecrets } from "../../plugin/config/plugin-config.ts"
-import type { SourceError, SourceRefused } from "../../plugin/contract/error.ts"
-import type { Source, SourcePlugin } from "../../plugin/contract/source.ts"
+import type { SourcePlugin } from "../../plugin/contract/source.ts"
 import type { Plugins } from "../../plugin/registry.ts"
-import type { Storage } from "../../storage/storage.ts"
 import type { SeedRecord } from "../../storage/stored.ts"
-import type { CurrentDefinitions } from "../check-definitions.ts"
 import { decodedConfigOf } from "../network-plugin.ts"
 import { deletedNetworkRecord } from "./notes.ts"
-
-export interface MoveParts extends CurrentDefinitions {
-  readonly storage: Storage["Service"]
-  readonly plugins: Plugins["Service"]
-  readonly secondarySources: {
-    readonly build: (network: NetworkDefinition) => Effect.Effect<Source<unknown>, SourceRefused, Scope.Scope>
-  }
-}
-
-/** How long a change waits for one answer of a network's nodes. Other changes wait meanwhile. */
-const NODE_TIMEOUT = "5 seconds"
-
-/** Asks a source of a network that need not run. Returns null if there is no answer. */
-const ask = <A>(
-  { secondarySources }: MoveParts,
-  network: NetworkDefinition,
-  question: (source: Source<unknown>) => Effect.Effect<A | null, SourceError>,
-): Effect.Effect<A | null> =>
-  secondarySources.build(network).pipe(
-    Effect.flatMap(question),
-    Effect.scoped,
-    Effect.timeout(NODE_TIMEOUT),
-    Effect.catchCause(() => Effect.succeed(null)),
-  )
+import { askSource, type MoveParts } from "./parts.ts"
 
 const impliedChains = new WeakMap<NetworkDefinition, string | undefined>()
 
@@ -70,41 +43,9 @@ export const areSiblings = (plugins: Plugins["Service"], a: NetworkDefinition, b
 export const findChain = (parts: MoveParts, network: NetworkDefinition): Effect.Effect<string | null | undefined> => {
   const named = namedChainOf(parts.plugins, network)
   return named === null
-    ? ask(parts, network, ({ chainOfNodes }) => chainOfNodes ?? Effect.succeed(null))
+    ? askSource(parts, network, ({ chainOfNodes }) => chainOfNodes ?? Effect.succeed(null))
     : Effect.succeed(named)
 }
-
-export interface Position {
-  /** The cursor after which the network reads on, or null if that is unknown. */
-  readonly after: Cursor | null
-  /** The cursor that it has stored. While that is null, it follows any change of `start`. */
-  readonly stored: Cursor | null
-  /** Whether `after` is unknown because its nodes did not answer. */
-  readonly isUnanswered?: boolean
-}
-
-/**
- * Finds where a network reads on once its definition is stored.
- * @param needsFixedStart whether a start such as "latest" counts as unknown
- */
-export const findPosition = Effect.fnUntraced(function* (
-  parts: MoveParts,
-  network: NetworkDefinition,
-  needsFixedStart: boolean,
-) {
-  const { minted: stored = null, start = null } = (yield* parts.storage.pipeline(network.id)) ?? {}
-  if (stored !== null && (start === null || compareCursors(start, stored) !== 0)) return { after: stored, stored }
-  const answer = yield* ask(parts, network, (source) => {
-    // Without `configuredStart`, a network keeps the start that it has stored.
-    const cursor = source.configuredStart ? (source.configuredStart.cursor ?? null) : stored
-    const asks = cursor === null && (!needsFixedStart || typeof network.config["start"] === "number")
-    return Effect.all({ configured: asks ? source.start : Effect.succeed(cursor) })
-  })
-  if (answer === null) return { after: null, stored, isUnanswered: true }
-  const { configured } = answer
-  // A network that has read nothing since its start may still follow a changed one.
-  return { after: configured && minCursor(configured, stored ?? configured), stored } satisfies Position
-})
 
 /** The notes that keep the chains of networks which are about to be deleted. The ranges of their matches stay stored. */
 export const notesOfDeleted = Effect.fnUntraced(function* (parts: MoveParts, ids: Iterable<string>) {
