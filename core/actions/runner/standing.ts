@@ -58,6 +58,7 @@ export const rowsToRead = (claimed: Claimed, payment: string | undefined, regist
 const isLater = (known: Pick<AppliedRow, "life" | "pk"> | undefined, retraction: Claimed): boolean =>
   known !== undefined && known.life > retraction.life! && known.pk > retraction.pk
 
+/** The new row that a delivery writes under this id. */
 const rowOf = ({ pk, life, encoding, payload }: Claimed, id: RowId): AppliedRow => ({
   ...id,
   pk,
@@ -77,15 +78,16 @@ const revert = (claimed: Claimed, row: AppliedRow, ...changes: ReadonlyArray<Row
 }
 
 /** The step of a canonical match or a retraction that counts by itself. */
-const matchStep = (claimed: Claimed, own: AppliedRow | undefined): Step => {
+const stepWithoutPayment = (claimed: Claimed, own: AppliedRow | undefined): Step => {
   if (claimed.kind === "retracted") return own === undefined || isLater(own, claimed) ? SKIP : revert(claimed, own)
   if (own === undefined)
     return { kind: "run", source: claimed, changes: [{ kind: "insert", row: rowOf(claimed, ownRowId(claimed)) }] }
   // An earlier life is still applied, and this change makes its retraction obsolete.
-  return { kind: "record", changes: [renewed(own, claimed, own.payload)] }
+  return { kind: "record", changes: [updateOf(own, claimed, own.payload)] }
 }
 
-const renewed = (row: AppliedRow, { pk, life }: Claimed, payload: string | null): RowChange => ({
+/** The change by which a delivery becomes the last to have written a row. */
+const updateOf = (row: AppliedRow, { pk, life }: Claimed, payload: string | null): RowChange => ({
   kind: "update",
   row,
   next: { pk, life: life!, payload },
@@ -127,18 +129,18 @@ const readPayment = Effect.fnUntraced(function* (
 })
 
 /** The change that gives a payment this record. */
-const recording = (
+const recordChange = (
   claimed: Claimed,
   { record, recordId }: KnownPayment,
   { action, key }: RowId,
   standing: PaymentRecord["standing"],
 ): RowChange => {
   const payload = JSON.stringify({ applied: { action, key }, standing } satisfies PaymentRecord)
-  return record ? renewed(record, claimed, payload) : { kind: "insert", row: { ...rowOf(claimed, recordId), payload } }
+  return record ? updateOf(record, claimed, payload) : { kind: "insert", row: { ...rowOf(claimed, recordId), payload } }
 }
 
 /** The step of a canonical match of a payment. */
-const reportStep = (claimed: Claimed, payment: KnownPayment, database: number, now: number): Step => {
+const paymentMatchStep = (claimed: Claimed, payment: KnownPayment, database: number, now: number): Step => {
   const { applied, own, ownId } = payment
   const match: StandingMatch = {
     database,
@@ -147,7 +149,7 @@ const reportStep = (claimed: Claimed, payment: KnownPayment, database: number, n
     pk: claimed.pk,
     recordedAt: now,
   }
-  const recorded = recording(claimed, payment, applied ?? ownId, { ...payment.standing, [claimed.matchId!]: match })
+  const recorded = recordChange(claimed, payment, applied ?? ownId, { ...payment.standing, [claimed.matchId!]: match })
   if (own === undefined) {
     if (applied !== undefined) return { kind: "record", changes: [recorded] }
     return { kind: "run", source: claimed, changes: [recorded, { kind: "insert", row: rowOf(claimed, ownId) }] }
@@ -155,7 +157,7 @@ const reportStep = (claimed: Claimed, payment: KnownPayment, database: number, n
   // The match may have been applied before it had a payment. Beside another applied match, that counts twice.
   if (applied !== undefined && !isSameRow(applied, own)) return revert(claimed, own, recorded)
   const payload = JSON.stringify({ payment_id: payment.id, ...JSON.parse(own.payload!) })
-  return { kind: "record", changes: [recorded, renewed(own, claimed, payload)] }
+  return { kind: "record", changes: [recorded, updateOf(own, claimed, payload)] }
 }
 
 /**
@@ -179,20 +181,20 @@ const outlasts = Effect.fnUntraced(function* (
 })
 
 /** The step of the retraction of a payment's match. */
-const retractionStep = Effect.fnUntraced(function* (
+const paymentRetractionStep = Effect.fnUntraced(function* (
   claimed: Claimed,
   payment: KnownPayment,
   running: Running,
 ): Effect.fn.Return<Step, Error> {
   const { record, applied, own, standing } = payment
-  if (record === undefined || applied === undefined) return matchStep(claimed, own)
+  if (record === undefined || applied === undefined) return stepWithoutPayment(claimed, own)
   // If a later life without a payment counts by itself, this life must still leave the payment.
   if (own !== undefined && !isSameRow(own, applied) && !isLater(own, claimed)) return revert(claimed, own)
   if (isLater(standing[claimed.matchId!], claimed)) return SKIP
   const others = Object.entries(standing).filter(([id]) => id !== claimed.matchId)
   const left = yield* Effect.filter(others, (other) => outlasts(other, claimed, running))
   if (left.length === 0) return revert(claimed, applied, { kind: "delete", row: record })
-  return { kind: "record", changes: [recording(claimed, payment, applied, Object.fromEntries(left))] }
+  return { kind: "record", changes: [recordChange(claimed, payment, applied, Object.fromEntries(left))] }
 })
 
 /** Decides what a delivery does. Any other action than `whileStanding` simply runs. */
@@ -206,8 +208,8 @@ export const stepOf = Effect.fnUntraced(function* (job: Job, running: Running): 
   const own = job.applied.find(({ key }) => key === claimed.matchId)
   // The lives of a match differ if its selector has gained or lost the payment between them.
   const id = job.payment ?? (own && paymentIdIn(own))
-  if (id === undefined) return matchStep(claimed, own)
+  if (id === undefined) return stepWithoutPayment(claimed, own)
   const payment = yield* readPayment(job, id, own, running)
-  if (claimed.kind === "retracted") return yield* retractionStep(claimed, payment, running)
-  return reportStep(claimed, payment, running.databaseId, yield* Clock.currentTimeMillis)
+  if (claimed.kind === "retracted") return yield* paymentRetractionStep(claimed, payment, running)
+  return paymentMatchStep(claimed, payment, running.databaseId, yield* Clock.currentTimeMillis)
 })

@@ -161,6 +161,7 @@ export class AttemptBatch {
     return generationsOf(this.#context.owned.storage)
   }
 
+  /** What a receiver needs to count an envelope's payments once, or undefined if it concerns none. */
   paymentsOf(envelope: Envelope): Delivery["payments"] {
     const { databaseId: database } = this.#context.owned.storage
     if (reportsPayment(envelope)) return { database }
