@@ -170,14 +170,18 @@ export class RangesAhead {
     yield* this.#fill(routing)
     const piece = this.#pieces[0] ?? this.#add(from, yield* this.#nodes.preferred, yield* routing)
     const begun = yield* Clock.currentTimeMillis
-    while (piece.state === "asked") {
-      if (this.#defect !== null) return yield* Effect.failCause(this.#defect)
-      this.#answered.closeUnsafe()
-      yield* this.#answered.await
-    }
-    const waited = (yield* Clock.currentTimeMillis) - begun
-    // Let the consumer process the previous range before the next one is parsed.
-    yield* Effect.yieldNow
+    let waited: number
+    do {
+      while (isAsked(piece)) {
+        if (this.#defect !== null) return yield* Effect.failCause(this.#defect)
+        this.#answered.closeUnsafe()
+        yield* this.#answered.await
+      }
+      waited = (yield* Clock.currentTimeMillis) - begun
+      // Let the consumer process the previous range before the next one is parsed.
+      yield* Effect.yieldNow
+      // Meanwhile, a refused range may have gone to another node, whose answer must be awaited.
+    } while (isAsked(piece))
     const contents = yield* this.#contents(piece)
     this.#pieces.shift()
     this.#held -= piece.bytes
@@ -409,6 +413,8 @@ export class RangesAhead {
       this.#window = Math.max(MIN_WINDOW, this.#window - 1)
   }
 }
+
+const isAsked = ({ state }: Piece): boolean => state === "asked"
 
 /** Why a request failed; null if it did not, or for a defect. */
 const failureOf = (exit: Exit.Exit<unknown, RpcFailure>): RpcFailure | null => {
