@@ -134,7 +134,7 @@ export const makeOperatorSteps = (scene: Scene, server: Server, ledger: Ledger, 
     server.stored = takenOver === null ? networks : [...networks, ...later]
     if (!isNewGeneration) return
     // Taking over keeps the list and the books. Only a network that was deleted after the backup starts a new generation.
-    if (takenOver !== null) return oracle.noteNewNetwork("beside the first")
+    if (takenOver !== null) return
     // A network that the backup lacks sends no reset, so the manual has receivers check its matches themselves.
     if (later.length > 0) oracle.excuseOrphans()
     noteLoss?.(networks.length)
