@@ -5,6 +5,7 @@ import type { WithAwaitables } from "../plugin/contract/hook.ts"
 import type { TypedMonitor } from "../plugin/typed-monitor.ts"
 import type { MatchState } from "../storage/events.ts"
 import type { InvalidPayload } from "./error.ts"
+import type { EventKey } from "./event-identity.ts"
 import type { EmittedEvent, EventType } from "./event-type.ts"
 import type { MatchEvent, MatchOf } from "./match.ts"
 import type { Operation } from "./provider.ts"
@@ -51,6 +52,12 @@ export interface MatchStates {
   readonly state: (matchId: string) => Effect.Effect<MatchState | null, MatchStateUnavailable>
 }
 
+/** The options of an action's `emit`. */
+export interface RunEmitOptions extends EventKey {
+  /** The new event's tenant. Only used if the current event has none. */
+  readonly tenant?: string
+}
+
 /** The argument of an action's `run`. */
 export interface ActionContext<On = Subscription, Ops extends Operations = Operations> {
   readonly event: EventOf<On>
@@ -67,10 +74,7 @@ export interface ActionContext<On = Subscription, Ops extends Operations = Opera
   readonly emit: <Name extends string, A>(
     type: EventType<Name, A>,
     payload: A,
-    options?: {
-      /** The new event's tenant. Only used if the current event has none. */
-      readonly tenant?: string
-    },
+    options?: RunEmitOptions,
   ) => Effect.Effect<void, InvalidPayload>
   readonly matches: MatchStates
   /** The declared operations. Calls run one at a time and are recorded. A rerun gets the recorded results. */
@@ -94,7 +98,7 @@ export interface AsyncActionContext<On = Subscription, Ops extends Operations = 
   readonly emit: <Name extends string, A>(
     type: EventType<Name, A>,
     payload: A,
-    options?: { readonly tenant?: string },
+    options?: RunEmitOptions,
   ) => Promise<void>
   readonly matches: { readonly state: (matchId: string) => Promise<MatchState | null> }
   readonly calls: {

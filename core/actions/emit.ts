@@ -1,11 +1,12 @@
-import { randomUUID } from "node:crypto"
 import type { EntityManager } from "@mikro-orm/core"
-import { Clock, Effect, Predicate } from "effect"
+import { Clock, Effect, Predicate, Schedule } from "effect"
+import { backoffSchedule } from "../base/backoff.ts"
 import type { DatabaseClient } from "./client/client.ts"
 import { clientFailed } from "./client/failure.ts"
 import { type JoinedRun, joinedRun } from "./client/mikro-orm.ts"
 import { findReach, sessionThrough } from "./client/session.ts"
 import { EmitRefused, type InvalidPayload } from "./error.ts"
+import { type EventKey, identifyEvent } from "./event-identity.ts"
 import type { EventType } from "./event-type.ts"
 import { writerOf } from "./payload.ts"
 import type { Registry } from "./registry.ts"
@@ -13,13 +14,14 @@ import type { Runner } from "./runner/runner.ts"
 import { currentTraceparent, spanOf } from "./runner/trace.ts"
 import { currentRun } from "./staging/contexts.ts"
 import type { StoreFailed } from "./store/error.ts"
+import { isKeyHeld, warnOfRepeats, writeOnce, writeOnceShared } from "./store/event-keys.ts"
 import { storeFailed } from "./store/failure.ts"
-import { type NewEvent, writeEvents } from "./store/outbox.ts"
-import { sessionIn } from "./store/session.ts"
+import type { NewEvent } from "./store/outbox.ts"
+import { type Session, sessionIn } from "./store/session.ts"
 import type { Store } from "./store/store.ts"
 import type { Kind } from "./store/transactions.ts"
 
-export interface EmitOptions {
+export interface EmitOptions extends EventKey {
   /** The event's tenant. Actions that receive the event see only that tenant's entities. Default: none. */
   readonly tenant?: string
   /** An EntityManager of the store with an open transaction. The event commits with that transaction. */
@@ -32,24 +34,50 @@ export interface EmitOptions {
   readonly traceparent?: string | null | undefined
 }
 
-/** Emits an event of the host program and returns its id. */
+/** Emits an event of the host program and returns its id. A repeat of a key returns the id of the first event. */
 export type Emit = <Name extends string, A>(
   type: EventType<Name, A>,
   payload: A,
   options?: EmitOptions,
 ) => Effect.Effect<string, InvalidPayload | EmitRefused | StoreFailed>
 
-const emits: Kind<{ readonly event: NewEvent; readonly now: number }> = {
-  operation: "emit an event",
-  each: (session, { event, now }) => writeEvents(session, [event], now),
-  canCombine: () => true,
-  combined: (session, all) =>
-    writeEvents(
-      session,
-      all.map(({ event }) => event),
-      all.at(-1)!.now,
-    ),
+/** An event on its way into the store's next shared transaction. */
+interface QueuedEvent {
+  readonly event: NewEvent
+  readonly now: number
+  isChangedRepeat: boolean
 }
+
+const writeQueued = async (session: Session, all: ReadonlyArray<QueuedEvent>): Promise<void> => {
+  const events = all.map(({ event }) => event)
+  const changed = await writeOnceShared(session, events, all.at(-1)!.now)
+  for (const queued of all) queued.isChangedRepeat = changed.includes(queued.event)
+}
+
+const emits: Kind<QueuedEvent> = {
+  operation: "emit an event",
+  each: (session, queued) => writeQueued(session, [queued]),
+  canCombine: () => true,
+  combined: writeQueued,
+}
+
+/** How an emit waits for the transaction that holds its key. The wait ends, because that may be its caller's transaction. */
+const whileKeyHeld = backoffSchedule(10, 1_000).pipe(Schedule.jittered, Schedule.upTo({ duration: "30 seconds" }))
+
+const KEY_HELD =
+  "an open transaction has emitted the same key; try again when it has ended, or pass it as { client, tx } or { em }"
+
+/** Writes an event that commits by itself. */
+const emitAlone = Effect.fnUntraced(function* (written: Store, event: NewEvent, now: number) {
+  const queued = { event, now, isChangedRepeat: false }
+  const write = written.writeOf(emits, queued)
+  if (!event.isKeyed) return yield* write
+  yield* write.pipe(
+    Effect.retry({ while: isKeyHeld, schedule: whileKeyHeld }),
+    Effect.mapError((error) => (isKeyHeld(error) ? new EmitRefused({ type: event.type, reason: KEY_HELD }) : error)),
+  )
+  if (queued.isChangedRepeat) yield* warnOfRepeats([event])
+})
 
 /**
  * Writes an event in a transaction of the program's client. It cannot be interrupted, because a statement could then follow
@@ -68,17 +96,23 @@ const emitThroughClient = Effect.fnUntraced(function* (
   const reach = yield* findReach(written, client, tx)
   if ("problem" in reach) return yield* refused(`its client ${reach.problem}. ${reach.advice}`)
   return yield* Effect.tryPromise({
-    try: () => writeEvents(sessionThrough(client, tx, reach.schema), [event], now),
+    try: () => writeOnce(sessionThrough(client, tx, reach.schema), [event], now),
     catch: (cause) => clientFailed(written.name, "emit an event", cause),
-  })
+  }).pipe(Effect.flatMap(warnOfRepeats))
 }, Effect.uninterruptible)
 
-/** Writes an event at once in the transaction of a run, so that a savepoint can roll it back. It inherits the run's tenant. */
+/** Writes an event at once in the transaction of a run, so that a savepoint can roll it back. */
 const emitInRun = ({ store, session, cause }: JoinedRun, event: NewEvent, now: number) =>
   Effect.tryPromise({
-    try: () => writeEvents(session, [{ ...event, tenant: cause.tenant ?? event.tenant, depth: cause.depth + 1 }], now),
+    try: () => writeOnce(session, [{ ...event, depth: cause.depth + 1 }], now),
     catch: (error) => clientFailed(store.name, "emit an event", error),
-  }).pipe(Effect.uninterruptible)
+  }).pipe(Effect.flatMap(warnOfRepeats), Effect.uninterruptible)
+
+/** The current run, if `em` stands for its action's manager. */
+const stagedRunOf = (em: EntityManager | undefined) => {
+  const run = currentRun()
+  return run !== undefined && run.phase !== "writing" && em?.getContext(false) === run.em ? run : undefined
+}
 
 const WITHOUT_EM = ". Without em, the event commits even if your writes roll back"
 
@@ -90,8 +124,8 @@ const emitThroughManager = Effect.fnUntraced(function* (
   em: EntityManager,
 ) {
   const refused = (reason: string) => new EmitRefused({ type: event.type, reason })
-  const run = currentRun()
-  if (run !== undefined && run.phase !== "writing" && em.getContext(false) === run.em) {
+  const run = stagedRunOf(em)
+  if (run !== undefined) {
     if (run.phase === "ended")
       return yield* refused(
         run.noteRefused("the run of its action has ended; await emit, and stay within the action's timeoutMs"),
@@ -105,10 +139,10 @@ const emitThroughManager = Effect.fnUntraced(function* (
   if (!em.isInTransaction())
     return yield* refused(`its em is not in a transaction; emit within em.transactional, or omit em${WITHOUT_EM}`)
   return yield* Effect.tryPromise({
-    try: () => writeEvents(sessionIn(em, written.database), [event], now),
+    try: () => writeOnce(sessionIn(em, written.database), [event], now),
     catch: (cause) => storeFailed(written.name, "emit an event", cause),
-  })
-})
+  }).pipe(Effect.flatMap(warnOfRepeats))
+}, Effect.uninterruptible)
 
 /** The event types that were emitted without a subscriber. */
 const typesWithoutSubscriber = new WeakSet<object>()
@@ -119,19 +153,22 @@ const MISPLACED_TRANSACTION_KEYS = ["transaction", "trx", "query", "$queryRaw", 
 export const makeEmit = (written: Store, registry: Registry, runner: Runner): Emit =>
   Effect.fnUntraced(
     function* (type, payload, options = {}) {
-      const { tenant, em, client, tx } = options
+      const { key, em, client, tx } = options
       if (
         client === undefined &&
         em === undefined &&
-        MISPLACED_TRANSACTION_KEYS.some((key) => Predicate.hasProperty(options, key))
+        MISPLACED_TRANSACTION_KEYS.some((name) => Predicate.hasProperty(options, name))
       )
         return yield* new EmitRefused({ type: type.name, reason: "pass its transaction as { client, tx } or { em }" })
+      const run = joinedRun(tx ?? em)
+      const tenantOfRun = run?.store === written ? run.cause.tenant : stagedRunOf(em)?.limit?.tenant
+      const tenant = tenantOfRun ?? options.tenant ?? null
       const event: NewEvent = {
-        id: randomUUID(),
+        ...(yield* identifyEvent(type.name, tenant, key)),
         type: type.name,
         version: type.version,
         payload: yield* Effect.fromResult(writerOf(type)(payload)),
-        tenant: tenant ?? null,
+        tenant,
         traceparent: yield* currentTraceparent,
         depth: 0,
         actions: registry.subscribers(type.name),
@@ -143,13 +180,12 @@ export const makeEmit = (written: Store, registry: Registry, runner: Runner): Em
         )
       }
       const now = yield* Clock.currentTimeMillis
-      const run = joinedRun(tx ?? em)
       if (run?.store === written) yield* emitInRun(run, event, now)
       else if (client !== undefined || tx !== undefined) yield* emitThroughClient(written, event, now, options)
       else if (em !== undefined) yield* emitThroughManager(written, event, now, em)
       else {
         currentRun()?.reports.outsideWrite("the runtime's emit, instead of the action's")
-        yield* written.writeOf(emits, { event, now })
+        yield* emitAlone(written, event, now)
       }
       yield* client === undefined && em === undefined ? runner.wake : runner.expectCommit
       return event.id

@@ -1,14 +1,14 @@
 import { OptimisticLockError } from "@mikro-orm/core"
-import type { Effect } from "effect"
+import { Effect } from "effect"
 import { insertRows, type NewRow } from "../staging/inserts.ts"
 import { changedRows, findStale } from "../staging/stale.ts"
 import type { Staging } from "../staging/staging.ts"
 import { writeChanges } from "../store/applied.ts"
 import { holdDeliveries, Lost, succeedAll } from "../store/deliveries.ts"
 import type { StoreFailed } from "../store/error.ts"
+import { type ChangedRepeats, warnOfRepeats, writeOnceShared } from "../store/event-keys.ts"
 import { lockRows } from "../store/lock-rows.ts"
 import { inOneTrip } from "../store/one-trip.ts"
-import { writeEvents } from "../store/outbox.ts"
 import { AlreadyHandled, endNumbers, holdNumbers, Overtaken, readHandled, recordHandled } from "../store/records.ts"
 import type { Store } from "../store/store.ts"
 import type { Kind } from "../store/transactions.ts"
@@ -28,6 +28,7 @@ interface Ending extends RunRecords {
   readonly rows: ReadonlyArray<string>
   /** Whether the run wrote or emitted anything. */
   wrote: boolean
+  changedRepeats: ChangedRepeats
 }
 
 const pksOf = (endings: ReadonlyArray<Ending>): ReadonlyArray<number> =>
@@ -77,7 +78,7 @@ const endings: Kind<Ending> = {
     const { staging, emitted, changes, now } = ending
     await writeChanges(session, changes)
     const changed = await staging.flush(session)
-    await writeEvents(session, emitted, now)
+    ending.changedRepeats = await writeOnceShared(session, emitted, now)
     ending.wrote = changed || changes.length + emitted.length > 0
   },
   canCombine: ({ inserts }) => inserts !== null,
@@ -92,12 +93,15 @@ const endings: Kind<Ending> = {
       session,
       all.flatMap(({ inserts }) => inserts!),
     )
-    await writeEvents(
+    const repeats = await writeOnceShared(
       session,
       all.flatMap(({ emitted }) => emitted),
       now,
     )
-    for (const ending of all) ending.wrote = ending.changes.length + ending.inserts!.length + ending.emitted.length > 0
+    for (const ending of all) {
+      ending.wrote = ending.changes.length + ending.inserts!.length + ending.emitted.length > 0
+      ending.changedRepeats = repeats.filter((event) => ending.emitted.includes(event))
+    }
   },
   finish: async (session, all) => {
     const { now } = all[0]!
@@ -127,5 +131,6 @@ export const commitStaged = (
   const ofPayment = job.payment === undefined ? [] : [job.payment]
   const rows = written.database === "postgres" ? [...changedRows(staging.em), ...ofPayment] : []
   const own = job.store === written
-  return written.writeOf(endings, { ...records, job, written, inserts, own, staging, rows, wrote: false })
+  const ending: Ending = { ...records, job, written, inserts, own, staging, rows, wrote: false, changedRepeats: [] }
+  return Effect.flatMap(written.writeOf(endings, ending), () => warnOfRepeats(ending.changedRepeats))
 }

@@ -10,7 +10,7 @@ import { codeOf } from "../../storage/error.ts"
 import { statementOf } from "../store/applied.ts"
 import { SUCCEED_HELD } from "../store/deliveries.ts"
 import { StoreFailed } from "../store/error.ts"
-import { writeEvents } from "../store/outbox.ts"
+import { type ChangedRepeats, warnOfRepeats, writeOnce } from "../store/event-keys.ts"
 import { Overtaken, readHandled } from "../store/records.ts"
 import type { Session, Value } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
@@ -74,9 +74,10 @@ export const commitThroughClient = Effect.fnUntraced(function* (
   records: RunRecords,
 ): Effect.fn.Return<void, StoreFailed> {
   const isOwn = job.store === written
+  let changedRepeats: ChangedRepeats = []
   const lastStatements = async () => {
     await recordRun(session, job, isOwn, records)
-    await writeEvents(session, records.emitted, records.now)
+    changedRepeats = await writeOnce(session, records.emitted, records.now)
   }
   const failed = (cause: unknown) =>
     clientFailed(written.name, OPERATION, codeOf(databaseErrorIn(cause)) === ABORTED ? new Error(SWALLOWED) : cause)
@@ -88,6 +89,7 @@ export const commitThroughClient = Effect.fnUntraced(function* (
     // The program's connections may wait for a silent server for ever. The handled record tells a rerun what happened.
     Effect.timeoutOrElse({ duration: timeoutMs + CONNECTION_WAIT_MS, orElse: unanswered }),
   )
+  yield* warnOfRepeats(changedRepeats)
   if (isOwn || isConfirmed) return
   // After a failed statement, PostgreSQL answers a commit by rolling back, which some clients report as a success.
   const handled = yield* written.read("read delivery records", (own) => readHandled(own, [job.run.key]))

@@ -1,9 +1,9 @@
-import { randomUUID } from "node:crypto"
 import { Clock, type Context, Effect, type Exit, Schema } from "effect"
 import { replaceMessage } from "../../base/replace-message.ts"
 import { deliveryId, gateFieldsOf } from "../../model/sink-event.ts"
 import type { Action, ActionContext, EventOf, Subscription } from "../action.ts"
-import type { MatchStates } from "../context.ts"
+import type { MatchStates, RunEmitOptions } from "../context.ts"
+import { identifyEvent } from "../event-identity.ts"
 import type { EventType } from "../event-type.ts"
 import { writerOf } from "../payload.ts"
 import type { Claimed } from "../store/claim.ts"
@@ -63,16 +63,17 @@ export const eventOf = (subscription: Subscription, claimed: Claimed, payload: u
 
 const emitter =
   (claimed: Claimed, subscribers: Environment["subscribers"], emitted: Array<NewEvent>) =>
-  <A>(type: EventType<string, A>, payload: A, options: { readonly tenant?: string } = {}) =>
+  <A>(type: EventType<string, A>, payload: A, options: RunEmitOptions = {}) =>
     Effect.gen(function* () {
       const text = yield* Effect.fromResult(writerOf(type)(payload))
+      // An action cannot emit for another tenant.
+      const tenant = claimed.tenant ?? options.tenant ?? null
       emitted.push({
-        id: randomUUID(),
+        ...(yield* Effect.orDie(identifyEvent(type.name, tenant, options.key))),
         type: type.name,
         version: type.version,
         payload: text,
-        // An action cannot emit for another tenant.
-        tenant: claimed.tenant ?? options.tenant ?? null,
+        tenant,
         traceparent: yield* currentTraceparent,
         depth: claimed.depth + 1,
         actions: subscribers(type.name),
@@ -121,8 +122,7 @@ export const runAction = Effect.fnUntraced(function* (
     Effect.provideContext(services),
     Effect.exit,
   )
-  for (const joined of writes.joinedEvents)
-    emitted.push({ ...joined, tenant: claimed.tenant ?? joined.tenant, depth: claimed.depth + 1 })
+  for (const joined of writes.joinedEvents) emitted.push({ ...joined, depth: claimed.depth + 1 })
   const ms = (yield* Clock.currentTimeMillis) - began
   return { exit, verdict: yield* runCalls.finish(exit), emitted, ms }
 })

@@ -4,6 +4,8 @@ import { places, type Session } from "./session.ts"
 
 export interface NewEvent {
   readonly id: string
+  /** Whether its id follows from a key, and so may have been emitted before. */
+  readonly isKeyed: boolean
   readonly type: string
   readonly version: number
   /** Its payload's JSON. */

@@ -1,6 +1,7 @@
 import { describe } from "@effect/vitest"
 import type { Effect, Scope } from "effect"
 import { calls } from "./contract/calls.ts"
+import { keys } from "./contract/keys.ts"
 import { managers } from "./contract/managers.ts"
 import { many } from "./contract/many.ts"
 import { matches } from "./contract/matches.ts"
@@ -30,6 +31,7 @@ const parts = {
   sharing,
   standing,
   payments,
+  keys,
 }
 
 /**

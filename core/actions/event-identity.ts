@@ -1,0 +1,37 @@
+import { hash, randomUUID } from "node:crypto"
+import { Effect } from "effect"
+import { EmitRefused } from "./error.ts"
+import type { NewEvent } from "./store/outbox.ts"
+
+/** The option of `emit` that makes it safe to repeat. */
+export interface EventKey {
+  /**
+   * The name of the request or payout that the event stands for. Only the first emit of a type, tenant and key stores an
+   * event, however late a repeat comes. The repeat's other writes still commit, so debit in the event's action.
+   *
+   * @example
+   * await app.emit(WithdrawalRequested, withdrawal, { key: `${customer}:${requestId}` })
+   */
+  readonly key?: string
+}
+
+const describeKey = (key: unknown): string => (key === "" ? "empty" : key === null ? "null" : `of type ${typeof key}`)
+
+/**
+ * Gives a new event its id. That of a keyed event is a hash, so a repeat knows it without a lookup, and no database sees
+ * the key's text. The hash must never change, or every earlier request could be paid again.
+ */
+export const identifyEvent = (
+  type: string,
+  tenant: string | null,
+  key: unknown,
+): Effect.Effect<Pick<NewEvent, "id" | "isKeyed">, EmitRefused> => {
+  if (key === undefined) return Effect.sync(() => ({ id: randomUUID(), isKeyed: false }))
+  if (typeof key !== "string" || key === "") {
+    const reason = `its key must be a string that is not empty, such as the id of the request, but it is ${describeKey(key)}`
+    return Effect.fail(new EmitRefused({ type, reason }))
+  }
+  const digits = hash("sha256", JSON.stringify([type, tenant, key]), "hex")
+  // Programs may rely on ids being UUIDs of version 4.
+  return Effect.succeed({ id: digits.replace(/(.{8})(.{4})(.{3})(.{3})(.{12}).*/, "$1-$2-4$3-8$4-$5"), isKeyed: true })
+}
