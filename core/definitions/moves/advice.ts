@@ -109,5 +109,7 @@ export const unfinalWarnings = (moves: ReadonlyArray<Move>): ReadonlyArray<strin
 export const gapText = ({ entry, network, sinks, past, unfinalAfter }: Move): string => {
   const from = nextOf(unfinalAfter ?? past.readTo)
   const command = `blockwatcher backfill ${idOf(entry)} --from ${from}${sinks.map((sink) => ` --sink ${sink}`).join("")}`
-  return `monitor "${idOf(entry)}" misses the blocks from ${nextOf(past.readTo)} on that network "${network.id}" has passed${unfinalAfter ? ", and what a reorg puts into the blocks before" : ""}. To get their matches, run \`${command}\``
+  return unfinalAfter === null
+    ? `monitor "${idOf(entry)}" misses the blocks from ${from} on that network "${network.id}" has passed. To get their matches, run \`${command}\``
+    : `network "${network.id}" has not read the blocks from ${from} on for monitor "${idOf(entry)}", and a reorg can change what its former network found in them. Once they are final, run \`${command}\``
 }

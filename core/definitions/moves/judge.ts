@@ -55,7 +55,9 @@ const outcomeOf = (parts: MoveParts, set: CheckedSet, move: Move): Outcome => {
   const after = move.position.after ?? BEFORE_ALL
   if (!isAfter(past.matchedTo, after)) {
     const continues = leaves.length > 0 || catalog.seeds.moves.held.has(id)
-    return continues && isAfter(after, past.readTo) ? "Gap" : "Seamless"
+    // A network that begins right after blocks which are not final misses what a reorg puts into them.
+    const misses = move.unfinalAfter === null ? isAfter(after, past.readTo) : !isAfter(past.readTo, after)
+    return continues && misses ? "Gap" : "Seamless"
   }
   if (isForPeople(parts, set, move)) return "Messages"
   // Marks are inherited only within a chain that is known.

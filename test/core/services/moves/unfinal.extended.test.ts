@@ -45,6 +45,17 @@ describe("payments that leave a network without confirmations", () => {
     }),
   )
 
+  it.live("are a lasting fault if the old network is pruned, although no block is passed over", () =>
+    Effect.gen(function* () {
+      const { resources, release, files, pay, hasRead, faults } = yield* running
+      yield* resources.applySeeds(files("new", 5), { prune: true })
+      pay()
+      yield* hasRead("new")
+      yield* release({})
+      assert.match((yield* faults("move_unread"))[0]?.text ?? "", /are final.*--from 2 /)
+    }),
+  )
+
   it.live("are found by the backfill of the gap, if they are mined again", () =>
     Effect.gen(function* () {
       const { runtime, resources, files, chain, pay, hasRead, faults, credited } = yield* running
