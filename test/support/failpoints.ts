@@ -51,6 +51,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   advanceRecheck: [],
   prunedHistory: [],
   lastMatches: [],
+  paymentsAfter: [],
   canonicalMatches: [],
   alertSeries: [],
   seriesOf: [],

@@ -60,8 +60,10 @@ const isGap = ({ code }: SkippedRange): boolean => code === "gap"
 
 const isUnsampled = ({ code }: SkippedRange): boolean => code === "gap_unsampled"
 
-export const skippedText = ({ from, to, count, reason }: SkippedRange): string =>
-  `${from === to ? `block ${from} was` : `${count} blocks from ${from} to ${to} were`} skipped: ${reason}`
+export const skippedText = ({ from, to, count, reason, code }: SkippedRange): string =>
+  code === "edit_reorged"
+    ? reason
+    : `${from === to ? `block ${from} was` : `${count} blocks from ${from} to ${to} were`} skipped: ${reason}`
 
 const isAlike = (a: SkippedRange, b: SkippedRange): boolean => a.reason === b.reason && a.code === b.code
 

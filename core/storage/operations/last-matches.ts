@@ -1,4 +1,5 @@
 /* Reads how far the stored matches of a monitor reach. */
+import type { Cursor } from "../../model/cursor.ts"
 import { all, type Database, type Read } from "../queries.ts"
 import { indexedBy, sql } from "../sql.ts"
 
@@ -15,13 +16,23 @@ export interface LastMatchOperations {
     monitor: string,
     withPayments: string,
   ) => Read<{ readonly any: number; readonly withoutPayment: number }>
+  /** @internal Counts the canonical matches after a cursor that are payments, for each revision of a monitor. */
+  readonly paymentsAfter: (
+    network: string,
+    after: Cursor,
+  ) => Read<ReadonlyArray<{ readonly monitor: string; readonly revision: string; readonly count: number }>>
 }
 
+// An event may have a field with that name too, so the key is looked for in its place after the network.
+const WITH_PAYMENT = sql`'%"network":"' || network || '","payment_id":%'`
+
 export const lastMatchSql = {
-  // An event may have a field with that name too, so the key is looked for in its place after the network.
   lastMatches: sql`SELECT max(primary_pos), max(CASE WHEN revision <> $3
-      AND payload NOT LIKE '%"network":"' || network || '","payment_id":%' THEN primary_pos END)
+      AND payload NOT LIKE ${WITH_PAYMENT} THEN primary_pos END)
     FROM matches ${indexedBy("matches_monitor_position")} WHERE network = $1 AND monitor = $2 AND ended = 0`,
+  paymentsAfter: sql`SELECT monitor, revision, count(*) FROM matches ${indexedBy("matches_identity")}
+    WHERE network = $1 AND (primary_pos, secondary_pos) > ($2, $3) AND ended = 0 AND payload LIKE ${WITH_PAYMENT}
+    GROUP BY monitor, revision`,
 }
 
 export const lastMatchOperations = ({ read }: Database): LastMatchOperations => ({
@@ -29,5 +40,10 @@ export const lastMatchOperations = ({ read }: Database): LastMatchOperations => 
     read("lastMatches", function* () {
       const [row] = yield* all<[number | null, number | null]>(lastMatchSql.lastMatches, network, monitor, withPayments)
       return { any: row![0] ?? -1, withoutPayment: row![1] ?? -1 }
+    }),
+  paymentsAfter: (network, { primary, secondary }) =>
+    read("paymentsAfter", function* () {
+      const rows = yield* all<[string, string, number]>(lastMatchSql.paymentsAfter, network, primary, secondary)
+      return rows.map(([monitor, revision, count]) => ({ monitor, revision, count }))
     }),
 })
