@@ -9,6 +9,7 @@ import {
   type InternalQueries,
   type ListError,
   makeQueries,
+  parseId,
   type Part,
   type Queries,
   viewOf,
@@ -19,6 +20,7 @@ import { reopenRefusals, resolveIntent } from "./store/calls.ts"
 import { cancelDelivery, cancelMany, startAgain, startManyAgain } from "./store/decide.ts"
 import type { StoreFailed } from "./store/error.ts"
 import { readRecords } from "./store/records.ts"
+import { forgetRefusedRepeat } from "./store/refused-repeats.ts"
 import type { Store } from "./store/store.ts"
 import { type DeliveryRow, type DeliveryState, readDeliveries, readDelivery } from "./store/views.ts"
 import type { CallOutcome, DeliveryChange, DeliveryView, ManyOutcome, ManyRequest } from "./views.ts"
@@ -119,6 +121,8 @@ export interface Commands extends Queries, BulkCommands {
   readonly resolve: (id: string, outcome: CallOutcome) => Decision<ResultInvalid>
   /** Cancels a delivery that is not running. Its earlier effects remain. */
   readonly cancel: (id: string) => Decision
+  /** Ends the fault `action_repeat_refused` for a delivery that an operator has checked, even after its retention. */
+  readonly dismiss: (id: string) => Effect.Effect<void, DeliveryRefused | StoreFailed>
 }
 
 const refuse = (id: string, reason: string) => new DeliveryRefused({ id, reason })
@@ -176,6 +180,15 @@ export const makeCommands = (
     return (yield* decide(found, "cancel a delivery", cancelDelivery, CANCELLABLE)) ?? (yield* refuse(id, reason))
   })
 
+  const dismiss = Effect.fn("Actions.dismiss")(function* (id: string) {
+    const delivery = parseId(id)
+    const wasNamed =
+      delivery !== null &&
+      stores.some(({ name }) => name === delivery.store) &&
+      (yield* written.write("dismiss a refused repeat", (session) => forgetRefusedRepeat(session, delivery)))
+    if (!wasNamed) yield* refuse(id, "the fault action_repeat_refused does not name it, so there is nothing to dismiss")
+  })
+
   const operationsOf = (action: string) => Object.values(registry.actions.get(action)?.calls ?? {})
 
   /** Validates a call's result and encodes it for storage. */
@@ -225,5 +238,5 @@ export const makeCommands = (
     return (yield* decide(found, "resume a delivery", startAgain, ["parked"])) ?? (yield* get(id))
   })
 
-  return { ...queries, ...makeBulkCommands(parts, written, changes, wake), retry, resolve, cancel }
+  return { ...queries, ...makeBulkCommands(parts, written, changes, wake), retry, resolve, cancel, dismiss }
 }

@@ -21,6 +21,12 @@ export const deliveryKey = (store: string, { pk, event, action }: DeliveryName):
 /** The idempotency key of a delivery's call. `place` is the call's index, from 0. */
 export const callKey = (delivery: string, place: number): string => hashed(delivery, place)
 
+/** Shortens a key of 64 hex digits to a UUID of version 4, which keeps 122 of its bits. */
+export const asUuid = (key: string): string => {
+  const variant = "89ab"[Number.parseInt(key[16]!, 16) % 4]
+  return `${key.slice(0, 8)}-${key.slice(8, 12)}-4${key.slice(13, 16)}-${variant}${key.slice(17, 20)}-${key.slice(20, 32)}`
+}
+
 /** The key that replaces one under which the provider stored a failure. */
 export const nextKey = (key: string): string => hashed(key, "next")
 

@@ -32,10 +32,10 @@ import type {
 
 const LIMIT = { usual: 100, most: 1_000 }
 
-const callView = (delivery: string, { place, operation, state, key, sentAt }: RecordedCall): CallView => ({
+const callView = (delivery: string, { place, operation, state, key, givenKey, sentAt }: RecordedCall): CallView => ({
   place,
   operation,
-  key: key ?? callKey(delivery, place),
+  key: key ?? givenKey ?? callKey(delivery, place),
   state: state === "intent" || state === "done" ? state : "failed",
   sentAt,
 })
@@ -56,7 +56,7 @@ export interface Queries {
   ) => Effect.Effect<ReadonlyMap<string, ReadonlyArray<CallView>>, StoreFailed>
   /** The actions with their delivery counts in these states, with the same cap as `count`. */
   readonly overview: (states?: ReadonlyArray<DeliveryState>) => Effect.Effect<ReadonlyArray<ActionView>, StoreFailed>
-  /** The actions that keep failing, or that have applied matches and are gone. */
+  /** The actions that need an operator, for example because they keep failing. */
   readonly stuck: Effect.Effect<ReadonlyArray<StuckAction>, StoreFailed>
 }
 
@@ -93,7 +93,7 @@ export const viewOf = (store: string, { pk, ...row }: DeliveryRow): DeliveryView
   cancellable: isCancellable(row),
 })
 
-const parseId = (id: string): { readonly store: string; readonly pk: number } | null => {
+export const parseId = (id: string): { readonly store: string; readonly pk: number } | null => {
   const [, store, pk] = /^(.+):(\d{1,15})$/.exec(id) ?? []
   return store === undefined ? null : { store, pk: Number(pk) }
 }

@@ -3,8 +3,10 @@ import { Clock, Effect } from "effect"
 import { counted } from "../base/format.ts"
 import { CAUSES } from "../model/causes.ts"
 import type { Registry } from "./registry.ts"
+import { shownId } from "./runner/job.ts"
 import { readAppliers } from "./store/applied.ts"
 import type { StoreFailed } from "./store/error.ts"
+import { readRefusedRepeats } from "./store/refused-repeats.ts"
 import type { Store } from "./store/store.ts"
 import { readFailing } from "./store/views.ts"
 import type { StuckAction } from "./views.ts"
@@ -42,6 +44,41 @@ export const warnOfMissingActions = Effect.fnUntraced(
   Effect.catch(({ message }) => Effect.logWarning(`cannot check for renamed actions: ${message}`)),
 )
 
+/** How many deliveries a fault names. */
+const NAMED = 10
+
+/** The actions with refused repeats, except those of an operation that has since declared that such refusals are real. */
+const withRefusedRepeats = Effect.fnUntraced(function* (
+  stores: ReadonlyArray<Store>,
+  written: Store,
+  { actions }: Registry,
+) {
+  const stored = yield* Effect.forEach(stores, ({ name }) =>
+    written.read("read refused repeats", (session) => readRefusedRepeats(session, name)),
+  )
+  const open = stored
+    .flat()
+    .filter(
+      ({ action, operation }) =>
+        Object.values(actions.get(action)?.calls ?? {}).find(({ name }) => name === operation)?.rejectsRepeats !==
+        false,
+    )
+  return Array.from(
+    Map.groupBy(open, ({ action }) => action),
+    ([name, repeats]): StuckAction => {
+      const deliveries = repeats.slice(0, NAMED).map(({ store, pk }) => shownId(store, pk))
+      const calls = deliveries.map((id, i) => `delivery ${id} (${repeats[i]!.operation}, key ${repeats[i]!.key})`)
+      return {
+        name,
+        cause: "action_repeat_refused",
+        text: `a call counts as refused, although an earlier request with its key may have taken effect: ${calls.join(", ")}${repeats.length > NAMED ? " and more" : ""}`,
+        remedy: CAUSES.action_repeat_refused.remedy({ resource: name, deliveries }),
+        since: repeats[0]!.sentAt,
+      }
+    },
+  )
+})
+
 export const findStuck = Effect.fnUntraced(function* (
   stores: ReadonlyArray<Store>,
   written: Store,
@@ -52,6 +89,7 @@ export const findStuck = Effect.fnUntraced(function* (
   const found = (yield* undeclaredAppliers(written, registry))
     .filter(({ knownUntil }) => knownUntil <= now)
     .map(({ action }) => missing(action))
+  found.push(...(yield* withRefusedRepeats(stores, written, registry)))
   const limits = { attempts: FAILING.attempts, createdBy: Math.floor(now - FAILING.ageMs) }
   for (const name of names) {
     for (const store of stores) {

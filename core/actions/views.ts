@@ -89,10 +89,10 @@ export interface ActionView {
   readonly counts: ReadonlyArray<DeliveryCount & { readonly store: string }>
 }
 
-/** An action that keeps failing, or that has applied matches and is gone. */
+/** An action that needs an operator, for example because it keeps failing. */
 export interface StuckAction {
   readonly name: string
-  readonly cause: "action_failing" | "action_missing"
+  readonly cause: "action_failing" | "action_missing" | "action_repeat_refused"
   readonly text: string
   readonly remedy: string
   /** When the problem began, in ms since 1970, if that is known. */

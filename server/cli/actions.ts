@@ -52,6 +52,8 @@ const RESOLVE = operation(`mutation ($id: ID!, $done: Boolean!, $result: JSON) {
 
 const CANCEL = operation(`mutation ($id: ID!) { cancelActionDelivery(id: $id) { state } }`)
 
+const DISMISS = operation(`mutation ($id: ID!) { dismissRefusedRepeat(id: $id) }`)
+
 const RETRY_ALL =
   operation(`mutation ($state: ActionDeliveryState, $action: ID, $store: ID, $first: Int, $after: String) {
     retryActionDeliveries(state: $state, action: $action, store: $store, first: $first, after: $after) {
@@ -255,7 +257,24 @@ const cancel = Command.make(
   }),
 ).pipe(withHelp({ summary: "Cancels waiting, failed or parked deliveries.", examples: ["actions cancel ID"] }))
 
+const dismiss = Command.make(
+  "dismiss",
+  {
+    ids: Argument.String("ID").pipe(
+      Argument.withDescription("Delivery ids, as the fault names them."),
+      Argument.variadic({ min: 1 }),
+    ),
+    ...common,
+  },
+  ({ url, json, ids: named }) =>
+    each(json, "deliveries", named, (id) =>
+      Effect.as(send(url, DISMISS, { id: Option.some(id) }), { done: true, said: "dismissed" }),
+    ),
+).pipe(
+  withHelp({ summary: "Ends the fault of refused repeats that you have checked.", examples: ["actions dismiss ID"] }),
+)
+
 export const actions = Command.make("actions").pipe(
   Command.withDescription("Lists and repairs the deliveries to a program's actions."),
-  Command.withSubcommands([list, retry, resolve, cancel]),
+  Command.withSubcommands([list, retry, resolve, cancel, dismiss]),
 )

@@ -42,6 +42,20 @@ export interface Operation<In = any, Out = any, E = any, R = any> {
   readonly refusal?: Schema.Codec<any, any> | undefined
   /** How long the provider remembers a key. After that, an unanswered call is parked as `outcome_unknown`. */
   readonly keyLastsMs?: number | undefined
+  /**
+   * The format of new keys: 64 hex digits, which is the default, or a UUID of version 4. A call that is already recorded
+   * keeps its key.
+   */
+  readonly keyFormat?: "hex" | "uuid" | undefined
+  /**
+   * Whether the provider answers a repeated key with an error, instead of its first answer. Say that a payout's answer
+   * is lost, and its repeat gets a 400:
+   *
+   * - With `true`, the delivery is parked as `outcome_unknown`, because the first request may have paid.
+   * - With `false`, the action gets the refusal.
+   * - If this is unset, the action gets the refusal, and the fault `action_repeat_refused` names the delivery.
+   */
+  readonly rejectsRepeats?: boolean | undefined
   readonly call: (input: In, options: CallOptions) => Effect.Effect<Out, E, R>
   /**
    * Whether the provider did nothing and stored this error under the key, so that the next attempt needs another. If it
@@ -51,7 +65,7 @@ export interface Operation<In = any, Out = any, E = any, R = any> {
 }
 
 export const operationProblems = (definition: Omit<Operation, "call">): ReadonlyArray<Problem> => {
-  const { name, repeat, refusal, keyLastsMs } = definition
+  const { name, repeat, refusal, keyLastsMs, keyFormat, rejectsRepeats } = definition
   const problems = [...nameProblems(name)]
   if (!["keyed", "safe", "never"].includes(repeat)) {
     problems.push({ path: "repeat", message: `must be "keyed", "safe" or "never", not ${JSON.stringify(repeat)}` })
@@ -62,7 +76,13 @@ export const operationProblems = (definition: Omit<Operation, "call">): Readonly
   if (keyLastsMs !== undefined && !(Number.isSafeInteger(keyLastsMs) && keyLastsMs > 0)) {
     problems.push({ path: "keyLastsMs", message: "must be a positive integer" })
   }
-  for (const path of ["keyLastsMs", "needsNewKey"] as const) {
+  if (![undefined, "hex", "uuid"].includes(keyFormat)) {
+    problems.push({ path: "keyFormat", message: 'must be "hex" or "uuid"' })
+  }
+  if (![undefined, true, false].includes(rejectsRepeats)) {
+    problems.push({ path: "rejectsRepeats", message: "must be true or false" })
+  }
+  for (const path of ["keyLastsMs", "needsNewKey", "rejectsRepeats"] as const) {
     if (repeat !== "keyed" && definition[path] !== undefined) {
       problems.push({ path, message: `applies only if repeat is "keyed"; remove it` })
     }

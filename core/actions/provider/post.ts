@@ -13,7 +13,10 @@ import { causeChain, describeError } from "./reason.ts"
  * A JSON POST. It follows no redirects, and the egress policy does not apply, because the program sets the URL. The
  * action's `timeoutMs` limits it.
  */
-export interface PostDefinition<In, Out> extends Pick<Operation, "name" | "keyLastsMs"> {
+export interface PostDefinition<In, Out> extends Pick<
+  Operation,
+  "name" | "keyLastsMs" | "keyFormat" | "rejectsRepeats"
+> {
   readonly url: string
   /**
    * The effect of repeating the request. Default: `keyed`, which requires that the provider supports idempotency keys.
@@ -119,6 +122,8 @@ export const post = <In = Schema.Json, Out = Schema.Json>({
   output = Schema.Json as Schema.Codec<any>,
   headers = {},
   keyHeader = "idempotency-key",
+  keyFormat,
+  rejectsRepeats,
   keyLastsMs,
   isRefusal = ({ status }) => REFUSALS.has(status),
   needsNewKey,
@@ -189,6 +194,8 @@ export const post = <In = Schema.Json, Out = Schema.Json>({
     input,
     output,
     refusal: ProviderRefused,
+    keyFormat,
+    rejectsRepeats,
     keyLastsMs,
     call,
     ...(needsNewKey && { needsNewKey: (error) => spentKeys.has(error) }),

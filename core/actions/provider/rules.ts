@@ -1,5 +1,5 @@
 /* Decides when a call may be sent, and with which key. */
-import { nextKey } from "../keys.ts"
+import { asUuid, nextKey } from "../keys.ts"
 import { diverged, unknownOutcome, type RunVerdict } from "../runner/verdict.ts"
 import type { RecordedCall } from "../store/calls.ts"
 import type { Operation } from "./operation.ts"
@@ -50,11 +50,20 @@ export const nextStep = (
   )
 }
 
-/** The key for a call whose earlier request, if any, is recorded as `earlier`. */
-export const keyAfter = (earlier: RecordedCall | undefined, { name }: Operation, firstKey: string): string => {
-  if (earlier === undefined || earlier.key === null) return firstKey
+/**
+ * The key for a call whose earlier request, if any, is recorded as `earlier`. Only a new key takes the operation's
+ * format, because the provider would take a reformatted one for another payment.
+ */
+export const keyAfter = (
+  earlier: RecordedCall | undefined,
+  { name, repeat, keyFormat }: Operation,
+  firstKey: string,
+): string => {
+  const formatted = (key: string) => (keyFormat === "uuid" ? asUuid(key) : key)
+  if (earlier === undefined) return formatted(firstKey)
   const isSpent = earlier.state === "key_spent" || earlier.state === "refused" || earlier.operation !== name
-  return isSpent ? nextKey(earlier.key) : earlier.key
+  if (!isSpent) return earlier.key ?? earlier.givenKey ?? firstKey
+  return formatted(repeat === "keyed" && earlier.key !== null ? nextKey(earlier.key) : firstKey)
 }
 
 /**

@@ -8,7 +8,7 @@
  */
 import { STATUS_CODES } from "node:http"
 import { Cause, Predicate } from "effect"
-import { nestedFields, STATUS_NAME, statusesAmong } from "./error-fields.ts"
+import { type Field, nestedFields, STATUS_NAME, statusesAmong } from "./error-fields.ts"
 import { NothingDone } from "./error.ts"
 import { causeChain } from "./reason.ts"
 
@@ -21,6 +21,8 @@ const NOT_SENT = /^(ECONNREFUSED|ENOTFOUND|EAI_AGAIN|E(HOST|NET)UNREACH|UND_ERR_
 
 /** Statuses that say nothing about an earlier request with the same key. */
 const NOT_PROCESSED = new Set([401, 403, 404, 409, 429])
+
+const RATE_LIMITED = 429
 
 /** Statuses with which clients and proxies report that they stopped waiting. */
 const GAVE_UP = new Set([408, 499])
@@ -101,6 +103,11 @@ const isProgramsOwn = (error: unknown): boolean => {
   return error instanceof Error && !isBug && fields.length === 0
 }
 
+const describingTexts = (fields: ReadonlyArray<Field>): ReadonlyArray<string> =>
+  fields.flatMap(([name, value]) => (DESCRIBING.test(name) ? [`${value}`] : []))
+
+const saysBroken = (text: string): boolean => NO_ANSWER.test(text) || SAYS_BROKEN.test(text) || namesServerError(text)
+
 const showsRefusal = (error: unknown, repeated: boolean): boolean => {
   const chain = causeChain(error)
   if (chain.some(hasNoAnswer)) return false
@@ -111,10 +118,10 @@ const showsRefusal = (error: unknown, repeated: boolean): boolean => {
   const status = statuses[0]?.[1]
   const provesNothing = (one: number) => GAVE_UP.has(one) || (repeated && NOT_PROCESSED.has(one))
   if (status !== undefined) return !provesNothing(status)
-  const texts = fields.flatMap(([name, value]) => (DESCRIBING.test(name) ? [`${value}`] : []))
+  const texts = describingTexts(fields)
   if (texts.map(statusIn).some(provesNothing)) return false
   if (texts.some((text) => NOT_SENT.test(text))) return !repeated
-  if (texts.some((text) => NO_ANSWER.test(text) || SAYS_BROKEN.test(text) || namesServerError(text))) return false
+  if (texts.some(saysBroken)) return false
   if (repeated && texts.includes("TransportError")) return false
   return texts.some((text) => SAYS_REFUSED.test(text)) || chain.every(isProgramsOwn)
 }
@@ -127,4 +134,20 @@ export const mayBeRefusal = (cause: Cause.Cause<unknown>, repeated: boolean): bo
   const error = Cause.squash(cause)
   const parts = causeChain(error).flatMap((link) => (link instanceof AggregateError ? link.errors : []))
   return [error, ...parts].every((one) => showsRefusal(one, repeated))
+}
+
+/**
+ * Whether a repeat's failure may be the provider's rejection of a duplicate. Any failure may be, unless it shows an
+ * outage or a rate limit, after which a further repeat can still get an answer.
+ */
+export const mayBeRejection = (cause: Cause.Cause<unknown>): boolean => {
+  if (Cause.hasInterruptsOnly(cause)) return false
+  if (mayBeRefusal(cause, true)) return true
+  const error = Cause.squash(cause)
+  const fields = nestedFields(error)
+  const texts = describingTexts(fields)
+  if (error instanceof NothingDone) return false
+  const status = statusesAmong(fields)[0]?.[1] ?? texts.map(statusIn).find(Number.isInteger)
+  if (status !== undefined) return status < 500 && status !== RATE_LIMITED && !GAVE_UP.has(status)
+  return !texts.some((text) => NOT_SENT.test(text) || saysBroken(text) || text === "TransportError")
 }

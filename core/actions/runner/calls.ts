@@ -14,11 +14,13 @@ import {
 } from "../provider/outcome.ts"
 import { causeChain, describeError } from "../provider/reason.ts"
 import { hasKeyExpired, isSameCall, keyAfter, nextStep, type Request, trustsAction } from "../provider/rules.ts"
-import { mayBeRefusal } from "../provider/uncertain.ts"
+import { mayBeRefusal, mayBeRejection } from "../provider/uncertain.ts"
 import { outsideCaller } from "../staging/contexts.ts"
 import { recordCall, type RecordedCall } from "../store/calls.ts"
 import { holdNumber, Overtaken, type RunId } from "../store/records.ts"
+import { recordRefusedRepeat, type RefusedRepeat } from "../store/refused-repeats.ts"
 import type { Store } from "../store/store.ts"
+import type { Job } from "./job.ts"
 import { currentTraceparent } from "./trace.ts"
 import { diverged, RunStopped, unhandledRefusal, unknownOutcome, type RunVerdict } from "./verdict.ts"
 
@@ -46,6 +48,19 @@ const asFinal = ({ operation, call, cause }: OpenCall): RecordedCall => ({
   result: cause === null ? INTERRUPTED : encodeFailure(operation, cause),
 })
 
+/** Whether a call is a repeat, and its operation does not say how the provider answers one. */
+const isUndeclaredRepeat = ({ operation, repeated }: OpenCall): boolean =>
+  repeated && operation.repeat === "keyed" && operation.rejectsRepeats === undefined
+
+/** The repeat that an action takes for refused by going on, if an operator must check that. */
+const guessedRefusal = (open: OpenCall): RecordedCall | undefined =>
+  isUndeclaredRepeat(open) && open.call.state === "intent" && open.cause !== null && mayBeRejection(open.cause)
+    ? open.call
+    : undefined
+
+const rejectedRepeat = (call: RecordedCall, cause: Cause.Cause<unknown>): RunVerdict =>
+  unknownOutcome(call, `its repeat was rejected, perhaps as a duplicate: ${describeError(Cause.squash(cause))}`)
+
 const needsOperator = ({ operation, call }: OpenCall): boolean =>
   operation.repeat === "never" && call.state === "intent"
 
@@ -64,6 +79,7 @@ export class RunCalls {
   readonly calls: Readonly<Record<string, (input: unknown) => Effect.Effect<unknown, unknown, any>>>
   readonly #store: Store
   readonly #run: RunId
+  readonly #delivery: Pick<RefusedRepeat, "store" | "pk" | "action">
   readonly #operations: Operations
   readonly #recorded: ReadonlyArray<RecordedCall>
   readonly #mutex = Semaphore.makeUnsafe(1)
@@ -74,8 +90,9 @@ export class RunCalls {
   #verdict: RunVerdict | null
   #finished = false
 
-  constructor(store: Store, run: RunId, operations: Operations, recorded: ReadonlyArray<RecordedCall>) {
-    this.#store = store
+  constructor(written: Store, { store, claimed, run, calls: recorded }: Job, operations: Operations) {
+    this.#store = written
+    this.#delivery = { store: store.name, pk: claimed.pk, action: claimed.action }
     this.#run = run
     this.#operations = operations
     this.#recorded = recorded
@@ -100,17 +117,19 @@ export class RunCalls {
       this.#finished = true
       this.#verdict ??= Exit.isSuccess(exit) ? this.#afterSuccess() : this.#afterFailure(exit.cause)
       const open = this.#open
-      const handled = Exit.isSuccess(exit) && open !== null && open.cause !== null && mayContinueAfter(open)
-      if (this.#verdict !== null || !handled) return Effect.succeed(this.#verdict)
+      if (this.#verdict !== null || Exit.isFailure(exit) || open === null || open.cause === null)
+        return Effect.succeed(this.#verdict)
       // The commit may still conflict, and the rerun must get the same failure.
-      return Effect.map(Effect.exit(this.#record([asFinal(open)])), () => this.#verdict)
+      const handled = mayContinueAfter(open) ? [asFinal(open)] : []
+      return Effect.map(Effect.exit(this.#record(handled, guessedRefusal(open))), () => this.#verdict)
     })
   }
 
   #afterSuccess(): RunVerdict | null {
     const open = this.#open
     if (open !== null && !mayContinueAfter(open)) {
-      const isBestEffort = trustsAction(open.operation) && open.call.state === "intent"
+      const isBestEffort =
+        trustsAction(open.operation) && !open.operation.rejectsRepeats && open.call.state === "intent"
       if (!isBestEffort) return blockedBy(open)
     }
     for (const call of this.#recorded) {
@@ -141,13 +160,14 @@ export class RunCalls {
     })
   }
 
-  /** Records calls in one transaction, unless a later run has begun. */
-  #record(calls: ReadonlyArray<RecordedCall>): Effect.Effect<void> {
-    if (calls.length === 0) return Effect.void
+  /** Records calls in one transaction, unless a later run has begun. A `refusedRepeat` becomes a fault. */
+  #record(calls: ReadonlyArray<RecordedCall>, refusedRepeat?: RecordedCall): Effect.Effect<void> {
+    if (calls.length === 0 && refusedRepeat === undefined) return Effect.void
     return this.#store
       .write("record a call", async (session) => {
         await holdNumber(session, this.#run)
         for (const call of calls) await recordCall(session, this.#run.key, call)
+        if (refusedRepeat) await recordRefusedRepeat(session, { ...refusedRepeat, ...this.#delivery })
       })
       .pipe(
         Effect.retry({ while: ({ failure }) => failure !== "refused", schedule: untilStored }),
@@ -186,6 +206,7 @@ export class RunCalls {
         open.cause !== null &&
         isSameCall(open.call, request)
       if (open !== null && !isRetry && !mayContinueAfter(open)) return yield* this.#stop(blockedBy(open))
+      if (open !== null && !isRetry) yield* this.#record([], guessedRefusal(open))
       const handled = open === null ? [] : [asFinal(open)]
       if (step === "send") return yield* this.#send(request, input, isRetry ? open.call : known, handled)
       yield* this.#record(handled)
@@ -224,15 +245,16 @@ export class RunCalls {
       const { name, repeat, keyLastsMs } = operation
       const repeated = earlier?.state === "intent"
       const firstKey = callKey(this.#run.key, request.place)
-      const key = repeat === "keyed" ? keyAfter(earlier, operation, firstKey) : null
+      const key = keyAfter(earlier, operation, firstKey)
+      const keys = repeat === "keyed" ? { key } : { key: null, ...(key !== firstKey && { givenKey: key }) }
       const sentAt = repeated ? earlier.sentAt : yield* Clock.currentTimeMillis
-      const intent: RecordedCall = { ...request, operation: name, state: "intent", result: null, key, sentAt }
+      const intent: RecordedCall = { ...request, operation: name, state: "intent", result: null, ...keys, sentAt }
       const open: OpenCall = { operation, repeated, call: intent, cause: null }
       const traceparent = yield* currentTraceparent
       let sent = false
       const call = Effect.suspend(() => {
         sent = true
-        const options = { key: key ?? firstKey, headers: traceparent === null ? {} : { traceparent } }
+        const options = { key, headers: traceparent === null ? {} : { traceparent } }
         // A rerun does not repeat the call, so what the call staged in this run would be lost.
         return outsideCaller(Effect.suspend(() => operation.call(input, options)))
       })
@@ -258,10 +280,15 @@ export class RunCalls {
             return yield* this.#stop(unknownOutcome(intent, detail))
           }
           const answer = yield* Effect.exit(restore(call))
+          if (repeated && operation.rejectsRepeats && Exit.isFailure(answer)) {
+            // The call stays an intent. If it were recorded as refused, a retry would pay under a new key.
+            const isRejected = mayBeRejection(answer.cause) || (yield* outcomeOf(answer)) !== null
+            return isRejected ? yield* this.#stop(rejectedRepeat(intent, answer.cause)) : answer
+          }
           const outcome = yield* outcomeOf(answer)
           if (outcome !== null) {
             open.call = { ...intent, ...outcome }
-            yield* this.#record([open.call])
+            yield* this.#record([open.call], Exit.isFailure(answer) && isUndeclaredRepeat(open) ? intent : undefined)
           }
           return answer
         }),

@@ -90,7 +90,7 @@ export const runAction = Effect.fnUntraced(function* (
 ): Effect.fn.Return<FinishedRun> {
   const { claimed } = job
   const emitted: Array<NewEvent> = []
-  const runCalls = new RunCalls(written, job.run, action.calls, job.calls)
+  const runCalls = new RunCalls(written, job, action.calls)
   const context: Omit<ActionContext, "em"> = {
     event,
     tenant: claimed.tenant,

@@ -20,9 +20,17 @@ export interface RecordedCall {
   readonly result: string | null
   /** The current key of a `keyed` call. Null for other calls, and in rows from before keys could change. */
   readonly key: string | null
+  /** The key that a `never` or `safe` call was given, unless that is its `callKey`. */
+  readonly givenKey?: string
   /** The time of the first request that may have taken effect, in ms. */
   readonly sentAt: number
 }
+
+/** Marks a `givenKey` in the column of keys, because only a `key` allows a repeat. */
+const GIVEN = "given "
+
+const keysIn = (column: string | null): Pick<RecordedCall, "key" | "givenKey"> =>
+  column?.startsWith(GIVEN) ? { key: null, givenKey: column.slice(GIVEN.length) } : { key: column }
 
 /** The recorded calls of deliveries, by delivery key and in call order. */
 export const readCalls = async (
@@ -39,13 +47,14 @@ export const readCalls = async (
   )
   for (const { delivery, ...call } of rows) {
     if (!calls.has(delivery)) calls.set(delivery, [])
-    calls.get(delivery)!.push({ ...call, place: Number(call.place), sentAt: Number(call.sentAt) })
+    calls.get(delivery)!.push({ ...call, ...keysIn(call.key), place: Number(call.place), sentAt: Number(call.sentAt) })
   }
   return calls
 }
 
 /** Records a call, or replaces the record with the same index. */
 export const recordCall = async (session: Session, delivery: string, call: RecordedCall): Promise<void> => {
+  const key = call.givenKey === undefined ? call.key : GIVEN + call.givenKey
   await session.run(
     `insert into blockwatcher_provider_calls
         (delivery, place, operation, arguments_hash, state, result, idempotency_key, sent_at)
@@ -53,7 +62,7 @@ export const recordCall = async (session: Session, delivery: string, call: Recor
       on conflict (delivery, place) do update set operation = excluded.operation,
         arguments_hash = excluded.arguments_hash, state = excluded.state, result = excluded.result,
         idempotency_key = excluded.idempotency_key, sent_at = excluded.sent_at`,
-    [delivery, call.place, call.operation, call.argumentsHash, call.state, call.result, call.key, call.sentAt],
+    [delivery, call.place, call.operation, call.argumentsHash, call.state, call.result, key, call.sentAt],
   )
 }
 

@@ -150,6 +150,16 @@ mutation("cancelActionDelivery", {
   resolve: (args, context) => decide(context, (actions) => actions.cancel(args.id)),
 })
 
+mutation("dismissRefusedRepeat", {
+  scope: "admin",
+  type: "ID",
+  description:
+    "Ends the fault `action_repeat_refused` for a delivery, and returns its id. Check with the provider first. " +
+    "CONFLICT if the fault does not name it.",
+  args: { id },
+  resolve: (args) => Actions.use((actions) => Effect.as(actions.dismiss(args.id), args.id)),
+})
+
 mutation("cancelActionDeliveries", {
   scope: "admin",
   type: ActionDeliveriesChangedType,

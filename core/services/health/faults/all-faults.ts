@@ -115,8 +115,10 @@ const ofAction = ({ name, counts }: ActionView): ReadonlyArray<Fault> =>
     })
   })
 
-const ofStuckAction = ({ name, cause, text, since }: StuckAction): Fault =>
-  faultOf(cause, { kind: "action", resource: name, text, since })
+const ofStuckAction = ({ name, cause, text, remedy, since }: StuckAction): Fault => ({
+  ...faultOf(cause, { kind: "action", resource: name, text, since }),
+  remedy,
+})
 
 /** One fault for each action with the trouble `action_blind`, although each server that has the action reports it. */
 const ofBlindActions = (troubles: ReadonlyArray<Trouble>): ReadonlyArray<Fault> => {

@@ -1,0 +1,41 @@
+/*
+ * Remembers the deliveries whose call was refused after an unknown outcome, until an operator has checked them. Each is a
+ * row of `blockwatcher_provider_calls` under a name that is no delivery's key, so no run reads it and no sweep takes it.
+ * Its `place` holds the delivery's number, and its `result` the action.
+ */
+import { recordCall, type RecordedCall } from "./calls.ts"
+import type { Session } from "./session.ts"
+
+/** A delivery's store and number. */
+interface Delivery {
+  readonly store: string
+  readonly pk: number
+}
+
+/** A call whose refusal stands, although an earlier request with its key may have taken effect. */
+export interface RefusedRepeat extends Delivery, Pick<RecordedCall, "operation" | "key" | "sentAt"> {
+  readonly action: string
+}
+
+const listOf = (store: string): string => `refused repeats:${store}`
+
+/** How many of a store's refused repeats are read. Further ones show as these are dismissed. */
+const READ = 1_000
+
+export const recordRefusedRepeat = (session: Session, { store, pk, action, ...call }: RefusedRepeat): Promise<void> =>
+  recordCall(session, listOf(store), { ...call, place: pk, argumentsHash: "", state: "refused", result: action })
+
+/** The refused repeats among a store's deliveries, oldest first. */
+export const readRefusedRepeats = async (session: Session, store: string): Promise<ReadonlyArray<RefusedRepeat>> => {
+  const rows = await session.all<Omit<RefusedRepeat, "store">>(
+    `select place as pk, result as action, operation, idempotency_key as "key", sent_at as "sentAt"
+      from blockwatcher_provider_calls where delivery = ? order by place limit ?`,
+    [listOf(store), READ],
+  )
+  return rows.map((row) => ({ ...row, store, pk: Number(row.pk), sentAt: Number(row.sentAt) }))
+}
+
+/** Forgets a delivery's refused repeat. Returns false if it has none. */
+export const forgetRefusedRepeat = async (session: Session, { store, pk }: Delivery): Promise<boolean> =>
+  (await session.run("delete from blockwatcher_provider_calls where delivery = ? and place = ?", [listOf(store), pk])) >
+  0
