@@ -12,7 +12,11 @@ const CHUNK_BYTES = 2 ** 16
  *
  * @param check gets each chunk in turn, and returns why the file is refused, or null
  */
-export const readInput = Effect.fnUntraced(function* (path: string, check?: (chunk: Buffer) => string | null) {
+export const readInput = Effect.fnUntraced(function* (
+  path: string,
+  check?: (chunk: Buffer) => string | null,
+  maxBytes = MAX_DEFINITION_BYTES,
+) {
   const attempt = <A>(call: () => Promise<A>) =>
     Effect.tryPromise({
       try: call,
@@ -35,7 +39,7 @@ export const readInput = Effect.fnUntraced(function* (path: string, check?: (chu
     if (bytesRead === 0) return decodeText(Buffer.concat(chunks))
     const chunk = Buffer.from(buffer.subarray(0, bytesRead))
     size += bytesRead
-    const refusal = size > MAX_DEFINITION_BYTES ? tooLarge(MAX_DEFINITION_BYTES) : (check?.(chunk) ?? null)
+    const refusal = size > maxBytes ? tooLarge(maxBytes) : (check?.(chunk) ?? null)
     if (refusal !== null) return yield* failed(`${path} ${refusal}`)
     chunks.push(chunk)
   }
