@@ -164,7 +164,7 @@ export const makeEmit = (written: Store, registry: Registry, runner: Runner): Em
       const tenantOfRun = run?.store === written ? run.cause.tenant : stagedRunOf(em)?.limit?.tenant
       const tenant = tenantOfRun ?? options.tenant ?? null
       const event: NewEvent = {
-        ...(yield* identifyEvent(type.name, tenant, key)),
+        ...(yield* identifyEvent(written, type.name, tenant, key)),
         type: type.name,
         version: type.version,
         payload: yield* Effect.fromResult(writerOf(type)(payload)),

@@ -2,6 +2,7 @@ import { hash, randomUUID } from "node:crypto"
 import { Effect } from "effect"
 import { EmitRefused } from "./error.ts"
 import type { NewEvent } from "./store/outbox.ts"
+import type { Store } from "./store/store.ts"
 
 /** The option of `emit` that makes it safe to repeat. */
 export interface EventKey {
@@ -22,6 +23,7 @@ const describeKey = (key: unknown): string => (key === "" ? "empty" : key === nu
  * the key's text. The hash must never change, or every earlier request could be paid again.
  */
 export const identifyEvent = (
+  { keyPrefix = "" }: Store,
   type: string,
   tenant: string | null,
   key: unknown,
@@ -31,7 +33,7 @@ export const identifyEvent = (
     const reason = `its key must be a string that is not empty, such as the id of the request, but it is ${describeKey(key)}`
     return Effect.fail(new EmitRefused({ type, reason }))
   }
-  const digits = hash("sha256", JSON.stringify([type, tenant, key]), "hex")
+  const digits = hash("sha256", JSON.stringify([type, tenant, keyPrefix + key]), "hex")
   // Programs may rely on ids being UUIDs of version 4.
   return Effect.succeed({ id: digits.replace(/(.{8})(.{4})(.{3})(.{3})(.{12}).*/, "$1-$2-4$3-8$4-$5"), isKeyed: true })
 }

@@ -1,6 +1,7 @@
 /* Chooses the databases of a test. The program's own `storage` is never opened, and its event store only if the test names it. */
+import { randomUUID } from "node:crypto"
 import type { MikroORM } from "@mikro-orm/core"
-import { Context, Effect, Layer, Redacted, type Scope } from "effect"
+import { Effect, Layer, Redacted, type Scope } from "effect"
 import type { Action } from "../actions/action.ts"
 import { EventStore, originOf } from "../actions/event-store.ts"
 import { layerPostgres } from "../storage/postgres/layer.ts"
@@ -20,13 +21,19 @@ interface Databases {
 const CANCEL_UNFINISHED = `update blockwatcher_action_deliveries set state = 'cancelled', settled_at = ?
   where state not in ('succeeded', 'cancelled')`
 
-/** Cancels the deliveries that an earlier test has left in a store, which would otherwise run in this test, or fail it. */
+/**
+ * Cancels the deliveries that an earlier test has left in a store, which would otherwise run in this test, or fail it.
+ * The test also gets keys of its own, because those of an earlier test would drop its events.
+ */
 const withoutLeftovers = (store: StoreLayer): StoreLayer =>
-  Layer.tap(store, (opened) =>
-    Effect.promise(() =>
-      Context.get(opened, EventStore).orm.em.getConnection().execute(CANCEL_UNFINISHED, [Date.now()], "run"),
-    ),
-  )
+  Layer.effect(
+    EventStore,
+    Effect.gen(function* () {
+      const opened = yield* EventStore
+      yield* Effect.promise(() => opened.orm.em.getConnection().execute(CANCEL_UNFINISHED, [Date.now()], "run"))
+      return { ...opened, keyPrefix: randomUUID() }
+    }),
+  ).pipe(Layer.provide(store))
 
 const isInMemory = (orm: MikroORM): boolean => orm.config.get("dbName") === ":memory:"
 

@@ -62,14 +62,14 @@ export const eventOf = (subscription: Subscription, claimed: Claimed, payload: u
 }
 
 const emitter =
-  (claimed: Claimed, subscribers: Environment["subscribers"], emitted: Array<NewEvent>) =>
+  (claimed: Claimed, written: Store, subscribers: Environment["subscribers"], emitted: Array<NewEvent>) =>
   <A>(type: EventType<string, A>, payload: A, options: RunEmitOptions = {}) =>
     Effect.gen(function* () {
       const text = yield* Effect.fromResult(writerOf(type)(payload))
       // An action cannot emit for another tenant.
       const tenant = claimed.tenant ?? options.tenant ?? null
       emitted.push({
-        ...(yield* Effect.orDie(identifyEvent(type.name, tenant, options.key))),
+        ...(yield* Effect.orDie(identifyEvent(written, type.name, tenant, options.key))),
         type: type.name,
         version: type.version,
         payload: text,
@@ -94,7 +94,7 @@ export const runAction = Effect.fnUntraced(function* (
   const context: Omit<ActionContext, "em"> = {
     event,
     tenant: claimed.tenant,
-    emit: emitter(claimed, subscribers, emitted),
+    emit: emitter(claimed, written, subscribers, emitted),
     matches,
     calls: runCalls.calls as ActionContext["calls"],
   }

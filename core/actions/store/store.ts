@@ -15,6 +15,8 @@ export interface Store extends Transactions {
   readonly joinRuns?: boolean | undefined
   /** Set if the runtime has opened the connections, and has told each to wait until a commit is on disk. */
   readonly hasDurableSessions?: boolean
+  /** Precedes the key of each event. Only the test kit sets it. */
+  readonly keyPrefix?: string
   /** Makes sure that the loss of what was just written would be noticed, if the database can lose commits. */
   readonly stamp?: Effect.Effect<void, StorageError> | undefined
   /**

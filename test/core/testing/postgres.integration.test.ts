@@ -37,7 +37,7 @@ it("two tests in a row pass on the database that they name, whatever the first h
     await using app = await startTest(options, { database, crash: ["before-commit"] })
     await app.chain.emit(deposits)
     expect(await app.orm.em.fork().count(Deposit)).toBe(count)
-    await app.emit(Broken, null)
+    await app.emit(Broken, null, { key: "the same in each test" })
     await expect(app.settled()).rejects.toThrow("it is broken")
     await app.orm.em.fork().transactional((em) => app.emit(Broken, null, { em }))
   }
