@@ -73,6 +73,16 @@ export const roundTrips = (test: Test): void => {
       assert.lengthOf(transactions(COMMIT)[0]!, 2)
     }))
 
+  test("an emit without a key takes the two statements that it took in 0.9.0", (empty) =>
+    Effect.gen(function* () {
+      const { databases, transactions } = recorded(empty, "acts", ["a"])
+      const acts = Action.make({ name: "acts", on: Noted, run: () => Effect.void })
+      const { actions } = yield* start(databases, [acts], { settings: { concurrency: 0 } })
+      // The first emits may share a transaction with the writes of the start.
+      yield* Effect.replicateEffect(actions.emit(Noted, { text: "b" }), 5)
+      assert.strictEqual(Math.min(...transactions("insert into blockwatcher_events").map(({ length }) => length)), 2)
+    }))
+
   test("the new rows of runs that commit together are inserted by one statement", (empty) =>
     Effect.gen(function* () {
       const { databases, statements } = recorded(empty, "open", [..."bcde"])

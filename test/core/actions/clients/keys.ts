@@ -1,0 +1,49 @@
+import { assert } from "@effect/vitest"
+import { Effect } from "effect"
+import type { Isolation } from "../../../../core/actions/client/client.ts"
+import { Action } from "../../../../core/index.ts"
+import { wait, waitFor } from "../../../support/wait.ts"
+import { Deposited, Noted } from "../contract/fixtures.ts"
+import { countPayouts, pay, PAYOUT, repeatWarnings } from "../contract/keys.ts"
+import { start } from "../program.ts"
+import { reasonOf, storeAt } from "./contract.ts"
+import type { Ledgers } from "./fixture.ts"
+import { add, handlerFor, type Library } from "./libraries.ts"
+
+/** Checks that a key gives one event in the program's transactions and in concurrent runs, whose writes all commit. */
+export const keyThroughClient = Effect.fnUntraced(function* (
+  { open }: Ledgers,
+  library: Library,
+  isolation: Isolation,
+) {
+  const { ledger, url, balances } = yield* open(library, 10, isolation)
+  const { lines, collect } = repeatWarnings()
+  const bothRun = Promise.withResolvers<void>()
+  let runs = 0
+  const refund = Action.make({
+    name: "refund",
+    on: Noted,
+    client: ledger.client,
+    run: handlerFor(ledger, async ({ tx, event, emit }) => {
+      await add(ledger, tx, event.payload.text, 1)
+      await emit(Deposited, PAYOUT, { key: "request" })
+      await emit(Deposited, { ...PAYOUT, id: event.payload.text }, { key: "refund" })
+      if (++runs === 2) bothRun.resolve()
+      await bothRun.promise
+    }),
+  })
+  const started = yield* collect(start(storeAt(url), [refund, pay]))
+  const { actions, until } = started
+  const emit = (tx: unknown, key = "request") => actions.emit(Deposited, PAYOUT, { key, client: ledger.client, tx })
+  const rolledBack = () => ledger.transaction((tx) => Effect.andThen(emit(tx), Effect.fail("no funds")))
+  assert.strictEqual(yield* reasonOf(wait(rolledBack)), "no funds")
+  yield* wait(() => ledger.transaction((tx) => Effect.andThen(emit(tx), emit(tx))))
+  yield* wait(() => ledger.transaction((tx) => Effect.andThen(emit(tx), emit(tx, "another"))))
+  assert.strictEqual(yield* countPayouts(started), 2)
+
+  for (const text of "ab") yield* actions.emit(Noted, { text })
+  yield* until("succeeded", "refund", 2)
+  assert.deepStrictEqual(yield* balances, [1, 1])
+  assert.strictEqual(yield* countPayouts(started), 3)
+  yield* waitFor("the later run has warned", Effect.succeed(lines), ({ length }) => length > 0)
+})
