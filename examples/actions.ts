@@ -40,6 +40,7 @@ const credit = Action.make({
 const sendMail = Provider.operation({
   name: "mail.send",
   repeat: "keyed",
+  rejectsRepeats: false,
   input: Schema.Struct({ to: Schema.String, text: Schema.String }),
   output: Schema.Struct({ id: Schema.String }),
   refusal: Schema.Never,

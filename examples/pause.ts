@@ -30,6 +30,7 @@ const write = Provider.post({
   headers: { authorization: `Bearer ${RELAYER_TOKEN}`, "x-backend-wallet-address": RELAYER_WALLET },
   keyHeader: "x-idempotency-key",
   keyLastsMs: 86_400_000,
+  rejectsRepeats: false,
 })
 const PAUSE = { functionName: "function pause()", args: [] }
 const pause = Action.async({ name: "pause", on: Tripped, calls: { write }, run: ({ calls }) => calls.write(PAUSE) })

@@ -37,10 +37,12 @@ const debit = Action.async({
     await emit(Debited, payload)
   },
 })
+// For a day, this bank answers a repeated idempotency key with its first answer.
+const bank = { url: BANK_URL, keyLastsMs: 86_400_000, rejectsRepeats: false }
 const pay = Action.async({
   name: "pay",
   on: Debited,
-  calls: { payOut: Provider.post({ name: "bank.payout", url: BANK_URL, input: Amount, keyLastsMs: 86_400_000 }) },
+  calls: { payOut: Provider.post({ ...bank, name: "bank.payout", input: Amount }) },
   run: ({ em, calls, event: { payload } }) =>
     calls.payOut(payload).catch((error) => {
       if (!(error instanceof ProviderRefused)) throw error
@@ -56,4 +58,7 @@ export const exchange = await Blockwatcher.start({
   actions: [deposit, debit, pay],
   resources: { networks: [{ id: "devnet", module: "evm-rpc", config }] },
 })
+/** Requests a withdrawal. A double click sends the same `requestId`, and is paid once. */
+export const withdraw = (requestId: string, from: string, value: bigint) =>
+  exchange.emit(Withdrawal, { from, value }, { key: `${from}:${requestId}` })
 if (import.meta.main) process.once("SIGINT", exchange.stop).once("SIGTERM", exchange.stop)

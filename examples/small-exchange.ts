@@ -1,7 +1,7 @@
 import { NodeRuntime } from "@effect/platform-node"
 import { defineEntity, type EntityManager, p } from "@mikro-orm/core"
 import { Effect, Layer, Schema } from "effect"
-import { Action, Blockwatcher, EventStore, EventType, layerSqlite, Provider } from "blockwatcher"
+import { Action, Actions, Blockwatcher, EventStore, EventType, layerSqlite, Provider } from "blockwatcher"
 import evmRpc, { evmEvent } from "blockwatcher/plugins/evm-rpc"
 
 export const Account = defineEntity({
@@ -40,10 +40,12 @@ const debit = Action.make({
       yield* emit(Debited, payload)
     }),
 })
+// For a day, this bank answers a repeated idempotency key with its first answer.
+const bank = { url: BANK_URL, keyLastsMs: 86_400_000, rejectsRepeats: false }
 const pay = Action.make({
   name: "pay",
   on: Debited,
-  calls: { payOut: Provider.post({ name: "bank.payout", url: BANK_URL, input: Amount, keyLastsMs: 86_400_000 }) },
+  calls: { payOut: Provider.post({ ...bank, name: "bank.payout", input: Amount }) },
   run: ({ em, calls, event: { payload } }) =>
     calls.payOut(payload).pipe(Effect.catchTag("ProviderRefused", () => add(em, payload.from, payload.value))),
 })
@@ -56,4 +58,7 @@ export const exchange = Blockwatcher.layer({
   actions: [deposit, debit, pay],
   resources: { networks: [{ id: "devnet", module: "evm-rpc", config }] },
 })
+/** Requests a withdrawal. A double click sends the same `requestId`, and is paid once. */
+export const withdraw = (requestId: string, from: string, value: bigint) =>
+  Actions.use(({ emit }) => emit(Withdrawal, { from, value }, { key: `${from}:${requestId}` }))
 if (import.meta.main) NodeRuntime.runMain(Layer.launch(exchange))

@@ -30,21 +30,23 @@ const FOLDERS = {
 
 const programs = {
   "small-exchange": Effect.fnUntraced(function* (path: string) {
-    const { exchange, Withdrawal } = yield* Effect.promise(
+    const { exchange, Withdrawal, withdraw } = yield* Effect.promise(
       (): Promise<typeof import("../../examples/small-exchange.ts")> => import(path),
     )
     const services = yield* Layer.build(exchange)
-    const withdraw = (value: bigint) =>
+    const emit = (value: bigint) =>
       Effect.orDie(Context.get(services, Actions).emit(Withdrawal, { from: ACCOUNT, value }))
-    return { orm: Context.get(services, EventStore).orm, withdraw }
+    const click = (value: bigint) => withdraw(`${value}`, ACCOUNT, value).pipe(Effect.provide(services), Effect.orDie)
+    return { orm: Context.get(services, EventStore).orm, emit, click }
   }),
   "small-exchange-async": Effect.fnUntraced(function* (path: string) {
-    const { exchange, Withdrawal } = yield* Effect.promise(
+    const { exchange, Withdrawal, withdraw } = yield* Effect.promise(
       (): Promise<typeof import("../../examples/small-exchange-async.ts")> => import(path),
     )
     yield* Effect.addFinalizer(() => Effect.promise(exchange.stop))
-    const withdraw = (value: bigint) => Effect.promise(() => exchange.emit(Withdrawal, { from: ACCOUNT, value }))
-    return { orm: exchange.orm, withdraw }
+    const emit = (value: bigint) => Effect.promise(() => exchange.emit(Withdrawal, { from: ACCOUNT, value }))
+    const click = (value: bigint) => Effect.promise(() => withdraw(`${value}`, ACCOUNT, value))
+    return { orm: exchange.orm, emit, click }
   }),
 }
 
@@ -83,7 +85,7 @@ describe.each(["small-exchange", "small-exchange-async"] as const)("examples/%s.
         for (const units of [10n, 5n]) {
           yield* Effect.promise(() => node.emit(TOKEN, [{ topics, data: toHex(units * UNIT, { size: 32 }) }]))
         }
-        const { orm, withdraw } = yield* programs[name](join(FOLDERS[version], `${name}.ts`))
+        const { orm, emit, click } = yield* programs[name](join(FOLDERS[version], `${name}.ts`))
         const settlesAt = (units: bigint) => {
           const query = `select 1 from account where balance = '${units * UNIT}'
           and not exists (select 1 from blockwatcher_action_deliveries where state <> 'succeeded')`
@@ -98,7 +100,7 @@ describe.each(["small-exchange", "small-exchange-async"] as const)("examples/%s.
 
         bank.next(respond(503), respond(200), respond(402))
         for (const units of [3n, 2n, 8n]) {
-          yield* withdraw(units * UNIT)
+          yield* version === "today" ? Effect.replicateEffect(click(units * UNIT), 2) : emit(units * UNIT)
           yield* settlesAt(7n)
         }
         const amounts = bank.requests.map(({ body }) => BigInt(JSON.parse(body.toString()).value) / UNIT)

@@ -2,10 +2,11 @@ import { Provider } from "blockwatcher"
 import { Schema } from "effect"
 import { Bank, Booked, Order, Sent } from "./client.ts"
 
-/** Books an account movement. The bank deduplicates on the key, and declines no booking for good. */
+/** Books an account movement. The bank answers a repeated key with its first receipt, and declines no booking for good. */
 export const book = Provider.operation({
   name: "bank.book",
   repeat: "keyed",
+  rejectsRepeats: false,
   input: Order,
   output: Booked,
   refusal: Schema.Never,
