@@ -1,5 +1,5 @@
 import { Effect, Schema } from "effect"
-import { matchType, WAITS_FOR_CONFIRMATIONS } from "../storage/events.ts"
+import { MAKES_CHANGING_CALLS, matchType, WAITS_FOR_CONFIRMATIONS } from "../storage/events.ts"
 import type { Action, Subscription } from "./action.ts"
 import { DefinitionInvalid } from "./error.ts"
 import type { FormerMonitor } from "./former-monitors.ts"
@@ -29,6 +29,10 @@ export interface Registry {
 /** The event type that a subscription receives. */
 export const typeOf = (subscription: Subscription): string =>
   subscription.kind === "event" ? subscription.name : matchType(subscription.monitor)
+
+/** Whether an action has a call that changes something at its provider, such as a payout. */
+export const makesChangingCalls = ({ calls }: Action): boolean =>
+  Object.values(calls).some(({ repeat }) => repeat !== "safe")
 
 const add = (map: Map<string, Array<string>>, key: string, name: string): void => {
   map.set(key, [...(map.get(key) ?? []), name])
@@ -87,7 +91,10 @@ export const makeRegistry = Effect.fnUntraced(function* (
   }
   const typesOf = (action: string) =>
     Array.from(read.get(action)!, ([type, { onlyRetractions }]) => (onlyRetractions ? retractionsOf(type) : type))
-  const marksOf = (action: string) => (actions.get(action)!.confirmations ? [WAITS_FOR_CONFIRMATIONS] : [])
+  const marksOf = (action: string) => [
+    ...(actions.get(action)!.confirmations ? [WAITS_FOR_CONFIRMATIONS] : []),
+    ...(makesChangingCalls(actions.get(action)!) ? [MAKES_CHANGING_CALLS] : []),
+  ]
   const subscribers = new Map<string, Array<string>>()
   for (const { name, on } of all) {
     for (const subscription of on) {

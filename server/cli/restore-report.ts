@@ -48,6 +48,9 @@ function* describeConsequences(restored: Restored): Iterable<string> {
   if (restored.silences.length > 0) yield `  To end a silence, start the server and run: ${PROGRAM} silence --end ID`
 }
 
+const REWIND_REPEATS =
+  "  A rewind also repeats what receivers and actions did for all later matches, so a payout without a key is paid twice. Try it with --dry-run first."
+
 export const describeTime = (time: string): string =>
   `The backup's time is ${time}, that of its last checkpoint or change.`
 
@@ -72,6 +75,7 @@ export function* describeRestore(restored: Restored): Iterable<string> {
     yield `Warning: since the backup, a rewind, reorganisation or reset made receivers forget the matches of ${network} from block ${nextOf(after)} on.`
     yield `  To deliver them again, start the server and run: ${rewindCommand(network, after, start)}`
   }
+  if (forgotten.length > 0) yield REWIND_REPEATS
   if (isUnsafeMove) {
     yield "Warning: when this backup was made, the server was running or had not stopped cleanly. If it was running, ids would repeat:"
     yield "  before you start, move a new backup of the stopped server, or restore this one with --new-generation."
@@ -87,6 +91,7 @@ export function* describeRestore(restored: Restored): Iterable<string> {
     yield "  Resources, lists and the audit log are as in the backup. Repeat later changes: an address that was added since is not watched."
     yield `  Add such addresses with changeList, and pass ${since}, or their payments in the meantime are missed.`
     yield "  If you rewound a network after the backup, repeat that rewind, or receivers may lack the matches that it retracted."
+    if (forgotten.length === 0) yield REWIND_REPEATS
     yield "  Networks that were created after the backup get no reset. Receivers must check all their matches."
   }
   yield "  Alerts that fired after the backup may never be resolved. Before you start the server, close all open alerts at each receiver"

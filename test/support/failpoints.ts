@@ -79,6 +79,7 @@ export const stepsOf: Readonly<Record<Operation, ReadonlyArray<string>>> = {
   forgetJournalGaps: ["forgetJournalGaps"],
   matchesToRetract: [],
   prunedMonitors: [],
+  hasChangingCalls: [],
   retract: ["retract"],
   rewind: ["rewind"],
   owed: [],

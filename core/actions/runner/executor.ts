@@ -5,7 +5,7 @@ import { matchType } from "../../storage/events.ts"
 import { restoredAt } from "../../storage/generation.ts"
 import type { Action } from "../action.ts"
 import { restoredKey } from "../keys.ts"
-import { type Registry, subscribedToFormer } from "../registry.ts"
+import { makesChangingCalls, type Registry, subscribedToFormer } from "../registry.ts"
 import { areOutdated, type RowChange, writeChanges } from "../store/applied.ts"
 import { LEASE_MARGIN_MS } from "../store/claim.ts"
 import { extend, Lost } from "../store/deliveries.ts"
@@ -36,7 +36,7 @@ const mayRepeatCalls = ({ store, claimed }: Job, registry: Registry, generation:
   generation > 0 &&
   store.name === RUNTIME &&
   claimed.occurredAt <= restoredAt(generation) &&
-  registry.actions.values().some(({ calls }) => Object.values(calls).some(({ repeat }) => repeat !== "safe"))
+  registry.actions.values().some(makesChangingCalls)
 
 /** Works on a delivery. The caller must be uninterruptible, so that an interrupt becomes a result too. */
 export const execute = Effect.fnUntraced(function* (

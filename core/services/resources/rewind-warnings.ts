@@ -1,7 +1,7 @@
 import { counted } from "../../base/format.ts"
 import type { PrimaryRange } from "../../storage/operations/pruned-ranges.ts"
 
-/** Why a rewind would leave sinks with other matches than they have now. */
+/** Why a rewind would leave sinks with other matches than they have now, or repeat what actions did. */
 export type RewindCause = keyof typeof WORDINGS
 
 /** One way in which a rewind would change what sinks have, in the primaries (blocks) `from` to `to`. */
@@ -19,7 +19,7 @@ export interface RewindWarning extends PrimaryRange {
 export interface RewindPreview {
   /** How many stored matches are after the cursor. */
   readonly retracted: number
-  /** What would change for sinks. Empty if every match returns to the same sinks, as long as the chain is the same. */
+  /** What would change for sinks. Empty if every match returns to the same sinks and repeats no call, as long as the chain is the same. */
   readonly warnings: ReadonlyArray<RewindWarning>
 }
 
@@ -48,6 +48,8 @@ const WORDINGS = {
     `uses a list with values that were added later: for these too, ${matches} will be sent to ${sinks}`,
   NOT_STORED: (matches, sinks) =>
     `has matches that are no longer stored: ${matches} cannot be retracted, so ${sinks} may get them twice, or keep orphaned ones`,
+  CALLS_REPEATED: (matches, sinks) =>
+    `reaches actions, and an action calls a provider: ${matches} will be retracted and may reach ${sinks} again, which can pay twice, unless each payout was emitted with a key`,
 } satisfies Record<string, Wording>
 
 const worded = (finding: Finding): RewindWarning => {

@@ -4,6 +4,7 @@ import type { Catalog } from "../../definitions/catalog.ts"
 import { awaitSlice } from "../../history/feed/time-slices.ts"
 import { NetworkMarks } from "../../flow/lists/network-marks.ts"
 import { type Cursor, isAfter, nextOf } from "../../model/cursor.ts"
+import { OUTBOX_SINK } from "../../storage/events.ts"
 import { INHERITED, isFixed, type ListMark } from "../../storage/operations/lists.ts"
 import { covers, overlap, type PrunedHistory } from "../../storage/operations/pruned-ranges.ts"
 import type { MatchToRetract } from "../../storage/operations/rewind-preview.ts"
@@ -31,9 +32,15 @@ interface Rewind {
   /** What is pruned of each monitor's history. */
   readonly pruned: ReadonlyMap<string, PrunedHistory>
   readonly marks: ReadonlyArray<ListMark>
+  /** Whether any action has a call that is not `safe`. All count, because one can emit events for another. */
+  readonly hasChangingCalls: boolean
 }
 
 const at = (sinks: ReadonlyArray<string>, cause: RewindCause) => sinks.map((sink) => [cause, sink] as const)
+
+/** Those of a match's sinks that could repeat a call to a provider. */
+const callingSinks = ({ hasChangingCalls }: Rewind, sinks: ReadonlyArray<string>) =>
+  sinks.filter((sink) => hasChangingCalls && sink === OUTBOX_SINK)
 
 /**
  * Lists why a rewind would change what sinks have of one stored match, each cause with its sink. A cause without a sink
@@ -78,7 +85,8 @@ export const makeRewindPreview = Effect.fnUntraced(function* (backtests: Backtes
         if (match.sinks === null) continue
         retracted++
         const { monitor, cursor } = match
-        for (const [cause, sink] of changesOf(catalog, rewind, match, match.sinks)) {
+        const repeats = at(callingSinks(rewind, match.sinks), "CALLS_REPEATED")
+        for (const [cause, sink] of [...changesOf(catalog, rewind, match, match.sinks), ...repeats]) {
           const key = [monitor, cause, sink].join()
           const { from = cursor.primary, matches } = findings.get(key) ?? {}
           const sinks = sink === undefined ? [] : [sink]
@@ -177,7 +185,8 @@ export const makeRewindPreview = Effect.fnUntraced(function* (backtests: Backtes
       pruned.set(monitor, yield* storage.prunedHistory(network, monitor))
     }
     const marks = yield* storage.listMarks([network], 0, Number.MAX_SAFE_INTEGER)
-    const rewind = { network, to, pruned, marks, minted: (yield* storage.pipeline(network))?.minted ?? to }
+    const minted = (yield* storage.pipeline(network))?.minted ?? to
+    const rewind = { network, to, pruned, marks, minted, hasChangingCalls: yield* storage.hasChangingCalls() }
     const { retracted, findings } = yield* ofStored(rewind)
     const others = [...ofPruned(rewind), ...(yield* ofNewerMonitors(rewind)), ...ofLists(rewind)]
     return { retracted, warnings: toWarnings([...findings, ...others]) } satisfies RewindPreview

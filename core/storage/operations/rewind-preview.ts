@@ -3,7 +3,7 @@ import { Struct } from "effect"
 import type { Cursor } from "../../model/cursor.ts"
 import { columnsOf, computed, cursorIn, rowOf } from "../columns.ts"
 import { MatchEntity } from "../entities/rows.ts"
-import { actionOf } from "../events.ts"
+import { ACTION_GONE_AFTER_MS, actionOf, MAKES_CHANGING_CALLS } from "../events.ts"
 import { all, type Database, type Read } from "../queries.ts"
 import { indexedBy, sql } from "../sql.ts"
 import { isUnseen, recipientsOf } from "./recipients.ts"
@@ -27,6 +27,8 @@ export interface RewindPreviewOperations {
   ) => Read<ReadonlyArray<MatchToRetract>>
   /** The monitors, also deleted ones, of which rows from this primary on were pruned. */
   readonly prunedMonitors: (network: string, from: number) => Read<ReadonlyArray<string>>
+  /** Whether an action of any process has a call that is not `safe`. */
+  readonly hasChangingCalls: () => Read<boolean>
 }
 
 const m = columnsOf(MatchEntity)
@@ -43,6 +45,8 @@ export const rewindPreviewSql = {
     ORDER BY primary_pos, secondary_pos, pk LIMIT $5`,
   prunedMonitors: sql`SELECT monitor FROM pruned_matches WHERE network = $1 AND to_primary >= $2
     UNION ALL SELECT monitor FROM pruned_ranges WHERE network = $1 AND to_primary >= $2`,
+  changingCalls: sql`SELECT 1 FROM blockwatcher_known_actions
+    WHERE type = $1 AND known_until > (SELECT max(known_until) FROM blockwatcher_known_actions) - $2 LIMIT 1`,
 }
 
 export const rewindPreviewOperations = ({ read }: Database): RewindPreviewOperations => ({
@@ -63,5 +67,10 @@ export const rewindPreviewOperations = ({ read }: Database): RewindPreviewOperat
   prunedMonitors: (network, from) =>
     read("prunedMonitors", function* () {
       return [...new Set((yield* all<[string]>(rewindPreviewSql.prunedMonitors, network, from)).flat())]
+    }),
+
+  hasChangingCalls: () =>
+    read("hasChangingCalls", function* () {
+      return (yield* all(rewindPreviewSql.changingCalls, MAKES_CHANGING_CALLS, ACTION_GONE_AFTER_MS)).length > 0
     }),
 })

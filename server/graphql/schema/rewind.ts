@@ -8,7 +8,7 @@ import { CursorInput, toCursor } from "./cursor.ts"
 import { NetworkType } from "./refs.ts"
 
 const RewindCauseType = builder.enumType("RewindCause", {
-  description: "Why a rewind would leave sinks with other matches than they have now.",
+  description: "Why a rewind would leave sinks with other matches than they have now, or repeat what actions did.",
   values: {
     MONITOR_DELETED: { description: "The monitor is deleted, so its matches do not return." },
     MONITOR_DISABLED: { description: "The monitor is disabled, so its matches do not return." },
@@ -20,6 +20,7 @@ const RewindCauseType = builder.enumType("RewindCause", {
     BEFORE_EFFECTIVE_FROM: { description: "The monitor reads blocks from before it took effect." },
     LIST_GREW: { description: "Values of a list count in blocks from before they were added." },
     NOT_STORED: { description: "Matches were pruned, so they cannot be retracted and may be sent twice." },
+    CALLS_REPEATED: { description: "Actions handle the matches again, and may repeat a payout that has no key." },
   } satisfies Record<RewindCause, unknown>,
 })
 
@@ -46,7 +47,8 @@ const RewindPreviewType = builder.objectRef<RewindPreview>("RewindPreview").impl
     retracted: t.exposeInt("retracted", { description: "How many stored matches are after the cursor." }),
     warnings: t.expose("warnings", {
       type: [RewindWarningType],
-      description: "Empty if every match returns to the same sinks, as long as the chain is the same.",
+      description:
+        "Empty if every match returns to the same sinks and repeats no call, as long as the chain is the same.",
     }),
   }),
 })
