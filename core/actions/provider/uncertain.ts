@@ -8,6 +8,7 @@
  */
 import { STATUS_CODES } from "node:http"
 import { Cause, Predicate } from "effect"
+import { isKeyInUse, isRateLimit } from "./codes.ts"
 import { type Field, nestedFields, STATUS_NAME, statusesAmong } from "./error-fields.ts"
 import { NothingDone } from "./error.ts"
 import { causeChain } from "./reason.ts"
@@ -112,6 +113,7 @@ const showsRefusal = (error: unknown, repeated: boolean): boolean => {
   const chain = causeChain(error)
   if (chain.some(hasNoAnswer)) return false
   const fields = nestedFields(error)
+  if (isKeyInUse(fields) || (repeated && isRateLimit(fields))) return false
   const statuses = statusesAmong(fields)
   // Inside a 4xx, a `code` of 530 is the provider's own.
   if (statuses.some(([name, status], i) => status >= 500 && (i === 0 || /status/i.test(name)))) return false
@@ -146,7 +148,7 @@ export const mayBeRejection = (cause: Cause.Cause<unknown>): boolean => {
   const error = Cause.squash(cause)
   const fields = nestedFields(error)
   const texts = describingTexts(fields)
-  if (error instanceof NothingDone) return false
+  if (error instanceof NothingDone || isRateLimit(fields)) return false
   const status = statusesAmong(fields)[0]?.[1] ?? texts.map(statusIn).find(Number.isInteger)
   if (status !== undefined) return status < 500 && status !== RATE_LIMITED && !GAVE_UP.has(status)
   return !texts.some((text) => NOT_SENT.test(text) || saysBroken(text) || text === "TransportError")

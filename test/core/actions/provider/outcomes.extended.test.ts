@@ -156,11 +156,13 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
     assert.strictEqual(yield* retry, "succeeded")
   })
 
-  test("a transport error of a repeat says nothing about the first request", function* ({ order }) {
-    const { retry, sent } = yield* order([["lose answer", { error: { _tag: "TransportError" } }]], ({ call }) =>
-      call("plain", 0).pipe(Effect.catch(() => call("card", 1))),
-    )
-    assert.deepStrictEqual([yield* retry, sent()], ["attempts_exhausted", "plain 0 paid, plain 0"])
+  test("a transport error or rate limit of a repeat says nothing about the first request", function* ({ order }) {
+    for (const error of [{ _tag: "TransportError" }, { statusCode: 400, code: "rate_limit" }]) {
+      const { retry, sent } = yield* order([["lose answer", { error }]], ({ call }) =>
+        call("plain", 0).pipe(Effect.catch(() => call("card", 1))),
+      )
+      assert.deepStrictEqual([yield* retry, sent()], ["attempts_exhausted", "plain 0 paid, plain 0"])
+    }
   })
 
   test("a refused call may be corrected, with a new key, unless a fallback has followed it", function* ({ order }) {
@@ -273,6 +275,9 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
     loop["self"] = loop
     const unknown = [
       { code: 502 },
+      { statusCode: 409, code: "idempotency_key_in_use" },
+      { statusCode: 400, raw: { type: "idempotency_error" } },
+      { statusCode: 422, errorType: "idempotency_error" },
       { error: { status: 502 } },
       { status: 400, upstream: { status: 502 } },
       { code: 503, message: "the request was rejected" },
