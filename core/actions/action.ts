@@ -3,6 +3,7 @@ import { DeclaredConfirmations } from "../model/confirmations.ts"
 import { Retry, retryDelayMs } from "../model/policy.ts"
 import { type Problem, under } from "../model/problem.ts"
 import { decodeConfig } from "../plugin/config/decode-config.ts"
+import { noting, type OptionKeys, unknownOptions } from "../plugin/config/unknown-options.ts"
 import { ignoreRejection, isThenable } from "../plugin/guard/shape.ts"
 import type { TypedMonitor } from "../plugin/typed-monitor.ts"
 import { type DatabaseClient, ISOLATION_LEVELS } from "./client/client.ts"
@@ -85,6 +86,21 @@ interface Definition<On, Tx> {
   readonly oneAtATime?: (event: EventOf<Each<On>>) => Key
 }
 
+const SHARED_KEYS: OptionKeys<Definition<never, never>> = {
+  name: true,
+  on: true,
+  client: true,
+  retry: true,
+  timeoutMs: true,
+  confirmations: true,
+  oneAtATime: true,
+}
+
+type KeysOf<Maker extends keyof typeof Action> = OptionKeys<Parameters<(typeof Action)[Maker]>[0]>
+
+export const ACTION_KEYS: KeysOf<"make"> & KeysOf<"async"> = { ...SHARED_KEYS, calls: true, run: true }
+const STANDING_KEYS: KeysOf<"whileStanding"> = { ...SHARED_KEYS, apply: true, revert: true }
+
 const DAY_MS = 86_400_000
 
 /** No delay grows after this many attempts. */
@@ -135,6 +151,7 @@ const define = (
   definition: Omit<Definition<any, any>, "oneAtATime"> & Pick<Action, "oneAtATime"> & { readonly calls?: Operations },
   run: Action["run"],
   ownProblems: ReadonlyArray<Problem>,
+  keys: typeof SHARED_KEYS = ACTION_KEYS,
 ): Action<any, never> => {
   const { name, oneAtATime, confirmations, client, calls = {}, timeoutMs = TIMEOUT_MS } = definition
   const on = subscriptionsIn(definition.on)
@@ -160,6 +177,7 @@ const define = (
     timeoutMs,
     confirmations: Result.getOrThrow(wait),
     ...functions,
+    ...noting(unknownOptions(`action ${name}`, definition, keys)),
   } as Action<any, never>
 }
 
@@ -247,7 +265,7 @@ export const Action = {
       context.event.type === "match"
         ? runHandler(awaitingQueries(client, apply), context, ofApply)
         : runHandler(awaitingQueries(client, revert), context, ofRevert)
-    return { ...define({ ...definition, name }, run, problems), standing: true }
+    return { ...define({ ...definition, name }, run, problems, STANDING_KEYS), standing: true }
   },
 }
 

@@ -2,6 +2,7 @@ import type { MikroORM } from "@mikro-orm/core"
 import { Context, Effect, Layer, Redacted, Schema } from "effect"
 import { replaceMessage } from "../base/replace-message.ts"
 import { errorText } from "../base/error-text.ts"
+import { type OptionKeys, reportOptions, unknownOptions } from "../plugin/config/unknown-options.ts"
 import { effectOf } from "../plugin/guard/call.ts"
 import { isForeign } from "../storage/backup/tables.ts"
 import type { StorageError } from "../storage/error.ts"
@@ -26,6 +27,8 @@ export interface EventStoreOptions {
    */
   readonly joinRuns?: boolean
 }
+
+const KEYS: OptionKeys<EventStoreOptions> = { name: true, tenantProperty: true, joinRuns: true }
 
 /** Refuses a value such as the text "false", which would count as true. */
 const checkJoinRuns = (joinRuns: unknown): void =>
@@ -98,8 +101,9 @@ export class EventStore extends Context.Service<
    */
   static readonly layer = (
     orm: MikroORM<any, any, any>,
-    { name = "program", tenantProperty = "tenant", joinRuns = true }: EventStoreOptions = {},
+    options: EventStoreOptions = {},
   ): Layer.Layer<EventStore, EventTablesError | DefinitionInvalid> => {
+    const { name = "program", tenantProperty = "tenant", joinRuns = true } = options
     checkJoinRuns(joinRuns)
     const isProtected = hidesStoreTables(orm)
     hideTables(orm, [STORE_TABLES])
@@ -107,6 +111,7 @@ export class EventStore extends Context.Service<
       { _tag: "Orm", orm },
       Effect.gen(function* () {
         yield* checkName(name)
+        yield* reportOptions(unknownOptions("the event store", options, KEYS))
         const { createEventTables } = yield* Effect.promise(() => import("./store/create-tables.ts"))
         const { database, created } = yield* createEventTables(name, orm)
         if (created && !isProtected) {
@@ -128,13 +133,15 @@ export class EventStore extends Context.Service<
   static readonly postgres = (
     url: string | Redacted.Redacted,
     entities: NonNullable<OrmOptions["entities"]> = [],
-    { name = "program", tenantProperty = "tenant", joinRuns = true }: EventStoreOptions = {},
+    options: EventStoreOptions = {},
   ): Layer.Layer<EventStore, EventTablesError | DatabaseUnusable | DefinitionInvalid> => {
+    const { name = "program", tenantProperty = "tenant", joinRuns = true } = options
     checkJoinRuns(joinRuns)
     return layerOf(
-      { _tag: "Postgres", entities, options: { name, tenantProperty, joinRuns } },
+      { _tag: "Postgres", entities, options },
       Effect.gen(function* () {
         yield* checkName(name)
+        yield* reportOptions(unknownOptions("the event store", options, KEYS))
         // The driver is slow to load.
         const { openPostgres } = yield* Effect.promise(() => import("./store/postgres.ts"))
         const orm = yield* openPostgres(name, Redacted.isRedacted(url) ? url : Redacted.make(url), entities)
@@ -161,6 +168,9 @@ export class EventStore extends Context.Service<
     return layerOf(
       { _tag: "Runtime" },
       Effect.gen(function* () {
+        // The other keys are MikroORM's.
+        const keys = { ...KEYS, name: false, prepare: true, entities: true, entitiesTs: false }
+        yield* reportOptions(unknownOptions("the event store", options, keys, { hasOtherKeys: true }))
         const storage = yield* Storage
         const migrations = { tableName: "program_migrations", ...options.migrations }
         const orm = yield* storage.orm({ ...options, migrations })

@@ -1,5 +1,6 @@
 import { Predicate, Result, type Schema } from "effect"
 import type { Match as MatchBody } from "../model/sink-event.ts"
+import { noting, unknownOptions } from "../plugin/config/unknown-options.ts"
 import { schemaOf, type TypedMonitor } from "../plugin/typed-monitor.ts"
 import { DefinitionInvalid, refuseInvalid } from "./error.ts"
 
@@ -48,18 +49,16 @@ export const Match = {
    * Subscribes to a monitor's matches and retractions. The monitor must list `actions` among its sinks.
    * @param schema of the match's event: `Schema.Struct({ args: Schema.Struct({ value: Schema.String }) })`
    */
-  of: <A, I>(
-    monitor: string,
-    schema: Schema.Codec<A, I>,
-    { version = 1 }: { readonly version?: number } = {},
-  ): MatchOf<A> => {
+  of: <A, I>(monitor: string, schema: Schema.Codec<A, I>, options: { readonly version?: number } = {}): MatchOf<A> => {
+    const { version = 1 } = options
     const problems = []
     if (monitor === "") problems.push({ path: "monitor", message: "must be the id of a monitor, not empty" })
     if (!Number.isSafeInteger(version) || version < 1) {
       problems.push({ path: "version", message: `must be a positive integer, not ${version}` })
     }
     refuseInvalid(`the subscription to matches of "${monitor}"`, problems)
-    return { kind: "match", monitor, version, schema }
+    const unknown = unknownOptions<typeof options>(`the subscription to ${monitor}`, options, { version: true })
+    return { kind: "match", monitor, version, schema, ...noting(unknown) }
   },
 }
 

@@ -18,6 +18,7 @@ import { type Conflict, Refused } from "../definitions/error.ts"
 import { hostPlugin, isHostSink } from "../definitions/host-sink.ts"
 import { FeedHub } from "../history/feed/hub.ts"
 import { parsePublicUrl, PublicUrl } from "../flow/message/console-links.ts"
+import { reportOptions } from "../plugin/config/unknown-options.ts"
 import { Egress, type EgressPolicyInvalid } from "../plugin/egress.ts"
 import { effectOf, memberOf } from "../plugin/guard/call.ts"
 import { Plugins } from "../plugin/registry.ts"
@@ -32,6 +33,7 @@ import { layerAuditLog } from "./audit-log/layer.ts"
 import { auditedServices } from "./audited.ts"
 import { acceptingBigints } from "./bigint-arguments.ts"
 import { builtOutsideCaller, leavingCallers } from "./callers.ts"
+import { unknownRuntimeOptions } from "./check-options.ts"
 import { allOwnConditions, ownConditions } from "./health/conditions.ts"
 import { DeadLetters } from "./dead-letters.ts"
 import { layerDeadLetters } from "./dead-letters/layer.ts"
@@ -202,6 +204,7 @@ export const layerRuntime = <
     Layer.provideMerge(cluster),
     Layer.provide(warnOfSecondStart),
     Layer.provide(foundation),
+    Layer.provide(Layer.effectDiscard(reportOptions(unknownRuntimeOptions(options)))),
     Layer.provide(layerCurrentVariables),
   )
   // The parts are fresh, so that two runtimes in one program share nothing. The whole is not, so that all services that

@@ -3,6 +3,7 @@ import { Clock, Context, Effect, Layer, Struct } from "effect"
 import type { Action } from "../actions/action.ts"
 import { type HostSink, isHostSink } from "../definitions/host-sink.ts"
 import type { SinkInput } from "../definitions/inputs.ts"
+import { noting } from "../plugin/config/unknown-options.ts"
 import type { AnyPlugin } from "../plugin/contract/sink.ts"
 import {
   Blockwatcher,
@@ -11,6 +12,7 @@ import {
   type RuntimeServices,
   type Started,
 } from "../services/blockwatcher.ts"
+import { unknownRuntimeOptions } from "../services/check-options.ts"
 import { startLayer } from "../services/promises/started.ts"
 import { layerRuntime } from "../services/runtime-layer.ts"
 import { testAction } from "./actions.ts"
@@ -53,6 +55,7 @@ const layerOfProgram = Effect.fnUntraced(function* (program: ProgramOptions, tes
   const runtime = layerRuntime({
     // Options such as `heartbeat` and `cluster` would reach other hosts.
     ...Struct.pick(program, ["seeds", "egress", "publicUrl", "eventStore"]),
+    ...noting(unknownRuntimeOptions(program)),
     ...databases,
     storage,
     // A test has no other process that could run the actions.

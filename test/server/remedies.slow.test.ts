@@ -2,7 +2,7 @@
 import { rmSync } from "node:fs"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Metric, Schema, Scope, Stream } from "effect"
-import { Action, Match, Permanent, SourcePlugin } from "../../core/index.ts"
+import { Action, Match, Permanent, Provider, SourcePlugin } from "../../core/index.ts"
 import { CAUSES, type FaultCode } from "../../core/model/causes.ts"
 import { endOf, SinkPlugin, type SourceBatch, type SourceOutcome, SourceRefused } from "../../core/plugin/index.ts"
 import { commandsIn, faultsIn, runPrinted, serveRuntime } from "../support/advice.ts"
@@ -31,6 +31,7 @@ type Breakage =
   | "watchStart"
   | "action"
   | "schema"
+  | "repeat"
 
 /** The scripted source, which can skip blocks and fail to read the past. */
 const sourceOf = (feed: ScriptedFeed, broken: ReadonlySet<Breakage>) => {
@@ -113,14 +114,35 @@ const makeLedgerServer = Effect.fnUntraced(function* (
       }),
   })
   const value = Schema.String.check(Schema.makeFilter(() => !broken.has("schema")))
+  const sentKeys = new Set<string>()
+  /** Its first answer is lost, and it refuses the repeat. */
+  const notify = Provider.operation({
+    name: "notify",
+    repeat: "keyed",
+    input: Schema.Null,
+    output: Schema.Null,
+    refusal: Schema.Literal("duplicate"),
+    call: (_, { key }) => {
+      const error = sentKeys.has(key) ? "duplicate" : "timeout"
+      sentKeys.add(key)
+      return broken.has("repeat") ? Effect.fail(error) : Effect.succeed(null)
+    },
+  })
   const credit = Action.make({
     name: "credit",
     on: Match.of("all", Schema.Struct({ args: Schema.Struct({ value }) })),
     retry: { maxAttempts, initialBackoffMs: 20, maxBackoffMs: 20 },
-    run: ({ event }) =>
+    calls: { notify },
+    run: ({ event, calls }): Effect.Effect<unknown, unknown> =>
       broken.has("action")
         ? Effect.fail(new Error("no ledger"))
-        : Effect.sync(() => void credits.push({ id: event.id, value: event.payload.args.value })),
+        : calls.notify(null).pipe(
+            Effect.catchIf(
+              (error) => error === "duplicate",
+              () => Effect.void,
+            ),
+            Effect.map(() => credits.push({ id: event.id, value: event.payload.args.value })),
+          ),
   })
   const sink = { id: "ledger", module: "ledger", config: {}, retry: fast, buffer: "DURABLE" } as const
   const path = `${yield* temporaryFolder}/rows.db`
@@ -332,6 +354,11 @@ const CASES: Record<WithCommand, ReturnType<typeof remedyAfter>> = {
   ),
   action_failed: remedyAfter(payWhile("action"), "actions"),
   action_parked: remedyAfter(payWhile("schema"), "actions"),
+  action_repeat_refused: remedyAfter(
+    (server) => Effect.andThen(payWhile("repeat")(server), server.isLevel),
+    "actions",
+    2,
+  ),
   action_failing: remedyAfter(payWhile("action"), "actions", 10_000),
 
   // Only a server follows seed files. The command names the mistake, and the correction ends the fault.

@@ -1,3 +1,5 @@
+import type { OptionKeys } from "../../plugin/config/unknown-options.ts"
+
 /**
  * The program's own client of the event store's PostgreSQL database. An action with a client runs in one of its
  * transactions, which also records that the delivery was handled. `fromPg`, `fromDrizzle`, `fromKysely`, `fromPrisma`,
@@ -56,3 +58,5 @@ export interface ClientOptions {
    */
   readonly poolSize?: number | undefined
 }
+
+export const CLIENT_OPTIONS: OptionKeys<ClientOptions> = { isolation: true, poolSize: true }

@@ -1,5 +1,6 @@
 import { type Effect, Schema } from "effect"
 import type { Problem } from "../../model/problem.ts"
+import type { OptionKeys } from "../../plugin/config/unknown-options.ts"
 import { effectOf } from "../../plugin/guard/call.ts"
 import { nameProblems, refuseInvalid } from "../error.ts"
 
@@ -62,6 +63,18 @@ export interface Operation<In = any, Out = any, E = any, R = any> {
    * throws or outlasts the action's timeout, the key stays.
    */
   needsNewKey?(error: NoInfer<E>): boolean | PromiseLike<boolean>
+}
+
+/** The keys that both `Provider.operation` and `Provider.post` take. */
+export const SHARED_OPERATION_KEYS: OptionKeys<Omit<Operation, "call" | "refusal">> = {
+  name: true,
+  repeat: true,
+  input: true,
+  output: true,
+  keyLastsMs: true,
+  keyFormat: true,
+  rejectsRepeats: true,
+  needsNewKey: true,
 }
 
 export const operationProblems = (definition: Omit<Operation, "call">): ReadonlyArray<Problem> => {

@@ -1,12 +1,15 @@
 import { Effect, Predicate, Redacted, Result, Schema } from "effect"
 import { type Problem, problemsText, under } from "../../model/problem.ts"
+import { noting, type OptionKeys, unknownOptions } from "../../plugin/config/unknown-options.ts"
 import { effectOf } from "../../plugin/guard/call.ts"
 import { maskSecrets } from "../../plugin/secrets/excerpt.ts"
 import { secretsOf } from "../../plugin/secrets/sent.ts"
 import { refuseInvalid } from "../error.ts"
 import { payloadProblems } from "../payload-problems.ts"
+import { isKeyInUse, isRateLimit } from "./codes.ts"
+import { nestedFields } from "./error-fields.ts"
 import { describeResponse, NothingDone, ProviderFailed, ProviderRefused, type ProviderResponse } from "./error.ts"
-import { type CallOptions, type Operation, operationProblems, type Repeat } from "./operation.ts"
+import { type CallOptions, type Operation, operationProblems, type Repeat, SHARED_OPERATION_KEYS } from "./operation.ts"
 import { causeChain, describeError } from "./reason.ts"
 
 /**
@@ -30,10 +33,21 @@ export interface PostDefinition<In, Out> extends Pick<
   readonly headers?: Readonly<Record<string, string | Redacted.Redacted>>
   /** The header that carries the idempotency key. Default: `idempotency-key`. */
   readonly keyHeader?: string
-  /** Whether an error response is a final refusal. Default: the statuses 400, 402 and 422. */
+  /**
+   * Whether an error response is a final refusal. Default: the statuses 400, 402 and 422, unless the body has Stripe's or
+   * Coinbase's code for a used key or a rate limit.
+   */
   readonly isRefusal?: (response: ProviderResponse) => boolean | PromiseLike<boolean>
   /** Whether the provider did nothing and stored this error response under the key. */
   readonly needsNewKey?: (response: ProviderResponse) => boolean | PromiseLike<boolean>
+}
+
+const KEYS: OptionKeys<PostDefinition<never, never>> = {
+  ...SHARED_OPERATION_KEYS,
+  url: true,
+  headers: true,
+  keyHeader: true,
+  isRefusal: true,
 }
 
 type PostError = ProviderRefused | ProviderFailed | NothingDone
@@ -44,8 +58,13 @@ type PostError = ProviderRefused | ProviderFailed | NothingDone
  */
 const REFUSALS = new Set([400, 402, 422])
 
-/** Providers send this status while another request with the key is in progress. */
-const CONFLICT = 409
+const isUsualRefusal = ({ status, body }: ProviderResponse): boolean => {
+  const fields = nestedFields(body)
+  return REFUSALS.has(status) && !isKeyInUse(fields) && !isRateLimit(fields)
+}
+
+/** The client errors that leave a request in progress: another one has the key, or a proxy has stopped waiting. */
+const IN_PROGRESS = new Set([409, 499])
 
 const MAX_RESPONSE_BYTES = 1_000_000
 
@@ -114,20 +133,23 @@ const headerProblems = (path: string, name: string, value: unknown): ReadonlyArr
  */
 const askHook = (hook: string, test: () => unknown) => Effect.orDie(effectOf(hook, async () => test()))
 
-export const post = <In = Schema.Json, Out = Schema.Json>({
-  name,
-  url,
-  repeat = "keyed",
-  input = Schema.Json as Schema.Codec<any>,
-  output = Schema.Json as Schema.Codec<any>,
-  headers = {},
-  keyHeader = "idempotency-key",
-  keyFormat,
-  rejectsRepeats,
-  keyLastsMs,
-  isRefusal = ({ status }) => REFUSALS.has(status),
-  needsNewKey,
-}: PostDefinition<In, Out>): Operation<In, Out, PostError, never> => {
+export const post = <In = Schema.Json, Out = Schema.Json>(
+  definition: PostDefinition<In, Out>,
+): Operation<In, Out, PostError, never> => {
+  const {
+    name,
+    url,
+    repeat = "keyed",
+    input = Schema.Json as Schema.Codec<any>,
+    output = Schema.Json as Schema.Codec<any>,
+    headers = {},
+    keyHeader = "idempotency-key",
+    keyFormat,
+    rejectsRepeats,
+    keyLastsMs,
+    isRefusal = isUsualRefusal,
+    needsNewKey,
+  } = definition
   const ownHeaders = Object.entries(headers).map(
     ([header, value]) => [header.toLowerCase(), Redacted.isRedacted(value) ? Redacted.value(value) : value] as const,
   )
@@ -153,7 +175,7 @@ export const post = <In = Schema.Json, Out = Schema.Json>({
     }
     if (yield* askHook("isRefusal", () => isRefusal(original)))
       return new ProviderRefused({ operation: name, ...response })
-    return status >= 400 && status < 500 && status !== CONFLICT
+    return status >= 400 && status < 500 && !IN_PROGRESS.has(status) && !isKeyInUse(nestedFields(original.body))
       ? new NothingDone({ reason: `${name}: ${reason}` })
       : failed(reason, response)
   })
@@ -199,6 +221,7 @@ export const post = <In = Schema.Json, Out = Schema.Json>({
     keyLastsMs,
     call,
     ...(needsNewKey && { needsNewKey: (error) => spentKeys.has(error) }),
+    ...noting(unknownOptions(`operation ${name}`, definition, KEYS)),
   }
   refuseInvalid(`provider operation "${name}"`, [
     ...operationProblems(operation),

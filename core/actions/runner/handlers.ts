@@ -6,7 +6,8 @@ import { hookSignal, outsideHooks, type Warning } from "../../plugin/guard/hook-
 import { isThenable } from "../../plugin/guard/shape.ts"
 import type { ActionContext, AsyncActionContext, AwaitableActionContext, StandingContext } from "../context.ts"
 
-type UntypedCalls = Record<string, (input: unknown) => Effect.Effect<unknown, unknown>>
+/** The calls of a run. They take no options, but pass on any that they get, so that those are reported. */
+export type UntypedCalls = Record<string, (input: unknown, options?: unknown) => Effect.Effect<unknown, unknown>>
 
 /**
  * Waits for a handler's result, and refuses a promise of an Effect. With that, it would be unclear whether a call of
@@ -36,7 +37,9 @@ export const fromAsync = (run: (context: AsyncActionContext<any, any>) => unknow
         return staged
       },
       matches: { state: (matchId) => start(context.matches.state(matchId)) },
-      calls: Object.fromEntries(calls.map(([name, call]) => [name, (input: unknown) => start(call(input))])),
+      calls: Object.fromEntries(
+        calls.map(([name, call]) => [name, (input: unknown, options?: unknown) => start(call(input, options))]),
+      ),
     })
     const body = async () => {
       await run(asyncContext(hookSignal()))
@@ -109,7 +112,10 @@ export const fromEither = (run: (context: AwaitableActionContext<any, any>) => u
         return promise
       })
     }
-    const calls = Record.map((context.calls ?? {}) as UntypedCalls, (call) => (input: unknown) => expose(call(input)))
+    const calls = Record.map(
+      (context.calls ?? {}) as UntypedCalls,
+      (call) => (input: unknown, options?: unknown) => expose(call(input, options)),
+    )
     const matches = { state: (matchId: string) => expose(context.matches.state(matchId)) }
     let isEffect = false
     const running = effectOf("run", () => {

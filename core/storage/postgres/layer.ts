@@ -1,4 +1,5 @@
 import { Effect, Layer, type Redacted } from "effect"
+import { reportOptions, unknownOptions } from "../../plugin/config/unknown-options.ts"
 import type { OpenError } from "../open-error.ts"
 import type { Storage } from "../storage.ts"
 
@@ -13,5 +14,5 @@ export const layerPostgres = (options: { readonly url: string | Redacted.Redacte
     Effect.map(
       Effect.promise(() => import("./service.ts")),
       ({ layer }) => layer(options.url),
-    ),
+    ).pipe(Effect.tap(reportOptions(unknownOptions<typeof options>("layerPostgres", options, { url: true })))),
   )
