@@ -23,7 +23,7 @@ import { isLoopback } from "../http/guard.ts"
 export type Engine = Resources | Feed | DeadLetters | Activity | Actions | Blockwatcher | Seeds
 
 const storageLayer = (database: Database): RuntimeOptions<OpenError>["storage"] => {
-  if (database.kind === "postgres") return layerPostgres(database)
+  if (database.kind === "postgres") return layerPostgres({ url: database.url })
   return layerSqlite({ path: database.kind === "memory" ? ":memory:" : database.path })
 }
 

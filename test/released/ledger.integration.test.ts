@@ -1,5 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { waitFor } from "../support/wait.ts"
 import { LEDGERS } from "./ledger/exchange.ts"
 import { restoreExchange } from "./ledger/restore.ts"
 import { RECORDED_CHAIN } from "./ledger/steps.ts"
@@ -23,5 +24,18 @@ it.live("the ledgers and the unanswered payout of 0.9.0 continue, with the grant
     assert.deepStrictEqual([keysOf(100), keysOf(200)], [[], [unansweredKey]])
     const withdrawals = { "debited 100": 1, "paid 100": 1, "debited 200": 1, "paid 200": 1 }
     assert.deepStrictEqual(yield* itemsIn("withdrawals"), withdrawals)
+  }),
+)
+
+it.live("the unanswered payout of 0.9.0 keeps its key when the upgrade turns to UUIDs", () =>
+  Effect.gen(function* () {
+    const { itemsIn, keysOf, start, unansweredKey } = yield* restoreExchange
+    const program = yield* start({ keyFormat: "uuid" })
+    yield* program.post("withdraw/300")
+    yield* waitFor("both are paid", itemsIn("withdrawals"), (items) => "paid 200" in items && "paid 300" in items)
+    assert.deepStrictEqual(keysOf(200), [unansweredKey])
+    assert.match(keysOf(300).join(), /^[\da-f-]{36}$/)
+    const { faults } = yield* program.ask("{ faults { cause } }")
+    assert.notDeepInclude(faults, { cause: "option_unknown" })
   }),
 )

@@ -28,6 +28,8 @@ export interface Settings {
   readonly payments: "off" | "on" | "overlapping"
   /** Whether entries name their payment's id. A `revert` gets that id only while its monitor includes `payment`. */
   readonly isKeyedByPayment: boolean
+  /** The format of the keys of payouts, which 0.9.0 ignores. */
+  readonly keyFormat?: "uuid"
 }
 
 const settings: Settings = JSON.parse(process.env["SETTINGS"]!)
@@ -105,7 +107,9 @@ const actions = [
     name: "pay",
     on: Debited,
     retry,
-    calls: { payOut: Provider.post({ name: "bank.payout", url: urls.bank, input: Amount }) },
+    calls: {
+      payOut: Provider.post({ name: "bank.payout", url: urls.bank, input: Amount, keyFormat: settings.keyFormat }),
+    },
     run: async ({ em, calls, event: { payload } }) => {
       await calls.payOut(payload)
       em.create(Entry, { ledger: "withdrawals", item: `paid ${payload.value}`, change: 1 })
