@@ -121,7 +121,10 @@ export interface Commands extends Queries, BulkCommands {
   readonly resolve: (id: string, outcome: CallOutcome) => Decision<ResultInvalid>
   /** Cancels a delivery that is not running. Its earlier effects remain. */
   readonly cancel: (id: string) => Decision
-  /** Ends the fault `action_repeat_refused` for a delivery that an operator has checked, even after its retention. */
+  /**
+   * Ends a fault that an operator has checked: `action_repeat_refused` by a delivery's id, even after its retention, or
+   * `action_blocks_skipped` by the action's name.
+   */
   readonly dismiss: (id: string) => Effect.Effect<void, DeliveryRefused | StoreFailed>
 }
 
@@ -186,7 +189,11 @@ export const makeCommands = (
       delivery !== null &&
       stores.some(({ name }) => name === delivery.store) &&
       (yield* written.write("dismiss a refused repeat", (session) => forgetRefusedRepeat(session, delivery)))
-    if (!wasNamed) yield* refuse(id, "the fault action_repeat_refused does not name it, so there is nothing to dismiss")
+    if (!wasNamed)
+      yield* refuse(
+        id,
+        "neither the fault action_repeat_refused nor action_blocks_skipped names it, so there is nothing to dismiss",
+      )
   })
 
   const operationsOf = (action: string) => Object.values(registry.actions.get(action)?.calls ?? {})

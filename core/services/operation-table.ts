@@ -180,7 +180,7 @@ const OPERATIONS = {
     retry: { ...local, audit: ["retryActionDelivery", byId] },
     resolve: { ...local, audit: ["resolveActionDelivery", (id, { done }) => ({ id, done })] },
     cancel: { ...local, audit: ["cancelActionDelivery", byId] },
-    dismiss: { ...local, audit: ["dismissRefusedRepeat", byId] },
+    dismiss: { ...local, audit: ["dismissActionFault", byId] },
     retryAll: { ...local, audit: ["retryActionDeliveries", (request) => ({ ...request })] },
     cancelAll: { ...local, audit: ["cancelActionDeliveries", (request) => ({ ...request })] },
   },

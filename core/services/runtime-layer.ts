@@ -7,6 +7,7 @@ import type { DefinitionInvalid } from "../actions/error.ts"
 import { EventStore } from "../actions/event-store.ts"
 import { RenamedMonitors } from "../actions/former-monitors.ts"
 import { layerActions } from "../actions/layer.ts"
+import { MonitorNetworks } from "../actions/lost-runtime.ts"
 import { slotsFor } from "../actions/runner/slots.ts"
 import { actionsPlugin, withOutbox } from "../actions/sink.ts"
 import { explainMissingStore } from "../actions/store/no-entities.ts"
@@ -116,6 +117,7 @@ export const layerRuntime = <
   R3 = never,
 >(
   options: RuntimeOptions<E, A, E2, R2, S, P, R3>,
+  { isTest = false } = {},
 ): Layer.Layer<
   RuntimeServices,
   E | E2 | EgressPolicyInvalid | DefinitionInvalid | Refused | Conflict | StorageError,
@@ -162,7 +164,7 @@ export const layerRuntime = <
     Layer.provideMerge(foundation),
   )
   const services = Layer.mergeAll(layerResources, layerSeeds, layerFeed, layerDeadLetters, layerActivity, layerAuditLog)
-  const started = Layer.effectContext(start(options, startAfter)).pipe(
+  const started = Layer.effectContext(start(options, startAfter, isTest)).pipe(
     Layer.provideMerge(services),
     Layer.provide(engine),
   )
@@ -248,6 +250,7 @@ const start = Effect.fnUntraced(function* <S>(
     "resources" | "prune" | "seeds" | "startAfter" | "actions" | "heartbeat"
   >,
   startAfter: () => unknown,
+  isTest: boolean,
 ) {
   const mayStart =
     options.startAfter === undefined
@@ -292,6 +295,7 @@ const start = Effect.fnUntraced(function* <S>(
     conditions: Effect.provideContext(allOwnConditions, own),
   }).pipe(
     Context.add(RenamedMonitors, renamed),
+    Context.add(MonitorNetworks, isTest ? null : (id) => engine.catalog.monitors.get(id)?.stored.definition.network),
     Context.add(PublicUrl, engine.publicUrl),
     Context.add(MayStart, mayStart),
     Context.add(Begin, (services) => Effect.setContext(begin(services), plain)),

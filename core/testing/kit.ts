@@ -52,7 +52,7 @@ const layerOfProgram = Effect.fnUntraced(function* (program: ProgramOptions, tes
   if (unknown.length > 0) return yield* testFailed(...unknown)
   const databases = yield* testDatabases(program, test)
   const storage = Layer.succeedContext(yield* Layer.build(Layer.provide(layerObserved, databases.storage)))
-  const runtime = layerRuntime({
+  const options = {
     // Options such as `heartbeat` and `cluster` would reach other hosts.
     ...Struct.pick(program, ["seeds", "egress", "publicUrl", "eventStore"]),
     ...noting(unknownRuntimeOptions(program)),
@@ -66,7 +66,8 @@ const layerOfProgram = Effect.fnUntraced(function* (program: ProgramOptions, tes
     plugins: yield* testPlugins(program.plugins, program.pluginDirectories),
     actions: (program.actions ?? []).map((action) => testAction(action, test)),
     resources: { ...program.resources, sinks: sinksOf(program).map((sink) => testSink(sink, test)) },
-  })
+  }
+  const runtime = layerRuntime(options, { isTest: true })
   return Layer.effect(TestKit, makeControls).pipe(Layer.provide(storage), Layer.provideMerge(runtime))
 })
 

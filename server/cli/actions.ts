@@ -52,7 +52,7 @@ const RESOLVE = operation(`mutation ($id: ID!, $done: Boolean!, $result: JSON) {
 
 const CANCEL = operation(`mutation ($id: ID!) { cancelActionDelivery(id: $id) { state } }`)
 
-const DISMISS = operation(`mutation ($id: ID!) { dismissRefusedRepeat(id: $id) }`)
+const DISMISS = operation(`mutation ($id: ID!) { dismissActionFault(id: $id) }`)
 
 const RETRY_ALL =
   operation(`mutation ($state: ActionDeliveryState, $action: ID, $store: ID, $first: Int, $after: String) {
@@ -261,7 +261,7 @@ const dismiss = Command.make(
   "dismiss",
   {
     ids: Argument.String("ID").pipe(
-      Argument.withDescription("Delivery ids, as the fault names them."),
+      Argument.withDescription("Delivery ids or an action's name, as the fault names them."),
       Argument.variadic({ min: 1 }),
     ),
     ...common,
@@ -271,7 +271,10 @@ const dismiss = Command.make(
       Effect.as(send(url, DISMISS, { id: Option.some(id) }), { done: true, said: "dismissed" }),
     ),
 ).pipe(
-  withHelp({ summary: "Ends the fault of refused repeats that you have checked.", examples: ["actions dismiss ID"] }),
+  withHelp({
+    summary: "Ends the fault of refused repeats or skipped blocks that you have checked.",
+    examples: ["actions dismiss ID"],
+  }),
 )
 
 export const actions = Command.make("actions").pipe(

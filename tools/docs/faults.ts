@@ -6,6 +6,7 @@ const EXAMPLE: About = {
   network: "NETWORK",
   instance: "GROUP",
   blocks: { from: 100, to: 200 },
+  ranges: [{ network: "NETWORK", from: 100, to: 200 }],
   sinks: ["SINK"],
 }
 

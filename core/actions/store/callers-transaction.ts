@@ -17,12 +17,12 @@ export const holdsConnection = (em: EntityManager | undefined, store: StoreDatab
   store.database === "sqlite" && em?.config === store.orm.config && em.isInTransaction()
 
 /** Runs a step of the start. If the caller's transaction holds the store's connection, the start does not wait for the step. */
-export const whenConnectionIsFree = (
+export const whenConnectionIsFree = <E>(
   store: StoreDatabase,
-  step: Effect.Effect<unknown>,
-): Effect.Effect<unknown, never, Scope.Scope> =>
-  Effect.flatMap(CallersTransaction, (em) =>
+  step: Effect.Effect<unknown, E>,
+): Effect.Effect<unknown, E, Scope.Scope> =>
+  Effect.flatMap(CallersTransaction, (em): Effect.Effect<unknown, E, Scope.Scope> =>
     holdsConnection(em, store)
-      ? Effect.forkScoped(Effect.catchDefect(step, Effect.logError), { startImmediately: true })
+      ? Effect.forkScoped(Effect.catchDefect(Effect.orDie(step), Effect.logError), { startImmediately: true })
       : step,
   )

@@ -32,6 +32,9 @@ const MAX_PROBLEMS = 10
 
 export const ROWS_HELP = `A CSV or JSON file with the ledger's rows of this network: id and block, and optionally hash, address, asset and amount. At most ${formatCount(MAX_ROWS)} rows and ${MAX_MEBIBYTES} MiB.`
 
+/** The label of a spreadsheet's last row, whose sum of blocks would pass for a block. */
+const TOTAL = /^(?:grand |sub)?(?:totals?|sum)\b/i
+
 const rowOf = (line: number, cells: Cells): Result.Result<LedgerRow, string> =>
   Result.gen(function* () {
     const { id = "", block = "", hash = "", address = "", asset, amount = "" } = cells
@@ -39,6 +42,7 @@ const rowOf = (line: number, cells: Cells): Result.Result<LedgerRow, string> =>
       return yield* Result.fail(
         `has a row without its ${isNull(id) ? "id" : "block"}; export only the credits that came from the chain`,
       )
+    if (TOTAL.test(id)) return yield* Result.fail("has a row of totals; delete it")
     return {
       line,
       id: yield* readText("id", id),

@@ -150,13 +150,13 @@ mutation("cancelActionDelivery", {
   resolve: (args, context) => decide(context, (actions) => actions.cancel(args.id)),
 })
 
-mutation("dismissRefusedRepeat", {
+mutation("dismissActionFault", {
   scope: "admin",
   type: "ID",
   description:
-    "Ends the fault `action_repeat_refused` for a delivery, and returns its id. Check with the provider first. " +
-    "CONFLICT if the fault does not name it.",
-  args: { id },
+    "Ends the fault `action_repeat_refused` for a delivery, or `action_blocks_skipped` for an action, and returns `id`. Follow the fault's remedy first. " +
+    "CONFLICT if neither fault names it.",
+  args: { id: arg.id({ description: "The delivery's id, or the action's name." }) },
   resolve: (args) => Actions.use((actions) => Effect.as(actions.dismiss(args.id), args.id)),
 })
 

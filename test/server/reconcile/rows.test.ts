@@ -52,6 +52,7 @@ const REFUSALS: ReadonlyArray<readonly [string, string, RegExp]> = [
   ["a spreadsheet's error", withAmount("#REF!"), /error in place of a value/],
   ["a column that was too narrow", withAmount("#####"), /error in place of a value/],
   ["a row without a block", `id,block\n${A},\n`, /without its block/],
+  ["a row of totals", `${withAmount("6")}Total;15;11`, /row of totals.*\(line 4\)/],
   ["a negative block", `id,block\n${A},-1\n`, /out of range/],
   ["a table without a heading", `${A}|7|5\n`, /no heading.*sqlite3 -csv -header/],
   ["a heading that was sorted down", `${A},7\nid,block\n`, /above the heading/],

@@ -1,0 +1,86 @@
+/*
+ * What a program's database remembers of the loss of the runtime's. The notes are kept there because a container without
+ * a volume loses the runtime's database at every start. Each is a row of `blockwatcher_runs` under a subject that no run
+ * has, so no sweep takes it and 0.9.0 ignores it. A note never changes, so processes need no lock to write the same one.
+ */
+import type { Match } from "../../model/sink-event.ts"
+import type { Session } from "./session.ts"
+
+/** The first and last block in which an action has applied a monitor's matches. */
+export interface AppliedBlocks {
+  readonly monitor: string
+  readonly network: string
+  readonly oldest: number
+  readonly newest: number
+}
+
+/** What an action had applied when a new database of the runtime first met it. It waits for its network's start. */
+export interface AppliedNote extends AppliedBlocks {
+  readonly kind: "applied"
+  readonly action: string
+  /** The id of that database. */
+  readonly database: number
+}
+
+/** Blocks whose matches an action may lack. It waits for an operator. */
+export interface SkippedNote {
+  readonly kind: "skipped"
+  readonly action: string
+  readonly monitor: string
+  readonly network: string
+  readonly from: number
+  readonly to: number
+}
+
+export type LossNote = AppliedNote | SkippedNote
+
+const PREFIX = "lost runtime "
+
+const subjectOf = (note: LossNote): string => PREFIX + JSON.stringify(note)
+
+export const readLossNotes = async (session: Session): Promise<ReadonlyArray<LossNote>> => {
+  const rows = await session.all<{ readonly subject: string }>(
+    "select subject from blockwatcher_runs where subject > ? and subject < ? order by subject",
+    [`${PREFIX}{`, `${PREFIX}|`],
+  )
+  return rows.map(({ subject }) => JSON.parse(subject.slice(PREFIX.length)))
+}
+
+export const addLossNotes = async (session: Session, notes: ReadonlyArray<LossNote>): Promise<void> => {
+  for (const subject of notes.map(subjectOf).toSorted())
+    await session.run("insert into blockwatcher_runs (subject, number) values (?, 0) on conflict do nothing", [subject])
+}
+
+/** Removes notes, and returns whether any of them was still there. */
+export const removeLossNotes = async (session: Session, notes: ReadonlyArray<LossNote>): Promise<boolean> => {
+  let removed = 0
+  for (const note of notes)
+    removed += await session.run("delete from blockwatcher_runs where subject = ?", [subjectOf(note)])
+  return removed > 0
+}
+
+const PAGE = 1_000
+
+/** Reads all that an action has applied. Records of payments, and matches whose event has no block, are left out. */
+export const readAppliedBlocks = async (session: Session, action: string): Promise<ReadonlyArray<AppliedBlocks>> => {
+  const found = new Map<string, AppliedBlocks>()
+  for (let after: string | undefined = ""; after !== undefined;) {
+    const rows: ReadonlyArray<{ readonly key: string; readonly payload: string | null }> = await session.all(
+      `select match_id as "key", payload from blockwatcher_applied_matches
+        where action = ? and match_id > ? order by match_id limit ${PAGE}`,
+      [action, after],
+    )
+    for (const { payload } of rows) {
+      const { monitor, network, event } = JSON.parse(payload ?? "{}") as Match<
+        { block?: { number?: unknown } } | undefined
+      >
+      const block = event?.block?.number
+      if (typeof block !== "number") continue
+      const key = JSON.stringify([monitor, network])
+      const { oldest = block, newest = block } = found.get(key) ?? {}
+      found.set(key, { monitor, network, oldest: Math.min(oldest, block), newest: Math.max(newest, block) })
+    }
+    after = rows[PAGE - 1]?.key
+  }
+  return [...found.values()]
+}
