@@ -18,6 +18,7 @@ import { eventOf } from "./run-action.ts"
 import { failedAttempt, fencedOff, type Rerun, runOnce, type Task } from "./run-once.ts"
 import type { InRunner, Running } from "./running.ts"
 import { stepOf } from "./standing.ts"
+import { CRASH_LIMIT } from "./suspects.ts"
 
 /** The depth in a chain of events at which an event is no longer run. */
 const CHAIN_LIMIT = 16
@@ -46,6 +47,12 @@ export const execute = Effect.fnUntraced(function* (
   const { claimed } = job
   const { registry } = running
   if (job.handled) return { kind: "repeated" }
+  if (claimed.crashes !== null && claimed.crashes.alone >= CRASH_LIMIT) {
+    const reason =
+      `its process ended or froze ${claimed.crashes.alone} times while it ran no other delivery; look in the program's output ` +
+      "for the cause, such as a rejected promise that nobody awaits or a lack of memory, then fix it and retry"
+    return { kind: "park", code: "crashed", reason, reader: null }
+  }
   if (claimed.depth >= CHAIN_LIMIT) {
     const reason = `the event is ${claimed.depth} deep in a chain of events that lead to each other; ${CHAIN_LIMIT} is the limit`
     return { kind: "fail", code: "event_chain_limit", reason, attempts: claimed.attempts }

@@ -7,7 +7,7 @@ import { RUNTIME } from "../store/name.ts"
 import type { Store } from "../store/store.ts"
 import { readUnreadable, tryAgain } from "../store/unreadable.ts"
 
-/** Releases deliveries whose lease has expired or whose holder has exited. */
+/** Releases deliveries whose lease has expired or whose holder has exited, and counts a crash for each. */
 export const releaseAbandoned = Effect.fnUntraced(function* (store: Store): Effect.fn.Return<boolean, StoreFailed> {
   const now = yield* Clock.currentTimeMillis
   const gone = (yield* store.read("read holders", holders)).filter(isGone)
@@ -15,6 +15,10 @@ export const releaseAbandoned = Effect.fnUntraced(function* (store: Store): Effe
     const expired = await releaseExpired(session, now)
     return gone.length === 0 ? expired : expired + (await releaseHeldBy(session, gone, now))
   })
+  if (given > 0)
+    yield* Effect.logInfo(
+      `deliveries were cut off by a crash, a kill or an expired lease (${given}); they run again one at a time`,
+    )
   return given > 0
 })
 

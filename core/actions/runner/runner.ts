@@ -14,6 +14,7 @@ import { type Backlog, exposeBacklog } from "./metrics.ts"
 import { releaseAbandoned, releaseUnkeyed, tryUnreadableAgain } from "./recovery.ts"
 import type { InRunner, Running } from "./running.ts"
 import { Slots } from "./slots.ts"
+import { AFTERMATH_MS, Suspects } from "./suspects.ts"
 import { makeFailUnknown } from "./unknown-actions.ts"
 
 export interface RunnerOptions extends Running {
@@ -56,9 +57,11 @@ const CLOSE_MS = 2_000
 
 /** Works on a claimed delivery, and stores its result. An interrupt releases it. */
 const processJob = (job: Job, running: InRunner): Effect.Effect<void> => {
-  const { action } = job.claimed
+  const { action, crashes } = job.claimed
   const delivery = shownId(job.store.name, job.held.pk)
   return execute(job, running).pipe(
+    // A stored failure would clear a suspect that is about to end its process.
+    Effect.tap(({ kind }) => (kind === "retry" && crashes?.isAlone ? Effect.sleep(AFTERMATH_MS) : Effect.void)),
     Effect.flatMap((result) => complete(job, result, running)),
     Effect.map((outcome) => running.metrics.ended(action, outcome)),
     Effect.catchCause((cause) =>
@@ -91,12 +94,15 @@ export const startRunner = Effect.fnUntraced(function* (
   /** How many runs have ended since the last claim. */
   let ended = 0
   const payments = new Set<string>()
+  const suspects = new Suspects(() => wanted.openUnsafe())
   const process = (job: Job): Effect.Effect<void> => {
     slots.take(job.claimed.action)
+    suspects.began(job)
     if (job.payment !== undefined) payments.add(job.payment)
     const over = Effect.sync(() => {
       if (job.payment !== undefined) payments.delete(job.payment)
       slots.release(job.claimed.action)
+      suspects.ended(job)
       ended++
       wanted.openUnsafe()
     })
@@ -122,7 +128,7 @@ export const startRunner = Effect.fnUntraced(function* (
       yield* FiberSet.run(runs, process(job))
     }
   })
-  const claims = stores.map((store) => makeClaim(store, slots, { ...options, payments }))
+  const claims = stores.map((store) => makeClaim(store, slots, { ...options, payments, suspects }))
 
   /**
    * How many free slots a claim waits for, since claiming one delivery costs as much as many. It is half of the slots,
@@ -156,6 +162,7 @@ export const startRunner = Effect.fnUntraced(function* (
   let nextStore = 0
   let leftOut = 0
   const work = Effect.gen(function* () {
+    yield* suspects.endIfOverdue(yield* Clock.currentTimeMillis)
     // Do not yield here: on SQLite, the claim shares a transaction with the commits of the previous batch.
     if (!isBatchFree()) yield* Effect.timeoutOption(untilBatchIsFree, GATHER_MS)
     if (slots.free > 0) batch = Math.min(slots.free, concurrency / 2)
@@ -180,7 +187,7 @@ export const startRunner = Effect.fnUntraced(function* (
     if (isLeftOut) idle = backoff(IDLE_MS.contended, IDLE_MS.most, leftOut, 1.25)
     else idle = any ? IDLE_MS.least : backoff(idle, IDLE_MS.most, 2)
     // The process that a key was left for may not want it.
-    const pause = Math.min(expecting, spared ? Math.min(idle, GATHER_MS) : idle)
+    const pause = Math.min(expecting, spared || suspects.isAboutToRun ? Math.min(idle, GATHER_MS) : idle)
     if (wanted.isOpen() || (more && slots.free > 0)) return
     yield* Effect.timeoutOption(wanted.await, pause)
     if (!wanted.isOpen()) expecting = Math.min(expecting + pause, IDLE_MS.most)
@@ -188,6 +195,10 @@ export const startRunner = Effect.fnUntraced(function* (
 
   const forAll = (each: (store: Store) => Effect.Effect<boolean, StoreFailed>) =>
     Effect.flatMap(Effect.forEach(stores, each), (any) => (any.includes(true) ? wake : Effect.void))
+
+  /** Opens after the first search for suspects. They would have to wait for whatever was claimed before it. */
+  const searched = Latch.makeUnsafe()
+  const recover = Effect.ensuring(forAll(releaseAbandoned), searched.open)
 
   const requeue = Effect.andThen(
     forAll((store) => tryUnreadableAgain(store, registry)),
@@ -209,8 +220,8 @@ export const startRunner = Effect.fnUntraced(function* (
   const loops = yield* Effect.forkScoped(
     Effect.all(
       [
-        backgroundJob("run actions", work),
-        backgroundJob("release the deliveries of stopped runners", forAll(releaseAbandoned), { after: RECOVERY_EVERY }),
+        searched.whenOpen(backgroundJob("run actions", work)),
+        backgroundJob("release the deliveries of stopped runners", recover, { after: RECOVERY_EVERY }),
         backgroundJob("requeue the deliveries that another release left", requeue, { after: REQUEUE_EVERY }),
         ...stores.flatMap((store) => {
           const fail = makeFailUnknown(store, options, options.unknownTimeoutMs)
@@ -229,8 +240,10 @@ export const startRunner = Effect.fnUntraced(function* (
     Effect.gen(function* () {
       yield* Fiber.interrupt(loops)
       yield* Effect.timeoutOption(FiberSet.awaitEmpty(runs), (yield* Shutdown).limit(options.drainTimeoutMs))
+      // A suspect that cannot be interrupted stays claimed, which must not count against it.
+      const close = Effect.all([Effect.ignore(suspects.endAlone), Scope.close(own, exit)], { concurrency: 2 })
       // Detached, so that an uninterruptible action cannot block the program's exit.
-      const closing = yield* Effect.forkDetach(Scope.close(own, exit))
+      const closing = yield* Effect.forkDetach(close)
       yield* Effect.timeoutOption(Fiber.await(closing), CLOSE_MS)
     }),
   )

@@ -1,4 +1,5 @@
 import { PREPARED } from "../../storage/postgres/prepared.ts"
+import { COUNT_CRASH, type Crashes } from "./crashes.ts"
 import { type Database, IN_LIST, LIST, places, type Session } from "./session.ts"
 
 /** How much longer than the action's timeout a lease lasts, in ms. */
@@ -9,6 +10,7 @@ export interface Claimed {
   readonly pk: number
   readonly action: string
   readonly attempts: number
+  readonly crashes: Crashes | null
   /** The event's id. */
   readonly event: string
   readonly type: string
@@ -144,13 +146,12 @@ export const takeNumbers = async (
   return new Map(rows.map((row) => [row["subject"] as string, Number(row["number"])]))
 }
 
+const RELEASE_CUT_OFF = `update blockwatcher_action_deliveries
+  set state = 'waiting', due = ?, holder = null, lease_until = null, ${COUNT_CRASH}`
+
 /** Releases the deliveries with expired leases and returns their number. */
 export const releaseExpired = (session: Session, now: number): Promise<number> =>
-  session.run(
-    `update blockwatcher_action_deliveries set state = 'waiting', due = ?, holder = null, lease_until = null
-      where state = 'running' and lease_until <= ?`,
-    [now, now],
-  )
+  session.run(`${RELEASE_CUT_OFF} where state = 'running' and lease_until <= ?`, [now, now])
 
 export const holders = async (session: Session): Promise<ReadonlyArray<string>> => {
   const rows = await session.all<{ readonly holder: string }>(
@@ -161,8 +162,4 @@ export const holders = async (session: Session): Promise<ReadonlyArray<string>> 
 
 /** Releases the deliveries of these holders and returns their number. */
 export const releaseHeldBy = (session: Session, gone: ReadonlyArray<string>, now: number): Promise<number> =>
-  session.run(
-    `update blockwatcher_action_deliveries set state = 'waiting', due = ?, holder = null, lease_until = null
-      where state = 'running' and holder in ${places(1, gone.length)}`,
-    [now, ...gone],
-  )
+  session.run(`${RELEASE_CUT_OFF} where state = 'running' and holder in ${places(1, gone.length)}`, [now, ...gone])

@@ -5,6 +5,7 @@ export type Code =
   | "attempts_exhausted"
   | "call_diverged"
   | "call_refused"
+  | "crashed"
   | "restored"
   | "event_chain_limit"
   | "outcome_unknown"
@@ -101,13 +102,17 @@ export const park = (
 ): Promise<void> =>
   change(session, held, "state = 'parked', code = ?, reason = ?, reader = ?", [end.code, end.reason, end.reader])
 
-/** Schedules the next attempt. */
+/** Schedules the next attempt, and forgets earlier crashes, since this run has had a result. */
 export const retryLater = (
   session: Session,
   held: Held,
   next: { readonly attempts: number; readonly due: number; readonly reason: string },
 ): Promise<void> =>
-  change(session, held, "state = 'waiting', attempts = ?, due = ?, reason = ?", [next.attempts, next.due, next.reason])
+  change(session, held, "state = 'waiting', attempts = ?, due = ?, reason = ?, reader = null", [
+    next.attempts,
+    next.due,
+    next.reason,
+  ])
 
 /** Releases a delivery without counting an attempt. */
 export const giveBack = (session: Session, held: Held, now: number): Promise<void> =>

@@ -1,4 +1,5 @@
 import type { Claimed } from "./claim.ts"
+import { crashesOf } from "./crashes.ts"
 import { retractionsOf, type Subscriber } from "./known-actions.ts"
 import { type Database, numberOf, places, type Session } from "./session.ts"
 
@@ -64,7 +65,7 @@ const dueSql = (database: Database, { subscribers, withKeys, withMatches }: DueQ
     with recursive known (action, type) as (values ${places(subscribers.length, 2)}),
       names as (select distinct action from known) ${withKeys ? keys : ""}
     select d.pk, d.action, d.attempts, d.due, d.awaited_key, e.id, e.type, e.version, e.encoding, e.tenant, e.traceparent,
-      e.depth, e.match_id, e.life, e.kind, e.network, e.emission, e.created_at,
+      e.depth, e.match_id, e.life, e.kind, e.network, e.emission, e.created_at, d.reader,
       ${withMatches ? "coalesce(e.payload, m.payload)" : "e.payload"} as payload,
       ${withMatches ? "coalesce(m.event_time, e.created_at)" : "e.created_at"} as occurred_at
     from (${ofActions} ${withKeys ? ofKeys : ""}) found
@@ -87,6 +88,7 @@ export const readDue = async (session: Session, query: DueQuery): Promise<Readon
       pk: Number(row["pk"]),
       action: row["action"] as string,
       attempts: Number(row["attempts"]),
+      crashes: crashesOf(numberOf(row["reader"])),
       due: Number(row["due"]),
       awaitedKey: row["awaited_key"] as string | null,
       event: row["id"] as string,

@@ -135,7 +135,8 @@ export const ActionDeliveryType = builder.objectRef<ShownDelivery>("ActionDelive
         "previous one). PARKED: `outcome_unknown` (resolve it), `payload_unreadable` (the program's event type " +
         "cannot decode it; a program with another version that can decode it retries it), `call_diverged` (the run did " +
         "not repeat the recorded calls; fix the action, then retry it), `call_refused` (the action did not " +
-        "handle a provider's refusal; retry or cancel it), `restored` (it may have run after the backup " +
+        "handle a provider's refusal; retry or cancel it), " +
+        "`crashed` (its runs kept ending their process; fix the action, then retry it), `restored` (it may have run after the backup " +
         "that was restored; check with the providers, then retry or cancel it).",
     }),
     reason: t.exposeString("reason", {

@@ -8,6 +8,7 @@ import { layerSqlite } from "../../../core/storage/sqlite/layer.ts"
 import { waitFor } from "../../support/wait.ts"
 import { databaseFiles } from "../storage/sqlite/files.ts"
 import { actionsContract } from "./contract.ts"
+import { crashes } from "./contract/crashes.ts"
 import { AT_ONCE, Noted, testOn, Transfers, writeMatch } from "./contract/fixtures.ts"
 import { lostCommits } from "./contract/lost-commits.ts"
 import { Credit, type Databases, entities, prepare, start } from "./program.ts"
@@ -45,6 +46,8 @@ describe("actions that write another SQLite database", () =>
   actionsContract(another, ["running", "calls", "runners", "sharing", "standing"]))
 
 lostCommits(testOn(another))
+
+describe("crashes", () => crashes(testOn(another)))
 
 testOn(another)("a backlog in one store does not hold up the other", (databases) =>
   Effect.gen(function* () {

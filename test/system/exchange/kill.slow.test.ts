@@ -91,6 +91,7 @@ const killOften = Effect.fnUntraced(function* (database: Database, stream: numbe
       ),
     )
     kills += yield* exchange.relaunch
+    yield* exchange.recovered
     if (random.chance(0.1)) yield* exchange.bank.restart
     if (kills - judged < JUDGED_EVERY && kills < KILLS) continue
     judged = kills

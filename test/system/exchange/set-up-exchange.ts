@@ -2,6 +2,7 @@ import { rm, writeFile } from "node:fs/promises"
 import { join } from "node:path"
 import { assert } from "@effect/vitest"
 import { Effect, Exit, Scope } from "effect"
+import { crashesOf } from "../../../core/actions/store/crashes.ts"
 import type { Done } from "../../../examples/exchange/bank/book.ts"
 import { SimulatedChain } from "../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../server/devnet/simulated/node.ts"
@@ -137,6 +138,18 @@ export const setUpExchange = Effect.fnUntraced(function* (database: Database, ch
     /** Waits until both processes are up. */
     open: Effect.suspend(() => Effect.forEach(runners, isOpen, { discard: true })),
     arm,
+    /**
+     * Waits until no open delivery runs alone or has died alone. Two runners cannot then kill one three times alone, which
+     * would park it.
+     */
+    recovered: waitFor(
+      "no delivery is blamed for a crash",
+      rows.query("select reader from blockwatcher_action_deliveries where state in ('waiting', 'running')"),
+      (open) =>
+        open
+          .flatMap(({ reader }) => crashesOf(Number(reader)) ?? [])
+          .every(({ alone, isAlone }) => alone === 0 && !isAlone),
+    ),
     /** Starts those that have ended; answers how many. */
     relaunch: Effect.gen(function* () {
       let ended = 0

@@ -102,6 +102,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   event_chain_limit: "Break the loop of events, then cancel.",
   call_refused: "Retry to ask the provider again, or cancel.",
   call_diverged: "Fix the action and retry, or correct the data and cancel.",
+  crashed: "Fix what ends the process, then retry.",
   payload_unreadable: "Deploy a version that reads the payload, then retry.",
   restored: "It may have run after the backup. Ask the providers, then retry or cancel.",
 }
