@@ -19,9 +19,6 @@ export const WAITS_FOR_CONFIRMATIONS = "waits for confirmations"
 /** The type under which a process announces that an action has a call that is not `safe`, so that a rewind can warn. */
 export const MAKES_CHANGING_CALLS = "makes changing calls"
 
-/** An action counts as removed if other actions were still announced this much later. */
-export const ACTION_GONE_AFTER_MS = 86_400_000
-
 /** Whether a delivery is stored as delivered, together with its event. */
 export const goesToOutbox = (sink: string, terms: Partial<EventTerms> | undefined): boolean =>
   sink === OUTBOX_SINK && terms?.actions !== undefined

@@ -3,14 +3,17 @@
  * it would never send the deliveries that wait, and it ignores the key of an action without a word.
  */
 import { Effect } from "effect"
-import { ACTION_GONE_AFTER_MS, actionOf, WAITS_FOR_CONFIRMATIONS } from "../events.ts"
+import { actionOf, WAITS_FOR_CONFIRMATIONS } from "../events.ts"
 import { attempt, MaintenanceFailed } from "./error.ts"
 import { column, useFile } from "./sqlite-file.ts"
+
+/** An action counts as removed if other actions were still announced this much later. */
+const GONE_AFTER_MS = 86_400_000
 
 /** The actions whose last announcement says that they wait. One without `confirmations` renews only its other rows. */
 export const WAITING_ACTIONS = `SELECT action FROM blockwatcher_known_actions k WHERE type = '${WAITS_FOR_CONFIRMATIONS}'
   AND known_until = (SELECT max(known_until) FROM blockwatcher_known_actions WHERE action = k.action)
-  AND known_until > (SELECT max(known_until) FROM blockwatcher_known_actions) - ${ACTION_GONE_AFTER_MS} ORDER BY action`
+  AND known_until > (SELECT max(known_until) FROM blockwatcher_known_actions) - ${GONE_AFTER_MS} ORDER BY action`
 
 const WAITING_SINKS = "SELECT id FROM sinks WHERE definition ->> 'confirmations' IS NOT NULL ORDER BY id"
 

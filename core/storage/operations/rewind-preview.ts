@@ -3,7 +3,7 @@ import { Struct } from "effect"
 import type { Cursor } from "../../model/cursor.ts"
 import { columnsOf, computed, cursorIn, rowOf } from "../columns.ts"
 import { MatchEntity } from "../entities/rows.ts"
-import { ACTION_GONE_AFTER_MS, actionOf, MAKES_CHANGING_CALLS } from "../events.ts"
+import { actionOf, MAKES_CHANGING_CALLS } from "../events.ts"
 import { all, type Database, type Read } from "../queries.ts"
 import { indexedBy, sql } from "../sql.ts"
 import { isUnseen, recipientsOf } from "./recipients.ts"
@@ -27,7 +27,7 @@ export interface RewindPreviewOperations {
   ) => Read<ReadonlyArray<MatchToRetract>>
   /** The monitors, also deleted ones, of which rows from this primary on were pruned. */
   readonly prunedMonitors: (network: string, from: number) => Read<ReadonlyArray<string>>
-  /** Whether an action of any process has a call that is not `safe`. */
+  /** Whether any process has ever announced a call that is not `safe`. A worker may be stopped for the rewind. */
   readonly hasChangingCalls: () => Read<boolean>
 }
 
@@ -45,8 +45,12 @@ export const rewindPreviewSql = {
     ORDER BY primary_pos, secondary_pos, pk LIMIT $5`,
   prunedMonitors: sql`SELECT monitor FROM pruned_matches WHERE network = $1 AND to_primary >= $2
     UNION ALL SELECT monitor FROM pruned_ranges WHERE network = $1 AND to_primary >= $2`,
-  changingCalls: sql`SELECT 1 FROM blockwatcher_known_actions
-    WHERE type = $1 AND known_until > (SELECT max(known_until) FROM blockwatcher_known_actions) - $2 LIMIT 1`,
+  // It steps from action to action, because each has a row for every monitor that it ever had.
+  changingCalls: sql`WITH RECURSIVE names (action) AS (
+      SELECT (SELECT action FROM blockwatcher_known_actions WHERE action > '' ORDER BY action LIMIT 1)
+      UNION ALL SELECT (SELECT action FROM blockwatcher_known_actions WHERE action > names.action ORDER BY action LIMIT 1)
+      FROM names WHERE action IS NOT NULL)
+    SELECT 1 FROM names WHERE (SELECT 1 FROM blockwatcher_known_actions WHERE action = names.action AND type = $1) = 1`,
 }
 
 export const rewindPreviewOperations = ({ read }: Database): RewindPreviewOperations => ({
@@ -71,6 +75,6 @@ export const rewindPreviewOperations = ({ read }: Database): RewindPreviewOperat
 
   hasChangingCalls: () =>
     read("hasChangingCalls", function* () {
-      return (yield* all(rewindPreviewSql.changingCalls, MAKES_CHANGING_CALLS, ACTION_GONE_AFTER_MS)).length > 0
+      return (yield* all(rewindPreviewSql.changingCalls, MAKES_CHANGING_CALLS)).length > 0
     }),
 })

@@ -87,12 +87,13 @@ export const keys = (test: Test): void => {
       const refund = Action.make({
         name: "refund",
         on: Noted,
-        run: Effect.fnUntraced(function* ({ event, em, emit }) {
-          em.create(Account, { id: event.payload.text, balance: "0" })
-          yield* emit(Deposited, PAYOUT, { key: "k" })
-          yield* emit(Deposited, { id: "a", amount: 2n }, { key: "k" })
-          yield* ++runs === 4 ? allRun.open : allRun.await
-        }),
+        run: ({ event, em, emit }) =>
+          Effect.gen(function* () {
+            em.create(Account, { id: event.payload.text, balance: "0" })
+            yield* emit(Deposited, PAYOUT, { key: "k" })
+            yield* emit(Deposited, { id: "a", amount: 2n }, { key: "k" })
+            yield* ++runs === 4 ? allRun.open : allRun.await
+          }),
       })
       const { actions, until, sql } = yield* collect(start(databases, [refund, pay]))
       for (const text of "abcd") yield* actions.emit(Noted, { text })
