@@ -1,6 +1,7 @@
-import { Effect } from "effect"
+import { Effect, type Stream } from "effect"
 import { isCancellable, isResolvable, isRetryable } from "./decisions.ts"
 import { ActionNotFound, DeliveryNotFound, InvalidCursor } from "./error.ts"
+import { type HeldMatch, heldMatches } from "./held.ts"
 import { callKey, deliveryKey } from "./keys.ts"
 import { type Registry, typeOf } from "./registry.ts"
 import { shownId } from "./runner/job.ts"
@@ -58,6 +59,8 @@ export interface Queries {
   readonly overview: (states?: ReadonlyArray<DeliveryState>) => Effect.Effect<ReadonlyArray<ActionView>, StoreFailed>
   /** The actions that need an operator, for example because they keep failing. */
   readonly stuck: Effect.Effect<ReadonlyArray<StuckAction>, StoreFailed>
+  /** The matches that an action has applied and not reverted, and then those under names that no action has now. */
+  readonly held: (action: string) => Stream.Stream<HeldMatch, ActionNotFound | StoreFailed>
 }
 
 /** A delivery and the store that holds it. */
@@ -218,6 +221,7 @@ export const makeQueries = (stores: ReadonlyArray<Store>, written: Store, regist
       return new Map([...rows].map(([key, calls]) => [ids.get(key)!, calls.map((call) => callView(key, call))]))
     }),
     stuck: Effect.flatMap(actionNames, (names) => findStuck(stores, written, registry, names)),
+    held: (action) => heldMatches(written, registry, action),
     overview: Effect.fn("Actions.overview")(function* (states = deliveryStates) {
       const names = yield* actionNames
       const counts = Map.groupBy(yield* countsOf(stores, states, names), ({ action }) => action)

@@ -1,4 +1,5 @@
 import { Context, Effect, Layer, type Stream } from "effect"
+import type { DeliveredMatch } from "../history/feed/lookups.ts"
 import type { StorageError } from "../storage/error.ts"
 import type { MatchDelivery, MatchReference, Storage } from "../storage/storage.ts"
 import type { InvalidPosition, NotFound, Refused, StalePosition } from "../definitions/error.ts"
@@ -36,6 +37,8 @@ interface FeedLookups {
   readonly history: (network?: string) => Effect.Effect<ReadonlyArray<MatchHistory>, StorageError>
   /** The newest life of a match; null if it is no longer stored. */
   readonly match: (id: string) => Effect.Effect<FoundMatch | null, StorageError>
+  /** The stored matches of one primary, including retracted ones and those of deleted monitors. */
+  readonly matchesIn: (network: string, primary: number) => Effect.Effect<ReadonlyArray<DeliveredMatch>, StorageError>
   /** The open alerts of the `first` most severe monitors that have any; by default 50. */
   readonly firing: (first?: number) => Effect.Effect<FiringMonitors, StorageError>
   /** The open alerts of each of these monitors, or null. */

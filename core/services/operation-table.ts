@@ -95,6 +95,7 @@ const OPERATIONS = {
     testMonitor: local,
     backtest: synced,
     explain: synced,
+    blockFates: { ...synced, effectOnly: true },
     explainTransaction: synced,
     transaction: synced,
 
@@ -175,6 +176,7 @@ const OPERATIONS = {
     calls: local,
     overview: local,
     stuck: local,
+    held: { ...local, effectOnly: true },
     emit: { ...local, keepsBigints: true },
     changes: { ...gathered, endless: true },
     retry: { ...local, audit: ["retryActionDelivery", byId] },
@@ -199,6 +201,7 @@ const OPERATIONS = {
     matches: local,
     history: local,
     match: local,
+    matchesIn: { ...local, effectOnly: true },
     alerts: local,
     firing: local,
     firingOf: local,

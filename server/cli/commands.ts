@@ -33,6 +33,7 @@ const GROUPS = {
     plugin: async () => (await import("./plugin.ts")).plugin,
   },
   "Repair deliveries on a running server": {
+    reconcile: async () => (await import("./reconcile.ts")).reconcile,
     "dead-letters": async () => (await import("./dead-letters.ts")).deadLetters,
     backfill: async () => (await import("./backfill.ts")).backfill,
     recheck: async () => (await import("./recheck.ts")).recheck,

@@ -61,6 +61,12 @@ export class NetworkMarks implements Timeline {
     removesFrom: this.removesFrom,
   }
 
+  /** The timeline in which only changes after the head have a boundary, so that a removal by mistake hides nothing. */
+  readonly ever: Timeline = {
+    addsFrom: (seq) => (this.#fixed.has(seq) ? this.addsFrom(seq) : -Infinity),
+    removesFrom: (seq) => (this.#fixed.has(seq) ? this.removesFrom(seq) : Infinity),
+  }
+
   /**
    * The timeline of a backfill: the current members count, except that a change after the head keeps its boundary, and so
    * does every removal in the primaries that the monitor has seen live. Otherwise a repair would find the payments of a

@@ -57,6 +57,8 @@ export interface BacktestProgress extends Scanned {
   readonly failures: number
   /** The first few reasons why the result may not be what was meant, such as those of the failures. */
   readonly problems: ReadonlyArray<string>
+  /** Set if the range starts later than was asked, because no node served the primary before. */
+  readonly isCut?: true
   /** The failure of the source that is being retried. */
   readonly waitingFor: string | null
   /** In the last item: the numbers in the samples, if there were any. */
@@ -68,6 +70,15 @@ export interface BacktestProgress extends Scanned {
 export interface BacktestOptions {
   /** Also makes a test for `blockwatcher test` of what each monitor has seen. */
   readonly saveTest?: boolean
+  /**
+   * Which members of lists count, in place of today's: those at each block, or all that a list ever had. A change with
+   * `afterHead` keeps its boundary in both cases. A monitor with a gate always uses today's members.
+   */
+  readonly lists?: "then" | "ever"
+  /** Reads as a recheck does, which on an EVM chain compares the logs with the receipts. */
+  readonly thorough?: boolean
+  /** Adds `payment` to the `include` of each selector that can have it. */
+  readonly payments?: boolean
 }
 
 export interface SavedTest {

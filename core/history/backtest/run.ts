@@ -41,6 +41,8 @@ export interface Backtest {
   /** The source's plugin, which a range of times needs. With it, the last item has the values of the samples, with their units. */
   readonly plugin?: SourcePlugin
   readonly range: BacktestRange
+  /** Whether to read as thoroughly as a recheck. */
+  readonly thorough?: boolean
   /** The first primary of an earlier backtest that this one continues. */
   readonly since?: number
   /** The recorders that make tests, by monitor id. */
@@ -73,7 +75,7 @@ const combine = (stored: Answers, own: Answers): Answers => ({
 })
 
 const run = Effect.fnUntraced(function* (
-  { network, monitors, messages, recorders, plugin, ...backtest }: Backtest,
+  { network, monitors, messages, recorders, plugin, thorough, ...backtest }: Backtest,
   stored: Answers,
   emit: (items: ReadonlyArray<BacktestItem>) => Effect.Effect<unknown>,
 ) {
@@ -139,6 +141,7 @@ const run = Effect.fnUntraced(function* (
         events: scratch.metrics.total("events") + counts.ruledOut,
         hits: ungated + scratch.metrics.total("gateHits"),
         problems: problems(),
+        ...(problem !== null && { isCut: true }),
         waitingFor,
         ...saved,
       }
@@ -191,9 +194,10 @@ const run = Effect.fnUntraced(function* (
   // A resumed scan must find the contracts that a factory made since the network's start, or else since `from`.
   const begun = minCursor(row?.start ?? source.configuredStart?.cursor ?? start, startOf(backtest.since ?? from))
   const later = row?.start != null && isAfter(row.start, begun) && { networkStart: row.start }
+  const answers = combine(stored, scratch.answers)
   yield* scanAll(
     source,
-    { from, to, interests, start: begun, ...later, answers: combine(stored, scratch.answers), waiting: report },
+    { from, to, interests, start: begun, ...later, ...(thorough && { thorough }), answers, waiting: report },
     {
       onBatch,
       onRetry: report,

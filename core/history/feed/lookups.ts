@@ -3,7 +3,7 @@ import { Clock, Effect } from "effect"
 import type { Catalog } from "../../definitions/catalog.ts"
 import { atLevel, levelsOf } from "../../model/resource.ts"
 import type { Alert } from "../../model/sink-event.ts"
-import { type MatchReference, Storage } from "../../storage/storage.ts"
+import { type MatchDelivery, type MatchReference, Storage, type StoredMatch } from "../../storage/storage.ts"
 import type { FoundMatch, HoldingSilence } from "./item.ts"
 import { firingMatch } from "./open-alerts.ts"
 import { awaitSlice } from "./time-slices.ts"
@@ -29,6 +29,19 @@ export const deliveriesOf = Effect.fnUntraced(function* (matches: ReadonlyArray<
     found.push(...(yield* storage.matchDeliveries(matches.slice(next, next + STEP))))
   }
   return found
+})
+
+/** The newest life of a stored match, with what became of it at each sink. */
+export interface DeliveredMatch extends StoredMatch {
+  readonly deliveries: ReadonlyArray<MatchDelivery>
+}
+
+export const matchesInPrimary = Effect.fnUntraced(function* (network: string, primary: number) {
+  yield* awaitSlice
+  const lives = yield* (yield* Storage).matchesAt(network, null, primary)
+  const newest = [...new Map(lives.map((match) => [match.id, match])).values()]
+  const deliveries = yield* deliveriesOf(newest.map((match) => ({ ...match, network })))
+  return newest.map((match, i): DeliveredMatch => ({ ...match, deliveries: deliveries[i]! }))
 })
 
 /** Returns the silences that now hold one alert of a monitor or, without `shownKey`, the monitor's matches. */

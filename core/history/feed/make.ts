@@ -20,7 +20,7 @@ import type {
   MatchRetracted,
 } from "./item.ts"
 import { LiveLog } from "./live-log.ts"
-import { deliveriesOf, findMatch, silencesOf } from "./lookups.ts"
+import { deliveriesOf, findMatch, matchesInPrimary, silencesOf } from "./lookups.ts"
 import { alertsPage } from "./open-alerts.ts"
 import {
   aheadOf,
@@ -173,6 +173,7 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, definit
       withStorage(Effect.andThen(syncFor(request), withSubjects(matchesPage(request, catalog.monitors)))),
     history: (network?: string) => withStorage(matchHistory(network)),
     match: (id: string) => withStorage(findMatch(id)),
+    matchesIn: (network: string, primary: number) => withStorage(matchesInPrimary(network, primary)),
     alerts: (request: AlertsRequest) => withStorage(alertsPage(request)),
     firing: (first?: number) => withStorage(firingMonitors(catalog.monitors, first)),
     firingOf: (monitors: ReadonlyArray<string>) => withStorage(firingOf(monitors)),

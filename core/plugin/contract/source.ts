@@ -73,6 +73,8 @@ export interface Source<Selector> extends ChainClock, Rereading<Selector>, NodeS
     readonly answers?: Answers
     /** Set by a monitor test: a selector that takes samples takes one at `to`, whatever its interval. */
     readonly sampleEnd?: boolean
+    /** Set if the caller suspects that a node omits events. A source whose `recheck` reads more should do so here too. */
+    readonly thorough?: boolean
     /** Set if the caller can wait as long as it takes. Reports what the scan waits for, or null when that is over. */
     readonly waiting?: (reason: string | null) => Effect.Effect<void>
     /**

@@ -103,6 +103,7 @@ export const forwardResources = Effect.gen(function* () {
     pluginsFedBy: (input) => Effect.andThen(engine.sync, local.pluginsFedBy(input)),
     explain: (monitor, request) => Effect.andThen(engine.sync, local.explain(monitor, request)),
     explainTransaction: (...args) => Effect.andThen(engine.sync, local.explainTransaction(...args)),
+    blockFates: (...args) => Effect.andThen(engine.sync, local.blockFates(...args)),
     transaction: (...args) => Effect.andThen(engine.sync, local.transaction(...args)),
     putNetwork: saving(local.putNetwork, status.networks, "network"),
     putMonitor: saving(local.putMonitor, status.monitors),

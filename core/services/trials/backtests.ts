@@ -9,6 +9,7 @@ import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
 import { Conflict, NotFound, Refused } from "../../definitions/error.ts"
 import { PRESENT, type Timeline } from "../../flow/lists/list.ts"
 import { MonitorLists } from "../../flow/lists/monitor-lists.ts"
+import { NetworkMarks } from "../../flow/lists/network-marks.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
 import { Egress } from "../../plugin/egress.ts"
 import { SourceRefused } from "../../plugin/contract/error.ts"
@@ -19,6 +20,13 @@ import { Engine } from "../../runtime/engine/engine.ts"
 
 /** The most requested backtests that one process runs at once. */
 const MAX_RUNNING = 4
+
+/** Reads from the database when the changes of lists took effect on a network. Only its owner has that in memory. */
+const readTimeline = Effect.fnUntraced(function* (network: string, lists: NonNullable<BacktestOptions["lists"]>) {
+  const marks = new NetworkMarks()
+  for (const mark of yield* (yield* Storage).listMarks([network], 0, Number.MAX_SAFE_INTEGER)) marks.add(mark)
+  return lists === "then" ? marks : marks.ever
+})
 
 export const makeBacktests = Effect.fnUntraced(function* () {
   const engine = yield* Engine
@@ -56,19 +64,43 @@ export const makeBacktests = Effect.fnUntraced(function* () {
     return { network, plugin, monitors, source: sourceBeside(network) }
   })
 
+  /** Returns the definition with `payment` in its `include`, or unchanged if its source then declares no payment. */
+  const withPayment = (definition: MonitorDefinition): Effect.Effect<MonitorDefinition> => {
+    const { include = [] } = definition.selector
+    if (!Array.isArray(include) || include.includes("payment")) return Effect.succeed(definition)
+    const including = { ...definition, selector: { ...definition.selector, include: [...include, "payment"] } }
+    return Effect.match(prepare([including], "backtested"), {
+      onFailure: () => definition,
+      onSuccess: ({ monitors }) => (monitors[0]!.active.compiled.paymentId === undefined ? definition : including),
+    })
+  }
+
   /** Runs valid definitions of one network. */
   const run = (
     definitions: ReadonlyArray<MonitorDefinition>,
     range: BacktestRange,
     timeline?: Timeline,
-    { saveTest }: BacktestOptions = {},
+    { saveTest, lists, thorough = false, payments }: BacktestOptions = {},
   ): Stream.Stream<BacktestItem, BacktestError | NotFound> =>
     Effect.gen(function* () {
       yield* checkRange(range)
-      const { network, plugin, monitors, source } = yield* prepare(definitions, "backtested", timeline)
+      const { network, plugin, monitors, source } = yield* prepare(
+        payments ? yield* Effect.forEach(definitions, withPayment) : definitions,
+        "backtested",
+        lists === undefined ? timeline : yield* readTimeline(definitions[0]!.network, lists),
+      )
       const recorders =
         saveTest && new Map(monitors.map((one) => [one.definition.id, makeRecorder({ ...one, network, plugin })]))
-      return runBacktest({ network, plugin, monitors, source, messages, range, ...(recorders && { recorders }) })
+      return runBacktest({
+        network,
+        plugin,
+        monitors,
+        source,
+        messages,
+        range,
+        thorough,
+        ...(recorders && { recorders }),
+      })
     }).pipe(Stream.unwrap, Stream.provideContext(context))
 
   const definitionOf = Effect.fnUntraced(function* (monitor: unknown) {

@@ -87,8 +87,12 @@ export interface StoredHit extends GateHit {
 }
 
 export interface LookupOperations {
-  /** All lives of a monitor's matches in one primary, in cursor order. Events on which it failed are among them. */
-  readonly matchesAt: (network: string, monitor: string, primary: number) => Read<ReadonlyArray<StoredMatch>>
+  /**
+   * All lives of the matches in one primary, in cursor order. Events on which a monitor failed are among them.
+   *
+   * @param monitor null for all monitors, including deleted ones
+   */
+  readonly matchesAt: (network: string, monitor: string | null, primary: number) => Read<ReadonlyArray<StoredMatch>>
   /** A page of a monitor's canonical matches up to a primary, in cursor order. It may be empty although more follow. */
   readonly canonicalMatches: (
     network: string,
@@ -155,7 +159,7 @@ type Delivery = RowOf<typeof DELIVERY>
 
 export const lookupSql = {
   matchesAt: sql`SELECT ${MATCH} FROM matches ${indexedBy("matches_identity")}
-    WHERE network = $1 AND primary_pos = $3 AND ${unindexed("monitor")} = $2 ORDER BY secondary_pos, id, life`,
+    WHERE network = $1 AND primary_pos = $3 AND ${unindexed("monitor")} = coalesce($2, monitor) ORDER BY secondary_pos, id, life`,
   canonicalMatches: sql`SELECT ${OF_PAGE} FROM matches ${indexedBy("matches_identity")}
     WHERE network = $1 AND (primary_pos, secondary_pos, id, life) > ($3, $4, $5, $6) AND primary_pos <= $7
     ORDER BY primary_pos, secondary_pos, id, life LIMIT $8`,

@@ -71,11 +71,11 @@ export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config
         ),
       ),
     // Only a change of a list comes with records.
-    scan: (range) =>
-      scanBlocks(
-        withBalances(range.records === undefined ? once : keeping, watchedFunds, range.answers ?? noAnswers),
-        range,
-      ),
+    scan: (range) => {
+      const usual = range.records === undefined ? once : keeping
+      const chain = range.thorough ? makeChains(nodes, followed, false).once : usual
+      return scanBlocks(withBalances(chain, watchedFunds, range.answers ?? noAnswers), range)
+    },
     // A new chain has kept no blocks, and a recheck should find what an index has left out.
     recheck: (request) =>
       Stream.suspend(() =>

@@ -62,6 +62,10 @@ builder.objectRef<BacktestProgress>("BacktestProgress").implement({
     problems: t.exposeStringList("problems", {
       description: "The first few reasons why the result may not be what was meant, such as those of the failures.",
     }),
+    isCut: t.boolean({
+      description: "Whether the range starts later than was asked, because no node served the block before.",
+      resolve: ({ isCut = false }) => isCut,
+    }),
     waitingFor: t.exposeString("waitingFor", {
       nullable: true,
       description: "The failure of the nodes that is being retried.",
@@ -85,6 +89,14 @@ builder.objectRef<BacktestProgress>("BacktestProgress").implement({
   }),
 })
 
+const BacktestListsType = builder.enumType("BacktestLists", {
+  description: "Which members of lists a backtest uses. A monitor with a gate always uses today's.",
+  values: {
+    THEN: { value: "then", description: "The members at each block." },
+    EVER: { value: "ever", description: "All that a list ever had. Only changes with `afterHead` keep their blocks." },
+  } as const,
+})
+
 builder.subscriptionField("backtest", (t) =>
   t.field({
     extensions: needs("operate"),
@@ -95,6 +107,10 @@ builder.subscriptionField("backtest", (t) =>
     args: {
       input: t.arg({ type: MonitorInput, required: false, description: "A monitor, which need not exist." }),
       monitor: t.arg.id({ required: false, description: "Instead of `input`: the id of a stored monitor." }),
+      monitors: t.arg.idList({
+        required: false,
+        description: "Instead of `monitor`: several, which share one read of their network.",
+      }),
       from: t.arg({ type: "BigInt", required: false, description: "The first block." }),
       to: t.arg({ type: "BigInt", required: false, description: "The last block; by default the newest confirmed." }),
       since: t.arg({ type: "DateTime", required: false, description: "Instead of `from`: the earliest block time." }),
@@ -103,10 +119,14 @@ builder.subscriptionField("backtest", (t) =>
         required: false,
         description: 'Instead of `from` and `to`: the newest confirmed blocks, as a number ("5000") or a time ("7d").',
       }),
+      lists: t.arg({ type: BacktestListsType, required: false, description: "By default, today's members count." }),
+      thorough: t.arg.boolean({ required: false, description: "Whether it reads as a recheck does, with receipts." }),
+      payments: t.arg.boolean({ required: false, description: "Whether selectors include `payment` if they can." }),
       saveTest: t.arg.boolean({ required: false, description: "Whether the last item has a `test`." }),
     },
-    subscribe: async (_, { input, monitor, from, to, since, until, last, saveTest }, context) => {
-      if ((input == null) === (monitor == null)) throw invalid([{ path: "", message: "give either input or monitor" }])
+    subscribe: async (_, { input, monitor, monitors, from, to, since, until, last, ...options }, context) => {
+      if ([input, monitor, monitors].filter((one) => one != null).length !== 1)
+        throw invalid([{ path: "", message: "give either input or monitor" }])
       const range = defined({
         last,
         since: since?.getTime(),
@@ -114,11 +134,11 @@ builder.subscriptionField("backtest", (t) =>
         from: from == null ? null : blockNumber("from", from),
         to: to == null ? null : blockNumber("to", to),
       })
-      const tested = input == null ? monitor : await run(context, toDefinition(context, "monitor", input))
+      const tested = input == null ? (monitor ?? monitors) : await run(context, toDefinition(context, "monitor", input))
       if (input != null) await run(context, guardPluginArguments(context.caller, { monitor: tested }))
       return subscribe(
         context,
-        Effect.map(Resources, (resources) => resources.backtest(tested, range, { saveTest: saveTest === true })),
+        Effect.map(Resources, (resources) => resources.backtest(tested, range, defined(options))),
       )
     },
     resolve: (item) => item,

@@ -43,7 +43,7 @@ describe("scopes", () => {
       `pauseNetwork resumeNetwork pauseSink resumeSink checkSink testSink recheckNetwork putList changeList
       acknowledge putSilence updateSilence deleteSilence replayDeadLetter replayDeadLetters offerRetractions retryActionDelivery
       retryActionDeliveries cancelRecheck testMonitor backtest explain explainTransaction transaction
-      previewRewind inspectAddress`.split(/\s+/),
+      previewRewind inspectAddress blockFates`.split(/\s+/),
     )
   })
 

@@ -10,6 +10,7 @@ import type {
 import { backoffSchedule, nextOf, SourceUnavailable, startOf } from "../../../../core/plugin/index.ts"
 import { readStart, waitAfter } from "../../../shared/json-rpc/index.ts"
 import { type Config, NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "../config.ts"
+import { withAudit } from "./audit/recheck.ts"
 import { FactoryPast } from "./factory-history/factory-past.ts"
 import { unwatchedContracts } from "./factory-history/unwatched.ts"
 import { deepBatch, nearBatch, type ReadBatch } from "../reading/batches.ts"
@@ -41,6 +42,8 @@ interface Range {
   /** The records of the run, if the range was emitted before. Its late events then need the hashes of their blocks. */
   readonly records?: ReadonlyArray<SourceRecord>
   readonly sampleEnd?: boolean
+  /** Whether to read each block by its hash, and complete its logs from its receipts. */
+  readonly thorough?: boolean
   /** Shows what the scan waits for. Only with it does the scan wait for other networks. */
   readonly waiting?: (reason: string | null) => Effect.Effect<void>
 }
@@ -96,7 +99,11 @@ const scanOnce = (
     for (let from = at; from <= end; from += NEAR_BATCH) {
       const headers = yield* chain.headers(from, Math.min(end, from + NEAR_BATCH - 1))
       yield* checkLink(before, headers[0]!.parentHash)
-      const read = yield* nearBatch(chain, headers, yield* routing, startOf(from))
+      const unaudited = new Map<number, string>()
+      const audited = range.thorough ? withAudit(chain, unaudited) : chain
+      const read = yield* nearBatch(audited, headers, yield* routing, startOf(from))
+      const [reason] = unaudited.values()
+      if (reason !== undefined) return yield* new SourceUnavailable({ reason })
       batches.push(withSamples(read, startOf(from), headers))
       before = read.batch.resume.at(-1)
     }
@@ -151,7 +158,7 @@ const scanOnce = (
     yield* readPast(deepEnd)
     sampler.track(yield* routing)
     factories.forgetAfter(startOf(at))
-    if (at <= deepEnd) return deep(at, deepEnd)
+    if (at <= deepEnd && !range.thorough) return deep(at, deepEnd)
     return Stream.flattenEffect(Stream.fromIterableEffect(near(latest.number)))
   })
 

@@ -1,0 +1,59 @@
+/* Reads from a match what a ledger would book. Matches from before `payment` are read by the fields of our sources. */
+import { hash } from "node:crypto"
+import { Predicate } from "effect"
+import type { Match } from "../core/model/sink-event.ts"
+
+/** An amount that an address has received. The asset of a chain's coin is null. */
+export interface Transfer {
+  readonly address: string
+  readonly asset: string | null
+  readonly amount: string
+}
+
+export interface MatchFacts {
+  readonly match: string
+  readonly monitor: string
+  readonly network: string
+  readonly paymentId: string | null
+  /** The CAIP-2 id of the payment's chain. */
+  readonly chain: string | null
+  readonly block: number | null
+  readonly hash: string | null
+  /** A hash that stays the same if the event is matched under other names, with other includes, or in another block. */
+  readonly fingerprint: string
+  readonly transfer: Transfer | null
+}
+
+const at = (value: unknown, ...path: ReadonlyArray<string>): unknown =>
+  path.reduce((inner, key) => (Predicate.hasProperty(inner, key) ? inner[key] : undefined), value)
+
+const firstText = (...values: ReadonlyArray<unknown>): string | null => values.find(Predicate.isString) ?? null
+
+const transferOf = (address: string | null, asset: string | null, amount: string | null): Transfer | null =>
+  address !== null && amount !== null && /^\d+$/.test(amount) ? { address, asset, amount } : null
+
+/** The transfer that an event shows without its `payment`. */
+export const plainTransferOf = ({ args, to, owner, address, mint, received, value, amount }: Match["event"]) =>
+  args === undefined
+    ? transferOf(firstText(to, owner, address), firstText(mint), firstText(received, value, amount))
+    : transferOf(firstText(at(args, "to")), firstText(address), firstText(at(args, "value"), at(args, "amount")))
+
+export const factsOf = ({ id, monitor, network, payment_id, event }: Match): MatchFacts => {
+  const paid = (key: string) => (payment_id === undefined ? null : firstText(at(event, "payment", key)))
+  const [block, blockHash] = [at(event, "block", "number"), firstText(at(event, "block", "hash"))]
+  const plain = plainTransferOf(event)
+  const place = firstText(at(event, "transaction", "hash"), blockHash)
+  const content = plain ?? (event["args"] === undefined ? null : [event["address"], event["args"]])
+  const essence = place === null || content === null ? { ...event, payment: undefined } : [place, content]
+  return {
+    match: id,
+    monitor,
+    network,
+    paymentId: payment_id ?? null,
+    chain: paid("chain"),
+    block: typeof block === "number" ? block : null,
+    hash: blockHash,
+    fingerprint: hash("sha256", JSON.stringify(essence), "base64url"),
+    transfer: transferOf(paid("to"), paid("asset"), paid("amount")) ?? plain,
+  }
+}
