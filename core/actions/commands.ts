@@ -1,4 +1,5 @@
 import { Clock, Effect, PubSub, Result, Schema } from "effect"
+import { MAYBE_DUPLICATE } from "../storage/events.ts"
 import { CANCELLABLE, isCancellable, isResolvable, isRetryable, RETRYABLE } from "./decisions.ts"
 import { type DeliveryNotFound, DeliveryRefused, ResultInvalid } from "./error.ts"
 import { deliveryKey } from "./keys.ts"
@@ -34,7 +35,7 @@ const STEP = 200
 
 /** Operations on many deliveries, oldest first. */
 interface BulkCommands {
-  /** Retries deliveries in these states, except those of unknown outcome. */
+  /** Retries deliveries in these states, except those of unknown outcome. Possible duplicates need `action`. */
   readonly retryAll: (request: ManyRequest<(typeof RETRYABLE)[number]>) => Effect.Effect<ManyOutcome, ListError>
   /** Cancels deliveries in these states. */
   readonly cancelAll: (request: ManyRequest<(typeof CANCELLABLE)[number]>) => Effect.Effect<ManyOutcome, ListError>
@@ -49,6 +50,11 @@ interface Change {
 }
 
 const RETRY: Change = { operation: "retry deliveries", to: "waiting", leaves: isResolvable, write: startManyAgain }
+/** A retry of every action's deliveries would run both names of a renamed one. */
+const RETRY_OF_ANY_ACTION: Change = {
+  ...RETRY,
+  leaves: (row) => RETRY.leaves(row) || row.code === MAYBE_DUPLICATE.code,
+}
 const CANCEL: Change = { operation: "cancel deliveries", to: "cancelled", leaves: () => false, write: cancelMany }
 
 const makeBulkCommands = (
@@ -110,7 +116,11 @@ const makeBulkCommands = (
       return { changed, skipped: scanned - changed, next: null }
     })
 
-  return { retryAll: changeAll("Actions.retryAll", RETRY), cancelAll: changeAll("Actions.cancelAll", CANCEL) }
+  return {
+    retryAll: (request) =>
+      changeAll("Actions.retryAll", request.action === undefined ? RETRY_OF_ANY_ACTION : RETRY)(request),
+    cancelAll: changeAll("Actions.cancelAll", CANCEL),
+  }
 }
 
 /** All operations for operators. */

@@ -9,14 +9,13 @@ import { EmitRefused, type InvalidPayload } from "./error.ts"
 import { type EventKey, identifyEvent } from "./event-identity.ts"
 import type { EventType } from "./event-type.ts"
 import { writerOf } from "./payload.ts"
-import type { Registry } from "./registry.ts"
 import type { Runner } from "./runner/runner.ts"
 import { currentTraceparent, spanOf } from "./runner/trace.ts"
 import { currentRun } from "./staging/contexts.ts"
 import type { StoreFailed } from "./store/error.ts"
 import { isKeyHeld, warnOfRepeats, writeOnce, writeOnceShared } from "./store/event-keys.ts"
 import { storeFailed } from "./store/failure.ts"
-import type { NewEvent } from "./store/outbox.ts"
+import type { FindSubscribers, NewEvent } from "./store/outbox.ts"
 import { type Session, sessionIn } from "./store/session.ts"
 import type { Store } from "./store/store.ts"
 import type { Kind } from "./store/transactions.ts"
@@ -144,13 +143,10 @@ const emitThroughManager = Effect.fnUntraced(function* (
   }).pipe(Effect.flatMap(warnOfRepeats))
 }, Effect.uninterruptible)
 
-/** The event types that were emitted without a subscriber. */
-const typesWithoutSubscriber = new WeakSet<object>()
-
 /** Keys that show a transaction which was passed as the options, or under a wrong name. The event would commit without it. */
 const MISPLACED_TRANSACTION_KEYS = ["transaction", "trx", "query", "$queryRaw", "transactional", "sequelize"]
 
-export const makeEmit = (written: Store, registry: Registry, runner: Runner): Emit =>
+export const makeEmit = (written: Store, subscribers: FindSubscribers, runner: Runner): Emit =>
   Effect.fnUntraced(
     function* (type, payload, options = {}) {
       const { key, em, client, tx } = options
@@ -171,13 +167,7 @@ export const makeEmit = (written: Store, registry: Registry, runner: Runner): Em
         tenant,
         traceparent: yield* currentTraceparent,
         depth: 0,
-        actions: registry.subscribers(type.name),
-      }
-      if (event.actions.length === 0 && !typesWithoutSubscriber.has(type)) {
-        typesWithoutSubscriber.add(type)
-        yield* Effect.logWarning(
-          `no action of this process subscribes to "${type.name}", so these events are never delivered; add one to the option actions`,
-        )
+        subscribers,
       }
       const now = yield* Clock.currentTimeMillis
       if (run?.store === written) yield* emitInRun(run, event, now)

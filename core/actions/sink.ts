@@ -5,7 +5,7 @@ import type { Problem } from "../model/problem.ts"
 import type { SinkDefinition } from "../model/resource.ts"
 import type { Plugins } from "../plugin/registry.ts"
 import { SinkPlugin } from "../plugin/contract/sink.ts"
-import { type EventTerms, OUTBOX_SINK } from "../storage/events.ts"
+import { type EventTerms, type OtherProcesses, OUTBOX_SINK } from "../storage/events.ts"
 import { type Owner, Storage } from "../storage/storage.ts"
 import type { Action } from "./action.ts"
 
@@ -96,7 +96,7 @@ export const unpausable =
 export const undeletable = `sink "${OUTBOX_SINK}" is built in and cannot be deleted while the program has actions`
 
 /** The terms for a network's events: its subscriptions, divided by whether the action waits for confirmations there. */
-const termsOn = (network: string, actions: ReadonlyArray<Subscriber>): Required<Omit<EventTerms, "traceparent">> => {
+const termsOn = (network: string, actions: ReadonlyArray<Subscriber>): EventTerms => {
   const isPrompt = ({ confirmations }: Subscriber) => confirmationsOn(confirmations, network) === 0
   return {
     actions: subscriptions(actions.filter(isPrompt)),
@@ -105,7 +105,10 @@ const termsOn = (network: string, actions: ReadonlyArray<Subscriber>): Required<
 }
 
 /** Wraps Storage for a program with actions: the transactions that commit and retract matches also write their events. */
-export const withOutbox = (actions: ReadonlyArray<Subscriber>): Layer.Layer<Storage, never, Storage> =>
+export const withOutbox = (
+  actions: ReadonlyArray<Subscriber>,
+  others: OtherProcesses,
+): Layer.Layer<Storage, never, Storage> =>
   Layer.effect(
     Storage,
     Effect.gen(function* () {
@@ -116,17 +119,19 @@ export const withOutbox = (actions: ReadonlyArray<Subscriber>): Layer.Layer<Stor
       )
       const byNetwork = new Map<string, EventTerms>()
       const termsOf = ({ network }: Owner): EventTerms => {
-        if (!byNetwork.has(network)) byNetwork.set(network, termsOn(network, actions))
+        if (!byNetwork.has(network)) byNetwork.set(network, { ...termsOn(network, actions), others })
         return byNetwork.get(network)!
       }
       return Storage.of({
         ...storage,
         mint: (owner, input) => storage.mint(owner, { ...input, ...termsOf(owner) }),
         mintLate: (owner, input) => storage.mintLate(owner, { ...input, ...termsOf(owner) }),
-        retract: (owner, limit) => storage.retract(owner, limit, { actions: withFormer }),
+        retract: (owner, limit) => storage.retract(owner, limit, { actions: withFormer, others }),
+        oldestUnconfirmed: (network) => storage.oldestUnconfirmed(network, others),
         outbox: {
           sink: OUTBOX_SINK,
           actions: declared,
+          others,
           addFormer: ({ name, confirmations }, monitor) => {
             withFormer.set(monitor, [...(withFormer.get(monitor) ?? []), name])
             if (!declared.has(name)) declared.set(name, { confirmations, monitors: [] })

@@ -1,4 +1,4 @@
-/* Finds the actions that need an operator although none of their deliveries is failed or parked. */
+/* Finds the actions that need an operator for a reason that the counts of their deliveries do not show. */
 import { Clock, Effect } from "effect"
 import { counted } from "../base/format.ts"
 import { CAUSES } from "../model/causes.ts"
@@ -8,7 +8,7 @@ import { readAppliers } from "./store/applied.ts"
 import type { StoreFailed } from "./store/error.ts"
 import { readRefusedRepeats } from "./store/refused-repeats.ts"
 import type { Store } from "./store/store.ts"
-import { readFailing } from "./store/views.ts"
+import { COUNTED, countParked, readFailing } from "./store/views.ts"
 import type { StuckAction } from "./views.ts"
 
 /**
@@ -79,6 +79,25 @@ const withRefusedRepeats = Effect.fnUntraced(function* (
   )
 })
 
+const findMaybeDuplicates = Effect.fnUntraced(function* (
+  stores: ReadonlyArray<Store>,
+  name: string,
+): Effect.fn.Return<ReadonlyArray<StuckAction>, StoreFailed> {
+  const counts = yield* Effect.forEach(stores, (store) =>
+    store.read("count deliveries", (session) => countParked(session, name)),
+  )
+  const duplicates = counts.reduce((sum, one) => sum + one.duplicates, 0)
+  if (duplicates === 0) return []
+  const others = counts.reduce((sum, one) => sum + one.parked, 0) - duplicates
+  const least = counts.some(({ parked }) => parked >= COUNTED) ? "at least " : ""
+  const text =
+    `it has ${least}${counted(duplicates, "parked delivery", "parked deliveries")} that could repeat the work of another action or monitor` +
+    (others === 0 ? "" : `, and ${others} with another code, which you must settle by id first`)
+  const remedy = CAUSES.action_maybe_duplicate.remedy({ resource: name })
+  const since = Math.min(...counts.flatMap(({ oldest }) => oldest ?? []))
+  return [{ name, cause: "action_maybe_duplicate", text, remedy, since }]
+})
+
 export const findStuck = Effect.fnUntraced(function* (
   stores: ReadonlyArray<Store>,
   written: Store,
@@ -92,6 +111,7 @@ export const findStuck = Effect.fnUntraced(function* (
   found.push(...(yield* withRefusedRepeats(stores, written, registry)))
   const limits = { attempts: FAILING.attempts, createdBy: Math.floor(now - FAILING.ageMs) }
   for (const name of names) {
+    found.push(...(yield* findMaybeDuplicates(stores, name)))
     for (const store of stores) {
       const row = yield* store.read("read a failing delivery", (session) => readFailing(session, name, limits))
       if (row === null) continue

@@ -92,7 +92,12 @@ export interface ActionView {
 /** An action that needs an operator, for example because it keeps failing. */
 export interface StuckAction {
   readonly name: string
-  readonly cause: "action_blocks_skipped" | "action_failing" | "action_missing" | "action_repeat_refused"
+  readonly cause:
+    | "action_blocks_skipped"
+    | "action_failing"
+    | "action_maybe_duplicate"
+    | "action_missing"
+    | "action_repeat_refused"
   readonly text: string
   readonly remedy: string
   /** When the problem began, in ms since 1970, if that is known. */

@@ -11,6 +11,7 @@ import { MonitorNetworks } from "../actions/lost-runtime.ts"
 import { slotsFor } from "../actions/runner/slots.ts"
 import { actionsPlugin, withOutbox } from "../actions/sink.ts"
 import { explainMissingStore } from "../actions/store/no-entities.ts"
+import { announceEarly, makeDirectory, UNKNOWN_TIMEOUT_MS } from "../actions/subscribers/announce.ts"
 import { closingWithin } from "../base/shutdown.ts"
 import { Placement } from "../runtime/cluster/advice.ts"
 import { Cluster, standalone } from "../runtime/cluster/cluster.ts"
@@ -149,8 +150,13 @@ export const layerRuntime = <
       services: (caller) => Context.mergeAll(provided, caller, standIns, own, pickRuntimeServices(provided)),
     }),
   )
+  const outbox = makeDirectory(programActions, settings.unknownActionTimeoutMs ?? UNKNOWN_TIMEOUT_MS).pipe(
+    Effect.tap(announceEarly),
+    Effect.map((directory) => withOutbox(programActions, directory)),
+    Layer.unwrap,
+  )
   const foundation = Layer.mergeAll(
-    programActions.length === 0 ? options.storage : Layer.provide(withOutbox(programActions), options.storage),
+    programActions.length === 0 ? options.storage : Layer.provide(outbox, options.storage),
     Layer.unwrap(plugins),
   ).pipe(
     Layer.provideMerge(Egress.layer(options.egress ?? { loopback: true, allow: [] })),

@@ -1,3 +1,6 @@
+import type { DeclaredConfirmations } from "../model/confirmations.ts"
+import type { Queries } from "./queries.ts"
+
 /**
  * The id of the sink whose deliveries commit with the match, as events in the outbox. It is part of the stored format:
  * even a program without actions must cancel these events when it deletes the sink.
@@ -9,9 +12,32 @@ const OF_ACTION = `${OUTBOX_SINK}/`
 /** The name under which an action's unconfirmed deliveries are stored, in place of a sink. No sink's id has a slash. */
 export const recipientOfAction = (action: string): string => OF_ACTION + action
 
+const TO_PARK = "/parked"
+
+/**
+ * The name for an action's unconfirmed deliveries that are parked when they are released, so that no retry runs them early.
+ * Release 0.9.0 takes it for an unknown action, and lets them wait.
+ */
+export const parkingRecipientOf = (action: string): string => recipientOfAction(action) + TO_PARK
+
+export const isParking = (recipient: string): boolean => recipient.slice(OF_ACTION.length).endsWith(TO_PARK)
+
+/** The code and reason of a delivery that is parked because it could double another. */
+export const MAYBE_DUPLICATE = {
+  code: "maybe_duplicate",
+  reason:
+    "another action or monitor got the same event, and no process has both, so one may be the other under a new name",
+} as const
+
+/** The columns `code` and `reason` of a new delivery, from an SQL expression for its state. */
+export const codeAndReasonSql = (state: string): string =>
+  [MAYBE_DUPLICATE.code, MAYBE_DUPLICATE.reason]
+    .map((text) => `CASE ${state} WHEN 'parked' THEN '${text}' END`)
+    .join(", ")
+
 /** The action that a recipient stands for, or null if it is a sink. */
 export const actionOf = (recipient: string): string | null =>
-  recipient.startsWith(OF_ACTION) ? recipient.slice(OF_ACTION.length) : null
+  recipient.startsWith(OF_ACTION) ? recipient.split("/")[1]! : null
 
 /** The type under which a process announces that an action has `confirmations`, so that a downgrade knows it. */
 export const WAITS_FOR_CONFIRMATIONS = "waits for confirmations"
@@ -28,6 +54,39 @@ export const ENCODING = 1
 
 /** The event type of a monitor's matches and retractions. */
 export const matchType = (monitor: string): string => `match:${monitor}`
+
+/** The monitor of an event type, or null if the program emits that type. */
+export const monitorOfType = (type: string): string | null =>
+  type.startsWith(matchType("")) ? type.slice(matchType("").length) : null
+
+/** An action that gets an event of this type. Its delivery is parked if it could double another. */
+export interface Recipient {
+  readonly action: string
+  readonly type: string
+  readonly isParked: boolean
+}
+
+/** Who gets events, by what processes had announced at one moment. */
+export interface Routing {
+  /** The recipients that only other processes subscribe. `twins` are the types of other matches of the same event. */
+  readonly recipientsOf: (type: string, twins?: ReadonlyArray<string>) => ReadonlyArray<Recipient>
+  /** The monitors that any process subscribes to. */
+  readonly monitors: () => ReadonlyArray<string>
+}
+
+/** An action as one release of a program declares it. */
+export interface ActionRelease {
+  readonly monitors: ReadonlyArray<string>
+  readonly confirmations?: DeclaredConfirmations | undefined
+}
+
+/** The actions that other processes announce. */
+export interface OtherProcesses {
+  /** Reads the announcements, and updates `releases`. */
+  refresh(): Queries<Routing>
+  /** The releases of each action whose confirmations apply beside those of this process. */
+  readonly releases: ReadonlyMap<string, ReadonlyArray<ActionRelease>>
+}
 
 /** The event of a match, before it is stored. */
 export interface NewEvent {
@@ -47,6 +106,8 @@ export interface EventTerms {
   readonly actions: ReadonlyMap<string, ReadonlyArray<string>>
   /** The further actions of each monitor, which wait for confirmations on this network. */
   readonly waitingActions?: ReadonlyMap<string, ReadonlyArray<string>>
+  /** @internal The processes whose actions get the events too. */
+  readonly others?: OtherProcesses
   /** The W3C trace context to store with new events. */
   readonly traceparent?: string | null
 }

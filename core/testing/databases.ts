@@ -4,6 +4,7 @@ import type { MikroORM } from "@mikro-orm/core"
 import { Effect, Layer, Redacted, type Scope } from "effect"
 import type { Action } from "../actions/action.ts"
 import { EventStore, originOf } from "../actions/event-store.ts"
+import { IS_PROCESS_ROW } from "../storage/operations/subscribers.ts"
 import { layerPostgres } from "../storage/postgres/layer.ts"
 // Loaded with the kit, so that the driver's import does not count towards the first test's timeout.
 import { layer as layerSqlite } from "../storage/sqlite/service.ts"
@@ -21,6 +22,9 @@ interface Databases {
 const CANCEL_UNFINISHED = `update blockwatcher_action_deliveries set state = 'cancelled', settled_at = ?
   where state not in ('succeeded', 'cancelled')`
 
+/** The actions of an earlier test would pass for those of a restarting worker, and get events that nothing runs. */
+const FORGET_PROCESSES = `delete from blockwatcher_known_actions where ${IS_PROCESS_ROW}`
+
 /**
  * Cancels the deliveries that an earlier test has left in a store, which would otherwise run in this test, or fail it.
  * The test also gets keys of its own, because those of an earlier test would drop its events.
@@ -31,6 +35,7 @@ const withoutLeftovers = (store: StoreLayer): StoreLayer =>
     Effect.gen(function* () {
       const opened = yield* EventStore
       yield* Effect.promise(() => opened.orm.em.getConnection().execute(CANCEL_UNFINISHED, [Date.now()], "run"))
+      yield* Effect.promise(() => opened.orm.em.getConnection().execute(FORGET_PROCESSES, [], "run"))
       return { ...opened, keyPrefix: randomUUID() }
     }),
   ).pipe(Layer.provide(store))

@@ -7,7 +7,7 @@ import { identifyEvent } from "../event-identity.ts"
 import type { EventType } from "../event-type.ts"
 import { writerOf } from "../payload.ts"
 import type { Claimed } from "../store/claim.ts"
-import type { NewEvent } from "../store/outbox.ts"
+import type { FindSubscribers, NewEvent } from "../store/outbox.ts"
 import type { Store } from "../store/store.ts"
 import { RunCalls } from "./calls.ts"
 import type { Job } from "./job.ts"
@@ -39,7 +39,7 @@ interface FinishedRun {
 export interface Environment {
   readonly written: Store
   readonly matches: MatchStates
-  readonly subscribers: (type: string) => ReadonlyArray<string>
+  readonly subscribers: FindSubscribers
   /** The services that actions require. */
   readonly services: Context.Context<never>
 }
@@ -76,7 +76,7 @@ const emitter =
         tenant,
         traceparent: yield* currentTraceparent,
         depth: claimed.depth + 1,
-        actions: subscribers(type.name),
+        subscribers,
       })
     })
 

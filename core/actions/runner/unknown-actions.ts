@@ -1,8 +1,6 @@
 import { Clock, Duration, Effect } from "effect"
-import { backgroundJob } from "../../plugin/background-job.ts"
-import type { Registry } from "../registry.ts"
 import type { StoreFailed } from "../store/error.ts"
-import { type DuePosition, failUnknown, markKnown, readOverdue } from "../store/known-actions.ts"
+import { type DuePosition, failUnknown, readOverdue } from "../store/known-actions.ts"
 import type { Store } from "../store/store.ts"
 import type { Running } from "./running.ts"
 
@@ -10,20 +8,6 @@ import type { Running } from "./running.ts"
 const PAGE = 500
 
 const START: DuePosition = { due: -1, pk: 0 }
-
-/** Tells other processes which actions this one has, and waits until that must be repeated. */
-export const announceActions = Effect.fnUntraced(function* (
-  store: Store,
-  registry: Registry,
-  timeoutMs: number,
-): Effect.fn.Return<never> {
-  const every = Math.min(Math.max(timeoutMs / 4, 250), 30_000)
-  const announce = Effect.gen(function* () {
-    const until = Math.ceil((yield* Clock.currentTimeMillis) + every + timeoutMs)
-    yield* store.write("announce actions", (session) => markKnown(session, registry.known, until))
-  })
-  return yield* backgroundJob("announce the actions", announce, { after: every })
-})
 
 /**
  * Fails the deliveries that have been due for `timeoutMs` while no process had their action. Each run continues where

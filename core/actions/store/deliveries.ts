@@ -8,6 +8,7 @@ export type Code =
   | "crashed"
   | "restored"
   | "event_chain_limit"
+  | "maybe_duplicate"
   | "outcome_unknown"
   | "payload_unreadable"
   | "unknown_action"

@@ -1,6 +1,6 @@
 import { OptimisticLockError } from "@mikro-orm/core"
 import { errorText } from "../../base/error-text.ts"
-import { codeOf, hasCode, isLock, SQLITE_TRANSIENT } from "../../storage/error.ts"
+import { codeOf, hasCode, isLock, SQLITE_TRANSIENT, StorageError } from "../../storage/error.ts"
 import { type Failure, StoreFailed } from "./error.ts"
 
 // Serialization failures, deadlocks, lock timeouts and unique violations.
@@ -34,3 +34,12 @@ export const storeFailed = (store: string, operation: string, cause: unknown): S
   const reason = cause instanceof Error && "query" in cause ? text.slice(text.lastIndexOf(" - ") + 1) : text
   return new StoreFailed({ store, operation, failure: failureOf(cause), reason: reason.trim(), cause })
 }
+
+/** The error of a start that has failed in a store. */
+export const startFailed = (cause: StoreFailed): StorageError =>
+  new StorageError({
+    operation: "start the actions",
+    reason: cause.message,
+    retryable: cause.failure !== "refused",
+    cause,
+  })

@@ -1,4 +1,5 @@
 import { matchType } from "../../storage/events.ts"
+import { IS_PROCESS_ROW } from "../../storage/operations/subscribers.ts"
 import { places, type Session } from "./session.ts"
 
 /** An action and one of the event types that it subscribes to. */
@@ -14,7 +15,9 @@ export const retractionsOf = (type: string): string => `retracted ${type}`
 export const readPastSubscribers = async (
   session: Session,
 ): Promise<ReadonlyArray<{ readonly action: string; readonly monitor: string }>> => {
-  const announced = await session.all<Subscriber>("select action, type from blockwatcher_known_actions")
+  const announced = await session.all<Subscriber>(
+    `select action, type from blockwatcher_known_actions where not ${IS_PROCESS_ROW}`,
+  )
   const subscribers =
     announced.length > 0
       ? announced

@@ -17,3 +17,6 @@ export const explainMissingStore = (orm: MikroORM): void => {
     )
   }
 }
+
+/** The options of an ORM that only runs the statements of a store. */
+export const NO_ENTITIES = { entities: [], discovery: { warnWhenNoEntities: false } }

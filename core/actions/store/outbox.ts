@@ -1,5 +1,5 @@
 import { Iterable } from "effect"
-import { ENCODING } from "../../storage/events.ts"
+import { codeAndReasonSql, ENCODING, type Recipient } from "../../storage/events.ts"
 import { places, type Session } from "./session.ts"
 
 export interface NewEvent {
@@ -14,9 +14,12 @@ export interface NewEvent {
   readonly traceparent: string | null
   /** How many events led to this one, through the actions that emitted them. */
   readonly depth: number
-  /** The actions to deliver it to. */
-  readonly actions: ReadonlyArray<string>
+  /** Finds the actions to deliver it to, when it is written. All events of a store have the same function. */
+  readonly subscribers: FindSubscribers
 }
+
+/** Finds the recipients of each type among the events that a session is about to write. */
+export type FindSubscribers = (session: Session, events: ReadonlyArray<NewEvent>) => Promise<ReadonlyArray<Recipient>>
 
 /** Rows per statement. Databases allow a few tens of thousands of parameters. */
 const ROWS = 1_000
@@ -26,29 +29,38 @@ export const writeEvents = async (session: Session, events: ReadonlyArray<NewEve
   for (const piece of Iterable.chunksOf(events, ROWS)) await writePiece(session, piece, now)
 }
 
+/** Inserts a delivery for each recipient of the events that the statement `added` returns. */
+const deliveriesSql = (added: string, recipients: ReadonlyArray<Recipient>): string => {
+  const rows = recipients.map(({ isParked }, place) => `(?, ?, '${isParked ? "parked" : "waiting"}', ${place})`)
+  return `with added as (${added}), recipients (type, action, state, place) as (values ${rows.join(", ")})
+    insert into blockwatcher_action_deliveries (event_seq, action, due, created_at, attempts, state, code, reason)
+    select e.seq, r.action, e.created_at, e.created_at, 0, r.state, ${codeAndReasonSql("r.state")}
+    from added e join recipients r on r.type = e.type order by e.seq, r.place`
+}
+
 const writePiece = async (session: Session, events: ReadonlyArray<NewEvent>, now: number): Promise<void> => {
-  const rows = await session.all<{ readonly seq: number | string; readonly id: string }>(
-    `insert into blockwatcher_events (id, type, version, encoding, payload, tenant, traceparent, depth, created_at)
-      values ${places(events.length, 9)} returning seq, id`,
-    events.flatMap(({ id, type, version, payload, tenant, traceparent, depth }) => [
-      id,
-      type,
-      version,
-      ENCODING,
-      payload,
-      tenant,
-      traceparent,
-      depth,
-      now,
-    ]),
-  )
-  const seqs = new Map(rows.map(({ seq, id }) => [id, Number(seq)]))
-  const deliveries = events.flatMap(({ id, actions }) => actions.map((action) => [seqs.get(id)!, action, now, now]))
-  for (const piece of Iterable.chunksOf(deliveries, ROWS)) {
-    await session.run(
-      `insert into blockwatcher_action_deliveries (event_seq, action, due, created_at, state, attempts)
-        values ${piece.map(() => "(?, ?, ?, ?, 'waiting', 0)").join(", ")}`,
-      piece.flat(),
-    )
+  const recipients = await events[0]!.subscribers(session, events)
+  const ofRecipients = recipients.flatMap(({ type, action }) => [type, action])
+  const insert = `insert into blockwatcher_events (id, type, version, encoding, payload, tenant, traceparent, depth, created_at)
+    values ${places(events.length, 9)} returning seq, type, created_at`
+  const ofEvents = events.flatMap(({ id, type, version, payload, tenant, traceparent, depth }) => [
+    id,
+    type,
+    version,
+    ENCODING,
+    payload,
+    tenant,
+    traceparent,
+    depth,
+    now,
+  ])
+  if (recipients.length === 0) await session.all(insert, ofEvents)
+  // One statement for both inserts makes up for the round trip that has found the recipients.
+  else if (session.database === "postgres")
+    await session.run(deliveriesSql(insert, recipients), [...ofEvents, ...ofRecipients])
+  else {
+    const seqs = (await session.all<{ readonly seq: number }>(insert, ofEvents)).map(({ seq }) => Number(seq))
+    const added = `select seq, type, created_at from blockwatcher_events where seq in ${places(1, seqs.length)}`
+    await session.run(deliveriesSql(added, recipients), [...seqs, ...ofRecipients])
   }
 }

@@ -1,5 +1,6 @@
 import { setImmediate } from "node:timers/promises"
 import { Iterable } from "effect"
+import { MAYBE_DUPLICATE } from "../../storage/events.ts"
 import { numberOf, type Session, type Value } from "./session.ts"
 
 export const deliveryStates = ["waiting", "running", "succeeded", "failed", "parked", "cancelled"] as const
@@ -195,6 +196,17 @@ export const countDeliveries = async (
     if (rows.some((row) => Number(row["deliveries"]) >= COUNTED / 10)) await setImmediate()
   }
   return found
+}
+
+/** Counts an action's parked deliveries up to `COUNTED`, and the possible duplicates among them. */
+export const countParked = async (session: Session, action: string) => {
+  const [row] = await session.all<Row>(
+    `select count(*) as parked, count(case when code = ? then 1 end) as duplicates, min(created_at) as oldest
+      from (select code, created_at from blockwatcher_action_deliveries
+        where action = ? and state = 'parked' order by pk limit ?) counted`,
+    [MAYBE_DUPLICATE.code, action, COUNTED],
+  )
+  return { parked: Number(row!["parked"]), duplicates: Number(row!["duplicates"]), oldest: numberOf(row!["oldest"]) }
 }
 
 /** The number of waiting deliveries and their earliest due time. */

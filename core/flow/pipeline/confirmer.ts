@@ -71,7 +71,7 @@ export const makeConfirmer = Effect.fnUntraced(function* (
 
   /** The newest primary whose deliveries a recipient's own confirmations allow. */
   const limitOf = (recipient: string): number => {
-    const confirmations = confirmationsOf(recipient)
+    const confirmations = confirmationsOf(recipient, known?.depth)
     if (confirmations === 0) return Number.MAX_SAFE_INTEGER
     if (confirmations === null || known === null) return -Infinity
     return Math.min(known.committed, newestConfirmed(known.depth, confirmations) ?? -Infinity)

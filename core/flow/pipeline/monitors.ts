@@ -1,5 +1,5 @@
 import { Context } from "effect"
-import type { Confirmations } from "../../model/confirmations.ts"
+import type { ChainDepth, Confirmations } from "../../model/confirmations.ts"
 import type { Cursor } from "../../model/cursor.ts"
 import type { InterestVersions } from "./interest-versions.ts"
 import type { CompiledMonitor, MatchReport } from "./matcher.ts"
@@ -23,8 +23,8 @@ export class NetworkMonitors extends Context.Service<
       /** Reports that notices may have been stored, so that they are sent. */
       readonly onNotices: () => void
     }
-    /** The confirmations that a sink or an action waits for, or null if they are unknown. */
-    readonly confirmationsOf: (recipient: string) => Confirmations | null
+    /** The confirmations that a sink or an action waits for, or null if they are unknown. Of several, the strictest at `depth`. */
+    readonly confirmationsOf: (recipient: string, depth?: ChainDepth) => Confirmations | null
     /** The confirmations that the network itself waits for, by its current definition. Null if they are unknown. */
     readonly networkWait: () => Confirmations | null
     /** For a new monitor of a watch, until it takes effect: the primary after which it must judge. */

@@ -39,7 +39,7 @@ export const catalogMonitors = ({ catalog, sinks, network, interests, waits }: S
     sinksOf: (monitor, severity) => catalog.sinksOf(network, monitor, severity),
     ownSinksOf: (monitor) =>
       catalog.sinksOf(network, monitor) === null ? [] : (catalog.monitors.get(monitor)!.stored.definition.sinks ?? []),
-    confirmationsOf: (recipient) => waits.of(recipient),
+    confirmationsOf: (recipient, depth) => waits.of(recipient, depth),
     networkWait: () => waits.ofNetwork,
     sinceOf: (monitor) => sinceOf(catalog, monitor),
     isDerived: (monitor) => catalog.watches.isDerived(monitor),

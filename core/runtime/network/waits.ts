@@ -2,12 +2,18 @@
 import { Effect } from "effect"
 import type { Catalog } from "../../definitions/catalog.ts"
 import { networkWaitOrNull } from "../../definitions/network-plugin.ts"
-import { type Confirmations, confirmationsOn, newestConfirmed, type WaitsView } from "../../model/confirmations.ts"
-import { longerWait } from "../../model/wait-order.ts"
+import {
+  type ChainDepth,
+  type Confirmations,
+  confirmationsOn,
+  newestConfirmed,
+  type WaitsView,
+} from "../../model/confirmations.ts"
+import { covers, longerWait } from "../../model/wait-order.ts"
 import { backgroundJob } from "../../plugin/background-job.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import { makeTrouble } from "../../plugin/trouble.ts"
-import { actionOf, OUTBOX_SINK, recipientOfAction } from "../../storage/events.ts"
+import { actionOf, type ActionRelease, OUTBOX_SINK, recipientOfAction } from "../../storage/events.ts"
 import type { Outbox } from "../../storage/storage.ts"
 import type { NetworkCondition } from "./network-condition.ts"
 
@@ -18,24 +24,34 @@ interface Definitions {
   readonly plugins: Plugins["Service"]
 }
 
+/** The wait that confirms fewer blocks. At head 112, "finalized" is stricter than 12 until block 100 is finalized. */
+const stricter = (a: Confirmations, b: Confirmations, depth: ChainDepth): Confirmations => {
+  if (covers(a, b) || covers(b, a)) return longerWait(a, b)
+  return (newestConfirmed(depth, a) ?? -Infinity) <= (newestConfirmed(depth, b) ?? -Infinity) ? a : b
+}
+
 /** Tells how long the sinks and actions of one network wait. It reads their current definitions for each answer. */
 export class NetworkWaits {
   readonly #options: Definitions
   readonly #condition: NetworkCondition
-  readonly #actions: Outbox["actions"]
+  readonly #outbox: Outbox | undefined
 
   constructor(options: Definitions, condition: NetworkCondition, outbox: Outbox | undefined) {
     this.#options = options
     this.#condition = condition
-    this.#actions = outbox?.actions ?? new Map()
+    this.#outbox = outbox
   }
 
-  /** The confirmations of a sink or an action. Null if its map lacks the network, or if this process does not know it. */
-  of(recipient: string): Confirmations | null {
+  /**
+   * The confirmations of a sink or an action, the strictest at `depth` if processes differ. Null if its map lacks the
+   * network, or if no process knows it.
+   */
+  of(recipient: string, depth: ChainDepth = this.#condition.depth ?? { latest: 0 }): Confirmations | null {
     const declared = this.#declared(recipient)
+    if (declared.length === 0 || !declared.every((one) => one !== null)) return null
     const { network, catalog } = this.#options
-    const own = declared === undefined ? null : confirmationsOn(declared, network)
-    return own === null || actionOf(recipient) === null ? own : longerWait(own, catalog.keptWaits.get(network) ?? 0)
+    const own = declared.reduce((a, b) => stricter(a, b, depth))
+    return actionOf(recipient) === null ? own : longerWait(own, catalog.keptWaits.get(network) ?? 0)
   }
 
   /** The confirmations that the network itself waits for, or null if its plugin cannot tell them now. */
@@ -45,22 +61,38 @@ export class NetworkWaits {
     return stored === undefined ? 0 : networkWaitOrNull(plugins, stored.definition)
   }
 
-  #declared(recipient: string) {
+  /** A recipient's confirmations on this network, in each of its definitions. Null stands for a map that lacks the network. */
+  #declared(recipient: string): ReadonlyArray<Confirmations | null> {
+    const { network, catalog } = this.#options
     const action = actionOf(recipient)
-    if (action === null) return this.#options.catalog.sinkWaits.get(recipient)
-    return this.#actions.has(action) ? (this.#actions.get(action)!.confirmations ?? 0) : undefined
+    if (action === null) {
+      const declared = catalog.sinkWaits.get(recipient)
+      return declared === undefined ? [] : [confirmationsOn(declared, network)]
+    }
+    const releases = this.#releasesOf(action)
+    const waitOf = ({ confirmations }: ActionRelease) => confirmationsOn(confirmations, network)
+    // The release before the one that adds a network cannot have a value for it.
+    const concerned = releases.filter((one) => waitOf(one) !== null || this.#isReached(one))
+    return (concerned.length > 0 ? concerned : releases).map(waitOf)
+  }
+
+  #releasesOf(action: string): ReadonlyArray<ActionRelease> {
+    return [this.#outbox?.actions.get(action) ?? [], this.#outbox?.others?.releases.get(action) ?? []].flat()
+  }
+
+  #isReached({ monitors }: ActionRelease): boolean {
+    const { network, catalog } = this.#options
+    return monitors.some((monitor) => catalog.sinksOf(network, monitor)?.includes(OUTBOX_SINK))
   }
 
   /** The recipients that get the network's matches after confirmations of their own, or that have unconfirmed ones. */
   get #recipients(): ReadonlyArray<string> {
     const { network, catalog } = this.#options
     const reached = catalog.totals.get(network)?.sinks
-    const sinks = [...(reached?.keys() ?? [])].filter((sink) => this.#declared(sink) !== undefined)
-    const actions = [...this.#actions].flatMap(([name, { monitors }]) =>
-      monitors.some((monitor) => catalog.sinksOf(network, monitor)?.includes(OUTBOX_SINK))
-        ? recipientOfAction(name)
-        : [],
-    )
+    const sinks = [...(reached?.keys() ?? [])].filter((sink) => this.#declared(sink).length > 0)
+    const actions = [...(this.#outbox?.actions.keys() ?? []), ...(this.#outbox?.others?.releases.keys() ?? [])]
+      .filter((name) => this.#releasesOf(name).some((one) => this.#isReached(one)))
+      .map(recipientOfAction)
     const withWait = [...sinks, ...actions].filter((recipient) => this.of(recipient) !== 0)
     return [...new Set([...withWait, ...this.#condition.status.unconfirmed.map(({ recipient }) => recipient)])]
   }
@@ -76,7 +108,17 @@ export class NetworkWaits {
 
   /** The confirmations that the source must be able to tell, each once. */
   get wanted(): ReadonlyArray<Confirmations> {
-    return [...new Set(this.#recipients.flatMap((recipient) => this.of(recipient) ?? []))]
+    const waits = this.#recipients.flatMap((recipient) => {
+      const strictest = this.of(recipient)
+      if (strictest === null) return []
+      return [
+        strictest,
+        ...this.#declared(recipient)
+          .filter((one) => one !== null)
+          .filter((one) => !covers(strictest, one)),
+      ]
+    })
+    return [...new Set(waits)]
   }
 
   /**
@@ -104,7 +146,7 @@ export class NetworkWaits {
     const action = actionOf(recipient)
     const name = action === null ? `sink ${recipient}` : `action ${action}`
     const confirmations = this.of(recipient)
-    if (this.#declared(recipient) === undefined) return `matches wait for ${name}, which this program does not have`
+    if (this.#declared(recipient).length === 0) return `matches wait for ${name}, which this program does not have`
     if (confirmations === null) return `the confirmations of ${name} have no value for ${this.#options.network}`
     if (confirmations !== 0 && source?.knowsDepth === false && status.reading)
       return `${name} has confirmations, but the network's source cannot tell how deep a block is`

@@ -6,21 +6,31 @@ import { columnsOf, rowOf } from "../columns.ts"
 import { waitTermsOf, type WaitTerms } from "../committed-rows.ts"
 import { EventEntity } from "../entities/events.ts"
 import { DeliveryEntity, MatchEntity } from "../entities/rows.ts"
-import { ENCODING, type EventTerms, type MatchState, matchType, OUTBOX_SINK } from "../events.ts"
+import {
+  type ActionRelease,
+  codeAndReasonSql,
+  ENCODING,
+  type EventTerms,
+  type MatchState,
+  matchType,
+  MAYBE_DUPLICATE,
+  type OtherProcesses,
+  OUTBOX_SINK,
+} from "../events.ts"
 import type { Owner } from "../network-row.ts"
 import { all, type Database, type Read, run, type Write, type Writes } from "../queries.ts"
 import { anyOf, indexedBy, JOIN, sql, unindexed } from "../sql.ts"
 import { type DeliveryOutcome, UNDELIVERED } from "./deliveries.ts"
+import { readOtherRecipients } from "./subscribers.ts"
 import { addEvents } from "./unconfirmed.ts"
 
 /** A sink whose deliveries commit with the match, as events. No worker sends them. */
 export interface Outbox {
   readonly sink: string
   /** The program's actions by name, each with the monitors whose matches it gets. */
-  readonly actions: ReadonlyMap<
-    string,
-    { readonly monitors: ReadonlyArray<string>; readonly confirmations?: DeclaredConfirmations | undefined }
-  >
+  readonly actions: ReadonlyMap<string, ActionRelease>
+  /** @internal The actions of other processes. */
+  readonly others?: OtherProcesses
   /**
    * Adds a monitor that an action once subscribed to, under the name that the action had then. The action still gets that
    * monitor's retractions, and its matches that wait for confirmations.
@@ -68,6 +78,8 @@ const STATE = rowOf({
   life: columnsOf(EventEntity, "e").life.narrow<number>(),
 })
 
+const DELETE_MAYBE_DUPLICATES = `DELETE FROM blockwatcher_action_deliveries WHERE code = '${MAYBE_DUPLICATE.code}' AND event_seq`
+
 export const outboxSql = {
   undeliveredToActions: sql`SELECT ${TO_ACTIONS} FROM ${UNDELIVERED}
     AND d.network = $1 AND d.sink = '${OUTBOX_SINK}' ORDER BY d.seq LIMIT $2`,
@@ -82,8 +94,15 @@ export const outboxSql = {
       match_pk, match_id, life, kind, network, primary_pos, emission)
     SELECT $2, $3, 1, ${String(ENCODING)}, $4, 0, $5, pk, id, life, 'retracted', network, coalesce(kept_primary, primary_pos), emission
     FROM matches WHERE pk = $1 RETURNING seq`,
-  addActionDelivery: sql`INSERT INTO blockwatcher_action_deliveries (event_seq, action, match_id, state, attempts, due, created_at)
-    VALUES ($1, $2, $3, 'waiting', 0, $4, $4)`,
+  addActionDelivery: sql`INSERT INTO blockwatcher_action_deliveries (event_seq, action, match_id, state, attempts, due, created_at, code, reason)
+    VALUES ($1, $2, $3, $5, 0, $4, $4, ${codeAndReasonSql("CAST($5 AS text)")})`,
+  deleteMaybeDuplicates: {
+    sqlite: `${DELETE_MAYBE_DUPLICATES} IN (SELECT e.seq FROM matches m CROSS JOIN blockwatcher_events e
+      INDEXED BY blockwatcher_events_match ON e.match_id = m.id AND e.life = m.life WHERE m.pk = $1)`,
+    postgres: `${DELETE_MAYBE_DUPLICATES} = ANY(ARRAY(SELECT e.seq FROM unnest($1::bigint[]) u(pk)
+      CROSS JOIN LATERAL (SELECT id, life FROM matches WHERE pk = u.pk OFFSET 0) m
+      CROSS JOIN LATERAL (SELECT seq FROM blockwatcher_events WHERE match_id = m.id AND life = m.life OFFSET 0) e))`,
+  },
   matchState: sql`SELECT ${STATE} FROM blockwatcher_events e ${indexedBy("blockwatcher_events_match")}
     ${JOIN} matches m ON m.pk = e.match_pk WHERE e.match_id = $1 ORDER BY e.life DESC LIMIT 1`,
 }
@@ -91,17 +110,23 @@ export const outboxSql = {
 /**
  * Writes the retraction events of matches. A match may outlast its event, which names the actions that got it. Its
  * retraction then goes to the actions that subscribe to its monitor or have applied it.
+ *
+ * A delivery that was held back as a possible duplicate has never run. It is deleted, so that its action gets no retraction,
+ * and no retry runs the orphan.
  */
 export function* retractEvents(pks: ReadonlyArray<number>, terms: EventTerms, now: number): Writes<void> {
-  const { actions, traceparent = null } = terms
-  const known = [...new Set([...actions.values()].flat())]
-  for (const { pk, monitor, id, life } of yield* MATCH.all(outboxSql.withoutEvent, pks)) {
+  const { actions, others, traceparent = null } = terms
+  yield* run(outboxSql.deleteMaybeDuplicates, pks)
+  const withoutEvent = yield* MATCH.all(outboxSql.withoutEvent, pks)
+  const ofOthers = yield* readOtherRecipients(withoutEvent, others)
+  const known = [...new Set([...[...actions.values()].flat(), ...(others?.releases.keys() ?? [])])]
+  for (const { pk, monitor, id, life } of withoutEvent) {
     const event = [deliveryId(id, life, "retracted"), matchType(monitor), traceparent, now]
     const [seq] = (yield* all<[number]>(outboxSql.addRetractedEvent, pk, ...event)).flat()
     const applied = (yield* all<[string]>(outboxSql.appliedBy, known, id)).flat()
-    for (const action of new Set([...(actions.get(monitor) ?? []), ...applied])) {
-      yield* run(outboxSql.addActionDelivery, seq!, action, id, now)
-    }
+    const states = new Map(ofOthers.get(pk)?.map(({ action, isParked }) => [action, isParked ? "parked" : "waiting"]))
+    for (const action of [...(actions.get(monitor) ?? []), ...applied]) states.set(action, "waiting")
+    for (const [action, state] of states) yield* run(outboxSql.addActionDelivery, seq!, action, id, now, state)
   }
   yield* bulk("retractEvents", pks, terms, now)
 }

@@ -15,13 +15,24 @@ import { bulk } from "../bulk.ts"
 import { columnsOf, type RowOf, rowOf } from "../columns.ts"
 import type { NewDelivery, WaitTerms } from "../committed-rows.ts"
 import { DeliveryEntity } from "../entities/rows.ts"
-import { actionOf, type EventTerms, type NewEvent, OUTBOX_SINK, recipientOfAction } from "../events.ts"
+import {
+  actionOf,
+  codeAndReasonSql,
+  type EventTerms,
+  isParking,
+  type NewEvent,
+  type OtherProcesses,
+  OUTBOX_SINK,
+  parkingRecipientOf,
+  recipientOfAction,
+} from "../events.ts"
 import type { Owner } from "../network-row.ts"
 import { all, type Database, ONCE, type Queries, type Read, run, type Write, type Writes } from "../queries.ts"
 import { anyOf, indexedBy, JOIN, MATCH_OF, sql } from "../sql.ts"
 import { type DeliveryRow, readUndelivered } from "./deliveries.ts"
 import type { Unconfirmed } from "./lookups.ts"
 import { matchRemovalSql } from "./match-removal.ts"
+import { readOtherRecipients } from "./subscribers.ts"
 
 /** The key of the record with the network's confirmations that all blocks read so far have. The source does not see it. */
 export const PASSED_WAIT_KEY = "blockwatcher:passed-wait"
@@ -43,8 +54,11 @@ export interface UnconfirmedMatches extends Unconfirmed {
 export interface UnconfirmedOperations {
   /** Counts the unconfirmed deliveries of each recipient. It reads an index entry for each, so it is only for views. */
   readonly countUnconfirmed: (network: string) => Read<ReadonlyArray<UnconfirmedMatches>>
-  /** The oldest unconfirmed delivery of each recipient that has any. It costs one lookup for each recipient. */
-  readonly oldestUnconfirmed: (network: string) => Read<ReadonlyArray<OldestUnconfirmed>>
+  /**
+   * The oldest unconfirmed delivery of each recipient that has any. It costs one lookup for each recipient. If an action is
+   * among them, it refreshes `others`, whose confirmations decide about the release.
+   */
+  readonly oldestUnconfirmed: (network: string, others?: OtherProcesses) => Read<ReadonlyArray<OldestUnconfirmed>>
   /**
    * Releases about `limit` of a recipient's unconfirmed deliveries up to a primary, oldest block first. Those of a sink
    * join its backlog, and are returned in order. Those of an action become its deliveries.
@@ -76,7 +90,7 @@ const RELEASED = `state = CASE attempts WHEN 0 THEN 'pending' ELSE 'offered' END
 const AS_LETTER = `state = 'dead', attempts = 0, settled_at = $1, dead_kind = 'match', cause = 'permanent',
   dead_monitor = (SELECT monitor FROM matches WHERE pk = d.match_pk)`
 
-const ACTION_DELIVERY = `INSERT INTO blockwatcher_action_deliveries (event_seq, action, match_id, state, attempts, due, created_at, settled_at)`
+const ACTION_DELIVERY = `INSERT INTO blockwatcher_action_deliveries (event_seq, action, match_id, state, attempts, due, created_at, settled_at, code, reason)`
 const OF_MATCH_EVENT = "e.match_id = m.id AND e.life = m.life AND e.kind = 'match'"
 
 export const unconfirmedSql = {
@@ -97,10 +111,11 @@ export const unconfirmedSql = {
       FROM unnest($2::bigint[], $3::bigint[]) u(seq, died) WHERE d.seq = u.seq`,
   },
   releaseToAction: {
-    sqlite: `${ACTION_DELIVERY} SELECT e.seq, $2, e.match_id, $3, 0, $4, $4, $5
+    sqlite: `${ACTION_DELIVERY} SELECT e.seq, $2, e.match_id, $3, 0, $4, $4, $5, ${codeAndReasonSql("$3")}
       FROM matches m ${JOIN.sqlite} blockwatcher_events e INDEXED BY blockwatcher_events_match ON ${OF_MATCH_EVENT}
       WHERE m.pk = $1 ON CONFLICT DO NOTHING`,
-    postgres: `${ACTION_DELIVERY} SELECT e.seq, $2::text, e.match_id, $3::text, 0, $4::bigint, $4::bigint, $5::bigint
+    postgres: `${ACTION_DELIVERY} SELECT e.seq, $2::text, e.match_id, $3::text, 0, $4::bigint, $4::bigint, $5::bigint,
+        ${codeAndReasonSql("$3::text")}
       FROM unnest($1::bigint[]) WITH ORDINALITY u(pk, place)
       CROSS JOIN LATERAL (SELECT id, life FROM matches WHERE pk = u.pk OFFSET 0) m
       CROSS JOIN LATERAL (SELECT seq, match_id FROM blockwatcher_events e WHERE ${OF_MATCH_EVENT} OFFSET 0) e
@@ -118,6 +133,12 @@ export function* readOldestUnconfirmed(network: string): Queries<ReadonlyArray<O
   }
 }
 
+/** Gives the stored events of these matches a delivery to the action that a recipient stands for. */
+const deliverToAction = (recipient: string, matches: ReadonlyArray<{ readonly pk: number }>, now: number) => {
+  const [pks, state] = [matches.map(({ pk }) => pk), isParking(recipient) ? "parked" : "waiting"]
+  return run(unconfirmedSql.releaseToAction, pks, actionOf(recipient), state, now, null)
+}
+
 /**
  * Writes the events of matches, with a delivery for each subscribed action. An action that waits for confirmations gets an
  * unconfirmed row in `deliveries` instead. With `mayHaveArrived`, as after a restore, a rollback retracts that row too.
@@ -127,6 +148,8 @@ export function* addEvents(
   terms: Partial<EventTerms> & WaitTerms,
   now: number,
 ): Writes<void> {
+  // This comes first, because `mustWait` also depends on what it reads.
+  const ofOthers = yield* readOtherRecipients(events, terms.others)
   const prompt = new Map<string, ReadonlyArray<string>>()
   const delayed = new Map<string, ReadonlyArray<string>>()
   for (const monitor of new Set(events.map((event) => event.monitor))) {
@@ -139,12 +162,25 @@ export function* addEvents(
     delayed.set(monitor, [...held, ...(terms.waitingActions?.get(monitor) ?? [])])
   }
   yield* bulk("addEvents", events, { ...terms, actions: prompt }, now)
-  const waiting = events.flatMap((event) => delayed.get(event.monitor)!.map((action) => ({ ...event, action })))
+  const waiting = events.flatMap((event) =>
+    delayed.get(event.monitor)!.map((action) => ({ ...event, recipient: recipientOfAction(action) })),
+  )
+  const toOthers = events.flatMap((event) =>
+    (ofOthers.get(event.pk) ?? []).map(({ action, isParked }) =>
+      isParked
+        ? { ...event, recipient: parkingRecipientOf(action), mayHaveArrived: false }
+        : { ...event, recipient: recipientOfAction(action) },
+    ),
+  )
+  for (const [recipient, own] of Map.groupBy(toOthers, (one) => one.recipient)) {
+    if (terms.mustWait(recipient)) for (const one of own) waiting.push(one)
+    else yield* deliverToAction(recipient, own, now)
+  }
   if (waiting.length === 0) return
   const nextSeq = yield* bulk("takeNumbers", "delivery", waiting.length)
-  const deliveries = waiting.map(({ action, pk, primary }): NewDelivery => ({
+  const deliveries = waiting.map(({ recipient, pk, primary }): NewDelivery => ({
     seq: nextSeq(),
-    sink: recipientOfAction(action),
+    sink: recipient,
     pk,
     cursor: { primary, secondary: 0 },
     state: "unconfirmed",
@@ -176,7 +212,12 @@ function* readConfirmed(
 }
 
 export const unconfirmedOperations = ({ read, write }: Database): UnconfirmedOperations => ({
-  oldestUnconfirmed: (network) => read("oldestUnconfirmed", () => readOldestUnconfirmed(network)),
+  oldestUnconfirmed: (network, others) =>
+    read("oldestUnconfirmed", function* () {
+      const found = yield* readOldestUnconfirmed(network)
+      if (others !== undefined && found.some(({ recipient }) => actionOf(recipient) !== null)) yield* others.refresh()
+      return found
+    }),
 
   countUnconfirmed: (network) =>
     read("countUnconfirmed", function* () {
@@ -195,10 +236,8 @@ export const unconfirmedOperations = ({ read, write }: Database): UnconfirmedOpe
       function* ({ id }, now) {
         const rows = yield* readConfirmed(id, recipient, upTo, limit)
         const seqs = rows.flatMap(({ seq, reason }) => (reason === null ? seq : []))
-        const action = actionOf(recipient)
-        if (action !== null) {
-          const pks = rows.map(({ pk }) => pk)
-          yield* run(unconfirmedSql.releaseToAction, pks, action, "waiting", now, null)
+        if (actionOf(recipient) !== null) {
+          yield* deliverToAction(recipient, rows, now)
           yield* run(matchRemovalSql.deleteDeliveries, seqs)
           yield* bulk("wakeActions")
           return []

@@ -101,10 +101,13 @@ const ofLeftover = ({ kind, id, text, remedy }: Leftover): Fault => ({
 
 const HALTED = ["failed", "parked"] as const
 
-const ofAction = ({ name, counts }: ActionView): ReadonlyArray<Fault> =>
+const ofAction = ({ name, counts }: ActionView, stuck: ReadonlyArray<StuckAction>): ReadonlyArray<Fault> =>
   HALTED.flatMap((state) => {
     const stores = counts.filter((one) => one.state === state)
     if (stores.length === 0) return []
+    // The usual advice to retry could pay twice.
+    if (state === "parked" && stuck.some((one) => one.name === name && one.cause === "action_maybe_duplicate"))
+      return []
     const total = stores.reduce((sum, { deliveries }) => sum + deliveries, 0)
     const isCapped = stores.some(({ deliveries }) => deliveries >= COUNTED)
     return faultOf(`action_${state}`, {
@@ -196,7 +199,7 @@ export const faultsFrom = Effect.fnUntraced(function* (
     ...ofRules("silence", parts.silences),
     ...(yield* resources.leftovers).map(ofLeftover),
     ...ofBlindActions(troubles),
-    ...parts.actions.flatMap(ofAction),
+    ...parts.actions.flatMap((action) => ofAction(action, parts.stuckActions)),
     ...parts.stuckActions.map(ofStuckAction),
     ...incomplete,
   ]

@@ -21,7 +21,10 @@ export const releases = (test: Test): void => {
           const newer = yield* start(databases, [kept, added], { settings: { concurrency: 0 } })
           yield* newer.actions.emit(Deposited, { id: "a", amount: 1n })
           yield* newer.actions.emit(Noted, { text: "a" })
-          const known = Effect.map(sql("select * from blockwatcher_known_actions"), (rows) => rows.length === 3)
+          const known = Effect.map(
+            sql("select * from blockwatcher_known_actions where action in ('kept', 'added')"),
+            (rows) => rows.length === 3,
+          )
           yield* waitUntil("the newer release has announced its actions", known)
         }),
       )

@@ -24,7 +24,10 @@ const refusalOf = Effect.fnUntraced(function* (database: TestDatabase) {
 const announced = (database: TestDatabase, since: number) =>
   waitFor(
     "the action is announced",
-    rowsOf(database, `SELECT 1 FROM blockwatcher_known_actions WHERE known_until >= ${since + 630_000}`),
+    rowsOf(
+      database,
+      `SELECT 1 FROM blockwatcher_known_actions WHERE type LIKE 'match:%' AND known_until >= ${since + 630_000}`,
+    ),
     (rows) => rows.length > 0,
   )
 

@@ -1,0 +1,83 @@
+/* Decides which actions of other processes get an event that this process stores, and how long actions wait. */
+import { type ActionRelease, monitorOfType, type Recipient, type Routing } from "../../storage/events.ts"
+import type { Subscriber } from "../store/known-actions.ts"
+import { type AnnouncedAction, type Announcement, type Declaration, isCurrent, isTakenOver } from "./announcement.ts"
+
+const subscribersIn = ({ actions }: Declaration, wanted: ReadonlyArray<string>): ReadonlyArray<Subscriber> =>
+  actions.flatMap(({ name, types }) => wanted.flatMap((type) => (types.includes(type) ? { action: name, type } : [])))
+
+const has = (subscribers: ReadonlyArray<Subscriber>, { action, type }: Subscriber): boolean =>
+  subscribers.some((one) => one.action === action && one.type === type)
+
+/**
+ * Adds the subscribers of other processes to this process's own, which always run. One runs only if, for each that runs
+ * before it, some process has both. Otherwise the two may be the old and the new name of the same work.
+ */
+const chooseAmong = (own: ReadonlyArray<Subscriber>, others: ReadonlyArray<ReadonlyArray<Subscriber>>) => {
+  const chosen = own.map((one) => ({ ...one, isParked: false }))
+  for (const one of others.flat()) {
+    if (has(chosen, one)) continue
+    const isBeside = (rival: Subscriber) => others.some((process) => has(process, one) && has(process, rival))
+    chosen.push({ ...one, isParked: chosen.some((rival) => !rival.isParked && !isBeside(rival)) })
+  }
+  return chosen.slice(own.length)
+}
+
+/** Puts first the process that is most likely to stay: a running one, and then the newest. */
+const byProspect = (a: Announcement, b: Announcement): number =>
+  Number(b.state === "running") - Number(a.state === "running") || b.startedAt - a.startedAt
+
+export const makeRouting = (own: Declaration, all: ReadonlyArray<Announcement>, now: number): Routing => {
+  const others = all.filter(({ holder }) => holder !== own.holder).toSorted(byProspect)
+  const current = others.filter((one) => isCurrent(one, now))
+  const expired = others.filter((one) => one.state === "stopped" && !isCurrent(one, now))
+
+  /** The processes that an event of these types is for. Older announcements count only if it would reach nobody else. */
+  const processesFor = (types: ReadonlyArray<string>): ReadonlyArray<Announcement> => {
+    const subscribes = (one: Declaration) => subscribersIn(one, types).length > 0
+    if (subscribes(own) || current.some(subscribes)) return current
+    const down = expired.filter((one) => subscribes(one) && !isTakenOver(one, all))
+    if (down.length > 0 || monitorOfType(types[0]!) !== null) return down
+    return others.filter(({ state, until }) => state === "replaced" && until > now)
+  }
+
+  return {
+    recipientsOf: (type, twins = []): ReadonlyArray<Recipient> => {
+      const types = [...new Set([type, ...twins])].toSorted()
+      const subscribers = processesFor(types).map((one) => subscribersIn(one, types))
+      return chooseAmong(subscribersIn(own, types), subscribers).filter((one) => one.type === type)
+    },
+    monitors: () => [...new Set([own, ...others].flatMap(({ actions }) => actions.flatMap(monitorsOf)))],
+  }
+}
+
+const monitorsOf = ({ types }: AnnouncedAction) => types.flatMap((type) => monitorOfType(type) ?? [])
+
+/**
+ * The releases of each action in other processes whose confirmations apply.
+ *
+ * Those of running processes always do. That of a restarting process does if no running one has all its monitors, so 12
+ * that a deploy lowers to 6 end with the last old process. An expired one only stands in for an action that nobody has.
+ */
+export const releasesAmong = (
+  own: Declaration,
+  all: ReadonlyArray<Announcement>,
+  now: number,
+): ReadonlyMap<string, ReadonlyArray<ActionRelease>> => {
+  const announced = all
+    .filter(({ holder, state }) => holder !== own.holder && state !== "replaced")
+    .flatMap((process) => process.actions.map((action) => ({ ...action, monitors: monitorsOf(action), process })))
+  const byName = Array.from(
+    Map.groupBy(announced, ({ name }) => name),
+    ([name, releases]) => {
+      const running = releases.filter(({ process }) => process.state === "running")
+      const live = [...own.actions.filter((one) => one.name === name), ...running]
+      const served = new Set(live.flatMap(monitorsOf))
+      const restarting = releases.filter(
+        ({ process, monitors }) => isCurrent(process, now) && monitors.some((monitor) => !served.has(monitor)),
+      )
+      return [name, live.length + restarting.length > 0 ? [...running, ...restarting] : releases] as const
+    },
+  )
+  return new Map(byName)
+}

@@ -1,0 +1,74 @@
+/* Finds the actions of other processes that get a match. `core/actions/subscribers` has the rules. */
+import { canonicalJson } from "../../model/canonical.ts"
+import type { MonitorDefinition } from "../../model/resource.ts"
+import { matchType, type NewEvent, type OtherProcesses, type Recipient } from "../events.ts"
+import { all, type Queries } from "../queries.ts"
+import { anyOf, sql } from "../sql.ts"
+
+/**
+ * The rows of `blockwatcher_known_actions` in which processes announce their subscriptions, by their column `action`. No
+ * action has such a name, so 0.9.0 and earlier releases ignore them. The column `type` begins with the process's holder.
+ */
+export const PROCESS_ROWS = {
+  /** Says until when the announcement lasts. */
+  lease: "process lease",
+  stopped: "process stopped",
+  replaced: "process replaced",
+  /** Holds a numbered piece of the JSON of the process's actions. */
+  declaration: "process declaration",
+} as const
+
+const isOfKind = (kinds: ReadonlyArray<string>) => `action IN (${kinds.map((kind) => `'${kind}'`).join(", ")})`
+
+/** The condition for every row of an announcement. */
+export const IS_PROCESS_ROW = isOfKind(Object.values(PROCESS_ROWS))
+
+const ROWS = "SELECT action, type, known_until FROM blockwatcher_known_actions"
+const SAME_EVENT = `o.network = m.network AND o.primary_pos = m.primary_pos AND o.secondary_pos = m.secondary_pos
+  AND o.ended = m.ended`
+
+export const announcementSql = {
+  announcedProcesses: sql`${ROWS} WHERE ${isOfKind([PROCESS_ROWS.lease, PROCESS_ROWS.stopped, PROCESS_ROWS.replaced])}`,
+  announcedDeclarations: sql`${ROWS} WHERE ${IS_PROCESS_ROW}`,
+  monitorsOfSameEvent: {
+    sqlite: `SELECT m.pk, o.monitor FROM matches m CROSS JOIN matches o INDEXED BY matches_identity ON ${SAME_EVENT}
+      WHERE m.pk = $1`,
+    postgres: `SELECT m.pk, o.monitor FROM unnest($1::bigint[]) u(pk)
+      CROSS JOIN LATERAL (SELECT * FROM matches WHERE pk = u.pk OFFSET 0) m
+      CROSS JOIN LATERAL (SELECT monitor FROM matches o WHERE ${SAME_EVENT} ORDER BY o.id OFFSET 0) o`,
+  },
+  subscribedMonitors: sql`SELECT definition FROM monitors WHERE id ${anyOf("$1", "text")}`,
+}
+
+/**
+ * Groups the enabled ones of these monitors by what they select, and returns the group of each. Copies behind a gate or on
+ * another network report the same events, but not in the same commit.
+ */
+function* readCopies(ids: ReadonlyArray<string>): Queries<ReadonlyMap<string, ReadonlyArray<string>>> {
+  const rows = yield* all<[string]>(announcementSql.subscribedMonitors, ids)
+  const monitors = rows.map(([text]) => JSON.parse(text) as MonitorDefinition).filter(({ enabled }) => enabled)
+  const groups = Map.groupBy(monitors, ({ selector, predicate }) => canonicalJson([selector, predicate ?? null]))
+  return new Map(groups.values().flatMap((group) => group.map(({ id }) => [id, group.map((one) => one.id)] as const)))
+}
+
+/** The actions that get each of these matches although this process does not subscribe them, by the match's `pk`. */
+export function* readOtherRecipients(
+  matches: ReadonlyArray<Pick<NewEvent, "pk" | "monitor">>,
+  others: OtherProcesses | undefined,
+): Queries<ReadonlyMap<number, ReadonlyArray<Recipient>>> {
+  if (others === undefined || matches.length === 0) return new Map()
+  const routing = yield* others.refresh()
+  const wanted = [...Map.groupBy(matches, ({ monitor }) => monitor)].flatMap(([monitor, own]) =>
+    routing.recipientsOf(matchType(monitor)).length > 0 ? own : [],
+  )
+  if (wanted.length === 0) return new Map()
+  const copies = yield* readCopies(routing.monitors())
+  const pks = wanted.map(({ pk }) => pk)
+  const sameEvent = Map.groupBy(yield* all<[number, string]>(announcementSql.monitorsOfSameEvent, pks), ([pk]) => pk)
+  return new Map(
+    wanted.map(({ pk, monitor }) => {
+      const twins = [...(copies.get(monitor) ?? []), ...(sameEvent.get(pk) ?? []).map(([, twin]) => twin)]
+      return [pk, routing.recipientsOf(matchType(monitor), twins.map(matchType))]
+    }),
+  )
+}

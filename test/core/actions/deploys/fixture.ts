@@ -1,0 +1,49 @@
+import { assert } from "@effect/vitest"
+import { Context, Effect, Exit, Layer, Scope } from "effect"
+import { Actions, EventStore, faults } from "../../../../core/index.ts"
+import type { Storage } from "../../../../core/storage/storage.ts"
+import { waitForEnd } from "../../../support/network.ts"
+import type { ScriptedFeed } from "../../../support/scripted-source.ts"
+import { wait, waitFor } from "../../../support/wait.ts"
+import { layerOf, type Release, Withdrawal } from "./release.ts"
+
+/** Starts a release in the test's process. */
+export const startRelease = Effect.fnUntraced(function* (
+  storage: Layer.Layer<Storage, unknown>,
+  feed: ScriptedFeed,
+  release: Release,
+) {
+  const scope = yield* Scope.fork(yield* Effect.scope)
+  const context = yield* Layer.buildWithScope(layerOf(storage, feed, release), scope)
+  const actions = Context.get(context, Actions)
+  const connection = Context.get(context, EventStore).orm.em.getConnection()
+  const sql = (text: string) => wait(() => connection.execute(text) as Promise<ReadonlyArray<any>>)
+  /** Adds a block with these events, and waits until the network has stored it. */
+  const mine = Effect.fnUntraced(function* (...names: ReadonlyArray<string>) {
+    feed.append(names.map((name) => ({ name, value: 1n })))
+    yield* waitForEnd(context, feed.blocks.length)
+  })
+  return {
+    actions,
+    sql,
+    mine,
+    stop: Scope.close(scope, Exit.void),
+    withdraw: (count: number) => Effect.replicateEffect(actions.emit(Withdrawal, 1), count),
+    faults: Effect.map(Effect.provide(faults, context), (all) => all.filter(({ kind }) => kind === "action")),
+    /** Mines empty blocks until the network's owner has every stored monitor. */
+    untilWatching: waitFor(
+      "the monitors have taken effect",
+      Effect.andThen(mine(), sql("select id from monitors where effective_primary is null")),
+      ({ length }) => length === 0,
+    ),
+    untilCount: (state: "parked" | "succeeded", count: number) =>
+      waitFor(`${count} are ${state}`, actions.count({ state }), (found) => found === count),
+    /** Waits until no delivery is left to run, and checks the sum that each action has booked. */
+    expectBooked: Effect.fnUntraced(function* (expected: Readonly<Record<string, number>>) {
+      const open = sql("select action from blockwatcher_action_deliveries where state in ('waiting', 'running')")
+      yield* waitFor("all have run", open, ({ length }) => length === 0)
+      const sums = yield* sql("select tenant, sum(cast(amount as integer)) as sum from credits group by tenant")
+      assert.deepStrictEqual(Object.fromEntries(sums.map(({ tenant, sum }) => [tenant, Number(sum)])), expected)
+    }),
+  }
+})

@@ -1,0 +1,116 @@
+import { assert, it } from "@effect/vitest"
+import { Effect, type Layer, type Scope } from "effect"
+import type { Storage } from "../../../../core/storage/storage.ts"
+import { ScriptedFeed } from "../../../support/scripted-source.ts"
+import { startRelease } from "./fixture.ts"
+import type { Release } from "./release.ts"
+
+type Start = (release: Release) => ReturnType<typeof startRelease>
+
+/** The tests of matches while two releases share a database. The first one that starts owns the network. */
+export const overlaps = (newStorage: Effect.Effect<Layer.Layer<Storage, unknown>, never, Scope.Scope>): void => {
+  const test = (
+    name: string,
+    body: (start: Start, feed: ScriptedFeed) => Generator<Effect.Effect<any, any, Scope.Scope>>,
+  ) =>
+    it.live(name, () =>
+      Effect.gen(function* () {
+        const [storage, feed] = [yield* newStorage, new ScriptedFeed()]
+        yield* body((release) => startRelease(storage, feed, release), feed)
+      }),
+    )
+
+  test("a rename without pruning parks the second match once it is confirmed, and a fork removes it", function* (start, feed) {
+    const old = yield* start({ ledgers: { credit: ["usdc"] }, confirmations: 2 })
+    yield* start({ ledgers: { credit: ["usdc-2", "dai"] }, confirmations: 2 })
+    yield* old.untilWatching
+    yield* Effect.andThen(old.mine("usdc", "dai"), old.mine())
+    assert.strictEqual(yield* old.actions.count({}), 0)
+    yield* old.mine()
+    yield* old.untilCount("parked", 1)
+    yield* old.expectBooked({ credit: 2 })
+    feed.fork(feed.blocks.length - 3, "other", [], [], [])
+    yield* old.mine()
+    yield* old.expectBooked({ credit: 0 })
+    assert.strictEqual(yield* old.actions.count({}), 4)
+    assert.isEmpty(yield* old.faults)
+  })
+
+  test("of split actions, one on the same monitor is parked, and is reverted after its retry", function* (start, feed) {
+    const owner = yield* start({ ledgers: { show: ["usdc"] } })
+    yield* start({ ledgers: { credit: ["usdc"] } })
+    yield* owner.mine()
+    yield* owner.mine("usdc")
+    yield* owner.expectBooked({ show: 1 })
+    yield* owner.actions.retryAll({ states: ["parked"], action: "credit" })
+    yield* owner.expectBooked({ show: 1, credit: 1 })
+    feed.fork(1, "other", [])
+    yield* owner.mine()
+    yield* owner.expectBooked({ show: 0, credit: 0 })
+  })
+
+  test("an added action is reverted although the event of its match is pruned", function* (start, feed) {
+    const old = yield* start({ ledgers: { show: ["usdc"] } })
+    yield* start({ ledgers: { show: ["usdc"], credit: ["usdc"] } })
+    yield* old.mine()
+    yield* old.mine("usdc")
+    yield* old.expectBooked({ show: 1, credit: 1 })
+    for (const table of ["action_deliveries", "events"]) yield* old.sql(`delete from blockwatcher_${table}`)
+    feed.fork(1, "other", [])
+    yield* old.mine()
+    yield* old.expectBooked({ show: 0, credit: 0 })
+  })
+
+  for (const [own, other, depth] of [
+    [0, 3, 3],
+    [1, "finalized", 4],
+    ["finalized", 7, 7],
+  ] as const) {
+    test(`an owner that waits for ${own} keeps to the ${other} of another process`, function* (start) {
+      const ledgers = { credit: ["usdc"] }
+      const owner = yield* start({ ledgers, confirmations: own })
+      yield* start({ ledgers, confirmations: other })
+      yield* owner.mine("usdc")
+      yield* Effect.replicateEffect(owner.mine(), depth - 1)
+      assert.strictEqual(yield* owner.actions.count({}), 0)
+      yield* owner.mine()
+      yield* owner.untilCount("succeeded", 1)
+    })
+  }
+
+  test("a lowered wait applies once the stricter process has stopped", function* (start) {
+    const owner = yield* start({ ledgers: { credit: ["usdc"] }, confirmations: 1 })
+    const strict = yield* start({ ledgers: { credit: ["usdc"] }, confirmations: 50 })
+    yield* owner.mine("usdc")
+    yield* strict.stop
+    yield* owner.mine()
+    yield* owner.untilCount("succeeded", 1)
+  })
+
+  test("a worker's matches keep their confirmations and wait for it while both processes restart", function* (start) {
+    const [web, worker] = [{ payers: ["mail"] }, { ledgers: { credit: ["usdc"] }, confirmations: 2 }]
+    for (const { stop } of [yield* start(worker), yield* start(web)]) yield* stop
+    const owner = yield* start(web)
+    yield* Effect.andThen(owner.mine("usdc"), owner.mine())
+    assert.strictEqual(yield* owner.actions.count({}), 0)
+    yield* owner.mine()
+    yield* start(worker)
+    yield* owner.untilCount("succeeded", 1)
+  })
+
+  test("a plain stop and start that renames and drops actions leaves nothing for them, nor does its rollback", function* (start) {
+    const first = { ledgers: { credit: ["usdc"], show: ["usdc"], fees: ["dai"] }, payers: ["pay"] }
+    yield* (yield* start(first)).stop
+    for (const [release, deliveries] of [
+      [{ ledgers: { book: ["usdc"] }, payers: ["payout"] }, 2],
+      [first, 2 + 4],
+    ] as const) {
+      const next = yield* start(release)
+      yield* Effect.andThen(next.mine("usdc", "dai"), next.withdraw(1))
+      assert.strictEqual(yield* next.actions.count({}), deliveries)
+      yield* next.untilCount("succeeded", deliveries)
+      assert.isEmpty(yield* next.faults)
+      yield* next.stop
+    }
+  })
+}

@@ -1,0 +1,77 @@
+import { join } from "node:path"
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { layerPostgres } from "../../../../core/index.ts"
+import { postgresServer } from "../../../support/postgres-server.ts"
+import { launchNode, temporaryFolder } from "../../../support/process.ts"
+import { ScriptedFeed } from "../../../support/scripted-source.ts"
+import { startRelease } from "./fixture.ts"
+import { overlaps } from "./overlaps.ts"
+import type { Release } from "./release.ts"
+
+const postgres = postgresServer()
+
+/** Starts a release that owns the network. `launch` starts another one in a process of its own. */
+const deploy = Effect.fnUntraced(function* (release: Release) {
+  const [url, cwd, feed] = [yield* postgres.database, yield* temporaryFolder, new ScriptedFeed()]
+  const first = yield* startRelease(layerPostgres({ url }), feed, release)
+  const launch = (other: Release) =>
+    Effect.tap(
+      launchNode([join(import.meta.dirname, "release.ts"), url, JSON.stringify(other)], { cwd, env: {} }),
+      ({ waitUntil, output }) => waitUntil("it has started", () => output.stdout.includes("has started")),
+    )
+  return { ...first, feed, launch }
+})
+
+it.live("a rolling deploy that adds and renames monitors credits each deposit, and reverts it", () =>
+  Effect.gen(function* () {
+    const old = yield* deploy({ ledgers: { credit: ["usdc", "eth"], btc: ["btc"] } })
+    yield* old.untilWatching
+    yield* old.launch({ ledgers: { credit: ["usdc", "dai", "eth-2"], "btc-2": ["btc-2"] }, prune: true })
+    yield* old.untilWatching
+    yield* old.mine(...["usdc", "dai", "eth", "btc"].flatMap((name) => Array<string>(5).fill(name)))
+    yield* old.expectBooked({ credit: 15, "btc-2": 5 })
+    old.feed.fork(old.feed.blocks.length - 1, "other", [])
+    yield* old.mine()
+    yield* old.expectBooked({ credit: 0, "btc-2": 0 })
+    assert.strictEqual(yield* old.actions.count({ state: "parked" }), 0)
+  }),
+)
+
+it.live("a worker pays what a process without actions emits, also while it restarts, and after a rename", () =>
+  Effect.gen(function* () {
+    const web = yield* deploy({})
+    const worker = yield* web.launch({ payers: ["pay"] })
+    yield* web.withdraw(3)
+    yield* web.expectBooked({ pay: 3 })
+    yield* worker.kill
+    yield* web.withdraw(3)
+    const restarted = yield* web.launch({ payers: ["pay"] })
+    yield* web.expectBooked({ pay: 6 })
+    yield* restarted.kill
+    yield* web.launch({ payers: ["payout"] })
+    yield* web.withdraw(1)
+    yield* web.expectBooked({ pay: 6, payout: 1 })
+    assert.isEmpty(yield* web.faults)
+  }),
+)
+
+it.live("beside another action on the event, the worker's deliveries are parked until their action is named", () =>
+  Effect.gen(function* () {
+    const web = yield* deploy({ payers: ["mail"] })
+    yield* web.launch({ payers: ["pay"] })
+    yield* web.withdraw(3)
+    const found = yield* web.faults
+    assert.lengthOf(found, 1)
+    assert.deepInclude(found[0], { cause: "action_parked", code: "action_maybe_duplicate", resource: "pay" })
+    for (const verb of ["retry", "cancel"])
+      assert.include(found[0]!.remedy, `\`blockwatcher actions ${verb} --action pay --state parked\``)
+    assert.deepInclude(yield* web.actions.retryAll({ states: ["parked"] }), { changed: 0, skipped: 3 })
+    yield* web.expectBooked({ mail: 3 })
+    yield* web.actions.retryAll({ states: ["parked"], action: "pay" })
+    yield* web.expectBooked({ mail: 3, pay: 3 })
+    assert.isEmpty(yield* web.faults)
+  }),
+)
+
+overlaps(Effect.map(postgres.database, (url) => layerPostgres({ url })))
