@@ -375,4 +375,4 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "A rollback of {{ $labels.network }} went deeper than the journal."
-          description: "Some matches may not be retracted. The log names the blocks that receivers must check."
+          description: "Some matches may not be retracted. The log names the blocks to check with the command reconcile."

@@ -62,7 +62,12 @@ export function* describeRestore(restored: Restored): Iterable<string> {
     const caveat = dirname(keptAs) === tmpdir() ? " That folder is temporary, so move the file if you need it." : ""
     yield `The replaced database is kept as ${keptAs}.${caveat}`
   }
-  for (const network of networks) yield `Network ${network.id} ${describeNetwork(network, restored)}`
+  for (const network of networks) {
+    const { id, cursor, isLost } = network
+    yield `Network ${id} ${describeNetwork(network, restored)}`
+    if (isLost)
+      yield `  To check a ledger once the server has caught up, give its --action, or its --sink and --rows, to: ${PROGRAM} reconcile --network ${id} --from ${cursor === null ? "BLOCK" : nextOf(cursor)}`
+  }
   if (takenOver !== null && takenOver.added.length > 0) {
     yield `Resources that were created after the backup are kept: ${takenOver.added.join(", ")}.`
   }
@@ -92,7 +97,7 @@ export function* describeRestore(restored: Restored): Iterable<string> {
     yield `  Add such addresses with changeList, and pass ${since}, or their payments in the meantime are missed.`
     yield "  If you rewound a network after the backup, repeat that rewind, or receivers may lack the matches that it retracted."
     if (forgotten.length === 0) yield REWIND_REPEATS
-    yield "  Networks that were created after the backup get no reset. Receivers must check all their matches."
+    yield "  Networks that were created after the backup get no reset. Receivers must check all their matches, as reconcile does."
   }
   yield "  Alerts that fired after the backup may never be resolved. Before you start the server, close all open alerts at each receiver"
   yield `  that gets no reset${takenOver === null ? "" : ", for the networks that read again"}. The server then sends again every alert that is firing.`

@@ -1,5 +1,5 @@
 /* What operators are told about monitors that move to one network. */
-import { firstFew } from "../../base/text.ts"
+import { firstFew, shellWord } from "../../base/text.ts"
 import {
   compareCursors,
   type Cursor,
@@ -9,6 +9,7 @@ import {
   minCursor,
   nextOf,
 } from "../../model/cursor.ts"
+import { OUTBOX_SINK } from "../../storage/events.ts"
 import { idOf } from "../monitor-table.ts"
 import type { Arrival } from "./arrivals.ts"
 import type { Position } from "./position.ts"
@@ -19,6 +20,8 @@ export interface Move extends Arrival {
   readonly position: Position
   /** The monitors that it replaces, and that keep running. */
   readonly leftRunning: ReadonlyArray<string>
+  /** The names of the actions that get its matches. */
+  readonly actions: ReadonlyArray<string>
   /** If its payments count once: the cursor after which a reorg can still replace what its former networks have read. */
   readonly unfinalAfter: Cursor | null
 }
@@ -106,10 +109,23 @@ export const unfinalWarnings = (moves: ReadonlyArray<Move>): ReadonlyArray<strin
   ]
 }
 
-export const gapText = ({ entry, network, sinks, past, unfinalAfter }: Move): string => {
+/** Says how to find the orphans that a monitor's ledgers hold from a block on. */
+const orphansText = ({ network, sinks, actions }: Move, from: number): string => {
+  const ledgers = [
+    ...actions.map((name) => `--action ${shellWord(name)}`),
+    ...sinks.filter((sink) => sink !== OUTBOX_SINK).map((sink) => `--sink ${sink} --rows FILE`),
+  ]
+  const commands = ledgers.map(
+    (ledger) => `\`blockwatcher reconcile --network ${network.id} ${ledger} --from ${from}\``,
+  )
+  return commands.length === 0 ? "" : `. That removes no orphan, so then check each ledger: ${firstFew(commands, 5)}`
+}
+
+export const gapText = (move: Move): string => {
+  const { entry, network, sinks, past, unfinalAfter } = move
   const from = nextOf(unfinalAfter ?? past.readTo)
   const command = `blockwatcher backfill ${idOf(entry)} --from ${from}${sinks.map((sink) => ` --sink ${sink}`).join("")}`
   return unfinalAfter === null
     ? `monitor "${idOf(entry)}" misses the blocks from ${from} on that network "${network.id}" has passed. To get their matches, run \`${command}\``
-    : `network "${network.id}" has not read the blocks from ${from} on for monitor "${idOf(entry)}", and a reorg can change what its former network found in them. Once they are final, run \`${command}\``
+    : `network "${network.id}" has not read the blocks from ${from} on for monitor "${idOf(entry)}", and a reorg can change what its former network found in them. Once they are final, run \`${command}\`${orphansText(move, from)}`
 }

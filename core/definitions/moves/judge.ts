@@ -91,7 +91,8 @@ const findMoves = Effect.fnUntraced(function* (
       )
       const isLedger = countsPayments(parts, arrival) && !isForPeople(parts, set, arrival)
       const unfinalAfter = isLedger ? yield* findUnfinal(parts, arrival, past) : null
-      moves.push({ ...arrival, past, position, leftRunning, unfinalAfter })
+      const actions = actionsOf(parts.catalog, idOf(arrival.entry)).map(({ name }) => name)
+      moves.push({ ...arrival, past, position, leftRunning, actions, unfinalAfter })
     }
   }
   return Map.groupBy(moves, ({ network }) => network).values()

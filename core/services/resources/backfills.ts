@@ -75,7 +75,7 @@ export const makeBackfillCommands = Effect.gen(function* () {
     if (generation === 0) return []
     return [
       `the reset of blockwatcher's own restore at ${formatTime(restoredAt(generation))} is not sent again; if the ` +
-        "receiver's backup is older than that, compare its records of that time with a backtest",
+        "receiver's backup is older than that, check its rows of that time with the command `reconcile`",
     ]
   }
 

@@ -49,7 +49,7 @@ const inBlock = (block: number | undefined, what: string, advice: string): Reado
 
 const adviceFor = ({ reason }: UnknownMatch): string =>
   mayHaveOtherId(reason)
-    ? "the receiver may have those marked EDITED or RENAMED under a different id, so compare them with its records, and name each one that it lacks with --send-match (sendMatches)"
+    ? "the receiver may have those marked EDITED or RENAMED under a different id, so check its rows with the command `reconcile`, and name each one that it lacks with --send-match (sendMatches)"
     : "if the receiver ignores a match whose id it already has, backfill again with --send-unknown (sendUnknown)"
 
 const problemsOf = ({ unknown, unknownCount, obstacles }: Withheld): ReadonlyArray<string> => [
@@ -80,7 +80,7 @@ const repeatProblemsOf = ({ withheld: { obstacles }, request }: Reread): Readonl
   ...inBlock(
     obstacles.prunedRetraction,
     "retractions were not sent again because their records are pruned",
-    "the receiver may hold matches that the chain has dropped, so compare its records with a backtest from that block",
+    "the receiver may hold matches that the chain has dropped, so check its rows from that block on with the command `reconcile`",
   ),
   ...inBlock(
     obstacles.deadRetraction,

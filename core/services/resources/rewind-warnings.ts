@@ -47,7 +47,7 @@ const WORDINGS = {
   LIST_GREW: (matches, sinks) =>
     `uses a list with values that were added later: for these too, ${matches} will be sent to ${sinks}`,
   NOT_STORED: (matches, sinks) =>
-    `has matches that are no longer stored: ${matches} cannot be retracted, so ${sinks} may get them twice, or keep orphaned ones`,
+    `has matches that are no longer stored: ${matches} cannot be retracted, so ${sinks} may get them twice, or keep orphaned ones, which the command \`reconcile\` finds`,
   CALLS_REPEATED: (matches, sinks) =>
     `reaches actions, and an action calls a provider: ${matches} will be retracted and may reach ${sinks} again, which can pay twice, unless each payout was emitted with a key`,
 } satisfies Record<string, Wording>

@@ -70,7 +70,7 @@ const verifyCheckpoint = Effect.fnUntraced(function* (reads: StartReads, { prima
   return yield* new SourceRefused({
     reason:
       `start names block ${primary} with hash ${hash}, but the node has ${found} there. If the chain was ` +
-      "reorganised, set start to a block before the fork, and have receivers check their matches from that block on",
+      "reorganised, set start to a block before the fork, and check the receivers from that block on with the command `reconcile`",
   })
 })
 

@@ -65,6 +65,7 @@ describe("payments that leave a network without confirmations", () => {
       yield* hasRead("new")
       const { text } = (yield* faults("move_unread"))[0]!
       assert.include(text, "--from 2 ")
+      assert.include(text, "`blockwatcher reconcile --network new --sink ledger --rows FILE --from 2`")
       yield* runAdvice(runtime, text)
       yield* waitUntil("the payment of the new fork arrives", () => credited().includes(99))
     }),
