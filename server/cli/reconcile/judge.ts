@@ -5,6 +5,7 @@ import type { Stored } from "./deliveries.ts"
 import type { Entry } from "./ledger.ts"
 import { type Payment, wrongColumns } from "./pairing.ts"
 import type { Cause } from "./report.ts"
+import { roundingOf } from "./rows/values.ts"
 import { type Difference, IN_FLIGHT, RIGHT, undecided, type Verdict } from "./verdict.ts"
 
 /** How long after an export a delivery still counts as in flight. A file that is no longer renewed must not pass for ever. */
@@ -27,7 +28,13 @@ export const judgeColumns = (entry: Entry, transfer: Transfer | null, matches?: 
     return hasColumns ? undecided("the amount of its event is unknown; export only id, block and hash") : RIGHT
   }
   const right = wrongColumns(entry, transfer, matches).map((column) => `${column} ${transfer[column] ?? "coin"}`)
-  return right.length === 0 ? RIGHT : { kind: "wrong", cause: "wrong", detail: `the chain has ${right.join(", ")}` }
+  if (right.length === 0) return RIGHT
+  const rounding = roundingOf(entry.amount ?? transfer.amount, transfer.amount)
+  return {
+    kind: "wrong",
+    cause: "wrong",
+    detail: `the chain has ${right.join(", ")}${rounding ? `; ${rounding}` : ""}`,
+  }
 }
 
 export const doubled = (id: string): Verdict => ({ kind: "doubled", cause: "doubled", detail: `it repeats ${id}` })

@@ -2,6 +2,7 @@ import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Struct } from "effect"
+import { judgeColumns } from "../../../server/cli/reconcile/judge.ts"
 import { readLedgerRows } from "../../../server/cli/reconcile/rows.ts"
 import { temporaryFolder } from "../../support/process.ts"
 
@@ -96,6 +97,20 @@ describe("the rows of a ledger", () => {
       ])
     }),
   )
+
+  it.each([
+    ["1234567890123450000000", true],
+    ["1234567890123460000000", true],
+    ["1234567890123470000000", false],
+    ["1234567890123456789013", false],
+  ])("with the wrong amount %s blame a spreadsheet: %s", (amount, isRounded) => {
+    const verdict = judgeColumns(
+      { id: A, block: 7, hash: null, amount },
+      { address: B, asset: null, amount: `${LARGE}` },
+    )
+    assert(verdict.kind === "wrong")
+    assert.strictEqual(verdict.detail!.includes("spreadsheet"), isRounded)
+  })
 
   it.effect("may be none", () =>
     Effect.gen(function* () {

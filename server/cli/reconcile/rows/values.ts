@@ -23,8 +23,22 @@ const PREFIXED_HEX = /^(?:0x|\\+x|x')([\da-f]+)'?$/i
 
 const MAX_CELL_LENGTH = 1_000
 
-export const ROUNDING_ADVICE =
+const ROUNDING_ADVICE =
   "export the rows straight from the database, with this column as text, because a spreadsheet keeps only 15 digits"
+
+const SPREADSHEET_DIGITS = 15
+
+/**
+ * Says why a row's amount differs, if it is the paid one with all but 15 digits rounded or cut off. Only the chain shows
+ * that, because 1234567890123450000 could have been paid as well as 1234567890123456789.
+ */
+export const roundingOf = (booked: string, paid: string): string | null => {
+  const unit = 10n ** BigInt(Math.max(0, paid.length - SPREADSHEET_DIGITS))
+  const error = BigInt(booked) - BigInt(paid)
+  return error !== 0n && BigInt(booked) % unit === 0n && -unit < error && error < unit
+    ? `the row's amount was rounded; before you correct it, ${ROUNDING_ADVICE}`
+    : null
+}
 
 const refuse = (column: Column, cell: string, problem: string) =>
   Result.fail(`the ${column} "${oneLine(cell, 80)}" ${problem}`)
