@@ -140,7 +140,7 @@ const onKysely =
     const pool = poolOf(opening).on("connect", (connection: any) => connection.on("error", ignore))
     const db = new Kysely({ dialect: new PostgresDialect({ pool }), plugins: [new CamelCasePlugin()] })
     return {
-      client: fromKysely(db, opening),
+      client: fromKysely(db, { poolSize: opening.poolSize, isolation: opening.isolation }),
       read: async (tx, id) => (await tx.selectFrom("accounts").selectAll().where("id", "=", id).execute())[0].balance,
       write: (tx, id, balance) => tx.updateTable("accounts").set({ balance }).where("id", "=", id).execute(),
       transaction: through((work) => db.transaction().execute(work)),
