@@ -163,7 +163,7 @@ const retry = Command.make(
     ids: ids("or use --state to select all in one state."),
     state: state(
       ["failed", "parked", "cancelled", "waiting"],
-      "Selects the deliveries in this state, except those with an unknown outcome.",
+      "Selects the deliveries in this state, except those with an unknown outcome. Possible duplicates also need --action.",
     ),
     first: limit,
     after,

@@ -2,10 +2,11 @@
 import { rmSync } from "node:fs"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Metric, Schema, Scope, Stream } from "effect"
-import { Action, Match, Permanent, Provider, SourcePlugin } from "../../core/index.ts"
+import { Action, Match, Permanent, Provider, SourcePlugin, layerSqlite } from "../../core/index.ts"
 import { CAUSES, type FaultCode } from "../../core/model/causes.ts"
 import { endOf, SinkPlugin, type SourceBatch, type SourceOutcome, SourceRefused } from "../../core/plugin/index.ts"
 import { commandsIn, faultsIn, runPrinted, serveRuntime } from "../support/advice.ts"
+import { startRelease } from "../core/actions/deploys/fixture.ts"
 import { waitForLetters } from "../support/dead-letters.ts"
 import { graphqlData } from "../support/graphql.ts"
 import { fast, valueOf } from "../support/host-sinks.ts"
@@ -359,6 +360,22 @@ const CASES: Record<WithCommand, ReturnType<typeof remedyAfter>> = {
     "actions",
     2,
   ),
+  // The remedy offers two commands: the first pays, and the second does not.
+  action_maybe_duplicate: (code) =>
+    Effect.gen(function* () {
+      const [path, feed] = [`${yield* temporaryFolder}/rows.db`, new ScriptedFeed()]
+      const web = yield* startRelease(layerSqlite({ path }), feed, { payers: ["mail"] })
+      yield* startRelease(layerSqlite({ path }), feed, { payers: ["pay"] })
+      const url = yield* serveRuntime(web.context)
+      for (const choice of [0, 1]) {
+        yield* web.withdraw(1)
+        const { remedy } = (yield* web.faults).find((fault) => fault.code === code)!
+        const { code: exitCode, output } = yield* runPrinted(url, commandsIn(remedy)[choice]!)
+        assert.strictEqual(exitCode, 0, output)
+        yield* web.expectBooked({ mail: choice + 1, pay: 1 })
+        assert.isEmpty(yield* web.faults)
+      }
+    }),
   action_failing: remedyAfter(payWhile("action"), "actions", 10_000),
 
   // Only a server follows seed files. The command names the mistake, and the correction ends the fault.

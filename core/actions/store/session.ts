@@ -36,6 +36,8 @@ interface SqlConnection {
 export interface Session {
   readonly database: Database
   readonly on: Transaction | undefined
+  /** Set if the transaction is the program's, with a role and an isolation level of its choice. */
+  readonly isOfProgram?: true
   readonly all: <Row>(sql: string, values?: ReadonlyArray<Value>) => Promise<ReadonlyArray<Row>>
   /** Runs a statement, and returns the number of changed rows. */
   readonly run: (sql: string, values?: ReadonlyArray<Value>) => Promise<number>
@@ -133,8 +135,10 @@ export const sessionsOf = (orm: MikroORM, database: Database, { hasDurableSessio
 }
 
 /** The transaction that an EntityManager is in. */
-export const sessionIn = (em: EntityManager, database: Database): Session =>
-  inside(database, em.getTransactionContext() as unknown as Transaction)
+export const sessionIn = (em: EntityManager, database: Database): Session => ({
+  ...inside(database, em.getTransactionContext() as unknown as Transaction),
+  isOfProgram: true,
+})
 
 /** Tests for membership in a bound array. The statement is the same for any length, so it is prepared only once. */
 export const IN_LIST = { sqlite: "in (select value from json_each(?))", postgres: "= any(?)" }

@@ -99,6 +99,7 @@ export const keepAnnounced = Effect.fnUntraced(function* (store: Store, director
       if (isObsolete(one, own, now))
         yield* store.write(OPERATION, (session) => deleteAnnouncement(session, one.holder, one.until))
     }
+    yield* store.read(OPERATION, (session) => readThrough(session, directory.refresh()))
   })
   directory.isRenewed = true
   yield* Effect.addFinalizer(() => announceStop(store, own))

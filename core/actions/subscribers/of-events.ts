@@ -1,24 +1,61 @@
+/* Finds the subscribers of the events that the program and its actions emit. */
 import { Effect } from "effect"
+import type { Routing } from "../../storage/events.ts"
 import type { Registry } from "../registry.ts"
 import { readThrough } from "../store/announcements.ts"
 import type { FindSubscribers } from "../store/outbox.ts"
-import { sessionsOf } from "../store/session.ts"
+import { type Session, sessionsOf } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
 import type { Directory } from "./directory.ts"
 
-/** Makes the search for the subscribers of emitted events. It warns once of each type that the program emits to nobody. */
+/** How long a transaction of the program waits for a connection of the store, before it reads by itself. */
+const POOL_WAIT = "250 millis"
+
+const MAY_READ = "select 1 as allowed where has_table_privilege('blockwatcher_known_actions', 'select')"
+
+/**
+ * Makes the read of announcements for a transaction of the program on PostgreSQL. It uses the store's own connection,
+ * because the transaction may have an old snapshot, or a role without the right. But such transactions can hold the
+ * store's whole pool, and would then wait for each other for ever. So while a read is overdue, those that may read do so.
+ */
+const makeReadBeside = (
+  ofStore: Session,
+  directory: Directory,
+  inTime: (read: Promise<Routing>) => Promise<Routing | undefined>,
+) => {
+  let overdue = 0
+  const read = (session: Session) => readThrough(session, directory.routing())
+  return async (session: Session): Promise<Routing> => {
+    const beside = overdue === 0 ? read(ofStore) : undefined
+    if (beside !== undefined) {
+      const routing = await inTime(beside)
+      if (routing !== undefined) return routing
+      overdue++
+      void Promise.allSettled([beside]).then(() => overdue--)
+    }
+    return (await session.all(MAY_READ)).length > 0 ? read(session) : (beside ?? read(ofStore))
+  }
+}
+
+/** Makes the search for subscribers. It warns once of each type that the program emits to nobody. */
 export const makeFindSubscribers = Effect.fnUntraced(function* (
   { orm, database }: Store,
   registry: Registry,
   directory: Directory,
 ): Effect.fn.Return<FindSubscribers> {
-  const log = Effect.runForkWith(yield* Effect.context<never>())
-  const ofStore = sessionsOf(orm, database).any
+  const run = Effect.runPromiseWith(yield* Effect.context<never>())
+  const inTime = (read: Promise<Routing>) =>
+    run(
+      Effect.timeoutOrElse(
+        Effect.promise(() => read),
+        { duration: POOL_WAIT, orElse: () => Effect.undefined },
+      ),
+    )
+  const readBeside = makeReadBeside(sessionsOf(orm, database).any, directory, inTime)
   const unheard = new Set<string>()
   return async (session, events) => {
-    // A client's role may not read announcements. But a transaction of the store's own pool must not wait for a second
-    // connection, because such transactions can hold all of them.
-    const routing = await readThrough(session.on === undefined ? ofStore : session, directory.routing())
+    const isApart = session.isOfProgram && database === "postgres"
+    const routing = await (isApart ? readBeside(session) : readThrough(session, directory.routing()))
     return Array.from(Map.groupBy(events, ({ type }) => type)).flatMap(([type, ofType]) => {
       const own = registry.subscribers(type).map((action) => ({ type, action, isParked: false }))
       const recipients = [...own, ...routing.recipientsOf(type)]
@@ -27,7 +64,7 @@ export const makeFindSubscribers = Effect.fnUntraced(function* (
         const warning =
           `no action of this process subscribes to "${type}", and no other process has announced one, so these events ` +
           "are never delivered; add one to the option actions, or start the worker first"
-        log(Effect.logWarning(warning))
+        void run(Effect.logWarning(warning))
       }
       return recipients
     })

@@ -57,7 +57,8 @@ const monitorsOf = ({ types }: AnnouncedAction) => types.flatMap((type) => monit
  * The releases of each action in other processes whose confirmations apply.
  *
  * Those of running processes always do. That of a restarting process does if no running one has all its monitors, so 12
- * that a deploy lowers to 6 end with the last old process. An expired one only stands in for an action that nobody has.
+ * that a deploy lowers to 6 end with the last old process. An expired one only serves the waiting matches of an
+ * action that nobody has.
  */
 export const releasesAmong = (
   own: Declaration,
@@ -76,7 +77,11 @@ export const releasesAmong = (
       const restarting = releases.filter(
         ({ process, monitors }) => isCurrent(process, now) && monitors.some((monitor) => !served.has(monitor)),
       )
-      return [name, live.length + restarting.length > 0 ? [...running, ...restarting] : releases] as const
+      const applying: ReadonlyArray<ActionRelease> =
+        live.length + restarting.length > 0
+          ? [...running, ...restarting]
+          : releases.map(({ confirmations }) => ({ confirmations, monitors: [] }))
+      return [name, applying] as const
     },
   )
   return new Map(byName)

@@ -133,7 +133,9 @@ export const ActionDeliveryType = builder.objectRef<ShownDelivery>("ActionDelive
         "Why it does not run automatically. FAILED: `attempts_exhausted`, `unknown_action` (the program has no " +
         "such action, or no longer subscribes it), `event_chain_limit` (a chain of 16 events, each caused by the " +
         "previous one). PARKED: `outcome_unknown` (resolve it), `payload_unreadable` (the program's event type " +
-        "cannot decode it; a program with another version that can decode it retries it), `call_diverged` (the run did " +
+        "cannot decode it; a program with another version that can decode it retries it), " +
+        "`maybe_duplicate` (another action or monitor got the event, perhaps this one under another name), " +
+        "`call_diverged` (the run did " +
         "not repeat the recorded calls; fix the action, then retry it), `call_refused` (the action did not " +
         "handle a provider's refusal; retry or cancel it), " +
         "`crashed` (its runs kept ending their process; fix the action, then retry it), `restored` (it may have run after the backup " +

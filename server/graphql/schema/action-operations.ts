@@ -15,7 +15,8 @@ const ActionDeliveriesChangedType = builder.objectRef<ManyOutcome>("ActionDelive
     changed: t.exposeInt("changed", { description: "Deliveries that were retried, or cancelled." }),
     skipped: t.exposeInt("skipped", {
       description:
-        "Deliveries that were skipped because their outcome is unknown (resolve them one by one) or they changed " +
+        "Deliveries that were skipped because their outcome is unknown (resolve them one by one), they may be " +
+        "duplicates (name their action), or they changed " +
         "concurrently.",
     }),
     endCursor: t.exposeString("next", {
@@ -86,7 +87,8 @@ mutation("retryActionDeliveries", {
   scope: "operate",
   type: ActionDeliveriesChangedType,
   description:
-    "Retries many deliveries, oldest first, and skips those with an unknown outcome. Returns once they are " +
+    "Retries many deliveries, oldest first, and skips those with an unknown outcome. Without `action`, it also " +
+    "skips those with the code `maybe_duplicate`. Returns once they are " +
     "queued.",
   args: {
     state: arg({

@@ -1,5 +1,5 @@
 import { assert } from "@effect/vitest"
-import { Effect, Schema } from "effect"
+import { Effect, Schema, Scope } from "effect"
 import { Action } from "../../../../core/actions/action.ts"
 import { EventType } from "../../../../core/actions/event-type.ts"
 import { Match } from "../../../../core/actions/match.ts"
@@ -39,6 +39,46 @@ export const releases = (test: Test): void => {
         reason: "no process has had action kept on deposited for 10m; add it and retry, or cancel",
       })
       assert.strictEqual(yield* actions.count({ state: "waiting", action: "added" }), 1)
+    }))
+
+  test("a worker that is down for long still gets what nobody else does, but a renamed action's old name expires", (databases) =>
+    Effect.gen(function* () {
+      const { actions, sql } = yield* start(databases, [])
+      const named = (name: string) =>
+        start(databases, [Action.make({ name, on: Noted, run })], { settings: { concurrency: 0 } })
+      const emit = Effect.gen(function* () {
+        const id = yield* actions.emit(Noted, { text: "a" })
+        const { deliveries } = yield* actions.list({})
+        return deliveries.flatMap(({ event, action, state }) => (event === id ? `${action} ${state}` : []))
+      })
+      const expireStopped = sql(`update blockwatcher_known_actions set known_until = known_until - 3600000
+        where type in (select type from blockwatcher_known_actions where action = 'process stopped')`)
+      yield* Effect.andThen(Effect.scoped(named("pay")), expireStopped)
+      assert.deepStrictEqual(yield* emit, ["pay waiting"])
+
+      yield* Effect.scoped(Effect.andThen(named("pay"), Scope.provide(named("payout"), yield* Effect.scope)))
+      assert.deepStrictEqual(yield* emit, ["payout waiting", "pay parked"])
+      yield* actions.cancelAll({ states: ["parked"], action: "pay" })
+      assert.deepInclude(yield* actions.retryAll({ states: ["cancelled"] }), { changed: 0, skipped: 1 })
+      yield* expireStopped
+      assert.deepStrictEqual(yield* emit, ["payout waiting"])
+    }))
+
+  test("an emit without a subscriber waits for the action of a replaced process, and restarts leave no rows", (databases) =>
+    Effect.gen(function* () {
+      // Their declaration is longer than a key of PostgreSQL may be.
+      const many = Array.from({ length: 50 }, () => Action.make({ name: crypto.randomUUID(), on: Deposited, run }))
+      const pay = Action.make({ name: "pay", on: Noted, run })
+      yield* Effect.scoped(start(databases, [...many, pay]))
+      const { actions, sql, until } = yield* start(databases, many)
+      yield* actions.emit(Noted, { text: "a" })
+      yield* start(databases, [...many, pay])
+      yield* until("succeeded", "pay")
+      const left = sql("select 1 from blockwatcher_known_actions where action in ('process lease', 'process replaced')")
+      yield* waitUntil(
+        "only the running processes are announced",
+        Effect.map(left, ({ length }) => length === 2),
+      )
     }))
 
   test("an action gets the retractions of a monitor that it no longer names, but not its matches", (databases) =>

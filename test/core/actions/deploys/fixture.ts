@@ -24,6 +24,7 @@ export const startRelease = Effect.fnUntraced(function* (
     yield* waitForEnd(context, feed.blocks.length)
   })
   return {
+    context,
     actions,
     sql,
     mine,

@@ -101,6 +101,7 @@ const REMEDIES: Readonly<Record<string, string>> = {
   unknown_action: "Restore the action and retry, or cancel.",
   event_chain_limit: "Break the loop of events, then cancel.",
   call_refused: "Retry to ask the provider again, or cancel.",
+  maybe_duplicate: "Cancel if you renamed the action or its monitor. Retry if it does work of its own.",
   call_diverged: "Fix the action and retry, or correct the data and cancel.",
   crashed: "Fix what ends the process, then retry.",
   payload_unreadable: "Deploy a version that reads the payload, then retry.",
