@@ -108,6 +108,7 @@ export {
   EmitRefused,
   InvalidCursor,
   InvalidPayload,
+  RepairRefused,
   ResultInvalid,
   StagingRefused,
   TenantViolation,
@@ -121,6 +122,7 @@ export { Cursor, endOf, isAfter, type Message, Problem } from "./plugin/index.ts
 export type { AuditEntry, AuditPage, AuditPageRequest } from "./definitions/audit/entries.ts"
 export type * from "./definitions/views.ts"
 export type { EmitOptions } from "./actions/emit.ts"
+export type { RepairedMatch, RepairOptions, RepairReport } from "./actions/repair/report.ts"
 export * from "./actions/views.ts"
 export type * from "./history/backtest/items.ts"
 export type { BacktestRange } from "./history/backtest/range.ts"

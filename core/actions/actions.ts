@@ -4,7 +4,9 @@ import type { Storage } from "../storage/storage.ts"
 import type { Action, Requirements } from "./action.ts"
 import type { Commands } from "./commands.ts"
 import type { Emit } from "./emit.ts"
-import type { DefinitionInvalid } from "./error.ts"
+import type { ActionNotFound, DefinitionInvalid, RepairRefused } from "./error.ts"
+import type { RepairOptions, RepairReport } from "./repair/report.ts"
+import type { StoreFailed } from "./store/error.ts"
 import type { DeliveryChange } from "./views.ts"
 
 export interface ActionSettings {
@@ -32,6 +34,17 @@ export class Actions extends Context.Service<
      * of its own.
      */
     readonly emit: Emit
+    /**
+     * Runs the `apply` or `revert` of a `whileStanding` action, so that it agrees with the chain, and waits up to 20 seconds
+     * for those runs. It changes nothing if the records or the nodes leave a doubt about one of the named matches.
+     *
+     * @example
+     * const { applied, reverted } = await app.actions.repair("credit", { matches: [id], dryRun: true })
+     */
+    readonly repair: (
+      action: string,
+      options?: RepairOptions,
+    ) => Effect.Effect<RepairReport, ActionNotFound | RepairRefused | StoreFailed>
     /** The state changes of deliveries that this process or its cluster makes from now on. A slow reader misses the oldest. */
     readonly changes: Stream.Stream<DeliveryChange>
   }

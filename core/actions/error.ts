@@ -77,6 +77,19 @@ export class DeliveryRefused extends Schema.TaggedError<DeliveryRefused>()("Deli
   }
 }
 
+/** A repair could have made the ledger wrong, or its request is invalid. Nothing was changed. */
+export class RepairRefused extends Schema.TaggedError<RepairRefused>()("RepairRefused", {
+  action: Schema.String,
+  reasons: Schema.Array(Schema.String),
+}) {
+  override get message() {
+    return `action "${this.action}" was not repaired, and nothing was changed:${this.reasons.map((reason) => `\n  ${reason}`).join("")}`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
+  }
+}
+
 /** The result that an operator gave for a call does not match the operation's output schema. Nothing was changed. */
 export class ResultInvalid extends Schema.TaggedError<ResultInvalid>()("ResultInvalid", {
   id: Schema.String,

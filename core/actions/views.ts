@@ -98,6 +98,7 @@ export interface StuckAction {
     | "action_maybe_duplicate"
     | "action_missing"
     | "action_repeat_refused"
+    | "action_writes_lost"
   readonly text: string
   readonly remedy: string
   /** When the problem began, in ms since 1970, if that is known. */

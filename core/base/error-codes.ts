@@ -13,6 +13,7 @@ export const errorCodes = {
   DeliveryNotFound: "NOT_FOUND",
   DeliveryRefused: "CONFLICT",
   InvalidCursor: "INVALID_POSITION",
+  RepairRefused: "CONFLICT",
   ResultInvalid: "INVALID",
   StoreFailed: "STORAGE_UNAVAILABLE",
 } as const

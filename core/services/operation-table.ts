@@ -183,6 +183,7 @@ const OPERATIONS = {
     resolve: { ...local, audit: ["resolveActionDelivery", (id, { done }) => ({ id, done })] },
     cancel: { ...local, audit: ["cancelActionDelivery", byId] },
     dismiss: { ...local, audit: ["dismissActionFault", byId] },
+    repair: { ...local, audit: ["repairAction", (action, options) => ({ ...options, action })] },
     retryAll: { ...local, audit: ["retryActionDeliveries", (request) => ({ ...request })] },
     cancelAll: { ...local, audit: ["cancelActionDeliveries", (request) => ({ ...request })] },
   },

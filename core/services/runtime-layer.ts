@@ -8,6 +8,7 @@ import { EventStore } from "../actions/event-store.ts"
 import { RenamedMonitors } from "../actions/former-monitors.ts"
 import { layerActions } from "../actions/layer.ts"
 import { MonitorNetworks } from "../actions/lost-runtime.ts"
+import { OpenInquiry } from "../actions/repair/parts.ts"
 import { slotsFor } from "../actions/runner/slots.ts"
 import { actionsPlugin, withOutbox } from "../actions/sink.ts"
 import { explainMissingStore } from "../actions/store/no-entities.ts"
@@ -52,6 +53,7 @@ import { layerResources } from "./resources/layer.ts"
 import { Seeds } from "./seeds.ts"
 import { warnOfSecondStart } from "./second-start.ts"
 import { layerSeeds } from "./seeds/layer.ts"
+import { makeOpenInquiry } from "./trials/inquiry.ts"
 import { deriveWatches } from "./watches/deriver.ts"
 import { layerCurrentVariables } from "../base/variables.ts"
 import { defaultSettings } from "../runtime/engine/settings.ts"
@@ -302,6 +304,7 @@ const start = Effect.fnUntraced(function* <S>(
   }).pipe(
     Context.add(RenamedMonitors, renamed),
     Context.add(MonitorNetworks, isTest ? null : (id) => engine.catalog.monitors.get(id)?.stored.definition.network),
+    Context.add(OpenInquiry, yield* makeOpenInquiry),
     Context.add(PublicUrl, engine.publicUrl),
     Context.add(MayStart, mayStart),
     Context.add(Begin, (services) => Effect.setContext(begin(services), plain)),

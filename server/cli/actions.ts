@@ -1,6 +1,7 @@
 import { Effect, Option, Result } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
 import { counted } from "../../core/base/format.ts"
+import { repair } from "./actions-repair.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { common, each, print, send } from "./client/command.ts"
 import { operation, type ResultOf } from "./client/operation.ts"
@@ -279,5 +280,5 @@ const dismiss = Command.make(
 
 export const actions = Command.make("actions").pipe(
   Command.withDescription("Lists and repairs the deliveries to a program's actions."),
-  Command.withSubcommands([list, retry, resolve, cancel, dismiss]),
+  Command.withSubcommands([list, retry, resolve, cancel, dismiss, repair]),
 )

@@ -5,6 +5,7 @@ import type {
   DeliveryNotFound,
   DeliveryRefused,
   InvalidCursor,
+  RepairRefused,
   ResultInvalid,
 } from "../../core/actions/error.ts"
 import type { StoreFailed } from "../../core/actions/store/error.ts"
@@ -36,6 +37,7 @@ export type EngineError =
   | DeliveryNotFound
   | DeliveryRefused
   | InvalidCursor
+  | RepairRefused
   | ResultInvalid
   | StoreFailed
 

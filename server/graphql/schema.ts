@@ -45,6 +45,7 @@ import "./schema/transaction.ts"
 import "./schema/rereads.ts"
 import "./schema/action-delivery.ts"
 import "./schema/action-operations.ts"
+import "./schema/action-repair.ts"
 import "./schema/action.ts"
 import "./schema/audit.ts"
 

@@ -3,7 +3,7 @@ import { Clock, Effect, Random, Schedule } from "effect"
 import { backoffSchedule } from "../../base/backoff.ts"
 import { shortened } from "../../base/text.ts"
 import { retryDelayMs } from "../../model/policy.ts"
-import { type Code, fail, giveBack, Lost, park, retryLater, succeed } from "../store/deliveries.ts"
+import { type Code, fail, giveBack, Lost, park, retryLater, succeed, SUCCESS_MARKS } from "../store/deliveries.ts"
 import type { StoreFailed } from "../store/error.ts"
 import { recordHandled } from "../store/records.ts"
 import type { Session } from "../store/session.ts"
@@ -32,6 +32,9 @@ export const settleDelivery = (
   store
     .write(operation, work)
     .pipe(Effect.retry({ while: ({ failure }) => failure !== "refused", schedule: untilStored }))
+
+export const successMarkOf = ({ store, claimed }: Job, { written, registry }: Running): number | null =>
+  store !== written && registry.actions.get(claimed.action)!.standing ? SUCCESS_MARKS.standing : null
 
 /** Whether a failed attempt is logged. A day of retries has thousands, so only attempts 1, 8, 64 and so on are. */
 export const isLogged = (attempt: number): boolean => Math.log2(attempt) % 3 === 0
@@ -66,7 +69,9 @@ export const complete = Effect.fnUntraced(function* (
       return "succeeded"
     case "skipped":
     case "repeated":
-      yield* store("end a delivery", "succeeded", null, (session) => succeed(session, held, now))
+      yield* store("end a delivery", "succeeded", null, (session) =>
+        succeed(session, held, now, successMarkOf(job, running)),
+      )
       return result.kind === "skipped" ? "succeeded" : "repeated"
     case "retry": {
       const { retry } = running.registry.actions.get(claimed.action)!

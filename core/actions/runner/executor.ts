@@ -6,6 +6,7 @@ import { restoredAt } from "../../storage/generation.ts"
 import type { Action } from "../action.ts"
 import { restoredKey } from "../keys.ts"
 import { makesChangingCalls, type Registry, subscribedToFormer } from "../registry.ts"
+import { correctionStepOf, isCorrection } from "../repair/correction.ts"
 import { areOutdated, type RowChange, writeChanges } from "../store/applied.ts"
 import { LEASE_MARGIN_MS } from "../store/claim.ts"
 import { extend, Lost } from "../store/deliveries.ts"
@@ -58,7 +59,7 @@ export const execute = Effect.fnUntraced(function* (
     return { kind: "fail", code: "event_chain_limit", reason, attempts: claimed.attempts }
   }
   const action = registry.actions.get(claimed.action)!
-  const decided = yield* Effect.exit(stepOf(job, running))
+  const decided = yield* Effect.exit(isCorrection(claimed) ? correctionStepOf(claimed, running) : stepOf(job, running))
   if (Exit.isFailure(decided)) return yield* failedAttempt(job, decided.cause)
   const step = decided.value
   if (step.kind === "skip") return { kind: "skipped" }

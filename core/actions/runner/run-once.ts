@@ -4,12 +4,12 @@ import { placeOfBug } from "../../plugin/guard/place.ts"
 import type { Action, ActionContext } from "../action.ts"
 import { LeftTransaction } from "../client/handler.ts"
 import { causeChain, describeError } from "../provider/reason.ts"
+import { unwrap } from "../repair/correction.ts"
 import type { RowChange } from "../store/applied.ts"
 import { checkHeld, Lost, succeed } from "../store/deliveries.ts"
 import type { StoreFailed } from "../store/error.ts"
 import { AlreadyHandled, Overtaken } from "../store/records.ts"
-import type { Store } from "../store/store.ts"
-import { isLogged, settleDelivery } from "./completer.ts"
+import { isLogged, settleDelivery, successMarkOf } from "./completer.ts"
 import type { Job } from "./job.ts"
 import type { JobResult } from "./result.ts"
 import { runAction } from "./run-action.ts"
@@ -61,11 +61,13 @@ export const fencedOff = ({ cause }: StoreFailed): JobResult | undefined => {
 }
 
 /** Commits a run. A delivery in another store than its writes is checked before them, and ended after them. */
-const commit = Effect.fnUntraced(function* (job: Job, written: Store, writes: RunWrites, records: RunRecords) {
-  if (job.store === written) return yield* writes.commit(records)
+const commit = Effect.fnUntraced(function* (job: Job, running: InRunner, writes: RunWrites, records: RunRecords) {
+  if (job.store === running.written) return yield* writes.commit(records)
   yield* job.store.read("check a lease", (session) => checkHeld(session, job.held, records.now))
   yield* writes.commit(records)
-  yield* settleDelivery(job, "end a delivery", (session) => succeed(session, job.held, records.now))
+  yield* settleDelivery(job, "end a delivery", (session) =>
+    succeed(session, job.held, records.now, successMarkOf(job, running)),
+  )
 })
 
 /** Runs a task once. Only the wait for a connection and the action itself can be interrupted. */
@@ -111,8 +113,9 @@ const runAndCommit = Effect.fnUntraced(function* (
   }
 
   const now = yield* Clock.currentTimeMillis
+  const events = unwrap(job.claimed).parksEvents ? emitted.map((one) => ({ ...one, mayBeRepeat: true })) : emitted
   const committed = yield* Effect.exit(
-    running.withoutSlot(action.name, commit(job, running.written, writes, { emitted, changes, now })),
+    running.withoutSlot(action.name, commit(job, running, writes, { emitted: events, changes, now })),
   )
   if (Exit.isSuccess(committed)) return { kind: "committed" }
   const error = Option.getOrUndefined(Cause.findErrorOption(committed.cause))

@@ -29,6 +29,11 @@ export type Step =
   | { readonly kind: "record"; readonly changes: ReadonlyArray<RowChange> }
   | { readonly kind: "skip" }
 
+/** What a step is decided from, besides its delivery. */
+export type StepSources = Pick<Running, "written" | "registry" | "matches" | "databaseId" | "hasNetwork">
+
+type Undecided = Pick<Job, "claimed" | "payment" | "applied">
+
 const SKIP: Step = { kind: "skip" }
 
 const isStanding = ({ action }: Claimed, { actions }: Registry): boolean => actions.get(action)!.standing === true
@@ -108,10 +113,10 @@ interface KnownPayment {
 }
 
 const readPayment = Effect.fnUntraced(function* (
-  job: Job,
+  job: Undecided,
   id: string,
   ofMatch: AppliedRow | undefined,
-  { written, registry }: Running,
+  { written, registry }: StepSources,
 ): Effect.fn.Return<KnownPayment, Error> {
   const read = (ids: ReadonlyArray<RowId>) => written.read("read a payment", (session) => readApplied(session, ids))
   const { claimed } = job
@@ -170,7 +175,7 @@ const paymentMatchStep = (claimed: Claimed, payment: KnownPayment, database: num
 const outlasts = Effect.fnUntraced(function* (
   [id, { database, network, life, recordedAt }]: readonly [string, StandingMatch],
   retraction: Claimed,
-  { matches, databaseId, hasNetwork }: Running,
+  { matches, databaseId, hasNetwork }: StepSources,
 ): Effect.fn.Return<boolean, Error> {
   const isElsewhere = network !== retraction.network
   const isDeleted = isElsewhere && !(yield* hasNetwork(network))
@@ -184,7 +189,7 @@ const outlasts = Effect.fnUntraced(function* (
 const paymentRetractionStep = Effect.fnUntraced(function* (
   claimed: Claimed,
   payment: KnownPayment,
-  running: Running,
+  running: StepSources,
 ): Effect.fn.Return<Step, Error> {
   const { record, applied, own, standing } = payment
   if (record === undefined || applied === undefined) return stepWithoutPayment(claimed, own)
@@ -198,7 +203,10 @@ const paymentRetractionStep = Effect.fnUntraced(function* (
 })
 
 /** Decides what a delivery does. Any other action than `whileStanding` simply runs. */
-export const stepOf = Effect.fnUntraced(function* (job: Job, running: Running): Effect.fn.Return<Step, Error> {
+export const stepOf = Effect.fnUntraced(function* (
+  job: Undecided,
+  running: StepSources,
+): Effect.fn.Return<Step, Error> {
   const { claimed } = job
   if (!isStanding(claimed, running.registry)) return { kind: "run", source: claimed, changes: [] }
   if (claimed.kind !== "retracted") {

@@ -52,10 +52,17 @@ const change = async (
 }
 
 /**
+ * What the column `reader` says of a succeeded delivery.
+ * - `standing`: a `whileStanding` action has handled it in another database, which must therefore show that.
+ * - `replaced`: a repair has taken its place.
+ */
+export const SUCCESS_MARKS = { standing: 0, replaced: 1 } as const
+
+/**
  * Marks a delivery as succeeded. Like the other updates of one delivery, it throws `Lost` if that is no longer held.
  */
-export const succeed = (session: Session, held: Held, now: number): Promise<void> =>
-  change(session, held, SUCCEEDED, [now])
+export const succeed = (session: Session, held: Held, now: number, mark: number | null): Promise<void> =>
+  change(session, held, `${SUCCEEDED}, reader = ?`, [now, mark])
 
 /** Locks a holder's deliveries until the transaction ends. Returns those that it still holds. */
 export const holdDeliveries = async (

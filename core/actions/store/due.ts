@@ -74,6 +74,31 @@ const dueSql = (database: Database, { subscribers, withKeys, withMatches }: DueQ
       ${withMatches ? "left join matches m on m.pk = e.match_pk" : ""}`
 }
 
+/** Reads the columns of a delivery and its event. */
+export const dueOf = (row: { readonly [column: string]: unknown }): Due => ({
+  pk: Number(row["pk"]),
+  action: row["action"] as string,
+  attempts: Number(row["attempts"]),
+  crashes: crashesOf(numberOf(row["reader"])),
+  due: Number(row["due"]),
+  awaitedKey: row["awaited_key"] as string | null,
+  event: row["id"] as string,
+  type: row["type"] as string,
+  version: Number(row["version"]),
+  encoding: numberOf(row["encoding"]),
+  payload: row["payload"] as string | null,
+  tenant: row["tenant"] as string | null,
+  traceparent: row["traceparent"] as string | null,
+  depth: Number(row["depth"]),
+  occurredAt: Number(row["occurred_at"]),
+  createdAt: Number(row["created_at"]),
+  matchId: row["match_id"] as string | null,
+  life: numberOf(row["life"]),
+  kind: row["kind"] as Claimed["kind"],
+  network: row["network"] as string | null,
+  emission: row["emission"] as string | null,
+})
+
 /** Reads the deliveries of each action that have been due longest, the oldest first. */
 export const readDue = async (session: Session, query: DueQuery): Promise<ReadonlyArray<Due>> => {
   const { subscribers, limit, withKeys, now } = query
@@ -83,29 +108,5 @@ export const readDue = async (session: Session, query: DueQuery): Promise<Readon
     limit,
     ...(withKeys ? [now] : []),
   ])
-  return rows
-    .map((row) => ({
-      pk: Number(row["pk"]),
-      action: row["action"] as string,
-      attempts: Number(row["attempts"]),
-      crashes: crashesOf(numberOf(row["reader"])),
-      due: Number(row["due"]),
-      awaitedKey: row["awaited_key"] as string | null,
-      event: row["id"] as string,
-      type: row["type"] as string,
-      version: Number(row["version"]),
-      encoding: numberOf(row["encoding"]),
-      payload: row["payload"] as string | null,
-      tenant: row["tenant"] as string | null,
-      traceparent: row["traceparent"] as string | null,
-      depth: Number(row["depth"]),
-      occurredAt: Number(row["occurred_at"]),
-      createdAt: Number(row["created_at"]),
-      matchId: row["match_id"] as string | null,
-      life: numberOf(row["life"]),
-      kind: row["kind"] as Claimed["kind"],
-      network: row["network"] as string | null,
-      emission: row["emission"] as string | null,
-    }))
-    .toSorted((a, b) => a.due - b.due || a.pk - b.pk)
+  return rows.map(dueOf).toSorted((a, b) => a.due - b.due || a.pk - b.pk)
 }

@@ -16,6 +16,8 @@ export interface NewEvent {
   readonly depth: number
   /** Finds the actions to deliver it to, when it is written. All events of a store have the same function. */
   readonly subscribers: FindSubscribers
+  /** Set if a lost run may have emitted it before, so that its deliveries are parked. */
+  readonly mayBeRepeat?: boolean
 }
 
 /** Finds the recipients of each type among the events that a session is about to write. */
@@ -26,7 +28,23 @@ const ROWS = 1_000
 
 /** Writes events, each with a delivery for every action that gets it. */
 export const writeEvents = async (session: Session, events: ReadonlyArray<NewEvent>, now: number): Promise<void> => {
-  for (const piece of Iterable.chunksOf(events, ROWS)) await writePiece(session, piece, now)
+  for (const piece of Iterable.chunksOf(events, ROWS)) {
+    await writePiece(session, piece, now)
+    await parkRepeats(session, piece)
+  }
+}
+
+const REPEAT_REASON =
+  "a repair has emitted this event, and it may have been handled before; check with the providers, then retry or cancel it"
+
+const parkRepeats = async (session: Session, events: ReadonlyArray<NewEvent>): Promise<void> => {
+  const ids = events.filter(({ mayBeRepeat }) => mayBeRepeat).map(({ id }) => id)
+  if (ids.length === 0) return
+  await session.run(
+    `update blockwatcher_action_deliveries set state = 'parked', code = 'restored', reason = ?
+      where event_seq in (select seq from blockwatcher_events where id in ${places(1, ids.length)})`,
+    [REPEAT_REASON, ...ids],
+  )
 }
 
 /** Inserts a delivery for each recipient of the events that the statement `added` returns. */

@@ -73,6 +73,16 @@ export interface Rereading<Selector> {
   readonly recheck?: (request: RecheckRequest<Selector>) => Stream.Stream<RecheckedPiece, SourceError>
 }
 
+/** @internal What one node has on its canonical chain. */
+interface NodeAnswer {
+  /** The hash at the block's height, or null if the node has not reached that. */
+  readonly hash: string | null
+  /** Whether it has the block `end`. */
+  readonly hasEnd: boolean
+  /** Whether the transaction has succeeded in another block. */
+  readonly hasTransaction: boolean
+}
+
 /** Capability: the head and the times of the chain. */
 export interface ChainClock {
   /**
@@ -82,6 +92,18 @@ export interface ChainClock {
   readonly head?: Effect.Effect<SourceHead, SourceError>
   /** @internal Asks the nodes for the name of their chain, as the plugin's `chainOf` would give it. */
   readonly chainOfNodes?: Effect.Effect<string, SourceError>
+  /**
+   * Asks every node about a block that may be orphaned, and fails if one does not answer. It returns null if they serve
+   * another chain than the one with the CAIP-2 id `chain`.
+   *
+   * @internal
+   */
+  readonly askNodes?: (question: {
+    readonly block: Anchor
+    readonly transaction: string | null
+    readonly chain: string | null
+    readonly end: Anchor
+  }) => Effect.Effect<ReadonlyArray<NodeAnswer> | null, SourceError>
   /** Whether the chain is one for development, whose times are made up. Asked only before they would cause a fault. */
   readonly isLocal?: Effect.Effect<boolean, SourceError>
   /**

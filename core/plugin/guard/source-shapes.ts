@@ -292,3 +292,5 @@ export const overlap = optional(
     repeats: listOf(struct({ groups: listOf(text), field: text, value: text, reason: text })),
   }),
 )
+
+export const nodeAnswers = optional(listOf(struct({ hash: optional(text), hasEnd: boolean, hasTransaction: boolean })))

@@ -57,6 +57,9 @@ export const guardSource = (
     }),
     ...(source.head && { head: ask("head", shapes.head, memberOf(source, "head")) }),
     ...(source.chainOfNodes && { chainOfNodes: ask("chainOfNodes", text, memberOf(source, "chainOfNodes")) }),
+    ...(source.askNodes && {
+      askNodes: (question) => ask("askNodes", shapes.nodeAnswers, () => source.askNodes!(question)),
+    }),
     ...(source.isLocal && { isLocal: ask("isLocal", shapes.boolean, memberOf(source, "isLocal")) }),
     ...(source.blockAt && {
       blockAt: (primary, end) => ask("blockAt", shapes.blockTime, () => source.blockAt!(primary, end)),

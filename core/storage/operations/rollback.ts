@@ -220,6 +220,9 @@ function* endMatches(
   if (retractions.length > 0) yield* bulk("addRetractions", retractions, now)
   const toOutbox = retractions.flatMap(({ sink, pk }) => (goesToOutbox(sink, terms) ? [pk] : []))
   if (terms !== undefined) yield* retractEvents(toOutbox, terms, now)
+  // A repair may have given an action a match that never went to the outbox sink.
+  const others = [...new Set(pks).difference(new Set(toOutbox))]
+  if (terms?.actions !== undefined) yield* bulk("retractEvents", others, terms, now)
   return shown
 }
 

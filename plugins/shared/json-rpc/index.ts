@@ -2,6 +2,7 @@
 
 export * from "./api.ts"
 export { Allowance, inReadSpan, unbounded } from "./allowance.ts"
+export { askingNodes } from "./ask-nodes.ts"
 export { retryRpc, SOONEST_CHECK_MS, waitAfter, waitToCheckAgain } from "./backoff.ts"
 export { makeClients } from "./client.ts"
 export { between, orElse } from "./config.ts"

@@ -19,7 +19,7 @@ const SEARCH = { blocks: 288, step: 16 }
 
 const Known = Schema.NullOr(Schema.Struct({ blockhash: Schema.optionalKey(Hash) }))
 
-const transactionOf = (txid: string, ...block: ReadonlyArray<string>) =>
+export const transactionOf = (txid: string, ...block: ReadonlyArray<string>) =>
   orNull({ method: "getrawtransaction", params: [txid, 1, ...block] })
 
 const searchRecent = Effect.fnUntraced(function* (node: RpcNode, end: Anchor, txid: string) {

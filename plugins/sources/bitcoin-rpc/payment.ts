@@ -12,7 +12,7 @@ export interface PaidOutput {
  * Returns a chain's CAIP-2 id, which holds the start of its first block's hash. The chains that have split from Bitcoin
  * share that block, but `identify` refuses their nodes.
  */
-const chainIdOf = ({ genesis }: Chain): string => `bip122:${genesis.slice(0, 32)}`
+export const chainIdOf = ({ genesis }: Chain): string => `bip122:${genesis.slice(0, 32)}`
 
 /** Returns the payment that an output makes, or null if it has no value or its script has no address. */
 export const paymentIn = (chain: Chain, { to, value, output, transaction }: PaidOutput): Payment | null => {

@@ -54,7 +54,7 @@ const headersOn = Effect.fnUntraced(function* (node: RpcNode, heights: ReadonlyA
 
 const knownHeader = ({ client }: RpcNode, hash: string) => client.get(Schema.NullOr(Header), orNull(headerOf(hash)))
 
-const bodyOn = Effect.fnUntraced(function* (node: RpcNode, chain: Chain, header: Header) {
+export const bodyOn = Effect.fnUntraced(function* (node: RpcNode, chain: Chain, header: Header) {
   const { client } = node
   const { hash, height, previousblockhash } = header
   const hex = yield* Effect.mapError(client.call(rawBlockOf(hash)), (failure) => {

@@ -23,6 +23,7 @@ import { readsWithSpends } from "./spends/index.ts"
 import { nodeHeadOf } from "./tips.ts"
 import { ANSWERS } from "./stored.ts"
 import { describeTransaction } from "./transaction.ts"
+import { askNodesOf } from "./ask-nodes.ts"
 
 const DAY = 86_400_000
 
@@ -59,6 +60,7 @@ export const makeSource = Effect.fn("bitcoin-rpc.make")(function* (
     head: urgently(
       Effect.map(reader.head, ({ mined, confirmed, staleness }) => ({ latest: mined, confirmed, staleness })),
     ),
+    askNodes: askNodesOf(reader),
     blockAt: reader.blockAt,
     locate: (subject, interest) => locate(reader, subject, interest),
     transaction: (hash) => describeTransaction(reader, hash),

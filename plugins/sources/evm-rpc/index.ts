@@ -60,6 +60,7 @@ import { oldListWarnings } from "./queues/safe/lists.ts"
 import { makeSafeService, SafeService } from "./queues/safe/service.ts"
 import { fingerprint } from "./wire/log-identity.ts"
 import { evmWording } from "./wording/wording.ts"
+import { askNodesOf } from "./reading/ask-nodes.ts"
 
 export type { Payment } from "../../shared/payment.ts"
 export { type EvmFunction, evmFunction, type EvmFunctionDefinition, type EvmFunctionTools } from "./typed/function.ts"
@@ -153,6 +154,7 @@ export default SourcePlugin.make({
         if (outcome._tag === "Invalidated") for (const node of nodes.list) forgetFork(node, outcome.from.primary)
         return outcome
       }),
+      askNodes: askNodesOf(chain),
       blockAt: (number, end) => readBlockTime(chain, number, end),
       scan: (range) => rereads.afterDeferrals(range, (part) => scanChain(chainWith(part.answers), config, part)),
       head: urgently(readConfirmedHead(chain, config.confirmations)),

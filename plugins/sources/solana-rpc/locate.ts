@@ -15,7 +15,7 @@ export const UNKNOWN = "No node that answered knows this transaction. It may be 
 export const notFinal = (slot: number): string =>
   `The transaction is in slot ${slot}, which is not finalized yet. Ask again soon.`
 
-const getStatus = (client: RpcClient, signature: string) =>
+export const getStatus = (client: RpcClient, signature: string) =>
   client.getWith(
     { method: "getSignatureStatuses", params: [[signature], { searchTransactionHistory: true }] },
     (answer) => {

@@ -28,6 +28,7 @@ import { dialect, getChain, getFirstSlot, getSlot, headerUpTo } from "./rpc.ts"
 import type { Selector } from "./selector.ts"
 import { ANSWERS } from "./stored.ts"
 import { describeTransaction } from "./transaction.ts"
+import { askNodesOf } from "./ask-nodes.ts"
 
 const EXPERIMENTAL =
   "solana-rpc is experimental: it was tested against LiteSVM behind a mock node and against one recorded mainnet block, but not against a Solana node"
@@ -89,6 +90,7 @@ export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config
     isLocal: nodes
       .use(({ client }) => Effect.map(getChain(client), (name) => !GENESIS_HASHES.has(name)))
       .pipe(orUnavailable),
+    askNodes: askNodesOf(nodes),
     blockAt: once.blockAt,
     forecast: (interests) => Effect.map(measureSlotMs, (slotMs) => forecast(config, interests, slotMs)),
     spareRequests: spareRequestsOf(nodes),

@@ -73,6 +73,7 @@ const SOURCE = {
   head: FAILURES,
   isLocal: FAILURES,
   chainOfNodes: FAILURES,
+  askNodes: FAILURES,
   blockAt: FAILURES,
   spareRequests: FAILURES,
   locate: FAILURES,
