@@ -6,7 +6,7 @@
  */
 import { Clock, Effect } from "effect"
 import { paymentIdOf } from "../../model/sink-event.ts"
-import { deliveryKey } from "../keys.ts"
+import { deliveryKey, type DeliveryName } from "../keys.ts"
 import { rowsToRead, type Step } from "../runner/standing.ts"
 import { type AppliedRow, paymentKey, type PaymentRecord, readApplied } from "../store/applied.ts"
 import type { Claimed } from "../store/claim.ts"
@@ -27,12 +27,13 @@ export interface LostWrite {
 }
 
 const readPositions = async (session: Session, after: DuePosition) => {
-  const rows = await session.all<DuePosition & { readonly action: string }>(
-    `select pk, due, action from blockwatcher_action_deliveries
+  const rows = await session.all<DuePosition & DeliveryName>(
+    `select pk, due, action, (select e.id from blockwatcher_events e where e.seq = d.event_seq) as event
+      from blockwatcher_action_deliveries d
       where state = 'succeeded' and (due, pk) > (?, ?) order by due, pk limit ${PAGE}`,
     [after.due, after.pk],
   )
-  return rows.map(({ pk, due, action }) => ({ pk: Number(pk), due: Number(due), action }))
+  return rows.map((row) => ({ ...row, pk: Number(row.pk), due: Number(row.due) }))
 }
 
 /** Reads those of these deliveries that are their action's last word on a match. */
@@ -94,11 +95,14 @@ export const makeComparison = Effect.fnUntraced(function* (action: string, parts
     return due > (yield* Clock.currentTimeMillis) - retentionMs / 2 && pk > (yield* firstApplied)
   })
 
-  const lostAmong = Effect.fnUntraced(function* (pks: ReadonlyArray<number>) {
-    const latest = yield* runtime.read("read succeeded deliveries", (session) => readLatest(session, pks))
-    const keys = latest.map(({ delivery }) => deliveryKey(runtime.name, delivery))
+  const lostAmong = Effect.fnUntraced(function* (deliveries: ReadonlyArray<DeliveryName>) {
+    const keys = deliveries.map((one) => deliveryKey(runtime.name, one))
+    // A run's handled record commits with its writes. A step that only records has none, and old ones are swept.
     const handled = yield* written.read("read delivery records", (session) => readHandled(session, keys))
-    const unproven = latest.filter((_, i) => !handled.has(keys[i]!)).map((one) => ({ ...one, ...unwrap(one.delivery) }))
+    const pks = deliveries.filter((_, i) => !handled.has(keys[i]!)).map(({ pk }) => pk)
+    if (pks.length === 0) return []
+    const latest = yield* runtime.read("read succeeded deliveries", (session) => readLatest(session, pks))
+    const unproven = latest.map((one) => ({ ...one, ...unwrap(one.delivery) }))
     const ids = unproven.flatMap(({ original }) => rowsToRead(original, paymentIdOf(original.payload!), registry))
     const found = yield* written.read("read applied matches", (session) => readApplied(session, ids))
     const rows = Map.groupBy(found, ({ key }) => key)
@@ -115,9 +119,9 @@ export const makeComparison = Effect.fnUntraced(function* (action: string, parts
 
   return Effect.fnUntraced(function* (after: DuePosition): Effect.fn.Return<ComparedPage, Error> {
     const page = yield* runtime.read("read succeeded deliveries", (session) => readPositions(session, after))
-    const pks = page.filter((one) => names.includes(one.action)).map(({ pk }) => pk)
+    const own = page.filter((one) => names.includes(one.action))
     return {
-      lost: pks.length === 0 ? [] : yield* lostAmong(pks),
+      lost: own.length === 0 ? [] : yield* lostAmong(own),
       dues: page.map(({ due }) => due),
       next: page[PAGE - 1],
     }

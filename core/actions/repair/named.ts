@@ -1,5 +1,5 @@
 /* The repair of named matches: decides from the records and the nodes what each needs. Any doubt refuses them all. */
-import { Clock, Effect } from "effect"
+import { Effect } from "effect"
 import { confirmationsOn } from "../../model/confirmations.ts"
 import { placeOf } from "../../model/event-place.ts"
 import type { Match } from "../../model/sink-event.ts"
@@ -9,17 +9,11 @@ import { covers } from "../../storage/operations/pruned-ranges.ts"
 import type { Action } from "../action.ts"
 import { RepairRefused } from "../error.ts"
 import { deliveryKey } from "../keys.ts"
-import {
-  type AppliedRow,
-  isSameRow,
-  paymentKey,
-  type PaymentRecord,
-  readApplied,
-  readAppliers,
-} from "../store/applied.ts"
+import { type AppliedRow, isSameRow, paymentKey, type PaymentRecord, readApplied } from "../store/applied.ts"
 import { SUCCESS_MARKS } from "../store/deliveries.ts"
 import { readHandled } from "../store/records.ts"
 import { digestOf } from "./correction.ts"
+import { readUndeclaredNames, type UndeclaredNames } from "./former-names.ts"
 import type { ChainInquiry, RepairParts } from "./parts.ts"
 import type { Correction, Planned } from "./queue.ts"
 import { type KnownDelivery, readDispatch, readKnownDeliveries, type Survey, surveyApplied } from "./survey.ts"
@@ -50,7 +44,11 @@ const refuse = (reason: string): Decision => ({ step: "refuse", reason })
 
 const BY_HAND = "check your tables, correct them if needed, and repeat this with --by-hand"
 
-const readKnown = Effect.fnUntraced(function* (id: string, { action, registry, runtime, written, storage }: Request) {
+const readKnown = Effect.fnUntraced(function* (
+  id: string,
+  undeclared: UndeclaredNames,
+  { action, registry, runtime, written, storage }: Request,
+) {
   const read = (actions: ReadonlyArray<string>, key: string) =>
     written.read("read applied matches", (session) =>
       readApplied(
@@ -60,19 +58,20 @@ const readKnown = Effect.fnUntraced(function* (id: string, { action, registry, r
     )
   const names = registry.namesOf(action.name)
   const deliveries = yield* runtime.read("read deliveries", (session) => readKnownDeliveries(session, [id], names))
-  const appliers = yield* written.read("read the actions that have applied matches", readAppliers)
-  const undeclared = new Map(
-    appliers.filter((one) => !registry.actions.has(one.action)).map((one) => [one.action, one.knownUntil]),
-  )
-  const [foreign] = deliveries.length > 0 ? [] : yield* read([...undeclared.keys()], id)
-  const isGone = foreign !== undefined && undeclared.get(foreign.action)! <= (yield* Clock.currentTimeMillis)
-  const own = (yield* read(names, id))[0] ?? (isGone ? foreign : undefined)
+  const [applied] = yield* read(names, id)
+  const [foreign] = applied || deliveries.length > 0 ? [] : yield* read(undeclared.all, id)
   const stored = yield* storage.matchById(id)
-  const payload = (own ?? stored ?? foreign)?.payload
+  const payload = (applied ?? foreign ?? stored)?.payload
   if (payload == null) return { id, deliveries, match: undefined }
   const match = JSON.parse(payload) as Match
-  const holders = own !== undefined && own === foreign ? [own.action] : names
-  const [row] = match.payment_id === undefined ? [] : yield* read(holders, paymentKey(match.payment_id))
+  const isInherited =
+    foreign !== undefined &&
+    undeclared.former.includes(foreign.action) &&
+    registry.subscribed(action.name, matchType(match.monitor)) !== undefined
+  const own = isInherited ? foreign : applied
+  const holders = isInherited ? [foreign.action] : [...names, ...undeclared.former]
+  const records = match.payment_id === undefined ? [] : yield* read(holders, paymentKey(match.payment_id))
+  const row = records.find((one) => names.includes(one.action)) ?? records[0]
   const record = row && { ...(JSON.parse(row.payload!) as PaymentRecord), row }
   return { id, match, stored, deliveries, own, record, foreign }
 })
@@ -170,11 +169,11 @@ const decideUnapplied = Effect.fnUntraced(function* (
   const { id: matchId, network, monitor } = match
   if (foreign !== undefined && (!byHand || stored?.isRetracted !== false)) {
     return refuse(
-      `it is applied by the action "${foreign.action}", which a process has had in the last minutes; repair it there, or after a rename wait for the fault action_missing`,
+      `it is applied by the action "${foreign.action}", which may be another action or a former name of this one; repair it in a program that has that action`,
     )
   }
   if (stored?.isRetracted !== false) return leave("it is retracted, and not applied")
-  if (record?.standing[matchId] !== undefined)
+  if (record !== undefined && (matchId in record.standing || !registry.actions.has(record.row.action)))
     return leave(`its payment is applied, as the match ${record.applied.key}`)
   const type = matchType(monitor)
   if (registry.subscribed(action.name, type) === undefined)
@@ -205,6 +204,8 @@ const decideUnapplied = Effect.fnUntraced(function* (
     return refuse("its block is not known to have the action's confirmations; try again later")
 
   if (!byHand && record === undefined) {
+    if (delivery?.code === "maybe_duplicate")
+      return refuse("its delivery was held back as a possible duplicate; retry that if it is none")
     const [twin] = survey.twinsOf(match)
     if (twin !== undefined)
       return refuse(
@@ -236,11 +237,12 @@ export const planNamed = Effect.fnUntraced(function* (
   request: Request,
 ): Effect.fn.Return<ReadonlyArray<Planned>, Error> {
   const { action, byHand, written, registry } = request
-  const all = yield* Effect.forEach(new Set(ids), (id) => readKnown(id, request))
-  const names = new Set([...registry.namesOf(action.name), ...all.flatMap(({ own }) => own?.action ?? [])])
+  const undeclared = yield* readUndeclaredNames(written, registry, action.name)
+  const all = yield* Effect.forEach(new Set(ids), (id) => readKnown(id, undeclared, request))
+  const names = [...registry.namesOf(action.name), ...undeclared.former]
   const survey = yield* surveyApplied(
     written,
-    [...names],
+    names,
     all.flatMap(({ match }) => match ?? []),
   )
   // A delivery that keeps failing is a reason to correct by hand.

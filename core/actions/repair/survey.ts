@@ -5,6 +5,7 @@ import { placeOf } from "../../model/event-place.ts"
 import type { Match } from "../../model/sink-event.ts"
 import type { DeliveryName } from "../keys.ts"
 import type { AppliedRow } from "../store/applied.ts"
+import type { Code } from "../store/deliveries.ts"
 import { IN_LIST, numberOf, type Session } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
 import type { DeliveryState } from "../store/views.ts"
@@ -14,6 +15,7 @@ export interface KnownDelivery extends DeliveryName {
   readonly kind: "match" | "retracted"
   readonly life: number
   readonly attempts: number
+  readonly code: Code | null
   /** One of `SUCCESS_MARKS`, if it has succeeded with a mark. */
   readonly mark: number | null
 }
@@ -24,7 +26,7 @@ export const readKnownDeliveries = async (
   names: ReadonlyArray<string>,
 ): Promise<ReadonlyArray<KnownDelivery>> => {
   const rows = await session.all<KnownDelivery>(
-    `select d.pk, d.action, d.state, d.attempts, d.reader as mark, e.id as event, e.kind, e.life from blockwatcher_events e
+    `select d.pk, d.action, d.state, d.attempts, d.code, d.reader as mark, e.id as event, e.kind, e.life from blockwatcher_events e
       cross join blockwatcher_action_deliveries d where e.match_id ${IN_LIST[session.database]} and d.event_seq = e.seq`,
     [matches],
   )

@@ -40,6 +40,7 @@ const NAMES = new Set([
   "network",
   "monitor",
   "match",
+  "matches",
   "search",
   "severity",
   "sink",

@@ -183,7 +183,7 @@ it.live("a payment of two monitors is applied once, and its payout is parked", (
     assert.isUndefined(yield* Effect.scoped(Effect.flatMap(start(release), ({ fault }) => fault)))
     yield* restore
     // The process that is asked need not be the one that pays.
-    const elsewhere = Action.make({ name: "pay", on: Credited, run: () => void payouts++ })
+    const elsewhere = Action.make({ name: "pay", on: Credited, run: async () => void payouts++ })
     const { actions, fault } = yield* start({ ...release, others: [elsewhere] })
     assert.deepInclude(yield* actions.repair("credit"), { applied: 1, recorded: 1 })
     yield* waitFor("the fault ends", fault, (found) => found === undefined)
