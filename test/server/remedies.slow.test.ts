@@ -16,6 +16,7 @@ import { resourcesOf, startRuntime } from "../support/runtime.ts"
 import { allTransfers, transfer } from "../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
+import { recoverFromLostRuntime } from "./reconcile/seeded/operator.ts"
 
 /** What a case can break. The operator's repair is to clear them all. */
 type Breakage =
@@ -376,6 +377,7 @@ const CASES: Record<WithCommand, ReturnType<typeof remedyAfter>> = {
         assert.isEmpty(yield* web.faults)
       }
     }),
+  action_blocks_skipped: () => recoverFromLostRuntime,
   action_failing: remedyAfter(payWhile("action"), "actions", 10_000),
 
   // Only a server follows seed files. The command names the mistake, and the correction ends the fault.
