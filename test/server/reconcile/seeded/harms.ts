@@ -1,5 +1,6 @@
 /* Ways in which one payment goes wrong in an action's ledger. */
 import { copyFileSync } from "node:fs"
+import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { onLogs } from "../../../../server/devnet/simulated/faults/answers.ts"
 import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
@@ -42,7 +43,8 @@ export const HARMS = {
     plant: Effect.fnUntraced(function* (exchange, payment) {
       exchange.failing.add(payment.amount)
       yield* pay(exchange, payment)
-      yield* exchange.server.actions.cancelAll({ action: "credit", state: "failed" })
+      const { changed } = yield* exchange.server.actions.cancelAll({ action: "credit", states: ["failed"] })
+      assert.strictEqual(changed, 1)
       exchange.failing.clear()
     }),
   },
