@@ -9,7 +9,14 @@ import type { Store } from "../store/store.ts"
 import type { Directory } from "./directory.ts"
 
 /** How long a transaction of the program waits for a connection of the store, before it reads by itself. */
-const POOL_WAIT = "250 millis"
+const POOL_WAIT_MS = 250
+
+/** Waits for a read, or returns undefined after `POOL_WAIT_MS`. That is real time, so a test's clock cannot block the pool. */
+const inTime = (read: Promise<Routing>): Promise<Routing | undefined> => {
+  const { promise, resolve } = Promise.withResolvers<undefined>()
+  const timer = setTimeout(resolve, POOL_WAIT_MS, undefined)
+  return Promise.race([read, promise]).finally(() => clearTimeout(timer))
+}
 
 const MAY_READ = "select 1 as allowed where has_table_privilege('blockwatcher_known_actions', 'select')"
 
@@ -18,11 +25,7 @@ const MAY_READ = "select 1 as allowed where has_table_privilege('blockwatcher_kn
  * because the transaction may have an old snapshot, or a role without the right. But such transactions can hold the
  * store's whole pool, and would then wait for each other for ever. So while a read is overdue, those that may read do so.
  */
-const makeReadBeside = (
-  ofStore: Session,
-  directory: Directory,
-  inTime: (read: Promise<Routing>) => Promise<Routing | undefined>,
-) => {
+const makeReadBeside = (ofStore: Session, directory: Directory) => {
   let overdue = 0
   const read = (session: Session) => readThrough(session, directory.routing())
   return async (session: Session): Promise<Routing> => {
@@ -43,15 +46,8 @@ export const makeFindSubscribers = Effect.fnUntraced(function* (
   registry: Registry,
   directory: Directory,
 ): Effect.fn.Return<FindSubscribers> {
-  const run = Effect.runPromiseWith(yield* Effect.context<never>())
-  const inTime = (read: Promise<Routing>) =>
-    run(
-      Effect.timeoutOrElse(
-        Effect.promise(() => read),
-        { duration: POOL_WAIT, orElse: () => Effect.undefined },
-      ),
-    )
-  const readBeside = makeReadBeside(sessionsOf(orm, database).any, directory, inTime)
+  const run = Effect.runForkWith(yield* Effect.context<never>())
+  const readBeside = makeReadBeside(sessionsOf(orm, database).any, directory)
   const unheard = new Set<string>()
   return async (session, events) => {
     const isApart = session.isOfProgram && database === "postgres"
@@ -64,7 +60,7 @@ export const makeFindSubscribers = Effect.fnUntraced(function* (
         const warning =
           `no action of this process subscribes to "${type}", and no other process has announced one, so these events ` +
           "are never delivered; add one to the option actions, or start the worker first"
-        void run(Effect.logWarning(warning))
+        run(Effect.logWarning(warning))
       }
       return recipients
     })

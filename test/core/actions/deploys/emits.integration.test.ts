@@ -1,7 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { IsolationLevel } from "@mikro-orm/core"
-import { Clock, Effect, Latch } from "effect"
-import { TestClock } from "effect/testing"
+import { Effect, Latch } from "effect"
 import { Client, Pool } from "pg"
 import { vi } from "vitest"
 import { Action, EventStore, EventType, fromMikroOrm, fromPg, layerPostgres } from "../../../../core/index.ts"
@@ -13,14 +12,13 @@ import { type Databases, entities, prepare, start } from "../program.ts"
 
 const postgres = postgresServer()
 
-const POOL_SIZE = 3
 const NOTE = { text: "a" }
 const pay = Action.make({ name: "pay", on: Noted, run: () => Effect.void })
 
 /** Starts a process without actions. Its client has a role that may not read announcements. */
 const startWeb = Effect.gen(function* () {
   const url = yield* postgres.database
-  const store = EventStore.layerRuntime({ entities, prepare, pool: { max: POOL_SIZE } })
+  const store = EventStore.layerRuntime({ entities, prepare })
   const databases: Databases = { name: "runtime", storage: layerPostgres({ url }), store }
   const web = yield* start(databases, [])
   const [role, [{ schema }]] = [`${nameIn(url)}_web`, yield* web.sql("select current_schema() as schema")]
@@ -61,11 +59,12 @@ it.live("transactions that hold every connection of the store can emit", () =>
   Effect.gen(function* () {
     const { actions, orm, databases, until } = yield* startWeb
     yield* start(databases, [pay])
-    const managers = Array.from({ length: POOL_SIZE }, () => orm.em.fork())
+    const pool = yield* wait<Pool>(() => (orm.em.getConnection() as any).getNativeClient())
+    const managers = Array.from({ length: pool.options.max }, () => orm.em.fork())
     for (const em of managers) yield* wait(() => em.begin())
     for (const em of managers) yield* actions.emit(Noted, NOTE, { em })
     for (const em of managers) yield* wait(() => em.commit())
-    yield* until("succeeded", "pay", POOL_SIZE)
+    yield* until("succeeded", "pay", managers.length)
   }),
 )
 
@@ -91,12 +90,7 @@ it.live("what runs emit reaches a worker that has started meanwhile, with its te
 
 it.live("an emit takes two statements on our tables, as on 0.9.0", () =>
   Effect.gen(function* () {
-    // The clock stands still, so that a slow machine does not pass for a full pool.
-    const { actions, orm, databases, client, tx } = yield* Effect.provideService(
-      startWeb,
-      Clock.Clock,
-      yield* TestClock.make(),
-    )
+    const { actions, orm, databases, client, tx } = yield* startWeb
     yield* Effect.scoped(start(databases, [pay]))
     // The first emit also reads what the new process has declared.
     yield* actions.emit(Noted, NOTE)
@@ -108,11 +102,14 @@ it.live("an emit takes two statements on our tables, as on 0.9.0", () =>
     yield* wait(() => tx.query("begin"))
     const query = vi.spyOn(Client.prototype, "query")
     yield* Effect.addFinalizer(() => Effect.sync(() => query.mockRestore()))
+    // Timers stand still, so that a slow machine does not pass for a full pool.
+    vi.useFakeTimers({ toFake: ["setTimeout"] })
+    yield* Effect.addFinalizer(() => Effect.sync(() => vi.useRealTimers()))
     for (const options of [{}, { em }, { client, tx }]) {
       query.mockClear()
       yield* actions.emit(Noted, NOTE, options)
       const texts = query.mock.calls.map(([one]: any) => one.text ?? one)
-      const ours = texts.filter((text) => /(from|into) blockwatcher_/i.test(text))
+      const ours = texts.filter((text) => /(from|into) \S*blockwatcher_/i.test(text))
       assert.lengthOf(ours, 2, ours.join("\n"))
     }
   }),
