@@ -109,7 +109,7 @@ it.live("an emit takes two statements on our tables, as on 0.9.0", () =>
       query.mockClear()
       yield* actions.emit(Noted, NOTE, options)
       const texts = query.mock.calls.map(([one]: any) => one.text ?? one)
-      const ours = texts.filter((text) => /(from|into) \S*blockwatcher_/i.test(text))
+      const ours = texts.filter((text) => /blockwatcher_\w+ /.test(text))
       assert.lengthOf(ours, 2, ours.join("\n"))
     }
   }),
