@@ -23,11 +23,17 @@ export const simulate = (flags: ReadonlyArray<string>, seeds: ReadonlyArray<numb
 
 const PASSED = /^seed (\d+) passed(?:, trace (\w+))?.*\n/gm
 
-/** Plays seeds that must all pass, and returns the hash of each one's trace. */
-export const expectToPass = async (flags: ReadonlyArray<string>, seeds: ReadonlyArray<number>) => {
+/** Plays seeds that must all pass and together reach these steps, and returns the hash of each one's trace. */
+export const expectToPass = async (
+  flags: ReadonlyArray<string>,
+  seeds: ReadonlyArray<number>,
+  steps: ReadonlyArray<string> = [],
+) => {
   const output = await simulate(flags, seeds)
   const passed = Array.from(output.matchAll(PASSED), ([, seed, hash]) => [Number(seed), hash] as const)
   if (passed.length < seeds.length) assert.fail(output.replaceAll(PASSED, ""))
+  const missed = steps.filter((name) => !output.includes(`reached "${name}"`))
+  assert.deepStrictEqual(missed, [], "no seed has reached these")
   return new Map(passed)
 }
 

@@ -5,13 +5,15 @@ import type { Postgres } from "../support/postgres.ts"
 import type { Flags } from "./flags.ts"
 
 type Trace = (line: string) => void
-type Scenario = (seed: number, trace: Trace) => Promise<ReadonlyArray<string>>
+type Scenario = (seed: number, trace: Trace, reached: Set<string>) => Promise<ReadonlyArray<string>>
 
 export interface Played {
   readonly seed: number
   readonly cpuMs: number
   /** The hash of the trace. Null outside the deterministic world. */
   readonly traceHash: string | null
+  /** The steps and rare situations of a small seed. */
+  readonly reached: ReadonlyArray<string>
   readonly violations: ReadonlyArray<string>
 }
 
@@ -51,18 +53,19 @@ export const startPlayer = async (flags: Flags) => {
   const play = async (seed: number, print?: Trace): Promise<Played> => {
     const before = process.cpuUsage()
     const hash = createHash("sha256")
+    const reached = new Set<string>()
     // A seed is traced even if nobody reads that, because logging changes the order of work.
-    const run = () =>
-      scenario(seed, (line) => {
-        hash.update(line.replaceAll(OF_MACHINE, ""))
-        print?.(line)
-      })
+    const trace: Trace = (line) => {
+      hash.update(line.replaceAll(OF_MACHINE, ""))
+      print?.(line)
+    }
+    const run = () => scenario(seed, trace, reached)
     const violations = await (world?.inWorld(seed, machine, run) ?? run()).catch((error) => [
       `it broke off: ${inspect(error)}`,
     ])
     const { user, system } = process.cpuUsage(before)
     const traceHash = world && hash.copy().digest("hex").slice(0, 12)
-    return { seed, cpuMs: Math.round((user + system) / 1000), traceHash, violations }
+    return { seed, cpuMs: Math.round((user + system) / 1000), traceHash, reached: [...reached], violations }
   }
   return { play, close: async () => postgres?.close() }
 }

@@ -8,10 +8,12 @@ import { type Played, startPlayer } from "./player.ts"
 const waiting = chosenSeeds()
 const count = waiting.length
 const failed: Array<number> = []
+const seedsThatReached = new Map<string, number>()
 let played = 0
 
-const tell = ({ seed, cpuMs, traceHash, violations }: Played): void => {
+const tell = ({ seed, cpuMs, traceHash, reached, violations }: Played): void => {
   played++
+  for (const name of reached) seedsThatReached.set(name, (seedsThatReached.get(name) ?? 0) + 1)
   const trace = traceHash === null ? "" : `, trace ${traceHash}`
   console.log(`seed ${seed} ${violations.length === 0 ? "passed" : "failed"}${trace} (${cpuMs} ms of CPU)`)
   if (violations.length === 0) return
@@ -54,6 +56,8 @@ const playForParent = async (): Promise<void> => {
 if (process.env["SIMULATION_WORKER"] === undefined) {
   const workers = flags.seed === undefined ? Math.min(count, Number(flags.workers ?? availableParallelism())) : 1
   await (workers === 1 ? playHere() : Promise.all(Array.from({ length: workers }, playInWorker)))
+  for (const name of count > 1 ? [...seedsThatReached.keys()].toSorted() : [])
+    console.log(`${seedsThatReached.get(name)} reached "${name}"`)
   const list = failed.toSorted((a, b) => a - b).join(" ")
   console.log(
     `${played} of ${count} seeds played in ${Math.round(process.uptime())} s, ${failed.length} failed${list && `: ${list}`}`,

@@ -2,29 +2,42 @@
 import { Effect } from "effect"
 import { DeadLetters, Resources } from "../../../core/index.ts"
 import { sleep } from "../world/scheduler.ts"
-import type { ChainSteps } from "./chain-steps.ts"
 import type { Network } from "./layout.ts"
-import { type Scene, STEP_MS, type Steps } from "./scene.ts"
-import { type Server, storedNetworks } from "./server.ts"
+import { type Scene, type Stage, STEP_MS, type Steps } from "./scene.ts"
+import { storedNetworks } from "./server.ts"
 
-/** `check` ends all faults, and waits until every network has delivered all that it has. */
-export const makeLayoutSteps = (scene: Scene, server: Server, chain: ChainSteps, check: () => Promise<void>): Steps => {
+export const makeLayoutSteps = (scene: Scene, { server, chain, check }: Stage): Steps => {
   const { layout, oracle } = scene
   const random = scene.randomFor("layout steps")
   let names = 0
   const newId = (id: string) => `${id.split("-")[0]}-${++names}`
 
-  /** Starts a release with a change, while payments are on their way. A fork often follows. */
-  const deploy = async (change: () => unknown) => {
-    chain.steps.mine()
-    await sleep(random.between(0, 1.5 * STEP_MS))
-    if (random.chance(0.5)) await server.stop()
-    server.process.kill()
+  /** Starts a release with a change. A fork often follows. */
+  const startWith = async (change: () => unknown) => {
     change()
     await server.start()
     chain.steps.mine()
     await sleep(random.between(0, 2 * STEP_MS))
     if (random.chance(0.6)) chain.steps.fork()
+  }
+
+  /** Replaces the release, while payments are on their way. */
+  const deploy = async (change: () => unknown) => {
+    chain.steps.mine()
+    await sleep(random.between(0, 1.5 * STEP_MS))
+    if (random.chance(0.5)) await server.stop()
+    server.process.kill()
+    await startWith(change)
+  }
+
+  /** Deploys a change of monitors. Half the time, the old release goes on for a while, and owns the networks. */
+  const deployOrRoll = async (change: () => unknown) => {
+    if (random.chance(0.5)) return deploy(change)
+    scene.reach("a rolling change of overlapping monitors")
+    const old = server.instance
+    await startWith(change)
+    if (random.chance(0.5)) await old.stop()
+    old.process.kill()
   }
 
   const addMonitors = (network: Network) => {
@@ -94,9 +107,9 @@ export const makeLayoutSteps = (scene: Scene, server: Server, chain: ChainSteps,
   if (random.chance(0.4)) addMonitors(layout.networks[0])
   if (random.chance(0.3)) addNetwork()
   return {
-    "add overlapping monitors": () => deploy(() => addMonitors(random.pick(layout.networks))),
+    "add overlapping monitors": () => deployOrRoll(() => addMonitors(random.pick(layout.networks))),
     "add or empty a second network": () => deploy(layout.networks.length === 1 ? addNetwork : dropSpareMonitors),
-    "rename a monitor": () => deploy(renameMonitor),
+    "rename a monitor": () => deployOrRoll(renameMonitor),
     ...(layout.retiresNetworks && { "rename a network": renameNetwork, "drop a second network": dropNetwork }),
   }
 }

@@ -19,6 +19,8 @@ export class Layout {
   /** The first has the monitors that report every payment. All read the same nodes. */
   readonly networks: [Network, ...Array<Network>] = [{ id: "net", start: 1 }]
   monitors: Array<Monitor>
+  /** The monitors that exist only within one step. */
+  passing: ReadonlyArray<Omit<Monitor, "isSpare">> = []
   /** The ids of the monitors that were renamed or dropped. An action stays subscribed, for their waiting matches. */
   readonly formerMonitors: Array<string> = []
   /** From when the selectors include `payment`. */
@@ -34,7 +36,7 @@ export class Layout {
     this.monitors = Object.entries(selectors).map(([id, selector]) => ({ id, network, selector, isSpare: false }))
     this.plan = countsPayments ? (random.chance(0.2) ? "later" : "always") : "never"
     this.includesPayment = this.plan === "always"
-    this.prunes = this.plan === "always" && random.chance(0.5)
+    this.prunes = random.chance(0.5)
     this.retiresNetworks = this.plan === "always" && random.chance(0.5)
   }
 

@@ -82,12 +82,13 @@ export class Oracle {
     this.look()
   }
 
-  /** Judges a payment at the moment when a ledger is told to credit it. */
-  checkCredit(event: PaymentEvent): void {
+  /** Judges a payment at the moment when a ledger is told to credit it. An action may have a longer wait of its own. */
+  checkCredit(event: PaymentEvent, ownWait = 0): void {
     this.#noteInventedForks()
     const [name, block] = [nameOf(event), this.#waits.of(event.block.hash)]
+    const wait = Math.max(ownWait, block?.wait ?? 0)
     if (block === undefined || !this.#is("allowed", name)) this.#report(`invented: ${name}`)
-    else if (block.depth < block.wait) this.#report(`early: ${name} had ${block.depth} of ${block.wait} confirmations`)
+    else if (block.depth < wait) this.#report(`early: ${name} had ${block.depth} of ${wait} confirmations`)
     if (event.payment && this.#payments.has(name)) this.#checkField(name, event.payment)
   }
 
@@ -103,10 +104,10 @@ export class Oracle {
     return same.length >= (this.#payments.get(credit.name)?.count ?? 1)
   }
 
-  /** Notes that nothing may be left to retract the payments so far. Each must still be credited, and only once. */
-  excuseOrphans(): void {
+  /** Notes that nothing may be left to retract the payments so far, or those to one customer. Each must still be credited, and only once. */
+  excuseOrphans(only?: number): void {
     this.#noteInventedForks()
-    for (const name of this.#payments.keys()) this.unretractable.add(name)
+    for (const [name, { customer }] of this.#payments) if (customer === (only ?? customer)) this.unretractable.add(name)
   }
 
   /**

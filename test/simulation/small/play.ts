@@ -29,6 +29,15 @@ const LEDGERS = [startWebhookLedger, startExchange]
 /** Whether a seed's ledger counts payments instead of matches. Every other ten seeds do, such as 10 to 19. */
 const countsPayments = (seed: number) => seed % 20 >= 10
 
+/**
+ * The rolling deploy that a seed plays, if any. Half of the exchange's seeds take them in turn: 3, 7, 11, 15 and 19, and then
+ * 21, 25 and so on, which have the other chains with and without payments.
+ */
+const deployOf = (seed: number, deploys: Steps): string | undefined => {
+  const names = Object.keys(deploys)
+  return seed % 4 === (seed % 40 < 20 ? 3 : 1) ? names[Math.floor(seed / 4) % names.length] : undefined
+}
+
 const STEPS = 24
 
 /** How long the runtime may take to put everything right, once nothing is wrong any more. */
@@ -38,6 +47,7 @@ const PATIENCE_MS = 400_000
 const drawSteps = (
   random: Random,
   kinds: Readonly<Record<"chain" | "ledger" | "process" | "operator" | "layout", Steps>>,
+  deploy: string | undefined,
 ) => {
   const some = (steps: Steps, share: number) => Object.keys(steps).filter(() => random.chance(share))
   const frequent = ["mine", "fork", "heal", ...some(kinds.chain, 0.6), ...some(kinds.ledger, 0.8)]
@@ -49,12 +59,14 @@ const drawSteps = (
     ...(random.chance(0.04) ? ["crowded block"] : []),
   ]
   while (names.length < STEPS) names.push(random.pick(frequent))
-  return random.shuffle(names)
+  const steps = random.shuffle(names)
+  // A deploy costs as much as many other steps, so it replaces half of them.
+  return deploy === undefined ? steps : steps.toSpliced(random.between(0, STEPS / 2), STEPS / 2, deploy)
 }
 
 /** Ends all faults, and mines empty blocks until the ledger is right twice in a row. Returns what stays wrong. */
 const settle = async (scene: Scene, server: Server, ledger: Ledger, chain: ChainSteps) => {
-  scene.log("* all is well again")
+  scene.log("all is well again")
   heal(scene)
   const deadline = Date.now() + PATIENCE_MS
   chain.mine(LONGEST_WAIT + 1, () => [])
@@ -83,18 +95,20 @@ const settle = async (scene: Scene, server: Server, ledger: Ledger, chain: Chain
   }
 }
 
-const play = async (scene: Scene, ledger: Ledger) => {
+const play = async (seed: number, scene: Scene, ledger: Ledger) => {
   const random = scene.randomFor("steps")
   const server = new Server(scene, ledger, drawWaits(random, scene.chain))
   const chain = makeChainSteps(scene)
   const requests = Trigger.ofRequestsTo(...scene.chain.urls)
   const check = async () => (await settle(scene, server, ledger, chain)).forEach(scene.report)
+  const stage = { server, chain, check }
   const kinds = {
     chain: chain.steps,
     ledger: ledger.steps(server),
     process: { ...makeProcessSteps(scene, server, ledger, chain), ...ledger.restarts?.(server) },
     operator: makeOperatorSteps(scene, server, ledger, chain),
-    layout: makeLayoutSteps(scene, server, chain, check),
+    layout: makeLayoutSteps(scene, stage),
+    deploy: ledger.deploys?.(stage) ?? {},
   }
   const steps: Steps = Object.assign(
     { heal: () => heal(scene, 2), "crowded block": chain.mineCrowded },
@@ -105,9 +119,9 @@ const play = async (scene: Scene, ledger: Ledger) => {
   await server.start()
   // If the past is read from a faulty node, a later fork or rewind could hide what went wrong.
   if (!chain.areNodesWell()) await sleep(2 * STEP_MS).then(check)
-  for (const name of drawSteps(random, kinds)) {
+  for (const name of drawSteps(random, kinds, deployOf(seed, kinds.deploy))) {
     const step = () => {
-      scene.log(`* ${name}`)
+      scene.reach(name)
       return steps[name]!()
     }
     await (name in chain.steps && random.chance(0.4) ? requests.after(random.between(1, 6), step) : step())
@@ -118,11 +132,19 @@ const play = async (scene: Scene, ledger: Ledger) => {
   server.process.kill()
 }
 
-/** Plays a small seed, and returns its violations. Call it within `inWorld`. */
-export const playSmall = (seed: number, trace: (line: string) => void): Promise<ReadonlyArray<string>> =>
+/** Plays a small seed, and returns its violations. It adds its steps and rare situations to `reached`. Call it within `inWorld`. */
+export const playSmall = (
+  seed: number,
+  trace: (line: string) => void,
+  reached: Set<string>,
+): Promise<ReadonlyArray<string>> =>
   Effect.gen(function* () {
     const violations: Array<string> = []
     const log = (text: string) => trace(`${scheduler.now.toFixed(2).padStart(9)} ${text}`)
+    const reach = (name: string) => {
+      log(`* ${name}`)
+      reached.add(name)
+    }
     const report = (violation: string) => {
       log(`VIOLATION ${violation}`)
       violations.push(violation)
@@ -133,8 +155,8 @@ export const playSmall = (seed: number, trace: (line: string) => void): Promise<
     const layout = new Layout(chain, randomFor("layout"), countsPayments(seed))
     const oracle = new Oracle(chain, countsPayments(seed), report)
     const database = (yield* temporaryDatabase(undefined)).path!
-    const scene: Scene = { chain, layout, oracle, database, faults: [], randomFor, log, report }
+    const scene: Scene = { chain, layout, oracle, database, faults: [], randomFor, log, reach, report }
     const ledger: Ledger = yield* LEDGERS[seed % LEDGERS.length]!(scene)
-    yield* Effect.promise(() => play(scene, ledger))
+    yield* Effect.promise(() => play(seed, scene, ledger))
     return violations
   }).pipe(Effect.scoped, Effect.runPromise)

@@ -1,11 +1,11 @@
-/* The program under test: a runtime with the product's own timeouts, in a process of the world. */
-import { Cause, ConfigProvider, Effect, Exit, Layer, Logger, ManagedRuntime, Metric } from "effect"
+/* The program under test: a runtime with nearly all the product's own timeouts, in a process of the world. */
+import { Cause, ConfigProvider, Effect, Layer, Logger, Metric } from "effect"
 import { Blockwatcher, layerSqlite, Resources } from "../../../core/index.ts"
-import type { RuntimeServices } from "../../../core/services/blockwatcher.ts"
 import { SECRET } from "../restore/proxy.ts"
-import { SimulatedProcess } from "../world/processes.ts"
+import type { SimulatedProcess } from "../world/processes.ts"
 import { sleep } from "../world/scheduler.ts"
 import { CUSTOMERS } from "./chains/chain.ts"
+import { Instance } from "./instance.ts"
 import { ALWAYS } from "./oracle.ts"
 import { type Command, heal, type Ledger, type Scene, STEP_MS } from "./scene.ts"
 
@@ -24,8 +24,8 @@ export const storedNetworks = Resources.use(({ networks }) => Effect.map(network
 export class Server {
   /** The waits in the program's definitions, which each start applies. */
   waits: Waits
-  process!: SimulatedProcess
-  #runtime!: ManagedRuntime.ManagedRuntime<RuntimeServices, unknown>
+  /** The process that gets the commands, which is usually the newest. */
+  instance!: Instance
   /** The networks that were in the database after the last start, or that a restore has brought back since. */
   stored: ReadonlyArray<string> = []
   readonly #scene: Scene
@@ -41,9 +41,15 @@ export class Server {
       drainTimeoutMs: random.pick([100, 2000]),
       actionConcurrency: random.pick([2, 16]),
       ...(random.chance(0.3) && { actionRetentionMs: 5000, feedRetention: 5 }),
+      // Announcements then expire within a seed.
+      unknownActionTimeoutMs: random.chance(0.8) ? 15_000 : 90_000,
     }
     scene.log(JSON.stringify({ ...this.networks[0]!.config, ...this.#settings }))
     for (const customer of FIRST_CUSTOMERS) scene.oracle.memberships.set(customer, ALWAYS)
+  }
+
+  get process(): SimulatedProcess {
+    return this.instance.process
   }
 
   get networks() {
@@ -57,8 +63,8 @@ export class Server {
   }
 
   get monitors() {
-    const { monitors, includesPayment } = this.#scene.layout
-    return monitors.map(({ id, network, selector }) => ({
+    const { monitors, passing, includesPayment } = this.#scene.layout
+    return [...monitors, ...passing].map(({ id, network, selector }) => ({
       id,
       network: network.id,
       selector: { ...selector, ...(includesPayment && { include: ["payment"] }) },
@@ -78,12 +84,15 @@ export class Server {
       plugins: [chain.plugin, ...plugins],
       settings: this.#settings,
       prune: layout.prunes,
-      resources: {
-        networks: this.networks,
-        lists: [{ id: CUSTOMERS.list, values: FIRST_CUSTOMERS.map(chain.addressOf) }],
-        sinks: sink === undefined ? [] : [sink],
-        monitors: this.monitors,
-      },
+      // A process without actions lacks their sink, so it leaves the resources to the others.
+      ...(program.actions?.length !== 0 && {
+        resources: {
+          networks: this.networks,
+          lists: [{ id: CUSTOMERS.list, values: FIRST_CUSTOMERS.map(chain.addressOf) }],
+          sinks: sink === undefined ? [] : [sink],
+          monitors: this.monitors,
+        },
+      }),
     }).pipe(
       Layer.provideMerge(Logger.layer([logger])),
       Layer.provideMerge(Layer.succeed(Metric.MetricRegistry, new Map())),
@@ -94,29 +103,20 @@ export class Server {
   /** Starts a new process. An earlier one is left as it is. */
   async start(): Promise<void> {
     const { layout, oracle, log } = this.#scene
-    this.process = new SimulatedProcess()
+    const { runtime } = (this.instance = new Instance(this.#scene, (pid) => this.#layer(pid)))
     log(`process ${this.process.pid} starts with the waits ${JSON.stringify(this.waits)}: ${layout.toString()}`)
-    const runtime = (this.#runtime = ManagedRuntime.make(this.#layer(this.process.pid)))
     const stored = (await this.process.run(() => runtime.runPromise(storedNetworks))) ?? this.stored
     // The manual allows deleting a network only once its last block is final, and pruning does not wait for that.
     if (layout.prunes && this.stored.some((id) => !stored.includes(id))) oracle.excuseOrphans()
     this.stored = stored
   }
 
-  /** Ends the process as SIGTERM does. */
-  async stop(): Promise<void> {
-    await this.process.run(() => this.#runtime.dispose())
-    this.process.kill()
+  stop(): Promise<void> {
+    return this.instance.stop()
   }
 
-  /** Runs a command. The result is null if it fails, or if the process dies. */
-  async ask<A>(command: Command<A>): Promise<A | null> {
-    const runtime = this.#runtime
-    const exit = await this.process.run(() => runtime.runPromiseExit(command))
-    if (exit === null) return null
-    if (Exit.isSuccess(exit)) return exit.value
-    this.#scene.log(`a command fails: ${String(Cause.squash(exit.cause))}`)
-    return null
+  ask<A>(command: Command<A>): Promise<A | null> {
+    return this.instance.ask(command)
   }
 
   /** Repeats a command until it succeeds. Meanwhile, faults end one by one. */

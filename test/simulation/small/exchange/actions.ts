@@ -1,17 +1,21 @@
-/* The program of an exchange, written by the manual's rules. It credits deposits, and pays withdrawals in three ways. */
+/* The program of an exchange, written by the manual's rules. It credits deposits, and pays withdrawals in four ways. */
 import { randomUUID } from "node:crypto"
 import type { EntityManager } from "@mikro-orm/core"
 import { Effect, Schema } from "effect"
 import type { MatchEvent, MatchOf } from "../../../../core/actions/match.ts"
 import { Action, Actions, EventStore, EventType, Match, Provider, ProviderRefused } from "../../../../core/index.ts"
+import { LONGEST_WAIT } from "../operator-steps.ts"
 import { amountOf, creditOf, type PaymentEvent } from "../oracle.ts"
 import { KEY_LASTS_MS, KEY_SPENT, type Order } from "./bank.ts"
-import { Account, Entry, Payout } from "./books.ts"
+import { Account, Acknowledgement, Entry, Payout } from "./books.ts"
 
 export const TIMEOUT_MS = 1500
 
-/** With an idempotency key, by a call that must never be repeated, or through a client whose errors are not declared. */
-export const WAYS = ["keyed", "wire", "sdk"] as const
+/**
+ * With an idempotency key, with a key whose repeat the bank rejects, by a call that must never be repeated, or through a
+ * client whose errors are not declared.
+ */
+export const WAYS = ["keyed", "strict", "wire", "sdk"] as const
 
 const ORDER = { payout: Schema.String, amount: Schema.Int }
 const Receipt = Schema.Struct({ receipt: Schema.Int })
@@ -30,12 +34,14 @@ const MISSING = { memo: Schema.String }
 const eventType = <A, I>(name: string, schema: Schema.Codec<A, I>) => EventType.make({ name, version: 1, schema })
 
 export const Withdrawal = eventType("withdrawal", Schema.Struct({ ...ORDER, way: Schema.Literals(WAYS) }))
+export type WithdrawalOrder = Order & { readonly way: (typeof WAYS)[number] }
 const Booked = eventType(
   "booked",
   Schema.Struct({ match: Schema.String, name: Schema.String, hasPayment: Schema.Boolean, amount: Schema.Int }),
 )
 const DEBITED = {
   keyed: eventType("debited.keyed", Schema.Struct(ORDER)),
+  strict: eventType("debited.strict", Schema.Struct(ORDER)),
   wire: eventType("debited.wire", Schema.Struct(ORDER)),
   sdk: eventType("debited.sdk", Schema.Struct(ORDER)),
 }
@@ -43,7 +49,36 @@ const DEBITED = {
 /** How a mistaken release differs. What it cannot read or rerun must be parked, and neither lost nor paid again. */
 export const RELEASES = ["other arguments", "other order", "no repeats", "no calls", "other schemas"] as const
 
-export interface ExchangeOptions {
+/** Whether the exchange sends a deposit of this amount back, if its match has a payment. */
+export const isUnwanted = (amount: number): boolean => amount % 7 === 0
+
+/** How the id of the payout that returns a deposit begins. */
+export const RETURN = "return of "
+
+/** How the name of a renamed action ends. */
+export const RENAMED = "-renamed"
+
+/** Which actions a process has, and what they subscribe to. */
+export interface Lineup {
+  /** Further monitors. `credit` subscribes to them, or each has an action of its name, which waits longest. */
+  readonly partner: { readonly monitors: ReadonlyArray<string>; readonly hasOwnActions: boolean }
+  /** Whether withdrawals have a second action. */
+  readonly acknowledges: boolean
+  /** The action that has another name. */
+  readonly renamed: string | null
+  /** Its share of the actions, if they are split between processes. */
+  readonly part: { readonly only: ReadonlyArray<string> } | { readonly except: ReadonlyArray<string> } | null
+}
+
+export const USUAL_LINEUP: Lineup = {
+  partner: { monitors: [], hasOwnActions: false },
+  acknowledges: false,
+  renamed: null,
+  part: null,
+}
+
+export interface ExchangeOptions extends Lineup {
+  readonly keyFormat: "hex" | "uuid"
   readonly bankUrl: string
   readonly monitors: ReadonlyArray<string>
   readonly confirmations: number
@@ -53,7 +88,8 @@ export interface ExchangeOptions {
   readonly takesTurns: boolean
   /** Called at the end of each run, which it may delay or fail. */
   readonly stumble: () => Promise<void>
-  readonly onCredit: (match: MatchEvent<PaymentEvent>) => void
+  readonly onCredit: (match: MatchEvent<PaymentEvent>, ownWait: number) => void
+  readonly mayReturn: (order: WithdrawalOrder) => boolean
   readonly onPayoutRun: (event: { readonly id: string; readonly payload: Order }) => void
 }
 
@@ -65,22 +101,31 @@ const addToBalance = async (em: EntityManager, amount: number) => {
   account.balance += amount
 }
 
-const operationsOf = ({ bankUrl, release }: ExchangeOptions) => {
+const operationsOf = ({ bankUrl, release, keyFormat }: ExchangeOptions) => {
   const input = Schema.Struct({ ...ORDER, rate: Schema.optionalKey(Schema.Int) })
   const output: Schema.Codec<typeof Receipt.Type, unknown> =
     release === "other schemas" ? Schema.Struct({ ...Receipt.fields, ...MISSING }) : Receipt
   const route = (name: string) => ({ name, url: `${bankUrl}/${name}`, input, output })
   const keyed = (name: string) =>
-    Provider.post({ ...route(name), keyLastsMs: KEY_LASTS_MS, needsNewKey: ({ status }) => status === KEY_SPENT })
+    Provider.post({
+      ...route(name),
+      keyFormat,
+      rejectsRepeats: name === "strict",
+      keyLastsMs: KEY_LASTS_MS,
+      needsNewKey: ({ status }) => status === KEY_SPENT,
+    })
   return {
     quote: Provider.post({ ...route("quote"), repeat: "safe", output: Schema.Struct({ rate: Schema.Int }) }),
-    first: release === "no repeats" ? Provider.post({ ...route("first"), repeat: "never" }) : keyed("first"),
+    first: release === "no repeats" ? Provider.post({ ...route("first"), keyFormat, repeat: "never" }) : keyed("first"),
     second: keyed("second"),
+    strict: keyed("strict"),
     closed: Provider.post({ ...route("closed"), repeat: "safe" }),
-    wire: Provider.post({ ...route("wire"), repeat: "never" }),
+    wire: Provider.post({ ...route("wire"), keyFormat, repeat: "never" }),
     sdk: Provider.operation({
       name: "sdk",
       repeat: "keyed",
+      keyFormat,
+      rejectsRepeats: false,
       input,
       output: Receipt,
       keyLastsMs: KEY_LASTS_MS,
@@ -99,10 +144,14 @@ const operationsOf = ({ bankUrl, release }: ExchangeOptions) => {
 }
 
 export const actionsOf = (options: ExchangeOptions) => {
-  const { release, takesTurns, stumble, onPayoutRun } = options
-  const { quote, first, second, closed, wire, sdk } = operationsOf(options)
+  const { release, partner, part, takesTurns, stumble, onPayoutRun } = options
+  const { quote, first, second, strict, closed, wire, sdk } = operationsOf(options)
   const retry = { maxAttempts: options.maxAttempts, initialBackoffMs: 300, maxBackoffMs: 2000 }
-  const policy = { timeoutMs: TIMEOUT_MS, retry }
+  const named = (name: string) => ({
+    name: name === options.renamed ? name + RENAMED : name,
+    timeoutMs: TIMEOUT_MS,
+    retry,
+  })
 
   const book = (em: EntityManager, { matchId, payload }: MatchEvent<PaymentEvent>, sign: number) =>
     Effect.tryPromise(async () => {
@@ -113,26 +162,44 @@ export const actionsOf = (options: ExchangeOptions) => {
       return entry
     })
 
-  const credit = Action.whileStanding({
-    ...policy,
-    name: "credit",
-    on: options.monitors.map((monitor): MatchOf<PaymentEvent> =>
-      release === "other schemas"
-        ? Match.of(monitor, Schema.Struct({ ...Payment.fields, ...MISSING }), { version: 2 })
-        : Match.of(monitor, Payment),
-    ),
-    confirmations: options.confirmations,
-    ...(takesTurns && { oneAtATime: ({ payload }: { payload: PaymentEvent }) => accountOf(amountOf(payload)) }),
-    apply: ({ em, emit, event }) => {
-      options.onCredit(event)
-      return Effect.flatMap(book(em, event, 1), (entry) => emit(Booked, entry))
+  const crediting = (name: string, monitors: ReadonlyArray<string>, ownWait = 0) =>
+    Action.whileStanding({
+      ...named(name),
+      on: monitors.map((monitor): MatchOf<PaymentEvent> =>
+        release === "other schemas"
+          ? Match.of(monitor, Schema.Struct({ ...Payment.fields, ...MISSING }), { version: 2 })
+          : Match.of(monitor, Payment),
+      ),
+      confirmations: Math.max(ownWait, options.confirmations),
+      ...(takesTurns && { oneAtATime: ({ payload }: { payload: PaymentEvent }) => accountOf(amountOf(payload)) }),
+      apply: ({ em, emit, event }) =>
+        Effect.gen(function* () {
+          options.onCredit(event, ownWait)
+          yield* emit(Booked, yield* book(em, event, 1))
+          const [{ payment }, amount] = [event.payload, amountOf(event.payload)]
+          if (!payment || !isUnwanted(amount)) return
+          // `revert` cannot undo a payout, so only the key keeps the next `apply` from paying again.
+          const order = { payout: RETURN + payment.id, amount, way: WAYS[amount % WAYS.length]! }
+          if (options.mayReturn(order)) yield* emit(Withdrawal, order, { key: payment.id })
+        }),
+      revert: ({ em, emit, event }) => Effect.flatMap(book(em, event, -1), (entry) => emit(Booked, entry)),
+    })
+
+  const credits = partner.hasOwnActions
+    ? [crediting("credit", options.monitors), ...partner.monitors.map((id) => crediting(id, [id], LONGEST_WAIT))]
+    : [crediting("credit", [...options.monitors, ...partner.monitors])]
+
+  const acknowledge = Action.async({
+    ...named("acknowledge"),
+    on: Withdrawal,
+    run: async ({ em, event }) => {
+      em.create(Acknowledgement, { id: randomUUID(), payout: event.payload.payout })
+      await stumble()
     },
-    revert: ({ em, emit, event }) => Effect.flatMap(book(em, event, -1), (entry) => emit(Booked, entry)),
   })
 
   const mail = Action.async({
-    ...policy,
-    name: "mail",
+    ...named("mail"),
     on: Booked,
     run: async ({ em, event }) => {
       em.create(Entry, { id: randomUUID(), book: "mail", ...event.payload })
@@ -142,8 +209,7 @@ export const actionsOf = (options: ExchangeOptions) => {
 
   /** Writes through the program's own manager, as an injected service does. */
   const debit = Action.make({
-    ...policy,
-    name: "debit",
+    ...named("debit"),
     on: Withdrawal,
     ...(takesTurns && { oneAtATime: ({ payload }: { payload: Order }) => accountOf(payload.amount) }),
     run: ({ event, tenant }) =>
@@ -174,8 +240,7 @@ export const actionsOf = (options: ExchangeOptions) => {
   }
 
   const payKeyed = Action.make({
-    ...policy,
-    name: "pay.keyed",
+    ...named("pay.keyed"),
     on: DEBITED.keyed,
     // A call that is never repeated allows no other that pays.
     calls: { quote, first, second: release === "no repeats" ? closed : second },
@@ -197,9 +262,24 @@ export const actionsOf = (options: ExchangeOptions) => {
       }),
   })
 
+  /** Refunds after a refusal. The runtime must not let it see one that only rejects a repeat. */
+  const payStrict = Action.make({
+    ...named("pay.strict"),
+    on: DEBITED.strict,
+    calls: { strict },
+    run: ({ em, calls, event }) =>
+      Effect.gen(function* () {
+        onPayoutRun(event)
+        const answer = yield* calls.strict(event.payload).pipe(
+          Effect.retry({ times: event.payload.amount % 2, while: ({ _tag }) => _tag === "ProviderFailed" }),
+          Effect.catchTag("ProviderRefused", () => Effect.succeed(null)),
+        )
+        yield* Effect.tryPromise(() => settle(em, event.payload, answer))
+      }),
+  })
+
   const payWire = Action.async({
-    ...policy,
-    name: "pay.wire",
+    ...named("pay.wire"),
     on: DEBITED.wire,
     calls: { wire },
     run: async ({ em, calls, event }) => {
@@ -215,8 +295,7 @@ export const actionsOf = (options: ExchangeOptions) => {
 
   /** Leaves a refusal of its fallback to the operator. */
   const paySdk = Action.make({
-    ...policy,
-    name: "pay.sdk",
+    ...named("pay.sdk"),
     on: DEBITED.sdk,
     calls: { sdk, second },
     run: async ({ em, calls, event }) => {
@@ -228,5 +307,17 @@ export const actionsOf = (options: ExchangeOptions) => {
     },
   })
 
-  return [credit, mail, debit, payKeyed, payWire, paySdk]
+  const all = [
+    ...credits,
+    mail,
+    debit,
+    ...(options.acknowledges ? [acknowledge] : []),
+    payKeyed,
+    payStrict,
+    payWire,
+    paySdk,
+  ]
+  return all.filter(
+    ({ name }) => part === null || ("only" in part ? part.only.includes(name) : !part.except.includes(name)),
+  )
 }

@@ -1,5 +1,6 @@
 /* Compares the books of the exchange with its customers' requests, the bank and the chain. */
 import type { Credit, Oracle } from "../oracle.ts"
+import { isUnwanted, RETURN } from "./actions.ts"
 import type { Order } from "./bank.ts"
 import type { readBooks } from "./books.ts"
 
@@ -43,6 +44,36 @@ export function* payoutDifferences(requests: ReadonlyMap<string, Request>, payme
       "by hand": [complete, "requested debited", "requested", ""],
     }[state]
     if (!allowed.includes(history)) yield `${id} has the history "${history}", instead of "${allowed[0]}"`
+  }
+}
+
+export function* acknowledgementDifferences(
+  requests: ReadonlyMap<string, Request>,
+  due: ReadonlySet<string>,
+  { acknowledgements }: Books,
+) {
+  for (const [id, { state }] of requests) {
+    const { length } = acknowledgements.filter(({ payout }) => payout === id)
+    if (length > 1 || (length === 0 && state === "accepted" && due.has(id)))
+      yield `${id} is acknowledged ${length} times`
+  }
+}
+
+/**
+ * The unwanted deposits that lack their payout. An amount identifies a transaction, which needs one for each credit that
+ * it has held at once. None can have more than its transfers, because the oracle counts the ids of its payments.
+ */
+export function* missingReturns(requests: ReadonlyMap<string, Request>, { entries, payouts }: Books) {
+  const returns = [...requests].filter(
+    ([id, { state }]) => id.startsWith(RETURN) && (state === "by hand" || payouts.some((payout) => payout.id === id)),
+  )
+  const held = new Map<number, number>()
+  for (const { book, hasPayment, name, amount: signed } of entries) {
+    const amount = Math.abs(signed)
+    if (book !== "deposits" || !hasPayment || !isUnwanted(amount)) continue
+    held.set(amount, (held.get(amount) ?? 0) + Math.sign(signed))
+    if (returns.filter(([, request]) => request.amount === amount).length < held.get(amount)!)
+      yield `${name} is not returned`
   }
 }
 

@@ -1,6 +1,6 @@
 /*
- * A bank that fails. Its routes `/first` and `/second` treat idempotency keys as Stripe does, `/wire` ignores them, and
- * `/quote` and `/closed` change nothing.
+ * A bank that fails. Its routes `/first` and `/second` treat idempotency keys as Stripe does, `/strict` rejects a key
+ * that it knows, `/wire` ignores keys, and `/quote` and `/closed` change nothing.
  */
 import { text } from "node:stream/consumers"
 import { Effect } from "effect"
@@ -16,6 +16,8 @@ export const LONGEST_DELAY_MS = 3000
 
 /** The status of a failure that paid nothing, and that the bank stores under the key. */
 export const KEY_SPENT = 507
+
+const UUID_4 = /^[\da-f]{8}-[\da-f]{4}-4[\da-f]{3}-[89ab][\da-f]{3}-[\da-f]{12}$/
 
 const MISHAPS = [
   "rate limit",
@@ -41,7 +43,11 @@ interface Answer {
 }
 
 /** `onPayment` is called before each payment is added to `payments`. */
-export const startBank = Effect.fnUntraced(function* ({ randomFor, log }: Scene, onPayment: (order: Order) => void) {
+export const startBank = Effect.fnUntraced(function* (
+  { randomFor, log, reach, report }: Scene,
+  demandsUuids: boolean,
+  onPayment: (order: Order) => void,
+) {
   const random = randomFor("bank")
   const keys = new Map<string, { readonly since: number; readonly request: string; answer: Answer }>()
   const bank = {
@@ -58,6 +64,7 @@ export const startBank = Effect.fnUntraced(function* ({ randomFor, log }: Scene,
     if (mishap === "stored failure") return { status: KEY_SPENT }
     if (random.chance(0.25)) return { status: 402, body: { error: "declined", details: [order.amount, null] } }
     const receipt = bank.payments.length + 1
+    if (demandsUuids && receipt === 1) reach("a bank that demands UUIDs")
     onPayment(order)
     bank.payments.push({ ...order, key, receipt })
     return { status: 200, body: { receipt } }
@@ -66,8 +73,13 @@ export const startBank = Effect.fnUntraced(function* ({ randomFor, log }: Scene,
   const handle = async (route: string, key: string, request: string, mishap: Mishap): Promise<Answer> => {
     if (route === "/quote") return { status: 200, body: { rate: random.between(1, 1000) } }
     if (route === "/closed") return { status: 402 }
+    if (demandsUuids && !UUID_4.test(key)) report(`the key ${key} is no UUID of version 4`)
     if (route === "/wire") return pay(key, JSON.parse(request), mishap)
     const known = keys.get(route + key)
+    if (known !== undefined && route === "/strict") {
+      reach(`a rejected repeat of ${known.answer.status === 200 ? "a paid" : "an unpaid"} call`)
+      return { status: 400, body: { error: "duplicate" } }
+    }
     if (known !== undefined && Date.now() - known.since < KEY_LASTS_MS)
       return known.request === request ? known.answer : { status: 400, body: { error: "the key has other arguments" } }
     const entry = { since: Date.now(), request, answer: { status: 409 } }

@@ -32,10 +32,17 @@ export const Payout = defineEntity({
   },
 })
 
-export const ENTITIES = [Account, Entry, Payout]
+/** A note to a customer that a request has arrived. */
+export const Acknowledgement = defineEntity({
+  name: "Acknowledgement",
+  properties: { id: p.text().primary(), payout: p.text() },
+})
+
+export const ENTITIES = [Account, Acknowledgement, Entry, Payout]
 
 export const TABLES = [
   "account (id integer primary key, balance integer, version integer default 1)",
+  "acknowledgement (id text primary key, payout text)",
   "entry (id text primary key, book text, match text, name text, hasPayment integer, amount integer)",
   "payout (id text primary key, tenant text, amount integer, history text, version integer default 1)",
 ].map((table) => `create table if not exists ${table}`)
@@ -47,6 +54,7 @@ export const readBooks = (path: string) => {
   try {
     return {
       accounts: all<InferEntity<typeof Account>>("account"),
+      acknowledgements: all<InferEntity<typeof Acknowledgement>>("acknowledgement"),
       entries: all<InferEntity<typeof Entry>>("entry"),
       payouts: all<InferEntity<typeof Payout>>("payout"),
     }

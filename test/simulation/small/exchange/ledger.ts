@@ -11,10 +11,19 @@ import { nameOf } from "../oracle.ts"
 import { addFault, type Ledger, type Scene, STEP_MS } from "../scene.ts"
 import type { Server } from "../server.ts"
 import { Trigger } from "../trigger.ts"
-import { actionsOf, type ExchangeOptions, RELEASES, TIMEOUT_MS, WAYS, Withdrawal } from "./actions.ts"
-import { depositDifferences, faultOfPayment, payoutDifferences, type Request } from "./audit.ts"
+import { actionsOf, type ExchangeOptions, RELEASES, TIMEOUT_MS, USUAL_LINEUP } from "./actions.ts"
+import {
+  acknowledgementDifferences,
+  depositDifferences,
+  faultOfPayment,
+  missingReturns,
+  payoutDifferences,
+} from "./audit.ts"
 import { startBank } from "./bank.ts"
-import { ENTITIES, Payout, readBooks, TABLES } from "./books.ts"
+import { ENTITIES, readBooks, TABLES } from "./books.ts"
+import { cleanUpAfterDeploys } from "./clean-up.ts"
+import { makeCustomers } from "./customers.ts"
+import { makeDeploys, type Rollout } from "./deploys.ts"
 
 const prepare = async ({ em }: MikroORM) => {
   for (const table of TABLES) await em.getConnection().execute(table)
@@ -31,13 +40,22 @@ const ownStore = (dbName: string) =>
   )
 
 export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
-  const { oracle, log, report } = scene
+  const { oracle, log, reach, report } = scene
   const [random, moments] = [scene.randomFor("ledger"), scene.randomFor("runs")]
   const sharesDatabase = random.chance(0.5)
   const policy = { maxAttempts: random.pick([2, 1000]), takesTurns: random.chance(0.5) }
-  log(`an exchange: ${JSON.stringify({ sharesDatabase, ...policy })}`)
+  const demandsUuids = random.chance(0.3)
+  log(`an exchange: ${JSON.stringify({ sharesDatabase, demandsUuids, ...policy })}`)
   const path = sharesDatabase ? scene.database : `${scene.database}.exchange`
-  const requests = new Map<string, Request>()
+  const customers = makeCustomers(scene)
+  const { requests } = customers
+  const rollout: Rollout = {
+    lineup: USUAL_LINEUP,
+    toAcknowledge: new Set(),
+    duplicates: new Map(),
+    dropped: new Set(),
+    formerName: "not needed",
+  }
   /** The payout of each event that has run, as the program's log tells the operator. */
   const payoutOfEvent = new Map<string, string>()
   const runEnds = new Trigger()
@@ -45,51 +63,31 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
   let release: ExchangeOptions["release"] = "usual"
   let wasMistakeDeployed = false
 
-  const bank: Effect.Success<ReturnType<typeof startBank>> = yield* startBank(scene, (order) => {
+  const bank: Effect.Success<ReturnType<typeof startBank>> = yield* startBank(scene, demandsUuids, (order) => {
     log(`the bank pays ${order.payout}`)
     const fault = faultOfPayment(order, requests.get(order.payout), bank.payments, readBooks(path))
     if (fault !== null) report(fault)
   })
 
-  const hooks: Pick<ExchangeOptions, "stumble" | "onCredit" | "onPayoutRun"> = {
+  const hooks: Pick<ExchangeOptions, "stumble" | "onCredit" | "mayReturn" | "onPayoutRun"> = {
     stumble: async () => {
       runEnds.pass()
       if (!moments.chance(stumblingShare)) return
       if (moments.chance(0.5)) throw new Error("the program stumbles")
       await sleep(moments.between(1, 1.5 * TIMEOUT_MS))
     },
-    onCredit: ({ payload, monitor, network }) => {
+    onCredit: ({ payload, monitor, network }, ownWait) => {
       log(`the action credits ${nameOf(payload)}, from ${monitor} on ${network}`)
-      oracle.checkCredit(payload)
+      oracle.checkCredit(payload, ownWait)
+    },
+    mayReturn: (order) => {
+      if (bank.payments.some(({ payout }) => payout === order.payout)) reach("a returned deposit that is applied again")
+      return customers.mayReturn(order)
     },
     onPayoutRun: ({ id, payload }) => void payoutOfEvent.set(id, payload.payout),
   }
 
-  const withdraw = async (server: Server, way = random.pick(WAYS)) => {
-    const payload = { payout: `payout ${requests.size + 1}`, amount: random.between(1, 99), way }
-    const { payout: id, amount } = payload
-    const how = random.pick(["alone", "alone", "alone", "committed", "committed", "rolled back"] as const)
-    const tenant = random.pick(["north", "south"])
-    const request: Request = { amount, state: how === "rolled back" ? how : "unanswered" }
-    requests.set(id, request)
-    log(`${id} is requested: ${payload.way}, ${how}`)
-    const emit = Effect.gen(function* () {
-      const [actions, { orm }] = [yield* Actions, yield* EventStore]
-      if (how === "alone") return yield* actions.emit(Withdrawal, payload, { tenant })
-      return yield* Effect.tryPromise(() =>
-        orm.em.fork().transactional(async (em) => {
-          em.create(Payout, { id, amount, tenant, history: "requested" })
-          const event = await Effect.runPromise(actions.emit(Withdrawal, payload, { em, tenant }))
-          return how === "committed" ? event : Promise.reject(new Error("the program rolls back"))
-        }),
-      )
-    })
-    if ((await server.ask(emit)) !== null) request.state = "accepted"
-  }
-
-  const withdrawSome = (server: Server) => {
-    for (let left = random.pick([1, 1, 3]); left > 0; left--) void withdraw(server)
-  }
+  const withdrawSome = ({ instance }: Server) => customers.withdrawSome(instance)
 
   const failBank = () => {
     bank.failingShare = random.pick([0.4, 0.8])
@@ -107,7 +105,7 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
     failBank()
     failRuns()
     for (const next of [random.pick(RELEASES), "usual"] as const) {
-      for (let left = 3; left > 0; left--) void withdraw(server, "keyed")
+      for (let left = 3; left > 0; left--) customers.withdraw([server.instance], "keyed")
       await sleep(random.between(5, 60))
       if (random.chance(0.5)) await server.stop()
       server.process.kill()
@@ -127,6 +125,7 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
     const actions = yield* Actions
     const payout = payoutOfEvent.get(event)
     log(`the operator looks at ${payout ?? id}: ${code}`)
+    if (code === "maybe_duplicate") return
     if (code === "outcome_unknown") {
       const { key } = (yield* actions.calls([delivery])).get(id)!.at(-1)!
       const paid = bank.payments.find((payment) => payment.key === key)
@@ -163,24 +162,39 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
     sharesDatabase,
     program: (confirmations) => {
       const monitors = [...scene.layout.monitors.map(({ id }) => id), ...scene.layout.formerMonitors]
+      // A call that is on its way must keep its key when the format changes.
+      const keyFormat = demandsUuids || random.chance(0.3) ? "uuid" : "hex"
       return {
-        actions: actionsOf({ ...policy, ...hooks, bankUrl: bank.url, monitors, confirmations, release }),
+        actions: actionsOf({
+          ...rollout.lineup,
+          keyFormat,
+          ...policy,
+          ...hooks,
+          bankUrl: bank.url,
+          monitors,
+          confirmations,
+          release,
+        }),
         eventStore: sharesDatabase ? EventStore.layerRuntime({ entities: ENTITIES, prepare }) : ownStore(path),
       }
     },
     restarts: (server) => ({ "deploy a mistake and roll back": () => deployMistake(server) }),
+    deploys: (stage) => makeDeploys(scene, stage, customers, rollout),
     keepBusy: withdrawSome,
     steps: (server) => ({
       withdraw: () => withdrawSome(server),
       "withdraw from a failing bank": () => {
         if (random.chance(0.15)) addFault(scene, "the bank refuses connections", refuseConnections(bank.url))
         else failBank()
+        customers.withdraw([server.instance], "strict")
         withdrawSome(server)
       },
+      "repeat requests": () => customers.repeatSome(server.instance),
       "fail runs": failRuns,
     }),
     review: Effect.gen(function* () {
       const actions = yield* Actions
+      yield* cleanUpAfterDeploys(scene, rollout)
       const { deliveries } = yield* actions.list({ state: "parked" })
       // The bank's answer counts only once it has finished the requests that were on their way.
       yield* Effect.sleep(10)
@@ -192,7 +206,12 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
     noteBackup,
     differences: () => {
       const books = readBooks(path)
-      return [...depositDifferences(oracle, books), ...payoutDifferences(requests, bank.payments, books)]
+      return [
+        ...depositDifferences(oracle, books),
+        ...payoutDifferences(requests, bank.payments, books),
+        ...missingReturns(requests, books),
+        ...acknowledgementDifferences(requests, rollout.toAcknowledge, books),
+      ]
     },
   } satisfies Ledger
 })
