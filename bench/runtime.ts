@@ -67,6 +67,7 @@ export const startRuntime = Effect.fnUntraced(function* (
   const resources = Context.get(runtime, Resources)
   const feed = Context.get(runtime, Feed)
   return {
+    services: runtime,
     putMonitor: resources.putMonitor,
     backtest: resources.backtest,
     /** Waits until the durable checkpoint of a network is at the end of a block. */

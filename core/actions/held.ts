@@ -2,7 +2,7 @@
 import { Effect, Option, Stream } from "effect"
 import { ActionNotFound } from "./error.ts"
 import type { Registry } from "./registry.ts"
-import { readAppliers } from "./store/applied.ts"
+import { readUndeclaredNames } from "./repair/former-names.ts"
 import type { StoreFailed } from "./store/error.ts"
 import type { Store } from "./store/store.ts"
 
@@ -31,14 +31,14 @@ const payloadsOf = (written: Store, action: string): Stream.Stream<string, Store
 
 export const heldMatches = (
   written: Store,
-  { actions, namesOf }: Registry,
+  registry: Registry,
   action: string,
 ): Stream.Stream<HeldMatch, ActionNotFound | StoreFailed> =>
   Effect.gen(function* () {
+    const { actions, namesOf } = registry
     const known = [...actions.keys()].filter((name) => actions.get(name)!.standing)
     if (!known.includes(action)) return yield* new ActionNotFound({ what: "action", name: action, known })
-    const appliers = yield* written.read("read the actions that have applied matches", readAppliers)
-    const former = appliers.map((one) => one.action).filter((name) => !actions.has(name))
+    const { former } = yield* readUndeclaredNames(written, registry, action)
     return Stream.flatMap(Stream.fromIterable([...namesOf(action), ...former]), (name) =>
       Stream.map(payloadsOf(written, name), (payload) => ({ formerName: actions.has(name) ? null : name, payload })),
     )

@@ -59,7 +59,7 @@ export interface Queries {
   readonly overview: (states?: ReadonlyArray<DeliveryState>) => Effect.Effect<ReadonlyArray<ActionView>, StoreFailed>
   /** The actions that need an operator, for example because they keep failing. */
   readonly stuck: Effect.Effect<ReadonlyArray<StuckAction>, StoreFailed>
-  /** The matches that an action has applied and not reverted, and then those under names that no action has now. */
+  /** The matches that an action has applied and not reverted, and then those under names that it may have had before. */
   readonly held: (action: string) => Stream.Stream<HeldMatch, ActionNotFound | StoreFailed>
 }
 

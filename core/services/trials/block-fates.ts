@@ -6,6 +6,7 @@ import type { Anchor, Source } from "../../plugin/contract/source.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import type { StorageError } from "../../storage/error.ts"
 import { Storage } from "../../storage/storage.ts"
+import { fateOn } from "./fate.ts"
 
 /** Whether a block is on the fork that its network follows, or why the nodes cannot tell. */
 export type BlockFate =
@@ -17,19 +18,29 @@ export type BlockFates = (
   blocks: ReadonlyArray<Anchor>,
 ) => Effect.Effect<ReadonlyArray<BlockFate>, NotFound | SourceError | StorageError>
 
-const unsure = (reason: string) => Effect.succeed<BlockFate>({ stands: null, reason })
+const unsure = (reason: string): BlockFate => ({ stands: null, reason })
 
 /** A hash without what a ledger's database may have changed in it. */
 const bare = (hash: string): string => hash.toLowerCase().replace(/^0x/, "")
 
-const fateOf = ({ blockAt }: Source<unknown>, end: Anchor | undefined, { primary, hash }: Anchor) => {
-  if (blockAt === undefined) return unsure("the source does not tell the hashes of blocks")
-  if (end === undefined || end.primary < primary) return unsure("the network has not read this block")
-  return Effect.matchEffect(blockAt(primary, end), {
-    onFailure: ({ reason }) => unsure(reason),
-    onSuccess: (block) => Effect.succeed<BlockFate>({ stands: bare(block.hash) === bare(hash), reason: null }),
-  })
-}
+/** One node on the network's fork shows that a block stands. That it has left needs all nodes, if the source can ask them. */
+const fateOf = Effect.fnUntraced(
+  function* (
+    source: Source<unknown>,
+    end: Anchor | undefined,
+    { primary, hash }: Anchor,
+  ): Effect.fn.Return<BlockFate, SourceError> {
+    if (source.blockAt === undefined) return unsure("the source does not tell the hashes of blocks")
+    if (end !== undefined && end.primary < primary) return unsure("the network has not read this block")
+    const standing = (yield* source.blockAt(primary, end)).hash
+    if (bare(standing) === bare(hash)) return { stands: true, reason: null }
+    if (source.askNodes === undefined) return { stands: false, reason: null }
+    const spelled = standing.startsWith("0x") ? `0x${bare(hash)}` : hash.replace(/^0x/, "")
+    const fate = yield* fateOn(source, end, { primary, hash: spelled, transaction: null, chain: null })
+    return fate.kind === "unsure" ? unsure(fate.reason) : { stands: fate.kind === "stands", reason: null }
+  },
+  Effect.catch(({ reason }) => Effect.succeed(unsure(reason))),
+)
 
 export const makeBlockFates = Effect.fnUntraced(function* (): Effect.fn.Return<BlockFates, never, Engine | Storage> {
   const { catalog, secondarySources } = yield* Engine

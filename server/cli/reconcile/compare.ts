@@ -71,7 +71,7 @@ const makeDoubts = ({ setting, chain, payments, entryOf }: Evidence) => {
     ({ transfer }) => [transfer && contentOf(transfer)],
   )
   return (entry: Entry, isOfChain: boolean): string | null => {
-    if (!isOfChain) return `the deleted network "${entry.facts!.network}" may have read another chain`
+    if (!isOfChain) return `the former network "${entry.facts!.network}" may have read another chain`
     if (entry.facts !== undefined) return chain.doubt
     if (hasOtherHashes) return "no other row has its block's hash either; check the column hash"
     const [equal] = unbooked.get(contentOf(entry)) ?? []
@@ -158,7 +158,7 @@ const judgePayments = (evidence: Evidence, surplus: ReadonlyArray<Judged>): Read
     const flight = judgeFlight(canonical, asOf)
     if (flight !== null) return flight
     if (canonical.length === 0 && payment.block > evidence.checkpoint)
-      return evidence.hasFailed ? undecided("the network has failed before it read this block") : IN_FLIGHT
+      return evidence.isStuck ? undecided("the network is late or has failed, and has not read this block") : IN_FLIGHT
     const lookalike = lookalikeOf(payment)
     if (lookalike !== undefined) return undecided(`the ledger lacks it, unless it is ${lookalike.id}`)
     const isApplied = applied && (appliedFor?.has(payment) ?? false)

@@ -8,7 +8,7 @@ import { operation, type ResultOf } from "../client/operation.ts"
 import type { Setting } from "./setting.ts"
 
 const PROGRESS = operation(
-  `query ($network: ID!) { network(id: $network) { state checkpoint { cursor { primary } } } }`,
+  `query ($network: ID!) { network(id: $network) { state isLate checkpoint { cursor { primary } } } }`,
 )
 const STORED = operation(`subscription ($network: ID!, $blocks: [BigInt!]!) {
   storedMatches(network: $network, blocks: $blocks) {
@@ -68,7 +68,7 @@ const atAction = (item: Item, action: string): Delivery => {
 /** Reads the network's state, and the last block that it has read and delivered. */
 export const readProgress = ({ server, network: id }: Setting) =>
   Effect.map(ask(server, PROGRESS, { network: id }), ({ network }) => ({
-    hasFailed: network === null || network.state === "FAILED",
+    isStuck: network?.checkpoint == null || network.state === "FAILED" || network.isLate,
     checkpoint: Number(network?.checkpoint?.cursor.primary ?? -1),
   }))
 

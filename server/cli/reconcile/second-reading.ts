@@ -30,7 +30,7 @@ export const rangesOf = (
 const searchBeside = Effect.fnUntraced(function* (setting: Setting, first: Scan, earliest: number) {
   const head = (yield* scan(setting, { last: "1" }, "EVER")).to
   const ranges = [
-    { from: Math.max(0, earliest - SEARCH.before), to: first.from - 1 },
+    { from: Math.max(1, earliest - SEARCH.before), to: first.from - 1 },
     { from: first.to + 1, to: Math.min(head, first.to + SEARCH.after) },
   ].filter(({ from, to }) => from <= to)
   const scans = yield* Effect.forEach(ranges, (range) => scan(setting, range, "EVER", setting.receipts))
@@ -75,9 +75,12 @@ export const readAgain = Effect.fnUntraced(function* (
   return { found: [...found, beside.found].flat(), hidden, doubt: beside.doubt }
 })
 
-/** Makes each missing payment undecided unless its block is on the network's fork, because a backtest may read another. */
+/** Makes each payment that would be sent or entered anew undecided, unless its block is on the network's fork. */
 export const confirmMissing = Effect.fnUntraced(function* (setting: Setting, judged: ReadonlyArray<Judged>) {
-  const needsProof = ({ payment, verdict }: Judged) => verdict.kind === "missing" && payment!.hash !== null
+  const needsProof = ({ payment, verdict }: Judged) =>
+    verdict.kind === "missing" &&
+    (verdict.toFind !== undefined || verdict.cause === "cannot_resend") &&
+    payment!.hash !== null
   const fateOf = yield* readFates(
     setting,
     judged.filter(needsProof).map(({ payment }) => payment!),

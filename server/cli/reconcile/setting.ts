@@ -6,7 +6,9 @@ import { type CommandFailed, failed } from "../client/command-failed.ts"
 import { operation } from "../client/operation.ts"
 import type { Request } from "./report.ts"
 
-const NAMES = operation(`{ networks { id config } sinks { id } actions { name declared subscriptions { monitor } } }`)
+const NAMES = operation(
+  `{ networks { id config monitors { id } } sinks { id } actions { name declared subscriptions { monitor } } }`,
+)
 const MONITORS = operation(`query ($network: ID!) {
   monitors(network: $network) { id enabled selector gate { type } effectiveSinks { id } }
 }`)
@@ -19,6 +21,7 @@ export interface Setting extends Request {
   readonly withPayments: ReadonlySet<string>
   /** The ledger's further monitors, which have a gate. */
   readonly gated: ReadonlyArray<string>
+  /** The networks that feed the action. What it holds of any other is compared on each network of the same chain. */
   readonly networks: ReadonlySet<string>
   /** The chain's CAIP-2 id, if the network's config shows it. */
   readonly chain: string | null
@@ -69,7 +72,10 @@ export const readSetting = Effect.fnUntraced(function* (
     disabled: new Set(idsOf(plain.filter(({ enabled }) => !enabled))),
     withPayments: new Set(idsOf(plain.filter(includesPayment))),
     gated: idsOf(gated),
-    networks: new Set(idsOf(networks)),
+    networks: new Set([
+      network,
+      ...idsOf(networks.filter(({ monitors }) => monitors.some(({ id }) => subscribed?.includes(id)))),
+    ]),
     chain: Predicate.hasProperty(config, "chain_id") ? `eip155:${config.chain_id}` : null,
   }
 })

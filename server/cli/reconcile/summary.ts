@@ -71,8 +71,7 @@ const findingOf = ({ withPayments }: Setting, judged: Judged<Difference>): Findi
 function* notesOf(setting: Setting, { to, problems }: Scan, judged: ReadonlyArray<Judged>, checkpoint: number) {
   yield* problems
   for (const monitor of setting.disabled) yield `Monitor "${monitor}" is disabled, but its payments count.`
-  if (checkpoint < to)
-    yield `The network has not finished block ${checkpoint + 1}, so payments from there on count as in flight.`
+  if (checkpoint < to) yield `The network has not finished block ${checkpoint + 1} yet.`
   const right = judged.filter(({ verdict }) => verdict.kind === "right")
   const bare = right.filter(({ entry }) => entry?.line !== undefined && entry.amount === undefined).length
   if (bare > 0) yield `${counted(bare, "row has", "rows have")} no \`amount\`, so the totals take it from the chain.`

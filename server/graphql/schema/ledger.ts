@@ -55,7 +55,7 @@ builder.subscriptionField("appliedMatches", (t) =>
   t.field({
     type: AppliedMatchType,
     description:
-      "Lists what an action holds, and what is held under names that no action has now, and then ends. " +
+      "Lists what an action holds, and what is held under names that it may have had before, and then ends. " +
       "NOT_FOUND unless the program has a `whileStanding` action of this name.",
     args: { action: t.arg.id({ description: "The action's name." }) },
     subscribe: (_, { action }, context) => {

@@ -1,0 +1,4 @@
+import { describe } from "@effect/vitest"
+import { testHarms } from "./harms.ts"
+
+describe("reconcile, on a ledger of payments", () => testHarms(true))
