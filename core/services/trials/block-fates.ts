@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { NotFound } from "../../definitions/error.ts"
+import { type Conflict, NotFound } from "../../definitions/error.ts"
 import { unobserved } from "../../history/backtest/run.ts"
 import type { SourceError } from "../../plugin/contract/error.ts"
 import type { Anchor, Source } from "../../plugin/contract/source.ts"
@@ -16,7 +16,7 @@ export type BlockFate =
 export type BlockFates = (
   network: string,
   blocks: ReadonlyArray<Anchor>,
-) => Effect.Effect<ReadonlyArray<BlockFate>, NotFound | SourceError | StorageError>
+) => Effect.Effect<ReadonlyArray<BlockFate>, Conflict | NotFound | SourceError | StorageError>
 
 const unsure = (reason: string): BlockFate => ({ stands: null, reason })
 

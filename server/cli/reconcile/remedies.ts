@@ -120,10 +120,11 @@ const commandsOf = (
   }
 }
 
+const blockOf = ({ payment, entry }: Judged) => (entry ?? payment)!.block ?? 0
+
 /** Returns the differences in the order of the chain, and the remedy for each of their causes. */
 export const prescribe = (setting: Setting, judged: ReadonlyArray<Judged>) => {
   const isRisky = makeRisks(setting, judged)
-  const blockOf = ({ payment, entry }: Judged) => (entry ?? payment)!.block ?? 0
   const differences = judged
     .filter(differs)
     .toSorted((a, b) => blockOf(a) - blockOf(b))

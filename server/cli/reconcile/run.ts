@@ -16,13 +16,14 @@ import { readSetting } from "./setting.ts"
 import { summarise } from "./summary.ts"
 import { differs, IN_FLIGHT, type Judged } from "./verdict.ts"
 
+const keyOf = ({ id, matches }: Payment) => `${id} ${matches[0]!.match}`
+
 /**
  * Counts as in flight what has changed between two comparisons, because it has had no grace period: an entry that was
  * made meanwhile, and a payment that was reverted or still on its way.
  */
 const withoutNewDifferences = (before: ReadonlyArray<Judged>, after: ReadonlyArray<Judged>): ReadonlyArray<Judged> => {
   const entries = new Set(before.map(({ entry }) => entry?.id))
-  const keyOf = ({ id, matches }: Payment) => `${id} ${matches[0]!.match}`
   const sound = new Set(before.flatMap((one) => (one.payment && !differs(one) ? [keyOf(one.payment)] : [])))
   const isNew = ({ payment, entry }: Judged) =>
     payment === undefined ? !entries.has(entry!.id) : entry === undefined && sound.has(keyOf(payment))

@@ -34,7 +34,7 @@ const searchBeside = Effect.fnUntraced(function* (setting: Setting, first: Scan,
     { from: first.to + 1, to: Math.min(head, first.to + SEARCH.after) },
   ].filter(({ from, to }) => from <= to)
   const scans = yield* Effect.forEach(ranges, (range) => scan(setting, range, "EVER", setting.receipts))
-  const [gap] = [first, ...scans].flatMap(({ unread }) => unread).filter(({ to }) => to >= earliest)
+  const gap = [first, ...scans].flatMap(({ unread }) => unread).find(({ to }) => to >= earliest)
   const later = head > first.to + SEARCH.after ? "it may have been mined again after the range; leave out --to" : null
   return {
     found: scans.flatMap(({ found }) => found),
@@ -75,12 +75,13 @@ export const readAgain = Effect.fnUntraced(function* (
   return { found: [...found, beside.found].flat(), hidden, doubt: beside.doubt }
 })
 
+const needsProof = ({ payment, verdict }: Judged) =>
+  verdict.kind === "missing" &&
+  (verdict.toFind !== undefined || verdict.cause === "cannot_resend") &&
+  payment!.hash !== null
+
 /** Makes each payment that would be sent or entered anew undecided, unless its block is on the network's fork. */
 export const confirmMissing = Effect.fnUntraced(function* (setting: Setting, judged: ReadonlyArray<Judged>) {
-  const needsProof = ({ payment, verdict }: Judged) =>
-    verdict.kind === "missing" &&
-    (verdict.toFind !== undefined || verdict.cause === "cannot_resend") &&
-    payment!.hash !== null
   const fateOf = yield* readFates(
     setting,
     judged.filter(needsProof).map(({ payment }) => payment!),

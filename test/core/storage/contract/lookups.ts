@@ -30,6 +30,7 @@ export const lookups = (test: Test): void => {
       const [first, second] = yield* storage.matchesAt("net", one.monitor, 5)
       assert.deepStrictEqual([first!.isRetracted, second!.isRetracted], [true, false])
       assert.isEmpty(yield* storage.matchesAt("net", "other", 5))
+      assert.deepStrictEqual(yield* storage.matchesAt("net", null, 5), [first!, second!])
       assert.deepStrictEqual(yield* states(), { done: ["WAITING", null] })
       assert.deepStrictEqual(yield* states(first!.life), {
         done: ["RETRACTED", "the retraction is waiting"],
