@@ -6,6 +6,8 @@ export interface EventPlace {
   readonly primary: number
   /** The hash of its block. */
   readonly hash: string
+  /** The time of its block, in ms since 1970. */
+  readonly time?: number | undefined
   readonly transaction: string | null
   /** The CAIP-2 id of its chain, which only a payment names. */
   readonly chain: string | null
@@ -19,5 +21,13 @@ const textOf = (value: unknown): string | null => (typeof value === "string" ? v
 export const placeOf = ({ block, transaction, payment }: JsonObject): EventPlace | null => {
   const [primary, hash] = [fieldOf(block, "number"), fieldOf(block, "hash")]
   if (typeof primary !== "number" || typeof hash !== "string") return null
-  return { primary, hash, transaction: textOf(fieldOf(transaction, "hash")), chain: textOf(fieldOf(payment, "chain")) }
+  const seconds = fieldOf(block, "timestamp")
+  const time = typeof seconds === "number" ? seconds * 1_000 : undefined
+  return {
+    primary,
+    hash,
+    time,
+    transaction: textOf(fieldOf(transaction, "hash")),
+    chain: textOf(fieldOf(payment, "chain")),
+  }
 }

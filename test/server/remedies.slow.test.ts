@@ -17,6 +17,7 @@ import { allTransfers, transfer } from "../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
 import { recoverFromLostRuntime } from "./reconcile/seeded/operator.ts"
+import { makeEvmService, monitorsOf } from "./reconcile/service.ts"
 
 /** What a case can break. The operator's repair is to clear them all. */
 type Breakage =
@@ -378,6 +379,23 @@ const CASES: Record<WithCommand, ReturnType<typeof remedyAfter>> = {
       }
     }),
   action_blocks_skipped: () => recoverFromLostRuntime,
+  action_writes_lost: (code) =>
+    Effect.gen(function* () {
+      const { deploy, copy, pay } = yield* makeEvmService
+      const on = monitorsOf(true)
+      yield* (yield* deploy({ on })).close
+      copy("program", "backup")
+      pay([20])
+      yield* (yield* deploy({ on })).close
+      copy("backup", "program")
+      const { url, runtime, assertSound } = yield* deploy({ on })
+      const fault = Effect.map(faultsIn(runtime), (all) => all.find(({ cause }) => cause === code))
+      const { code: exitCode, output } = yield* runPrinted(url, commandsIn((yield* fault)!.remedy)[0]!)
+      assert.strictEqual(exitCode, 0, output)
+      assert.include(output, "debits")
+      assert.isUndefined(yield* fault)
+      yield* assertSound("action", [1, 20])
+    }),
   action_failing: remedyAfter(payWhile("action"), "actions", 10_000),
 
   // Only a server follows seed files. The command names the mistake, and the correction ends the fault.

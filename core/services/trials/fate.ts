@@ -36,7 +36,7 @@ export const fateOn = Effect.fnUntraced(
     if (hashes.size > 1) return unsure(`the nodes disagree about block ${primary}; try again when they agree`)
     if (end !== undefined && !answers.some(({ hasEnd }) => hasEnd))
       return unsure(
-        `no node has the block ${end.primary} that the network has read, so they lag or serve another fork; try again later`,
+        `no node has the block ${end.primary} that the network has read, so they lag or serve another fork; try again once the network runs and has caught up`,
       )
     if (hashes.has(hash)) return { kind: "stands" }
     if (answers.some(({ hasTransaction }) => hasTransaction)) return { kind: "mined_again" }

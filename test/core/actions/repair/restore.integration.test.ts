@@ -4,13 +4,24 @@ import { assert, it } from "@effect/vitest"
 import { MikroORM } from "@mikro-orm/postgresql"
 import { Context, Effect, Layer, Schema } from "effect"
 import { Pool } from "pg"
-import { Action, Actions, EventStore, EventType, fromPg, Match, Provider } from "../../../../core/index.ts"
+import {
+  Action,
+  Actions,
+  EventStore,
+  EventType,
+  fromPg,
+  layerPostgres,
+  layerSqlite,
+  Match,
+  Provider,
+  Storage,
+} from "../../../../core/index.ts"
 import { faultsIn } from "../../../support/advice.ts"
 import { nameIn } from "../../../support/postgres.ts"
-import { databaseFile, startProcess } from "../../../support/runtime.ts"
+import { databaseFile, runOver } from "../../../support/runtime.ts"
 import { allTransfers, transfer } from "../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
-import { sharedPostgres } from "../../../support/shared-postgres.ts"
+import { newDatabase, sharedPostgres } from "../../../support/shared-postgres.ts"
 import { wait, waitFor } from "../../../support/wait.ts"
 import { payingSource } from "../payments/source.ts"
 
@@ -24,7 +35,7 @@ interface Release {
 }
 
 /** A ledger with an entry for each run, and no key that would hide a repeat. */
-const setUp = Effect.fnUntraced(function* (paymentId?: "name" | "block.hash") {
+const setUp = Effect.fnUntraced(function* (paymentId?: "name" | "block.hash", runtimeUrl?: string) {
   const [server, path, feed] = [yield* sharedPostgres, yield* databaseFile, new ScriptedFeed()]
   let url = yield* wait(() => server.database("program"))
   yield* wait(() => server.execute(nameIn(url), "create table entries (amount int)"))
@@ -50,7 +61,8 @@ const setUp = Effect.fnUntraced(function* (paymentId?: "name" | "block.hash") {
     const credit = isPlain
       ? Action.make({ ...common, run: book })
       : Action.whileStanding({ ...common, apply: book, revert: book })
-    const { runtime } = yield* startProcess(path, {
+    const storage = yield* Layer.build(runtimeUrl ? layerPostgres({ url: runtimeUrl }) : layerSqlite({ path }))
+    const runtime = yield* runOver(Context.get(storage, Storage), {
       plugins: [paymentId ? payingSource(feed, paymentId) : scriptedSource(feed)],
       actions: [credit, ...others],
       eventStore: Layer.orDie(EventStore.layer(orm)),
@@ -166,7 +178,7 @@ it.live("a payment that was mined again is only recorded, and its later reorg st
 
 it.live("a payment of two monitors is applied once, and its payout is parked", () =>
   Effect.gen(function* () {
-    const { feed, start, runUntil, backUp, entries } = yield* setUp("block.hash")
+    const { feed, start, runUntil, backUp, entries } = yield* setUp("block.hash", yield* newDatabase)
     let payouts = 0
     const pay = Provider.operation({
       name: "pay",
@@ -236,5 +248,22 @@ it.live("a credit that was lost under a former name is applied, and reverted aft
     assert.deepStrictEqual(yield* entries, [1])
     feed.fork(1, "gone", [], [])
     yield* waitFor("it is reverted", entries, (all) => `${all}` === "-1,1")
+  }),
+)
+
+it.live("with the runtime on PostgreSQL, a named match goes to an action that never had it", () =>
+  Effect.gen(function* () {
+    const { feed, start, runUntil, backUp, entries } = yield* setUp("name", yield* newDatabase)
+    const restore = yield* backUp
+    feed.append([transfer(1)])
+    yield* runUntil(1, { name: "other" })
+    yield* restore
+    const { actions, fault } = yield* start()
+    const matches = [(yield* actions.list({})).deliveries[0]!.matchId!]
+    for (const applied of [1, 0]) assert.deepInclude(yield* actions.repair("credit", { matches }), { applied })
+    yield* waitFor("it is applied", entries, (all) => `${all}` === "1")
+    feed.fork(1, "gone", [], [])
+    yield* waitFor("it is reverted", entries, (all) => `${all}` === "-1,1")
+    assert.isUndefined(yield* fault)
   }),
 )
