@@ -40,7 +40,14 @@ const RUN_EMIT: OptionKeys<RunEmitOptions> = { key: true, tenant: true }
 const EMIT: OptionKeys<EmitOptions> = { ...RUN_EMIT, em: true, client: true, tx: true, traceparent: true }
 const FILTER: OptionKeys<DeliveriesFilter> = { state: true, action: true, store: true, matchId: true }
 const PAGE: OptionKeys<DeliveriesRequest> = { ...FILTER, after: true, limit: true }
-const MANY: OptionKeys<ManyRequest<never>> = { states: true, action: true, store: true, after: true, limit: true }
+const MANY: OptionKeys<ManyRequest<never>> = {
+  states: true,
+  action: true,
+  code: true,
+  store: true,
+  after: true,
+  limit: true,
+}
 
 const ofSubscription = (one: Subscription) =>
   one.kind === "event" ? unknownOptions(`event type ${one.name}`, one, EVENT_TYPE) : notedOn(one)

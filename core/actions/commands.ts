@@ -18,10 +18,10 @@ import {
 import type { Registry } from "./registry.ts"
 import { shownId } from "./runner/job.ts"
 import { reopenRefusals, resolveIntent } from "./store/calls.ts"
-import { cancelDelivery, cancelMany, startAgain, startManyAgain } from "./store/decide.ts"
+import { cancelDelivery, cancelMany, cancelManyDuplicates, startAgain, startManyAgain } from "./store/decide.ts"
 import type { StoreFailed } from "./store/error.ts"
 import { readRecords } from "./store/records.ts"
-import { forgetRefusedRepeat } from "./store/refused-repeats.ts"
+import { forgetRefusedRepeat, withRefusedRepeat } from "./store/refused-repeats.ts"
 import type { Store } from "./store/store.ts"
 import { type DeliveryRow, type DeliveryState, readDeliveries, readDelivery } from "./store/views.ts"
 import type { CallOutcome, DeliveryChange, DeliveryView, ManyOutcome, ManyRequest } from "./views.ts"
@@ -56,6 +56,7 @@ const RETRY_OF_ANY_ACTION: Change = {
   leaves: (row) => RETRY.leaves(row) || row.code === MAYBE_DUPLICATE.code,
 }
 const CANCEL: Change = { operation: "cancel deliveries", to: "cancelled", leaves: () => false, write: cancelMany }
+const CANCEL_DUPLICATES: Change = { ...CANCEL, write: cancelManyDuplicates }
 
 const makeBulkCommands = (
   parts: InternalQueries["parts"],
@@ -63,13 +64,23 @@ const makeBulkCommands = (
   changes: PubSub.PubSub<DeliveryChange>,
   wake: Effect.Effect<void>,
 ): BulkCommands => {
+  /** Leaves out the deliveries with a refused repeat that nobody has checked, which a retry would pay under a new key. */
+  const withoutRefusedRepeats = Effect.fnUntraced(function* ({ name }: Store, rows: ReadonlyArray<DeliveryRow>) {
+    if (rows.length === 0) return rows
+    const pks = rows.map(({ pk }) => pk)
+    const unchecked = yield* written.read("read refused repeats", (session) => withRefusedRepeat(session, name, pks))
+    return rows.filter(({ pk }) => !unchecked.has(pk))
+  })
+
   /** Changes the eligible deliveries of a page and returns their number. */
   const step = Effect.fnUntraced(function* (
     { store, filter }: Part,
-    rows: ReadonlyArray<DeliveryRow>,
+    page: ReadonlyArray<DeliveryRow>,
     { operation, to, leaves, write }: Change,
   ) {
-    const pks = rows.filter((row) => !leaves(row)).map(({ pk }) => pk)
+    const eligible = page.filter((row) => !leaves(row))
+    const rows = to === "waiting" ? yield* withoutRefusedRepeats(store, eligible) : eligible
+    const pks = rows.map(({ pk }) => pk)
     if (pks.length === 0) return 0
     if (to === "waiting") {
       const keys = rows.map((row) => deliveryKey(store.name, row))
@@ -90,6 +101,7 @@ const makeBulkCommands = (
   const changeAll = (name: string, change: Change) =>
     Effect.fn(name)(function* <State extends DeliveryState>({
       limit = LIMIT.usual,
+      code,
       ...request
     }: ManyRequest<State>): Effect.fn.Return<ManyOutcome, ListError> {
       const most = Math.min(Math.max(limit, 1), LIMIT.most)
@@ -107,7 +119,7 @@ const makeBulkCommands = (
             return { changed, skipped: scanned - changed, next: shownId(part.store.name, afterPk) }
           }
           const page = rows.slice(0, size)
-          changed += yield* step(part, page, change)
+          changed += yield* step(part, code === undefined ? page : page.filter((row) => row.code === code), change)
           scanned += page.length
           if (rows.length <= size) break
           afterPk = page.at(-1)!.pk
@@ -119,7 +131,8 @@ const makeBulkCommands = (
   return {
     retryAll: (request) =>
       changeAll("Actions.retryAll", request.action === undefined ? RETRY_OF_ANY_ACTION : RETRY)(request),
-    cancelAll: changeAll("Actions.cancelAll", CANCEL),
+    cancelAll: (request) =>
+      changeAll("Actions.cancelAll", request.code === MAYBE_DUPLICATE.code ? CANCEL_DUPLICATES : CANCEL)(request),
   }
 }
 

@@ -8,15 +8,16 @@ import { findReach, sessionThrough } from "./client/session.ts"
 import { EmitRefused, type InvalidPayload } from "./error.ts"
 import { type EventKey, identifyEvent } from "./event-identity.ts"
 import type { EventType } from "./event-type.ts"
+import type { EventWriter } from "./event-writer.ts"
 import { writerOf } from "./payload.ts"
 import type { Runner } from "./runner/runner.ts"
 import { currentTraceparent, spanOf } from "./runner/trace.ts"
 import { currentRun } from "./staging/contexts.ts"
 import type { StoreFailed } from "./store/error.ts"
-import { isKeyHeld, warnOfRepeats, writeOnce, writeOnceShared } from "./store/event-keys.ts"
+import { isKeyHeld } from "./store/event-keys.ts"
 import { storeFailed } from "./store/failure.ts"
-import type { FindSubscribers, NewEvent } from "./store/outbox.ts"
-import { type Session, sessionIn } from "./store/session.ts"
+import type { NewEvent } from "./store/outbox.ts"
+import { sessionIn } from "./store/session.ts"
 import type { Store } from "./store/store.ts"
 import type { Kind } from "./store/transactions.ts"
 
@@ -40,24 +41,23 @@ export type Emit = <Name extends string, A>(
   options?: EmitOptions,
 ) => Effect.Effect<string, InvalidPayload | EmitRefused | StoreFailed>
 
-/** An event on its way into the store's next shared transaction. */
-interface QueuedEvent {
+/** An event on its way into a store. */
+interface Emission {
+  readonly write: EventWriter
   readonly event: NewEvent
   readonly now: number
-  isChangedRepeat: boolean
 }
 
-const writeQueued = async (session: Session, all: ReadonlyArray<QueuedEvent>): Promise<void> => {
-  const events = all.map(({ event }) => event)
-  const changed = await writeOnceShared(session, events, all.at(-1)!.now)
-  for (const queued of all) queued.isChangedRepeat = changed.includes(queued.event)
-}
-
-const emits: Kind<QueuedEvent> = {
+const emits: Kind<Emission> = {
   operation: "emit an event",
-  each: (session, queued) => writeQueued(session, [queued]),
+  each: (session, { write, event, now }) => write(session, [event], now),
   canCombine: () => true,
-  combined: writeQueued,
+  combined: (session, all) =>
+    all[0]!.write(
+      session,
+      all.map(({ event }) => event),
+      all.at(-1)!.now,
+    ),
 }
 
 /** How an emit waits for the transaction that holds its key. The wait ends, because that may be its caller's transaction. */
@@ -67,15 +67,14 @@ const KEY_HELD =
   "an open transaction has emitted the same key; try again when it has ended, or pass it as { client, tx } or { em }"
 
 /** Writes an event that commits by itself. */
-const emitAlone = Effect.fnUntraced(function* (written: Store, event: NewEvent, now: number) {
-  const queued = { event, now, isChangedRepeat: false }
-  const write = written.writeOf(emits, queued)
+const emitAlone = Effect.fnUntraced(function* (written: Store, emission: Emission) {
+  const { event } = emission
+  const write = written.writeOf(emits, emission)
   if (!event.isKeyed) return yield* write
   yield* write.pipe(
     Effect.retry({ while: isKeyHeld, schedule: whileKeyHeld }),
     Effect.mapError((error) => (isKeyHeld(error) ? new EmitRefused({ type: event.type, reason: KEY_HELD }) : error)),
   )
-  if (queued.isChangedRepeat) yield* warnOfRepeats([event])
 })
 
 /**
@@ -84,8 +83,7 @@ const emitAlone = Effect.fnUntraced(function* (written: Store, event: NewEvent, 
  */
 const emitThroughClient = Effect.fnUntraced(function* (
   written: Store,
-  event: NewEvent,
-  now: number,
+  { write, event, now }: Emission,
   { client, tx: given, em }: EmitOptions,
 ) {
   const refused = (reason: string) => new EmitRefused({ type: event.type, reason })
@@ -95,17 +93,17 @@ const emitThroughClient = Effect.fnUntraced(function* (
   const reach = yield* findReach(written, client, tx)
   if ("problem" in reach) return yield* refused(`its client ${reach.problem}. ${reach.advice}`)
   return yield* Effect.tryPromise({
-    try: () => writeOnce(sessionThrough(client, tx, reach.schema), [event], now),
+    try: () => write(sessionThrough(client, tx, reach.schema), [event], now),
     catch: (cause) => clientFailed(written.name, "emit an event", cause),
-  }).pipe(Effect.flatMap(warnOfRepeats))
+  })
 }, Effect.uninterruptible)
 
 /** Writes an event at once in the transaction of a run, so that a savepoint can roll it back. */
-const emitInRun = ({ store, session, cause }: JoinedRun, event: NewEvent, now: number) =>
+const emitInRun = ({ store, session, cause }: JoinedRun, { write, event, now }: Emission) =>
   Effect.tryPromise({
-    try: () => writeOnce(session, [{ ...event, depth: cause.depth + 1 }], now),
+    try: () => write(session, [{ ...event, depth: cause.depth + 1 }], now),
     catch: (error) => clientFailed(store.name, "emit an event", error),
-  }).pipe(Effect.flatMap(warnOfRepeats), Effect.uninterruptible)
+  }).pipe(Effect.uninterruptible)
 
 /** The current run, if `em` stands for its action's manager. */
 const stagedRunOf = (em: EntityManager | undefined) => {
@@ -118,8 +116,7 @@ const WITHOUT_EM = ". Without em, the event commits even if your writes roll bac
 /** Writes an event in the transaction of `em`. If `em` stands for an action's manager, the event commits with that run. */
 const emitThroughManager = Effect.fnUntraced(function* (
   written: Store,
-  event: NewEvent,
-  now: number,
+  { write, event, now }: Emission,
   em: EntityManager,
 ) {
   const refused = (reason: string) => new EmitRefused({ type: event.type, reason })
@@ -138,15 +135,15 @@ const emitThroughManager = Effect.fnUntraced(function* (
   if (!em.isInTransaction())
     return yield* refused(`its em is not in a transaction; emit within em.transactional, or omit em${WITHOUT_EM}`)
   return yield* Effect.tryPromise({
-    try: () => writeOnce(sessionIn(em, written.database), [event], now),
+    try: () => write(sessionIn(em, written.database), [event], now),
     catch: (cause) => storeFailed(written.name, "emit an event", cause),
-  }).pipe(Effect.flatMap(warnOfRepeats))
+  })
 }, Effect.uninterruptible)
 
 /** Keys that show a transaction which was passed as the options, or under a wrong name. The event would commit without it. */
 const MISPLACED_TRANSACTION_KEYS = ["transaction", "trx", "query", "$queryRaw", "transactional", "sequelize"]
 
-export const makeEmit = (written: Store, subscribers: FindSubscribers, runner: Runner): Emit =>
+export const makeEmit = (written: Store, write: EventWriter, runner: Runner): Emit =>
   Effect.fnUntraced(
     function* (type, payload, options = {}) {
       const { key, em, client, tx } = options
@@ -167,15 +164,14 @@ export const makeEmit = (written: Store, subscribers: FindSubscribers, runner: R
         tenant,
         traceparent: yield* currentTraceparent,
         depth: 0,
-        subscribers,
       }
-      const now = yield* Clock.currentTimeMillis
-      if (run?.store === written) yield* emitInRun(run, event, now)
-      else if (client !== undefined || tx !== undefined) yield* emitThroughClient(written, event, now, options)
-      else if (em !== undefined) yield* emitThroughManager(written, event, now, em)
+      const emission = { write, event, now: yield* Clock.currentTimeMillis }
+      if (run?.store === written) yield* emitInRun(run, emission)
+      else if (client !== undefined || tx !== undefined) yield* emitThroughClient(written, emission, options)
+      else if (em !== undefined) yield* emitThroughManager(written, emission, em)
       else {
         currentRun()?.reports.outsideWrite("the runtime's emit, instead of the action's")
-        yield* emitAlone(written, event, now)
+        yield* emitAlone(written, emission)
       }
       yield* client === undefined && em === undefined ? runner.wake : runner.expectCommit
       return event.id

@@ -1,6 +1,7 @@
 import { hash, randomUUID } from "node:crypto"
 import { Effect } from "effect"
 import { EmitRefused } from "./error.ts"
+import { asUuid } from "./keys.ts"
 import type { NewEvent } from "./store/outbox.ts"
 import type { Store } from "./store/store.ts"
 
@@ -35,5 +36,9 @@ export const identifyEvent = (
   }
   const digits = hash("sha256", JSON.stringify([type, tenant, keyPrefix + key]), "hex")
   // Programs may rely on ids being UUIDs of version 4.
-  return Effect.succeed({ id: digits.replace(/(.{8})(.{4})(.{3})(.{3})(.{12}).*/, "$1-$2-4$3-8$4-$5"), isKeyed: true })
+  return Effect.succeed({ id: asUuid(digits), isKeyed: true })
 }
+
+/** Gives a keyed event that reaches nobody another id. It is still stored once, but leaves its key to a repeat that is heard. */
+export const asUnheard = (event: NewEvent): NewEvent =>
+  event.isKeyed ? { ...event, id: asUuid(hash("sha256", `${event.id} unheard`, "hex")) } : event

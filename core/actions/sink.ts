@@ -2,8 +2,8 @@ import { Effect, Layer, Schema } from "effect"
 import { confirmationsOn } from "../model/confirmations.ts"
 import { defaultRetry } from "../model/policy.ts"
 import type { Problem } from "../model/problem.ts"
-import type { SinkDefinition } from "../model/resource.ts"
-import type { Plugins } from "../plugin/registry.ts"
+import type { NetworkDefinition, SinkDefinition } from "../model/resource.ts"
+import { Plugins } from "../plugin/registry.ts"
 import { SinkPlugin } from "../plugin/contract/sink.ts"
 import { type EventTerms, type OtherProcesses, OUTBOX_SINK } from "../storage/events.ts"
 import { type Owner, Storage } from "../storage/storage.ts"
@@ -108,25 +108,27 @@ const termsOn = (network: string, actions: ReadonlyArray<Subscriber>): EventTerm
 export const withOutbox = (
   actions: ReadonlyArray<Subscriber>,
   others: OtherProcesses,
-): Layer.Layer<Storage, never, Storage> =>
+  areSiblings: (plugins: Plugins["Service"], a: NetworkDefinition, b: NetworkDefinition) => boolean,
+): Layer.Layer<Storage, never, Storage | Plugins> =>
   Layer.effect(
     Storage,
     Effect.gen(function* () {
       const storage = yield* Storage
+      const shared = { others, mayShareChain: areSiblings.bind(undefined, yield* Plugins) }
       const withFormer = new Map(subscriptions(actions))
       const declared = new Map(
         actions.map((action) => [action.name, { confirmations: action.confirmations, monitors: monitorsOf(action) }]),
       )
       const byNetwork = new Map<string, EventTerms>()
       const termsOf = ({ network }: Owner): EventTerms => {
-        if (!byNetwork.has(network)) byNetwork.set(network, { ...termsOn(network, actions), others })
+        if (!byNetwork.has(network)) byNetwork.set(network, { ...termsOn(network, actions), ...shared })
         return byNetwork.get(network)!
       }
       return Storage.of({
         ...storage,
         mint: (owner, input) => storage.mint(owner, { ...input, ...termsOf(owner) }),
         mintLate: (owner, input) => storage.mintLate(owner, { ...input, ...termsOf(owner) }),
-        retract: (owner, limit) => storage.retract(owner, limit, { actions: withFormer, others }),
+        retract: (owner, limit) => storage.retract(owner, limit, { actions: withFormer, ...shared }),
         oldestUnconfirmed: (network) => storage.oldestUnconfirmed(network, others),
         outbox: {
           sink: OUTBOX_SINK,

@@ -88,14 +88,11 @@ const findMaybeDuplicates = Effect.fnUntraced(function* (
   )
   const duplicates = counts.reduce((sum, one) => sum + one.duplicates, 0)
   if (duplicates === 0) return []
-  const others = counts.reduce((sum, one) => sum + one.parked, 0) - duplicates
   const least = counts.some(({ parked }) => parked >= COUNTED) ? "at least " : ""
-  const text =
-    `it has ${least}${counted(duplicates, "parked delivery", "parked deliveries")} that could repeat the work of another action or monitor` +
-    (others === 0 ? "" : `, and ${others} with another code, which you must settle by id first`)
+  const text = `it has ${least}${counted(duplicates, "parked delivery", "parked deliveries")} that could repeat the work of another action or monitor`
   const remedy = CAUSES.action_maybe_duplicate.remedy({ resource: name })
   const since = Math.min(...counts.flatMap(({ oldest }) => oldest ?? []))
-  return [{ name, cause: "action_maybe_duplicate", text, remedy, since }]
+  return [{ name, cause: "action_maybe_duplicate", text, remedy, since, parked: duplicates }]
 })
 
 export const findStuck = Effect.fnUntraced(function* (

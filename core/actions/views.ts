@@ -42,6 +42,8 @@ export interface ManyRequest<State extends DeliveryState> {
   readonly states: ReadonlyArray<State>
   readonly action?: string
   readonly store?: string
+  /** Skips the deliveries with another code. Cancelling `maybe_duplicate` also skips the events that another action has not run. */
+  readonly code?: string
   /** `next` of the previous call. */
   readonly after?: string | null
   /** The most deliveries to change. Default: 500. At most 10,000. */
@@ -101,6 +103,8 @@ export interface StuckAction {
     | "action_writes_lost"
   readonly text: string
   readonly remedy: string
+  /** How many parked deliveries it stands for, if any. */
+  readonly parked?: number
   /** When the problem began, in ms since 1970, if that is known. */
   readonly since: number | null
 }

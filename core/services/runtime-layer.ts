@@ -13,12 +13,14 @@ import { slotsFor } from "../actions/runner/slots.ts"
 import { actionsPlugin, withOutbox } from "../actions/sink.ts"
 import { explainMissingStore } from "../actions/store/no-entities.ts"
 import { announceEarly, makeDirectory, UNKNOWN_TIMEOUT_MS } from "../actions/subscribers/announce.ts"
+import { RuntimeDirectory } from "../actions/subscribers/directory.ts"
 import { closingWithin } from "../base/shutdown.ts"
 import { Placement } from "../runtime/cluster/advice.ts"
 import { Cluster, standalone } from "../runtime/cluster/cluster.ts"
 import type { ClusterOptions } from "../runtime/cluster/options.ts"
 import { type Conflict, Refused } from "../definitions/error.ts"
 import { hostPlugin, isHostSink } from "../definitions/host-sink.ts"
+import { areSiblings } from "../definitions/moves/chains.ts"
 import { FeedHub } from "../history/feed/hub.ts"
 import { parsePublicUrl, PublicUrl } from "../flow/message/console-links.ts"
 import { reportOptions } from "../plugin/config/unknown-options.ts"
@@ -151,15 +153,17 @@ export const layerRuntime = <
       // A hook keeps a runtime's service that the program provides to this layer, such as that of another runtime.
       services: (caller) => Context.mergeAll(provided, caller, standIns, own, pickRuntimeServices(provided)),
     }),
-  )
+  ).pipe(Layer.unwrap)
   const outbox = makeDirectory(programActions, settings.unknownActionTimeoutMs ?? UNKNOWN_TIMEOUT_MS).pipe(
     Effect.tap(announceEarly),
-    Effect.map((directory) => withOutbox(programActions, directory)),
+    Effect.map((directory) =>
+      Layer.merge(withOutbox(programActions, directory, areSiblings), Layer.succeed(RuntimeDirectory, directory)),
+    ),
     Layer.unwrap,
   )
   const foundation = Layer.mergeAll(
-    programActions.length === 0 ? options.storage : Layer.provide(outbox, options.storage),
-    Layer.unwrap(plugins),
+    programActions.length === 0 ? options.storage : Layer.provide(outbox, [options.storage, plugins]),
+    plugins,
   ).pipe(
     Layer.provideMerge(Egress.layer(options.egress ?? { loopback: true, allow: [] })),
     Layer.provideMerge(Layer.provide(Secrets.layer, NodeFileSystem.layer)),

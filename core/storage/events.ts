@@ -1,4 +1,5 @@
 import type { DeclaredConfirmations } from "../model/confirmations.ts"
+import type { NetworkDefinition } from "../model/resource.ts"
 import type { Queries } from "./queries.ts"
 
 /**
@@ -108,6 +109,8 @@ export interface EventTerms {
   readonly waitingActions?: ReadonlyMap<string, ReadonlyArray<string>>
   /** @internal The processes whose actions get the events too. */
   readonly others?: OtherProcesses
+  /** @internal Whether two networks may read the same chain. */
+  readonly mayShareChain?: (a: NetworkDefinition, b: NetworkDefinition) => boolean
   /** The W3C trace context to store with new events. */
   readonly traceparent?: string | null
 }

@@ -56,15 +56,15 @@ const CANCEL = operation(`mutation ($id: ID!) { cancelActionDelivery(id: $id) { 
 const DISMISS = operation(`mutation ($id: ID!) { dismissActionFault(id: $id) }`)
 
 const RETRY_ALL =
-  operation(`mutation ($state: ActionDeliveryState, $action: ID, $store: ID, $first: Int, $after: String) {
-    retryActionDeliveries(state: $state, action: $action, store: $store, first: $first, after: $after) {
+  operation(`mutation ($state: ActionDeliveryState, $action: ID, $code: String, $store: ID, $first: Int, $after: String) {
+    retryActionDeliveries(state: $state, action: $action, code: $code, store: $store, first: $first, after: $after) {
       changed skipped endCursor
     }
   }`)
 
 const CANCEL_ALL =
-  operation(`mutation ($state: ActionDeliveryState!, $action: ID!, $store: ID, $first: Int, $after: String) {
-    cancelActionDeliveries(state: $state, action: $action, store: $store, first: $first, after: $after) {
+  operation(`mutation ($state: ActionDeliveryState!, $action: ID!, $code: String, $store: ID, $first: Int, $after: String) {
+    cancelActionDeliveries(state: $state, action: $action, code: $code, store: $store, first: $first, after: $after) {
       changed skipped endCursor
     }
   }`)
@@ -157,6 +157,11 @@ const printMany = (
   return print(json, outcome, lines.join("\n"))
 }
 
+const onlyCode = Flag.String("code").pipe(
+  Flag.withDescription("Skips the deliveries with another code."),
+  Flag.optional,
+)
+
 const retry = Command.make(
   "retry",
   {
@@ -166,6 +171,7 @@ const retry = Command.make(
       ["failed", "parked", "cancelled", "waiting"],
       "Selects the deliveries in this state, except those with an unknown outcome. Possible duplicates also need --action.",
     ),
+    code: onlyCode,
     first: limit,
     after,
     ...common,
@@ -242,6 +248,7 @@ const cancel = Command.make(
     ...filter,
     ids: ids("or use --action and --state to select many."),
     state: state(["waiting", "failed", "parked"], "With --action: selects its deliveries in this state."),
+    code: onlyCode,
     first: limit,
     after,
     ...common,

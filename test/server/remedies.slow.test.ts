@@ -371,6 +371,7 @@ const CASES: Record<WithCommand, ReturnType<typeof remedyAfter>> = {
       const url = yield* serveRuntime(web.context)
       for (const choice of [0, 1]) {
         yield* web.withdraw(1)
+        yield* web.untilCount("succeeded", 2 * choice + 1)
         const { remedy } = (yield* web.faults).find((fault) => fault.code === code)!
         const { code: exitCode, output } = yield* runPrinted(url, commandsIn(remedy)[choice]!)
         assert.strictEqual(exitCode, 0, output)

@@ -18,7 +18,7 @@ export const sessionThrough = (client: DatabaseClient, tx: unknown, schema: stri
     return (await client.query(tx, qualified, values as Array<string | number | null>)) as ReadonlyArray<never>
   }
   const run: Session["run"] = async (sql, values) => (await all(`${sql} returning 1`, values)).length
-  return { database: "postgres", on: undefined, isOfProgram: true, all, run }
+  return { database: "postgres", on: undefined, ofProgram: tx ?? null, all, run }
 }
 
 /** An arbitrary advisory lock key that other programs are unlikely to use. */

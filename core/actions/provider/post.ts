@@ -11,6 +11,7 @@ import { nestedFields } from "./error-fields.ts"
 import { describeResponse, NothingDone, ProviderFailed, ProviderRefused, type ProviderResponse } from "./error.ts"
 import { type CallOptions, type Operation, operationProblems, type Repeat, SHARED_OPERATION_KEYS } from "./operation.ts"
 import { causeChain, describeError } from "./reason.ts"
+import { answeredStatuses } from "./uncertain.ts"
 
 /**
  * A JSON POST. It follows no redirects, and the egress policy does not apply, because the program sets the URL. The
@@ -175,9 +176,11 @@ export const post = <In = Schema.Json, Out = Schema.Json>(
     }
     if (yield* askHook("isRefusal", () => isRefusal(original)))
       return new ProviderRefused({ operation: name, ...response })
-    return status >= 400 && status < 500 && !IN_PROGRESS.has(status) && !isKeyInUse(nestedFields(original.body))
-      ? new NothingDone({ reason: `${name}: ${reason}` })
-      : failed(reason, response)
+    const fields = nestedFields(original.body)
+    if (status < 400 || status >= 500 || IN_PROGRESS.has(status) || isKeyInUse(fields)) return failed(reason, response)
+    const error = new NothingDone({ reason: `${name}: ${reason}` })
+    if (!isRateLimit(fields)) answeredStatuses.set(error, status)
+    return error
   })
 
   const call = Effect.fnUntraced(function* (value: In, options: CallOptions): Effect.fn.Return<Out, PostError> {

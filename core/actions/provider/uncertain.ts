@@ -138,6 +138,11 @@ export const mayBeRefusal = (cause: Cause.Cause<unknown>, repeated: boolean): bo
   return [error, ...parts].every((one) => showsRefusal(one, repeated))
 }
 
+const mayRejectDuplicate = (status: number): boolean => status < 500 && status !== RATE_LIMITED && !GAVE_UP.has(status)
+
+/** The status of each `NothingDone` that `Provider.post` has made of an answer. */
+export const answeredStatuses = new WeakMap<NothingDone, number>()
+
 /**
  * Whether a repeat's failure may be the provider's rejection of a duplicate. Any failure may be, unless it shows an
  * outage or a rate limit, after which a further repeat can still get an answer.
@@ -148,8 +153,10 @@ export const mayBeRejection = (cause: Cause.Cause<unknown>): boolean => {
   const error = Cause.squash(cause)
   const fields = nestedFields(error)
   const texts = describingTexts(fields)
-  if (error instanceof NothingDone || isRateLimit(fields)) return false
+  if (error instanceof NothingDone)
+    return answeredStatuses.has(error) && mayRejectDuplicate(answeredStatuses.get(error)!)
+  if (isRateLimit(fields)) return false
   const status = statusesAmong(fields)[0]?.[1] ?? texts.map(statusIn).find(Number.isInteger)
-  if (status !== undefined) return status < 500 && status !== RATE_LIMITED && !GAVE_UP.has(status)
+  if (status !== undefined) return mayRejectDuplicate(status)
   return !texts.some((text) => NOT_SENT.test(text) || saysBroken(text) || text === "TransportError")
 }

@@ -8,6 +8,7 @@ import { clientFailed } from "../client/failure.ts"
 import { ON_PROMISE } from "../client/handler.ts"
 import { noteRun } from "../client/mikro-orm.ts"
 import { StagingRefused } from "../error.ts"
+import type { EventWriter } from "../event-writer.ts"
 import { continueIn } from "../staging/contexts.ts"
 import type { StoreFailed } from "../store/error.ts"
 import type { Store } from "../store/store.ts"
@@ -62,7 +63,13 @@ const adviceOn = ({ cause }: StoreFailed, isolation: Isolation): string | undefi
 
 /** The writes of an action with a client, which holds a transaction open for each run. */
 export const clientWrites =
-  (action: Action<unknown, Scope.Scope>, begin: Begin, written: Store, outsideWrites: OutsideWrites): BeginWrites =>
+  (
+    action: Action<unknown, Scope.Scope>,
+    begin: Begin,
+    written: Store,
+    writeEvents: EventWriter,
+    outsideWrites: OutsideWrites,
+  ): BeginWrites =>
   (job, event) =>
     Effect.map(begin(job.claimed.tenant), (open): RunWrites => {
       noteRun(open.transaction.tx, { store: written, session: open.session, cause: job.claimed })
@@ -74,7 +81,9 @@ export const clientWrites =
         commit: (records) =>
           staging.hasChanges()
             ? Effect.die(new StagingRefused({ reason: CHANGED_ENTITIES }))
-            : Effect.map(commitThroughClient(job, action, written, open, records), () => staging.noteCommitted()),
+            : Effect.map(commitThroughClient(job, action, written, writeEvents, open, records), () =>
+                staging.noteCommitted(),
+              ),
         abandon: () => {
           staging.noteDiscarded()
           void open.transaction.abandon()

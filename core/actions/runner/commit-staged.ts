@@ -1,12 +1,12 @@
 import { OptimisticLockError } from "@mikro-orm/core"
 import { Effect } from "effect"
+import type { EventWriter } from "../event-writer.ts"
 import { insertRows, type NewRow } from "../staging/inserts.ts"
 import { changedRows, findStale } from "../staging/stale.ts"
 import type { Staging } from "../staging/staging.ts"
 import { writeChanges } from "../store/applied.ts"
 import { holdDeliveries, Lost, succeedAll } from "../store/deliveries.ts"
 import type { StoreFailed } from "../store/error.ts"
-import { type ChangedRepeats, warnOfRepeats, writeOnceShared } from "../store/event-keys.ts"
 import { lockRows } from "../store/lock-rows.ts"
 import { inOneTrip } from "../store/one-trip.ts"
 import { AlreadyHandled, endNumbers, holdNumbers, Overtaken, readHandled, recordHandled } from "../store/records.ts"
@@ -20,6 +20,7 @@ interface Ending extends RunRecords {
   readonly staging: Staging
   readonly job: Job
   readonly written: Store
+  readonly writeEvents: EventWriter
   /** The rows that the run inserts, if it changes nothing else. Null if its changes need a flush. */
   readonly inserts: ReadonlyArray<NewRow> | null
   /** Whether the delivery is in the store that actions write to. */
@@ -28,7 +29,6 @@ interface Ending extends RunRecords {
   readonly rows: ReadonlyArray<string>
   /** Whether the run wrote or emitted anything. */
   wrote: boolean
-  changedRepeats: ChangedRepeats
 }
 
 const pksOf = (endings: ReadonlyArray<Ending>): ReadonlyArray<number> =>
@@ -78,12 +78,12 @@ const endings: Kind<Ending> = {
     const { staging, emitted, changes, now } = ending
     await writeChanges(session, changes)
     const changed = await staging.flush(session)
-    ending.changedRepeats = await writeOnceShared(session, emitted, now)
+    await ending.writeEvents(session, emitted, now)
     ending.wrote = changed || changes.length + emitted.length > 0
   },
   canCombine: ({ inserts }) => inserts !== null,
   combined: async (session, all) => {
-    const { written, now } = all[0]!
+    const { written, writeEvents, now } = all[0]!
     await writeChanges(
       session,
       all.flatMap(({ changes }) => changes),
@@ -93,14 +93,13 @@ const endings: Kind<Ending> = {
       session,
       all.flatMap(({ inserts }) => inserts!),
     )
-    const repeats = await writeOnceShared(
+    await writeEvents(
       session,
       all.flatMap(({ emitted }) => emitted),
       now,
     )
     for (const ending of all) {
       ending.wrote = ending.changes.length + ending.inserts!.length + ending.emitted.length > 0
-      ending.changedRepeats = repeats.filter((event) => ending.emitted.includes(event))
     }
   },
   finish: async (session, all) => {
@@ -124,6 +123,7 @@ const endings: Kind<Ending> = {
 export const commitStaged = (
   job: Job,
   written: Store,
+  writeEvents: EventWriter,
   staging: Staging,
   records: RunRecords,
 ): Effect.Effect<void, StoreFailed> => {
@@ -131,6 +131,6 @@ export const commitStaged = (
   const ofPayment = job.payment === undefined ? [] : [job.payment]
   const rows = written.database === "postgres" ? [...changedRows(staging.em), ...ofPayment] : []
   const own = job.store === written
-  const ending: Ending = { ...records, job, written, inserts, own, staging, rows, wrote: false, changedRepeats: [] }
-  return Effect.flatMap(written.writeOf(endings, ending), () => warnOfRepeats(ending.changedRepeats))
+  const ending: Ending = { ...records, job, written, writeEvents, inserts, own, staging, rows, wrote: false }
+  return written.writeOf(endings, ending)
 }

@@ -7,10 +7,10 @@ import { clientFailed } from "../client/failure.ts"
 import { LeftTransaction } from "../client/handler.ts"
 import { IN_RUN } from "../client/transaction.ts"
 import { codeOf } from "../../storage/error.ts"
+import type { EventWriter } from "../event-writer.ts"
 import { statementOf } from "../store/applied.ts"
 import { SUCCEED_HELD } from "../store/deliveries.ts"
 import { StoreFailed } from "../store/error.ts"
-import { type ChangedRepeats, warnOfRepeats, writeOnce } from "../store/event-keys.ts"
 import { Overtaken, readHandled } from "../store/records.ts"
 import type { Session, Value } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
@@ -70,14 +70,14 @@ export const commitThroughClient = Effect.fnUntraced(function* (
   job: Job,
   { timeoutMs }: Action,
   written: Store,
+  writeEvents: EventWriter,
   { transaction, session }: RunTransaction,
   records: RunRecords,
 ): Effect.fn.Return<void, StoreFailed> {
   const isOwn = job.store === written
-  let changedRepeats: ChangedRepeats = []
   const lastStatements = async () => {
     await recordRun(session, job, isOwn, records)
-    changedRepeats = await writeOnce(session, records.emitted, records.now)
+    await writeEvents(session, records.emitted, records.now)
   }
   const failed = (cause: unknown) =>
     clientFailed(written.name, OPERATION, codeOf(databaseErrorIn(cause)) === ABORTED ? new Error(SWALLOWED) : cause)
@@ -89,7 +89,6 @@ export const commitThroughClient = Effect.fnUntraced(function* (
     // The program's connections may wait for a silent server for ever. The handled record tells a rerun what happened.
     Effect.timeoutOrElse({ duration: timeoutMs + CONNECTION_WAIT_MS, orElse: unanswered }),
   )
-  yield* warnOfRepeats(changedRepeats)
   if (isOwn || isConfirmed) return
   // After a failed statement, PostgreSQL answers a commit by rolling back, which some clients report as a success.
   const handled = yield* written.read("read delivery records", (own) => readHandled(own, [job.run.key]))

@@ -7,7 +7,7 @@ import { identifyEvent } from "../event-identity.ts"
 import type { EventType } from "../event-type.ts"
 import { writerOf } from "../payload.ts"
 import type { Claimed } from "../store/claim.ts"
-import type { FindSubscribers, NewEvent } from "../store/outbox.ts"
+import type { NewEvent } from "../store/outbox.ts"
 import type { Store } from "../store/store.ts"
 import { RunCalls } from "./calls.ts"
 import type { Job } from "./job.ts"
@@ -39,7 +39,6 @@ interface FinishedRun {
 export interface Environment {
   readonly written: Store
   readonly matches: MatchStates
-  readonly subscribers: FindSubscribers
   /** The services that actions require. */
   readonly services: Context.Context<never>
 }
@@ -62,7 +61,7 @@ export const eventOf = (subscription: Subscription, claimed: Claimed, payload: u
 }
 
 const emitter =
-  (claimed: Claimed, written: Store, subscribers: Environment["subscribers"], emitted: Array<NewEvent>) =>
+  (claimed: Claimed, written: Store, emitted: Array<NewEvent>) =>
   <A>(type: EventType<string, A>, payload: A, options: RunEmitOptions = {}) =>
     Effect.gen(function* () {
       const text = yield* Effect.fromResult(writerOf(type)(payload))
@@ -76,7 +75,6 @@ const emitter =
         tenant,
         traceparent: yield* currentTraceparent,
         depth: claimed.depth + 1,
-        subscribers,
       })
     })
 
@@ -86,7 +84,7 @@ export const runAction = Effect.fnUntraced(function* (
   action: Action,
   event: ActionContext["event"],
   writes: RunWrites,
-  { written, matches, subscribers, services }: Environment,
+  { written, matches, services }: Environment,
 ): Effect.fn.Return<FinishedRun> {
   const { claimed } = job
   const emitted: Array<NewEvent> = []
@@ -94,7 +92,7 @@ export const runAction = Effect.fnUntraced(function* (
   const context: Omit<ActionContext, "em"> = {
     event,
     tenant: claimed.tenant,
-    emit: emitter(claimed, written, subscribers, emitted),
+    emit: emitter(claimed, written, emitted),
     matches,
     calls: runCalls.calls as ActionContext["calls"],
   }

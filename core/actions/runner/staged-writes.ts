@@ -1,5 +1,6 @@
 import { Effect, type Scope } from "effect"
 import type { Action } from "../action.ts"
+import type { EventWriter } from "../event-writer.ts"
 import { Staging } from "../staging/staging.ts"
 import type { Store } from "../store/store.ts"
 import { commitStaged } from "./commit-staged.ts"
@@ -13,7 +14,12 @@ export const stagingOf = (job: Job, event: string, written: Store, outsideWrites
 
 /** The writes of an action without a client. Its `em` collects them, and no transaction is open until the commit. */
 export const stagedWrites =
-  (action: Action<unknown, Scope.Scope>, written: Store, outsideWrites: OutsideWrites): BeginWrites =>
+  (
+    action: Action<unknown, Scope.Scope>,
+    written: Store,
+    writeEvents: EventWriter,
+    outsideWrites: OutsideWrites,
+  ): BeginWrites =>
   (job, event) =>
     Effect.sync(() => {
       const staging = stagingOf(job, event, written, outsideWrites)
@@ -21,7 +27,8 @@ export const stagedWrites =
         run: (context) =>
           staging.collect(Effect.scoped(Effect.suspend(() => action.run({ ...context, em: staging.em })))),
         joinedEvents: staging.events,
-        commit: (records) => Effect.map(commitStaged(job, written, staging, records), () => staging.noteCommitted()),
+        commit: (records) =>
+          Effect.map(commitStaged(job, written, writeEvents, staging, records), () => staging.noteCommitted()),
         abandon: () => staging.noteDiscarded(),
         classify: (cause) => ({ kind: "error", cause }),
         rerunsAfter: () => RERUNS,

@@ -37,3 +37,11 @@ export const startManyAgain = changeMany(AGAIN, "and (state <> 'parked' or code 
 
 /** Cancels many deliveries, and returns the `pk` of the changed ones. */
 export const cancelMany = changeMany(CANCEL, "")
+
+/** Cancels many possible duplicates, except those whose event another action has not run. That action may be gone for good. */
+export const cancelManyDuplicates = changeMany(
+  CANCEL,
+  `and not exists (select 1 from blockwatcher_action_deliveries twin
+    where twin.event_seq = blockwatcher_action_deliveries.event_seq
+      and (twin.state in ('waiting', 'running') or twin.code = 'unknown_action'))`,
+)

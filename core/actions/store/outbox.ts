@@ -14,22 +14,20 @@ export interface NewEvent {
   readonly traceparent: string | null
   /** How many events led to this one, through the actions that emitted them. */
   readonly depth: number
-  /** Finds the actions to deliver it to, when it is written. All events of a store have the same function. */
-  readonly subscribers: FindSubscribers
-  /** Set if a lost run may have emitted it before, so that its deliveries are parked. */
-  readonly mayBeRepeat?: boolean
 }
-
-/** Finds the recipients of each type among the events that a session is about to write. */
-export type FindSubscribers = (session: Session, events: ReadonlyArray<NewEvent>) => Promise<ReadonlyArray<Recipient>>
 
 /** Rows per statement. Databases allow a few tens of thousands of parameters. */
 const ROWS = 1_000
 
 /** Writes events, each with a delivery for every action that gets it. */
-export const writeEvents = async (session: Session, events: ReadonlyArray<NewEvent>, now: number): Promise<void> => {
+export const writeEvents = async (
+  session: Session,
+  events: ReadonlyArray<NewEvent>,
+  recipients: ReadonlyArray<Recipient>,
+  now: number,
+): Promise<void> => {
   for (const piece of Iterable.chunksOf(events, ROWS)) {
-    await writePiece(session, piece, now)
+    await writePiece(session, piece, recipients, now)
     await parkRepeats(session, piece)
   }
 }
@@ -56,8 +54,7 @@ const deliveriesSql = (added: string, recipients: ReadonlyArray<Recipient>): str
     from added e join recipients r on r.type = e.type order by e.seq, r.place`
 }
 
-const writePiece = async (session: Session, events: ReadonlyArray<NewEvent>, now: number): Promise<void> => {
-  const recipients = await events[0]!.subscribers(session, events)
+const writePiece: typeof writeEvents = async (session, events, recipients, now) => {
   const ofRecipients = recipients.flatMap(({ type, action }) => [type, action])
   const insert = `insert into blockwatcher_events (id, type, version, encoding, payload, tenant, traceparent, depth, created_at)
     values ${places(events.length, 9)} returning seq, type, created_at`

@@ -4,7 +4,7 @@
  * Its `place` holds the delivery's number, and its `result` the action.
  */
 import { recordCall, type RecordedCall } from "./calls.ts"
-import type { Session } from "./session.ts"
+import { places, type Session } from "./session.ts"
 
 /** A delivery's store and number. */
 interface Delivery {
@@ -33,6 +33,19 @@ export const readRefusedRepeats = async (session: Session, store: string): Promi
     [listOf(store), READ],
   )
   return rows.map((row) => ({ ...row, store, pk: Number(row.pk), sentAt: Number(row.sentAt) }))
+}
+
+/** Those of a store's deliveries that have a refused repeat. */
+export const withRefusedRepeat = async (
+  session: Session,
+  store: string,
+  pks: ReadonlyArray<number>,
+): Promise<ReadonlySet<number>> => {
+  const rows = await session.all<{ readonly place: number | string }>(
+    `select place from blockwatcher_provider_calls where delivery = ? and place in ${places(1, pks.length)}`,
+    [listOf(store), ...pks],
+  )
+  return new Set(rows.map(({ place }) => Number(place)))
 }
 
 /** Forgets a delivery's refused repeat. Returns false if it has none. */

@@ -36,8 +36,8 @@ interface SqlConnection {
 export interface Session {
   readonly database: Database
   readonly on: Transaction | undefined
-  /** Set if the transaction is the program's, with a role and an isolation level of its choice. */
-  readonly isOfProgram?: true
+  /** The program's `tx` or `em`, if the transaction is its own, with a role and an isolation level of its choice. */
+  readonly ofProgram?: unknown
   readonly all: <Row>(sql: string, values?: ReadonlyArray<Value>) => Promise<ReadonlyArray<Row>>
   /** Runs a statement, and returns the number of changed rows. */
   readonly run: (sql: string, values?: ReadonlyArray<Value>) => Promise<number>
@@ -137,7 +137,7 @@ export const sessionsOf = (orm: MikroORM, database: Database, { hasDurableSessio
 /** The transaction that an EntityManager is in. */
 export const sessionIn = (em: EntityManager, database: Database): Session => ({
   ...inside(database, em.getTransactionContext() as unknown as Transaction),
-  isOfProgram: true,
+  ofProgram: em,
 })
 
 /** Tests for membership in a bound array. The statement is the same for any length, so it is prepared only once. */

@@ -82,7 +82,9 @@ export const announceEarly = Effect.fnUntraced(function* (directory: Directory) 
     }),
   )
   const endFailedStart = Effect.flatMap(open(NO_ENTITIES), (orm) => announceStop({ orm, database }, directory.own))
-  yield* Effect.addFinalizer(() => (directory.isRenewed ? Effect.void : Effect.ignore(Effect.scoped(endFailedStart))))
+  yield* Effect.addFinalizer(() =>
+    directory.haveActionsStarted ? Effect.void : Effect.ignore(Effect.scoped(endFailedStart)),
+  )
 })
 
 /** Renews the process's announcement and its known actions until the scope closes, and deletes obsolete announcements. */
@@ -101,7 +103,7 @@ export const keepAnnounced = Effect.fnUntraced(function* (store: Store, director
     }
     yield* store.read(OPERATION, (session) => readThrough(session, directory.refresh()))
   })
-  directory.isRenewed = true
+  directory.haveActionsStarted = true
   yield* Effect.addFinalizer(() => announceStop(store, own))
   yield* Effect.forkScoped(backgroundJob("announce the actions", renew, { after: renewalMs(own) }))
 })

@@ -36,17 +36,23 @@ export const renewalDue = ({ until, timeoutMs }: Pick<Announcement, "until" | "t
 export const isCurrent = ({ state, until }: Announcement, now: number): boolean =>
   state === "running" || (state === "stopped" && until > now)
 
-const typesOf = ({ actions }: Declaration) => new Set(actions.flatMap(({ types }) => types))
+/** How long before a process's end its successor may have started, in ms. */
+const OVERLAP_MS = 600_000
 
-const namesOf = ({ actions }: Declaration) => new Set(actions.map(({ name }) => name))
-
-/** Whether a process that has outlasted an announcement has one of its actions, or subscribes to all its types. */
-export const isTakenOver = (one: Announcement, all: ReadonlyArray<Announcement>): boolean =>
-  all.some(
-    (later) =>
-      renewalDue(later) > one.until &&
-      (!namesOf(one).isDisjointFrom(namesOf(later)) || typesOf(one).isSubsetOf(typesOf(later))),
-  )
+/**
+ * An expired announcement without the subscriptions that were taken over. A process that has outlasted it takes over its own
+ * actions. If it started about when the other ended, as in a deploy that renames an action, it also takes over its types.
+ */
+export const withoutTakenOver = (one: Announcement, all: ReadonlyArray<Announcement>): Announcement => {
+  const later = all.filter((other) => renewalDue(other) > one.until)
+  const successors = later.filter(({ startedAt }) => startedAt > Math.max(one.startedAt, renewalDue(one) - OVERLAP_MS))
+  const names = new Set(later.flatMap(({ actions }) => actions.map(({ name }) => name)))
+  const types = new Set(successors.flatMap(({ actions }) => actions.flatMap((action) => action.types)))
+  const actions = one.actions
+    .map((action) => ({ ...action, types: action.types.filter((type) => !types.has(type)) }))
+    .filter((action) => !names.has(action.name) && action.types.length > 0)
+  return { ...one, actions }
+}
 
 const traitsOf = ({ actions }: Declaration) =>
   new Set(
@@ -59,14 +65,17 @@ const distance = (one: Declaration, other: Declaration): number =>
 
 /**
  * The stopped processes that a starting one replaces: those of the release that it resembles most, if only one does.
+ * They must share an action or a type with it.
  *
  * If a process with `pay` stops and one with `payout` starts, `pay` gets no more events. But if a web process and a worker
  * both stop, the web process replaces only its former self, and the worker's events wait for the worker.
  */
 export const replacedBy = (own: Declaration, others: ReadonlyArray<Announcement>, now: number) => {
-  const candidates = others.filter(
-    (one) => isCurrent(one, now) || (one.state === "stopped" && !isTakenOver(one, others)),
-  )
+  const candidates = others
+    .filter(
+      (one) => isCurrent(one, now) || (one.state === "stopped" && withoutTakenOver(one, others).actions.length > 0),
+    )
+    .filter((one) => !traitsOf(one).isDisjointFrom(traitsOf(own)))
   const least = Math.min(...candidates.map((one) => distance(own, one)))
   const nearest = candidates.filter((one) => distance(own, one) === least)
   const isOneRelease = nearest.every((one) => distance(one, nearest[0]!) === 0)

@@ -1,3 +1,4 @@
+import { Context } from "effect"
 import type { OtherProcesses, Routing } from "../../storage/events.ts"
 import { announcementSql, PROCESS_ROWS } from "../../storage/operations/subscribers.ts"
 import { all, type Queries } from "../../storage/queries.ts"
@@ -19,8 +20,8 @@ export class Directory implements OtherProcesses {
   #refreshes = 0
   #newestRefresh = 0
   releases: OtherProcesses["releases"] = new Map()
-  /** Whether a job renews this process's announcement, and will mark it as stopped. */
-  isRenewed = false
+  /** Whether the actions have started, whose stop then marks this process as stopped. */
+  haveActionsStarted = false
 
   constructor(own: Declaration, now: () => number) {
     this.own = own
@@ -62,3 +63,8 @@ export class Directory implements OtherProcesses {
     return makeRouting(this.own, announcements, this.#now())
   }
 }
+
+/** The directory of the runtime's database, if the process has announced itself there before its actions start. */
+export const RuntimeDirectory = Context.Reference<Directory | undefined>("blockwatcher/RuntimeDirectory", {
+  defaultValue: () => undefined,
+})

@@ -1,7 +1,13 @@
 /* Decides which actions of other processes get an event that this process stores, and how long actions wait. */
 import { type ActionRelease, monitorOfType, type Recipient, type Routing } from "../../storage/events.ts"
 import type { Subscriber } from "../store/known-actions.ts"
-import { type AnnouncedAction, type Announcement, type Declaration, isCurrent, isTakenOver } from "./announcement.ts"
+import {
+  type AnnouncedAction,
+  type Announcement,
+  type Declaration,
+  isCurrent,
+  withoutTakenOver,
+} from "./announcement.ts"
 
 const subscribersIn = ({ actions }: Declaration, wanted: ReadonlyArray<string>): ReadonlyArray<Subscriber> =>
   actions.flatMap(({ name, types }) => wanted.flatMap((type) => (types.includes(type) ? { action: name, type } : [])))
@@ -32,12 +38,13 @@ export const makeRouting = (own: Declaration, all: ReadonlyArray<Announcement>, 
   const current = others.filter((one) => isCurrent(one, now))
   const expired = others.filter((one) => one.state === "stopped" && !isCurrent(one, now))
 
-  /** The processes that an event of these types is for. Older announcements count only if it would reach nobody else. */
+  /** The processes that an event of these types is for. Older announcements count only if this process lacks them. */
   const processesFor = (types: ReadonlyArray<string>): ReadonlyArray<Announcement> => {
     const subscribes = (one: Declaration) => subscribersIn(one, types).length > 0
-    if (subscribes(own) || current.some(subscribes)) return current
-    const down = expired.filter((one) => subscribes(one) && !isTakenOver(one, all))
-    if (down.length > 0 || monitorOfType(types[0]!) !== null) return down
+    if (subscribes(own)) return current
+    const down = expired.filter(subscribes).map((one) => withoutTakenOver(one, all))
+    const found = [...current, ...down].filter(subscribes)
+    if (found.length > 0 || monitorOfType(types[0]!) !== null) return found
     return others.filter(({ state, until }) => state === "replaced" && until > now)
   }
 

@@ -118,7 +118,7 @@ export function* retractEvents(pks: ReadonlyArray<number>, terms: EventTerms, no
   const { actions, others, traceparent = null } = terms
   yield* run(outboxSql.deleteMaybeDuplicates, pks)
   const withoutEvent = yield* MATCH.all(outboxSql.withoutEvent, pks)
-  const ofOthers = yield* readOtherRecipients(withoutEvent, others)
+  const ofOthers = yield* readOtherRecipients(withoutEvent, terms)
   const known = [...new Set([...[...actions.values()].flat(), ...(others?.releases.keys() ?? [])])]
   for (const { pk, monitor, id, life } of withoutEvent) {
     const event = [deliveryId(id, life, "retracted"), matchType(monitor), traceparent, now]

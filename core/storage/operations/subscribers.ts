@@ -1,7 +1,7 @@
 /* Finds the actions of other processes that get a match. `core/actions/subscribers` has the rules. */
 import { canonicalJson } from "../../model/canonical.ts"
-import type { MonitorDefinition } from "../../model/resource.ts"
-import { matchType, type NewEvent, type OtherProcesses, type Recipient } from "../events.ts"
+import type { MonitorDefinition, NetworkDefinition } from "../../model/resource.ts"
+import { type EventTerms, matchType, type NewEvent, type Recipient } from "../events.ts"
 import { all, type Queries } from "../queries.ts"
 import { anyOf, sql } from "../sql.ts"
 
@@ -37,24 +37,40 @@ export const announcementSql = {
       CROSS JOIN LATERAL (SELECT * FROM matches WHERE pk = u.pk OFFSET 0) m
       CROSS JOIN LATERAL (SELECT monitor FROM matches o WHERE ${SAME_EVENT} ORDER BY o.id OFFSET 0) o`,
   },
-  subscribedMonitors: sql`SELECT definition FROM monitors WHERE id ${anyOf("$1", "text")}`,
+  subscribedMonitors: sql`SELECT m.definition, (SELECT n.definition FROM networks n WHERE n.id = m.network)
+    FROM monitors m WHERE m.id ${anyOf("$1", "text")}`,
 }
 
 /**
- * Groups the enabled ones of these monitors by what they select, and returns the group of each. Copies behind a gate or on
- * another network report the same events, but not in the same commit.
+ * Finds for each enabled one of these monitors those that select the same on its chain. Copies behind a gate or on another
+ * network report the same events, but not in the same commit.
  */
-function* readCopies(ids: ReadonlyArray<string>): Queries<ReadonlyMap<string, ReadonlyArray<string>>> {
-  const rows = yield* all<[string]>(announcementSql.subscribedMonitors, ids)
-  const monitors = rows.map(([text]) => JSON.parse(text) as MonitorDefinition).filter(({ enabled }) => enabled)
+function* readCopies(
+  ids: ReadonlyArray<string>,
+  mayShareChain: EventTerms["mayShareChain"],
+): Queries<ReadonlyMap<string, ReadonlyArray<string>>> {
+  const monitors = (yield* all<[string, string]>(announcementSql.subscribedMonitors, ids))
+    .map(([monitor, network]) => ({
+      ...(JSON.parse(monitor) as MonitorDefinition),
+      on: JSON.parse(network) as NetworkDefinition,
+    }))
+    .filter(({ enabled }) => enabled)
   const groups = Map.groupBy(monitors, ({ selector, predicate }) => canonicalJson([selector, predicate ?? null]))
-  return new Map(groups.values().flatMap((group) => group.map(({ id }) => [id, group.map((one) => one.id)] as const)))
+  const copies = new Map<string, ReadonlyArray<string>>()
+  for (const group of groups.values()) {
+    for (const { id, network, on } of group)
+      copies.set(
+        id,
+        group.flatMap((other) => (other.network === network || mayShareChain?.(on, other.on) ? other.id : [])),
+      )
+  }
+  return copies
 }
 
 /** The actions that get each of these matches although this process does not subscribe them, by the match's `pk`. */
 export function* readOtherRecipients(
   matches: ReadonlyArray<Pick<NewEvent, "pk" | "monitor">>,
-  others: OtherProcesses | undefined,
+  { others, mayShareChain }: Partial<EventTerms>,
 ): Queries<ReadonlyMap<number, ReadonlyArray<Recipient>>> {
   if (others === undefined || matches.length === 0) return new Map()
   const routing = yield* others.refresh()
@@ -62,7 +78,7 @@ export function* readOtherRecipients(
     routing.recipientsOf(matchType(monitor)).length > 0 ? own : [],
   )
   if (wanted.length === 0) return new Map()
-  const copies = yield* readCopies(routing.monitors())
+  const copies = yield* readCopies(routing.monitors(), mayShareChain)
   const pks = wanted.map(({ pk }) => pk)
   const sameEvent = Map.groupBy(yield* all<[number, string]>(announcementSql.monitorsOfSameEvent, pks), ([pk]) => pk)
   return new Map(

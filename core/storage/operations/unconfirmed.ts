@@ -149,7 +149,7 @@ export function* addEvents(
   now: number,
 ): Writes<void> {
   // This comes first, because `mustWait` also depends on what it reads.
-  const ofOthers = yield* readOtherRecipients(events, terms.others)
+  const ofOthers = yield* readOtherRecipients(events, terms)
   const prompt = new Map<string, ReadonlyArray<string>>()
   const delayed = new Map<string, ReadonlyArray<string>>()
   for (const monitor of new Set(events.map((event) => event.monitor))) {

@@ -66,6 +66,11 @@ const first = arg.int({
   defaultValue: 500,
   description: "The maximum number of deliveries to change, 1 to 10000.",
 })
+const code = arg.string({
+  required: false,
+  description:
+    "Skips the deliveries with another code. Cancelling `maybe_duplicate` also skips the events that another action has not run.",
+})
 const store = arg.id({ required: false, description: "Only deliveries in this store." })
 const after = arg.string({
   required: false,
@@ -87,7 +92,7 @@ mutation("retryActionDeliveries", {
   scope: "operate",
   type: ActionDeliveriesChangedType,
   description:
-    "Retries many deliveries, oldest first, and skips those with an unknown outcome. Without `action`, it also " +
+    "Retries many deliveries, oldest first, and skips those with an unknown outcome or an undismissed refused repeat. Without `action`, it also " +
     "skips those with the code `maybe_duplicate`. Returns once they are " +
     "queued.",
   args: {
@@ -98,6 +103,7 @@ mutation("retryActionDeliveries", {
         "Only deliveries in this state: FAILED, PARKED, CANCELLED or WAITING. Defaults to FAILED and PARKED.",
     }),
     action: arg.id({ required: false, description: "Only deliveries to this action." }),
+    code,
     store,
     first,
     after,
@@ -105,7 +111,11 @@ mutation("retryActionDeliveries", {
   resolve: ({ state, action, ...args }) => {
     const many = manyArgs(args.first, state, RETRIED)
     return Actions.use((actions) =>
-      actions.retryAll({ ...many, ...defined({ action, store: args.store }), after: args.after ?? null }),
+      actions.retryAll({
+        ...many,
+        ...defined({ action, code: args.code, store: args.store }),
+        after: args.after ?? null,
+      }),
     )
   },
 })
@@ -172,6 +182,7 @@ mutation("cancelActionDeliveries", {
       type: ActionDeliveryStateType,
       description: "Only deliveries in this state: WAITING, FAILED or PARKED.",
     }),
+    code,
     store,
     first,
     after,
@@ -179,7 +190,12 @@ mutation("cancelActionDeliveries", {
   resolve: ({ state, action, ...args }) => {
     const many = manyArgs(args.first, state, CANCELLED)
     return Actions.use((actions) =>
-      actions.cancelAll({ ...many, action, ...defined({ store: args.store }), after: args.after ?? null }),
+      actions.cancelAll({
+        ...many,
+        action,
+        ...defined({ code: args.code, store: args.store }),
+        after: args.after ?? null,
+      }),
     )
   },
 })

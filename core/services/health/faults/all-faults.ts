@@ -104,16 +104,17 @@ const HALTED = ["failed", "parked"] as const
 const ofAction = ({ name, counts }: ActionView, stuck: ReadonlyArray<StuckAction>): ReadonlyArray<Fault> =>
   HALTED.flatMap((state) => {
     const stores = counts.filter((one) => one.state === state)
-    if (stores.length === 0) return []
-    // The usual advice to retry could pay twice.
-    if (state === "parked" && stuck.some((one) => one.name === name && one.cause === "action_maybe_duplicate"))
-      return []
-    const total = stores.reduce((sum, { deliveries }) => sum + deliveries, 0)
+    // Possible duplicates have a fault of their own, because the usual advice to retry could pay twice.
+    const duplicates = (state === "parked" && stuck.find((one) => one.name === name && one.parked)?.parked) || 0
+    const total = stores.reduce((sum, { deliveries }) => sum + deliveries, 0) - duplicates
+    if (total <= 0) return []
+    const caution =
+      duplicates === 0 ? "" : " besides its possible duplicates, which you must settle before any bulk retry"
     const isCapped = stores.some(({ deliveries }) => deliveries >= COUNTED)
     return faultOf(`action_${state}`, {
       kind: "action",
       resource: name,
-      text: `it has ${isCapped ? "at least " : ""}${counted(total, `${state} delivery`, `${state} deliveries`)}`,
+      text: `it has ${isCapped ? "at least " : ""}${counted(total, `${state} delivery`, `${state} deliveries`)}${caution}`,
       since: Math.min(...stores.map(({ oldest }) => oldest)),
     })
   })

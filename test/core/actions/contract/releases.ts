@@ -81,6 +81,44 @@ export const releases = (test: Test): void => {
       )
     }))
 
+  test("an event that reaches nobody leaves its key free", (databases) =>
+    Effect.gen(function* () {
+      const { actions } = yield* start(databases, [])
+      const twice = Effect.replicateEffect(actions.emit(Noted, { text: "a" }, { key: "a" }), 2)
+      yield* twice
+      yield* start(databases, [Action.make({ name: "pay", on: Noted, run })])
+      yield* twice
+      assert.strictEqual(yield* actions.count({}), 1)
+    }))
+
+  test("neither a shared action nor another subscriber takes the place of a worker that is down", (databases) =>
+    Effect.gen(function* () {
+      const mail = Action.make({ name: "mail", on: Deposited, run })
+      const { actions, sql } = yield* start(databases, [mail])
+      yield* start(databases, [Action.make({ name: "audit", on: Noted, run })])
+      yield* Effect.scoped(start(databases, [mail, Action.make({ name: "pay", on: Noted, run })]))
+      yield* sql(`update blockwatcher_known_actions set known_until = known_until - 3600000
+        where type in (select type from blockwatcher_known_actions where action = 'process stopped')`)
+      yield* actions.emit(Noted, { text: "a" })
+      assert.strictEqual(yield* actions.count({ state: "parked" }), 1)
+    }))
+
+  test("cancelling possible duplicates spares other codes, and those whose twin has not run", (databases) =>
+    Effect.gen(function* () {
+      const named = (name: string) =>
+        start(databases, [Action.make({ name, on: Noted, run })], { settings: { concurrency: 0 } })
+      const { actions, sql } = yield* Effect.tap(named("pay"), named("payout"))
+      yield* Effect.replicateEffect(actions.emit(Noted, { text: "a" }), 3)
+      yield* sql("update blockwatcher_action_deliveries set state = 'succeeded' where pk in (1, 3)")
+      yield* sql("update blockwatcher_action_deliveries set code = 'crashed' where pk = 4")
+      yield* actions.cancelAll({ states: ["parked"], action: "payout", code: "maybe_duplicate" })
+      const { deliveries } = yield* actions.list({ action: "payout" })
+      assert.deepStrictEqual(
+        deliveries.map(({ state }) => state),
+        ["cancelled", "parked", "parked"],
+      )
+    }))
+
   test("an action gets the retractions of a monitor that it no longer names, but not its matches", (databases) =>
     Effect.gen(function* () {
       yield* Effect.scoped(

@@ -98,6 +98,26 @@ export const overlaps = (newStorage: Effect.Effect<Layer.Layer<Storage, unknown>
     yield* owner.untilCount("succeeded", 1)
   })
 
+  test("an unrelated process does not replace a restarting worker", function* (start) {
+    yield* (yield* start({ ledgers: { credit: ["usdc"] } })).stop
+    const owner = yield* start({ payers: ["mail"] })
+    yield* owner.mine("usdc")
+    assert.strictEqual(yield* owner.actions.count({ state: "waiting" }), 1)
+  })
+
+  for (const [chain, config, parked] of [
+    ["another", { key: "other" }, 0],
+    ["the same", {}, 1],
+  ] as const) {
+    test(`an equal monitor on a network of ${chain} chain parks ${parked}`, function* (start) {
+      const owner = yield* start({ ledgers: { other: ["usdc-2"] }, secondNetwork: config })
+      yield* start({ ledgers: { credit: ["usdc"] } })
+      yield* owner.untilWatching
+      yield* owner.mine("usdc")
+      assert.strictEqual(yield* owner.actions.count({ action: "credit", state: "parked" }), parked)
+    })
+  }
+
   test("a plain stop and start that renames and drops actions leaves nothing for them, nor does its rollback", function* (start) {
     const first = { ledgers: { credit: ["usdc"], show: ["usdc"], fees: ["dai"] }, payers: ["pay"] }
     yield* (yield* start(first)).stop

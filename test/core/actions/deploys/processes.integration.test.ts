@@ -65,12 +65,23 @@ it.live("beside another action on the event, the worker's deliveries are parked 
     assert.lengthOf(found, 1)
     assert.deepInclude(found[0], { cause: "action_parked", code: "action_maybe_duplicate", resource: "pay" })
     for (const verb of ["retry", "cancel"])
-      assert.include(found[0]!.remedy, `\`blockwatcher actions ${verb} --action pay --state parked\``)
+      assert.include(
+        found[0]!.remedy,
+        `\`blockwatcher actions ${verb} --action pay --state parked --code maybe_duplicate\``,
+      )
     assert.deepInclude(yield* web.actions.retryAll({ states: ["parked"] }), { changed: 0, skipped: 3 })
     yield* web.expectBooked({ mail: 3 })
     yield* web.actions.retryAll({ states: ["parked"], action: "pay" })
     yield* web.expectBooked({ mail: 3, pay: 3 })
     assert.isEmpty(yield* web.faults)
+
+    yield* web.withdraw(1)
+    yield* web.sql("update blockwatcher_action_deliveries set code = 'crashed' where state = 'parked'")
+    yield* web.withdraw(1)
+    assert.sameMembers(
+      (yield* web.faults).map(({ code }) => code),
+      [undefined, "action_maybe_duplicate"],
+    )
   }),
 )
 

@@ -16,6 +16,8 @@ export interface Release {
   /** The actions that subscribe to withdrawals. */
   readonly payers?: ReadonlyArray<string>
   readonly confirmations?: DeclaredConfirmations
+  /** The config of a second network, which then has the monitors. */
+  readonly secondNetwork?: object
   readonly prune?: boolean
 }
 
@@ -42,7 +44,7 @@ const book = (action: string, amount: string) => async (context: any) =>
 export const layerOf = (
   storage: Layer.Layer<Storage, unknown>,
   feed: ScriptedFeed,
-  { ledgers = {}, payers = [], prune = false, ...waits }: Release,
+  { ledgers = {}, payers = [], prune = false, secondNetwork, ...waits }: Release,
 ) =>
   Blockwatcher.layer({
     storage,
@@ -62,10 +64,13 @@ export const layerOf = (
     ],
     prune,
     resources: {
-      networks: [{ id: "test", module: "scripted", config: {} }],
+      networks: [
+        { id: "test", module: "scripted", config: {} },
+        ...(secondNetwork ? [{ id: "two", module: "scripted", config: { ...secondNetwork } }] : []),
+      ],
       monitors: Array.from(new Set(Object.values(ledgers).flat()), (id) => ({
         id,
-        network: "test",
+        network: secondNetwork ? "two" : "test",
         selector: { name: id.split("-")[0] },
         sinks: ["actions"],
       })),

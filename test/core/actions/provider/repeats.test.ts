@@ -115,8 +115,20 @@ describe("rejectsRepeats", () => {
   const rejecting = { rejectsRepeats: true }
   const afterAnswer = { refunds: (error: any) => error.response !== null }
 
+  test("if unset, a bulk retry skips a refused repeat until it is dismissed", function* () {
+    const { post, release } = yield* exchange(LOST, REFUSED, PAID)
+    const { actions, withdraw, retry } = yield* release(post(), { refunds: () => false })
+    assert.strictEqual(yield* Effect.andThen(withdraw, retry), "call_refused")
+    const retryAll = actions.retryAll({ states: ["parked"], action: "pay" })
+    assert.deepInclude(yield* retryAll, { changed: 0, skipped: 1 })
+    yield* actions.dismiss(ID)
+    assert.deepInclude(yield* retryAll, { changed: 1 })
+  })
+
   for (const [status, needsNewKey] of [
     [400, false],
+    [403, false],
+    [404, false],
     [409, false],
     [400, true],
     [500, true],
