@@ -90,6 +90,8 @@ it.live("what runs emit reaches a worker that has started meanwhile, with its te
 
 it.live("an emit takes two statements on our tables, as on 0.9.0", () =>
   Effect.gen(function* () {
+    const query = vi.spyOn(Client.prototype, "query")
+    yield* Effect.addFinalizer(() => Effect.sync(() => query.mockRestore()))
     const { actions, orm, databases, client, tx } = yield* startWeb
     yield* Effect.scoped(start(databases, [pay]))
     // The first emit also reads what the new process has declared.
@@ -100,8 +102,6 @@ it.live("an emit takes two statements on our tables, as on 0.9.0", () =>
       () => wait(() => em.rollback()),
     )
     yield* wait(() => tx.query("begin"))
-    const query = vi.spyOn(Client.prototype, "query")
-    yield* Effect.addFinalizer(() => Effect.sync(() => query.mockRestore()))
     // Timers stand still, so that a slow machine does not pass for a full pool.
     vi.useFakeTimers({ toFake: ["setTimeout"] })
     yield* Effect.addFinalizer(() => Effect.sync(() => vi.useRealTimers()))
