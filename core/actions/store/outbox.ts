@@ -14,6 +14,8 @@ export interface NewEvent {
   readonly traceparent: string | null
   /** How many events led to this one, through the actions that emitted them. */
   readonly depth: number
+  /** Set if a lost run may have emitted it before, so that its deliveries are parked. */
+  readonly mayBeRepeat?: boolean
 }
 
 /** Rows per statement. Databases allow a few tens of thousands of parameters. */
@@ -40,7 +42,7 @@ const parkRepeats = async (session: Session, events: ReadonlyArray<NewEvent>): P
   if (ids.length === 0) return
   await session.run(
     `update blockwatcher_action_deliveries set state = 'parked', code = 'restored', reason = ?
-      where event_seq in (select seq from blockwatcher_events where id in ${places(1, ids.length)})`,
+      where code is null and event_seq in (select seq from blockwatcher_events where id in ${places(1, ids.length)})`,
     [REPEAT_REASON, ...ids],
   )
 }
