@@ -49,7 +49,13 @@ interface Change {
   readonly write: typeof startManyAgain
 }
 
-const RETRY: Change = { operation: "retry deliveries", to: "waiting", leaves: isResolvable, write: startManyAgain }
+const RETRY: Change = {
+  operation: "retry deliveries",
+  to: "waiting",
+  // A cancelled duplicate was judged to be done under another name, so only its id retries it.
+  leaves: (row) => isResolvable(row) || (row.state === "cancelled" && row.code === MAYBE_DUPLICATE.code),
+  write: startManyAgain,
+}
 /** A retry of every action's deliveries would run both names of a renamed one. */
 const RETRY_OF_ANY_ACTION: Change = {
   ...RETRY,
@@ -227,7 +233,7 @@ export const makeCommands = (
     if (operation === undefined) {
       return yield* refuse(
         id,
-        `this program's action ${action} declares no operation ${name}, so the result cannot be checked`,
+        `this program's action ${action} declares no operation ${name}, so the result cannot be checked; resolve it at a process that has this action and operation`,
       )
     }
     const read = Schema.decodeUnknownResult(Schema.toCodecJson(operation.output))(result, { errors: "all" })

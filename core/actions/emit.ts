@@ -164,6 +164,7 @@ export const makeEmit = (written: Store, write: EventWriter, runner: Runner): Em
         tenant,
         traceparent: yield* currentTraceparent,
         depth: 0,
+        emitter: yield* Effect.context<never>(),
       }
       const emission = { write, event, now: yield* Clock.currentTimeMillis }
       if (run?.store === written) yield* emitInRun(run, emission)

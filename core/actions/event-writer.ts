@@ -57,15 +57,13 @@ const changedWarning = ({ id, type }: NewEvent): string =>
   `an event "${type}" repeats the key of event ${id} with another payload, and was dropped; ` +
   "if it is a different request, emit it with a key of its own"
 
+const warn = (event: NewEvent, text: (event: NewEvent) => string): void =>
+  void Effect.runForkWith(event.emitter)(Effect.logWarning(text(event)))
+
 /** Writes the events that repeat no key in the transaction of a session, each with its deliveries. */
 export type EventWriter = (session: Session, events: ReadonlyArray<NewEvent>, now: number) => Promise<void>
 
-export const makeEventWriter = Effect.fnUntraced(function* (
-  store: Store,
-  registry: Registry,
-  directory: Directory,
-): Effect.fn.Return<EventWriter> {
-  const run = Effect.runForkWith(yield* Effect.context<never>())
+export const makeEventWriter = (store: Store, registry: Registry, directory: Directory): EventWriter => {
   const readRouting = makeReadRouting(store, directory)
   const unheardTypes = new Set<string>()
 
@@ -80,10 +78,10 @@ export const makeEventWriter = Effect.fnUntraced(function* (
     const identified = events.map((event) => (isHeard(event) ? event : asUnheard(event)))
     const { firsts, repeats } = await takeKeys(session, identified, now)
     await writeEvents(session, firsts, recipients, now)
-    for (const event of await findChanged(session, repeats)) run(Effect.logWarning(changedWarning(event)))
+    for (const event of await findChanged(session, repeats)) warn(event, changedWarning)
     for (const event of events.filter((one) => !isHeard(one))) {
-      if (event.isKeyed || !unheardTypes.has(event.type)) run(Effect.logWarning(unheardWarning(event)))
+      if (event.isKeyed || !unheardTypes.has(event.type)) warn(event, unheardWarning)
       unheardTypes.add(event.type)
     }
   }
-})
+}

@@ -75,6 +75,7 @@ const emitter =
         tenant,
         traceparent: yield* currentTraceparent,
         depth: claimed.depth + 1,
+        emitter: yield* Effect.context<never>(),
       })
     })
 

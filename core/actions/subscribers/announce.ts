@@ -10,11 +10,13 @@ import { startFailed } from "../store/failure.ts"
 import { markKnown } from "../store/known-actions.ts"
 import { RUNTIME } from "../store/name.ts"
 import { NO_ENTITIES } from "../store/no-entities.ts"
+import { parkMissed } from "../store/outbox.ts"
 import { sessionsOf } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
 import { makeTransactions, type Transactions } from "../store/transactions.ts"
 import { type Announcement, type Declaration, isObsolete, replacedBy } from "./announcement.ts"
 import { Directory } from "./directory.ts"
+import { returningSubscribers } from "./routing.ts"
 
 const OPERATION = "announce actions"
 
@@ -52,13 +54,16 @@ const readOthers = Effect.fnUntraced(function* (store: Transactions, directory: 
 /** Announces a starting process, in place of those that it replaces. */
 export const announceStart = Effect.fnUntraced(function* (store: Transactions, directory: Directory) {
   const { own } = directory
-  const replaced = replacedBy(own, yield* readOthers(store, directory), own.startedAt)
+  const others = yield* readOthers(store, directory)
+  const replaced = replacedBy(own, others, own.startedAt)
   const until = yield* nextExpiry(own)
   yield* store.write(OPERATION, async (session) => {
     await writeAnnouncement(session, own, until)
     // A fixed order avoids deadlocks.
     for (const holder of replaced.map((one) => one.holder).toSorted()) await markProcess(session, holder, "replaced")
   })
+  for (const one of returningSubscribers(own, others))
+    yield* store.write(OPERATION, (session) => parkMissed(session, one, one.since))
 }, Effect.mapError(startFailed))
 
 /** Marks this process as stopped. It bypasses the store's writer, for which a stop would wait without a limit. */

@@ -6,6 +6,7 @@ import {
   type Announcement,
   type Declaration,
   isCurrent,
+  renewalDue,
   withoutTakenOver,
 } from "./announcement.ts"
 
@@ -56,6 +57,25 @@ export const makeRouting = (own: Declaration, all: ReadonlyArray<Announcement>, 
     },
     monitors: () => [...new Set([own, ...others].flatMap(({ actions }) => actions.flatMap(monitorsOf)))],
   }
+}
+
+/** How long before a renewal is due its process may have stopped, in ms, with a minute for the hosts' clocks. */
+const RENEWAL_MARGIN_MS = 90_000
+
+/**
+ * The subscribers of emitted events that return after they were replaced, each with the time from which it may have missed
+ * some. If a process that took their place still runs, that was no rename.
+ */
+export const returningSubscribers = (own: Declaration, others: ReadonlyArray<Announcement>) => {
+  const running = others.filter(({ state }) => state === "running")
+  const emitted = [...new Set(own.actions.flatMap(({ types }) => types))].filter((type) => monitorOfType(type) === null)
+  return subscribersIn(own, emitted).flatMap((subscriber) => {
+    const hasIt = (one: Declaration) => has(subscribersIn(one, [subscriber.type]), subscriber)
+    const replaced = others.filter((one) => one.state === "replaced" && hasIt(one))
+    const hasRival = running.some((one) => !hasIt(one) && subscribersIn(one, [subscriber.type]).length > 0)
+    const ends = replaced.map((one) => Math.max(one.startedAt, renewalDue(one) - RENEWAL_MARGIN_MS))
+    return hasRival && ends.length > 0 ? { ...subscriber, since: Math.max(...ends) } : []
+  })
 }
 
 const monitorsOf = ({ types }: AnnouncedAction) => types.flatMap((type) => monitorOfType(type) ?? [])

@@ -59,7 +59,7 @@ export const releases = (test: Test): void => {
       yield* Effect.scoped(Effect.andThen(named("pay"), Scope.provide(named("payout"), yield* Effect.scope)))
       assert.deepStrictEqual(yield* emit, ["payout waiting", "pay parked"])
       yield* actions.cancelAll({ states: ["parked"], action: "pay" })
-      assert.deepInclude(yield* actions.retryAll({ states: ["cancelled"] }), { changed: 0, skipped: 1 })
+      assert.deepInclude(yield* actions.retryAll({ states: ["cancelled"], action: "pay" }), { changed: 0, skipped: 1 })
       yield* expireStopped
       assert.deepStrictEqual(yield* emit, ["payout waiting"])
     }))
@@ -79,6 +79,17 @@ export const releases = (test: Test): void => {
         "only the running processes are announced",
         Effect.map(left, ({ length }) => length === 2),
       )
+    }))
+
+  test("a worker that was taken for renamed finds what it has missed parked", (databases) =>
+    Effect.gen(function* () {
+      const named = (name: string) => start(databases, [Action.make({ name, on: Noted, run })])
+      yield* Effect.scoped(named("pay"))
+      const { actions } = yield* named("audit")
+      yield* actions.emit(Noted, { text: "a" })
+      assert.strictEqual(yield* actions.count({}), 1)
+      yield* named("pay")
+      assert.strictEqual(yield* actions.count({ action: "pay", state: "parked" }), 1)
     }))
 
   test("an event that reaches nobody leaves its key free", (databases) =>
