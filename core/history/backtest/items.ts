@@ -73,6 +73,7 @@ export interface BacktestOptions {
   /**
    * Which members of lists count, in place of today's: those at each block, or all that a list ever had. A change with
    * `afterHead` keeps its boundary in both cases. A monitor with a gate always uses today's members.
+   * These are the members on the network's fork, so the range also counts as skipped if the node lags or serves another.
    */
   readonly lists?: "then" | "ever"
   /** Reads as a recheck does, which on an EVM chain compares the logs with the receipts. */

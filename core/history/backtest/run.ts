@@ -20,6 +20,7 @@ import type { StorageError } from "../../storage/error.ts"
 import { Storage } from "../../storage/storage.ts"
 import { EventHashes } from "./hashes.ts"
 import type { BacktestItem, BacktestProgress, BacktestSkipped, SavedTest } from "./items.ts"
+import { onNetworkFork } from "./network-fork.ts"
 import { type BacktestRange, blockOrNull, type ResolvedRange, resolveRange } from "./range.ts"
 import { scanAll } from "./scan.ts"
 import { openScratch, type TestedMonitor } from "./scratch.ts"
@@ -43,6 +44,8 @@ export interface Backtest {
   readonly range: BacktestRange
   /** Whether to read as thoroughly as a recheck. */
   readonly thorough?: boolean
+  /** Whether it must read the fork that the network has read, and at least as far. */
+  readonly followsNetwork?: boolean
   /** The first primary of an earlier backtest that this one continues. */
   readonly since?: number
   /** The recorders that make tests, by monitor id. */
@@ -82,7 +85,8 @@ const run = Effect.fnUntraced(function* (
   const source = yield* backtest.source
   const row = yield* (yield* Storage).pipeline(network.id)
   const lastRead = row?.minted == null ? null : nextOf(row.minted) - 1
-  const { problem, ...range } = yield* resolveRange(source, backtest.range, lastRead, plugin?.sinceMargin)
+  const checked = backtest.followsNetwork ? yield* onNetworkFork(source, network.id) : { source, doubt: null }
+  const { problem, ...range } = yield* resolveRange(checked.source, backtest.range, lastRead, plugin?.sinceMargin)
   const { from, to } = range
   const byId = new Map(monitors.map(({ definition }) => [definition.id, definition]))
   const compiled = monitors.map(({ active }) => active.compiled)
@@ -94,6 +98,7 @@ const run = Effect.fnUntraced(function* (
   const failed = new Map<string, string>()
   const caveats = new Map<string, string>()
   const unread: Array<Omit<BacktestSkipped, "_tag" | "scanned">> = []
+  if (checked.doubt !== null) unread.push({ monitor: null, from, to, count: to - from + 1, reason: checked.doubt })
 
   const onFailure: NetworkMonitors["Service"]["onPredicateFailure"] = (monitor, text, failure) => {
     if (failure === undefined) return

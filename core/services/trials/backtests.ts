@@ -99,6 +99,7 @@ export const makeBacktests = Effect.fnUntraced(function* () {
         messages,
         range,
         thorough,
+        followsNetwork: lists !== undefined,
         ...(recorders && { recorders }),
       })
     }).pipe(Stream.unwrap, Stream.provideContext(context))

@@ -5,6 +5,7 @@ import { noLogs, shortTransactionIndex } from "../../../../server/devnet/simulat
 import { internalErrors, nullResults } from "../../../../server/devnet/simulated/faults/transport.ts"
 import { casesOf, choices } from "../../../support/seed.ts"
 import { type Exchange, makeExchange } from "./exchange.ts"
+import { HARMS } from "./harms.ts"
 import { reconcile } from "./operator.ts"
 
 const TROUBLES = {
@@ -24,7 +25,7 @@ const TROUBLES = {
 const CASES = Object.entries(TROUBLES).flatMap(([name, begin]) => [1, 3].map((count) => ({ name, begin, count })))
 
 describe("no standing payment is reverted if", () => {
-  for (const one of casesOf(CASES.slice(0, 1), CASES.slice(1))) {
+  for (const one of casesOf(CASES.slice(3, 4), CASES.toSpliced(3, 1))) {
     it.live(`the first of ${one.count} nodes ${one.name}`, () =>
       Effect.gen(function* () {
         const exchange = yield* makeExchange(choices(CASES.indexOf(one)), one.count)
@@ -56,6 +57,25 @@ describe("no standing payment is reverted if", () => {
           { calls: [], accused: [] },
         )
         yield* exchange.assertRight
+      }),
+    )
+  }
+})
+
+describe("a ledger that lacks a payment is not clean if", () => {
+  const hiding = CASES.filter(({ begin }) => begin === TROUBLES.lags || begin === TROUBLES["serves another fork"])
+  for (const one of casesOf(hiding.slice(-1), hiding.slice(0, -1))) {
+    it.live(`the first of ${one.count} nodes ${one.name}`, () =>
+      Effect.gen(function* () {
+        const exchange = yield* makeExchange(choices(CASES.indexOf(one)), one.count)
+        exchange.chain.mine(10)
+        yield* HARMS["a cancelled delivery"].plant(exchange, exchange.paymentTo())
+        exchange.chain.mine(10)
+        yield* exchange.settled
+        yield* exchange.server.resources.pauseNetwork("eth")
+        one.begin(exchange)
+        const report = yield* Effect.orElseSucceed(reconcile(exchange), () => ({ clean: false }))
+        assert.isFalse(report.clean, JSON.stringify(report))
       }),
     )
   }
