@@ -96,6 +96,7 @@ export interface StuckAction {
   readonly name: string
   readonly cause:
     | "action_blocks_skipped"
+    | "action_matches_missed"
     | "action_failing"
     | "action_maybe_duplicate"
     | "action_missing"

@@ -380,6 +380,22 @@ const CASES: Record<WithCommand, ReturnType<typeof remedyAfter>> = {
       }
     }),
   action_blocks_skipped: () => recoverFromLostRuntime,
+  action_matches_missed: (code) =>
+    Effect.gen(function* () {
+      const { deploy, pay } = yield* makeEvmService
+      const on = monitorsOf(true)
+      yield* (yield* deploy({ on })).close
+      const owner = yield* deploy({ on, withoutCredit: true })
+      pay([2])
+      yield* owner.settle
+      const { runtime, url, assertMends } = yield* deploy({ on })
+      const faults = Effect.map(faultsIn(runtime), (all) => all.filter((fault) => fault.code === code))
+      const [compare, dismiss] = commandsIn((yield* faults)[0]!.remedy)
+      assert.include((yield* runPrinted(url, `${compare} --grace 0`)).output, "actions repair credit")
+      yield* assertMends("action", ["missing not_applied 2"], [1, 2])
+      yield* runPrinted(url, dismiss!)
+      assert.isEmpty(yield* faults)
+    }),
   action_writes_lost: (code) =>
     Effect.gen(function* () {
       const { deploy, copy, pay } = yield* makeEvmService

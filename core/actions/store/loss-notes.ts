@@ -32,7 +32,12 @@ export interface SkippedNote {
   readonly to: number
 }
 
-export type LossNote = AppliedNote | SkippedNote
+/** Blocks whose matches were stored while no process had the action. The runtime's own database keeps this note. */
+export interface MissedNote extends Omit<SkippedNote, "kind"> {
+  readonly kind: "missed"
+}
+
+export type LossNote = AppliedNote | SkippedNote | MissedNote
 
 const PREFIX = "lost runtime "
 

@@ -10,12 +10,12 @@ import { startFailed } from "../store/failure.ts"
 import { markKnown } from "../store/known-actions.ts"
 import { RUNTIME } from "../store/name.ts"
 import { NO_ENTITIES } from "../store/no-entities.ts"
-import { parkMissed } from "../store/outbox.ts"
 import { sessionsOf } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
 import { makeTransactions, type Transactions } from "../store/transactions.ts"
 import { type Announcement, type Declaration, isObsolete, replacedBy } from "./announcement.ts"
 import { Directory } from "./directory.ts"
+import { recordMissed } from "./missed.ts"
 import { returningSubscribers } from "./routing.ts"
 
 const OPERATION = "announce actions"
@@ -52,7 +52,10 @@ const readOthers = Effect.fnUntraced(function* (store: Transactions, directory: 
 })
 
 /** Announces a starting process, in place of those that it replaces. */
-export const announceStart = Effect.fnUntraced(function* (store: Transactions, directory: Directory) {
+export const announceStart = Effect.fnUntraced(function* (
+  store: Transactions & Pick<Store, "name">,
+  directory: Directory,
+) {
   const { own } = directory
   const others = yield* readOthers(store, directory)
   const replaced = replacedBy(own, others, own.startedAt)
@@ -63,7 +66,7 @@ export const announceStart = Effect.fnUntraced(function* (store: Transactions, d
     for (const holder of replaced.map((one) => one.holder).toSorted()) await markProcess(session, holder, "replaced")
   })
   for (const one of returningSubscribers(own, others))
-    yield* store.write(OPERATION, (session) => parkMissed(session, one, one.since))
+    yield* store.write(OPERATION, (session) => recordMissed(session, store.name, one, one.since))
 }, Effect.mapError(startFailed))
 
 /** Marks this process as stopped. It bypasses the store's writer, for which a stop would wait without a limit. */
@@ -83,7 +86,7 @@ export const announceEarly = Effect.fnUntraced(function* (directory: Directory) 
   yield* Effect.scoped(
     Effect.gen(function* () {
       const sessions = sessionsOf(yield* open(NO_ENTITIES), database, { hasDurableSessions: true })
-      yield* announceStart(yield* makeTransactions(RUNTIME, database, sessions), directory)
+      yield* announceStart({ name: RUNTIME, ...(yield* makeTransactions(RUNTIME, database, sessions)) }, directory)
     }),
   )
   const endFailedStart = Effect.flatMap(open(NO_ENTITIES), (orm) => announceStop({ orm, database }, directory.own))

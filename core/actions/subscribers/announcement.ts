@@ -26,7 +26,7 @@ export interface Announcement extends Declaration {
   readonly state: "running" | "stopped" | "replaced"
 }
 
-/** How long an expired announcement that nothing has taken over is kept, for a worker that is down: a week. */
+/** How long an expired announcement is kept, for a worker that is down: a week. */
 const KEPT_MS = 7 * 86_400_000
 
 /** When the process was to renew its announcement, in ms since 1970. */
@@ -59,6 +59,10 @@ const traitsOf = ({ actions }: Declaration) =>
     actions.flatMap(({ name, types }) => [name, ...types.flatMap((type) => [`on ${type}`, `${name} on ${type}`])]),
   )
 
+/** Whether two processes share an action or a type. */
+export const resembles = (one: Declaration, other: Declaration): boolean =>
+  !traitsOf(one).isDisjointFrom(traitsOf(other))
+
 /** In how many names, types and subscriptions two processes differ. */
 const distance = (one: Declaration, other: Declaration): number =>
   traitsOf(one).symmetricDifference(traitsOf(other)).size
@@ -75,7 +79,7 @@ export const replacedBy = (own: Declaration, others: ReadonlyArray<Announcement>
     .filter(
       (one) => isCurrent(one, now) || (one.state === "stopped" && withoutTakenOver(one, others).actions.length > 0),
     )
-    .filter((one) => !traitsOf(one).isDisjointFrom(traitsOf(own)))
+    .filter((one) => resembles(one, own))
   const least = Math.min(...candidates.map((one) => distance(own, one)))
   const nearest = candidates.filter((one) => distance(own, one) === least)
   const isOneRelease = nearest.every((one) => distance(one, nearest[0]!) === 0)
@@ -85,5 +89,4 @@ export const replacedBy = (own: Declaration, others: ReadonlyArray<Announcement>
 /** Whether an announcement can be deleted, because it is too old or a running process says the same. */
 export const isObsolete = (one: Announcement, running: Declaration, now: number): boolean =>
   one.state !== "running" &&
-  (one.until + (one.state === "replaced" ? 0 : KEPT_MS) <= now ||
-    JSON.stringify(one.actions) === JSON.stringify(running.actions))
+  (one.until + KEPT_MS <= now || JSON.stringify(one.actions) === JSON.stringify(running.actions))

@@ -7,6 +7,7 @@ import {
   type Declaration,
   isCurrent,
   renewalDue,
+  resembles,
   withoutTakenOver,
 } from "./announcement.ts"
 
@@ -63,18 +64,17 @@ export const makeRouting = (own: Declaration, all: ReadonlyArray<Announcement>, 
 const RENEWAL_MARGIN_MS = 90_000
 
 /**
- * The subscribers of emitted events that return after they were replaced, each with the time from which it may have missed
- * some. If a process that took their place still runs, that was no rename.
+ * The subscribers that return after they were replaced or had expired, each with the time from which it may have missed
+ * events. A process that took their place must still run, or this is only the rollback of a rename.
  */
 export const returningSubscribers = (own: Declaration, others: ReadonlyArray<Announcement>) => {
   const running = others.filter(({ state }) => state === "running")
-  const emitted = [...new Set(own.actions.flatMap(({ types }) => types))].filter((type) => monitorOfType(type) === null)
-  return subscribersIn(own, emitted).flatMap((subscriber) => {
-    const hasIt = (one: Declaration) => has(subscribersIn(one, [subscriber.type]), subscriber)
-    const replaced = others.filter((one) => one.state === "replaced" && hasIt(one))
-    const hasRival = running.some((one) => !hasIt(one) && subscribersIn(one, [subscriber.type]).length > 0)
-    const ends = replaced.map((one) => Math.max(one.startedAt, renewalDue(one) - RENEWAL_MARGIN_MS))
-    return hasRival && ends.length > 0 ? { ...subscriber, since: Math.max(...ends) } : []
+  return subscribersIn(own, [...new Set(own.actions.flatMap(({ types }) => types))]).flatMap((subscriber) => {
+    const former = others.filter((one) => has(subscribersIn(one, [subscriber.type]), subscriber))
+    const hasRival = former.some((one) => running.some((other) => resembles(one, other)))
+    if (!hasRival || former.some((one) => isCurrent(one, own.startedAt))) return []
+    const ends = former.map((one) => Math.max(one.startedAt, renewalDue(one) - RENEWAL_MARGIN_MS))
+    return { ...subscriber, since: Math.max(...ends) }
   })
 }
 

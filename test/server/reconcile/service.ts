@@ -63,6 +63,7 @@ export const brief = ({ findings }: Report) => findings.map(({ kind, cause, amou
 export interface Deployment {
   readonly on: ReadonlyArray<TypedMonitor>
   readonly name?: string
+  readonly withoutCredit?: boolean
   readonly database?: string
   readonly config?: object
   readonly confirmations?: number
@@ -84,6 +85,7 @@ export const makeService = Effect.fnUntraced(function* (
   const start = Effect.fnUntraced(function* ({
     on,
     name = "credit",
+    withoutCredit,
     database = "runtime",
     config,
     confirmations,
@@ -133,7 +135,7 @@ export const makeService = Effect.fnUntraced(function* (
     })
     const { runtime, resources, storage } = yield* startProcess(`${folder}/${database}.db`, {
       plugins: [evmRpc, bitcoinRpc, solanaRpc],
-      actions: [credit, notify],
+      actions: withoutCredit ? [notify] : [credit, notify],
       eventStore: EventStore.layer(orm).pipe(Layer.orDie),
       prune: true,
       ...(journalDepth !== undefined && { settings: { journalDepth } }),

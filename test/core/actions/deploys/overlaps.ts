@@ -98,6 +98,19 @@ export const overlaps = (newStorage: Effect.Effect<Layer.Layer<Storage, unknown>
     yield* owner.untilCount("succeeded", 1)
   })
 
+  test("a split by a stop and start names the blocks that the later process has missed", function* (start) {
+    const worker = { ledgers: { credit: ["usdc"] }, confirmations: 2 }
+    const whole = yield* start({ ...worker, payers: ["mail"] })
+    yield* Effect.andThen(whole.mine("usdc"), whole.stop)
+    const web = yield* start({ payers: ["mail"] })
+    yield* Effect.andThen(web.mine("usdc"), web.mine("usdc"))
+    yield* (yield* start(worker)).stop
+    const { actions, faults } = yield* start(worker)
+    assert.include((yield* faults)[0]?.remedy ?? "", "--action credit --from 2 --to 3`")
+    yield* actions.dismiss("credit")
+    assert.isEmpty(yield* faults)
+  })
+
   test("an unrelated process does not replace a restarting worker", function* (start) {
     yield* (yield* start({ ledgers: { credit: ["usdc"] } })).stop
     const owner = yield* start({ payers: ["mail"] })
