@@ -74,7 +74,7 @@ export interface Rereading<Selector> {
 }
 
 /** @internal What one node has on its canonical chain. */
-interface NodeAnswer {
+export interface NodeAnswer {
   /** The hash at the block's height, or null if the node has not reached that. */
   readonly hash: string | null
   /** Whether it has the block `end`. */
