@@ -13,7 +13,7 @@ import {
   parseId,
   type Part,
   type Queries,
-  viewOf,
+  type ReadAnnounced,
 } from "./queries.ts"
 import type { Registry } from "./registry.ts"
 import { shownId } from "./runner/job.ts"
@@ -166,8 +166,9 @@ export const makeCommands = (
   registry: Registry,
   changes: PubSub.PubSub<DeliveryChange>,
   wake: Effect.Effect<void>,
+  announced: ReadAnnounced,
 ): Commands => {
-  const { find, parts, ...queries } = makeQueries(stores, written, registry)
+  const { viewsOf, find, parts, ...queries } = makeQueries(stores, written, registry, announced)
   const { get } = queries
 
   /** Changes a delivery and publishes the change. Returns the new view, or null if its state was not in `from`. */
@@ -183,11 +184,10 @@ export const makeCommands = (
       (await change(session, row.pk, from, now)) ? readDelivery(session, row.pk) : null,
     )
     if (decided === null) return null
-    const view = viewOf(store.name, decided)
-    const { id, action, event, state, code } = view
-    yield* PubSub.publish(changes, { id, store: store.name, action, event, state, code })
+    const { pk, action, event, state, code } = decided
+    yield* PubSub.publish(changes, { id: shownId(store.name, pk), store: store.name, action, event, state, code })
     yield* wake
-    return view
+    return (yield* viewsOf(store, [decided]))[0]!
   })
 
   const retry = Effect.fn("Actions.retry")(function* (id: string) {

@@ -1,8 +1,12 @@
-import type { SchemaIssue } from "effect"
+import type { SchemaAST, SchemaIssue } from "effect"
 import type { Problem } from "../model/problem.ts"
 import { expected } from "../plugin/config/decode-expected.ts"
 
-/** Lists a payload's problems by field and rule. Values are omitted, because they may be sensitive. */
+/** Whether a key of an object comes from the data and not from its schema, as in a record by e-mail address. */
+const isKeyOfRecord = (ast: SchemaAST.AST, key: PropertyKey | undefined): boolean =>
+  ast._tag === "Objects" && !ast.propertySignatures.some(({ name }) => name === key)
+
+/** Lists a payload's problems by field and rule. Values and the keys of records are omitted, because they may be sensitive. */
 export const payloadProblems = (issue: SchemaIssue.Issue, path: ReadonlyArray<string> = []): ReadonlyArray<Problem> => {
   switch (issue._tag) {
     case "Pointer":
@@ -10,7 +14,11 @@ export const payloadProblems = (issue: SchemaIssue.Issue, path: ReadonlyArray<st
     case "Encoding":
       return payloadProblems(issue.issue, path)
     case "Composite":
-      return issue.issues.flatMap((inner) => payloadProblems(inner, path))
+      return issue.issues.flatMap((inner) =>
+        inner._tag === "Pointer" && isKeyOfRecord(issue.ast, inner.path[0])
+          ? payloadProblems(inner.issue, [...path, "*"])
+          : payloadProblems(inner, path),
+      )
     case "Filter":
       return [at(path, `must be ${ruleOf(issue.filter.annotations) ?? "what a check of its schema accepts"}`)]
     case "AnyOf":

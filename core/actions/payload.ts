@@ -1,4 +1,5 @@
 import { Result, Schema } from "effect"
+import type { Json } from "../model/fields.ts"
 import { problemsText, under } from "../model/problem.ts"
 import { ENCODING } from "../storage/events.ts"
 import type { Subscription } from "./action.ts"
@@ -58,15 +59,16 @@ export const readerOf = (subscription: Subscription): Reader => {
     if (subscription.kind === "event" && stored.version > version) {
       return unreadable(`it is of version ${stored.version}; this program's type is of version ${version}`)
     }
-    const json = parse(stored.text)
-    if (Result.isFailure(json)) return unreadable("it is not JSON")
-    // A match is stored as it is sent, with the event in one field.
-    const value = subscription.kind === "match" ? (json.success as { readonly event?: unknown }).event : json.success
+    const value = jsonOf(stored.text, subscription.kind)
+    if (value === undefined) return unreadable("it is not JSON")
     return Result.mapError(decode(value), (reason) => ({ reason, reader: version }))
   }
 }
 
-const parse = (text: string | null): Result.Result<unknown, null> => {
-  if (text === null) return Result.fail(null)
-  return Result.try({ try: () => JSON.parse(text) as unknown, catch: () => null })
+/** The JSON of a stored payload, or undefined if it is none. A match is stored as it is sent, with the event in one field. */
+export const jsonOf = (text: string | null, kind: Subscription["kind"]): Json | undefined => {
+  if (text === null) return undefined
+  return Result.getOrUndefined(
+    Result.try(() => (kind === "match" ? (JSON.parse(text).event ?? null) : JSON.parse(text))),
+  )
 }

@@ -1,14 +1,15 @@
 import { Effect, type Stream } from "effect"
-import { isCancellable, isResolvable, isRetryable } from "./decisions.ts"
+import { makeViewsOf, type ViewsOf } from "./delivery-view.ts"
 import { ActionNotFound, DeliveryNotFound, InvalidCursor } from "./error.ts"
 import { type HeldMatch, heldMatches } from "./held.ts"
 import { callKey, deliveryKey } from "./keys.ts"
+import { cursorsOf, idsIn, interleave } from "./newest-first.ts"
 import { type Registry, typeOf } from "./registry.ts"
-import { shownId } from "./runner/job.ts"
 import { readCalls, type RecordedCall } from "./store/calls.ts"
 import type { StoreFailed } from "./store/error.ts"
 import type { Store } from "./store/store.ts"
 import {
+  ABOVE_ALL,
   countDeliveries,
   type DeliveryCount,
   type DeliveryFilter,
@@ -21,6 +22,7 @@ import {
   readDelivery,
 } from "./store/views.ts"
 import { findStuck } from "./stuck.ts"
+import type { AnnouncedAction } from "./subscribers/announcement.ts"
 import type {
   ActionView,
   CallView,
@@ -28,6 +30,7 @@ import type {
   DeliveriesRequest,
   DeliveryPage,
   DeliveryView,
+  KnownAction,
   StuckAction,
 } from "./views.ts"
 
@@ -57,6 +60,8 @@ export interface Queries {
   ) => Effect.Effect<ReadonlyMap<string, ReadonlyArray<CallView>>, StoreFailed>
   /** The actions with their delivery counts in these states, with the same cap as `count`. */
   readonly overview: (states?: ReadonlyArray<DeliveryState>) => Effect.Effect<ReadonlyArray<ActionView>, StoreFailed>
+  /** The actions of all processes, and those that only have deliveries, each with its event types. */
+  readonly known: Effect.Effect<ReadonlyArray<KnownAction>, StoreFailed>
   /** The actions that need an operator, for example because they keep failing. */
   readonly stuck: Effect.Effect<ReadonlyArray<StuckAction>, StoreFailed>
   /** The matches that an action has applied and not reverted, and then those under names that it may have had before. */
@@ -76,25 +81,20 @@ export interface Part {
   readonly afterPk: number
 }
 
-/** The read operations for operators, with the further lookups that the commands need. */
-export interface InternalQueries extends Queries {
-  readonly find: (id: string) => Effect.Effect<LocatedDelivery, DeliveryNotFound | StoreFailed>
-  readonly parts: (
-    request: Omit<DeliveriesFilter, "state"> & {
-      readonly states?: ReadonlyArray<DeliveryState>
-      readonly after?: string | null
-    },
-  ) => Effect.Effect<ReadonlyArray<Part>, ListError>
+interface PartsRequest extends Omit<DeliveriesFilter, "state"> {
+  readonly states?: ReadonlyArray<DeliveryState>
+  readonly after?: string | null
 }
 
-export const viewOf = (store: string, { pk, ...row }: DeliveryRow): DeliveryView => ({
-  id: shownId(store, pk),
-  store,
-  ...row,
-  retryable: isRetryable(row),
-  resolvable: isResolvable(row),
-  cancellable: isCancellable(row),
-})
+/** The read operations for operators, with the further lookups that the commands need. */
+export interface InternalQueries extends Queries {
+  readonly viewsOf: ViewsOf
+  readonly find: (id: string) => Effect.Effect<LocatedDelivery, DeliveryNotFound | StoreFailed>
+  readonly parts: (request: PartsRequest) => Effect.Effect<ReadonlyArray<Part>, ListError>
+}
+
+/** Reads the actions of other processes. */
+export type ReadAnnounced = Effect.Effect<ReadonlyArray<AnnouncedAction>, StoreFailed>
 
 export const parseId = (id: string): { readonly store: string; readonly pk: number } | null => {
   const [, store, pk] = /^(.+):(\d{1,15})$/.exec(id) ?? []
@@ -113,7 +113,14 @@ const countsOf = (of: ReadonlyArray<Store>, states: ReadonlyArray<DeliveryState>
   )
 
 /** Makes the queries over these stores. `written` is the one that actions write to, which holds the recorded calls. */
-export const makeQueries = (stores: ReadonlyArray<Store>, written: Store, registry: Registry): InternalQueries => {
+export const makeQueries = (
+  stores: ReadonlyArray<Store>,
+  written: Store,
+  registry: Registry,
+  announced: ReadAnnounced = Effect.succeed([]),
+): InternalQueries => {
+  const viewsOf = makeViewsOf(written, registry)
+
   const find = Effect.fnUntraced(function* (id: string) {
     const place = parseId(id)
     const store = stores.find(({ name }) => name === place?.store)
@@ -128,6 +135,28 @@ export const makeQueries = (stores: ReadonlyArray<Store>, written: Store, regist
     Effect.forEach(stores, (store) => store.read("read actions", readActions)),
     (kept) => [...new Set([...registry.actions.keys(), ...kept.flat().toSorted()])],
   )
+
+  const namesWith = (others: ReadonlyArray<AnnouncedAction>) =>
+    Effect.map(actionNames, (names) => [...new Set([...names, ...others.map(({ name }) => name).toSorted()])])
+
+  const typesDeliveredTo = Effect.fnUntraced(function* (action: string) {
+    const rows = yield* Effect.forEach(stores, (store) =>
+      store.read("list deliveries", (session) =>
+        readDeliveries(session, { actions: [action] }, ABOVE_ALL, LIMIT.usual, "newest"),
+      ),
+    )
+    return rows.flat().map(({ type }) => type)
+  })
+
+  const describe = Effect.fnUntraced(function* (name: string, others: ReadonlyArray<AnnouncedAction>) {
+    const releases = others.filter((one) => one.name === name)
+    const subscribed = [
+      ...(registry.actions.get(name)?.on.map(typeOf) ?? []),
+      ...releases.flatMap(({ types }) => types),
+    ]
+    const eventTypes = new Set(subscribed.length > 0 ? subscribed : yield* typesDeliveredTo(name))
+    return { name, elsewhere: releases.length > 0, eventTypes: [...eventTypes].toSorted() }
+  })
 
   const parts: InternalQueries["parts"] = Effect.fnUntraced(function* ({
     states,
@@ -160,38 +189,64 @@ export const makeQueries = (stores: ReadonlyArray<Store>, written: Store, regist
   ): Effect.fn.Return<ReadonlyArray<string> | undefined, ActionNotFound | StoreFailed> {
     if (action === undefined) return states === undefined ? undefined : yield* actionNames
     if (registry.actions.has(action)) return [action]
-    const known = yield* actionNames
+    const known = yield* Effect.flatMap(announced, namesWith)
     if (known.includes(action)) return [action]
     return yield* new ActionNotFound({ what: "action", name: action, known })
+  })
+
+  const readOldest = Effect.fnUntraced(function* (request: PartsRequest, size: number) {
+    const found: Array<DeliveryView> = []
+    for (const { store, filter, afterPk } of yield* parts(request)) {
+      const rows = yield* store.read("list deliveries", (session) =>
+        readDeliveries(session, filter, afterPk, size - found.length),
+      )
+      found.push(...(yield* viewsOf(store, rows)))
+      if (found.length >= size) break
+    }
+    return found
+  })
+
+  const readNewest = Effect.fnUntraced(function* ({ after = null, ...request }: PartsRequest, size: number) {
+    const among = yield* parts(request)
+    const places = idsIn(after).map(parseId)
+    if (!places.every((place) => among.some(({ store }) => store.name === place?.store)))
+      return yield* new InvalidCursor({ after: after! })
+    const pages = yield* Effect.forEach(among, ({ store, filter }) => {
+      const below = places.find((place) => place?.store === store.name)?.pk ?? ABOVE_ALL
+      return store
+        .read("list deliveries", (session) => readDeliveries(session, filter, below, size, "newest"))
+        .pipe(Effect.flatMap((rows) => viewsOf(store, rows)))
+    })
+    return interleave(pages)
   })
 
   const list = Effect.fn("Actions.list")(function* ({
     state,
     limit = LIMIT.usual,
-    ...request
+    newestFirst = false,
+    ...rest
   }: DeliveriesRequest = {}) {
     const most = Math.min(Math.max(limit, 1), LIMIT.most)
-    const found: Array<DeliveryView> = []
+    const request = { ...rest, ...(state === undefined ? {} : { states: [state] }) }
     // Read one extra row to see whether there is a next page.
-    for (const { store, filter, afterPk } of yield* parts({
-      ...request,
-      ...(state === undefined ? {} : { states: [state] }),
-    })) {
-      const rows = yield* store.read("list deliveries", (session) =>
-        readDeliveries(session, filter, afterPk, most + 1 - found.length),
-      )
-      found.push(...rows.map((row) => viewOf(store.name, row)))
-      if (found.length > most) break
-    }
+    const found = yield* (newestFirst ? readNewest : readOldest)(request, most + 1)
     const deliveries = found.slice(0, most)
-    return { deliveries, next: found.length > most ? deliveries.at(-1)!.id : null }
+    return { deliveries, next: found.length > most ? cursorsOf({ ...rest, newestFirst }, deliveries).at(-1)! : null }
   })
 
   return {
+    viewsOf,
     find,
     parts,
     list,
-    get: (id) => Effect.map(find(id), ({ store, row }) => viewOf(store.name, row)),
+    get: Effect.fnUntraced(function* (id) {
+      const { store, row } = yield* find(id)
+      return (yield* viewsOf(store, [row]))[0]!
+    }),
+    known: Effect.gen(function* () {
+      const others = yield* announced
+      return yield* Effect.forEach(yield* namesWith(others), (name) => describe(name, others))
+    }),
     count: Effect.fn("Actions.count")(function* ({ state, ...filter }: DeliveriesFilter = {}) {
       const states = state === undefined ? deliveryStates : [state]
       const found = yield* Effect.catchTag(parts({ ...filter, states }), "InvalidCursor", Effect.die)

@@ -1,3 +1,4 @@
+import type { Json, JsonObject } from "../model/fields.ts"
 import type { DeliveryCount, DeliveryRow, DeliveryState } from "./store/views.ts"
 
 export type { DeliveryState } from "./store/views.ts"
@@ -8,13 +9,20 @@ export interface DeliveryView extends Omit<DeliveryRow, "pk"> {
   /** The delivery's id, as `<store>:<number>`. */
   readonly id: string
   readonly store: string
+  /**
+   * The event's payload as JSON, or the event of a match. It may hold your customers' data, so keep it out of logs. What
+   * this process's action declares as `Redacted` is masked.
+   */
+  readonly payload: Json
+  /** The JSON Schema of the `result` for `resolve`. Null unless it is `resolvable` and this process has the operation. */
+  readonly resultSchema: JsonObject | null
   /** Whether the current state allows `retry`, `resolve` and `cancel`. */
   readonly retryable: boolean
   readonly resolvable: boolean
   readonly cancellable: boolean
 }
 
-/** A page of deliveries, ordered by store and then by creation. */
+/** A page of deliveries, ordered by store and then by creation, unless `newestFirst` is set. */
 export interface DeliveryPage {
   readonly deliveries: ReadonlyArray<DeliveryView>
   /** The `after` value for the next page. Null at the end. */
@@ -35,6 +43,8 @@ export interface DeliveriesRequest extends DeliveriesFilter {
   readonly after?: string | null
   /** The size of the page. Default: 100. At most 1,000. */
   readonly limit?: number
+  /** Begins with the newest delivery of any store. `after` must then be the `next` of such a page. */
+  readonly newestFirst?: boolean
 }
 
 /** Selects the deliveries for a bulk operation, oldest first. */
@@ -89,6 +99,15 @@ export interface ActionView {
   }>
   /** How many deliveries it has, by store and state. */
   readonly counts: ReadonlyArray<DeliveryCount & { readonly store: string }>
+}
+
+/** An action that this process declares, that another one announces, or that only has deliveries. */
+export interface KnownAction {
+  readonly name: string
+  /** Whether another process has it that runs, or may be restarting. */
+  readonly elsewhere: boolean
+  /** The types that it gets in any process. If no process has it, those of its newest deliveries. */
+  readonly eventTypes: ReadonlyArray<string>
 }
 
 /** An action that needs an operator, for example because it keeps failing. */

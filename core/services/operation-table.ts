@@ -175,6 +175,7 @@ const OPERATIONS = {
     counts: local,
     calls: local,
     overview: local,
+    known: local,
     stuck: local,
     held: { ...local, effectOnly: true },
     emit: { ...local, keepsBigints: true },

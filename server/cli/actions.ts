@@ -5,7 +5,7 @@ import { repair } from "./actions-repair.ts"
 import { CommandFailed } from "./client/command-failed.ts"
 import { common, each, print, send } from "./client/command.ts"
 import { operation, type ResultOf } from "./client/operation.ts"
-import { table } from "./client/table.ts"
+import { oneLine, safeJson, table } from "./client/table.ts"
 import { withHelp } from "./help.ts"
 
 const STATES = ["waiting", "running", "succeeded", "failed", "parked", "cancelled"] as const
@@ -36,8 +36,8 @@ const asArgument = Option.map((name: string) => name.toUpperCase())
 
 const HEADING = ["ID", "CAME", "ACTION", "STATE", "EVENT", "MATCH", "ATTEMPTS", "CODE", "REASON"]
 
-const DELIVERY = `id store action event { id type version tenant network matchId life kind createdAt } state attempts due
-  code reason retryable resolvable cancellable calls { place operation key state sentAt } createdAt settledAt`
+const DELIVERY = `id store action event { id type version tenant network matchId life kind createdAt payload } state attempts due
+  code reason retryable resolvable resultSchema cancellable calls { place operation key state sentAt } createdAt settledAt`
 
 const LIST = operation(`query ($state: ActionDeliveryState, $action: ID, $store: ID, $first: Int, $after: String) {
     actionDeliveries(state: $state, action: $action, store: $store, first: $first, after: $after) {
@@ -83,6 +83,20 @@ const lineOf = ({ id, createdAt, action, state, event, attempts, code, reason }:
   reason ?? "",
 ]
 
+/** The paragraph by which an admin judges a delivery that is not done. Other scopes get no payload. */
+const subjectOf = ({ id, event, calls, retryable, resolvable, resultSchema }: Delivery): ReadonlyArray<string> => {
+  if (!(retryable || resolvable) || (event.payload === null && resultSchema === null)) return []
+  const lines = [
+    `Delivery ${id}`,
+    `  payload        ${safeJson(event.payload)}`,
+    ...calls
+      .filter(({ state }) => state === "INTENT")
+      .map(({ operation, sentAt, key }) => `  open call      ${operation}, sent at ${sentAt}, key ${key}`),
+    ...(resultSchema === null ? [] : [`  result schema  ${safeJson(resultSchema)}`]),
+  ]
+  return [lines.map(oneLine).join("\n")]
+}
+
 const list = Command.make(
   "list",
   {
@@ -108,13 +122,16 @@ const list = Command.make(
     yield* print(
       json,
       { totalCount, ...pageInfo, deliveries },
-      deliveries.length === 0 ? footer : `${table(HEADING, deliveries.map(lineOf))}\n\n${footer}`,
+      deliveries.length === 0
+        ? footer
+        : [table(HEADING, deliveries.map(lineOf)), footer, ...deliveries.flatMap(subjectOf)].join("\n\n"),
     )
   }),
 ).pipe(
   withHelp({
     summary: "Lists deliveries to actions, oldest first.",
-    details: "--json includes their provider calls.",
+    details:
+      "An admin also sees the payloads of those that are not done. --json includes all payloads for an admin, and the provider calls.",
     examples: ["actions list --state parked"],
   }),
 )
@@ -205,7 +222,7 @@ const resolve = Command.make(
     ),
     result: Flag.String("result").pipe(
       Flag.withDescription(
-        "With --done: the provider's result, as JSON that fits the operation's output (default null).",
+        "With --done: the provider's result, as JSON that fits the result schema in list (default null).",
       ),
       Flag.optional,
     ),

@@ -253,6 +253,7 @@ export class FakeEngine {
       count: () => Effect.succeed(0),
       counts: Effect.succeed([]),
       overview: () => Effect.succeed([]),
+      known: Effect.succeed([]),
       stuck: Effect.succeed([]),
       changes: Stream.never,
     }),

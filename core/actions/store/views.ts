@@ -1,7 +1,7 @@
 import { setImmediate } from "node:timers/promises"
 import { Iterable } from "effect"
 import { MAYBE_DUPLICATE } from "../../storage/events.ts"
-import { numberOf, type Session, type Value } from "./session.ts"
+import { numberOf, places, type Session, type Value } from "./session.ts"
 
 export const deliveryStates = ["waiting", "running", "succeeded", "failed", "parked", "cancelled"] as const
 export type DeliveryState = (typeof deliveryStates)[number]
@@ -71,9 +71,16 @@ const rowOf = (row: Row): DeliveryRow => ({
   emittedAt: Number(row["emitted_at"]),
 })
 
+/** The two orders of keys. */
+const ORDERS = {
+  oldest: { beyond: ">", by: "asc", sign: 1 },
+  newest: { beyond: "<", by: "desc", sign: -1 },
+} as const
+type Order = keyof typeof ORDERS
+
 /** One page for one action and state. This is an index lookup, whatever the table's size. */
-const OF_PAIR = `select pk from (select pk from blockwatcher_action_deliveries
-  where action = ? and state = ? and pk > ? order by pk limit ?) pair`
+const ofPair = (order: Order) => `select pk from (select pk from blockwatcher_action_deliveries
+  where action = ? and state = ? and pk ${ORDERS[order].beyond} ? order by pk ${ORDERS[order].by} limit ?) pair`
 
 /** Action-state pairs per statement. SQLite allows 500 selects in a union, and each count blocks it for up to 5 ms. */
 const PAIRS = { read: 250, counted: 6 }
@@ -102,25 +109,51 @@ export const readDeliveries = async (
   filter: DeliveryFilter,
   after: number,
   limit: number,
+  order: Order = "oldest",
 ): Promise<ReadonlyArray<DeliveryRow>> => {
+  const { beyond, by, sign } = ORDERS[order]
+  const pageOf = (rows: ReadonlyArray<DeliveryRow>) => rows.toSorted((a, b) => sign * (a.pk - b.pk)).slice(0, limit)
   if (filter.matchId !== undefined) {
     const rows = await readDeliveriesOfMatch(session, filter.matchId, filter)
-    return rows.filter(({ pk }) => pk > after).slice(0, limit)
+    return pageOf(rows.filter(({ pk }) => sign * (pk - after) > 0))
   }
   if (filter.actions === undefined) {
-    const rows = await session.all<Row>(`select ${COLUMNS} where d.pk > ? order by d.pk limit ?`, [after, limit])
+    const rows = await session.all<Row>(`select ${COLUMNS} where d.pk ${beyond} ? order by d.pk ${by} limit ?`, [
+      after,
+      limit,
+    ])
     return rows.map(rowOf)
   }
   const found: Array<DeliveryRow> = []
   for (const pairs of Iterable.chunksOf(pairsOf(filter), PAIRS.read)) {
     const values: ReadonlyArray<Value> = pairs.flatMap((pair) => [...pair, after, limit])
     const rows = await session.all<Row>(
-      `select ${COLUMNS} where d.pk in (${pairs.map(() => OF_PAIR).join(" union all ")}) order by d.pk limit ?`,
+      `select ${COLUMNS} where d.pk in (${pairs.map(() => ofPair(order)).join(" union all ")}) order by d.pk ${by} limit ?`,
       [...values, limit],
     )
     found.push(...rows.map(rowOf))
   }
-  return found.toSorted((a, b) => a.pk - b.pk).slice(0, limit)
+  return pageOf(found)
+}
+
+/** The position before the newest delivery. */
+export const ABOVE_ALL = Number.MAX_SAFE_INTEGER
+
+/** The stored payloads of one or more deliveries, by `pk`. Only the runtime's database has matches. */
+export const readPayloads = async (
+  session: Session,
+  pks: ReadonlyArray<number>,
+  withMatches: boolean,
+): Promise<ReadonlyMap<number, string | null>> => {
+  const payload = withMatches
+    ? "coalesce(e.payload, (select m.payload from matches m where m.pk = e.match_pk))"
+    : "e.payload"
+  const rows = await session.all<Row>(
+    `select d.pk, (select ${payload} from blockwatcher_events e where e.seq = d.event_seq) as payload
+      from blockwatcher_action_deliveries d where d.pk in ${places(1, pks.length)}`,
+    pks,
+  )
+  return new Map(rows.map((row) => [Number(row["pk"]), row["payload"] as string | null]))
 }
 
 export const readDelivery = async (session: Session, pk: number): Promise<DeliveryRow | null> => {
@@ -140,7 +173,7 @@ export const readFailing = async (
   { attempts, createdBy }: { readonly attempts: number; readonly createdBy: number },
 ): Promise<DeliveryRow | null> => {
   const [row] = await session.all<Row>(
-    `select ${COLUMNS} where d.pk in (${OF_PAIR} union all ${OF_PAIR})
+    `select ${COLUMNS} where d.pk in (${ofPair("oldest")} union all ${ofPair("oldest")})
       and d.attempts > 0 and (d.attempts >= ? or d.created_at <= ?) order by d.created_at, d.pk limit 1`,
     [...["waiting", "running"].flatMap((state) => [action, state, 0, SEARCHED]), attempts, createdBy],
   )

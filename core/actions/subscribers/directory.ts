@@ -3,7 +3,7 @@ import type { OtherProcesses, Routing } from "../../storage/events.ts"
 import { announcementSql, PROCESS_ROWS } from "../../storage/operations/subscribers.ts"
 import { all, type Queries } from "../../storage/queries.ts"
 import { type AnnouncementRow, declarationsIn } from "../store/announcements.ts"
-import { type Announcement, type Declaration, renewalDue } from "./announcement.ts"
+import { type AnnouncedAction, type Announcement, type Declaration, isCurrent, renewalDue } from "./announcement.ts"
 import { makeRouting, releasesAmong } from "./routing.ts"
 
 /** How late a renewal may be before its process counts as stopped, in ms. Hosts' clocks may differ by as much. */
@@ -45,6 +45,13 @@ export class Directory implements OtherProcesses {
       const hasStopped = stopped.has(holder) || renewalDue(one) + SILENCE_MS < this.#now()
       return [{ ...one, state: hasStopped ? "stopped" : "running" }]
     })
+  }
+
+  /** Reads the actions of the other processes that run, or may be restarting. */
+  *actionsOfOthers(): Queries<ReadonlyArray<AnnouncedAction>> {
+    return (yield* this.announcements())
+      .filter((one) => one.holder !== this.own.holder && isCurrent(one, this.#now()))
+      .flatMap(({ actions }) => actions)
   }
 
   /** Reads who gets events. Unlike `refresh`, it may run in a transaction with an old snapshot. */

@@ -3,7 +3,7 @@ import { Flag } from "effect/cli"
 import { readAddress } from "./address.ts"
 import { CommandFailed } from "./command-failed.ts"
 import type { Operation } from "./operation.ts"
-import { oneLine } from "./table.ts"
+import { oneLine, safeJson } from "./table.ts"
 
 /** The flags of every command that calls a running server. */
 export const common = {
@@ -33,7 +33,7 @@ export const send = Effect.fnUntraced(function* <A, V>(
 })
 
 export const print = (json: boolean, value: unknown, text: string) =>
-  Console.log(json ? JSON.stringify(value, null, 2) : text)
+  Console.log(json ? safeJson(value ?? null, 2) : text)
 
 /**
  * Runs `act` for every id, continuing after failures. Fails at the end if any of them failed.

@@ -3,6 +3,12 @@ import { widthOf, wrap } from "./width.ts"
 /** Replaces control characters with spaces. Reasons quote receivers, which must not control the terminal. */
 export const oneLine = (text: string): string => text.replace(/[\p{Cc}\p{Cf}\u2028\u2029]+/gu, " ")
 
+/** JSON that cannot control a terminal. `JSON.stringify` leaves some controls as they are, such as one that reverses text. */
+export const safeJson = (value: unknown, indent = 0): string =>
+  JSON.stringify(value, null, indent).replace(/[\u007f-\u009f\p{Cf}\u2028\u2029]/gu, (character) =>
+    character.replace(/[^]/g, (unit) => `\\u${unit.charCodeAt(0).toString(16).padStart(4, "0")}`),
+  )
+
 /** Text, or text with a style from `colour`, which is applied after the text is cleaned and measured. */
 export type Cell = string | readonly [text: string, style: (text: string) => string]
 

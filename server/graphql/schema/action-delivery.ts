@@ -1,10 +1,13 @@
 import { Effect } from "effect"
 import { Actions } from "../../../core/actions/actions.ts"
+import { cursorsOf } from "../../../core/actions/newest-first.ts"
 import type { CallView, DeliveriesFilter, DeliveryView } from "../../../core/actions/views.ts"
+import { hasScope } from "../../access/caller.ts"
 import { builder } from "../builder.ts"
 import type { WithServices } from "../services.ts"
 import { defined, pageSize } from "../input.ts"
 import { pacedList } from "../paced.ts"
+import { NOT_SHARED } from "../projection.ts"
 import { readPage, run } from "../run.ts"
 import { DeliveryKindType } from "./dead-letter.ts"
 import { NODES, PageInfoType } from "./page-info.ts"
@@ -39,7 +42,7 @@ const ProviderCallStateType = builder.enumType("ProviderCallState", {
   values: {
     INTENT: {
       value: "intent",
-      description: "The call may have been sent, and its outcome is unknown. Look up its key at the provider.",
+      description: "The call may have been sent, and its outcome is unknown. Check with the provider.",
     },
     DONE: { value: "done", description: "The result is recorded. A rerun uses it instead of sending the call again." },
     FAILED: {
@@ -55,7 +58,8 @@ const ProviderCallType = builder.objectRef<CallView>("ProviderCall").implement({
     place: t.exposeInt("place", { description: "Its index among the delivery's calls, from 0." }),
     operation: t.exposeString("operation", { description: "The operation's name." }),
     key: t.exposeString("key", {
-      description: "The idempotency key that it was sent with. Use it to find the call at the provider.",
+      description:
+        "Its idempotency key. If the provider keeps no keys, find the call by the event's `payload` and by `sentAt`.",
     }),
     state: t.expose("state", { type: ProviderCallStateType, description: "Whether its result is known." }),
     sentAt: t.expose("sentAt", {
@@ -74,6 +78,13 @@ const ActionEventType = builder.objectRef<DeliveryView>("ActionEvent").implement
       description: "Its type's name; `match:<monitor>` for the matches and retractions of a monitor.",
     }),
     version: t.exposeInt("version", { description: "The version of its type when it was emitted, from 1." }),
+    payload: t.field({
+      type: "JSON",
+      nullable: true,
+      extensions: NOT_SHARED,
+      description: "What the program emitted, or the event of the match. Null for a caller without the scope admin.",
+      resolve: ({ payload }, _, { caller }) => (hasScope(caller, "admin") ? payload : null),
+    }),
     tenant: t.exposeString("tenant", {
       nullable: true,
       description: "The tenant it belongs to, if any. Its actions see only that tenant's data.",
@@ -153,6 +164,14 @@ export const ActionDeliveryType = builder.objectRef<ShownDelivery>("ActionDelive
     resolvable: t.exposeBoolean("resolvable", {
       description: "Whether it waits for `resolveActionDelivery`: its code is `outcome_unknown`.",
     }),
+    resultSchema: t.field({
+      type: "JSON",
+      nullable: true,
+      extensions: NOT_SHARED,
+      description:
+        "The JSON Schema of the `result` for `resolveActionDelivery`. Null unless it is `resolvable`, this process has the operation, and the caller has the scope admin.",
+      resolve: ({ resultSchema }, _, { caller }) => (hasScope(caller, "admin") ? resultSchema : null),
+    }),
     cancellable: t.exposeBoolean("cancellable", {
       description: "Whether `cancelActionDelivery` would accept it now.",
     }),
@@ -170,16 +189,20 @@ export const ActionDeliveryType = builder.objectRef<ShownDelivery>("ActionDelive
   }),
 })
 
+interface Edge extends ShownDelivery {
+  readonly cursor: string
+}
+
 interface Page {
-  readonly deliveries: ReadonlyArray<ShownDelivery>
+  readonly deliveries: ReadonlyArray<Edge>
   readonly next: string | null
   readonly filter: DeliveriesFilter
 }
 
-const ActionDeliveryEdgeType = builder.objectRef<ShownDelivery>("ActionDeliveryEdge").implement({
+const ActionDeliveryEdgeType = builder.objectRef<Edge>("ActionDeliveryEdge").implement({
   description: "A delivery in a page.",
   fields: (t) => ({
-    cursor: t.exposeString("id", { description: "Pass it as `after` to continue after this delivery." }),
+    cursor: t.exposeString("cursor", { description: "Pass it as `after` to continue after this delivery." }),
     node: t.field({ type: ActionDeliveryType, description: "The delivery.", resolve: (delivery) => delivery }),
   }),
 })
@@ -189,7 +212,8 @@ const ActionDeliveryConnectionType = builder.objectRef<Page>("ActionDeliveryConn
   fields: (t) => ({
     edges: t.field({
       type: [ActionDeliveryEdgeType],
-      description: "Oldest first. The store `runtime` comes before the program's own.",
+      description:
+        "Without `newestFirst`, they are oldest first, and the store `runtime` comes before the program's own.",
       resolve: ({ deliveries }, _, context) => pacedList(context, deliveries),
     }),
     nodes: t.field({
@@ -202,8 +226,8 @@ const ActionDeliveryConnectionType = builder.objectRef<Page>("ActionDeliveryConn
       description: "Where the page ends.",
       resolve: ({ deliveries, next }) => ({
         hasNextPage: next !== null,
-        startCursor: deliveries[0]?.id ?? null,
-        endCursor: deliveries.at(-1)?.id ?? null,
+        startCursor: deliveries[0]?.cursor ?? null,
+        endCursor: deliveries.at(-1)?.cursor ?? null,
       }),
     }),
     totalCount: t.int({
@@ -224,12 +248,13 @@ builder.queryFields((t) => ({
     type: ActionDeliveryConnectionType,
     description:
       "Deliveries of events to the program's actions, oldest first. NOT_FOUND for an unknown store, or an action " +
-      "that is not declared and has no deliveries. INVALID_POSITION if `after` is not a cursor of this list.",
+      "that no process has and that has no deliveries. INVALID_POSITION if `after` is not a cursor of this list.",
     args: {
       state: t.arg({ type: ActionDeliveryStateType, required: false, description: "Only deliveries in this state." }),
       action: t.arg.id({ required: false, description: "Only deliveries to this action." }),
       store: t.arg.id({ required: false, description: "Only deliveries in this store." }),
       matchId: t.arg.id({ required: false, description: "Only deliveries of this match and of its retractions." }),
+      newestFirst: t.arg.boolean({ required: false, description: "Begins with the newest delivery of any store." }),
       first: t.arg.int({
         required: false,
         defaultValue: 50,
@@ -237,13 +262,21 @@ builder.queryFields((t) => ({
       }),
       after: t.arg.string({ required: false, description: "The `endCursor` of the previous page." }),
     },
-    resolve: (_, { state, action, store, matchId, first, after }, context) => {
+    resolve: (_, { state, action, store, matchId, newestFirst, first, after }, context) => {
       const limit = pageSize(first)
       const filter = defined({ state, action, store, matchId })
+      const request = { ...filter, ...defined({ newestFirst, after }), limit }
       return readPage(
         context,
-        Actions.use((actions) => actions.list({ ...filter, limit, after: after ?? null })).pipe(
-          Effect.map(({ deliveries, next }) => ({ deliveries: shown(context, deliveries), next, filter })),
+        Actions.use((actions) => actions.list(request)).pipe(
+          Effect.map(({ deliveries, next }) => {
+            const cursors = cursorsOf(request, deliveries)
+            return {
+              deliveries: shown(context, deliveries).map((one, i) => ({ ...one, cursor: cursors[i]! })),
+              next,
+              filter,
+            }
+          }),
         ),
       )
     },

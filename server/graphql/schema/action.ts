@@ -1,6 +1,6 @@
 import { Clock, Effect, Stream } from "effect"
 import { Actions } from "../../../core/actions/actions.ts"
-import type { ActionView, DeliveryChange } from "../../../core/actions/views.ts"
+import type { ActionView, DeliveryChange, KnownAction } from "../../../core/actions/views.ts"
 import { builder } from "../builder.ts"
 import { run, subscribe } from "../run.ts"
 import { ActionDeliveryStateType, ActionDeliveryType, shownOne } from "./action-delivery.ts"
@@ -30,7 +30,7 @@ const ActionDeliveryCountType = builder.objectRef<ActionView["counts"][number]>(
 })
 
 /** An action, and the time at which it was read. */
-interface Shown extends ActionView {
+interface Shown extends ActionView, KnownAction {
   readonly now: number
 }
 
@@ -40,12 +40,19 @@ const ActionType = builder.objectRef<Shown>("Action").implement({
     name: t.exposeID("name", { description: "Stored with each of its deliveries." }),
     declared: t.exposeBoolean("declared", {
       description:
-        "Whether the program declares it. If not, its deliveries fail with `unknown_action`: restore the action " +
+        "Whether this process declares it. If no process does, its deliveries fail with `unknown_action`: restore the action " +
         "and retry them, or cancel them.",
+    }),
+    elsewhere: t.exposeBoolean("elsewhere", {
+      description: "Whether another process has it that runs, or may be restarting.",
+    }),
+    eventTypes: t.exposeStringList("eventTypes", {
+      description:
+        "The types that it gets in any process, such as `match:<monitor>`. If no process has it, those of its newest deliveries.",
     }),
     subscriptions: t.field({
       type: [ActionSubscriptionType],
-      description: "The events that it receives.",
+      description: "The events that it receives in this process.",
       resolve: ({ subscriptions }) => [...subscriptions],
     }),
     counts: t.field({
@@ -64,19 +71,25 @@ const ActionType = builder.objectRef<Shown>("Action").implement({
   }),
 })
 
+const allActions = Effect.gen(function* () {
+  const { known, overview } = yield* Actions
+  const views = new Map((yield* overview()).map((view) => [view.name, view]))
+  const now = yield* Clock.currentTimeMillis
+  return (yield* known).map((one): Shown => ({
+    declared: false,
+    subscriptions: [],
+    counts: [],
+    ...views.get(one.name),
+    ...one,
+    now,
+  }))
+})
+
 builder.queryField("actions", (t) =>
   t.field({
     type: [ActionType],
-    description: "The program's durable actions, including removed ones that still have deliveries.",
-    resolve: (_, __, context) =>
-      run(
-        context,
-        Effect.zipWith(
-          Clock.currentTimeMillis,
-          Actions.use((actions) => actions.overview()),
-          (now, views) => views.map((view) => ({ ...view, now })),
-        ),
-      ),
+    description: "The durable actions of all the program's processes, and removed ones that still have deliveries.",
+    resolve: (_, __, context) => run(context, allActions),
   }),
 )
 
