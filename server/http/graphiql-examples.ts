@@ -141,6 +141,25 @@ subscription Retractions {
 }
 `
 
+const FEED = `# Matches, retractions and checkpoints in one
+# ordered stream. A checkpoint says how far a
+# network has read its chain.
+subscription Feed {
+  feed {
+    __typename
+    position
+    network
+    ... on MatchEmitted {
+      match { id message { title text } }
+    }
+    ... on MatchRetracted { matchId }
+    ... on CheckpointAdvanced {
+      checkpoint { cursor { primary } }
+    }
+  }
+}
+`
+
 const ATTENTION = `# What is wrong and what to do, what is
 # firing now, and what sinks still owe.
 query Attention {
@@ -272,6 +291,7 @@ export const EXAMPLES: ReadonlyArray<string> = [
   MATCHES,
   CHANGE_KEY,
   RETRACTIONS,
+  FEED,
   THROTTLE,
   ATTENTION,
   ACTIVITY,

@@ -132,6 +132,8 @@ describe("GraphiQL in a browser", () => {
           await run("AddMonitor", `"putMonitor": {`)
           await run("Matches", `"monitor": "example"`)
           await stop(page)
+          await run("Feed", `"__typename": "CheckpointAdvanced"`)
+          await stop(page)
           await run("ChangeKey", `"predicate": "args.value > 1000 * 1000000"`)
           await shows(page, `"severity": "INFO"`)
 
