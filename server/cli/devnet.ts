@@ -1,6 +1,7 @@
 import { join } from "node:path"
 import { Config, ConfigProvider, Effect, Layer, Option, Predicate, type Scope } from "effect"
 import { Command, Flag } from "effect/cli"
+import type { NetworkInput } from "../../core/definitions/inputs.ts"
 import type { Match, SinkEvent } from "../../core/model/sink-event.ts"
 import { QuietRollbacks } from "../../core/runtime/network/rollback-log.ts"
 import { LogSinkWriter } from "../../plugins/sinks/log/writer.ts"
@@ -78,11 +79,30 @@ const flags = {
   ),
 }
 
-const startReal = Effect.gen(function* () {
+/**
+ * Loads the demo's ledger, or returns null if the user has chosen the seeds or a database. The ledger would leave its
+ * table, monitor and sink in that database, where `serve` would report that their action is missing.
+ */
+const loadLedger = Effect.fnUntraced(function* ({ seedsDir, database }: Environment) {
+  if (seedsDir !== join(packageRoot, "seeds") || database.kind !== "memory") return null
+  const { idOf, readSeeds } = yield* Effect.promise(() => import("./offline.ts"))
+  const network = (yield* readSeeds(seedsDir)).all("network").find((seed) => idOf(seed) === "devnet")
+  if (network === undefined) return null
+  const { ledgerOn } = yield* Effect.promise(() => import("../devnet/ledger.ts"))
+  // The runtime validates the definition.
+  return ledgerOn(network.input as NetworkInput)
+})
+
+const startReal = Effect.fnUntraced(function* (hasLedger: boolean) {
   const { startDevnet } = yield* Effect.promise(() => import("../devnet/devnet.ts"))
   const { makeTrial } = yield* Effect.promise(() => import("./devnet-trial.ts"))
   const chain = yield* startDevnet
-  return { urls: [chain.url], token: chain.token, trial: yield* makeTrial(chain) } satisfies Demo
+  return {
+    urls: [chain.url],
+    token: chain.token,
+    trial: yield* makeTrial(chain),
+    ...(hasLedger && { startDeposits: chain.startDeposits }),
+  } satisfies Demo
 })
 
 const startSimulated = Effect.fnUntraced(function* (
@@ -152,17 +172,19 @@ export const devnet = Command.make("devnet", flags, ({ simulated, faults, seed }
       yield* readEnvironment(defaultsWith(simulated ? "server/devnet/simulated/seeds" : "seeds")),
     )
     const earlyBuild = yield* Layer.build(earlyBuildLayer(packageRoot))
-    const { engineLayer, runServer } = yield* loadServer
+    const { engineLayer, runtimeOptions, runServer } = yield* loadServer
+    const ledger = simulated ? null : yield* loadLedger(environment)
     const node = yield* simulated
       ? startSimulated({
           faults: Option.getOrElse(faults, () => "some" as const),
           seed: Option.getOrElse(seed, () => Math.floor(Math.random() * 1_000_000)),
         })
-      : startReal
+      : startReal(ledger !== null)
     const urlVariables = ConfigProvider.fromUnknown(
       Object.fromEntries(node.urls.map((url, i) => [DEVNET_URLS[i]!, url])),
     )
-    return yield* runServer(environment, engineLayer(environment), node).pipe(
+    const engine = engineLayer(environment, { ...runtimeOptions(environment), ...ledger })
+    return yield* runServer(environment, engine, node).pipe(
       Effect.provide(ConfigProvider.layerAdd(urlVariables, { asPrimary: true })),
       Effect.provide(earlyBuild),
     )
@@ -174,4 +196,9 @@ export const devnet = Command.make("devnet", flags, ({ simulated, faults, seed }
     Effect.provide(withoutServersDotEnv),
     untilSignal,
   ),
-).pipe(withHelp({ summary: "Runs the demo: a local chain, a watch, monitors and the server.", examples: ["devnet"] }))
+).pipe(
+  withHelp({
+    summary: "Runs the demo: a local chain, a watch, monitors, an action and the server.",
+    examples: ["devnet"],
+  }),
+)

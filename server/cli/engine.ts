@@ -1,5 +1,6 @@
 import { type Effect, Layer } from "effect"
 import {
+  type Action,
   type Actions,
   type Activity,
   Blockwatcher,
@@ -13,6 +14,7 @@ import { builtInDirectories } from "../../core/plugin/loader/builtin.ts"
 import type { OpenError } from "../../core/storage/open-error.ts"
 import { layerPostgres } from "../../core/storage/postgres/layer.ts"
 import { layerSqlite } from "../../core/storage/sqlite/layer.ts"
+import type { Storage } from "../../core/storage/storage.ts"
 import { ScriptsDirectory } from "../../plugins/sinks/script/directory.ts"
 import type { Database } from "../environment/values.ts"
 import type { Environment } from "../environment.ts"
@@ -48,7 +50,10 @@ export const runtimeOptions = (environment: Environment): RuntimeOptions<OpenErr
  * `startAfter` succeeds.
  */
 export const engineLayer =
-  (environment: Environment, options = runtimeOptions(environment)) =>
+  <A extends Action = never, E = never>(
+    environment: Environment,
+    options: RuntimeOptions<OpenError, A, E, Storage> = runtimeOptions(environment),
+  ) =>
   (startAfter: Effect.Effect<void>) =>
     Blockwatcher.layer({ ...options, startAfter }).pipe(
       Layer.provide(Layer.succeed(ScriptsDirectory, environment.scriptsDir)),

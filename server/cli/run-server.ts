@@ -78,6 +78,8 @@ export interface Demo {
   readonly urls: ReadonlyArray<string>
   readonly token: string
   readonly trial?: Trial
+  /** Starts the deposits that the demo's action credits. It is missing if the demo runs no action. */
+  readonly startDeposits?: Effect.Effect<void>
 }
 
 /** The text printed once the server is up. */
@@ -107,6 +109,9 @@ export const banner = (input: {
     `  seeds    ${environment.seedsDir ?? "none (BLOCKWATCHER_SEEDS_DIR)"}`,
     ...(devnet === undefined ? [] : [`  devnet   ${devnet.urls.join(", ")}`, `  token    contract ${devnet.token}`]),
     ...(devnet?.trial?.contracts ?? []),
+    ...(devnet?.startDeposits === undefined
+      ? []
+      : ["  action   credit, which books deposits; see Actions in the console"]),
     environment.publicUrl === null
       ? "  links    from messages to the console need BLOCKWATCHER_PUBLIC_URL"
       : `  links    in messages lead to ${environment.publicUrl}/`,
@@ -142,6 +147,7 @@ export const runServer = <E>(
       yield* Deferred.succeed(ready, undefined)
       // The demo's banner offers a theft, which must not come before the watch can see it.
       if (devnet?.trial !== undefined) yield* devnet.trial.untilReady
+      if (devnet?.startDeposits !== undefined) yield* devnet.startDeposits
       yield* printText(banner({ url, consoleUrl, environment, ...(devnet === undefined ? {} : { devnet }) }))
       if (devnet !== undefined) yield* Effect.forkScoped(keepStatusLine(consoleUrl))
       return yield* devnet?.trial?.follow ?? Effect.never

@@ -9,12 +9,12 @@ import { untilSignal } from "./run-main.ts"
  * in the environment.
  */
 export const loadServer = Effect.promise(async () => {
-  const [{ engineLayer }, { runServer }, { checkSeeds }] = await Promise.all([
+  const [{ engineLayer, runtimeOptions }, { runServer }, { checkSeeds }] = await Promise.all([
     import("./engine.ts"),
     import("./run-server.ts"),
     import("../seeds.ts"),
   ])
-  return { engineLayer, runServer, checkSeeds }
+  return { engineLayer, runtimeOptions, runServer, checkSeeds }
 })
 
 export const serve = Command.make("serve", {}, () =>

@@ -19,6 +19,8 @@ export interface Devnet extends Anvil {
   readonly protocol: Protocol
   /** When it was started, in ms since 1970. Only the blocks of its made-up past are older. */
   readonly startedAt: number
+  /** Adds deposits to the traffic. There are none before, so a ledger that already reads the chain gets them all. */
+  readonly startDeposits: Effect.Effect<void>
 }
 
 const HOLDERS = 5
@@ -52,7 +54,8 @@ export const startDevnetThatReorganises: (period: ReorgPeriod) => Effect.Effect<
     yield* deployReserve(wallet, holders[0]!)
     const { protocol, last } = yield* startProtocol(wallet, [first, second], holders)
     yield* Effect.forkScoped(keepMining(wallet, BLOCK_MS))
-    yield* Effect.forkScoped(keepMoving(wallet, holders))
+    let hasDeposits = false
+    yield* Effect.forkScoped(keepMoving(wallet, holders, () => hasDeposits))
     yield* Effect.forkScoped(keepReorganising(wallet, holders, last, period))
     return {
       ...anvil,
@@ -60,6 +63,7 @@ export const startDevnetThatReorganises: (period: ReorgPeriod) => Effect.Effect<
       token: TOKEN_ADDRESS,
       protocol,
       startedAt: nowSeconds * 1000,
+      startDeposits: Effect.sync(() => void (hasDeposits = true)),
     } satisfies Devnet
   })
 

@@ -15,7 +15,14 @@ export interface Move {
 /** The value from which a transfer counts as large, in units of 10^-6. */
 export const LARGE = 10n ** 12n
 
+/** The deposit addresses of the demo's ledger. Only deposits pay them. */
+export const CUSTOMERS: ReadonlyArray<Address> = [
+  "0x1111111111111111111111111111111111111111",
+  "0x2222222222222222222222222222222222222222",
+]
+
 const LARGE_EVERY = 3
+const DEPOSIT_EVERY = 3
 const APPROVAL_EVERY = 20
 const TO_SELF_EVERY = 30
 
@@ -36,6 +43,14 @@ export const movesOf = Effect.fnUntraced(function* (second: number, holders: Rea
   return moves
 })
 
+/** One second of deposits. They are frequent enough that a reorganisation usually replaces the block of one. */
+const depositsOf = Effect.fnUntraced(function* (second: number, holders: ReadonlyArray<Address>) {
+  const [from] = yield* Random.shuffle(holders)
+  const [to] = yield* Random.shuffle(CUSTOMERS)
+  if (second % DEPOSIT_EVERY !== 1 || from === undefined || to === undefined) return []
+  return [{ kind: "transfer", from, to, value: yield* tokens(1, 1_000) } satisfies Move]
+})
+
 /** The token call for a move. */
 export const callOf = ({ kind, from, to, value }: Move): { from: Address; to: Address; data: Hex } => ({
   from,
@@ -49,12 +64,18 @@ const send = (wallet: Wallet, move: Move) => {
 }
 
 /** Sends moves every second, forever. Skips seconds in which the node fails, and logs once per outage. */
-export const keepMoving = (wallet: Wallet, holders: ReadonlyArray<Address>): Effect.Effect<never> =>
+export const keepMoving = (
+  wallet: Wallet,
+  holders: ReadonlyArray<Address>,
+  hasDeposits: () => boolean,
+): Effect.Effect<never> =>
   Effect.gen(function* () {
     let isHealthy = true
     let second = 0
     const moveOnce = Effect.gen(function* () {
-      const moves = yield* movesOf(second++, holders)
+      const moves = yield* movesOf(second, holders)
+      if (hasDeposits()) moves.push(...(yield* depositsOf(second, holders)))
+      second++
       isHealthy = yield* Effect.forEach(moves, (move) => send(wallet, move), { discard: true }).pipe(
         Effect.as(true),
         Effect.catchTag("DevnetError", (error) =>

@@ -19,6 +19,8 @@ const withoutDuration = (line: string) => line.replace(/ in \d[^,]*,/, ",")
 
 const ALARM = withoutDuration(/^\[critical\] .+/m.exec(TUTORIAL)![0])
 
+const BOOKING = /^The ledger (credits|reverts) (\d+) DEVD; (\S+) now has (\S+) DEVD/gm
+
 const WATCHES = "{ watches { addresses { address inspectedAt error } } }"
 
 /** Starts the demo, and returns as soon as it has printed its banner. */
@@ -31,6 +33,7 @@ const startDemo = Effect.fnUntraced(function* (cwd: string, variables: Readonly<
   const commands = Array.from(output.stdout.matchAll(/^ +npx blockwatcher (.+)/gm), ([, command]) => command!)
   return {
     ...demo,
+    port,
     commands,
     /** The theft, without the time that a command takes to start. */
     rob: stageTheft(Number(/devnet-theft --port (\d+)/.exec(output.stdout)![1])),
@@ -61,6 +64,14 @@ const assertPages = Effect.fnUntraced(function* (demo: Demo, from: () => number 
   yield* waitFor("the alert is open", alerts, (open) =>
     JSON.stringify(open).includes('{"severity":"CRITICAL","title":"DEVD is leaving Devnet Reserve"}'),
   )
+})
+
+/** Checks that the demo has neither its action nor a part of it, about which a server could report a fault. */
+const assertRunsNoAction = Effect.fnUntraced(function* ({ query, output }: Demo) {
+  const { sinks, ...others } = yield* query("{ actions { name } lists { id } sinks { id } }")
+  assert.deepStrictEqual(others, { actions: [], lists: [] })
+  assert.notDeepInclude(sinks, { id: "actions" })
+  assert.notMatch(output.stdout + output.stderr, /\bactions?\b|deposit/i)
 })
 
 describe("the demo", () => {
@@ -124,6 +135,7 @@ describe("the demo", () => {
         const demo = yield* startDemo(cwd, { BLOCKWATCHER_DATABASE_URL: "sqlite:demo.db" })
         yield* demo.rob
         yield* assertPages(demo)
+        yield* assertRunsNoAction(demo)
         assert.strictEqual(yield* demo.stop, 0)
       }
     }),
@@ -158,13 +170,39 @@ describe("the demo", () => {
       cpSync(new URL("../../../seeds", import.meta.url), join(cwd, "mine"), { recursive: true })
       const monitor = JSON.parse(/my-transfers\.json <<'JSON'\n(.*?)\nJSON/s.exec(TUTORIAL)![1]!)
       yield* writeFiles(cwd, { "mine/monitors/my-transfers.json": { ...monitor, sinks: [] } })
-      const { output, waitUntil } = yield* startDemo(cwd, { BLOCKWATCHER_SEEDS_DIR: "mine" })
+      const demo = yield* startDemo(cwd, { BLOCKWATCHER_SEEDS_DIR: "mine" })
+      const { output, waitUntil } = demo
       yield* waitUntil("a match follows a retraction", () =>
         /Removed by a reorganisation[^]*my.transfers: (?!Removed).*\n/i.test(output.stdout),
       )
       assert.match(output.stdout, /my.transfers: .*\d DEVD from/i)
       assert.match(output.stdout, /devnet: blocks \d+ to \d+ were reorganised/)
       assert.notMatch(output.stdout, /invalidates|roll(ing|ed) back|retracted;/)
+      yield* assertRunsNoAction(demo)
+    }),
+  )
+
+  it.live("credits deposits and reverts dropped ones, so that the tutorial's reconcile is clean", () =>
+    Effect.gen(function* () {
+      const cwd = yield* temporaryFolder
+      const { output, port, query, waitUntil } = yield* startDemo(cwd)
+      yield* waitUntil("a credit follows a revert", () => /ledger reverts[^]*ledger credits/.test(output.stdout))
+
+      const taught = /^npx blockwatcher (reconcile .+)/m.exec(TUTORIAL)![1]!
+      const { code, text } = yield* run(cwd, ...taught.split(" "), "--url", `http://127.0.0.1:${port}`)
+      assert.strictEqual(code, 0, text)
+      assert.match(text, /: [1-9]\d* payments?,[^]*The ledger equals the chain/)
+      assert.deepStrictEqual(yield* query("{ actions { name } faults { text } }"), {
+        actions: [{ name: "credit" }],
+        faults: [],
+      })
+
+      const balances = new Map<string, number>()
+      for (const [line, step, amount, customer, balance] of output.stdout.matchAll(BOOKING)) {
+        balances.set(customer!, (balances.get(customer!) ?? 0) + (step === "credits" ? 1 : -1) * Number(amount))
+        assert.strictEqual(Number(balance), balances.get(customer!), line)
+      }
+      assert.isNotEmpty(balances)
     }),
   )
 
