@@ -152,7 +152,7 @@ export interface Commands extends Queries, BulkCommands {
   readonly cancel: (id: string) => Decision
   /**
    * Ends a fault that an operator has checked: `action_repeat_refused` by a delivery's id, even after its retention, or
-   * `action_blocks_skipped` by the action's name.
+   * by the action's name `action_blocks_skipped`, and `action_writes_lost` if no repair can end it.
    */
   readonly dismiss: (id: string) => Effect.Effect<void, DeliveryRefused | StoreFailed>
 }
@@ -218,11 +218,7 @@ export const makeCommands = (
       delivery !== null &&
       stores.some(({ name }) => name === delivery.store) &&
       (yield* written.write("dismiss a refused repeat", (session) => forgetRefusedRepeat(session, delivery)))
-    if (!wasNamed)
-      yield* refuse(
-        id,
-        "neither the fault action_repeat_refused nor action_blocks_skipped names it, so there is nothing to dismiss",
-      )
+    if (!wasNamed) yield* refuse(id, "no fault's remedy says to dismiss it, so there is nothing to dismiss")
   })
 
   const operationsOf = (action: string) => Object.values(registry.actions.get(action)?.calls ?? {})

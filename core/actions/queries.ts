@@ -1,7 +1,7 @@
 import { Effect, type Stream } from "effect"
 import { makeViewsOf, type ViewsOf } from "./delivery-view.ts"
 import { ActionNotFound, DeliveryNotFound, InvalidCursor } from "./error.ts"
-import { type HeldMatch, heldMatches } from "./held.ts"
+import { type AppliedMatch, appliedMatches } from "./applied-matches.ts"
 import { callKey, deliveryKey } from "./keys.ts"
 import { cursorsOf, idsIn, interleave } from "./newest-first.ts"
 import { type Registry, typeOf } from "./registry.ts"
@@ -65,7 +65,7 @@ export interface Queries {
   /** The actions that need an operator, for example because they keep failing. */
   readonly stuck: Effect.Effect<ReadonlyArray<StuckAction>, StoreFailed>
   /** The matches that an action has applied and not reverted, and then those under names that it may have had before. */
-  readonly held: (action: string) => Stream.Stream<HeldMatch, ActionNotFound | StoreFailed>
+  readonly applied: (action: string) => Stream.Stream<AppliedMatch, ActionNotFound | StoreFailed>
 }
 
 /** A delivery and the store that holds it. */
@@ -276,7 +276,7 @@ export const makeQueries = (
       return new Map([...rows].map(([key, calls]) => [ids.get(key)!, calls.map((call) => callView(key, call))]))
     }),
     stuck: Effect.flatMap(actionNames, (names) => findStuck(stores, written, registry, names)),
-    held: (action) => heldMatches(written, registry, action),
+    applied: (action) => appliedMatches(written, registry, action),
     overview: Effect.fn("Actions.overview")(function* (states = deliveryStates) {
       const names = yield* actionNames
       const counts = Map.groupBy(yield* countsOf(stores, states, names), ({ action }) => action)

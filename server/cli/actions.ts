@@ -297,7 +297,7 @@ const dismiss = Command.make(
     ),
 ).pipe(
   withHelp({
-    summary: "Ends the fault of refused repeats or skipped blocks that you have checked.",
+    summary: "Ends the fault of refused repeats, skipped blocks or lost writes that you have checked.",
     examples: ["actions dismiss ID"],
   }),
 )

@@ -13,6 +13,7 @@ const REASONS = {
   apply: "its apply was lost",
   revert: "its revert was lost",
   record: "its record was lost, and another match decides about its payment",
+  none: "the record of your correction by hand was lost; check your tables, correct them if needed, and repair this match with --by-hand",
 }
 
 const correctionOf = ({ delivery }: LostWrite): Correction => {
@@ -49,9 +50,14 @@ export const repairLostWrites = Effect.fnUntraced(function* (
   carryOut: (page: ReadonlyArray<Planned>) => Effect.Effect<void, Error>,
 ) {
   const payments = new Set<string>()
+  const correctedByHand = new Set<string>()
   const plan = Effect.fnUntraced(function* (lost: LostWrite): Effect.fn.Return<Planned, Error> {
     const correction = correctionOf(lost)
     const payment = paymentIdOf(correction.payload)
+    // The backup may hold the correction itself, which a run would repeat.
+    if (unwrap(lost.delivery).byHand) correctedByHand.add(payment ?? correction.matchId)
+    if (correctedByHand.has(payment ?? correction.matchId))
+      return { match: correction.matchId, step: "none", reason: REASONS.none }
     const isFurther = payment !== undefined && payments.has(payment)
     if (payment !== undefined) payments.add(payment)
     const step =

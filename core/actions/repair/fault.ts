@@ -1,16 +1,13 @@
-/* The fault `action_writes_lost`. It lasts until the corrections have run, even if the lost deliveries are pruned first. */
+/* The fault `action_writes_lost`. It lasts until the corrections have run, or an operator dismisses what none can mend. */
 import { Clock, Effect } from "effect"
 import { CAUSES } from "../../model/causes.ts"
 import type { DuePosition } from "../store/known-actions.ts"
 import { IN_LIST, numberOf, type Session } from "../store/session.ts"
 import type { StuckAction } from "../views.ts"
-import { type ComparedPage, makeComparison } from "./lost-writes.ts"
-import { changeNote, readNotes } from "./notes.ts"
+import { CLOCK_MARGIN_MS, type ComparedPage, makeComparison } from "./lost-writes.ts"
+import { BEYOND_REPAIR, changeNote, readNotes } from "./notes.ts"
 import type { RepairParts } from "./parts.ts"
-import { countUnfinished } from "./queue.ts"
-
-/** How far in the past a new delivery can be due, because hosts' clocks may differ by a minute. */
-const CLOCK_MARGIN_MS = 65_000
+import { countUnfinished, hasCancelledCorrection } from "./queue.ts"
 
 const readFirstOpenDue = async (session: Session, names: ReadonlyArray<string>): Promise<number> => {
   const first = (state: string) => `(select due from blockwatcher_action_deliveries
@@ -22,7 +19,8 @@ const readFirstOpenDue = async (session: Session, names: ReadonlyArray<string>):
 const hasLostWrites = Effect.fnUntraced(function* (action: string, parts: RepairParts, maxPages: number) {
   const { runtime, registry } = parts
   const notes = yield* readNotes(action, parts)
-  if (notes.isLossPruned) return true
+  if (notes.isBeyondRepair) return true
+  const giveUp = Effect.as(changeNote("lost", action, notes.lost, BEYOND_REPAIR, parts), true)
   const settledBefore = Math.min(
     (yield* Clock.currentTimeMillis) - CLOCK_MARGIN_MS,
     yield* runtime.read("read open deliveries", (session) => readFirstOpenDue(session, registry.namesOf(action))),
@@ -31,7 +29,8 @@ const hasLostWrites = Effect.fnUntraced(function* (action: string, parts: Repair
   let { compared } = notes
   let after: DuePosition | undefined = { due: compared ?? 0, pk: 0 }
   for (let pages = 0; after !== undefined && pages < maxPages; pages++) {
-    const { lost, dues, next }: ComparedPage = yield* compare(after)
+    const { lost, hasPlainLoss, dues, next }: ComparedPage = yield* compare(after)
+    if (hasPlainLoss) return yield* giveUp
     const first = lost[0]?.delivery
     if (first !== undefined) {
       if (first.pk !== notes.lost) yield* changeNote("lost", action, notes.lost, first.pk, parts)
@@ -50,8 +49,28 @@ const hasLostWrites = Effect.fnUntraced(function* (action: string, parts: Repair
   if (notes.lost === undefined) return false
   if (after !== undefined) return true
   if ((yield* runtime.read("count corrections", (session) => countUnfinished(session, action))).all > 0) return true
+  if (yield* runtime.read("read corrections", (session) => hasCancelledCorrection(session, action)))
+    return yield* giveUp
   yield* changeNote("lost", action, notes.lost, undefined, parts)
   return false
+})
+
+const remedyOf = (action: string, isBeyondRepair: boolean, { registry }: RepairParts): string => {
+  if (!isBeyondRepair) return CAUSES.action_writes_lost.remedy({ resource: action })
+  const steps = registry.actions.get(action)!.standing
+    ? `run \`blockwatcher actions repair ${action}\`. That misses the lost runs that are pruned or cancelled, so also run \`blockwatcher reconcile\` from the time of the backup, and follow its advice`
+    : "enter what the action has written since the backup yourself, because a backfill could repeat credits and calls. With --rows, `blockwatcher reconcile` lists the payments that a table lacks"
+  return `Hold withdrawals, and ${steps}. The program's other writes since the backup, such as debits, stay lost too. Then run \`blockwatcher actions dismiss ${action}\`.`
+}
+
+/** Ends an action's fault if no repair can, and returns whether it did. */
+export const dismissLostWrites = Effect.fnUntraced(function* (action: string, parts: RepairParts) {
+  const { compared, lost, isBeyondRepair } = yield* readNotes(action, parts)
+  if (!isBeyondRepair) return false
+  if (!parts.registry.actions.get(action)!.standing)
+    yield* changeNote("compared", action, compared, Math.ceil(yield* Clock.currentTimeMillis), parts)
+  yield* changeNote("lost", action, lost, undefined, parts)
+  return true
 })
 
 /** Finds those of these actions that have lost writes. It compares at most `maxPages` for each. */
@@ -60,14 +79,16 @@ export const findLostWrites = (
   parts: RepairParts,
   maxPages: number,
 ): Effect.Effect<ReadonlyArray<StuckAction>, Error> =>
-  Effect.map(
+  Effect.flatMap(
     Effect.filter(names, (name) => hasLostWrites(name, parts, maxPages)),
     (found) =>
-      found.map((name) => ({
-        name,
-        cause: "action_writes_lost",
-        text: "the program's database lacks the writes of runs that have succeeded, as after a restore, so credits can be missing and orphans can be back",
-        remedy: CAUSES.action_writes_lost.remedy({ resource: name }),
-        since: null,
-      })),
+      Effect.forEach(found, (name) =>
+        Effect.map(readNotes(name, parts), ({ isBeyondRepair }): StuckAction => ({
+          name,
+          cause: "action_writes_lost",
+          text: "the program's database lacks the writes of runs that have succeeded, as after a restore, so credits can be missing and orphans can be back",
+          remedy: remedyOf(name, isBeyondRepair, parts),
+          since: null,
+        })),
+      ),
   )

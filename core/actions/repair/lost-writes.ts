@@ -1,5 +1,5 @@
 /*
- * Finds the succeeded deliveries of a `whileStanding` action whose writes the program's database lacks, as after its restore.
+ * Finds the succeeded deliveries of an action whose writes the program's database lacks, as after its restore.
  *
  * Deliveries are compared in the order in which they became due, which a retry renews. How far they agree is noted in the
  * program's database. So a comparison reads only what is new, and a restore takes the note back with the writes.
@@ -20,6 +20,9 @@ import type { RepairParts } from "./parts.ts"
 
 const PAGE = 500
 
+/** How far hosts' clocks may differ, which is a minute, with some margin. */
+export const CLOCK_MARGIN_MS = 65_000
+
 /** A succeeded delivery, and what it would do if it ran again. */
 export interface LostWrite {
   readonly delivery: Due
@@ -27,13 +30,13 @@ export interface LostWrite {
 }
 
 const readPositions = async (session: Session, after: DuePosition) => {
-  const rows = await session.all<DuePosition & DeliveryName>(
-    `select pk, due, action, (select e.id from blockwatcher_events e where e.seq = d.event_seq) as event
+  const rows = await session.all<DuePosition & DeliveryName & { readonly mark: unknown }>(
+    `select pk, due, action, reader as mark, (select e.id from blockwatcher_events e where e.seq = d.event_seq) as event
       from blockwatcher_action_deliveries d
       where state = 'succeeded' and (due, pk) > (?, ?) order by due, pk limit ${PAGE}`,
     [after.due, after.pk],
   )
-  return rows.map((row) => ({ ...row, pk: Number(row.pk), due: Number(row.due) }))
+  return rows.map((row) => ({ ...row, pk: Number(row.pk), due: Number(row.due), mark: numberOf(row.mark) }))
 }
 
 /** Reads those of these deliveries that are their action's last word on a match. */
@@ -51,11 +54,11 @@ const readLatest = async (session: Session, pks: ReadonlyArray<number>) => {
   )
   return rows
     .map((row) => ({ delivery: dueOf(row), mark: numberOf(row["reader"]) }))
-    .filter(({ delivery, mark }) => delivery.payload !== null && mark !== SUCCESS_MARKS.replaced)
+    .filter(({ delivery, mark }) => delivery.payload !== null && (mark === null || mark === SUCCESS_MARKS.standing))
 }
 
 /** Whether the rows of a delivery's match and payment are other than it has left them. */
-const differs = Effect.fnUntraced(function* (
+const hasOtherRows = Effect.fnUntraced(function* (
   { action, kind, matchId, life, payload }: Claimed,
   rows: ReadonlyMap<string, ReadonlyArray<AppliedRow>>,
   { matches }: RepairParts,
@@ -95,11 +98,7 @@ export const makeComparison = Effect.fnUntraced(function* (action: string, parts
     return due > (yield* Clock.currentTimeMillis) - retentionMs / 2 && pk > (yield* firstApplied)
   })
 
-  const lostAmong = Effect.fnUntraced(function* (deliveries: ReadonlyArray<DeliveryName>) {
-    const keys = deliveries.map((one) => deliveryKey(runtime.name, one))
-    // A run's handled record commits with its writes. A step that only records has none, and old ones are swept.
-    const handled = yield* written.read("read delivery records", (session) => readHandled(session, keys))
-    const pks = deliveries.filter((_, i) => !handled.has(keys[i]!)).map(({ pk }) => pk)
+  const lostAmong = Effect.fnUntraced(function* (pks: ReadonlyArray<number>) {
     if (pks.length === 0) return []
     const latest = yield* runtime.read("read succeeded deliveries", (session) => readLatest(session, pks))
     const unproven = latest.map((one) => ({ ...one, ...unwrap(one.delivery) }))
@@ -108,7 +107,7 @@ export const makeComparison = Effect.fnUntraced(function* (action: string, parts
     const rows = Map.groupBy(found, ({ key }) => key)
     const lost: Array<LostWrite> = []
     for (const { delivery, mark, original, orphan } of unproven) {
-      if (orphan === undefined && !(yield* differs(original, rows, parts))) continue
+      if (orphan === undefined && !(yield* hasOtherRows(original, rows, parts))) continue
       if (mark !== SUCCESS_MARKS.standing && !(yield* wasStanding(delivery))) continue
       // This also rules out what a later event has changed between the reads.
       const step = yield* currentStepOf(delivery, parts)
@@ -120,8 +119,18 @@ export const makeComparison = Effect.fnUntraced(function* (action: string, parts
   return Effect.fnUntraced(function* (after: DuePosition): Effect.fn.Return<ComparedPage, Error> {
     const page = yield* runtime.read("read succeeded deliveries", (session) => readPositions(session, after))
     const own = page.filter((one) => names.includes(one.action))
+    const keys = own.map((one) => deliveryKey(runtime.name, one))
+    // A run's handled record commits with its writes. A step that only records has none, and old ones are swept.
+    const handled =
+      own.length === 0
+        ? new Set()
+        : yield* written.read("read delivery records", (session) => readHandled(session, keys))
+    const unhandled = own.filter((_, i) => !handled.has(keys[i]!))
+    const sweptBefore = (yield* Clock.currentTimeMillis) - retentionMs / 2 + CLOCK_MARGIN_MS
+    const { standing } = registry.actions.get(action)!
     return {
-      lost: own.length === 0 ? [] : yield* lostAmong(own),
+      lost: standing ? yield* lostAmong(unhandled.map(({ pk }) => pk)) : [],
+      hasPlainLoss: !standing && unhandled.some(({ mark, due }) => mark === SUCCESS_MARKS.plain && due > sweptBefore),
       dues: page.map(({ due }) => due),
       next: page[PAGE - 1],
     }
@@ -130,6 +139,8 @@ export const makeComparison = Effect.fnUntraced(function* (action: string, parts
 
 export interface ComparedPage {
   readonly lost: ReadonlyArray<LostWrite>
+  /** Whether the action is an `Action.make` that has lost a run. Nothing tells whether that may be repeated. */
+  readonly hasPlainLoss: boolean
   /** When each of its deliveries became due, in ms. */
   readonly dues: ReadonlyArray<number>
   readonly next: DuePosition | undefined

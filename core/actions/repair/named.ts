@@ -1,7 +1,7 @@
 /* The repair of named matches: decides from the records and the nodes what each needs. Any doubt refuses them all. */
 import { Effect } from "effect"
 import { confirmationsOn } from "../../model/confirmations.ts"
-import { placeOf } from "../../model/event-place.ts"
+import { nextOf } from "../../model/cursor.ts"
 import type { Match } from "../../model/sink-event.ts"
 import { matchType, OUTBOX_SINK, recipientOfAction } from "../../storage/events.ts"
 import type { MatchRow } from "../../storage/operations/match-search.ts"
@@ -16,12 +16,28 @@ import { digestOf } from "./correction.ts"
 import { readUndeclaredNames, type UndeclaredNames } from "./former-names.ts"
 import type { ChainInquiry, RepairParts } from "./parts.ts"
 import type { Correction, Planned } from "./queue.ts"
-import { type KnownDelivery, readDispatch, readKnownDeliveries, type Survey, surveyApplied } from "./survey.ts"
+import {
+  BY_HAND_FIELD,
+  type KnownDelivery,
+  readDispatch,
+  readKnownDeliveries,
+  type Survey,
+  surveyApplied,
+} from "./survey.ts"
 
 interface Request extends RepairParts {
   readonly action: Action
   readonly byHand: boolean
   readonly inquiry: ChainInquiry
+}
+
+/** What is read once for all named matches. */
+interface Background {
+  readonly survey: Survey
+  /** The surveys of the names that this program lacks, and that do not count as the action's former ones. */
+  readonly strangers: ReadonlyArray<{ readonly name: string; readonly applied: Survey }>
+  /** The first block that each monitor has watched as it is now. */
+  readonly watchedFrom: ReadonlyMap<string, number>
 }
 
 /** What is stored about a named match. */
@@ -112,9 +128,15 @@ const decideApplied = Effect.fnUntraced(function* (
     }
     case "mined_again": {
       const twins = yield* Effect.forEach(survey.twinsOf(match), (twin) => fateOf(twin, survey, request))
-      if (!twins.some(({ kind }) => kind === "stands"))
-        return leave("it is applied, and its transaction was mined again")
-      if (!byHand) return refuse(`its transaction was mined again, and applied there too; ${BY_HAND}`)
+      if (twins.some(({ kind }) => kind === "stands")) {
+        if (!byHand) return refuse(`its transaction was mined again, and applied there too; ${BY_HAND}`)
+      } else if (Object.keys(record?.standing ?? {}).some((id) => id !== matchId)) {
+        return leave("it is applied, and its payment was mined again")
+      } else if (!byHand) {
+        return leave(
+          "it is applied, and its transaction was mined again; if that no longer makes this payment, undo the credit yourself, and repeat this with --by-hand",
+        )
+      }
       break
     }
     case "orphaned":
@@ -139,21 +161,30 @@ const decideApplied = Effect.fnUntraced(function* (
 
 /** Whether the action may have credited a match while it was an `Action.make`, which leaves no row. */
 const mayHaveRun = Effect.fnUntraced(function* (
-  { network, monitor }: Match,
+  match: Match,
   { primary }: MatchRow["cursor"],
   delivery: KnownDelivery | undefined,
   isEventPruned: boolean,
-  survey: Survey,
+  { survey, watchedFrom }: Background,
   { runtime, written, storage }: Request,
 ) {
+  const { network, monitor } = match
   const [first] = survey.oldestOf(network)
   if (delivery === undefined) {
-    const wasSent =
-      isEventPruned || covers((yield* storage.prunedHistory(network, monitor)).ofSink(OUTBOX_SINK), primary)
-    return wasSent && primary <= ((first && placeOf(first.match.event)?.primary) ?? Infinity)
+    // Before its monitor began, it may have come under another id, or from a database that is lost.
+    const mayHaveCome =
+      isEventPruned ||
+      primary < (watchedFrom.get(monitor) ?? Infinity) ||
+      covers((yield* storage.prunedHistory(network, monitor)).ofSink(OUTBOX_SINK), primary)
+    return mayHaveCome && !survey.hasAppliedBefore(match)
   }
-  if (delivery.state !== "succeeded" || Object.values(SUCCESS_MARKS).some((mark) => mark === delivery.mark))
+  if (
+    delivery.state !== "succeeded" ||
+    delivery.mark === SUCCESS_MARKS.standing ||
+    delivery.mark === SUCCESS_MARKS.replaced
+  )
     return false
+  if (delivery.mark === SUCCESS_MARKS.plain) return true
   const keys = [deliveryKey(runtime.name, delivery)]
   const handled = yield* written.read("read delivery records", (session) => readHandled(session, keys))
   return handled.size > 0 || delivery.pk < (first?.pk ?? Infinity)
@@ -162,10 +193,11 @@ const mayHaveRun = Effect.fnUntraced(function* (
 /** Decides about a match that the action has not applied. */
 const decideUnapplied = Effect.fnUntraced(function* (
   { match, stored, record, deliveries, foreign }: Known,
-  survey: Survey,
+  background: Background,
   request: Request,
 ): Effect.fn.Return<Decision, Error> {
   const { action, byHand, runtime, registry, inquiry } = request
+  const { survey, strangers } = background
   const { id: matchId, network, monitor } = match
   if (foreign !== undefined && (!byHand || stored?.isRetracted !== false)) {
     return refuse(
@@ -211,13 +243,18 @@ const decideUnapplied = Effect.fnUntraced(function* (
       return refuse(
         `the match ${twin.id} has applied an equal event of its transaction; if they are two payments, ${BY_HAND}`,
       )
-    if (yield* mayHaveRun(match, stored.cursor, delivery, atSink === "delivered" && !hasEvent, survey, request))
-      return refuse(`the action has had it, possibly as an Action.make, which records no applied matches; ${BY_HAND}`)
+    const stranger = strangers.find(({ applied }) => applied.hasPaymentOf(match) || applied.twinsOf(match).length > 0)
+    if (stranger !== undefined && delivery === undefined)
+      return refuse(
+        `its payment is applied by the action "${stranger.name}", which may be a former name of this one; ${BY_HAND}`,
+      )
+    if (yield* mayHaveRun(match, stored.cursor, delivery, atSink === "delivered" && !hasEvent, background, request))
+      return refuse(`the action may have had it as an Action.make, which records no applied matches; ${BY_HAND}`)
   }
   const correction: Correction = {
     kind: "match",
     matchId,
-    payload: stored.payload,
+    payload: byHand ? JSON.stringify({ ...JSON.parse(stored.payload), [BY_HAND_FIELD]: true }) : stored.payload,
     network,
     terms: { as: { action: delivery?.action ?? action.name, type, life: stored.life, network, emission } },
     replaces: deliveries.map(({ pk }) => pk),
@@ -228,6 +265,15 @@ const decideUnapplied = Effect.fnUntraced(function* (
   return { step: "apply", reason: "it stands, and is not applied", correction }
 })
 
+/** Refuses a run that would repeat a correction by hand, whose record a restore has undone. */
+const unlessCorrected = (decision: Decision, deliveries: ReadonlyArray<KnownDelivery>): Decision => {
+  if (decision.step !== "apply" && decision.step !== "revert") return decision
+  const last = deliveries.toSorted((a, b) => a.pk - b.pk).at(-1)
+  return last?.byHand && last.kind === decision.correction?.kind
+    ? refuse(`you have corrected it by hand before; ${BY_HAND}`)
+    : decision
+}
+
 const UNKNOWN =
   "the action has not applied it, and the runtime does not hold it; check that this is the id of a match, or backfill its block"
 
@@ -236,14 +282,21 @@ export const planNamed = Effect.fnUntraced(function* (
   ids: ReadonlyArray<string>,
   request: Request,
 ): Effect.fn.Return<ReadonlyArray<Planned>, Error> {
-  const { action, byHand, written, registry } = request
+  const { action, byHand, written, registry, storage } = request
   const undeclared = yield* readUndeclaredNames(written, registry, action.name)
   const all = yield* Effect.forEach(new Set(ids), (id) => readKnown(id, undeclared, request))
   const names = [...registry.namesOf(action.name), ...undeclared.former]
-  const survey = yield* surveyApplied(
-    written,
-    names,
-    all.flatMap(({ match }) => match ?? []),
+  const named = all.flatMap(({ match }) => match ?? [])
+  const survey = yield* surveyApplied(written, names, named)
+  const strangers = yield* Effect.forEach(
+    undeclared.all.filter((name) => !names.includes(name)),
+    (name) => Effect.map(surveyApplied(written, [name], named), (applied) => ({ name, applied })),
+  )
+  const watchedFrom = new Map(
+    (yield* storage.resources).monitors.map(({ definition, effectiveFrom }) => [
+      definition.id,
+      effectiveFrom === null ? Infinity : nextOf(effectiveFrom),
+    ]),
   )
   // A delivery that keeps failing is a reason to correct by hand.
   const isUnderWay = ({ state, attempts }: KnownDelivery) =>
@@ -258,14 +311,17 @@ export const planNamed = Effect.fnUntraced(function* (
     }
     if (known.match === undefined)
       return Effect.succeed(known.deliveries.length > 0 ? leave("it is not applied") : refuse(UNKNOWN))
-    return known.own ? decideApplied(known, known.own, survey, request) : decideUnapplied(known, survey, request)
+    return known.own
+      ? decideApplied(known, known.own, survey, request)
+      : decideUnapplied(known, { survey, strangers, watchedFrom }, request)
   }
 
   const planned: Array<Planned> = []
   const refusals: Array<string> = []
   const payments = new Set<string>()
   for (const known of all) {
-    const decision = yield* decide(known)
+    const needed = yield* decide(known)
+    const decision = byHand ? needed : unlessCorrected(needed, known.deliveries)
     if (decision.step === "refuse") {
       refusals.push(`match ${known.id}: ${decision.reason}`)
       continue

@@ -5,11 +5,14 @@ import type { RepairParts } from "./parts.ts"
 
 /**
  * - `compared`: the deliveries that became due before this time agree with the database.
- * - `lost`: the `pk` of the first delivery whose writes are lost, or `REPAIRING`.
+ * - `lost`: the `pk` of the first delivery whose writes are lost, `REPAIRING` or `BEYOND_REPAIR`.
  */
 type Note = "compared" | "lost"
 
 export const REPAIRING = 0
+
+/** Stands for a loss that no repair will mend. No delivery has this `pk`, so it counts like one that is pruned. */
+export const BEYOND_REPAIR = -1
 
 export const readNotes = Effect.fnUntraced(function* (action: string, { written, runtime }: RepairParts) {
   const subjects = [`compared:${action}`, `lost:${action}`]
@@ -21,11 +24,11 @@ export const readNotes = Effect.fnUntraced(function* (action: string, { written,
   )
   const numbers = new Map(rows.map(({ subject, number }) => [subject, Number(number)]))
   const [compared, lost] = subjects.map((subject) => numbers.get(subject))
-  const isLossPruned =
+  const isBeyondRepair =
     lost !== undefined &&
     lost !== REPAIRING &&
     (yield* runtime.read("read a delivery", (session) => readDelivery(session, lost))) === null
-  return { compared, lost, isLossPruned }
+  return { compared, lost, isBeyondRepair }
 })
 
 /**

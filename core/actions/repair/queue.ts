@@ -81,6 +81,18 @@ export const queueCorrection = async (
   await replace(`state = 'cancelled', settled_at = ${Math.floor(now)}`, "'waiting', 'failed', 'parked'")
 }
 
+/** Whether an action has a correction that was cancelled, and that no later event of its match has replaced. */
+export const hasCancelledCorrection = async (session: Session, action: string): Promise<boolean> => {
+  const rows = await session.all(
+    `select 1 as found from blockwatcher_action_deliveries d cross join blockwatcher_events e
+      where d.action = ? and d.state = 'cancelled' and e.seq = d.event_seq and e.id like '${CORRECTION}%'
+        and not exists (select 1 from blockwatcher_events l join blockwatcher_action_deliveries n on n.event_seq = l.seq
+          where l.match_id = e.match_id and l.seq > e.seq and n.action = d.action) limit 1`,
+    [action],
+  )
+  return rows.length > 0
+}
+
 /** Counts an action's corrections that have not ended, and those among them that have not failed either. */
 export const countUnfinished = async (
   session: Session,

@@ -6,7 +6,7 @@ import { makesChangingCalls } from "../registry.ts"
 import { StoreFailed } from "../store/error.ts"
 import { RUNTIME } from "../store/name.ts"
 import { repairLostWrites } from "./after-restore.ts"
-import { findLostWrites } from "./fault.ts"
+import { dismissLostWrites, findLostWrites } from "./fault.ts"
 import { planNamed } from "./named.ts"
 import { changeNote, readNotes, REPAIRING } from "./notes.ts"
 import { OpenInquiry, type RepairParts } from "./parts.ts"
@@ -61,8 +61,10 @@ export const startRepairs = Effect.fnUntraced(function* (
   const { runtime, written, storage } = parts
   const openInquiry = yield* OpenInquiry
   const lock = yield* Semaphore.make(1)
+  // The fault of a whileStanding action also speaks for the other actions, and ends with its repair.
+  const repairable = actions.filter(({ standing }) => standing)
   // One database loses a delivery's success together with its writes.
-  const watched = runtime === written ? [] : actions.filter(({ standing }) => standing).map(({ name }) => name)
+  const watched = runtime === written ? [] : (repairable.length > 0 ? repairable : actions).map(({ name }) => name)
   if (watched.length > 0) {
     yield* Effect.forkScoped(
       backgroundJob("look for lost writes", findLostWrites(watched, parts, Infinity), { before: "1 minute" }),
@@ -96,11 +98,11 @@ export const startRepairs = Effect.fnUntraced(function* (
     if (ids.length > 0)
       yield* carryOut(yield* planNamed(ids, { ...parts, action, byHand, inquiry: yield* openInquiry }))
     else if (watched.includes(action.name)) {
-      const { compared = 0, lost, isLossPruned } = yield* readNotes(action.name, parts)
+      const { compared = 0, lost, isBeyondRepair } = yield* readNotes(action.name, parts)
       yield* repairLostWrites(action.name, { since: compared, dryRun }, parts, carryOut)
-      if (matches.length > 0 || isLossPruned) {
+      if (matches.length > 0 || isBeyondRepair) {
         warnings.push(WARNINGS.otherWrites, WARNINGS.pruned)
-        if (!dryRun) yield* changeNote("lost", action.name, lost, REPAIRING, parts)
+        if (!dryRun && !isBeyondRepair) yield* changeNote("lost", action.name, lost, REPAIRING, parts)
       }
     }
     if (parksEvents && counts.apply + counts.revert > 0) warnings.push(WARNINGS.parked)
@@ -125,5 +127,7 @@ export const startRepairs = Effect.fnUntraced(function* (
     return { ...report, unfinished: (yield* unfinished).all }
   })
 
-  return { repair, faults: Effect.mapError(findLostWrites(watched, parts, PAGES_PER_REQUEST), asStoreFailed) }
+  const dismiss = (name: string) => (watched.includes(name) ? dismissLostWrites(name, parts) : Effect.succeed(false))
+
+  return { repair, dismiss, faults: Effect.mapError(findLostWrites(watched, parts, PAGES_PER_REQUEST), asStoreFailed) }
 })

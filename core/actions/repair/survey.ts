@@ -1,14 +1,15 @@
 /* Reads what the two databases know about the matches that an operator has named. */
-import { Effect, Struct } from "effect"
-import { canonicalJson } from "../../model/canonical.ts"
+import { Effect, Stream } from "effect"
 import { placeOf } from "../../model/event-place.ts"
+import { factsOf } from "../../model/match-facts.ts"
 import type { Match } from "../../model/sink-event.ts"
 import type { DeliveryName } from "../keys.ts"
-import type { AppliedRow } from "../store/applied.ts"
+import { streamApplied } from "../store/applied.ts"
 import type { Code } from "../store/deliveries.ts"
 import { IN_LIST, numberOf, type Session } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
 import type { DeliveryState } from "../store/views.ts"
+import type { Terms } from "./correction.ts"
 
 export interface KnownDelivery extends DeliveryName {
   readonly state: DeliveryState
@@ -18,6 +19,8 @@ export interface KnownDelivery extends DeliveryName {
   readonly code: Code | null
   /** One of `SUCCESS_MARKS`, if it has succeeded with a mark. */
   readonly mark: number | null
+  /** Whether it records a correction that was made by hand. */
+  readonly byHand: boolean
 }
 
 export const readKnownDeliveries = async (
@@ -25,15 +28,17 @@ export const readKnownDeliveries = async (
   matches: ReadonlyArray<string>,
   names: ReadonlyArray<string>,
 ): Promise<ReadonlyArray<KnownDelivery>> => {
-  const rows = await session.all<KnownDelivery>(
-    `select d.pk, d.action, d.state, d.attempts, d.code, d.reader as mark, e.id as event, e.kind, e.life from blockwatcher_events e
+  const rows = await session.all<KnownDelivery & { readonly correction: string | null }>(
+    `select d.pk, d.action, d.state, d.attempts, d.code, d.reader as mark, e.id as event, e.kind, e.life,
+        case when e.life = 0 then e.payload end as correction from blockwatcher_events e
       cross join blockwatcher_action_deliveries d where e.match_id ${IN_LIST[session.database]} and d.event_seq = e.seq`,
     [matches],
   )
   return rows
     .filter(({ action }) => names.includes(action))
-    .map((row) => ({
+    .map(({ correction, ...row }) => ({
       ...row,
+      byHand: correction !== null && (JSON.parse(correction) as { readonly repair?: Terms }).repair?.byHand === true,
       pk: Number(row.pk),
       life: Number(row.life),
       attempts: Number(row.attempts),
@@ -61,15 +66,23 @@ export const readDispatch = async (session: Session, pk: number) => {
   }
 }
 
-const contentOf = ({ event }: Match) => canonicalJson(Struct.omit(event, ["block", "transaction", "log", "payment"]))
-
 /** Whether two matches of one transaction may report one transfer, although no payment's id tells so. */
 const areTwins = (a: Match, b: Match): boolean =>
   (a.payment_id === undefined || b.payment_id === undefined) &&
   (a.network !== b.network || a.monitor !== b.monitor || placeOf(a.event)?.hash !== placeOf(b.event)?.hash) &&
-  contentOf(a) === contentOf(b)
+  factsOf(a).fingerprint === factsOf(b).fingerprint
 
-const PAGE = 1_000
+/** Whether one match is certainly from an earlier block than another. Only times can be compared across chains. */
+const precedes = (a: Match, b: Match): boolean => {
+  const [first, second] = [placeOf(a.event), placeOf(b.event)]
+  if (first === null || second === null) return false
+  return a.network === b.network || a.monitor === b.monitor || (first.chain !== null && first.chain === second.chain)
+    ? first.primary < second.primary
+    : (first.time ?? Infinity) < (second.time ?? -Infinity)
+}
+
+/** The field that marks the stored payload of a match for which `apply` has never run. */
+export const BY_HAND_FIELD = "by_hand"
 
 /** How many applied matches of each network are kept, to tell its chain by. */
 const NEIGHBOURS = 8
@@ -84,39 +97,35 @@ export const surveyApplied = Effect.fnUntraced(function* (
     named.map(({ event }): [string | null | undefined, Array<Match>] => [placeOf(event)?.transaction, []]),
   )
   const oldest = new Map<string, ReadonlyArray<{ readonly pk: number; readonly match: Match }>>()
-  for (const name of names) {
-    for (let after: string | undefined = ""; after !== undefined;) {
-      const values = [name, after]
-      const rows: ReadonlyArray<Pick<AppliedRow, "key" | "pk" | "payload">> = yield* written.read(
-        "read applied matches",
-        (session) =>
-          session.all<AppliedRow>(
-            `select match_id as "key", delivery_pk as pk, payload from blockwatcher_applied_matches
-            where action = ? and match_id > ? and match_id not like 'payment:%' order by match_id limit ${PAGE}`,
-            values,
-          ),
-      )
-      for (const { pk, payload } of rows) {
-        const match = JSON.parse(payload!) as Match
-        const transaction = placeOf(match.event)?.transaction
-        if (transaction != null) ofTransactions.get(transaction)?.push(match)
-        const kept = [...(oldest.get(match.network) ?? []), { pk: Number(pk), match }]
-        oldest.set(match.network, kept.toSorted((a, b) => a.pk - b.pk).slice(0, NEIGHBOURS))
-      }
-      after = rows[PAGE - 1]?.key
-      yield* Effect.yieldNow
-    }
+  const unappliedPayments = new Set(named.map(({ payment_id }) => payment_id))
+  const earliestRun = new Map<string, Match>()
+  const add = (match: Match): void => {
+    const transaction = placeOf(match.event)?.transaction
+    if (transaction != null) ofTransactions.get(transaction)?.push(match)
   }
+  yield* Stream.runForEach(streamApplied(written, names), ({ pk, payload }) =>
+    Effect.sync(() => {
+      const match = JSON.parse(payload) as Match
+      const { network } = match
+      add(match)
+      unappliedPayments.delete(match.payment_id)
+      const kept = [...(oldest.get(network) ?? []), { pk, match }]
+      oldest.set(network, kept.toSorted((a, b) => a.pk - b.pk).slice(0, NEIGHBOURS))
+      const earliest = earliestRun.get(network)
+      if (!(BY_HAND_FIELD in match) && (earliest === undefined || precedes(match, earliest)))
+        earliestRun.set(network, match)
+    }),
+  )
   return {
+    /** Whether `apply` has run for an earlier block, so that the action was no `Action.make` at this match's time. */
+    hasAppliedBefore: (match: Match) => earliestRun.values().some((earliest) => precedes(earliest, match)),
     /** The matches of a network that were applied first. */
     oldestOf: (network: string) => oldest.get(network) ?? [],
+    hasPaymentOf: ({ payment_id }: Match) => payment_id !== undefined && !unappliedPayments.has(payment_id),
     twinsOf: (match: Match) =>
       (ofTransactions.get(placeOf(match.event)?.transaction) ?? []).filter((other) => areTwins(match, other)),
     /** Counts a match that the repair is going to apply. */
-    add: (match: Match): void => {
-      const transaction = placeOf(match.event)?.transaction
-      if (transaction != null) ofTransactions.get(transaction)?.push(match)
-    },
+    add,
   }
 })
 

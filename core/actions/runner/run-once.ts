@@ -6,7 +6,7 @@ import { LeftTransaction } from "../client/handler.ts"
 import { causeChain, describeError } from "../provider/reason.ts"
 import { unwrap } from "../repair/correction.ts"
 import type { RowChange } from "../store/applied.ts"
-import { checkHeld, Lost, succeed } from "../store/deliveries.ts"
+import { checkHeld, Lost, succeed, SUCCESS_MARKS } from "../store/deliveries.ts"
 import type { StoreFailed } from "../store/error.ts"
 import { AlreadyHandled, Overtaken } from "../store/records.ts"
 import { isLogged, settleDelivery, successMarkOf } from "./completer.ts"
@@ -66,7 +66,7 @@ const commit = Effect.fnUntraced(function* (job: Job, running: InRunner, writes:
   yield* job.store.read("check a lease", (session) => checkHeld(session, job.held, records.now))
   yield* writes.commit(records)
   yield* settleDelivery(job, "end a delivery", (session) =>
-    succeed(session, job.held, records.now, successMarkOf(job, running)),
+    succeed(session, job.held, records.now, successMarkOf(job, running) ?? SUCCESS_MARKS.plain),
   )
 })
 

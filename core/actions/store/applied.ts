@@ -4,10 +4,13 @@
  * its `PaymentRecord`. 0.9.0 never looks such a row up.
  */
 import { hash } from "node:crypto"
+import { Effect, Option, Stream } from "effect"
 import type { Claimed } from "./claim.ts"
+import type { StoreFailed } from "./error.ts"
 import { inOneTrip } from "./one-trip.ts"
 import { Overtaken } from "./records.ts"
 import { IN_LIST, numberOf, type Session, type Value } from "./session.ts"
+import type { Store } from "./store.ts"
 
 export interface RowId {
   readonly action: string
@@ -52,6 +55,31 @@ export const readApplied = async (session: Session, ids: ReadonlyArray<RowId>): 
   )
   return rows.map((row) => ({ ...row, pk: Number(row.pk), life: Number(row.life), encoding: numberOf(row.encoding) }))
 }
+
+const PAGE = 500
+
+/** Reads the rows of all matches that these actions have applied, a page at a time. */
+export const streamApplied = (
+  written: Store,
+  actions: ReadonlyArray<string>,
+): Stream.Stream<{ readonly action: string; readonly pk: number; readonly payload: string }, StoreFailed> =>
+  Stream.flatMap(Stream.fromIterable(actions), (action) =>
+    Stream.paginate("", (after) =>
+      written
+        .read("read applied matches", async (session) => {
+          const rows = await session.all<Pick<AppliedRow, "key" | "pk" | "payload">>(
+            `select match_id as "key", delivery_pk as pk, payload from blockwatcher_applied_matches
+            where action = ? and match_id > ? order by match_id limit ${PAGE}`,
+            [action, after],
+          )
+          const matches = rows
+            .filter(({ key }) => !key.startsWith("payment:"))
+            .map(({ pk, payload }) => ({ action, pk: Number(pk), payload: payload! }))
+          return [matches, rows.length < PAGE ? Option.none() : Option.some(rows.at(-1)!.key)] as const
+        })
+        .pipe(Effect.tap(() => Effect.yieldNow)),
+    ),
+  )
 
 /** A change of one row. An insert needs the row to be missing, and the others need it to be as it was read. */
 export type RowChange =

@@ -1,6 +1,6 @@
 /* Compares one reading of a ledger with one of the chain. Only differences cost further requests. */
 import { Effect } from "effect"
-import type { MatchFacts } from "../../match-facts.ts"
+import type { MatchFacts } from "../../../core/model/match-facts.ts"
 import { type Found, isWithin, readFates } from "./chain.ts"
 import { readProgress, readStored, type Stored } from "./deliveries.ts"
 import { doubled, judgeColumns, judgeFlight, judgeMissing, judgeUnmatched, paysNothing } from "./judge.ts"

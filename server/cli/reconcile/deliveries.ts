@@ -2,7 +2,7 @@
 import { Array as Arr, Effect, Stream } from "effect"
 import type { Match } from "../../../core/model/sink-event.ts"
 import { OUTBOX_SINK, recipientOfAction } from "../../../core/storage/events.ts"
-import { factsOf, type MatchFacts } from "../../match-facts.ts"
+import { factsOf, type MatchFacts } from "../../../core/model/match-facts.ts"
 import { ask, follow } from "../client/ask.ts"
 import { operation, type ResultOf } from "../client/operation.ts"
 import type { Setting } from "./setting.ts"

@@ -1,5 +1,5 @@
 /* The rules that say whether a payment or an entry is right, in flight, different or undecided. */
-import type { Transfer } from "../../match-facts.ts"
+import type { Transfer } from "../../../core/model/match-facts.ts"
 import type { Fate, Found } from "./chain.ts"
 import type { Stored } from "./deliveries.ts"
 import type { Entry } from "./ledger.ts"

@@ -1,6 +1,6 @@
 /* Turns verdicts into the report. */
 import { counted } from "../../../core/base/format.ts"
-import type { Transfer } from "../../match-facts.ts"
+import type { Transfer } from "../../../core/model/match-facts.ts"
 import type { Scan } from "./chain.ts"
 import { normal } from "./pairing.ts"
 import { prescribe } from "./remedies.ts"

@@ -166,8 +166,8 @@ mutation("dismissActionFault", {
   scope: "admin",
   type: "ID",
   description:
-    "Ends the fault `action_repeat_refused` for a delivery, or `action_blocks_skipped` for an action, and returns `id`. Follow the fault's remedy first. " +
-    "CONFLICT if neither fault names it.",
+    "Ends the fault `action_repeat_refused` for a delivery, or `action_blocks_skipped` or `action_writes_lost` for an action, and returns `id`. Follow the fault's remedy first. " +
+    "CONFLICT unless that remedy says to dismiss it.",
   args: { id: arg.id({ description: "The delivery's id, or the action's name." }) },
   resolve: (args) => Actions.use((actions) => Effect.as(actions.dismiss(args.id), args.id)),
 })

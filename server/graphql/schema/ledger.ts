@@ -1,14 +1,14 @@
 /* What `blockwatcher reconcile` reads besides backtests. The listings are subscriptions, so that they can be of any length. */
 import { Effect, Stream } from "effect"
 import { Actions } from "../../../core/actions/actions.ts"
-import type { HeldMatch } from "../../../core/actions/held.ts"
+import type { AppliedMatch } from "../../../core/actions/applied-matches.ts"
 import type { DeliveredMatch } from "../../../core/history/feed/lookups.ts"
 import type { Match } from "../../../core/model/sink-event.ts"
 import { Feed } from "../../../core/services/feed.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import type { BlockFate } from "../../../core/services/trials/block-fates.ts"
 import { hasScope } from "../../access/caller.ts"
-import { factsOf, type MatchFacts, type Transfer } from "../../match-facts.ts"
+import { factsOf, type MatchFacts, type Transfer } from "../../../core/model/match-facts.ts"
 import { builder } from "../builder.ts"
 import { blockNumber, MAX_PAGE, requireCount } from "../input.ts"
 import { run, subscribe } from "../run.ts"
@@ -26,7 +26,7 @@ const AppliedTransferType = builder.objectRef<Transfer>("AppliedTransfer").imple
   }),
 })
 
-const AppliedMatchType = builder.objectRef<MatchFacts & Pick<HeldMatch, "formerName">>("AppliedMatch").implement({
+const AppliedMatchType = builder.objectRef<MatchFacts & Pick<AppliedMatch, "formerName">>("AppliedMatch").implement({
   description: "A match that a `whileStanding` action has applied and not reverted.",
   fields: (t) => ({
     matchId: t.exposeID("match", { description: "The match's id." }),
@@ -55,19 +55,21 @@ builder.subscriptionField("appliedMatches", (t) =>
   t.field({
     type: AppliedMatchType,
     description:
-      "Lists what an action holds, and what is held under names that it may have had before, and then ends. " +
+      "Lists what an action has applied, also under names that it may have had before, and then ends. " +
       "NOT_FOUND unless the program has a `whileStanding` action of this name.",
     args: { action: t.arg.id({ description: "The action's name." }) },
     subscribe: (_, { action }, context) => {
       const isAdmin = hasScope(context.caller, "admin")
-      const shown = Effect.fnUntraced(function* (feed: Feed["Service"], { payload, formerName }: HeldMatch) {
+      const shown = Effect.fnUntraced(function* (feed: Feed["Service"], { payload, formerName }: AppliedMatch) {
         const facts = factsOf(JSON.parse(payload) as Match)
         const block = facts.block ?? (yield* feed.match(facts.match))?.match.cursor.primary ?? null
         return { ...facts, block, formerName, transfer: isAdmin ? facts.transfer : null }
       })
       return subscribe(
         context,
-        Feed.use((feed) => Actions.useSync(({ held }) => Stream.mapEffect(held(action), (one) => shown(feed, one)))),
+        Feed.use((feed) =>
+          Actions.useSync(({ applied }) => Stream.mapEffect(applied(action), (one) => shown(feed, one))),
+        ),
       )
     },
     resolve: (match) => match,

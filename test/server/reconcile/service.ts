@@ -64,6 +64,8 @@ export interface Deployment {
   readonly on: ReadonlyArray<TypedMonitor>
   readonly name?: string
   readonly withoutCredit?: boolean
+  /** Whether the action is an `Action.make`, which only credits. */
+  readonly isPlain?: boolean
   readonly database?: string
   readonly config?: object
   readonly confirmations?: number
@@ -86,6 +88,7 @@ export const makeService = Effect.fnUntraced(function* (
     on,
     name = "credit",
     withoutCredit,
+    isPlain,
     database = "runtime",
     config,
     confirmations,
@@ -116,6 +119,11 @@ export const makeService = Effect.fnUntraced(function* (
       revert: async ({ em, event }) =>
         void em.remove(await em.findOneOrFail(Credit, { id: rowOf(event.matchId, event.payload).id })),
     })
+    const plain = Action.make({
+      name,
+      on: [on[0]!, ...on.slice(1)],
+      run: async ({ em, event }) => void em.create(Credit, rowOf(event.matchId, event.payload)),
+    })
     const notify = Action.make({
       name: "notify",
       on: [on[0]!, ...on.slice(1)],
@@ -135,7 +143,7 @@ export const makeService = Effect.fnUntraced(function* (
     })
     const { runtime, resources, storage } = yield* startProcess(`${folder}/${database}.db`, {
       plugins: [evmRpc, bitcoinRpc, solanaRpc],
-      actions: withoutCredit ? [notify] : [credit, notify],
+      actions: withoutCredit ? [notify] : [isPlain ? plain : credit, notify],
       eventStore: EventStore.layer(orm).pipe(Layer.orDie),
       prune: true,
       ...(journalDepth !== undefined && { settings: { journalDepth } }),

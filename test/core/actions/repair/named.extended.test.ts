@@ -5,6 +5,7 @@ import { shellWord } from "../../../../core/base/text.ts"
 import { type Actions, Feed } from "../../../../core/index.ts"
 import { bitcoinDeposits } from "../../../../plugins/sources/bitcoin-rpc/index.ts"
 import { solanaDeposits } from "../../../../plugins/sources/solana-rpc/index.ts"
+import type { Report } from "../../../../server/cli/reconcile/report.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
@@ -15,6 +16,7 @@ import {
   makeEvmService,
   makeService,
   monitorsOf,
+  PAYER,
   type Row,
   runCommand,
 } from "../../../server/reconcile/service.ts"
@@ -34,7 +36,9 @@ interface Service {
 }
 
 const appliedIds = ({ actions }: Service, name = "credit") =>
-  Effect.map(Stream.runCollect(actions.held(name)), (all) => all.map(({ payload }): string => JSON.parse(payload).id))
+  Effect.map(Stream.runCollect(actions.applied(name)), (all) =>
+    all.map(({ payload }): string => JSON.parse(payload).id),
+  )
 
 const untilHolds = ({ table }: Service, ...amounts: ReadonlyArray<number>) =>
   waitFor(
@@ -221,5 +225,61 @@ it.live("on Solana, it reverts a payment of a slot that the chain has skipped", 
     const service = yield* deploy({ on, database: "new", config: { url: (yield* solanaNode(after)).url, start: head } })
     yield* assertRevertsOne(service)
     yield* untilHolds(service, 1e9)
+  }),
+)
+
+/** Runs the commands that `reconcile` prints, and returns their failures and the ids of its findings. */
+const followAdvice = Effect.fnUntraced(function* ({ remedies, findings }: Report) {
+  const results = yield* Effect.forEach(
+    remedies.flatMap(({ commands }) => commands),
+    runCommand,
+  )
+  return { failures: results.map(({ failure }) => failure).join(), matches: findings.map(({ match }) => match!) }
+})
+
+it.live.each([
+  { on: [{ ...monitorsOf(false)[0]!, id: "renamed" }] },
+  { on: monitorsOf(false), database: "new", config: { start: 3 } },
+])("it repeats no credit of an Action.make after a rename or a lost database (%#)", (change) =>
+  Effect.gen(function* () {
+    const { deploy, pay } = yield* makeEvmService
+    pay([20]).mine(1)
+    yield* (yield* deploy({ on: monitorsOf(false), isPlain: true })).close
+    const service = yield* deploy(change)
+    const { failures, matches } = yield* followAdvice(yield* service.check("action"))
+    assert.match(failures, /Action\.make/)
+    for (const id of matches) {
+      assert.match(yield* refusalOf(service, [id]), /Action\.make/)
+      yield* service.actions.repair("credit", { matches: [id], byHand: true })
+    }
+    yield* service.assertSound("action", [1, 20])
+  }),
+)
+
+it.live.each([true, false])("it repeats no credit of a former name that shares a match (payments: %s)", (payments) =>
+  Effect.gen(function* () {
+    const { deploy, pay } = yield* makeEvmService
+    const on = monitorsOf(payments)
+    yield* (yield* deploy({ on })).close
+    pay([20]).mine(1)
+    yield* (yield* deploy({ on, name: "former", database: "second" })).close
+    const service = yield* deploy({ on: [{ ...on[0]!, id: "renamed" }], database: "third", config: { start: 3 } })
+    assert.match((yield* followAdvice(yield* service.check("action"))).failures, /"former"/)
+  }),
+)
+
+it.live("a credit whose transaction was mined again without the payment is corrected by hand", () =>
+  Effect.gen(function* () {
+    const { deploy, chain, pay } = yield* makeEvmService
+    const on = monitorsOf(true)
+    pay([20])
+    yield* (yield* deploy({ on })).close
+    chain.reorg(1, { length: 2 })
+    pay([20], PAYER).mine(1)
+    const { actions, check } = yield* deploy({ on, database: "new", config: { start: 5 } })
+    const matches = (yield* check("action")).findings.map(({ match }) => match!)
+    assert.match((yield* actions.repair("credit", { matches })).matches[0]!.reason, /--by-hand/)
+    assert.deepInclude(yield* actions.repair("credit", { matches, byHand: true }), { recorded: 1 })
+    assert.isTrue((yield* check("action")).clean)
   }),
 )

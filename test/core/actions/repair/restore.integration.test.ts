@@ -31,6 +31,7 @@ interface Release {
   readonly monitors?: ReadonlyArray<string>
   readonly name?: string
   readonly isPlain?: boolean
+  readonly fails?: boolean
   readonly others?: ReadonlyArray<Action<any, never>>
 }
 
@@ -45,6 +46,7 @@ const setUp = Effect.fnUntraced(function* (paymentId?: "name" | "block.hash", ru
     monitors = ["all"],
     name = "credit",
     isPlain,
+    fails,
     others = [],
   }: Release = {}) {
     const pool = new Pool({ connectionString: url }).on("error", () => {})
@@ -53,11 +55,17 @@ const setUp = Effect.fnUntraced(function* (paymentId?: "name" | "block.hash", ru
     )
     yield* Effect.addFinalizer(() => wait(() => Promise.all([orm.close(), pool.end()])))
     const book = async ({ tx, event, emit }: any) => {
+      if (fails) throw new Error("refused")
       await tx.query("insert into entries values ($1)", [event.payload.args.value * (event.type === "match" ? 1 : -1)])
       if (others.length > 0) await emit(Credited, event.payload.args.value)
     }
     const on = monitors.map((id) => Match.of(id, Schema.Struct({ args: Schema.Struct({ value: Schema.String }) })))
-    const common = { name, on, client: fromPg(pool, { isolation: "read committed" }) }
+    const common = {
+      name,
+      on,
+      ...(fails && { retry: { maxAttempts: 1 } }),
+      client: fromPg(pool, { isolation: "read committed" }),
+    }
     const credit = isPlain
       ? Action.make({ ...common, run: book })
       : Action.whileStanding({ ...common, apply: book, revert: book })
@@ -153,6 +161,8 @@ it.live("one loss is found behind many later deliveries, and its fault outlasts 
     const { actions, fault } = yield* start()
     assert.isDefined(yield* fault)
     assert.match((yield* actions.repair("credit")).warnings.join(), /reconcile/)
+    assert.isDefined(yield* fault)
+    yield* actions.dismiss("credit")
     assert.isUndefined(yield* fault)
   }),
 )
@@ -264,6 +274,51 @@ it.live("with the runtime on PostgreSQL, a named match goes to an action that ne
     yield* waitFor("it is applied", entries, (all) => `${all}` === "1")
     feed.fork(1, "gone", [], [])
     yield* waitFor("it is reverted", entries, (all) => `${all}` === "-1,1")
+    assert.isUndefined(yield* fault)
+  }),
+)
+
+it.live("a correction by hand is not run after a restore, and the fault lasts until it is recorded again", () =>
+  Effect.gen(function* () {
+    const { feed, start, runUntil, backUp, entries } = yield* setUp()
+    feed.append([transfer(1)])
+    yield* runUntil(1, { isPlain: true })
+    const restore = yield* backUp
+    const record = Effect.fnUntraced(function* ({ actions }: { readonly actions: Actions["Service"] }) {
+      const matches = [(yield* actions.list({})).deliveries[0]!.matchId!]
+      assert.match((yield* Effect.flip(actions.repair("credit", { matches }))).message, /--by-hand/)
+      yield* actions.repair("credit", { matches, byHand: true })
+    })
+    yield* Effect.scoped(Effect.flatMap(start(), record))
+    yield* restore
+    const { actions, fault } = yield* start()
+    assert.deepNestedInclude(yield* actions.repair("credit"), { applied: 0, "matches[0].step": "none" })
+    assert.isDefined(yield* fault)
+    yield* record({ actions })
+    yield* waitFor("the fault ends", fault, (found) => found === undefined)
+    assert.deepStrictEqual(yield* entries, [1])
+  }),
+)
+
+it.live.each([
+  { what: "a cancelled correction", isPlain: false },
+  { what: "an Action.make", isPlain: true },
+])("the lost writes of $what are a fault until it is dismissed", ({ isPlain }) =>
+  Effect.gen(function* () {
+    const { feed, start, runUntil, backUp } = yield* setUp()
+    const restore = yield* backUp
+    feed.append([transfer(1)])
+    yield* runUntil(1, { isPlain })
+    assert.isUndefined(yield* Effect.scoped(Effect.flatMap(start({ isPlain }), ({ fault }) => fault)))
+    yield* restore
+    const { actions, fault } = yield* start({ isPlain, fails: true })
+    if (!isPlain) {
+      assert.deepInclude(yield* Effect.flip(actions.dismiss("credit")), { id: "credit" })
+      yield* actions.repair("credit")
+      yield* waitFor("it is cancelled", actions.cancelAll({ states: ["failed"] }), ({ changed }) => changed === 1)
+    }
+    assert.match((yield* fault)?.remedy ?? "", /reconcile.*actions dismiss credit/)
+    yield* actions.dismiss("credit")
     assert.isUndefined(yield* fault)
   }),
 )

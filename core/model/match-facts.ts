@@ -1,7 +1,7 @@
 /* Reads from a match what a ledger would book. Matches from before `payment` are read by the fields of our sources. */
 import { hash } from "node:crypto"
 import { Predicate } from "effect"
-import type { Match } from "../core/model/sink-event.ts"
+import type { Match } from "./sink-event.ts"
 
 /** An amount that an address has received. The asset of a chain's coin is null. */
 export interface Transfer {
