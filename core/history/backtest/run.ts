@@ -213,6 +213,14 @@ const run = Effect.fnUntraced(function* (
       },
     },
   )
+  // A comparison with the network must not take a monitor that is blind for one that has found nothing.
+  for (const { id, findings } of backtest.followsNetwork ? compiled : []) {
+    const count = to - from + 1
+    for (const reason of findings.problems("error"))
+      yield* emit([
+        { _tag: "BacktestSkipped", scanned: count, monitor: id, from, to, count, reason: about(id, reason) },
+      ])
+  }
   const values = (plugin === undefined ? [] : scratch.values.take(Infinity)).flatMap(({ monitor, history }) => {
     thinHistory(history, "even")
     return describeValues(history, monitor.plotted!, { monitor: byId.get(monitor.id)!, network, source: plugin })

@@ -102,7 +102,7 @@ export const scan = Effect.fnUntraced(
   }),
 )
 
-export type Fate = ResultOf<typeof FATES>["blockFates"][number]
+export type BlockFate = ResultOf<typeof FATES>["blockFates"][number]
 
 type Place = Pick<MatchFacts, "block" | "hash">
 
@@ -111,11 +111,12 @@ const keyOf = ({ block, hash }: Place): string => `${block} ${hash}`
 /** Asks whether these blocks are on the chain, and returns the function that tells it for one of them. */
 export const readFates = Effect.fnUntraced(function* ({ server, network }: Setting, places: ReadonlyArray<Place>) {
   const known = places.filter(({ block, hash }) => block !== null && hash !== null)
-  const fates = new Map<string, Fate>()
+  const fates = new Map<string, BlockFate>()
   for (const page of Arr.chunksOf(new Map(known.map((place) => [keyOf(place), place])).values(), 100)) {
     const blocks = page.map(({ block, hash }) => ({ number: block, hash }))
     const { blockFates } = yield* ask(server, FATES, { network, blocks })
     for (const [i, place] of page.entries()) fates.set(keyOf(place), blockFates[i]!)
   }
-  return (place: Place): Fate => fates.get(keyOf(place)) ?? { stands: null, reason: "the hash of its block is unknown" }
+  return (place: Place): BlockFate =>
+    fates.get(keyOf(place)) ?? { stands: null, reason: "the hash of its block is unknown" }
 })

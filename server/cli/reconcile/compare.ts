@@ -36,7 +36,7 @@ interface Evidence extends Sides, Pairing, Effect.Success<ReturnType<typeof read
   readonly asOf: number
   /** The stored matches of the blocks that differ, and the applied ones, by their ids and those of their payments. */
   readonly stored: ReadonlyMap<string | null, ReadonlyArray<Stored>>
-  readonly held: ReadonlyMap<string | null, ReadonlyArray<MatchFacts>>
+  readonly appliedById: ReadonlyMap<string | null, ReadonlyArray<MatchFacts>>
 }
 
 /** Gives a row the match that it was made for. */
@@ -46,7 +46,7 @@ const withFacts = (entry: Entry, known: ReadonlyArray<MatchFacts>): Entry => {
 }
 
 /** The block of an entry. That of its match comes first, so that a wrong column cannot make it an orphan. */
-const placeOf = (entry: Entry) => (entry.facts?.hash ? entry.facts : entry)
+const creditedBlockOf = (entry: Entry) => (entry.facts?.hash ? entry.facts : entry)
 
 /** Returns the function that tells whether an entry belongs to this comparison. An action holds the matches of all networks. */
 const makeScope = ({ setting, chain, applied, entryOf }: Evidence) => {
@@ -79,17 +79,20 @@ const makeDoubts = ({ setting, chain, payments, entryOf }: Evidence) => {
   }
 }
 
+/** Whether two names have applied one id. That leaves one row in a table that is keyed by it, but doubles a plain sum. */
+const sharesRow = (entry: Entry, first: Entry): boolean =>
+  entry.formerName !== undefined && (entry.facts!.paymentId !== null || entry.id === first.id)
+
 const judgeSurplus = Effect.fnUntraced(function* (evidence: Evidence) {
-  const { setting, range, booked, entryOf, stored, held, asOf } = evidence
+  const { setting, range, booked, entryOf, stored, appliedById, asOf } = evidence
   const [scopeOf, doubtOf] = [makeScope(evidence), makeDoubts(evidence)]
   const open = evidence.surplus
     .filter(({ entry, repeated }) => {
       if (repeated === undefined)
         return (entry.block === null || isWithin(booked, entry.block)) && scopeOf(entry) !== "no"
-      // Two names that have applied one id leave one row in a table that is keyed by it.
-      const sharesRow =
-        entry.formerName !== undefined && (entry.facts!.paymentId !== null || entry.id === entryOf.get(repeated)!.id)
-      return !sharesRow && (isWithin(range, repeated.block) || isWithin(booked, entry.block))
+      return (
+        !sharesRow(entry, entryOf.get(repeated)!) && (isWithin(range, repeated.block) || isWithin(booked, entry.block))
+      )
     })
     .map(({ entry, repeated }) => {
       const ids = entry.facts === undefined ? [entry.id] : idsOf(entry.facts)
@@ -100,18 +103,21 @@ const judgeSurplus = Effect.fnUntraced(function* (evidence: Evidence) {
     })
   const fateOf = yield* readFates(
     setting,
-    open.flatMap(({ entry, verdict }) => (verdict ? [] : [placeOf(entry)])),
+    open.flatMap(({ entry, verdict }) => (verdict ? [] : [creditedBlockOf(entry)])),
   )
   const seen = new Map<string, Entry>()
   return open.flatMap(({ entry, retracted, verdict }): ReadonlyArray<Judged> => {
     if (verdict !== null) return [{ entry, verdict }]
-    const [id, fate] = [entry.facts?.paymentId ?? entry.id, fateOf(placeOf(entry))]
+    const [id, fate] = [entry.facts?.paymentId ?? entry.id, fateOf(creditedBlockOf(entry))]
     if (seen.has(id) && entry.formerName === undefined) return [{ entry, verdict: doubled(seen.get(id)!.id) }]
     if (seen.has(id) && fate.stands) return []
     seen.set(id, entry)
     const doubt = doubtOf(entry, scopeOf(entry) === "yes")
     return [
-      { entry, verdict: judgeUnmatched({ entry, fate, retracted, applied: held.get(entry.id)?.[0]?.match, doubt }) },
+      {
+        entry,
+        verdict: judgeUnmatched({ entry, fate, retracted, applied: appliedById.get(entry.id)?.[0]?.match, doubt }),
+      },
     ]
   })
 })
@@ -208,15 +214,24 @@ export const compare = Effect.fnUntraced(function* (setting: Setting, sides: Sid
     matches.toSorted((a, b) => Number(a.retracted) - Number(b.retracted)),
     idsOf,
   )
-  const held = indexBy(first.surplus.length === 0 ? [] : (applied?.entries ?? []).map(({ facts }) => facts!), idsOf)
+  const appliedById = indexBy(
+    first.surplus.length === 0 ? [] : (applied?.entries ?? []).map(({ facts }) => facts!),
+    idsOf,
+  )
   const pairing =
     rows === null || first.surplus.length === 0
       ? first
       : pair(
-          entries.map((entry) => withFacts(entry, stored.get(entry.id) ?? held.get(entry.id) ?? [])),
+          entries.map((entry) => withFacts(entry, stored.get(entry.id) ?? appliedById.get(entry.id) ?? [])),
           payments,
         )
-  const evidence = { ...sides, ...pairing, ...progress, setting, payments, asOf, stored, held }
+  const evidence = { ...sides, ...pairing, ...progress, setting, payments, asOf, stored, appliedById }
   const surplus = yield* judgeSurplus(evidence)
-  return { judged: [...judgePayments(evidence, surplus), ...surplus], checkpoint: progress.checkpoint }
+  const appliedTwice = pairing.surplus.filter(
+    ({ entry, repeated }) =>
+      repeated && isWithin(range, repeated.block) && sharesRow(entry, pairing.entryOf.get(repeated)!),
+  ).length
+  return { appliedTwice, judged: [...judgePayments(evidence, surplus), ...surplus], checkpoint: progress.checkpoint }
 })
+
+export type Comparison = Effect.Success<ReturnType<typeof compare>>

@@ -1,6 +1,6 @@
 /* The rules that say whether a payment or an entry is right, in flight, different or undecided. */
 import type { Transfer } from "../../../core/model/match-facts.ts"
-import type { Fate, Found } from "./chain.ts"
+import type { BlockFate, Found } from "./chain.ts"
 import type { Stored } from "./deliveries.ts"
 import type { Entry } from "./ledger.ts"
 import { type Payment, wrongColumns } from "./pairing.ts"
@@ -8,12 +8,19 @@ import type { Cause } from "./report.ts"
 import { roundingOf } from "./rows/values.ts"
 import { type Difference, IN_FLIGHT, RIGHT, undecided, type Verdict } from "./verdict.ts"
 
-/** How long after an export a delivery still counts as in flight. A file that is no longer renewed must not pass for ever. */
+/** How long a delivery counts as in flight, while it waits or after an export. A stuck delivery or a stale file must not pass for ever. */
 const MAX_AGE_MS = 6 * 3_600_000
 
 /** The verdict on a difference that a delivery on its way explains, or null if none does. */
 export const judgeFlight = (stored: ReadonlyArray<Stored>, asOf: number): Verdict | null => {
-  if (stored.some(({ delivery }) => delivery.state === "waiting")) return IN_FLIGHT
+  const waits = stored.flatMap(({ delivery }) =>
+    delivery.state === "waiting" ? [asOf - (delivery.since ?? asOf)] : [],
+  )
+  if (waits.some((ms) => ms >= MAX_AGE_MS))
+    return undecided(
+      "its delivery, or one before it, has waited for hours; mend what holds it up, and do not enter it yourself",
+    )
+  if (waits.length > 0) return IN_FLIGHT
   const times = stored.flatMap(({ delivery }) => (delivery.state === "done" && delivery.at > asOf ? [delivery.at] : []))
   if (times.length === 0) return null
   return Math.min(...times) - asOf < MAX_AGE_MS
@@ -27,13 +34,13 @@ export const judgeColumns = (entry: Entry, transfer: Transfer | null, matches?: 
     const hasColumns = (entry.address ?? entry.asset ?? entry.amount) !== undefined
     return hasColumns ? undecided("the amount of its event is unknown; export only id, block and hash") : RIGHT
   }
-  const right = wrongColumns(entry, transfer, matches).map((column) => `${column} ${transfer[column] ?? "coin"}`)
-  if (right.length === 0) return RIGHT
+  const corrections = wrongColumns(entry, transfer, matches).map((column) => `${column} ${transfer[column] ?? "coin"}`)
+  if (corrections.length === 0) return RIGHT
   const rounding = roundingOf(entry.amount ?? transfer.amount, transfer.amount)
   return {
     kind: "wrong",
     cause: "wrong",
-    detail: `the chain has ${right.join(", ")}${rounding ? `; ${rounding}` : ""}`,
+    detail: `the chain has ${corrections.join(", ")}${rounding ? `; ${rounding}` : ""}`,
   }
 }
 
@@ -46,7 +53,7 @@ const haltedIn = (stored: ReadonlyArray<Stored>): Pick<Difference, "cause" | "ta
 /** What is known of an entry for which no payment was found. */
 interface Unmatched {
   readonly entry: Entry
-  readonly fate: Fate
+  readonly fate: BlockFate
   /** Its retracted matches. */
   readonly retracted: ReadonlyArray<Stored>
   /** The id of the match for which the action still holds it. */

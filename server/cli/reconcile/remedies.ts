@@ -18,7 +18,8 @@ const ADVICE: Readonly<Record<Cause, string>> = {
   dead_letter: "These payments are dead letters. Remove the cause, and replay them.",
   failed: "The action has failed on these. Remove the cause, and retry them.",
   parked: "These deliveries are parked. The command `actions list --state parked` shows what each one waits for.",
-  omitted: "A node omits these payments from its usual answers.",
+  omitted:
+    "A node omits these payments from its usual answers. A recheck leaves out pruned blocks, and those before a monitor's last edit. For these, replace that node and run reconcile again, which then prints a backfill.",
   not_applied: "The action has not applied these payments, or has lost them.",
   not_sent:
     "These payments have not reached the ledger. Leave out any that you or an earlier system have credited in another way.",

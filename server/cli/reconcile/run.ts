@@ -52,7 +52,7 @@ export const reconcileLedger = Effect.fnUntraced(function* (
     chain: { found: first.found, hidden: new Map(), doubt: null },
   })
   const differences = before.judged.filter(differs)
-  if (differences.length === 0) return summarise(setting, first, before.judged, before.checkpoint)
+  if (differences.length === 0) return summarise(setting, first, before)
 
   if (graceMs > 0) {
     yield* Console.error(
@@ -63,5 +63,5 @@ export const reconcileLedger = Effect.fnUntraced(function* (
   const chain = yield* readAgain(setting, first, differences)
   const after = yield* compare(setting, { ...sides, chain, applied: yield* readApplied(setting) })
   const settled = withoutNewDifferences(before.judged, after.judged)
-  return summarise(setting, first, yield* confirmMissing(setting, settled), after.checkpoint)
+  return summarise(setting, first, { ...after, judged: yield* confirmMissing(setting, settled) })
 })

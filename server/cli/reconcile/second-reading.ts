@@ -53,7 +53,11 @@ export const readAgain = Effect.fnUntraced(function* (
 ): Effect.fn.Return<ChainReading, CommandFailed> {
   const blocks = differences.flatMap(({ payment, entry }) => (payment ?? entry)!.block ?? [])
   const hidden = new Map<string, "omitted" | "unlisted">()
-  const found: Array<ReadonlyArray<Found>> = [first.found]
+  // A payment's absence from a later reading disproves nothing, because a node may omit it. The loss of its block does.
+  const lacking = differences.flatMap(({ payment, entry }) => (entry === undefined ? payment!.matches : []))
+  const fateOf = yield* readFates(setting, lacking)
+  const replaced = new Set(lacking.filter((match) => fateOf(match).stands === false))
+  const found: Array<ReadonlyArray<Found>> = [first.found.filter((match) => !replaced.has(match))]
   for (const range of rangesOf(
     blocks.filter((block) => isWithin(first, block) && !first.unread.some((gap) => isWithin(gap, block))),
   )) {

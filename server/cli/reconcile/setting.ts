@@ -35,7 +35,7 @@ const requireAmong = (kind: string, name: string, known: ReadonlyArray<string>) 
     ? Effect.void
     : Effect.fail(failed(`${kind} "${name}" does not exist; the server has ${known.join(", ") || "none"}`))
 
-const idsOf = (all: ReadonlyArray<{ readonly id: string }>) => all.map(({ id }) => id)
+const namesOf = (all: ReadonlyArray<{ readonly id: string }>) => all.map(({ id }) => id)
 
 const includesPayment = ({ selector }: { readonly selector: unknown }): boolean =>
   Predicate.hasProperty(selector, "include") && Array.isArray(selector.include) && selector.include.includes("payment")
@@ -54,11 +54,11 @@ export const readSetting = Effect.fnUntraced(function* (
   const declared = actions.filter((action) => action.declared).map((action) => action.name)
   if (kind === "sink" && name === OUTBOX_SINK && declared.length > 0)
     return yield* failed(`each action keeps its own ledger; give --action with one of ${declared.join(", ")}`)
-  yield* requireAmong("network", network, idsOf(networks))
-  yield* requireAmong(kind, name, kind === "sink" ? idsOf(sinks) : declared)
+  yield* requireAmong("network", network, namesOf(networks))
+  yield* requireAmong(kind, name, kind === "sink" ? namesOf(sinks) : declared)
   const subscribed = actions.find((action) => action.name === name)?.subscriptions.map(({ monitor }) => monitor)
   const feeding = (yield* ask(server, MONITORS, { network })).monitors.filter(({ id, effectiveSinks }) =>
-    kind === "sink" ? idsOf(effectiveSinks).includes(name) : subscribed!.includes(id),
+    kind === "sink" ? namesOf(effectiveSinks).includes(name) : subscribed!.includes(id),
   )
   if (feeding.length === 0)
     return yield* failed(`no monitor of network "${network}" sends to ${kind} "${name}"; check --network and --${kind}`)
@@ -68,13 +68,13 @@ export const readSetting = Effect.fnUntraced(function* (
   return {
     ...request,
     server,
-    monitors: idsOf(plain),
-    disabled: new Set(idsOf(plain.filter(({ enabled }) => !enabled))),
-    withPayments: new Set(idsOf(plain.filter(includesPayment))),
-    gated: idsOf(gated),
+    monitors: namesOf(plain),
+    disabled: new Set(namesOf(plain.filter(({ enabled }) => !enabled))),
+    withPayments: new Set(namesOf(plain.filter(includesPayment))),
+    gated: namesOf(gated),
     networks: new Set([
       network,
-      ...idsOf(networks.filter(({ monitors }) => monitors.some(({ id }) => subscribed?.includes(id)))),
+      ...namesOf(networks.filter(({ monitors }) => monitors.some(({ id }) => subscribed?.includes(id)))),
     ]),
     chain: Predicate.hasProperty(config, "chain_id") ? `eip155:${config.chain_id}` : null,
   }

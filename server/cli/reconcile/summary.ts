@@ -2,6 +2,7 @@
 import { counted } from "../../../core/base/format.ts"
 import type { Transfer } from "../../../core/model/match-facts.ts"
 import type { Scan } from "./chain.ts"
+import type { Comparison } from "./compare.ts"
 import { normal } from "./pairing.ts"
 import { prescribe } from "./remedies.ts"
 import type { Finding, Report, Total } from "./report.ts"
@@ -68,8 +69,10 @@ const findingOf = ({ withPayments }: Setting, judged: Judged<Difference>): Findi
   }
 }
 
-function* notesOf(setting: Setting, { to, problems }: Scan, judged: ReadonlyArray<Judged>, checkpoint: number) {
-  yield* problems
+function* notesOf(setting: Setting, { to, problems, unread }: Scan, { judged, checkpoint, appliedTwice }: Comparison) {
+  if (appliedTwice > 0)
+    yield `${counted(appliedTwice, "payment was", "payments were")} applied under two names of the action. That is a double credit unless your rows are keyed by the payment, so compare your table with --rows.`
+  yield* problems.filter((problem) => !unread.some(({ reason }) => reason === problem))
   for (const monitor of setting.disabled) yield `Monitor "${monitor}" is disabled, but its payments count.`
   if (checkpoint < to) yield `The network has not finished block ${checkpoint + 1} yet.`
   const right = judged.filter(({ verdict }) => verdict.kind === "right")
@@ -82,7 +85,8 @@ function* notesOf(setting: Setting, { to, problems }: Scan, judged: ReadonlyArra
     yield `What "${name}" has applied counts as this action's, as after a rename. To be sure, compare your table with --rows.`
 }
 
-export const summarise = (setting: Setting, first: Scan, judged: ReadonlyArray<Judged>, checkpoint: number): Report => {
+export const summarise = (setting: Setting, first: Scan, comparison: Comparison): Report => {
+  const { judged } = comparison
   const { from, to } = first
   const { differences, remedies } = prescribe(setting, judged)
   const unread = [...first.unread, ...setting.gated.map((monitor) => ({ from, to, reason: gateProblem(monitor) }))]
@@ -97,6 +101,6 @@ export const summarise = (setting: Setting, first: Scan, judged: ReadonlyArray<J
     findings: differences.map((one) => findingOf(setting, one)),
     remedies,
     unread,
-    notes: [...notesOf(setting, first, judged, checkpoint)],
+    notes: [...notesOf(setting, first, comparison)],
   }
 }

@@ -3,7 +3,7 @@ import { utimesSync, writeFileSync } from "node:fs"
 import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { assert, it } from "@effect/vitest"
-import { Context, Effect, Redacted, Schema, Stream, Struct } from "effect"
+import { Clock, Context, Duration, Effect, Redacted, Schema, Stream, Struct } from "effect"
 import { Action, Actions, Match } from "../../../core/index.ts"
 import { evmNativeTransfer, evmEvent } from "../../../plugins/sources/evm-rpc/index.ts"
 import { reconcileLedger } from "../../../server/cli/reconcile/run.ts"
@@ -12,12 +12,13 @@ import { addressOf, TRANSFER, transfer } from "../../../server/devnet/simulated/
 import { mount } from "../../../server/http/mount.ts"
 import { runPrinted, serveRuntime } from "../../support/advice.ts"
 import { SYSTEM_ADDRESS } from "../../support/eip-7708-node.ts"
+import { waitForCheckpoint } from "../../support/network.ts"
 import { startRuntime } from "../../support/runtime.ts"
 import { allTransfers, transfer as scripted } from "../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
 import { waitFor } from "../../support/wait.ts"
 import { serveScopes } from "../access/support.ts"
-import { ALICE, BOB, brief, makeEvmService, monitorsOf, PAYER, runCommand } from "./service.ts"
+import { ALICE, BOB, brief, makeEvmService, monitorsOf, PAYER, runCommand, TOKEN as TOKEN_CONTRACT } from "./service.ts"
 
 const TOKEN = "a-token-of-the-mounted-api"
 
@@ -197,5 +198,81 @@ it.live("compares the ledger of a user's source, which has no payments and tells
     const { output, failure } = yield* runCommand(`blockwatcher reconcile ${flags}`)
     assert.strictEqual(failure, "the ledger differs from the chain: 1 missing")
     assert.match(output, /^blockwatcher actions retry runtime:\d /m)
+  }),
+)
+
+/** Runs a command with a changed clock, while its server keeps the real one. */
+const withClock = <A, E>(command: Effect.Effect<A, E>, change: (real: Clock.Clock) => Partial<Clock.Clock>) =>
+  Clock.clockWith((real) => Effect.provideService(command, Clock.Clock, Object.setPrototypeOf(change(real), real)))
+
+const aDayLater = () => ({ currentTimeMillis: Effect.sync(() => Date.now() + 86_400_000) })
+
+it.live("passes no delivery that has waited for hours, except for its confirmations", () =>
+  Effect.gen(function* () {
+    const { check } = yield* (yield* makeEvmService).deploy({ on, confirmations: 5 })
+    assert.deepInclude(yield* withClock(check("action"), aDayLater), { clean: true, inFlight: 1 })
+
+    const feed = new ScriptedFeed()
+    feed.append([scripted(1)])
+    const credit = Action.whileStanding({
+      on: Match.of("credit", Schema.Unknown),
+      apply: () => Effect.fail("refused"),
+      revert: () => {},
+    })
+    const resources = {
+      networks: [{ id: "test", module: "scripted", config: {} }],
+      monitors: [allTransfers(["actions"], { id: "credit" })],
+    }
+    const runtime = yield* startRuntime({ plugins: [scriptedSource(feed)], actions: [credit], resources })
+    yield* waitForCheckpoint(runtime, "test", 0)
+    const command = runCommand(
+      `blockwatcher reconcile --network test --action credit --from 0 --grace 0 --url ${yield* serveRuntime(runtime)}`,
+    )
+    assert.isNull((yield* command).failure)
+    assert.match((yield* withClock(command, aDayLater)).output, /has waited for hours/)
+  }),
+)
+
+it.live("forgets a missing payment whose block is replaced between its readings", () =>
+  Effect.gen(function* () {
+    const { deploy, chain, pay, refused } = yield* makeEvmService
+    refused.add("20")
+    pay([20])
+    const { check, settle } = yield* deploy({ on })
+    const fork = Effect.orDie(
+      Effect.andThen(
+        Effect.sync(() => chain.reorg(1, { length: 2 })),
+        settle,
+      ),
+    )
+    const report = yield* withClock(check("action", { graceMs: 1234 }), (real) => ({
+      sleep: (duration) => (Duration.toMillis(duration) === 1234 ? fork : real.sleep(duration)),
+    }))
+    assert.deepInclude(report, { clean: true, payments: 1 })
+  }),
+)
+
+it.live("says that two names of an action have applied one payment", () =>
+  Effect.gen(function* () {
+    const { deploy, chain, pay } = yield* makeEvmService
+    pay([20])
+    yield* (yield* deploy({ on, name: "former" })).close
+    chain.reorg(1, { length: 1 })
+    pay([20])
+    const { check } = yield* deploy({ on, database: "new", config: { start: 2 } })
+    assert.match((yield* check("action")).notes.join(), /1 payment was applied under two names.*--rows/)
+    assert.deepStrictEqual(brief(yield* check("table")), ["doubled doubled 20"])
+  }),
+)
+
+it.live("does not pass a ledger whose monitor cannot decode its token", () =>
+  Effect.gen(function* () {
+    const event = "event Transfer(address indexed from, address indexed to, uint256 indexed value)"
+    const { check } = yield* (yield* makeEvmService).deploy({
+      on: [evmEvent({ id: "blind", network: "net", address: addressOf(TOKEN_CONTRACT), event })],
+    })
+    const { clean, unread } = yield* check("action")
+    assert.isFalse(clean)
+    assert.isNotEmpty(unread)
   }),
 )
