@@ -14,6 +14,7 @@ export const Deposit = defineEntity({
     asset: p.text().nullable(),
     address: p.text(),
     amount: p.text(),
+    block: p.integer(),
   },
 })
 
@@ -27,7 +28,7 @@ export const credit = Action.whileStanding({
   apply: async ({ em, event }) => {
     const { id, chain, asset, to, amount } = event.payload.payment
     if (await em.findOne(Deposit, id)) return
-    em.create(Deposit, { id, chain, asset, address: to, amount: `${amount}` })
+    em.create(Deposit, { id, chain, asset, address: to, amount: `${amount}`, block: event.payload.block.number })
   },
   revert: async ({ em, event }) => {
     const deposit = await em.findOne(Deposit, event.payload.payment.id)

@@ -177,7 +177,7 @@ const OPERATIONS = {
     overview: local,
     known: local,
     stuck: local,
-    held: { ...local, effectOnly: true },
+    applied: { ...local, effectOnly: true },
     emit: { ...local, keepsBigints: true },
     changes: { ...gathered, endless: true },
     retry: { ...local, audit: ["retryActionDelivery", byId] },

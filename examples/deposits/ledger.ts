@@ -10,7 +10,7 @@ export const deposits = evmDeposits({ network: "eth", list: "customers", tokens:
 
 export const migrate = (pool: Pool) =>
   pool.query(`
-    create table if not exists deposits (id text primary key, customer text, asset text, amount numeric not null);
+    create table if not exists deposits (id text primary key, customer text, asset text, amount numeric not null, block bigint);
     create table if not exists balances (customer text, asset text, amount numeric not null, primary key (customer, asset))`)
 
 /** A customer's balances in their smallest units, by the token's address or "ETH". */
@@ -19,8 +19,10 @@ export const balancesOf = async (pool: Pool, customer: string): Promise<Record<s
   return Object.fromEntries(rows.map(({ asset, amount }) => [asset, amount]))
 }
 
+// For `reconcile --rows`: select id, block, customer as address, nullif(asset, 'ETH') as asset, amount from deposits
+
 // A balance changes only if the payment's row is new, or was removed.
-const CREDIT = `with added as (insert into deposits values ($1, lower($2), $3, $4) on conflict do nothing returning *)
+const CREDIT = `with added as (insert into deposits values ($1, lower($2), $3, $4, $5) on conflict do nothing returning *)
   insert into balances select customer, asset, amount from added
   on conflict (customer, asset) do update set amount = balances.amount + excluded.amount`
 
@@ -39,7 +41,7 @@ export const optionsFor = (pool: Pool) => ({
       client: fromPg(pool, { isolation: "read committed" }),
       apply: ({ tx, event }) => {
         const { id, to, asset, amount } = event.payload.payment
-        return tx.query(CREDIT, [id, to, asset ?? "ETH", amount])
+        return tx.query(CREDIT, [id, to, asset ?? "ETH", amount, event.payload.block.number])
       },
       revert: ({ tx, event }) => tx.query(REVERSE, [event.payload.payment.id]),
     }),

@@ -20,6 +20,8 @@ export interface Entry extends Partial<Transfer>, Pick<MatchFacts, "block" | "ha
   readonly id: string
   /** Its line in the file, if it is a row. */
   readonly line?: number
+  /** Whether it is a row without an amount, in a file that has amounts. */
+  readonly lacksAmount?: boolean
   /** The match for which it was made, if that is known. */
   readonly facts?: MatchFacts
   /** The name under which it was applied, if no action has that name now. */
@@ -44,10 +46,12 @@ export const readRows = Effect.fnUntraced(function* ({
 }: Setting): Effect.fn.Return<Snapshot | null, CommandFailed> {
   if (path === null) return null
   const asOf = (writtenAt(path) ?? (yield* Clock.currentTimeMillis)) - graceMs
-  const entries = (yield* readLedgerRows(path)).map(({ amount, hash = null, ...row }) => ({
+  const rows = yield* readLedgerRows(path)
+  const hasAmounts = rows.some(({ amount }) => amount !== undefined)
+  const entries = rows.map(({ amount, hash = null, ...row }) => ({
     ...row,
     hash,
-    ...(amount !== undefined && { amount: `${amount}` }),
+    ...(amount === undefined ? { lacksAmount: hasAmounts } : { amount: `${amount}` }),
   }))
   return { entries, asOf }
 })

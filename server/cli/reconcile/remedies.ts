@@ -28,10 +28,18 @@ const ADVICE: Readonly<Record<Cause, string>> = {
   cannot_resend:
     "The ledger lacks these payments, but a backfill could repeat other credits or calls. Enter them yourself.",
   dropped:
-    "The ledger has accepted these payments, but has no rows for them. Check your export, and then enter them yourself. A receiver that you have restored needs a backfill with --again instead.",
+    "The ledger has accepted these payments, but has no rows for them. Check your export, and then enter them yourself.",
   doubled: "These payments are credited more than once. Check your table, and undo the surplus yourself.",
   wrong: "These rows differ from their payments. Correct them yourself.",
   undecided: "These could not be decided. Look each one up on the chain before you change the ledger.",
+}
+
+const ONLY_STORES = "This backfill only stores matches and runs no action, so it repeats nothing."
+
+/** What is added to the advice for one kind of ledger. */
+const FURTHER_ADVICE: Readonly<Record<Setting["ledger"]["kind"], Partial<Record<Cause, string>>>> = {
+  action: { not_sent: ONLY_STORES, unlisted: ONLY_STORES },
+  sink: { dropped: "A receiver that you have restored needs a backfill with --again instead." },
 }
 
 /** The most ids in one command, which keeps it within the limits of shells. */
@@ -147,7 +155,7 @@ export const prescribe = (setting: Setting, judged: ReadonlyArray<Judged>) => {
     .filter((cause) => byCause.has(cause))
     .map((cause): Remedy => ({
       cause,
-      advice: ADVICE[cause],
+      advice: [ADVICE[cause], FURTHER_ADVICE[setting.ledger.kind][cause] ?? []].flat().join(" "),
       commands: commandsOf(setting, cause, byCause.get(cause)!, isRisky).map(lineOf),
     }))
   return { differences, remedies }

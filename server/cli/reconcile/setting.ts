@@ -7,7 +7,7 @@ import { operation } from "../client/operation.ts"
 import type { Request } from "./report.ts"
 
 const NAMES = operation(
-  `{ networks { id config monitors { id } } sinks { id } actions { name declared subscriptions { monitor } } }`,
+  `{ networks { id config monitors { id } } sinks { id } lists { id count } actions { name declared subscriptions { monitor } } }`,
 )
 const MONITORS = operation(`query ($network: ID!) {
   monitors(network: $network) { id enabled selector gate { type } effectiveSinks { id } }
@@ -21,6 +21,8 @@ export interface Setting extends Request {
   readonly withPayments: ReadonlySet<string>
   /** The ledger's further monitors, which have a gate. */
   readonly gated: ReadonlyArray<string>
+  /** The lists that its selectors name, and that have no members. */
+  readonly emptyLists: ReadonlyArray<string>
   /** The networks that feed the action. What it holds of any other is compared on each network of the same chain. */
   readonly networks: ReadonlySet<string>
   /** The chain's CAIP-2 id, if the network's config shows it. */
@@ -40,6 +42,11 @@ const namesOf = (all: ReadonlyArray<{ readonly id: string }>) => all.map(({ id }
 const includesPayment = ({ selector }: { readonly selector: unknown }): boolean =>
   Predicate.hasProperty(selector, "include") && Array.isArray(selector.include) && selector.include.includes("payment")
 
+const namesList = (value: unknown, list: string): boolean =>
+  typeof value === "object" &&
+  value !== null &&
+  Object.entries(value).some(([key, inner]) => (key === "list" && inner === list) || namesList(inner, list))
+
 export const readSetting = Effect.fnUntraced(function* (
   server: Address,
   request: Request,
@@ -50,7 +57,7 @@ export const readSetting = Effect.fnUntraced(function* (
     return yield* failed(
       "only its receiver knows what a sink's ledger holds; export its rows, and pass them with --rows",
     )
-  const { networks, sinks, actions } = yield* ask(server, NAMES, {})
+  const { networks, sinks, lists, actions } = yield* ask(server, NAMES, {})
   const declared = actions.filter((action) => action.declared).map((action) => action.name)
   if (kind === "sink" && name === OUTBOX_SINK && declared.length > 0)
     return yield* failed(`each action keeps its own ledger; give --action with one of ${declared.join(", ")}`)
@@ -71,6 +78,9 @@ export const readSetting = Effect.fnUntraced(function* (
     monitors: namesOf(plain),
     disabled: new Set(namesOf(plain.filter(({ enabled }) => !enabled))),
     withPayments: new Set(namesOf(plain.filter(includesPayment))),
+    emptyLists: namesOf(
+      lists.filter(({ id, count }) => count === 0 && plain.some(({ selector }) => namesList(selector, id))),
+    ),
     gated: namesOf(gated),
     networks: new Set([
       network,

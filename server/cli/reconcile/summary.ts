@@ -78,9 +78,12 @@ function* notesOf(setting: Setting, { to, problems, unread }: Scan, { judged, ch
   const right = judged.filter(({ verdict }) => verdict.kind === "right")
   const bare = right.filter(({ entry }) => entry?.line !== undefined && entry.amount === undefined).length
   if (bare > 0) yield `${counted(bare, "row has", "rows have")} no \`amount\`, so the totals take it from the chain.`
+  const unaddressed = judged.filter(({ entry }) => entry?.line !== undefined && entry.address === undefined).length
+  if (unaddressed > 0)
+    yield `${counted(unaddressed, "row has", "rows have")} no \`address\`, so a credit to the wrong customer is not found.`
   const earlier = right.filter(({ payment }) => payment === undefined).length
   if (earlier > 0)
-    yield `${counted(earlier, "credit stands", "credits stand")} on the chain, but would not be matched today.`
+    yield `${counted(earlier, "credit stands", "credits stand")} on the chain, but would not be matched today. If a list has lost addresses, put them back, because their missing payments are not found.`
   for (const name of new Set(right.flatMap(({ entry }) => entry?.formerName ?? [])))
     yield `What "${name}" has applied counts as this action's, as after a rename. To be sure, compare your table with --rows.`
 }
@@ -89,7 +92,15 @@ export const summarise = (setting: Setting, first: Scan, comparison: Comparison)
   const { judged } = comparison
   const { from, to } = first
   const { differences, remedies } = prescribe(setting, judged)
-  const unread = [...first.unread, ...setting.gated.map((monitor) => ({ from, to, reason: gateProblem(monitor) }))]
+  const matchesNoCredit = first.found.length === 0 && judged.some(({ verdict }) => verdict.kind === "right")
+  const blindSpots = [
+    ...setting.gated.map(gateProblem),
+    ...(matchesNoCredit ? setting.emptyLists : []).map(
+      (list) =>
+        `the list "${list}" is empty, and no credit would be matched today; put back the addresses that it has lost`,
+    ),
+  ]
+  const unread = [...first.unread, ...blindSpots.map((reason) => ({ from, to, reason }))]
   return {
     network: setting.network,
     from,

@@ -6,13 +6,18 @@ import type { Finding, Remedy, Report } from "./report.ts"
 /** The most findings that are shown for one remedy. Its commands cover all of them. */
 const MAX_SHOWN = 50
 
-const findingText = ({ kind, id, block, address, asset, amount, detail }: Finding): string => {
+const findingText = ({ kind, id, match, block, address, asset, amount, detail }: Finding): string => {
   const paid = [
     amount && `${amount} (${asset ?? "coin"})`,
     address && `to ${address}`,
     block !== null && `in block ${block}`,
   ]
-  const lines = [`${kind} ${id}`, `  ${paid.filter(Boolean).join(" ")}`, `  ${detail ?? ""}`]
+  const lines = [
+    `${kind} ${id}`,
+    `  ${paid.filter(Boolean).join(" ")}`,
+    match === null || match === id ? "" : `  as the match ${match}`,
+    `  ${detail ?? ""}`,
+  ]
   return lines
     .filter((line) => line.trim() !== "")
     .map((line) => `  ${oneLine(line)}`)

@@ -276,3 +276,19 @@ it.live("does not pass a ledger whose monitor cannot decode its token", () =>
     assert.isNotEmpty(unread)
   }),
 )
+
+it.live("passes neither a row without its amount, a symbol for an asset, nor a lost list", () =>
+  Effect.gen(function* () {
+    const { deploy, pay } = yield* makeEvmService
+    pay([20]).mine(1)
+    const { check, close } = yield* deploy({ on })
+    const { findings, notes } = yield* check("table", {}, (rows) =>
+      rows.map(({ id, block, amount }) => (amount === "1" ? { id, block } : { id, block, amount, asset: "USDC" })),
+    )
+    assert.match(findings.map(({ detail }) => detail).join(), /no amount.*symbol/)
+    assert.match(notes.join(), /2 rows have no `address`/)
+    yield* close
+    const emptied = yield* deploy({ on, database: "new", listed: [], config: { start: 3 } })
+    assert.match((yield* emptied.check("action")).unread[0]!.reason, /list "customers" is empty/)
+  }),
+)

@@ -66,6 +66,7 @@ export interface Deployment {
   readonly withoutCredit?: boolean
   /** Whether the action is an `Action.make`, which only credits. */
   readonly isPlain?: boolean
+  readonly listed?: ReadonlyArray<string>
   readonly database?: string
   readonly config?: object
   readonly confirmations?: number
@@ -89,6 +90,7 @@ export const makeService = Effect.fnUntraced(function* (
     name = "credit",
     withoutCredit,
     isPlain,
+    listed = customers,
     database = "runtime",
     config,
     confirmations,
@@ -149,7 +151,7 @@ export const makeService = Effect.fnUntraced(function* (
       ...(journalDepth !== undefined && { settings: { journalDepth } }),
       resources: {
         networks: [{ id: network, module, config: { ...base, ...config } }],
-        lists: [{ id: "customers", values: customers }],
+        lists: [{ id: "customers", values: listed }],
         sinks: [sink],
       },
     })

@@ -59,8 +59,8 @@ const credited = Effect.fnUntraced(function* (chain: Chain) {
   return { orm, optionsOf, release, stop, pay, first, newest }
 })
 
-const commandsFor = (network: string, from: number, to: number) => [
-  `blockwatcher reconcile --network ${network} --action credit --from ${from} --to ${to}`,
+const commandsFor = (network: string, from: number) => [
+  `blockwatcher reconcile --network ${network} --action credit --from ${from}`,
   "blockwatcher actions dismiss credit",
 ]
 
@@ -77,7 +77,8 @@ describe("a runtime that has lost its database, while the program's has stayed",
           [["critical", "credit"]],
         )
         const { actions, commands } = yield* release({ starts })
-        assert.deepStrictEqual(commands, commandsFor("main", first, skipped))
+        assert.deepStrictEqual(commands, commandsFor("main", first))
+        assert.include(JSON.stringify(faults), `at block ${skipped + 1}`)
         yield* actions.dismiss("credit")
         assert.strictEqual((yield* Effect.flip(actions.dismiss("credit")))._tag, "DeliveryRefused")
         assert.isEmpty((yield* release({ starts })).faults)
@@ -91,11 +92,13 @@ describe("a runtime that has lost its database, while the program's has stayed",
       const skipped = pay()
       const { head } = yield* release({ starts: { main: skipped + 1 }, losesDatabase: true })
       const overlapping = yield* release({ starts: { main: head }, losesDatabase: true })
-      assert.deepStrictEqual(overlapping.commands, commandsFor("main", first, skipped))
+      assert.deepStrictEqual(overlapping.commands, commandsFor("main", first))
+      assert.include(JSON.stringify(overlapping.faults), `at block ${skipped + 1}`)
       yield* stop
       const later = pay()
-      const { commands } = yield* release({ starts: { renamed: later + 1 }, losesDatabase: true })
-      assert.deepStrictEqual(commands, commandsFor("renamed", first, later))
+      const { commands, faults } = yield* release({ starts: { renamed: later + 1 }, losesDatabase: true })
+      assert.deepStrictEqual(commands, commandsFor("renamed", first))
+      assert.include(JSON.stringify(faults), `at block ${later + 1}`)
     }),
   )
 

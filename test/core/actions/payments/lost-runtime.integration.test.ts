@@ -36,9 +36,9 @@ it.live("a container without a volume, beside the program's PostgreSQL, reports 
 
     const actions = yield* start("latest")
     const [fault] = yield* waitFor("it has a fault", actions.stuck, ({ length }) => length > 0)
-    const [, from, to] = /reconcile --network eth --action credit --from (\d+) --to (\d+)/.exec(fault!.remedy)!
+    const [, from] = /reconcile --network eth --action credit --from (\d+)`/.exec(fault!.remedy)!
     assert.strictEqual(Number(from), newest - 128)
-    assert.isAtLeast(Number(to), skipped)
+    assert.isAbove(Number(/at block (\d+)/.exec(fault!.text)![1]), skipped)
     yield* actions.dismiss("credit")
     assert.isEmpty(yield* actions.stuck)
   }),
