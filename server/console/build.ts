@@ -54,10 +54,12 @@ const hashOfInputs = (root: string): string => {
   return hash.digest("hex").slice(0, 16)
 }
 
-const removeOldBuilds = async (cache: string): Promise<void> => {
+/** Removes what is much older than the current build. Both times are the file system's, whose clock may not be ours. */
+const removeOldBuilds = async (cache: string, current: string): Promise<void> => {
+  const builtAt = (await stat(current)).mtimeMs
   for (const name of await readdir(cache)) {
     const folder = join(cache, name)
-    if ((await stat(folder)).mtimeMs < Date.now() - KEEP_MS) await rm(folder, { recursive: true, force: true })
+    if ((await stat(folder)).mtimeMs < builtAt - KEEP_MS) await rm(folder, { recursive: true, force: true })
   }
 }
 
@@ -95,7 +97,7 @@ const buildInto = Effect.fnUntraced(function* (root: string, folder: string) {
     ),
   )
   // Another server may be removing them too. A build that was only half removed would be taken for a whole one.
-  yield* Effect.uninterruptible(Effect.ignore(Effect.tryPromise(() => removeOldBuilds(cache))))
+  yield* Effect.uninterruptible(Effect.ignore(Effect.tryPromise(() => removeOldBuilds(cache, folder))))
 }, Effect.scoped)
 
 const whyNotBuilt = (cause: unknown): string => {

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs"
+import { existsSync, mkdirSync, readdirSync, readFileSync, symlinkSync, statSync, utimesSync } from "node:fs"
 import { once } from "node:events"
 import { createServer, get, type IncomingMessage } from "node:http"
 import type { AddressInfo } from "node:net"
@@ -6,6 +6,7 @@ import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Layer, Logger, Redacted } from "effect"
 import { TestClock } from "effect/testing"
+import { vi } from "vitest"
 import { earlyBuildLayer } from "../../../server/console/build.ts"
 import { makeConsole } from "../../../server/console/serve.ts"
 import { packageRoot } from "../../../server/package.ts"
@@ -15,6 +16,7 @@ import { waitUntil } from "../../support/wait.ts"
 import { serveFake } from "../serve-fake.ts"
 
 const CACHE = "node_modules/.cache/blockwatcher-console"
+const DAY_MS = 86_400_000
 const MAIN = "server/console/app/main.ts"
 
 /** A checkout with a tiny console. */
@@ -68,6 +70,22 @@ describe("in a checkout, the console", () => {
       yield* writeFiles(root, { [MAIN]: "alert('second')" })
       assert.include(yield* scriptOf(yield* serve(root)), "second")
       assert.include(yield* scriptOf(servers[0]!), "first")
+    }),
+  )
+
+  it.live("keeps its build and other servers' drafts if the clock is far ahead of the file system's", () =>
+    Effect.gen(function* () {
+      const root = yield* checkout()
+      yield* writeFiles(root, { [`${CACHE}/old/index.html`]: "", [`${CACHE}/other-draft/index.html`]: "" })
+      const yesterday = new Date(statSync(root).mtimeMs - DAY_MS)
+      utimesSync(join(root, CACHE, "old"), yesterday, yesterday)
+      const { now } = Date
+      yield* Effect.acquireRelease(
+        Effect.sync(() => vi.spyOn(Date, "now").mockImplementation(() => now() + 90 * DAY_MS)),
+        (clock) => Effect.sync(() => clock.mockRestore()),
+      )
+      assert.include(yield* scriptOf(yield* serve(root)), "first")
+      assert.match(readdirSync(join(root, CACHE)).toSorted().join(), /^[\da-f]+,other-draft$/)
     }),
   )
 
