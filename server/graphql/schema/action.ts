@@ -3,6 +3,7 @@ import { Actions } from "../../../core/actions/actions.ts"
 import type { ActionView, DeliveryChange, KnownAction } from "../../../core/actions/views.ts"
 import { builder } from "../builder.ts"
 import { run, subscribe } from "../run.ts"
+import type { WithServices } from "../services.ts"
 import { ActionDeliveryStateType, ActionDeliveryType, shownOne } from "./action-delivery.ts"
 import { formerId } from "./former-id.ts"
 
@@ -30,8 +31,9 @@ const ActionDeliveryCountType = builder.objectRef<ActionView["counts"][number]>(
 })
 
 /** An action, and the time at which it was read. */
-interface Shown extends ActionView, KnownAction {
+interface Shown extends Omit<ActionView, "counts">, KnownAction {
   readonly now: number
+  readonly counts: () => Promise<ActionView["counts"]>
 }
 
 const ActionType = builder.objectRef<Shown>("Action").implement({
@@ -58,38 +60,38 @@ const ActionType = builder.objectRef<Shown>("Action").implement({
     counts: t.field({
       type: [ActionDeliveryCountType],
       description: "Its deliveries by store and state. Zero counts are omitted.",
-      resolve: ({ counts }) => [...counts],
+      resolve: ({ counts }) => counts(),
     }),
     oldestWaitingSeconds: t.float({
       nullable: true,
       description: "The age of the oldest WAITING delivery, in seconds; null if there is none.",
-      resolve: ({ counts, now }) => {
-        const oldest = counts.flatMap(({ state, oldest }) => (state === "waiting" ? [oldest] : []))
+      resolve: async ({ counts, now }) => {
+        const oldest = (await counts()).flatMap(({ state, oldest }) => (state === "waiting" ? [oldest] : []))
         return oldest.length === 0 ? null : Math.max(0, now - Math.min(...oldest)) / 1000
       },
     }),
   }),
 })
 
-const allActions = Effect.gen(function* () {
+/** Reads the actions. Their deliveries are counted once, and only if the query asks for that. */
+const allActions = Effect.fnUntraced(function* (context: WithServices) {
   const { known, overview } = yield* Actions
-  const views = new Map((yield* overview()).map((view) => [view.name, view]))
+  const uncounted = yield* overview([])
   const now = yield* Clock.currentTimeMillis
-  return (yield* known).map((one): Shown => ({
-    declared: false,
-    subscriptions: [],
-    counts: [],
-    ...views.get(one.name),
-    ...one,
-    now,
-  }))
+  let counted: Promise<ReadonlyArray<ActionView>> | undefined
+  return (yield* known).map((action): Shown => {
+    const isOwn = ({ name }: ActionView) => name === action.name
+    const { declared = false, subscriptions = [] } = uncounted.find(isOwn) ?? {}
+    const counts = async () => (await (counted ??= run(context, overview()))).find(isOwn)?.counts ?? []
+    return { ...action, declared, subscriptions, now, counts }
+  })
 })
 
 builder.queryField("actions", (t) =>
   t.field({
     type: [ActionType],
     description: "The durable actions of all the program's processes, and removed ones that still have deliveries.",
-    resolve: (_, __, context) => run(context, allActions),
+    resolve: (_, __, context) => run(context, allActions(context)),
   }),
 )
 

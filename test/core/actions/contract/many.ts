@@ -2,9 +2,9 @@ import { assert } from "@effect/vitest"
 import { Effect, Schema } from "effect"
 import { Action } from "../../../../core/actions/action.ts"
 import { Provider } from "../../../../core/actions/provider.ts"
-import type { DeliveryView } from "../../../../core/actions/views.ts"
+import type { DeliveriesRequest, DeliveryPage, DeliveryView } from "../../../../core/actions/views.ts"
 import { start } from "../program.ts"
-import { AT_ONCE, Deposited, Noted, type Test } from "./fixtures.ts"
+import { AT_ONCE, Deposited, Noted, type Test, writeMatch } from "./fixtures.ts"
 
 const ids = (deliveries: ReadonlyArray<DeliveryView>) => deliveries.map(({ id }) => id)
 
@@ -19,6 +19,49 @@ const failing = (name: string, fails: { now: boolean }) =>
 
 /** The part of the contract about what operators see and do of many deliveries, and of unknown outcomes. */
 export const many = (test: Test): void => {
+  test("deliveries of all stores are listed newest first, and no page skips one", (databases) =>
+    Effect.gen(function* () {
+      const started = yield* start(databases, [failing("a", { now: true })], { settings: { concurrency: 0 } })
+      const { actions, sql, runtimeSql } = started
+      for (const id of ["1", "2", "3"]) {
+        yield* actions.emit(Deposited, { id, amount: 1n })
+        yield* writeMatch(started, ["a"], { id, value: id })
+      }
+      yield* sql("update blockwatcher_action_deliveries set created_at = 10 * pk")
+      yield* runtimeSql("update blockwatcher_action_deliveries set created_at = 10 * pk + 1")
+      const readAll = Effect.fnUntraced(function* (request: DeliveriesRequest) {
+        const payloads: Array<unknown> = []
+        let after: string | null = null
+        do {
+          const page: DeliveryPage = yield* actions.list({ ...request, newestFirst: true, after })
+          payloads.push(...page.deliveries.map(({ payload }) => payload))
+          after = page.next
+        } while (after !== null)
+        return payloads
+      })
+      const expected = ["3", "2", "1"].flatMap((id) => [{ value: id }, { id, amount: "1" }])
+      for (const request of [{}, { limit: 1 }, { limit: 3, action: "a" }, { limit: 2, state: "waiting" as const }])
+        assert.deepStrictEqual(yield* readAll(request), expected)
+      assert.deepStrictEqual(yield* readAll({ matchId: "2" }), [{ value: "2" }])
+      // A host's clock was ahead.
+      yield* sql("update blockwatcher_action_deliveries set created_at = 1000 where pk = 2")
+      assert.sameDeepMembers(yield* readAll({ limit: 1 }), expected)
+      for (const after of ["", "runtime:1,other:2"])
+        assert.strictEqual((yield* Effect.flip(actions.list({ newestFirst: true, after })))._tag, "InvalidCursor")
+    }))
+
+  test("the actions of other processes are known with their events, as are those that only have deliveries", (databases) =>
+    Effect.gen(function* () {
+      const web = yield* start(databases, [])
+      yield* start(databases, [failing("pay", { now: false })], { settings: { concurrency: 0 } })
+      yield* writeMatch(web, ["gone"], { id: "1" })
+      assert.deepStrictEqual(yield* web.actions.known, [
+        { name: "gone", elsewhere: false, eventTypes: ["match:transfers"] },
+        { name: "pay", elsewhere: true, eventTypes: ["deposited"] },
+      ])
+      assert.isEmpty((yield* web.actions.list({ action: "pay" })).deliveries)
+    }))
+
   test("deliveries are listed by state, action and store, the oldest first, page by page, and counted", (databases) =>
     Effect.gen(function* () {
       const fails = { now: true }
