@@ -2,6 +2,7 @@
  * GraphiQL keeps headers for each tab, and asks for the schema before anyone could enter a token. This script gives the
  * token that was entered last to every tab without one of its own, and then loads the schema again.
  */
+import { PAGE_AUTHORIZATION } from "./credentials.ts"
 
 const PLACEHOLDER = "Bearer <the API token>"
 
@@ -12,7 +13,7 @@ export const TOKEN_HEADERS = JSON.stringify({ authorization: PLACEHOLDER }, null
 const START = "YogaGraphiQL.renderYogaGraphiQL("
 
 const SCRIPT = `<script>
-const startWithSharedToken = (root, options) => {
+const startWithSharedToken = (isBehindBasic, root, options) => {
   // GraphiQL stores the headers of its tabs under this prefix, and its setting "Clear storage" removes them all.
   const KEY = "graphiql:authorization"
   const mayStore = () => localStorage.getItem("graphiql:shouldPersistHeaders") !== "false"
@@ -54,9 +55,12 @@ const startWithSharedToken = (root, options) => {
     return Object.fromEntries(headers)
   }
 
+  const besideBasic = ({ authorization = "none", ...others }) => ({ ...others, "${PAGE_AUTHORIZATION}": authorization })
+  const headersOf = (given) => (isBehindBasic ? besideBasic(withToken(given)) : withToken(given))
+
   const nativeFetch = fetch
   window.fetch = (url, init) =>
-    nativeFetch(url, init?.method === "POST" ? { ...init, headers: withToken(init.headers) } : init)
+    nativeFetch(url, init?.method === "POST" ? { ...init, headers: headersOf(init.headers) } : init)
 
   // A subscription carries the headers of its tab in its message.
   const nativeSend = WebSocket.prototype.send
@@ -74,5 +78,5 @@ const startWithSharedToken = (root, options) => {
 </script>`
 
 /** Changes Yoga's page, so that a token has to be entered only once. */
-export const withSharedToken = (page: string): string =>
-  page.replace(START, "startWithSharedToken(").replace("</head>", () => `${SCRIPT}</head>`)
+export const withSharedToken = (page: string, isBehindBasic: boolean): string =>
+  page.replace(START, `startWithSharedToken(${isBehindBasic}, `).replace("</head>", () => `${SCRIPT}</head>`)

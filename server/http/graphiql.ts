@@ -2,6 +2,7 @@ import type { IncomingMessage, ServerResponse } from "node:http"
 import { promisify } from "node:util"
 import { gzip } from "node:zlib"
 import { Clock, Effect } from "effect"
+import { hasBasic } from "./credentials.ts"
 import { COUNTDOWN, COUNTDOWN_HEADER, ReorgSchedule } from "./graphiql-countdown.ts"
 import { EXAMPLES } from "./graphiql-examples.ts"
 import { TOKEN_HEADERS, withSharedToken } from "./graphiql-token.ts"
@@ -27,6 +28,7 @@ const TABS_STAY = "<style>.graphiql-tab:focus-within{transform:none!important}</
 const render = async (
   hasToken: boolean,
   isDevnet: boolean,
+  isBehindBasic: boolean,
 ): Promise<{ readonly plain: Buffer; readonly gzipped: Buffer }> => {
   const { renderGraphiQL } = await import("@graphql-yoga/render-graphiql")
   const headers = hasToken ? TOKEN_HEADERS : null
@@ -37,7 +39,7 @@ const render = async (
     ...(headers === null ? {} : { defaultHeaders: headers }),
     defaultTabs: EXAMPLES.map((query) => ({ query, headers })),
   }).replace("</head>", (isDevnet ? COUNTDOWN : "") + TABS_STAY)
-  const plain = Buffer.from(hasToken ? withSharedToken(page) : page)
+  const plain = Buffer.from(hasToken ? withSharedToken(page, isBehindBasic) : page)
   return { plain, gzipped: await promisify(gzip)(plain) }
 }
 
@@ -48,9 +50,11 @@ export const wantsGraphiql = ({ method, headers }: IncomingMessage): boolean =>
 /** Serves the page, which is rendered on first use: the module is large and most servers never need it. */
 export const makeGraphiql = Effect.fnUntraced(function* (hasToken: boolean) {
   const reorg = yield* ReorgSchedule
-  const page = yield* Effect.cached(Effect.promise(() => render(hasToken, reorg !== null)))
+  const cachedPage = (isBehindBasic: boolean) =>
+    Effect.cached(Effect.promise(() => render(hasToken, reorg !== null, isBehindBasic)))
+  const [usual, behindBasic] = [yield* cachedPage(false), yield* cachedPage(true)]
   return Effect.fnUntraced(function* (request: IncomingMessage, response: ServerResponse) {
-    const { plain, gzipped } = yield* page
+    const { plain, gzipped } = yield* hasBasic(request.headers) ? behindBasic : usual
     const compressed = acceptsGzip(request)
     const body = compressed ? gzipped : plain
     if (reorg !== null)

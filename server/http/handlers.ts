@@ -8,6 +8,7 @@ import { isConsolePath, makeConsole } from "../console/serve.ts"
 import type { Services } from "../graphql/services.ts"
 import { GRAPHQL_PATH, makeYoga, MAX_MESSAGE_BYTES } from "../graphql/yoga.ts"
 import { packageRoot } from "../package.ts"
+import { authenticateRequest } from "./credentials.ts"
 import { makeGraphiql, wantsGraphiql } from "./graphiql.ts"
 import { guard, isJson, isLoopback, notJson } from "./guard.ts"
 import { actionsHealth, canServe, healthBody, isReady } from "./health.ts"
@@ -53,7 +54,7 @@ export const makeHandlers = Effect.fnUntraced(function* (
 
   const graphql = Effect.fnUntraced(function* (request: IncomingMessage, response: ServerResponse) {
     if (wantsGraphiql(request)) return yield* graphiql(request, response)
-    const { caller, confirm, onRevoked } = yield* access.authenticate(request.headers.authorization)
+    const { caller, confirm, onRevoked } = yield* authenticateRequest(access, request.headers)
     if (request.method === "POST" && !isJson(request.headers)) return sendRefusal(response, notJson)
     if (response.destroyed) return
     // A query or mutation that has begun may finish, but not one whose body is still to come.
@@ -89,13 +90,13 @@ export const makeHandlers = Effect.fnUntraced(function* (
       case GRAPHQL_PATH:
         return yield* graphql(request, response)
       case "/metrics":
-        yield* access.authenticate(request.headers.authorization)
+        yield* authenticateRequest(access, request.headers)
         return sendText(response, METRICS_TYPE, yield* metricsBody)
       case "/healthz":
       case "/readyz":
       case "/servingz": {
         // The body names networks and errors, and the program's server may be public.
-        if (isMounted) yield* access.authenticate(request.headers.authorization)
+        if (isMounted) yield* authenticateRequest(access, request.headers)
         const health = yield* blockwatcher.health
         const passes = path === "/healthz" || (path === "/readyz" ? isReady : canServe)(health)
         return sendJson(response, passes ? 200 : 503, healthBody(health, yield* actionsHealth))
