@@ -22,17 +22,17 @@ export interface LoadedEntry {
   readonly yields?: boolean
 }
 
-const native = createRequire(import.meta.url)(
-  `./loader/native${extname(import.meta.url)}`,
-) as typeof import("./loader/native.ts")
+let nativeModule: typeof import("./loader/native.ts") | undefined
 
-const { graph } = native
+/** Loads the resolve hook at its first use, because not every test runner can `require` an ES module. */
+const native = (): NonNullable<typeof nativeModule> =>
+  (nativeModule ??= createRequire(import.meta.url)(`./loader/native${extname(import.meta.url)}`))
 
 const list = (directory: string | URL): ReadonlyArray<PluginEntry> => {
   const path = directory instanceof URL ? fileURLToPath(directory) : directory
   try {
     const entries = listEntries(path)
-    native.addPluginFolder(pathToFileURL(`${realpathSync(path)}/`).href)
+    native().addPluginFolder(pathToFileURL(`${realpathSync(path)}/`).href)
     return entries
   } catch (error) {
     return [
@@ -65,13 +65,17 @@ export const reloadableDirectory = (directory: string | URL, timeLimit: Duration
     load: Effect.gen(function* () {
       const entries = new Map(list(directory).map((entry) => [JSON.stringify(entry), entry]))
       const stale = [...imported].filter(
-        ([key, { url }]) => !entries.has(key) || graph.filesOf(url).some(({ path, stamp }) => stampOf(path) !== stamp),
+        ([key, { url }]) =>
+          !entries.has(key) ||
+          native()
+            .graph.filesOf(url)
+            .some(({ path, stamp }) => stampOf(path) !== stamp),
       )
       for (const [key, { url }] of stale) {
-        graph.forgetRequired(url)
+        native().graph.forgetRequired(url)
         imported.delete(key)
       }
-      const version = graph.newVersion()
+      const version = native().graph.newVersion()
       const all: Array<LoadedEntry> = []
       for (const [key, entry] of entries) {
         const known = imported.get(key)
@@ -82,7 +86,7 @@ export const reloadableDirectory = (directory: string | URL, timeLimit: Duration
         imported.set(key, { url, loaded })
         // Installing a package may fix it.
         for (const folder of "reason" in loaded.plugin ? [entry.module.folder, dirname(entry.path)] : []) {
-          graph.recordImport(url, pathToFileURL(join(folder, "node_modules")).href + version)
+          native().graph.recordImport(url, pathToFileURL(join(folder, "node_modules")).href + version)
         }
       }
       return all
@@ -90,7 +94,11 @@ export const reloadableDirectory = (directory: string | URL, timeLimit: Duration
     snapshot: () =>
       JSON.stringify([
         list(directory),
-        Array.from(imported.values(), ({ url }) => graph.filesOf(url).map(({ path }) => stampOf(path))),
+        Array.from(imported.values(), ({ url }) =>
+          native()
+            .graph.filesOf(url)
+            .map(({ path }) => stampOf(path)),
+        ),
       ]),
   }
 }
@@ -155,12 +163,12 @@ const loadEntry = Effect.fnUntraced(function* (entry: PluginEntry, timeLimit: Du
   const { module, path } = entry
   if ("reason" in module) return { source: path, name: entry.name, plugin: module } satisfies LoadedEntry
   const folder = pathToFileURL(`${module.folder}/`).href
-  native.addPluginFolder(folder)
-  native.addPluginFolder(pathToFileURL(`${dirname(module.file)}/`).href)
+  native().addPluginFolder(folder)
+  native().addPluginFolder(pathToFileURL(`${dirname(module.file)}/`).href)
   const url = pathToFileURL(module.file).href + version
-  graph.recordModule(url)
+  native().graph.recordModule(url)
   const plugin = yield* Effect.tryPromise({
-    try: () => native.importNatively(url),
+    try: () => native().importNatively(url),
     catch: (error) => error,
   }).pipe(
     Effect.tap(() => Effect.sync(() => lackedPackage.delete(path))),
@@ -179,8 +187,8 @@ const loadEntry = Effect.fnUntraced(function* (entry: PluginEntry, timeLimit: Du
       describeImportError(
         error,
         module.folder,
-        graph
-          .filesOf(url)
+        native()
+          .graph.filesOf(url)
           .map(({ path }) => path)
           .filter((file) => existsSync(file)),
       ).pipe(Effect.map((reason) => ({ reason: lackedPackage.has(path) ? reason + RESTART : reason }))),

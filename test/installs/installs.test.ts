@@ -13,6 +13,7 @@ import { COMMITS, RELEASES } from "../released/releases.ts"
 import { Anvil } from "../support/anvil.ts"
 import { codeBlocks } from "../support/code-blocks.ts"
 import { assertServesConsole } from "../support/console-files.ts"
+import { programPath } from "../support/programs.ts"
 import { startReceiver } from "../support/receiver.ts"
 import { waitUntil } from "../support/wait.ts"
 import { installAsPrinted, printed, tryFourWays } from "./four-ways.ts"
@@ -268,6 +269,17 @@ describe("the test kit", () => {
       }
     },
   )
+
+  it.concurrent("runs the guide's test under Jest", async () => {
+    const guide = (text: string) => printed("docs/guides/testing.md", "ts", text)
+    // The guide's code has no types, so as JavaScript it needs no transform.
+    const test = guide("node:test").replace("node:test", "@jest/globals").replace("options.ts", "options.js")
+    tarball.write("kit-jest/options.js", guide("// options.ts"))
+    tarball.write("kit-jest/deposits.test.js", test)
+    const config = JSON.stringify({ roots: ["kit-jest"], transform: {}, cacheDirectory: tarball.path("jest-cache") })
+    const jest = [join(programPath("jest"), "bin/jest.js"), "--config", config, "--testTimeout=120000"]
+    assert.match(await tarball.run(["node", "--experimental-vm-modules", ...jest]), /Tests: +1 passed, 1 total/)
+  })
 })
 
 describe("the manual's first monitor", () => {

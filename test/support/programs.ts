@@ -159,6 +159,7 @@ export const PROGRAMS = {
   ]),
   // Another version than the one in package.json.
   "mikro-orm-other": npmPackage("@mikro-orm/core", "7.2.16"),
+  jest: npmPackage("jest", "30.5.2"),
   express: npmPackage("express", "5.3.0"),
   fastify: npmPackageWith("fastify", "5.12.10", ["@fastify/middie@9.3.9", "@fastify/websocket@11.3.8"]),
   next: npmPackageWith("next", "16.5.3", ["react@19.3.1", "react-dom@19.3.1"]),

@@ -1,5 +1,5 @@
 import { existsSync } from "node:fs"
-import { registerHooks } from "node:module"
+import { registerHooks, type ResolveHookSync } from "node:module"
 import { builtInDirectories } from "./builtin.ts"
 import { recordImport, recordRequire, versionOf } from "./graph.ts"
 
@@ -57,36 +57,36 @@ const isOwnFile = (specifier: string, url: string): boolean =>
   !runtimeFolders.some((folder) => url.startsWith(folder)) &&
   folders.values().some((folder) => url.startsWith(folder) && !url.includes("node_modules/", folder.length))
 
-registerHooks({
-  resolve: (specifier, context, next) => {
-    const parent = context.parentURL
-    // Resolving from this file re-enters the hook, and a plugin folder may contain this package.
-    const fromPlugin = parent !== undefined && parent !== import.meta.url && isInPluginFolder(parent)
-    const name = fromPlugin ? ours.exec(specifier)?.[1] : undefined
-    if (name !== undefined) {
-      const url = name === "blockwatcher" ? resolveOwn(specifier) : resolveHosted(specifier)
-      if (url !== undefined) return { url, shortCircuit: true }
-    }
-    const track = (url: string): string => {
-      if (!fromPlugin || !isOwnFile(specifier, url)) return url
-      const isRequired = [...context.conditions].includes("require")
-      if (isRequired) recordRequire(parent, specifier)
-      const versioned = isRequired || url.includes("?") ? url : url + versionOf(parent)
-      recordImport(parent, versioned)
-      return versioned
-    }
-    // Before resolving, so that a file that is still missing is tracked too.
-    if (fromPlugin && specifier.startsWith(".")) track(new URL(specifier, parent).href)
-    const result = next(specifier, context)
-    if (!isInPluginFolder(result.url)) return result
-    // Without a package.json, Node would guess the module type and print a warning.
-    const format = /\.ts(\?|$)/.test(result.url) ? { format: "module-typescript" } : {}
-    return { ...result, ...format, url: track(result.url) }
-  },
-})
+const resolve: ResolveHookSync = (specifier, context, next) => {
+  const parent = context.parentURL
+  // Resolving from this file re-enters the hook, and a plugin folder may contain this package.
+  const fromPlugin = parent !== undefined && parent !== import.meta.url && isInPluginFolder(parent)
+  const name = fromPlugin ? ours.exec(specifier)?.[1] : undefined
+  if (name !== undefined) {
+    const url = name === "blockwatcher" ? resolveOwn(specifier) : resolveHosted(specifier)
+    if (url !== undefined) return { url, shortCircuit: true }
+  }
+  const track = (url: string): string => {
+    if (!fromPlugin || !isOwnFile(specifier, url)) return url
+    const isRequired = [...context.conditions].includes("require")
+    if (isRequired) recordRequire(parent, specifier)
+    const versioned = isRequired || url.includes("?") ? url : url + versionOf(parent)
+    recordImport(parent, versioned)
+    return versioned
+  }
+  // Before resolving, so that a file that is still missing is tracked too.
+  if (fromPlugin && specifier.startsWith(".")) track(new URL(specifier, parent).href)
+  const result = next(specifier, context)
+  if (!isInPluginFolder(result.url)) return result
+  // Without a package.json, Node would guess the module type and print a warning.
+  const format = /\.ts(\?|$)/.test(result.url) ? { format: "module-typescript" } : {}
+  return { ...result, ...format, url: track(result.url) }
+}
 
 /** Makes imports from this folder (a file URL ending in `/`, of its real path) get the runtime's packages. */
 export const addPluginFolder = (url: string): void => {
+  // A program without plugin folders keeps its imports as they are. Jest refuses hooks.
+  if (folders.size === 0) registerHooks({ resolve })
   folders.add(url)
 }
 
