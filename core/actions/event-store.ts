@@ -87,8 +87,8 @@ export class EventStore extends Context.Service<
     readonly joinRuns?: boolean
     /** @internal Set if each connection of `orm` waits until a commit is on disk. */
     readonly hasDurableSessions?: boolean
-    /** @internal Keeps the keys of a test's events apart from all others in the database. */
-    readonly keyPrefix?: string
+    /** @internal Identifies the test that uses this database. */
+    readonly testId?: string
   }
 >()("blockwatcher/EventStore") {
   /** Matches the tables of a store, for MikroORM's `schemaGenerator.skipTables`. */

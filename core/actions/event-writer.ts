@@ -69,10 +69,10 @@ export const makeEventWriter = (store: Store, registry: Registry, directory: Dir
 
   return async (session, events, now) => {
     if (events.length === 0) return
-    const routing = await readRouting(session)
+    const routing = store.testId === undefined ? await readRouting(session) : undefined
     const recipients = [...new Set(events.map(({ type }) => type))].flatMap((type) => [
       ...registry.subscribers(type).map((action) => ({ type, action, isParked: false })),
-      ...routing.recipientsOf(type),
+      ...(routing?.recipientsOf(type) ?? []),
     ])
     const isHeard = ({ type }: NewEvent) => recipients.some((one) => one.type === type)
     const identified = events.map((event) => (isHeard(event) ? event : asUnheard(event)))

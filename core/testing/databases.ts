@@ -1,16 +1,18 @@
 /* Chooses the databases of a test. The program's own `storage` is never opened, and its event store only if the test names it. */
-import { randomUUID } from "node:crypto"
 import type { MikroORM } from "@mikro-orm/core"
 import { Effect, Layer, Redacted, type Scope } from "effect"
 import type { Action } from "../actions/action.ts"
 import { EventStore, originOf } from "../actions/event-store.ts"
-import { IS_PROCESS_ROW } from "../storage/operations/subscribers.ts"
 import { layerPostgres } from "../storage/postgres/layer.ts"
 // Loaded with the kit, so that the driver's import does not count towards the first test's timeout.
 import { layer as layerSqlite } from "../storage/sqlite/service.ts"
 import type { Storage } from "../storage/storage.ts"
 import { testFailed } from "./failure.ts"
+import { withoutLeftovers } from "./leftovers.ts"
+import { type DatabaseLock, lockOfOrm, lockOfUrl } from "./locks.ts"
 import type { TestOptions } from "./options.ts"
+import type { TestState } from "./state.ts"
+import { takeTurn } from "./turns.ts"
 
 type StoreLayer = Layer.Layer<EventStore, unknown, Storage>
 
@@ -19,26 +21,11 @@ interface Databases {
   readonly eventStore?: StoreLayer
 }
 
-const CANCEL_UNFINISHED = `update blockwatcher_action_deliveries set state = 'cancelled', settled_at = ?
-  where state not in ('succeeded', 'cancelled')`
-
-/** The actions of an earlier test would pass for those of a restarting worker, and get events that nothing runs. */
-const FORGET_PROCESSES = `delete from blockwatcher_known_actions where ${IS_PROCESS_ROW}`
-
-/**
- * Cancels the deliveries that an earlier test has left in a store, which would otherwise run in this test, or fail it.
- * The test also gets keys of its own, because those of an earlier test would drop its events.
- */
-const withoutLeftovers = (store: StoreLayer): StoreLayer =>
-  Layer.effect(
-    EventStore,
-    Effect.gen(function* () {
-      const opened = yield* EventStore
-      yield* Effect.promise(() => opened.orm.em.getConnection().execute(CANCEL_UNFINISHED, [Date.now()], "run"))
-      yield* Effect.promise(() => opened.orm.em.getConnection().execute(FORGET_PROCESSES, [], "run"))
-      return { ...opened, keyPrefix: randomUUID() }
-    }),
-  ).pipe(Layer.provide(store))
+/** Waits until no other test uses a store that outlives this one. */
+const inTurn = (store: StoreLayer, lock: DatabaseLock) =>
+  Effect.map(takeTurn(lock), (isAlone): StoreLayer =>
+    Layer.provide(Layer.effect(EventStore, withoutLeftovers(isAlone)), store),
+  )
 
 const isInMemory = (orm: MikroORM): boolean => orm.config.get("dbName") === ":memory:"
 
@@ -57,7 +44,7 @@ const inOwnSchema = (url: Redacted.Redacted) =>
 export const testDatabases = Effect.fnUntraced(function* (
   { eventStore, actions = [] }: { readonly eventStore?: StoreLayer; readonly actions?: ReadonlyArray<Action> },
   { database }: TestOptions,
-): Effect.fn.Return<Databases, unknown, Scope.Scope> {
+): Effect.fn.Return<Databases, unknown, Scope.Scope | TestState> {
   const storage = layerSqlite(":memory:")
   const origin = eventStore && originOf(eventStore)
   if (eventStore !== undefined && origin === undefined) {
@@ -67,7 +54,7 @@ export const testDatabases = Effect.fnUntraced(function* (
   }
   if (origin?._tag === "Orm") {
     if (database !== origin.orm && !isInMemory(origin.orm)) return yield* unnamed("EventStore.layer(orm)", "orm")
-    return { storage, eventStore: withoutLeftovers(eventStore!) }
+    return { storage, eventStore: yield* inTurn(eventStore!, yield* lockOfOrm(origin.orm)) }
   }
   const url = typeof database === "string" ? Redacted.make(database) : database
   if (!Redacted.isRedacted(url)) {
@@ -80,7 +67,9 @@ export const testDatabases = Effect.fnUntraced(function* (
   }
   if (origin?._tag === "Runtime") return { storage: layerPostgres({ url: yield* inOwnSchema(url) }) }
   // The tables of entities stay where the program's other code finds them, and the store's tables must be beside them.
-  if (origin !== undefined && origin.entities.length > 0)
-    return { storage, eventStore: withoutLeftovers(EventStore.postgres(url, origin.entities, origin.options)) }
+  if (origin !== undefined && origin.entities.length > 0) {
+    const store = EventStore.postgres(url, origin.entities, origin.options)
+    return { storage, eventStore: yield* inTurn(store, yield* lockOfUrl(url)) }
+  }
   return { storage, eventStore: EventStore.postgres(yield* inOwnSchema(url), [], origin?.options) }
 })

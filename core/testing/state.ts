@@ -15,6 +15,8 @@ export class TestState extends Context.Service<
     readonly progress: Signal
     /** Notified to make the runner of actions look for due deliveries. */
     readonly deliveriesDue: Signal
+    /** When the last step ended, by `performance.now`. It is infinite during the start and during a step. */
+    readonly activity: { idleSince: number }
   }
 >()("blockwatcher/TestState") {}
 
@@ -24,5 +26,12 @@ export const makeTestState = (): TestState["Service"] => {
     if (!chains.has(network)) chains.set(network, new Chain())
     return chains.get(network)!
   }
-  return { chains, chainOf, mistakes: new Set(), progress: new Signal(), deliveriesDue: new Signal() }
+  return {
+    chains,
+    chainOf,
+    mistakes: new Set(),
+    progress: new Signal(),
+    deliveriesDue: new Signal(),
+    activity: { idleSince: Infinity },
+  }
 }

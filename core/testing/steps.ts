@@ -9,6 +9,7 @@ import { mineEvent } from "./events.ts"
 import { TestFailed, testFailed } from "./failure.ts"
 import { makeSettle } from "./settle.ts"
 import { TestState } from "./state.ts"
+import { warnOfFaults } from "./warnings.ts"
 
 /** Some of the fields of an event, at any depth. A plain string may stand for an address. */
 export type SomeFields<A> = A extends `0x${string}`
@@ -131,9 +132,14 @@ export const makeControls = Effect.gen(function* () {
   const settle = yield* makeSettle
   const services = yield* Effect.context<Effect.Services<typeof settle>>()
   const turn = yield* Semaphore.make(1)
+  const { activity } = yield* TestState
+  const beginStep = Effect.sync(() => (activity.idleSince = Infinity))
+  const endStep = Effect.map(warnOfFaults, () => (activity.idleSince = performance.now()))
+  yield* Effect.addFinalizer(() => Effect.andThen(beginStep, warnOfFaults))
   /** Runs steps one at a time, with the runtime's clock. */
   const inTurn = <A>(work: Effect.Effect<A, unknown, Effect.Services<typeof settle>>) =>
-    work.pipe(
+    Effect.andThen(beginStep, work).pipe(
+      Effect.ensuring(endStep),
       Effect.catch((error) => (error instanceof TestFailed ? Effect.fail(error) : Effect.die(error))),
       turn.withPermits(1),
       Effect.provideContext(services),

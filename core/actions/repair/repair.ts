@@ -64,7 +64,8 @@ export const startRepairs = Effect.fnUntraced(function* (
   // The fault of a whileStanding action also speaks for the other actions, and ends with its repair.
   const repairable = actions.filter(({ standing }) => standing)
   // One database loses a delivery's success together with its writes.
-  const watched = runtime === written ? [] : (repairable.length > 0 ? repairable : actions).map(({ name }) => name)
+  const isCompared = runtime !== written && written.testId === undefined
+  const watched = isCompared ? (repairable.length > 0 ? repairable : actions).map(({ name }) => name) : []
   if (watched.length > 0) {
     yield* Effect.forkScoped(
       backgroundJob("look for lost writes", findLostWrites(watched, parts, Infinity), { before: "1 minute" }),

@@ -15,8 +15,11 @@ export interface Store extends Transactions {
   readonly joinRuns?: boolean | undefined
   /** Set if the runtime has opened the connections, and has told each to wait until a commit is on disk. */
   readonly hasDurableSessions?: boolean
-  /** Precedes the key of each event. Only the test kit sets it. */
-  readonly keyPrefix?: string
+  /**
+   * Identifies a test whose database outlives it. Its events get marked ids and keys of their own. It leaves the database's
+   * announcements, notes about restores and expired events alone, because they may be a program's.
+   */
+  readonly testId?: string
   /** Makes sure that the loss of what was just written would be noticed, if the database can lose commits. */
   readonly stamp?: Effect.Effect<void, StorageError> | undefined
   /**

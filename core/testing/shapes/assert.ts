@@ -5,6 +5,7 @@ import { isDeepStrictEqual } from "node:util"
 import { Result, Schema } from "effect"
 import type { EventType } from "../../actions/event-type.ts"
 import { testFailed } from "../failure.ts"
+import { warn } from "../warnings.ts"
 import { breakingChanges } from "./compare.ts"
 import { Shape, shapeOf } from "./shape.ts"
 
@@ -39,6 +40,8 @@ const refusalsOf = (
   )
 }
 
+const isInCi = (): boolean => !["", "0", "false"].includes(process.env["CI"] ?? "")
+
 /**
  * Compares event types with the shapes that a JSON file has recorded. It throws `TestFailed` if a field was removed,
  * renamed, narrowed or made required under the same `version`. Otherwise it records the shapes, so commit the file.
@@ -59,6 +62,13 @@ export const assertShapes = (types: ReadonlyArray<EventType>, file: string | URL
   ])
   const refusals = new Set(current.flatMap(([name, now]) => refusalsOf(name, recorded.get(name), now)))
   if (refusals.size > 0) throw testFailed(...refusals)
+  const unrecorded = types.filter(({ name }) => !recorded.has(name)).map(({ name }) => `"${name}"`)
+  if (unrecorded.length > 0 && isInCi()) {
+    const cause = existsSync(path) ? "has no such record" : "does not exist"
+    warn(
+      `assertShapes has not checked ${unrecorded.join(", ")}, because ${path} ${cause} in CI; run the test locally, and commit that file`,
+    )
+  }
   // A type that is left out keeps its record, because it may come back.
   const all = new Map([...recorded, ...current])
   if (isDeepStrictEqual(all, recorded)) return

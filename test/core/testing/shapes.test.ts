@@ -3,7 +3,7 @@ import { tmpdir } from "node:os"
 import { join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { Effect, Schema } from "effect"
-import { beforeEach, expect, it } from "vitest"
+import { beforeEach, expect, it, onTestFinished, vi } from "vitest"
 import { EventType } from "blockwatcher"
 import { assertShapes } from "blockwatcher/testing"
 
@@ -111,4 +111,17 @@ it("leaves a reformatted or damaged file as it is", () => {
   writeFileSync(file, "<<<<<<< HEAD")
   expect(() => record({ a: Text })).toThrow("holds no recorded shapes")
   expect(readFileSync(file, "utf8")).toBe("<<<<<<< HEAD")
+})
+
+it.for([
+  ["true", 1],
+  ["false", 0],
+  [undefined, 0],
+] as const)("with CI=%s, a file that was never committed gives %i warnings", ([value, count]) => {
+  vi.stubEnv("CI", value)
+  onTestFinished(() => void vi.unstubAllEnvs())
+  using warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {})
+  record({ x: Text })
+  record({ x: Text })
+  expect(warn.mock.calls.map(([text]) => text)).toEqual(Array(count).fill(expect.stringContaining(file)))
 })

@@ -1,0 +1,136 @@
+import { join } from "node:path"
+import { it } from "@effect/vitest"
+import { Effect } from "effect"
+import { beforeEach, describe, expect, vi } from "vitest"
+import { Action, Blockwatcher, EventStore, layerSqlite } from "blockwatcher"
+import { evmEvent } from "blockwatcher/plugins/evm-rpc"
+import { startTest } from "blockwatcher/testing"
+import { launchNode, temporaryFolder } from "../../support/process.ts"
+import { newDatabase } from "../../support/shared-postgres.ts"
+import { openOrm, paying, Withdrawal } from "./payouts.ts"
+import { ALICE, programWith, TRANSFERS } from "./support.ts"
+
+const PATIENCE = { timeout: 60_000 }
+const broken = paying(() => Promise.reject(new Error("it is broken")))
+
+let warnings: string
+beforeEach(() => {
+  warnings = ""
+  const spy = vi.spyOn(process, "emitWarning").mockImplementation((text) => void (warnings += `${text}\n`))
+  return () => spy.mockRestore()
+})
+
+describe.each(["SQLite", "PostgreSQL"])("on %s,", (kind) => {
+  const open = Effect.gen(function* () {
+    const place = kind === "SQLite" ? join(yield* temporaryFolder, "own.db") : yield* newDatabase
+    const orm = yield* Effect.acquireRelease(
+      Effect.promise(() => openOrm(place)),
+      (opened) => Effect.promise(() => opened.close()),
+    )
+    const eventStore = EventStore.layer(orm)
+    const execute = (sql: string) => orm.em.getConnection().execute(sql)
+    const storage = layerSqlite({ path: join(yield* temporaryFolder, "runtime.db") })
+    return {
+      place,
+      execute,
+      states: async () =>
+        (await execute("select state from blockwatcher_action_deliveries order by pk")).map(({ state }) => state),
+      test: (...actions: Array<Action>) => startTest({ ...programWith(), eventStore, actions }, { database: orm }),
+      program: (action = paying(), actionConcurrency = 0) =>
+        Blockwatcher.start({ storage, eventStore, actions: [action], settings: { actionConcurrency } }),
+    }
+  })
+  const check = (title: string, run: (database: Effect.Success<typeof open>) => Promise<void>) =>
+    it.live(title, () => Effect.flatMap(open, (database) => Effect.promise(() => run(database))))
+
+  check("a program's withdrawals stay, and the refusal's statement clears them", async (database) => {
+    await (await database.test(paying())).stop()
+    {
+      await using program = await database.program()
+      await expect(database.test(paying())).rejects.toThrow("a program is running")
+      for (const key of "abc") await program.emit(Withdrawal, null, { key })
+    }
+    const refusal = await database.test(paying()).then((app) => app.stop(), String)
+    expect(refusal).toContain("3 unfinished deliveries")
+    expect(await database.states()).toEqual(["waiting", "waiting", "waiting"])
+    await database.execute(/update .*/.exec(refusal!)![0])
+    await (await database.test(paying())).stop()
+  })
+
+  check("a test neither sees nor changes a program's records, and leaves nothing of its own", async (database) => {
+    const { execute, test, states } = database
+    {
+      await using program = await database.program(paying(undefined, "of-program"), 1)
+      await program.emit(Withdrawal, null)
+      await expect.poll(states, PATIENCE).toEqual(["succeeded"])
+    }
+    await execute("update blockwatcher_events set created_at = 1")
+    await execute("update blockwatcher_action_deliveries set created_at = 1, settled_at = 1")
+    await execute("insert into blockwatcher_runs values ('lost:deposits', 0)")
+    await execute(
+      "insert into blockwatcher_applied_matches (action, match_id, delivery_pk, life) values ('deposits', 'a', 1, 1)",
+    )
+    const tables = ["known_actions", "applied_matches", "runs where subject like '%:%'"]
+    const records = () => Promise.all(tables.map((table) => execute(`select * from blockwatcher_${table}`)))
+    const before = await records()
+    const on = evmEvent({ ...TRANSFERS, id: "deposits", args: { to: ALICE }, include: ["payment"] })
+    for (const failing of [broken, paying(() => Promise.reject(new Error("it is broken")), "renamed")]) {
+      const apply = vi.fn(async () => {})
+      await using app = await test(failing, Action.whileStanding({ on, apply, revert: async () => {} }))
+      await app.chain.emit(on, { args: { value: 5n }, transaction: { hash: `0x${"12".repeat(32)}` } })
+      expect(apply).toHaveBeenCalledOnce()
+      expect((await app.faults()).filter(({ cause }) => cause.startsWith("action_"))).toEqual([])
+      await app.emit(Withdrawal, null)
+      await expect(app.settled()).rejects.toThrow("it is broken")
+    }
+    expect(await records()).toEqual(before)
+    expect(await states()).toEqual(["succeeded", "cancelled", "cancelled"])
+  })
+
+  it.live("a test waits for that of another process, until that is killed", () =>
+    Effect.gen(function* () {
+      const { place, test, states } = yield* open
+      const starting = yield* Effect.scoped(
+        Effect.gen(function* () {
+          const args = ["--conditions=blockwatcher-source", join(import.meta.dirname, "payouts.ts"), place]
+          const { output } = yield* launchNode(args, { cwd: yield* temporaryFolder })
+          yield* Effect.promise(() => expect.poll(() => output.stdout + output.stderr, PATIENCE).toContain("paying"))
+          const started = test(broken)
+          const waiting = vi.waitUntil(() => warnings.includes("waits for another"), PATIENCE)
+          yield* Effect.promise(() => Promise.race([started, waiting]))
+          expect(yield* Effect.promise(states)).not.toContain("cancelled")
+          return started
+        }),
+      )
+      yield* Effect.promise(async () => {
+        await using app = await starting
+        await app.emit(Withdrawal, null)
+        await expect(app.settled()).rejects.toThrow("it is broken")
+        expect(await states()).toEqual(["cancelled", "failed"])
+      })
+    }),
+  )
+
+  check("tests of one process take turns, but not with an app that is left open", async ({ test }) => {
+    const order: Array<string> = []
+    const run = async () => {
+      await using app = await test(paying())
+      order.push("start")
+      await app.chain.mine()
+      order.push("end")
+    }
+    await Promise.all([run(), run()])
+    expect(order).toEqual(["start", "end", "start", "end"])
+    await using _ = await test(paying())
+    await run()
+    expect(warnings).toContain("has not stopped")
+  })
+
+  check("a write outside the transaction is one warning", async ({ test, execute }) => {
+    await execute("create table sent (id int)")
+    await using app = await test(paying(async () => void (await execute("insert into sent values (1)"))))
+    await app.emit(Withdrawal, null)
+    await app.chain.mine()
+    expect(warnings.match(/action pay has the fault action_writes_outside/g)).toHaveLength(1)
+  })
+})
