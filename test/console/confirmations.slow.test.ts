@@ -43,7 +43,7 @@ describe("the console's view of confirmations", () => {
     const match = await app.open(`/matches/${encodeURIComponent(matches.edges[0].node.id)}`)
     await match.getByRole("row", { name: new RegExp(`ledger Unconfirmed It waits for ${ofSink}`) }).waitFor()
     const link = match.getByRole("row", { name: new RegExp(ofAction) }).getByRole("link", { name: "actions/credit" })
-    assert.strictEqual(await link.getAttribute("href"), "#/sinks/actions")
+    assert.strictEqual(await link.getAttribute("href"), "#/actions?action=credit")
 
     await app.api('mutation { updateSink(input: { id: "ledger", confirmations: 5 }) { id } }')
     const form = await app.open("/sinks/ledger/edit")

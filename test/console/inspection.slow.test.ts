@@ -1,7 +1,7 @@
-import { Effect, Latch, Schema } from "effect"
+import { Effect, Latch } from "effect"
 import type { Locator, Page } from "playwright-core"
 import { assert, beforeAll, describe, it } from "vitest"
-import { Action, Actions, EventType, Permanent, Provider, Transient } from "../../core/index.ts"
+import { Permanent, Transient } from "../../core/index.ts"
 import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { addressOf, TRANSFER, transfer } from "../../server/devnet/simulated/transfer.ts"
@@ -40,30 +40,9 @@ const monitorOf = (id: string, token: number, more: object) => ({
   ...more,
 })
 
-const Ordered = EventType.make({ name: "ordered", version: 1, schema: Schema.String })
-const ONCE = { maxAttempts: 1, initialBackoffMs: 1, maxBackoffMs: 1 }
-const books = { areOpen: false }
-const pay = Provider.operation({
-  name: "bank.pay",
-  repeat: "never",
-  input: Schema.String,
-  output: Schema.String,
-  call: () => Effect.fail(new Error("no answer")),
-})
-const actions = [
-  Action.make({ name: "pay", on: Ordered, calls: { pay }, retry: ONCE, run: ({ calls }) => calls.pay("order") }),
-  Action.make({
-    name: "book",
-    on: Ordered,
-    retry: ONCE,
-    run: () => Effect.suspend(() => (books.areOpen ? Effect.void : Effect.fail(new Error("the books are closed")))),
-  }),
-]
-
 const app = useConsole(
   Effect.map(simulatedNode(chain), ({ url }) => ({
     tokens: true,
-    actions,
     plugins: [acceptingPlugin("chat", true)],
     resources: {
       networks: [
@@ -112,17 +91,11 @@ const hasFocus = async (page: Page) => assert.notEqual(await page.evaluate("docu
 
 const buttonsOf = (page: Page) => page.getByRole("main").getByRole("button").allInnerTexts()
 
-beforeAll(async () => {
-  await caughtUp()
-  await app.run(Actions.use(({ emit }) => Effect.all([emit(Ordered, "a"), emit(Ordered, "b")])))
-  await until("actionDeliveries(state: PARKED)", 2)
-  await until("actionDeliveries(state: FAILED)", 2)
-})
+beforeAll(async () => void (await caughtUp()))
 
 describe("a token", () => {
   it("with the scope read sees no control, and one with operate none of an admin", async () => {
     const page = await app.open("/dead-letters", "read")
-    await page.getByRole("table", { name: "Deliveries to actions" }).waitFor()
     await sees(page, "132 dead letters with 2 causes")
     assert.deepEqual(await buttonsOf(page), [])
     await press(page, "link", /HTTP 401/)
@@ -134,7 +107,6 @@ describe("a token", () => {
     assert.equal(await page.getByRole("link", { name: /^(Edit|Silence|Changes)$/ }).count(), 0)
 
     const other = await app.open("/dead-letters", "operate")
-    await other.getByRole("table", { name: "Deliveries to actions" }).waitFor()
     await sees(other, "132 dead letters")
     assert.deepEqual([...new Set(await buttonsOf(other))], ["Replay all", "Replay"])
   })
@@ -205,43 +177,6 @@ describe("the dead letters", () => {
     await press(page, "button", "Resend retractions")
     await sees(page, "Resending has finished: 1 queued, 0 skipped")
     await waitUntilAsync("the retraction arrives", () => archive.words().includes("-7"))
-  })
-
-  it("are linked from an action's fault, in the state that it names", async () => {
-    const page = await app.open("/")
-    const link = page
-      .getByRole("listitem")
-      .filter({ hasText: "2 failed deliveries" })
-      .getByRole("link", { name: /^Open the failed deliveries/ })
-    // The button vanishes when a fault of the last test ends, so it is found and pressed in one step.
-    const isShown = Effect.promise(async () => {
-      const more = page.getByRole("button", { name: /^Show \d+ more/ })
-      await more.evaluateAll((buttons: Array<HTMLElement>) => buttons.forEach((button) => button.click()))
-      return link.isVisible()
-    })
-    await app.run(waitFor("the fault is shown", isShown, Boolean))
-    await link.click()
-    await sees(page, "the books are closed")
-  })
-
-  it("are followed by the deliveries to actions, which are resolved, cancelled and retried", async () => {
-    const page = await app.open("/dead-letters?sink=ledger&deliveries=parked")
-    const first = page.getByRole("table", { name: "Deliveries to actions" }).getByRole("row").nth(1)
-    await press(first, "button", /^Resolve/)
-    await choose(page, "Did the provider carry out the call?", "Yes: continue without sending it")
-    await fill(page, "The provider's result", '"receipt 7"')
-    await press(page.getByRole("dialog"), "button", "Resolve")
-    await sees(page, /is resolved\.$/)
-    await until(`actionDeliveries(action: "pay", state: SUCCEEDED)`, 1)
-    await hasFocus(page)
-    await press(first, "button", /^Cancel delivery/)
-    await press(page.getByRole("alertdialog"), "button", "Cancel delivery")
-    await sees(page, "No parked deliveries")
-    await choose(page, "State of the deliveries", "Failed (2)")
-    await sees(page, "the books are closed")
-    books.areOpen = true
-    await press(page, "button", "Retry all")
-    await until(`actionDeliveries(action: "book", state: SUCCEEDED)`, 2)
   })
 })
 

@@ -1,6 +1,8 @@
 import { use, useState } from "react"
 import { Link, useLocation } from "wouter"
 import { connection } from "../api/follow.ts"
+import { graphql } from "../api/graphql.ts"
+import { useApi } from "../api/queries.ts"
 import { ENDPOINT } from "../api/request.ts"
 import { useStore } from "../api/store.ts"
 import { hasToken } from "../api/token.ts"
@@ -12,6 +14,14 @@ import { Logo } from "./logo.tsx"
 import { paths } from "./paths.ts"
 import { signOut } from "./session.tsx"
 import { ThemeSelect } from "./theme.tsx"
+
+const ACTION_NAMES = graphql(`
+  query ActionNames {
+    actions {
+      name
+    }
+  }
+`)
 
 const CONNECTION = {
   connecting: <Status tone="neutral">Connecting</Status>,
@@ -31,6 +41,7 @@ const Item = ({ to, children }: { readonly to: string; readonly children: string
 export const Navigation = () => {
   const { name, scope } = use(CallerContext)
   const [path] = useLocation()
+  const hasActions = Boolean(useApi(ACTION_NAMES, {}).data?.actions.length)
   // On a phone, the menu closes when it has led somewhere else.
   const [openAt, setOpenAt] = useState<string | null>(null)
   const isOpen = openAt === path
@@ -47,6 +58,7 @@ export const Navigation = () => {
         <Item to={paths.overview()}>Overview</Item>
         <Counts />
         <Item to={paths.matches()}>Matches</Item>
+        {hasActions && <Item to={paths.actions()}>Actions</Item>}
         <Item to={paths.deadLetters()}>Dead letters</Item>
         <Item to={paths.silences()}>Silences</Item>
         <hr />

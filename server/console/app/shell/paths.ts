@@ -34,6 +34,9 @@ export const paths = {
   editSink: item("/sinks", "/edit"),
   /** Takes `module`. */
   newSink: view("/new-sink"),
+  /** Takes `action` and `state`. */
+  actions: view("/actions"),
+  delivery: item("/actions"),
   routes: view("/routes"),
   editRoute: item("/routes", "/edit"),
   /** Takes `sink`. */
@@ -45,7 +48,7 @@ export const paths = {
   lists: view("/lists"),
   list: item("/lists"),
   newList: view("/new-list"),
-  /** Takes `network`, `sink`, `monitor`, `group` and `deliveries`. */
+  /** Takes `network`, `sink`, `monitor` and `group`. */
   deadLetters: view("/dead-letters"),
   /** Takes `actor` and `resource`. */
   auditLog: view("/audit-log"),

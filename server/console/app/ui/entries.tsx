@@ -12,7 +12,8 @@ export const entriesOf = (value: unknown, path = ""): ReadonlyArray<readonly [pa
   })
 }
 
-const textOf = (value: unknown): string =>
+/** A JSON value as text, without the quotes of a string. */
+export const textOf = (value: unknown): string =>
   visible(typeof value === "string" && value !== "" ? value : JSON.stringify(value))
 
 const SHOWN = 5

@@ -35,7 +35,8 @@ const pageOf = ({ kind, resource }: Fault): string | undefined => {
   if (kind === "SILENCE") return paths.silences()
   if (kind === "WATCH") return paths.contracts({ watch: resource ?? "" })
   if (kind === "MONITOR") return resource === null ? paths.monitors({ problems: "true" }) : paths.monitor(resource)
-  if (kind === "SERVER" || kind === "ACTION" || resource === null) return undefined
+  if (kind === "ACTION") return paths.actions({ action: resource })
+  if (kind === "SERVER" || resource === null) return undefined
   return kind === "SINK" ? paths.sink(resource) : paths.network(resource)
 }
 
@@ -47,11 +48,18 @@ const EDITORS: Partial<Record<Fault["kind"], (id: string) => string>> = {
   SINK: paths.editSink,
 }
 
+/** The state of the deliveries that an action's fault is about, by its cause. */
+const DELIVERY_STATES: Readonly<Record<string, string>> = {
+  action_parked: "parked",
+  action_failed: "failed",
+  action_failing: "waiting",
+}
+
 /** Where the fault is repaired. A paused resource is resumed on its own page. */
 const repairOf = (fault: Fault, mayEdit: boolean): { readonly href: string; readonly label: string } | undefined => {
   const { kind, resource, cause, action, sink } = fault
-  const deliveries = /^action_(parked|failed)$/.exec(cause)?.[1]
-  if (deliveries) return { href: paths.deadLetters({ deliveries }), label: `Open the ${deliveries} deliveries` }
+  const state = DELIVERY_STATES[cause]
+  if (state) return { href: paths.actions({ action: resource, state }), label: `Open the ${state} deliveries` }
   if (resource === null) return undefined
   if (action === "DEAD_LETTERS") return { href: paths.deadLetters({ sink: resource }), label: "Open its dead letters" }
   if (action === "REPAIR_SINK" && sink !== null) return { href: paths.sink(sink), label: "Open the sink" }
@@ -110,12 +118,24 @@ export const FaultRow = ({ faults, isNamed }: { readonly faults: ReadonlyArray<F
   )
 }
 
+/** Whether a fault counts the parked or failed deliveries of an action. */
+export const isOfHaltedDeliveries = ({ cause }: Fault): boolean =>
+  cause === "action_parked" || cause === "action_failed"
+
+interface FaultsProps {
+  readonly kind?: Fault["kind"]
+  readonly resource?: string
+  /** Selects the faults to leave out, because the page shows them in another way. */
+  readonly except?: (fault: Fault) => boolean
+}
+
 /** The faults of one resource, of a kind, or all, each with its remedy. Without any, it shows nothing. */
-export const Faults = ({ kind, resource }: { readonly kind?: Fault["kind"]; readonly resource?: string }) => (
+export const Faults = ({ kind, resource, except }: FaultsProps) => (
   <Loaded query={useFaults()}>
     {({ faults }) => {
       const own = faults.filter(
-        (fault) => fault.kind === (kind ?? fault.kind) && fault.resource === (resource ?? fault.resource),
+        (fault) =>
+          fault.kind === (kind ?? fault.kind) && fault.resource === (resource ?? fault.resource) && !except?.(fault),
       )
       return (
         own.length > 0 && (

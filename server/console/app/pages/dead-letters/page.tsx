@@ -1,16 +1,16 @@
-import { Link } from "wouter"
+import { Link, Redirect } from "wouter"
 import { useApi } from "../../api/queries.ts"
 import { WithScope } from "../../shell/caller.tsx"
 import { useParameters } from "../../shell/location.ts"
 import { paths } from "../../shell/paths.ts"
 import { LinkButton } from "../../ui/button.tsx"
 import { Empty } from "../../ui/empty.tsx"
+import { isOfHaltedDeliveries, useFaults } from "../../ui/faults.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { Page } from "../../ui/page.tsx"
 import { MonitorPicker, NetworkSelect, SinkSelect } from "../../ui/pickers.tsx"
 import { counted } from "../../ui/values.tsx"
-import { ActionDeliveries } from "./actions.tsx"
 import { DiscardButton } from "./discard.tsx"
 import { GroupFacts, Groups } from "./groups.tsx"
 import { JobButton, JobPanel } from "./job-panel.tsx"
@@ -33,6 +33,18 @@ const Retractions = ({ groups }: Selection) => {
     )
   )
 }
+
+/** Points to the parked and failed deliveries of actions, so that a page without dead letters does not hide them. */
+const HaltedActions = () =>
+  useFaults().data?.faults.some(isOfHaltedDeliveries) && (
+    <Notice
+      tone="warning"
+      title="Actions have parked or failed deliveries"
+      action={<LinkButton href={paths.actions()}>Open the actions</LinkButton>}
+    >
+      This page lists only the deliveries to sinks.
+    </Notice>
+  )
 
 const BulkButtons = (selection: Selection) => (
   <WithScope scope="OPERATE">
@@ -102,11 +114,11 @@ const View = ({ filter, onFilter }: { readonly filter: Filter; readonly onFilter
         )}
         <MonitorPicker label="Monitor" isLabelHidden value={monitor} onChange={(id) => onFilter({ monitor: id })} />
       </div>
+      <HaltedActions />
       <JobPanel />
       <Loaded query={query}>
         {(data) => <Selected filter={filter} total={data.deadLetters.totalCount} groups={data.deadLetterGroups} />}
       </Loaded>
-      {group === undefined && <ActionDeliveries />}
     </Page>
   )
 }
@@ -116,6 +128,8 @@ export const DeadLettersPage = () => {
   const [network, sink, monitor, group] = ["network", "sink", "monitor", "group"].map(
     (name) => parameters[name] || undefined,
   )
+  // Release 0.9.0 listed the deliveries to actions here.
+  if (parameters["deliveries"]) return <Redirect replace to={paths.actions({ state: parameters["deliveries"] })} />
   // A group is a page of its own, so the focus moves to its heading.
   return (
     <View

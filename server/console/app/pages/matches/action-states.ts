@@ -1,19 +1,11 @@
 /* The built-in sink accepts every match at once, so pages show its actions in its place. */
 import { capitalised } from "../../ui/badge.tsx"
-
-const TONES = {
-  WAITING: "warning",
-  RUNNING: "neutral",
-  SUCCEEDED: "good",
-  FAILED: "bad",
-  PARKED: "bad",
-  CANCELLED: "neutral",
-} as const
+import { type State, TONES } from "../actions/states.ts"
 
 export interface ActionOutcome {
   readonly action: string
   readonly kind: "MATCH" | "RETRACTED"
-  readonly state: keyof typeof TONES
+  readonly state: State
 }
 
 /** Whether a delivery has a state of its own to show. The built-in sink has one only while it owes a retraction. */

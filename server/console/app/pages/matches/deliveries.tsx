@@ -12,7 +12,7 @@ import { Notice } from "../../ui/notice.tsx"
 import { Table } from "../../ui/table.tsx"
 import { toast } from "../../ui/toast.tsx"
 import { visible } from "../../ui/values.tsx"
-import { sinkOf } from "../sinks/unconfirmed.tsx"
+import { pageOfRecipient } from "../sinks/unconfirmed.tsx"
 import { actionStateOf } from "./action-states.ts"
 import { POLL_MS } from "./live-matches.ts"
 import { type Match, type SinkOutcome, outcomesOf, SURROUNDINGS } from "./outcomes.tsx"
@@ -91,7 +91,12 @@ export const Deliveries = ({ match }: { readonly match: Match }) => {
               rows={outcomes}
               keyOf={({ id, sink }) => id ?? sink}
               columns={[
-                { title: "Sink", cell: ({ sink }) => <Link href={paths.sink(sinkOf(sink))}>{sink}</Link> },
+                {
+                  title: "Sink",
+                  cell: ({ id, sink }) => (
+                    <Link href={id === undefined ? pageOfRecipient(sink) : paths.delivery(id)}>{sink}</Link>
+                  ),
+                },
                 { title: "Outcome", cell: ({ tone, state }) => <Status tone={tone}>{state}</Status> },
                 { title: "Why", cell: ({ why }) => why },
                 mayReplay && { title: "Actions", kind: "actions", cell: replayButton },

@@ -203,7 +203,7 @@ const outcomeOf = (delivery: Delivery, match: Match, around: Surroundings): Omit
 }
 
 const whyOfAction = ({ id, state, attempts, code, settledAt }: NonNullable<Delivery["actions"]>[number]): ReactNode => {
-  const retry = <code>blockwatcher actions retry {id}</code>
+  const retry = <Link href={paths.delivery(id)}>retry it</Link>
   switch (state) {
     case "WAITING":
       return attempts === 0 ? "It has not run yet." : `It is retried after ${counted(attempts, "failed attempt")}.`
@@ -224,16 +224,16 @@ const whyOfAction = ({ id, state, attempts, code, settledAt }: NonNullable<Deliv
     case "FAILED":
       return (
         <>
-          It failed{attempts > 0 && ` after ${counted(attempts, "attempt")}`}. Remove the cause, and run {retry}.
+          It failed{attempts > 0 && ` after ${counted(attempts, "attempt")}`}. Remove the cause, and {retry}.
         </>
       )
     case "PARKED":
       return code === "outcome_unknown" ? (
         <>
-          Ask the provider what happened, and record that with <code>blockwatcher actions resolve {id}</code>.
+          Ask the provider what happened, and <Link href={paths.delivery(id)}>resolve it</Link>.
         </>
       ) : (
-        <>Deal with the reason below, and only then run {retry}.</>
+        <>Deal with the reason below, and only then {retry}.</>
       )
   }
 }

@@ -5,13 +5,15 @@ import { Status } from "../../ui/badge.tsx"
 import { Empty } from "../../ui/empty.tsx"
 import { Table } from "../../ui/table.tsx"
 import { Age, formatInteger, Time } from "../../ui/values.tsx"
-import { useSinkState } from "../sinks/state.tsx"
+import { ActionsBacklog } from "../actions/counts.tsx"
+import { isActionsSink, useSinkState } from "../sinks/state.tsx"
 import { troubledFirst } from "./order.ts"
 
 export const SINKS = graphql(`
   query SinkBacklogs {
     sinks {
       id
+      module
       state
       error
       failing
@@ -41,18 +43,25 @@ export const Sinks = ({ sinks }: { readonly sinks: ReadonlyArray<Sink> }) => {
         {
           title: "Backlog",
           kind: "number",
-          cell: ({ backlog, oldestWaitingAt }) => (
-            <>
-              {formatInteger(backlog)}
-              {oldestWaitingAt !== null && (
-                <p className="hint">
-                  for <Age since={oldestWaitingAt} />
-                </p>
-              )}
-            </>
-          ),
+          cell: ({ module, backlog, oldestWaitingAt }) =>
+            isActionsSink({ module }) ? (
+              <ActionsBacklog />
+            ) : (
+              <>
+                {formatInteger(backlog)}
+                {oldestWaitingAt !== null && (
+                  <p className="hint">
+                    for <Age since={oldestWaitingAt} />
+                  </p>
+                )}
+              </>
+            ),
         },
-        { title: "Last delivery", kind: "number", cell: ({ lastDeliveredAt }) => <Time value={lastDeliveredAt} /> },
+        {
+          title: "Last delivery",
+          kind: "number",
+          cell: (sink) => !isActionsSink(sink) && <Time value={sink.lastDeliveredAt} />,
+        },
       ]}
     />
   )

@@ -1,4 +1,4 @@
-import { Link } from "wouter"
+import { Link, Redirect } from "wouter"
 import { graphql, type ResultOf } from "../../api/graphql.ts"
 import { useApi } from "../../api/queries.ts"
 import { request } from "../../api/request.ts"
@@ -17,7 +17,7 @@ import { configFacts } from "../../ui/schema-form/config-facts.tsx"
 import { isObject } from "../../ui/schema-form/schema.ts"
 import { counted, formatDuration, formatInteger, Time, visible } from "../../ui/values.tsx"
 import { Senders, WhyQuiet } from "./senders.tsx"
-import { NoSuchSink, SINKS, useSinkState } from "./state.tsx"
+import { isActionsSink, NoSuchSink, SINKS, useSinkState } from "./state.tsx"
 import { useTrials } from "./trials.tsx"
 import { Unconfirmed } from "./unconfirmed.tsx"
 
@@ -165,6 +165,9 @@ export default function SinkPage({ id }: { readonly id: string }) {
   const isDestination = plugins.some(({ name, destination }) => destination && name === sink?.module)
   const trials = useTrials(id, isDestination, Boolean(sink?.failing))
   const sinkState = useSinkState()
+  // A program that has dropped its actions lacks the plugin, and can delete the sink here.
+  if (sink && isActionsSink(sink) && plugins.some(({ name }) => name === sink.module))
+    return <Redirect replace to={paths.actions()} />
   const actions = sink && (
     <>
       <WithScope scope="OPERATE">

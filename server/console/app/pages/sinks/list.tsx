@@ -11,7 +11,8 @@ import { Loaded } from "../../ui/loaded.tsx"
 import { Page } from "../../ui/page.tsx"
 import { Table } from "../../ui/table.tsx"
 import { formatInteger, Time } from "../../ui/values.tsx"
-import { useSinkState } from "./state.tsx"
+import { ActionsBacklog } from "../actions/counts.tsx"
+import { isActionsSink, useSinkState } from "./state.tsx"
 import { Unconfirmed } from "./unconfirmed.tsx"
 
 const SINKS = graphql(`
@@ -59,11 +60,19 @@ export default function SinksPage() {
                 { title: "Sink", cell: ({ id }) => <Link href={paths.sink(id)}>{id}</Link> },
                 { title: "State", cell: (sink) => <Status {...sinkState(sink)} /> },
                 { title: "Plugin", cell: ({ module }) => module, isMinor: true },
-                { title: "Backlog", cell: ({ backlog }) => formatInteger(backlog), kind: "number" },
-                { title: "Last delivery", cell: (sink) => <Time value={sink.lastDeliveredAt} />, kind: "number" },
+                {
+                  title: "Backlog",
+                  cell: (sink) => (isActionsSink(sink) ? <ActionsBacklog /> : formatInteger(sink.backlog)),
+                  kind: "number",
+                },
+                {
+                  title: "Last delivery",
+                  cell: (sink) => !isActionsSink(sink) && <Time value={sink.lastDeliveredAt} />,
+                  kind: "number",
+                },
                 {
                   title: "Last failure",
-                  cell: (sink) => <Time value={sink.lastFailureAt} />,
+                  cell: (sink) => !isActionsSink(sink) && <Time value={sink.lastFailureAt} />,
                   kind: "number",
                   isMinor: true,
                 },

@@ -1,13 +1,14 @@
 import { Link } from "wouter"
 import { useParameters } from "../../shell/location.ts"
 import { paths } from "../../shell/paths.ts"
+import { Empty } from "../../ui/empty.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { Page, Section } from "../../ui/page.tsx"
 import { type Plugin, usePlugins } from "../../ui/schema-form/plugins.ts"
 import { SinkForm } from "./form.tsx"
 import "./sinks.css"
-import { SINKS } from "./state.tsx"
+import { isActionsSink, SINKS } from "./state.tsx"
 
 /** The built-in plugins, in the order in which they are offered. */
 const BUILT_IN = new Map<string, readonly [title: string, text: string]>([
@@ -31,29 +32,38 @@ const rank = ({ name }: Plugin): number => [...BUILT_IN.keys(), name].indexOf(na
 
 const titleOf = (name: string): string => BUILT_IN.get(name)?.[0] ?? name
 
-const Choices = ({ plugins }: { readonly plugins: ReadonlyArray<Plugin> }) => (
-  <ul className="sink-choices">
-    {plugins
-      .toSorted((a, b) => rank(a) - rank(b))
-      .map(({ name }) => (
-        <li key={name}>
-          <Link href={paths.newSink({ module: name })} className="panel">
-            <strong>{titleOf(name)}</strong> <span className="muted">{BUILT_IN.get(name)?.[1] ?? "Your plugin"}</span>
-          </Link>
-        </li>
-      ))}
-  </ul>
-)
+/** The plugins to choose from. Without any, it says how to import the one named `example`. */
+const Choices = ({ plugins, example }: { readonly plugins: ReadonlyArray<Plugin>; readonly example: string }) =>
+  plugins.length === 0 ? (
+    <Empty title="The program has no plugin for these">
+      Import one, as in <code>{`import ${example} from "blockwatcher/plugins/${example}"`}</code>, and add it to the
+      runtime's <code>plugins</code>.
+    </Empty>
+  ) : (
+    <ul className="sink-choices">
+      {plugins
+        .toSorted((a, b) => rank(a) - rank(b))
+        .map(({ name }) => (
+          <li key={name}>
+            <Link href={paths.newSink({ module: name })} className="panel">
+              <strong>{titleOf(name)}</strong> <span className="muted">{BUILT_IN.get(name)?.[1] ?? "Your plugin"}</span>
+            </Link>
+          </li>
+        ))}
+    </ul>
+  )
 
 const Choice = ({ plugins }: { readonly plugins: ReadonlyArray<Plugin> }) => {
-  const sinks = plugins.filter(({ kind, error }) => kind === "sink" && error === null)
+  const sinks = plugins.filter(
+    ({ kind, name, error }) => kind === "sink" && error === null && !isActionsSink({ module: name }),
+  )
   return (
     <>
       <Section title="Destinations" description="For people. They show messages and obey silences.">
-        <Choices plugins={sinks.filter(({ destination }) => destination)} />
+        <Choices plugins={sinks.filter(({ destination }) => destination)} example="slack" />
       </Section>
       <Section title="Other sinks" description="For programs. They get every match and retraction.">
-        <Choices plugins={sinks.filter(({ destination }) => !destination)} />
+        <Choices plugins={sinks.filter(({ destination }) => !destination)} example="webhook" />
       </Section>
       {plugins
         .filter(({ error }) => error !== null)

@@ -22,7 +22,13 @@ const UNCONFIRMED = graphql(`
 `)
 
 /** The id of a recipient's sink. An action is written `actions/NAME`, and belongs to the sink `actions`. */
-export const sinkOf = (recipient: string): string => recipient.split("/")[0]!
+const sinkOf = (recipient: string): string => recipient.split("/")[0]!
+
+/** The page of a sink, or of an action. */
+export const pageOfRecipient = (recipient: string): string =>
+  recipient.includes("/")
+    ? paths.actions({ action: recipient.slice(recipient.indexOf("/") + 1) })
+    : paths.sink(recipient)
 
 /** What waits for the confirmations of one sink, or of all. It shows nothing while nothing waits. */
 export const Unconfirmed = ({ id }: { readonly id?: string }) => {
@@ -38,7 +44,7 @@ export const Unconfirmed = ({ id }: { readonly id?: string }) => {
             rows={rows}
             keyOf={({ sink, network }) => `${sink} ${network}`}
             columns={[
-              { title: "Sink", cell: ({ sink }) => <Link href={paths.sink(sinkOf(sink))}>{sink}</Link> },
+              { title: "Sink", cell: ({ sink }) => <Link href={pageOfRecipient(sink)}>{sink}</Link> },
               { title: "Network", cell: ({ network }) => <Link href={paths.network(network)}>{network}</Link> },
               { title: "The first needs", cell: ({ waitingFor }) => waitingFor },
               { title: "Matches", kind: "number", cell: ({ count }) => formatInteger(count) },

@@ -7,6 +7,9 @@ import { Form, Select, TextField } from "../../ui/fields.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { Facts } from "../../ui/page.tsx"
 import { formatTime } from "../../ui/values.tsx"
+import { announce, type OfDelivery } from "./delivery.ts"
+import { valuesOf } from "./gist.ts"
+import { shapeOf } from "./shape.ts"
 
 const RESOLVE = graphql(`
   mutation ResolveActionDelivery($id: ID!, $done: Boolean!, $result: JSON) {
@@ -15,14 +18,6 @@ const RESOLVE = graphql(`
     }
   }
 `)
-
-interface Props {
-  readonly delivery: {
-    readonly id: string
-    readonly calls: ReadonlyArray<Readonly<Record<"operation" | "key" | "state" | "sentAt", string>>>
-  }
-  readonly onResolved: () => void
-}
 
 const OUTCOMES = [
   { value: "", label: "Choose…" },
@@ -39,11 +34,15 @@ const parseResult = (text: string): unknown =>
     throw new Error("Write large numbers in quotes, so that they keep every digit.")
   })
 
-const ResolveDialog = ({ delivery: { id, calls }, onResolved, onClose }: Props & { readonly onClose: () => void }) => {
+const ResolveDialog = ({
+  delivery: { id, event, calls, resultSchema },
+  onClose,
+}: OfDelivery & { readonly onClose: () => void }) => {
   const [outcome, setOutcome] = useState("")
   const [text, setText] = useState("")
   const [errors, setErrors] = useState<{ readonly outcome?: string; readonly result?: string }>({})
   const { mutateAsync, isPending, error } = useChange(RESOLVE)
+  const call = calls.find(({ state }) => state === "INTENT")
   const done = outcome === "done"
   const submit = () => {
     if (outcome === "") return setErrors({ outcome: "Ask the provider, and choose its answer." })
@@ -51,32 +50,28 @@ const ResolveDialog = ({ delivery: { id, calls }, onResolved, onClose }: Props &
       const result = done ? parseResult(text) : undefined
       setErrors({})
       // The dialog shows `error`.
-      mutateAsync({ id, done, result }).then(
-        () => (onClose(), onResolved()),
-        () => {},
-      )
+      announce(mutateAsync({ id, done, result }), `${id} is resolved.`).then(onClose, () => {})
     } catch (cause) {
       setErrors({ result: (cause as Error).message })
     }
   }
   return (
     <Dialog title={`Resolve ${id}`} onClose={onClose}>
-      {calls
-        .filter(({ state }) => state === "INTENT")
-        .map(({ operation, key, sentAt }) => (
-          <Facts
-            key={key}
-            items={[
-              ["Call", operation],
-              ["Idempotency key", <code key="key">{key}</code>],
-              ["Sent", formatTime(Date.parse(sentAt))],
-            ]}
-          />
-        ))}
+      <Facts
+        items={[
+          ["Call", call?.operation],
+          ["Sent", call && formatTime(Date.parse(call.sentAt))],
+          ["Key", call && <code key="key">{call.key}</code>],
+          ...Array.from(
+            valuesOf(event),
+            ([path, value]) => [path || "Payload", <code key={path}>{value}</code>] as const,
+          ),
+        ]}
+      />
       <Form onSubmit={submit}>
         <Select
           label="Did the provider carry out the call?"
-          description="After a wrong no, it happens twice. After a wrong yes, it never happens."
+          description="Search by the time and the payload, because the provider may lack the key. After a wrong no, it happens twice. After a wrong yes, it never happens."
           options={OUTCOMES}
           value={outcome}
           onChange={setOutcome}
@@ -85,7 +80,15 @@ const ResolveDialog = ({ delivery: { id, calls }, onResolved, onClose }: Props &
         {done && (
           <TextField
             label="The provider's result"
-            description="As JSON, if the operation has a result."
+            description={
+              resultSchema === null ? (
+                "As JSON, if the operation has a result."
+              ) : (
+                <>
+                  As JSON of the shape <code>{shapeOf(resultSchema)}</code>
+                </>
+              )
+            }
             rows={3}
             isCode
             value={text}
@@ -106,11 +109,11 @@ const ResolveDialog = ({ delivery: { id, calls }, onResolved, onClose }: Props &
 }
 
 /** Records what became of a call whose outcome is unknown. */
-export const ResolveButton = (props: Props) => {
+export const ResolveButton = (props: OfDelivery) => {
   const [isOpen, setOpen] = useState(false)
   return (
     <>
-      <Button aria-label={`Resolve ${props.delivery.id}`} onPress={() => setOpen(true)}>
+      <Button variant="primary" onPress={() => setOpen(true)}>
         Resolve
       </Button>
       {isOpen && <ResolveDialog {...props} onClose={() => setOpen(false)} />}
