@@ -1,4 +1,4 @@
-import { Effect } from "effect"
+import { Effect, Schedule } from "effect"
 import type { Source } from "../../plugin/contract/source.ts"
 import type { StorageError } from "../../storage/error.ts"
 import { Storage } from "../../storage/storage.ts"
@@ -9,6 +9,9 @@ interface CheckedSource {
   /** Why what the source reads may not be what the network has read. */
   readonly doubt: string | null
 }
+
+/** How long a network gets to follow a reorganisation, which it may notice only at its next poll or block. */
+const REORG_SECONDS = 10
 
 /**
  * Checks that a source serves the newest block that its network has read, and gives it a head that is not before that
@@ -30,7 +33,13 @@ export const onNetworkFork = Effect.fnUntraced(
     }))
     return { source: { ...source, head }, doubt: null }
   },
-  // The network may be about to follow a reorganisation.
-  (check) =>
-    Effect.flatMap(check, (first) => (first.doubt === null ? Effect.succeed(first) : Effect.delay(check, "1 second"))),
+  (check, _source, network) =>
+    Effect.gen(function* () {
+      const isPaused = (yield* (yield* Storage).pipeline(network))?.paused
+      return yield* Effect.repeat(check, {
+        while: ({ doubt }) => doubt !== null && !isPaused,
+        schedule: Schedule.spaced("1 second"),
+        times: REORG_SECONDS,
+      })
+    }),
 )
