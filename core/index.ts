@@ -123,6 +123,7 @@ export type { AuditEntry, AuditPage, AuditPageRequest } from "./definitions/audi
 export type * from "./definitions/views.ts"
 export type { EmitOptions } from "./actions/emit.ts"
 export type { RepairedMatch, RepairOptions, RepairReport } from "./actions/repair/report.ts"
+export type { StuckAction } from "./actions/model/stuck-action.ts"
 export * from "./actions/views.ts"
 export type * from "./history/backtest/items.ts"
 export type { BacktestRange } from "./history/backtest/range.ts"

@@ -5,18 +5,6 @@ import { asUuid } from "./keys.ts"
 import type { NewEvent } from "./store/outbox.ts"
 import type { Store } from "./store/store.ts"
 
-/** The option of `emit` that makes it safe to repeat. */
-export interface EventKey {
-  /**
-   * The name of the request or payout that the event stands for. Only the first emit of a type, tenant and key stores an
-   * event, however late a repeat comes. The repeat's other writes still commit, so debit in the event's action.
-   *
-   * @example
-   * await app.emit(WithdrawalRequested, withdrawal, { key: `${customer}:${requestId}` })
-   */
-  readonly key?: string
-}
-
 const describeKey = (key: unknown): string => (key === "" ? "empty" : key === null ? "null" : `of type ${typeof key}`)
 
 /**

@@ -18,6 +18,18 @@ export interface EmittedEvent<Name extends string, A> {
   readonly payload: A
 }
 
+/** The option of `emit` that makes it safe to repeat. */
+export interface EventKey {
+  /**
+   * The name of the request or payout that the event stands for. Only the first emit of a type, tenant and key stores an
+   * event, however late a repeat comes. The repeat's other writes still commit, so debit in the event's action.
+   *
+   * @example
+   * await app.emit(WithdrawalRequested, withdrawal, { key: `${customer}:${requestId}` })
+   */
+  readonly key?: string
+}
+
 /** Names that are reserved for the events of monitors. */
 const OF_MATCHES = new Set(["match", "retracted"])
 

@@ -11,6 +11,7 @@ import { nextOf } from "../model/cursor.ts"
 import { backgroundJob } from "../plugin/background-job.ts"
 import { Storage } from "../storage/storage.ts"
 import type { Action } from "./action.ts"
+import type { StuckAction } from "./model/stuck-action.ts"
 import { whenConnectionIsFree } from "./store/callers-transaction.ts"
 import type { StoreFailed } from "./store/error.ts"
 import { readPastSubscribers } from "./store/known-actions.ts"
@@ -24,7 +25,6 @@ import {
   type SkippedNote,
 } from "./store/loss-notes.ts"
 import type { Store } from "./store/store.ts"
-import type { StuckAction } from "./views.ts"
 
 type NetworkOf = (monitor: string) => string | undefined
 

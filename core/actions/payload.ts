@@ -5,16 +5,8 @@ import { ENCODING } from "../storage/events.ts"
 import type { Subscription } from "./action.ts"
 import { InvalidPayload } from "./error.ts"
 import type { EventType } from "./event-type.ts"
+import type { StoredPayload } from "./model/stored-payload.ts"
 import { payloadProblems } from "./payload-problems.ts"
-
-/** A payload as it is stored. */
-export interface StoredPayload {
-  /** The version of the event's type when the payload was written. */
-  readonly version: number
-  /** The number of the payload's encoding. Null in old rows, which use encoding 1. */
-  readonly encoding: number | null
-  readonly text: string | null
-}
 
 /** Why a payload cannot be read. */
 export interface Unreadable {

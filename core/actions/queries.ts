@@ -3,6 +3,7 @@ import { makeViewsOf, type ViewsOf } from "./delivery-view.ts"
 import { ActionNotFound, DeliveryNotFound, InvalidCursor } from "./error.ts"
 import { type AppliedMatch, appliedMatches } from "./applied-matches.ts"
 import { callKey, deliveryKey } from "./keys.ts"
+import type { StuckAction } from "./model/stuck-action.ts"
 import { cursorsOf, idsIn, interleave } from "./newest-first.ts"
 import { type Registry, typeOf } from "./registry.ts"
 import { readCalls, type RecordedCall } from "./store/calls.ts"
@@ -31,7 +32,6 @@ import type {
   DeliveryPage,
   DeliveryView,
   KnownAction,
-  StuckAction,
 } from "./views.ts"
 
 const LIMIT = { usual: 100, most: 1_000 }

@@ -2,6 +2,7 @@
 import { Clock, Effect } from "effect"
 import { counted } from "../base/format.ts"
 import { CAUSES } from "../model/causes.ts"
+import type { StuckAction } from "./model/stuck-action.ts"
 import type { Registry } from "./registry.ts"
 import { shownId } from "./runner/job.ts"
 import { readAppliers } from "./store/applied.ts"
@@ -9,7 +10,6 @@ import type { StoreFailed } from "./store/error.ts"
 import { readRefusedRepeats } from "./store/refused-repeats.ts"
 import type { Store } from "./store/store.ts"
 import { COUNTED, countParked, readFailing } from "./store/views.ts"
-import type { StuckAction } from "./views.ts"
 
 /**
  * The limits from which a failing delivery is reported: its number of attempts, or its age if its attempts are slow.

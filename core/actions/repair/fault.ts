@@ -1,9 +1,9 @@
 /* The fault `action_writes_lost`. It lasts until the corrections have run, or an operator dismisses what none can mend. */
 import { Clock, Effect } from "effect"
 import { CAUSES } from "../../model/causes.ts"
+import type { StuckAction } from "../model/stuck-action.ts"
 import type { DuePosition } from "../store/known-actions.ts"
 import { IN_LIST, numberOf, type Session } from "../store/session.ts"
-import type { StuckAction } from "../views.ts"
 import { CLOCK_MARGIN_MS, type ComparedPage, makeComparison } from "./lost-writes.ts"
 import { BEYOND_REPAIR, changeNote, readNotes } from "./notes.ts"
 import type { RepairParts } from "./parts.ts"

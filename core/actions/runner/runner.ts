@@ -2,6 +2,7 @@ import { Clock, Effect, Fiber, FiberSet, Latch, Scope } from "effect"
 import { backoff } from "../../base/backoff.ts"
 import { backgroundJob } from "../../plugin/background-job.ts"
 import { Shutdown } from "../../base/shutdown.ts"
+import type { Runner } from "../model/runner-handle.ts"
 import type { StoreFailed } from "../store/error.ts"
 import type { Store } from "../store/store.ts"
 import { readBacklog } from "../store/views.ts"
@@ -29,13 +30,6 @@ export interface RunnerOptions extends Running {
   /** How long an event is kept after all its deliveries have finished, in ms. */
   readonly retentionMs: number
   readonly unknownTimeoutMs: number
-}
-
-export interface Runner {
-  /** Checks for due deliveries now. */
-  readonly wake: Effect.Effect<void>
-  /** Checks at doubling intervals, for an event in a transaction of the program, whose commit the runner does not hear. */
-  readonly expectCommit: Effect.Effect<void>
 }
 
 /** The polling interval while idle. Other processes commit events without waking this runner. */

@@ -2,13 +2,13 @@
  * MikroORM finds "the current EntityManager" in Node's async context, and a fiber keeps the async context in which it was
  * started. So the runtime must leave its caller's context, and give each run of an action a context of its own.
  */
-import { AsyncLocalStorage } from "node:async_hooks"
-import { type EntityManager, RequestContext, TransactionContext } from "@mikro-orm/core"
+import type { AsyncLocalStorage } from "node:async_hooks"
 import { Effect, type Exit, Fiber } from "effect"
+import { callWithin, currentTransaction, isInOrmContext, runContext } from "../store/async-context.ts"
 import { CallersTransaction } from "../store/callers-transaction.ts"
 import type { StagedRun } from "./staged-run.ts"
 
-const runs = new AsyncLocalStorage<StagedRun | undefined>()
+const runs = runContext as AsyncLocalStorage<StagedRun | undefined>
 
 /**
  * The run to which the calling code belongs. A timer that outlives a committed run belongs to none. One that outlives any
@@ -18,19 +18,6 @@ export const currentRun = (): StagedRun | undefined => {
   const run = runs.getStore()
   return run?.phase === "committed" ? undefined : run
 }
-
-/** Stands for no transaction, because no context has its name. */
-const NO_MANAGER = {} as EntityManager
-
-const isInOrmContext = (): boolean =>
-  (TransactionContext.currentTransactionContext()?.em ?? NO_MANAGER) !== NO_MANAGER ||
-  (RequestContext.currentRequestContext()?.map.size ?? 0) > 0
-
-/** Calls a function as a part of this run or of none, and outside the caller's request and transaction. */
-export const callWithin = <A>(run: StagedRun | undefined, work: () => A): A =>
-  isInOrmContext()
-    ? RequestContext.create([], () => TransactionContext.create(NO_MANAGER, () => runs.run(run, work)))
-    : runs.run(run, work)
 
 /** `callWithin` for an Effect, which gets a fiber of its own. */
 export const runWithin = <A, E, R>(run: StagedRun | undefined, work: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>
@@ -62,12 +49,6 @@ export const continueIn = <A, E, R>(
       return Effect.flatten(Effect.onInterrupt(restore(ended), interrupt))
     }),
   )
-
-/** The manager of the `em.transactional` within which the calling code runs, if any. */
-export const currentTransaction = (): EntityManager | undefined => {
-  const em = TransactionContext.currentTransactionContext()?.em
-  return em === NO_MANAGER ? undefined : em
-}
 
 /** Runs work outside its caller's request, transaction and run, so that the fibers that it starts inherit none of them. */
 export const outsideCaller = <A, E, R>(work: Effect.Effect<A, E, R>): Effect.Effect<A, E, R> =>

@@ -1,7 +1,7 @@
 import { Effect, Exit, Schedule, type Scope } from "effect"
 import { backoffSchedule } from "../../base/backoff.ts"
 import { makeGroupCommit, type Queued } from "../../storage/group-commit.ts"
-import { callWithin } from "../staging/contexts.ts"
+import { callWithin } from "./async-context.ts"
 import type { StoreFailed } from "./error.ts"
 import { storeFailed } from "./failure.ts"
 import type { Session, Sessions } from "./session.ts"

@@ -1,4 +1,4 @@
-import type { StoredPayload } from "../payload.ts"
+import type { StoredPayload } from "../model/stored-payload.ts"
 import { places, type Session } from "./session.ts"
 
 /** A delivery that is parked because its payload could not be read. */

@@ -8,13 +8,13 @@
 import { Effect } from "effect"
 import { CAUSES } from "../../model/causes.ts"
 import { monitorOfType, parkingRecipientOf, recipientOfAction } from "../../storage/events.ts"
+import type { StuckAction } from "../model/stuck-action.ts"
 import type { Subscriber } from "../store/known-actions.ts"
 import { addLossNotes, type MissedNote, readLossNotes, removeLossNotes } from "../store/loss-notes.ts"
 import { RUNTIME } from "../store/name.ts"
 import { parkMissed } from "../store/outbox.ts"
 import type { Session } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
-import type { StuckAction } from "../views.ts"
 
 const MISSED_BLOCKS = `select e.network, min(e.primary_pos) as "from", max(e.primary_pos) as "to"
   from blockwatcher_events e join matches m on m.pk = e.match_pk

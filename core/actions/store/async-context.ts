@@ -1,0 +1,25 @@
+/* Reads and leaves the async context of a caller, which the store's own transactions must not join. */
+import { AsyncLocalStorage } from "node:async_hooks"
+import { type EntityManager, RequestContext, TransactionContext } from "@mikro-orm/core"
+
+/** Holds the run to which the calling code belongs. Only staging looks inside a run. */
+export const runContext = new AsyncLocalStorage<object | undefined>()
+
+/** Stands for no transaction, because no context has its name. */
+const NO_MANAGER = {} as EntityManager
+
+export const isInOrmContext = (): boolean =>
+  (TransactionContext.currentTransactionContext()?.em ?? NO_MANAGER) !== NO_MANAGER ||
+  (RequestContext.currentRequestContext()?.map.size ?? 0) > 0
+
+/** Calls a function as a part of this run or of none, and outside the caller's request and transaction. */
+export const callWithin = <A>(run: object | undefined, work: () => A): A =>
+  isInOrmContext()
+    ? RequestContext.create([], () => TransactionContext.create(NO_MANAGER, () => runContext.run(run, work)))
+    : runContext.run(run, work)
+
+/** The manager of the `em.transactional` within which the calling code runs, if any. */
+export const currentTransaction = (): EntityManager | undefined => {
+  const em = TransactionContext.currentTransactionContext()?.em
+  return em === NO_MANAGER ? undefined : em
+}
