@@ -191,6 +191,14 @@ export const Action = {
   /**
    * Defines an action whose `run` returns an Effect or a promise. If it returns a promise, it must await every use of
    * `calls` and `matches.state`, or the run fails.
+   *
+   * @example
+   * const pay = Action.make({
+   *   name: "pay",
+   *   on: Debited,
+   *   calls: { payOut },
+   *   run: ({ calls, event }) => calls.payOut(event.payload),
+   * })
    */
   make: <
     const On extends OneOrMore<Subscription | TypedMonitor>,
@@ -212,7 +220,19 @@ export const Action = {
       functionProblems({ run: definition.run }),
     ),
 
-  /** Defines an action whose `run` is an async function. */
+  /**
+   * Defines an action whose `run` is an async function.
+   *
+   * @example
+   * const ship = Action.async({
+   *   name: "ship",
+   *   on: OrderPaid,
+   *   client: fromPg(pool),
+   *   run: async ({ tx, event }) => {
+   *     await tx.query("insert into shipments (order_id) values ($1)", [event.payload.order])
+   *   },
+   * })
+   */
   async: <const On extends OneOrMore<Subscription | TypedMonitor>, const Ops extends Operations = {}, Tx = undefined>(
     definition: Definition<On, Tx> & {
       readonly calls?: Ops
@@ -235,6 +255,17 @@ export const Action = {
    *
    * Matches that include `payment` count once for each payment, whichever monitors and networks report it: the first
    * is applied, and it is reverted when none of them stands.
+   *
+   * @example
+   * const ADD = "update accounts set balance = balance + $2 where address = $1"
+   * const credit = Action.whileStanding({
+   *   name: "credit",
+   *   on: evmEvent({ id: "deposits", network: "eth", address: TOKEN, event: TRANSFER, args: { to: WALLET } }),
+   *   confirmations: 12,
+   *   client: fromPg(pool),
+   *   apply: ({ tx, event: { payload } }) => tx.query(ADD, [payload.args.from, payload.args.value]),
+   *   revert: ({ tx, event: { payload } }) => tx.query(ADD, [payload.args.from, -payload.args.value]),
+   * })
    */
   whileStanding: <const On extends OneOrMore<MatchOf | TypedMonitor>, Applied, Reverted, Tx = undefined>(
     definition: Omit<Definition<On, Tx>, "name"> & {

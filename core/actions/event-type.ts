@@ -33,8 +33,14 @@ export interface EventKey {
 /** Names that are reserved for the events of monitors. */
 const OF_MATCHES = new Set(["match", "retracted"])
 
-/** Defines an event type. Throws `DefinitionInvalid` with all problems. */
+/** The constructor of event types. */
 export const EventType = {
+  /**
+   * Defines an event type. Throws `DefinitionInvalid` with all problems.
+   *
+   * @example
+   * const OrderPaid = EventType.make({ name: "order-paid", version: 1, schema: Schema.Struct({ order: Schema.String }) })
+   */
   make: <const Name extends string, A, I>(definition: {
     readonly name: Name
     readonly version: number

@@ -47,7 +47,10 @@ export type Match<Event = MatchBody["event"]> = MatchBody<Event>
 export const Match = {
   /**
    * Subscribes to a monitor's matches and retractions. The monitor must list `actions` among its sinks.
-   * @param schema of the match's event: `Schema.Struct({ args: Schema.Struct({ value: Schema.String }) })`
+   * @param schema of the match's event
+   *
+   * @example
+   * const deposits = Match.of("deposits", Schema.Struct({ args: Schema.Struct({ value: Schema.String }) }))
    */
   of: <A, I>(monitor: string, schema: Schema.Codec<A, I>, options: { readonly version?: number } = {}): MatchOf<A> => {
     const { version = 1 } = options
