@@ -53,7 +53,10 @@ export const readerOf = (subscription: Subscription): Reader => {
     }
     const value = jsonOf(stored.text, subscription.kind)
     if (value === undefined) return unreadable("it is not JSON")
-    return Result.mapError(decode(value), (reason) => ({ reason, reader: version }))
+    // What was thrown is dropped, because it may quote the payload, as the error of `BigInt` does.
+    const decoded = Result.getOrNull(Result.try(() => decode(value)))
+    if (decoded === null) return unreadable("a check or transformation of its schema throws or is asynchronous")
+    return Result.mapError(decoded, (reason) => ({ reason, reader: version }))
   }
 }
 

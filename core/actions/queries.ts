@@ -36,6 +36,9 @@ import type {
 
 const LIMIT = { usual: 100, most: 1_000 }
 
+/** How many deliveries in each store tell the event types of an action that no process has. */
+const SAMPLED = 25
+
 const callView = (delivery: string, { place, operation, state, key, givenKey, sentAt }: RecordedCall): CallView => ({
   place,
   operation,
@@ -142,7 +145,7 @@ export const makeQueries = (
   const typesDeliveredTo = Effect.fnUntraced(function* (action: string) {
     const rows = yield* Effect.forEach(stores, (store) =>
       store.read("list deliveries", (session) =>
-        readDeliveries(session, { actions: [action] }, ABOVE_ALL, LIMIT.usual, "newest"),
+        readDeliveries(session, { actions: [action] }, ABOVE_ALL, SAMPLED, "newest"),
       ),
     )
     return rows.flat().map(({ type }) => type)

@@ -34,6 +34,10 @@ const share = Action.make({ name: "share", on: splitInto(Schema.Boolean), run: (
 const INVOICES = ["private-1", "private-2\u001b[2J\u009b2J\u202e\n<b>"]
 const PAYLOADS = INVOICES.map((invoice) => ({ invoice, amount: `${2n ** 80n}`, pin: "***" }))
 const FIELDS = "id reason resultSchema event { payload }"
+const NEWEST = `query ($after: String) {
+  actions { elsewhere eventTypes counts { deliveries } }
+  page: actionDeliveries(newestFirst: true, first: 1, after: $after) { nodes { id } pageInfo { endCursor } }
+}`
 
 describeEachDatabase("the subject of a delivery on %s", (database) => {
   const parkRefunds = Effect.gen(function* () {
@@ -59,6 +63,17 @@ describeEachDatabase("the subject of a delivery on %s", (database) => {
         actionDelivery: { id, reason, resultSchema, event: { payload: PAYLOADS[0] } },
       })
 
+      const newest = (after: string | null) =>
+        Effect.promise(() => graphqlData(url, NEWEST, { after }, bearer("read-token")))
+      const first = yield* newest(null)
+      const second = yield* newest(first.page.pageInfo.endCursor)
+      assert.deepStrictEqual([...first.page.nodes, ...second.page.nodes], [{ id: "runtime:2" }, { id }])
+      assert.deepStrictEqual(first.actions[0], {
+        elsewhere: false,
+        eventTypes: ["refunded"],
+        counts: [{ deliveries: 2 }],
+      })
+
       const list = Effect.fnUntraced(function* (token: string, ...flags: ReadonlyArray<string>) {
         const options = { cwd: yield* temporaryFolder, env: { BLOCKWATCHER_API_TOKEN: token } }
         const { ended, output } = yield* launchNode([BIN, "actions", "list", "--url", url, ...flags], options)
@@ -76,7 +91,7 @@ describeEachDatabase("the subject of a delivery on %s", (database) => {
       assert.notMatch(yield* list("operate-token"), /private|receipt/)
 
       const resolved = yield* actions.resolve(id, { done: true, result: { receipt: "7", fee: "1" } })
-      assert.deepInclude(resolved, { payload: PAYLOADS[0], resultSchema: null })
+      assert.deepInclude(resolved, { payload: PAYLOADS[0]!, resultSchema: null })
     }),
   )
 

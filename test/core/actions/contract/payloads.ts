@@ -1,5 +1,5 @@
 import { assert } from "@effect/vitest"
-import { Effect, Schema } from "effect"
+import { Effect, Schema, SchemaTransformation } from "effect"
 import { Action } from "../../../../core/actions/action.ts"
 import { EventType } from "../../../../core/actions/event-type.ts"
 import { start } from "../program.ts"
@@ -31,6 +31,18 @@ export const payloads = (test: Test): void => {
       yield* actions.emit(first, { item: "a", count: 2n ** 90n })
       yield* until("succeeded", "reads")
       assert.deepStrictEqual(read, [{ item: "a", count: 2n ** 90n }])
+    }))
+
+  test("a payload at which its schema throws is parked, without the error that quotes it", (databases) =>
+    Effect.gen(function* () {
+      const parse = SchemaTransformation.transform<bigint, string>({ decode: BigInt, encode: String })
+      const throwing = version(2, Schema.Struct({ item: Schema.String.pipe(Schema.decodeTo(Schema.BigInt, parse)) }))
+      const { actions, until } = yield* start(databases, [reading(throwing, [])])
+      yield* actions.emit(first, { item: "secret item", count: 1n })
+      assert.deepInclude(yield* until("parked", "reads"), {
+        code: "payload_unreadable",
+        reason: "a check or transformation of its schema throws or is asynchronous",
+      })
     }))
 
   test("what this program does not read is parked, with the rule and the field and no value, until one does", (databases) =>
