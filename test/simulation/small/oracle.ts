@@ -1,4 +1,10 @@
-/* What a ledger may get and must hold, computed from the chain and the operator's changes. It shares no code with the runtime. */
+/*
+ * What a ledger may get and must hold, computed from the chain and the operator's changes. It shares no code with the
+ * runtime.
+ *
+ * For payments, it counts the chain's transfers, and no ledger has a unique key that could hide a second credit. It
+ * excuses an orphan only after a deleted network or a lost database, as the manual's guarantees do.
+ */
 import { BlockWaits } from "../operators/block-waits.ts"
 import { type Block, type Chain, transactionsOf, type Transfer } from "./chains/chain.ts"
 

@@ -74,6 +74,9 @@ interface ForkDetectorParts {
 /**
  * Detects reorganisations of emitted blocks. Only another hash at an emitted height counts, and only when it was read
  * twice: from two nodes, or from one before and after a pause. The node must then still serve the network's chain.
+ *
+ * A shorter chain or a missing block is no reorganisation. If the first node stays on an orphaned fork while the chain
+ * reorganises again, only the blocks that another node's chain lacks are rolled back.
  */
 export class ForkDetector {
   readonly #parts: ForkDetectorParts
