@@ -76,6 +76,7 @@ const WORKLOADS = [
   "statements-postgres",
   "dead-letters",
   "queries",
+  "action-queries",
   "search",
   "bitcoin",
   "latency",
@@ -305,7 +306,7 @@ try {
     console.error(`dead letters: ${LETTERS.join(" and ")}`)
     console.log(reportLetters((await letters()).times, LETTERS))
   }
-  for (const script of ["queries", "search", "cost", "ledger"].filter((name) => isChosen(name))) {
+  for (const script of ["queries", "action-queries", "search", "cost", "ledger"].filter((name) => isChosen(name))) {
     execFileSync(process.execPath, [join(import.meta.dirname, `${script}.ts`)], { stdio: "inherit" })
   }
   for (const source of ["bitcoin", "solana"].filter((name) => isChosen(name))) {
