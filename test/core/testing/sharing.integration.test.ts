@@ -93,7 +93,7 @@ describe.each(["SQLite", "PostgreSQL"])("on %s,", (kind) => {
       const starting = yield* Effect.scoped(
         Effect.gen(function* () {
           const args = ["--conditions=blockwatcher-source", join(import.meta.dirname, "payouts.ts"), place]
-          const { output } = yield* launchNode(args, { cwd: yield* temporaryFolder })
+          const { output } = yield* launchNode(args, { cwd: yield* temporaryFolder, env: {} })
           yield* Effect.promise(() => expect.poll(() => output.stdout + output.stderr, PATIENCE).toContain("paying"))
           const started = test(broken)
           const waiting = vi.waitUntil(() => warnings.includes("waits for another"), PATIENCE)
