@@ -13,11 +13,15 @@ interface Event {
 const SHOWN = 4
 
 /** The part of a payload that people know it by. For a match, that is its payment or its arguments. */
-const subjectOf = ({ matchId, payload }: Event): unknown =>
-  matchId !== null && isObject(payload) ? (payload["payment"] ?? payload["args"] ?? payload) : payload
+const subjectOf = ({ matchId, payload }: Event): unknown => {
+  if (matchId === null || !isObject(payload)) return payload
+  if (!isObject(payload["payment"])) return payload["args"] ?? payload
+  const { amount, to, asset, transaction } = payload["payment"]
+  return { amount, to, asset, transaction }
+}
 
 const leavesOf = (value: unknown, path: ReadonlyArray<string>): ReadonlyArray<readonly [string, string]> =>
-  typeof value === "object"
+  typeof value === "object" || value === undefined
     ? Object.entries(value ?? {}).flatMap(([key, part]) => leavesOf(part, [...path, key]))
     : [[visible(path.join(".")), textOf(value)]]
 
