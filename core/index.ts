@@ -42,11 +42,11 @@ export {
 } from "./plugin/index.ts"
 
 // Consume matches with an action, exactly once. `Schema` and `Redacted` serve programs that do not import Effect.
-export { Action, type ActionContext, type Calls, type EventOf, type Subscription } from "./actions/action.ts"
-export type { DatabaseClient } from "./actions/client/client.ts"
+export { Action, type ActionContext, type Calls, type EventOf, type Subscription } from "./actions/define/action.ts"
+export type { DatabaseClient } from "./actions/define/database-client.ts"
 export { fromDrizzle, fromEffectSql, fromKysely, fromMikroOrm, fromPg, fromPrisma } from "./actions/client/libraries.ts"
 export { EventStore, type EventStoreOptions, PrepareFailed } from "./actions/event-store.ts"
-export { type EmittedEvent, EventType } from "./actions/event-type.ts"
+export { type EmittedEvent, EventType } from "./actions/define/event-type.ts"
 export {
   type CallOptions,
   NothingDone,
@@ -55,9 +55,9 @@ export {
   ProviderFailed,
   ProviderRefused,
   type Repeat,
-} from "./actions/provider.ts"
-export { Match, type MatchEvent, type MatchOf } from "./actions/match.ts"
-export { type AsyncActionContext, type StandingContext, MatchStateUnavailable } from "./actions/context.ts"
+} from "./actions/define/provider.ts"
+export { Match, type MatchEvent, type MatchOf } from "./actions/define/match.ts"
+export { type AsyncActionContext, type StandingContext, MatchStateUnavailable } from "./actions/define/context.ts"
 export type { MatchState } from "./storage/events.ts"
 export { Redacted, Schema } from "effect"
 
@@ -121,10 +121,10 @@ export { type SourceError, SourceRefused, SourceUnavailable } from "./plugin/ind
 export { Cursor, endOf, isAfter, type Message, Problem } from "./plugin/index.ts"
 export type { AuditEntry, AuditPage, AuditPageRequest } from "./definitions/audit/entries.ts"
 export type * from "./definitions/views.ts"
-export type { EmitOptions } from "./actions/emit.ts"
+export type { EmitOptions } from "./actions/emit/emit.ts"
 export type { RepairedMatch, RepairOptions, RepairReport } from "./actions/repair/report.ts"
 export type { StuckAction } from "./actions/model/stuck-action.ts"
-export * from "./actions/views.ts"
+export * from "./actions/operate/views.ts"
 export type * from "./history/backtest/items.ts"
 export type { BacktestRange } from "./history/backtest/range.ts"
 export type { MemberValues, ValuePoint, ValueSeries, ValuesFilter } from "./history/values/describe.ts"

@@ -1,13 +1,13 @@
 import { Context, Effect, Layer, Stream } from "effect"
 import type { StorageError } from "../storage/error.ts"
 import type { Storage } from "../storage/storage.ts"
-import type { Action, Requirements } from "./action.ts"
-import type { Commands } from "./commands.ts"
-import type { Emit } from "./emit.ts"
+import type { Action, Requirements } from "./define/action.ts"
+import type { Emit } from "./emit/emit.ts"
 import type { ActionNotFound, DefinitionInvalid, RepairRefused } from "./error.ts"
+import type { Commands } from "./operate/commands.ts"
+import type { DeliveryChange } from "./operate/views.ts"
 import type { RepairOptions, RepairReport } from "./repair/report.ts"
 import type { StoreFailed } from "./store/error.ts"
-import type { DeliveryChange } from "./views.ts"
 
 export interface ActionSettings {
   /** How many deliveries this process runs at once. With 0, it leaves them to other processes. */

@@ -7,16 +7,16 @@ import {
   type UnknownOption,
   unknownOptions,
 } from "../plugin/config/unknown-options.ts"
-import { type Action, ACTION_KEYS } from "./action.ts"
 import type { Actions, ActionSettings, ActionsOptions } from "./actions.ts"
-import { CLIENT_OPTIONS, type DatabaseClient } from "./client/client.ts"
-import type { RunEmitOptions, Subscription } from "./context.ts"
-import type { EmitOptions } from "./emit.ts"
-import type { EventType } from "./event-type.ts"
-import type { Operation } from "./provider.ts"
+import { type Action, ACTION_KEYS } from "./define/action.ts"
+import type { RunEmitOptions, Subscription } from "./define/context.ts"
+import { CLIENT_OPTIONS, type DatabaseClient } from "./define/database-client.ts"
+import type { EventType } from "./define/event-type.ts"
+import type { UntypedCalls } from "./define/handlers.ts"
+import type { Operation } from "./define/provider.ts"
+import type { EmitOptions } from "./emit/emit.ts"
+import type { DeliveriesFilter, DeliveriesRequest, ManyRequest } from "./operate/views.ts"
 import { SHARED_OPERATION_KEYS } from "./provider/operation.ts"
-import type { UntypedCalls } from "./runner/handlers.ts"
-import type { DeliveriesFilter, DeliveriesRequest, ManyRequest } from "./views.ts"
 
 const OPERATION: OptionKeys<Operation> = { ...SHARED_OPERATION_KEYS, refusal: true, call: true }
 const EVENT_TYPE: OptionKeys<EventType> = { kind: false, name: true, version: true, schema: true }

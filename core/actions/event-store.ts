@@ -14,7 +14,7 @@ import { whenConnectionIsFree } from "./store/callers-transaction.ts"
 import type { EventTablesError } from "./store/error.ts"
 import { hidesStoreTables, hideTables, RUNTIME_TABLES, STORE_TABLES } from "./store/hide-tables.ts"
 import { RUNTIME } from "./store/name.ts"
-import { awaitedEffectWarning } from "./warnings.ts"
+import { awaitedEffectWarning } from "./define/warnings.ts"
 
 export interface EventStoreOptions {
   /** Identifies this database among the program's stores, and is part of each delivery's id. Default: `program`. */

@@ -1,5 +1,5 @@
 import { Clock, Effect, Predicate, Result, Struct } from "effect"
-import { actionsProblems } from "../actions/sink.ts"
+import { actionsProblems } from "../actions/subscribers/sink.ts"
 import { forEachYielding } from "../base/for-each-yielding.ts"
 import { MonitorLists } from "../flow/lists/monitor-lists.ts"
 import { loadSkipped, skippedOfMonitor } from "../flow/pipeline/skipped.ts"

@@ -1,6 +1,6 @@
 /* The actions and function sinks of this program that name a monitor in their `on`. */
 import { Predicate, Result, type Schema } from "effect"
-import type { Action } from "../actions/action.ts"
+import type { Action } from "../actions/define/action.ts"
 import { absenceFields } from "../model/event-schema.ts"
 import { firstProblems, problemsText, under } from "../model/problem.ts"
 import type { MonitorDefinition } from "../model/resource.ts"

@@ -1,8 +1,8 @@
 /* Function sinks whose events have the types of their monitors. */
 import { Effect, Result, Schema } from "effect"
+import { type MatchOf, matchesOf } from "../actions/define/match.ts"
+import { eventReader } from "../actions/define/payload.ts"
 import { refuseInvalid } from "../actions/error.ts"
-import { type MatchOf, matchesOf } from "../actions/match.ts"
-import { eventReader } from "../actions/payload.ts"
 import type { Input } from "../model/input.ts"
 import type { Match, SinkEvent } from "../model/sink-event.ts"
 import { type DeliveryError, Permanent } from "../plugin/contract/error.ts"

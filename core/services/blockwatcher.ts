@@ -1,5 +1,5 @@
 import { Context, Effect, Layer, type Scope } from "effect"
-import type { Action, Requirements } from "../actions/action.ts"
+import type { Action, Requirements } from "../actions/define/action.ts"
 import type { Actions } from "../actions/actions.ts"
 import type { DefinitionInvalid } from "../actions/error.ts"
 import type { EventStore } from "../actions/event-store.ts"

@@ -1,6 +1,6 @@
 /* Lets a program call the runtime from within a request or a transaction of MikroORM, or from an action. */
 import { Context, Effect, Layer } from "effect"
-import type { EmitOptions } from "../actions/emit.ts"
+import type { EmitOptions } from "../actions/emit/emit.ts"
 import { EventStore } from "../actions/event-store.ts"
 import { outsideCaller } from "../actions/staging/contexts.ts"
 import { currentTransaction } from "../actions/store/async-context.ts"

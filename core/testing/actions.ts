@@ -1,8 +1,8 @@
 /* Prepares a program's actions for a test: their calls go to the test's providers, and their runs crash where it says. */
 import { Context, Deferred, Effect, Record, Result } from "effect"
-import type { Action } from "../actions/action.ts"
-import { argumentsHash } from "../actions/keys.ts"
-import { type CallOptions, NothingDone, type Operation } from "../actions/provider.ts"
+import type { Action } from "../actions/define/action.ts"
+import { type CallOptions, NothingDone, type Operation } from "../actions/define/provider.ts"
+import { argumentsHash } from "../actions/model/keys.ts"
 import { encodeValue } from "../actions/provider/outcome.ts"
 import { effectOf } from "../plugin/guard/call.ts"
 import { testFailed, type TestFailed } from "./failure.ts"

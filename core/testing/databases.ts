@@ -1,7 +1,7 @@
 /* Chooses the databases of a test. The program's own `storage` is never opened, and its event store only if the test names it. */
 import type { MikroORM } from "@mikro-orm/core"
 import { Effect, Layer, Redacted, type Scope } from "effect"
-import type { Action } from "../actions/action.ts"
+import type { Action } from "../actions/define/action.ts"
 import { EventStore, originOf } from "../actions/event-store.ts"
 import { layerPostgres } from "../storage/postgres/layer.ts"
 // Loaded with the kit, so that the driver's import does not count towards the first test's timeout.

@@ -1,6 +1,6 @@
 /* Starts a real runtime from a program's options, with stand-ins for all that is outside the process. */
 import { Clock, Context, Effect, Layer, Struct } from "effect"
-import type { Action } from "../actions/action.ts"
+import type { Action } from "../actions/define/action.ts"
 import { type HostSink, isHostSink } from "../definitions/host-sink.ts"
 import type { SinkInput } from "../definitions/inputs.ts"
 import { noting } from "../plugin/config/unknown-options.ts"

@@ -1,7 +1,7 @@
 /* Clears what tests leave in an event store that outlives them, and refuses a store in which a program has work. */
 import { randomUUID } from "node:crypto"
 import { Effect } from "effect"
-import { TEST_EVENT_IDS } from "../actions/event-identity.ts"
+import { TEST_EVENT_IDS } from "../actions/emit/event-identity.ts"
 import { EventStore } from "../actions/event-store.ts"
 import { readThrough } from "../actions/store/announcements.ts"
 import { IN_LIST, type Session, sessionsOf } from "../actions/store/session.ts"

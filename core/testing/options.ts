@@ -1,6 +1,6 @@
 import type { MikroORM } from "@mikro-orm/core"
 import type { Redacted } from "effect"
-import type { CallOptions } from "../actions/provider.ts"
+import type { CallOptions } from "../actions/define/provider.ts"
 
 /** The most attempts that a delivery gets in a test. They follow each other at once. */
 export const MAX_ATTEMPTS = 3

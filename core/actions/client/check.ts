@@ -1,8 +1,8 @@
 /* Checks at the start that a client can record deliveries in the event store. */
 import { Effect } from "effect"
+import type { DatabaseClient, Isolation } from "../define/database-client.ts"
 import { EventStoreUnusable } from "../store/error.ts"
 import type { Store } from "../store/store.ts"
-import type { DatabaseClient, Isolation } from "./client.ts"
 import { databaseErrorIn } from "./database-error.ts"
 import { clientFailed } from "./failure.ts"
 import { findReach, ON_SQLITE } from "./session.ts"

@@ -1,6 +1,6 @@
 import { Predicate } from "effect"
 import { codeOf } from "../../storage/error.ts"
-import { causeChain } from "../provider/reason.ts"
+import { causeChain } from "../model/describe-error.ts"
 
 const fieldOf = (value: unknown, name: string): unknown =>
   Predicate.hasProperty(value, name) ? value[name] : undefined

@@ -1,4 +1,4 @@
-import { causeChain } from "../provider/reason.ts"
+import { causeChain } from "../model/describe-error.ts"
 import type { StoreFailed } from "../store/error.ts"
 import { storeFailed } from "../store/failure.ts"
 import { databaseErrorIn } from "./database-error.ts"

@@ -1,10 +1,10 @@
 /* Runs an action in a transaction of MikroORM, which the program's managers find in MikroORM's own async context. */
 import type { EntityManager, IsolationLevel, TransactionEventArgs } from "@mikro-orm/core"
 import { type PoolEvents, releaseBrokenClients } from "../../storage/postgres/broken-clients.ts"
+import { type DatabaseClient, type Isolation, ISOLATION_LEVELS } from "../define/database-client.ts"
 import type { NewEvent } from "../store/outbox.ts"
 import type { Session } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
-import { type DatabaseClient, type Isolation, ISOLATION_LEVELS } from "./client.ts"
 import { RUN_HAS_ENDED } from "./revocable.ts"
 
 /** The `tx` of the run to which each transaction context belongs. Every savepoint has a context of its own. */

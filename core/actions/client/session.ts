@@ -1,9 +1,9 @@
 import { Effect } from "effect"
 import { SCHEMA_NAME } from "../../storage/postgres/schema.ts"
+import type { DatabaseClient } from "../define/database-client.ts"
 import type { StoreFailed } from "../store/error.ts"
 import { numbered, type Session } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
-import type { DatabaseClient } from "./client.ts"
 import { clientFailed } from "./failure.ts"
 
 /**

@@ -1,5 +1,5 @@
 import { AsyncLocalStorage } from "node:async_hooks"
-import { COMMITTED, type DatabaseClient, type Isolation } from "./client.ts"
+import { COMMITTED, type DatabaseClient, type Isolation } from "../define/database-client.ts"
 
 /** A setting that is `on` only within the transaction of a run. */
 export const IN_RUN = "blockwatcher.in_run"

@@ -1,5 +1,5 @@
 /* Knows the error codes with which providers say something other than their status suggests. */
-import type { Field } from "./error-fields.ts"
+import type { Field } from "../model/error-fields.ts"
 
 const hasCode = (fields: ReadonlyArray<Field>, ...codes: ReadonlyArray<unknown>): boolean =>
   fields.some(([name, value]) => ["code", "type", "errorType"].includes(name) && codes.includes(value))

@@ -5,7 +5,7 @@
 import { Cause, Effect, Result, Schema } from "effect"
 import { problemsText } from "../../model/problem.ts"
 import { effectOf } from "../../plugin/guard/call.ts"
-import { payloadProblems } from "../payload-problems.ts"
+import { payloadProblems } from "../model/payload-problems.ts"
 import type { RecordedCall } from "../store/calls.ts"
 import { NothingDone } from "./error.ts"
 import type { Operation } from "./operation.ts"

@@ -8,10 +8,10 @@
  */
 import { STATUS_CODES } from "node:http"
 import { Cause, Predicate } from "effect"
+import { causeChain } from "../model/describe-error.ts"
+import { type Field, nestedFields, STATUS_NAME, statusesAmong } from "../model/error-fields.ts"
 import { isKeyInUse, isRateLimit } from "./codes.ts"
-import { type Field, nestedFields, STATUS_NAME, statusesAmong } from "./error-fields.ts"
 import { NothingDone } from "./error.ts"
-import { causeChain } from "./reason.ts"
 
 /** Names, codes and statuses of errors after which a request may have taken effect. */
 const NO_ANSWER =

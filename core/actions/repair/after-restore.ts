@@ -1,10 +1,10 @@
 /* The repair without ids. It repeats what the runtime had decided and the action had done, so it needs no node. */
 import { Effect, Struct } from "effect"
 import { paymentIdOf } from "../../model/sink-event.ts"
+import { currentStepOf, unwrap } from "../runner/correction.ts"
 import { writeChanges } from "../store/applied.ts"
 import type { DuePosition } from "../store/known-actions.ts"
 import { Overtaken } from "../store/records.ts"
-import { currentStepOf, unwrap } from "./correction.ts"
 import { type ComparedPage, type LostWrite, makeComparison } from "./lost-writes.ts"
 import type { RepairParts } from "./parts.ts"
 import type { Correction, Planned } from "./queue.ts"

@@ -1,10 +1,10 @@
 import { Clock, Effect } from "effect"
-import type { Registry } from "../registry.ts"
+import { type Announcement, isCurrent } from "../model/announcement.ts"
 import { readThrough } from "../store/announcements.ts"
 import { readAppliers } from "../store/applied.ts"
 import type { Store } from "../store/store.ts"
 import { makeDirectory } from "../subscribers/announce.ts"
-import { type Announcement, isCurrent } from "../subscribers/announcement.ts"
+import type { Registry } from "../subscribers/registry.ts"
 
 const has = ({ actions }: Announcement, action: string): boolean => actions.some(({ name }) => name === action)
 

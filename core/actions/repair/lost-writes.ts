@@ -6,7 +6,8 @@
  */
 import { Clock, Effect } from "effect"
 import { paymentIdOf } from "../../model/sink-event.ts"
-import { deliveryKey, type DeliveryName } from "../keys.ts"
+import { deliveryKey, type DeliveryName } from "../model/keys.ts"
+import { currentStepOf, unwrap } from "../runner/correction.ts"
 import { rowsToRead, type Step } from "../runner/standing.ts"
 import { type AppliedRow, paymentKey, type PaymentRecord, readApplied } from "../store/applied.ts"
 import type { Claimed } from "../store/claim.ts"
@@ -15,7 +16,6 @@ import { type Due, dueOf } from "../store/due.ts"
 import type { DuePosition } from "../store/known-actions.ts"
 import { readHandled } from "../store/records.ts"
 import { IN_LIST, numberOf, type Session } from "../store/session.ts"
-import { currentStepOf, unwrap } from "./correction.ts"
 import type { RepairParts } from "./parts.ts"
 
 const PAGE = 500

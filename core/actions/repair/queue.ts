@@ -2,11 +2,11 @@
 import { randomUUID } from "node:crypto"
 import { deliveryId } from "../../model/sink-event.ts"
 import { ENCODING } from "../../storage/events.ts"
-import type { Action } from "../action.ts"
-import { typeOf } from "../registry.ts"
+import type { Action } from "../define/action.ts"
+import { CORRECTION, type Terms } from "../runner/correction.ts"
 import { SUCCESS_MARKS } from "../store/deliveries.ts"
 import { IN_LIST, type Session } from "../store/session.ts"
-import { CORRECTION, type Terms } from "./correction.ts"
+import { typeOf } from "../subscribers/registry.ts"
 import type { RepairedMatch } from "./report.ts"
 
 export interface Correction {

@@ -3,13 +3,13 @@ import { Effect, Stream } from "effect"
 import { placeOf } from "../../model/event-place.ts"
 import { factsOf } from "../../model/match-facts.ts"
 import type { Match } from "../../model/sink-event.ts"
-import type { DeliveryName } from "../keys.ts"
+import type { DeliveryName } from "../model/keys.ts"
+import type { Terms } from "../runner/correction.ts"
 import { streamApplied } from "../store/applied.ts"
 import type { Code } from "../store/deliveries.ts"
 import { IN_LIST, numberOf, type Session } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
 import type { DeliveryState } from "../store/views.ts"
-import type { Terms } from "./correction.ts"
 
 export interface KnownDelivery extends DeliveryName {
   readonly state: DeliveryState

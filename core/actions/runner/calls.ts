@@ -1,7 +1,9 @@
 import { Cause, Clock, Effect, Exit, Schedule, Semaphore } from "effect"
 import { backoffSchedule } from "../../base/backoff.ts"
-import type { Operations } from "../action.ts"
-import { argumentsHash, callKey } from "../keys.ts"
+import type { Operations } from "../define/action.ts"
+import { currentTraceparent } from "../emit/trace.ts"
+import { causeChain, describeError } from "../model/describe-error.ts"
+import { argumentsHash, callKey } from "../model/keys.ts"
 import type { Operation } from "../provider/operation.ts"
 import {
   encodeFailure,
@@ -12,16 +14,14 @@ import {
   provenOutcome,
   replayOf,
 } from "../provider/outcome.ts"
-import { causeChain, describeError } from "../provider/reason.ts"
-import { hasKeyExpired, isSameCall, keyAfter, nextStep, type Request, trustsAction } from "../provider/rules.ts"
 import { mayBeRefusal, mayBeRejection } from "../provider/uncertain.ts"
 import { outsideCaller } from "../staging/contexts.ts"
 import { recordCall, type RecordedCall } from "../store/calls.ts"
 import { holdNumber, Overtaken, type RunId } from "../store/records.ts"
 import { recordRefusedRepeat, type RefusedRepeat } from "../store/refused-repeats.ts"
 import type { Store } from "../store/store.ts"
+import { hasKeyExpired, isSameCall, keyAfter, nextStep, type Request, trustsAction } from "./call-rules.ts"
 import type { Job } from "./job.ts"
-import { currentTraceparent } from "./trace.ts"
 import { diverged, RunStopped, unhandledRefusal, unknownOutcome, type RunVerdict } from "./verdict.ts"
 
 /** Retries recording a call while the database is unavailable, so that its result is not lost. */

@@ -1,6 +1,6 @@
 import { OptimisticLockError } from "@mikro-orm/core"
 import { Effect } from "effect"
-import type { EventWriter } from "../event-writer.ts"
+import type { EventWriter } from "../emit/event-writer.ts"
 import { insertRows, type NewRow } from "../staging/inserts.ts"
 import { changedRows, findStale } from "../staging/stale.ts"
 import type { Staging } from "../staging/staging.ts"

@@ -1,11 +1,11 @@
 import { Clock, Effect, Result } from "effect"
 import { isGone } from "../../storage/holder.ts"
-import type { Registry } from "../registry.ts"
 import { forgetAwaitedKeys, releaseExpired, releaseHeldBy, holders } from "../store/claim.ts"
 import type { StoreFailed } from "../store/error.ts"
 import { RUNTIME } from "../store/name.ts"
 import type { Store } from "../store/store.ts"
 import { readUnreadable, tryAgain } from "../store/unreadable.ts"
+import type { Registry } from "../subscribers/registry.ts"
 
 /** Releases deliveries whose lease has expired or whose holder has exited, and counts a crash for each. */
 export const releaseAbandoned = Effect.fnUntraced(function* (store: Store): Effect.fn.Return<boolean, StoreFailed> {

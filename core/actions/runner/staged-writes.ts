@@ -1,6 +1,6 @@
 import { Effect, type Scope } from "effect"
-import type { Action } from "../action.ts"
-import type { EventWriter } from "../event-writer.ts"
+import type { Action } from "../define/action.ts"
+import type { EventWriter } from "../emit/event-writer.ts"
 import { Staging } from "../staging/staging.ts"
 import type { Store } from "../store/store.ts"
 import { commitStaged } from "./commit-staged.ts"

@@ -8,7 +8,6 @@
 import { Clock, Effect } from "effect"
 import { type Match, paymentIdOf } from "../../model/sink-event.ts"
 import { matchType } from "../../storage/events.ts"
-import type { Registry } from "../registry.ts"
 import {
   type AppliedRow,
   isSameRow,
@@ -20,6 +19,7 @@ import {
   type StandingMatch,
 } from "../store/applied.ts"
 import type { Claimed } from "../store/claim.ts"
+import type { Registry } from "../subscribers/registry.ts"
 import type { Job } from "./job.ts"
 import type { Running } from "./running.ts"
 

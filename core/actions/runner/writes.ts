@@ -1,6 +1,6 @@
 import type { Cause, Effect, Scope } from "effect"
-import type { ActionContext } from "../action.ts"
 import type { NoConnection } from "../client/connections.ts"
+import type { ActionContext } from "../define/action.ts"
 import type { RowChange } from "../store/applied.ts"
 import type { StoreFailed } from "../store/error.ts"
 import type { NewEvent } from "../store/outbox.ts"

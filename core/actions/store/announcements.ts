@@ -1,7 +1,7 @@
 /* Writes and parses the rows of announcements, which `PROCESS_ROWS` describes. */
 import { PROCESS_ROWS } from "../../storage/operations/subscribers.ts"
 import type { Queries } from "../../storage/queries.ts"
-import type { Declaration } from "../subscribers/announcement.ts"
+import type { Declaration } from "../model/announcement.ts"
 import { markKnown } from "./known-actions.ts"
 import type { Session } from "./session.ts"
 

@@ -1,4 +1,4 @@
-import type { DeliveryName } from "../keys.ts"
+import type { DeliveryName } from "../model/keys.ts"
 import { LIST, places, type Session } from "./session.ts"
 
 /** A finished delivery. */

@@ -2,8 +2,14 @@ import { Context } from "effect"
 import type { OtherProcesses, Routing } from "../../storage/events.ts"
 import { announcementSql, PROCESS_ROWS } from "../../storage/operations/subscribers.ts"
 import { all, type Queries } from "../../storage/queries.ts"
+import {
+  type AnnouncedAction,
+  type Announcement,
+  type Declaration,
+  isCurrent,
+  renewalDue,
+} from "../model/announcement.ts"
 import { type AnnouncementRow, declarationsIn } from "../store/announcements.ts"
-import { type AnnouncedAction, type Announcement, type Declaration, isCurrent, renewalDue } from "./announcement.ts"
 import { makeRouting, releasesAmong } from "./routing.ts"
 
 /** How late a renewal may be before its process counts as stopped, in ms. Hosts' clocks may differ by as much. */

@@ -1,6 +1,5 @@
 /* Decides which actions of other processes get an event that this process stores, and how long actions wait. */
 import { type ActionRelease, monitorOfType, type Recipient, type Routing } from "../../storage/events.ts"
-import type { Subscriber } from "../store/known-actions.ts"
 import {
   type AnnouncedAction,
   type Announcement,
@@ -9,7 +8,8 @@ import {
   renewalDue,
   resembles,
   withoutTakenOver,
-} from "./announcement.ts"
+} from "../model/announcement.ts"
+import type { Subscriber } from "../store/known-actions.ts"
 
 const subscribersIn = ({ actions }: Declaration, wanted: ReadonlyArray<string>): ReadonlyArray<Subscriber> =>
   actions.flatMap(({ name, types }) => wanted.flatMap((type) => (types.includes(type) ? { action: name, type } : [])))

@@ -1,8 +1,8 @@
 /* Lets a request of the feed name a typed monitor in place of an id. */
 import { Effect, Predicate, Result, Schema, Stream } from "effect"
 import { replaceMessage } from "../../base/replace-message.ts"
-import { matchesOf } from "../../actions/match.ts"
-import { eventReader } from "../../actions/payload.ts"
+import { matchesOf } from "../../actions/define/match.ts"
+import { eventReader } from "../../actions/define/payload.ts"
 import type { InvalidPosition, StalePosition } from "../../definitions/error.ts"
 import type { MatchView } from "../../definitions/views.ts"
 import type { TypedMonitor } from "../../plugin/typed-monitor.ts"

@@ -1,6 +1,6 @@
 import { Context, Effect, FiberMap, Queue, RcMap, Scope, Stream, Struct } from "effect"
 import { Actions } from "../../actions/actions.ts"
-import type { DeliveryChange } from "../../actions/views.ts"
+import type { DeliveryChange } from "../../actions/operate/views.ts"
 import { parseDeadLetterId } from "../../storage/dead-letter-id.ts"
 import { Storage } from "../../storage/storage.ts"
 import { acrossNetworks } from "../dead-letters/across-networks.ts"

@@ -1,5 +1,5 @@
 import { Clock, Effect } from "effect"
-import { isBuiltInSink, undeletable } from "../../actions/sink.ts"
+import { isBuiltInSink, undeletable } from "../../actions/subscribers/sink.ts"
 import { firstFew } from "../../base/text.ts"
 import { EMPTY_SET } from "../../definitions/check-definitions.ts"
 import { readersOf } from "../../definitions/check-peers.ts"

@@ -1,5 +1,5 @@
 import { Clock, Effect, Layer, Result, Stream } from "effect"
-import { isBuiltInSink, unpausable } from "../../actions/sink.ts"
+import { isBuiltInSink, unpausable } from "../../actions/subscribers/sink.ts"
 import { Conflict, NotFound } from "../../definitions/error.ts"
 import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
 import { describeLeftover } from "../../definitions/seeds/leftovers.ts"

@@ -1,6 +1,6 @@
 /* A typed monitor in an `on` needs no other mention in the program, so that none can be forgotten. */
 import { Effect, Predicate } from "effect"
-import type { Action } from "../../actions/action.ts"
+import type { Action } from "../../actions/define/action.ts"
 import type { Catalog, MonitorEntry } from "../../definitions/catalog.ts"
 import { Refused } from "../../definitions/error.ts"
 import { isHostSink } from "../../definitions/host-sink.ts"

@@ -1,7 +1,7 @@
 /* Stores an embedding program's `resources` at its start, and finds what earlier releases of it have left behind. */
 import { Effect, Result } from "effect"
-import type { Action } from "../../actions/action.ts"
-import { actionsDefinition, idConflicts } from "../../actions/sink.ts"
+import type { Action } from "../../actions/define/action.ts"
+import { actionsDefinition, idConflicts } from "../../actions/subscribers/sink.ts"
 import type { Catalog, MonitorEntry } from "../../definitions/catalog.ts"
 import { checkConflicts } from "../../definitions/check-conflicts.ts"
 import { checkDefinitions, type CheckedSet } from "../../definitions/check-definitions.ts"

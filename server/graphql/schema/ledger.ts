@@ -1,7 +1,7 @@
 /* What `blockwatcher reconcile` reads besides backtests. The listings are subscriptions, so that they can be of any length. */
 import { Effect, Stream } from "effect"
 import { Actions } from "../../../core/actions/actions.ts"
-import type { AppliedMatch } from "../../../core/actions/applied-matches.ts"
+import type { AppliedMatch } from "../../../core/actions/operate/applied-matches.ts"
 import type { DeliveredMatch } from "../../../core/history/feed/lookups.ts"
 import type { Match } from "../../../core/model/sink-event.ts"
 import { Feed } from "../../../core/services/feed.ts"

@@ -1,7 +1,7 @@
 import { afterAll, assert, describe, it } from "@effect/vitest"
 import { defineEntity, MikroORM, p } from "@mikro-orm/postgresql"
 import { Context, Effect, Exit, Latch, Layer, Scope } from "effect"
-import { Action } from "../../../core/actions/action.ts"
+import { Action } from "../../../core/actions/define/action.ts"
 import { EventStore } from "../../../core/actions/event-store.ts"
 import { layerPostgres } from "../../../core/storage/postgres/layer.ts"
 import { Storage } from "../../../core/storage/storage.ts"

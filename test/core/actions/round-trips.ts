@@ -1,7 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Clock, Deferred, Effect, Latch } from "effect"
 import { TestClock } from "effect/testing"
-import { Action } from "../../../core/actions/action.ts"
+import { Action } from "../../../core/actions/define/action.ts"
 import { EventStore } from "../../../core/actions/event-store.ts"
 import { waitUntil } from "../../support/wait.ts"
 import { watch, type Watcher } from "../../support/watched-orm.ts"

@@ -2,7 +2,7 @@
 import { assert } from "@effect/vitest"
 import { MikroORM } from "@mikro-orm/sqlite"
 import { Context, Effect, Layer } from "effect"
-import { matchesOf } from "../../../core/actions/match.ts"
+import { matchesOf } from "../../../core/actions/define/match.ts"
 import { Actions, EventStore, Feed } from "../../../core/index.ts"
 import type { TypedMonitor } from "../../../core/plugin/index.ts"
 import { credit, Deposit } from "../../../examples/credit.ts"

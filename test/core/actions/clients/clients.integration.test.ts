@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Latch } from "effect"
 import { Client, Pool } from "pg"
-import { ISOLATION_LEVELS } from "../../../../core/actions/client/client.ts"
+import { ISOLATION_LEVELS } from "../../../../core/actions/define/database-client.ts"
 import { Action, EventStore, fromDrizzle, fromPg, layerPostgres } from "../../../../core/index.ts"
 import { wait, waitUntil } from "../../../support/wait.ts"
 import { AT_ONCE, Deposited, Noted, Transfers, writeMatch } from "../contract/fixtures.ts"

@@ -1,5 +1,5 @@
 import { describe, it } from "@effect/vitest"
-import { ISOLATION_LEVELS } from "../../../../core/actions/client/client.ts"
+import { ISOLATION_LEVELS } from "../../../../core/actions/define/database-client.ts"
 import { ledgers } from "./fixture.ts"
 import { keyThroughClient } from "./keys.ts"
 import { LIBRARIES, type Library } from "./libraries.ts"

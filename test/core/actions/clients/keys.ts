@@ -1,6 +1,6 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
-import type { Isolation } from "../../../../core/actions/client/client.ts"
+import type { Isolation } from "../../../../core/actions/define/database-client.ts"
 import { Action } from "../../../../core/index.ts"
 import { wait, waitFor } from "../../../support/wait.ts"
 import { Deposited, Noted } from "../contract/fixtures.ts"

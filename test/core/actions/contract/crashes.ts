@@ -1,6 +1,6 @@
 import { assert } from "@effect/vitest"
 import { Clock, Effect, Latch, Metric } from "effect"
-import { Action } from "../../../../core/actions/action.ts"
+import { Action } from "../../../../core/actions/define/action.ts"
 import { waitFor, waitUntil } from "../../../support/wait.ts"
 import { Credit, type Databases, start, type Started } from "../program.ts"
 import { Noted, type Test, Transfers, writeMatch } from "./fixtures.ts"

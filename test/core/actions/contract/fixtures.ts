@@ -1,7 +1,7 @@
 import { it } from "@effect/vitest"
 import { Effect, Schema, type Scope } from "effect"
-import { EventType } from "../../../../core/actions/event-type.ts"
-import { Match } from "../../../../core/actions/match.ts"
+import { EventType } from "../../../../core/actions/define/event-type.ts"
+import { Match } from "../../../../core/actions/define/match.ts"
 import type { Started, Databases } from "../program.ts"
 
 /** Declares a test on databases of its own. */

@@ -1,7 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Clock, Effect, Latch, Logger } from "effect"
 import { TestClock } from "effect/testing"
-import { Action } from "../../../../core/actions/action.ts"
+import { Action } from "../../../../core/actions/define/action.ts"
 import { wait, waitFor } from "../../../support/wait.ts"
 import { Account, SETTINGS, start, type Started } from "../program.ts"
 import { Deposited, Noted, type Test } from "./fixtures.ts"

@@ -1,6 +1,6 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
-import { Action } from "../../../../core/actions/action.ts"
+import { Action } from "../../../../core/actions/define/action.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { watch } from "../../../support/watched-orm.ts"
 import { Credit, start } from "../program.ts"

@@ -1,8 +1,8 @@
 import { assert } from "@effect/vitest"
 import { Effect, Schema } from "effect"
-import { Action } from "../../../../core/actions/action.ts"
-import { Provider } from "../../../../core/actions/provider.ts"
-import type { DeliveriesRequest, DeliveryPage, DeliveryView } from "../../../../core/actions/views.ts"
+import { Action } from "../../../../core/actions/define/action.ts"
+import { Provider } from "../../../../core/actions/define/provider.ts"
+import type { DeliveriesRequest, DeliveryPage, DeliveryView } from "../../../../core/actions/operate/views.ts"
 import { start } from "../program.ts"
 import { AT_ONCE, Deposited, Noted, type Test, writeMatch } from "./fixtures.ts"
 

@@ -1,6 +1,6 @@
 import { assert } from "@effect/vitest"
 import { Deferred, Effect } from "effect"
-import { Action } from "../../../../core/actions/action.ts"
+import { Action } from "../../../../core/actions/define/action.ts"
 import type { MatchState } from "../../../../core/storage/events.ts"
 import { Credit, start, type Started } from "../program.ts"
 import { Deposited, type Test, Transfers, writeMatch } from "./fixtures.ts"

@@ -1,6 +1,6 @@
 import { assert } from "@effect/vitest"
 import { Context, Effect, Fiber, Metric, Stream } from "effect"
-import { Action } from "../../../../core/actions/action.ts"
+import { Action } from "../../../../core/actions/define/action.ts"
 import { makeHolder } from "../../../../core/storage/holder.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { start } from "../program.ts"

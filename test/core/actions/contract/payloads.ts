@@ -1,7 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Effect, Schema, SchemaTransformation } from "effect"
-import { Action } from "../../../../core/actions/action.ts"
-import { EventType } from "../../../../core/actions/event-type.ts"
+import { Action } from "../../../../core/actions/define/action.ts"
+import { EventType } from "../../../../core/actions/define/event-type.ts"
 import { start } from "../program.ts"
 import { type Test, Transfers, writeMatch } from "./fixtures.ts"
 

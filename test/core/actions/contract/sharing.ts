@@ -1,6 +1,6 @@
 import { assert } from "@effect/vitest"
 import { Effect, Latch } from "effect"
-import { Action } from "../../../../core/actions/action.ts"
+import { Action } from "../../../../core/actions/define/action.ts"
 import { HOUR_MS } from "../../../support/constants.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { Account, start } from "../program.ts"

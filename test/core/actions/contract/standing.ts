@@ -1,6 +1,6 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
-import { Action } from "../../../../core/actions/action.ts"
+import { Action } from "../../../../core/actions/define/action.ts"
 import type { MatchState } from "../../../../core/storage/events.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { isSoak } from "../../../support/seed.ts"

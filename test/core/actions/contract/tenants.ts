@@ -1,6 +1,6 @@
 import { assert } from "@effect/vitest"
 import { Effect } from "effect"
-import { Action, type ActionContext } from "../../../../core/actions/action.ts"
+import { Action, type ActionContext } from "../../../../core/actions/define/action.ts"
 import { Account, Credit, type Databases, start } from "../program.ts"
 import { AT_ONCE, Deposited, type Test } from "./fixtures.ts"
 

@@ -1,5 +1,5 @@
 import { Context, Data, Deferred, Effect, Schema } from "effect"
-import { NothingDone, Provider } from "../../../../core/actions/provider.ts"
+import { NothingDone, Provider } from "../../../../core/actions/define/provider.ts"
 import { HOUR_MS } from "../../../support/constants.ts"
 
 export class Declined extends Schema.TaggedError<Declined>()("Declined", { limit: Schema.BigInt }) {}

@@ -1,6 +1,6 @@
 import { Effect, Result, Schema } from "effect"
-import { Action, type ActionContext, type Operations } from "../../../../core/actions/action.ts"
-import { EventType } from "../../../../core/actions/event-type.ts"
+import { Action, type ActionContext, type Operations } from "../../../../core/actions/define/action.ts"
+import { EventType } from "../../../../core/actions/define/event-type.ts"
 import type { Choices } from "../../../support/seed.ts"
 import { AT_ONCE } from "../contract/fixtures.ts"
 import { Credit } from "../program.ts"

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Fiber, Redacted, Schema } from "effect"
-import { Provider } from "../../../../core/actions/provider.ts"
+import { Provider } from "../../../../core/actions/define/provider.ts"
 import { type Answer, respond, startReceiver } from "../../../support/receiver.ts"
 
 const OPTIONS = { key: "the-key", headers: { traceparent: "the-trace" } }

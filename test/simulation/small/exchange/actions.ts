@@ -2,7 +2,7 @@
 import { randomUUID } from "node:crypto"
 import type { EntityManager } from "@mikro-orm/core"
 import { Effect, Schema } from "effect"
-import type { MatchEvent, MatchOf } from "../../../../core/actions/match.ts"
+import type { MatchEvent, MatchOf } from "../../../../core/actions/define/match.ts"
 import { Action, Actions, EventStore, EventType, Match, Provider, ProviderRefused } from "../../../../core/index.ts"
 import { LONGEST_WAIT } from "../operator-steps.ts"
 import { amountOf, creditOf, type PaymentEvent } from "../oracle.ts"

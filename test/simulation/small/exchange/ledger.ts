@@ -2,7 +2,7 @@
 import type { MikroORM } from "@mikro-orm/core"
 import { MikroORM as SqliteOrm } from "@mikro-orm/sqlite"
 import { Effect, Layer } from "effect"
-import type { DeliveryView } from "../../../../core/actions/views.ts"
+import type { DeliveryView } from "../../../../core/actions/operate/views.ts"
 import { Actions, EventStore } from "../../../../core/index.ts"
 import { refuseConnections } from "../../world/network.ts"
 import { sleep } from "../../world/scheduler.ts"

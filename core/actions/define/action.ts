@@ -1,0 +1,342 @@
+import { Effect, Result, type Scope } from "effect"
+import { DeclaredConfirmations } from "../../model/confirmations.ts"
+import { Retry, retryDelayMs } from "../../model/policy.ts"
+import { type Problem, under } from "../../model/problem.ts"
+import { decodeConfig } from "../../plugin/config/decode-config.ts"
+import { noting, type OptionKeys, unknownOptions } from "../../plugin/config/unknown-options.ts"
+import { ignoreRejection, isThenable } from "../../plugin/guard/shape.ts"
+import type { TypedMonitor } from "../../plugin/typed-monitor.ts"
+import { nameProblems, refuseInvalid } from "../error.ts"
+import { awaitingQueries } from "./awaiting-queries.ts"
+import type {
+  ActionContext,
+  AsyncActionContext,
+  AwaitableActionContext,
+  EventOf,
+  Operations,
+  StandingContext,
+  Subscription,
+  WithTransaction,
+} from "./context.ts"
+import { type DatabaseClient, ISOLATION_LEVELS } from "./database-client.ts"
+import { fromAsync, fromEither, runHandler } from "./handlers.ts"
+import { isMonitor, matchesOf, type MatchOf } from "./match.ts"
+import { awaitedEffectWarning, promisedKeyWarning } from "./warnings.ts"
+
+export type * from "./context.ts"
+
+type Key = string | number | bigint | null
+
+/**
+ * A handler of the embedding program. Its writes through `em` or `tx` commit once per event, in one transaction. The handler
+ * itself can run again, and then repeats any other write.
+ */
+export interface Action<E = any, R = any> {
+  readonly name: string
+  readonly on: ReadonlyArray<Subscription>
+  readonly calls: Operations
+  readonly retry: Retry
+  /** The longest that one run may take, in ms. */
+  readonly timeoutMs: number
+  readonly oneAtATime?: ((event: any) => Key) | undefined
+  readonly confirmations?: DeclaredConfirmations | undefined
+  /** Whether the runner tracks which matches are applied, and calls `run` only to change that. */
+  readonly standing?: boolean
+  readonly client?: DatabaseClient | undefined
+  readonly run: (context: ActionContext<any, any>) => Effect.Effect<unknown, E, R>
+}
+
+/** The services that an action requires, except the scope of its run. */
+export type Requirements<A extends Action> = A extends Action<any, infer R> ? Exclude<R, Scope.Scope> : never
+
+const TIMEOUT_MS = 30_000
+/** The longest `timeoutMs`: one hour. Longer work belongs in a separate process. */
+const MAX_TIMEOUT_MS = 3_600_000
+
+type OneOrMore<A> = A | ReadonlyArray<A>
+type Each<On> = On extends ReadonlyArray<infer One> ? One : On
+type ServicesOf<A> = A extends Effect.Effect<any, any, infer R> ? R : never
+
+interface Definition<On, Tx> {
+  /** The action's name. It is stored with each delivery, so renaming creates a different action. */
+  readonly name: string
+  readonly on: On
+  /**
+   * The program's own client of the event store's PostgreSQL database, such as `fromDrizzle` makes. Each run then gets a
+   * transaction of that client as `tx`, and runs again if it conflicts with another writer. It cannot have `calls`.
+   */
+  readonly client?: DatabaseClient<Tx> | undefined
+  /** The retry policy for failed runs. Default: attempts for a day, with delays of up to 30 s. */
+  readonly retry?: Partial<Retry>
+  /**
+   * The longest that one run may take, in ms. Default: 30 s. At most one hour. An `async` run that takes longer may
+   * overlap later runs, but its writes through `em` or `tx` are discarded.
+   */
+  readonly timeoutMs?: number
+  /**
+   * How deep a match's block must be before the action gets it: a number of blocks, `safe` or `finalized`, or a map from each
+   * network's id to one of those. The action never hears of a match that is retracted before.
+   */
+  readonly confirmations?: DeclaredConfirmations
+  /**
+   * Gives an event's key. Deliveries with the same key never run at the same time, in any action or process. Null means
+   * no key. It must not be `async`, because all promises count as one key. A delivery that waits for its turn does not
+   * count towards `actionConcurrency`.
+   */
+  readonly oneAtATime?: (event: EventOf<Each<On>>) => Key
+}
+
+const SHARED_KEYS: OptionKeys<Definition<never, never>> = {
+  name: true,
+  on: true,
+  client: true,
+  retry: true,
+  timeoutMs: true,
+  confirmations: true,
+  oneAtATime: true,
+}
+
+type KeysOf<Maker extends keyof typeof Action> = OptionKeys<Parameters<(typeof Action)[Maker]>[0]>
+
+export const ACTION_KEYS: KeysOf<"make"> & KeysOf<"async"> = { ...SHARED_KEYS, calls: true, run: true }
+const STANDING_KEYS: KeysOf<"whileStanding"> = { ...SHARED_KEYS, apply: true, revert: true }
+
+const DAY_MS = 86_400_000
+
+/** No delay grows after this many attempts. */
+const GROWING = 32
+
+/** The number of attempts whose average delays add up to a day. */
+const attemptsInADay = (retry: Retry): number => {
+  const delay = (failed: number) => Math.max(1, retryDelayMs(retry, failed, 0.5, null))
+  let attempts = 1
+  let left = DAY_MS
+  while (left > 0 && attempts < GROWING) left -= delay(attempts++)
+  return attempts + Math.ceil(Math.max(left, 0) / delay(attempts))
+}
+
+/** An action's retry policy. It has the default delays of a sink, but lasts a day. */
+const decodeRetry = (input: Partial<Retry>): Result.Result<Retry, ReadonlyArray<Problem>> =>
+  Result.map(decodeConfig(Retry, input), (retry) => ({
+    ...retry,
+    maxAttempts: input.maxAttempts ?? attemptsInADay(retry),
+  }))
+
+const subscriptionsIn = (on: OneOrMore<Subscription | TypedMonitor>): ReadonlyArray<Subscription> =>
+  [on].flat().map((one) => (isMonitor(one) ? matchesOf(one) : one))
+
+/**
+ * Wraps `oneAtATime` and `run` to warn of a key that is a promise. Keys are computed outside any fiber, so the run that
+ * follows logs the warning.
+ */
+const watchingKeys = (
+  name: string,
+  keyOf: (event: unknown) => Key,
+  run: Action["run"],
+): Pick<Action, "oneAtATime" | "run"> => {
+  const warning = promisedKeyWarning(name)
+  let isPromised = false
+  return {
+    oneAtATime: (event) => {
+      const key = keyOf(event)
+      ignoreRejection(key)
+      isPromised ||= isThenable(key)
+      return key
+    },
+    run: (context) => (isPromised ? Effect.andThen(warning() ?? Effect.void, run(context)) : run(context)),
+  }
+}
+
+const define = (
+  definition: Omit<Definition<any, any>, "oneAtATime"> & Pick<Action, "oneAtATime"> & { readonly calls?: Operations },
+  run: Action["run"],
+  ownProblems: ReadonlyArray<Problem>,
+  keys: typeof SHARED_KEYS = ACTION_KEYS,
+): Action<any, never> => {
+  const { name, oneAtATime, confirmations, client, calls = {}, timeoutMs = TIMEOUT_MS } = definition
+  const on = subscriptionsIn(definition.on)
+  const retry = decodeRetry(definition.retry ?? {})
+  const problems = [...nameProblems(name), ...onProblems(on), ...callProblems(calls), ...ownProblems]
+  if (oneAtATime !== undefined) problems.push(...functionProblems({ oneAtATime }))
+  if (client !== undefined) problems.push(...clientProblems(client, calls))
+  if (Result.isFailure(retry)) problems.push(...under("retry", retry.failure))
+  const wait = decodeConfig(DeclaredConfirmations, confirmations === undefined ? 0 : confirmations)
+  if (Result.isFailure(wait)) problems.push(...under("confirmations", wait.failure))
+  if (!Number.isSafeInteger(timeoutMs) || timeoutMs < 1 || timeoutMs > MAX_TIMEOUT_MS) {
+    problems.push({ path: "timeoutMs", message: `must be an integer between 1 and ${MAX_TIMEOUT_MS} (an hour in ms)` })
+  }
+  refuseInvalid(`action "${name}"`, problems)
+  const functions = oneAtATime === undefined ? { oneAtATime, run } : watchingKeys(name, oneAtATime, run)
+  // Each constructor declares the requirements of its `run`.
+  return {
+    name,
+    on,
+    calls,
+    client,
+    retry: Result.getOrThrow(retry),
+    timeoutMs,
+    confirmations: Result.getOrThrow(wait),
+    ...functions,
+    ...noting(unknownOptions(`action ${name}`, definition, keys)),
+  } as Action<any, never>
+}
+
+const NEEDS_EFFECT = {
+  path: "client",
+  message: "is from fromEffectSql, which only an Effect can join; use Action.make",
+}
+
+/** The constructors of actions. Each throws `DefinitionInvalid` with all problems. */
+export const Action = {
+  /**
+   * Defines an action whose `run` returns an Effect or a promise. If it returns a promise, it must await every use of
+   * `calls` and `matches.state`, or the run fails.
+   *
+   * @example
+   * const pay = Action.make({
+   *   name: "pay",
+   *   on: Debited,
+   *   calls: { payOut },
+   *   run: ({ calls, event }) => calls.payOut(event.payload),
+   * })
+   */
+  make: <
+    const On extends OneOrMore<Subscription | TypedMonitor>,
+    E = unknown,
+    R = never,
+    const Ops extends Operations = {},
+    Tx = undefined,
+  >(
+    definition: Definition<On, Tx> & {
+      readonly calls?: Ops
+      readonly run: (
+        context: AwaitableActionContext<Each<On>, Ops> & WithTransaction<Tx>,
+      ) => Effect.Effect<unknown, E, R> | PromiseLike<unknown>
+    },
+  ): Action<E, R> =>
+    define(
+      definition,
+      fromEither(awaitingQueries(definition.client, definition.run)),
+      functionProblems({ run: definition.run }),
+    ),
+
+  /**
+   * Defines an action whose `run` is an async function.
+   *
+   * @example
+   * const ship = Action.async({
+   *   name: "ship",
+   *   on: OrderPaid,
+   *   client: fromPg(pool),
+   *   run: async ({ tx, event }) => {
+   *     await tx.query("insert into shipments (order_id) values ($1)", [event.payload.order])
+   *   },
+   * })
+   */
+  async: <const On extends OneOrMore<Subscription | TypedMonitor>, const Ops extends Operations = {}, Tx = undefined>(
+    definition: Definition<On, Tx> & {
+      readonly calls?: Ops
+      readonly run: (context: AsyncActionContext<Each<On>, Ops> & WithTransaction<Tx>) => PromiseLike<unknown>
+    },
+  ): Action<unknown, ServicesOf<ReturnType<Ops[keyof Ops]["call"]>>> =>
+    define(
+      definition,
+      fromAsync(
+        awaitingQueries(definition.client, definition.run),
+        awaitedEffectWarning(`run of action "${definition.name}"`),
+      ),
+      [...functionProblems({ run: definition.run }), ...(definition.client?.isContextual ? [NEEDS_EFFECT] : [])],
+    ),
+
+  /**
+   * Defines an action that applies each canonical match once and reverts it when it is retracted, in whatever order the
+   * deliveries run. `revert` gets the payload that `apply` got. Both may return an Effect, a promise or nothing.
+   * This holds only for their writes through `em` or `tx`.
+   *
+   * Matches that include `payment` count once for each payment, whichever monitors and networks report it: the first
+   * is applied, and it is reverted when none of them stands.
+   *
+   * @example
+   * const ADD = "update accounts set balance = balance + $2 where address = $1"
+   * const credit = Action.whileStanding({
+   *   name: "credit",
+   *   on: evmEvent({ id: "deposits", network: "eth", address: TOKEN, event: TRANSFER, args: { to: WALLET } }),
+   *   confirmations: 12,
+   *   client: fromPg(pool),
+   *   apply: ({ tx, event: { payload } }) => tx.query(ADD, [payload.args.from, payload.args.value]),
+   *   revert: ({ tx, event: { payload } }) => tx.query(ADD, [payload.args.from, -payload.args.value]),
+   * })
+   */
+  whileStanding: <const On extends OneOrMore<MatchOf | TypedMonitor>, Applied, Reverted, Tx = undefined>(
+    definition: Omit<Definition<On, Tx>, "name"> & {
+      /** The action's name. Default: the id of the monitor, if there is only one. */
+      readonly name?: string
+      readonly apply: (context: StandingContext<Each<On>> & WithTransaction<Tx>) => Applied
+      readonly revert: (context: StandingContext<Each<On>> & WithTransaction<Tx>) => Reverted
+    },
+  ): Action<unknown, ServicesOf<Applied> | ServicesOf<Reverted>> => {
+    const on = subscriptionsIn(definition.on) as ReadonlyArray<MatchOf>
+    const { apply, revert, client, name = (on.length === 1 && on[0]!.monitor) || "" } = definition
+    const problems = [...functionProblems({ apply, revert })]
+    if (on.some(({ kind }) => kind !== "match")) {
+      problems.push({
+        path: "on",
+        message: "must be a typed monitor, a Match.of or several, because only matches are retracted",
+      })
+    }
+    if ("calls" in definition) {
+      problems.push({
+        path: "calls",
+        message: "are not supported here; emit an event, and call the provider in an action on that event",
+      })
+    }
+    const ofApply = awaitedEffectWarning(`apply of action "${name}"`)
+    const ofRevert = awaitedEffectWarning(`revert of action "${name}"`)
+    const run: Action["run"] = (context) =>
+      context.event.type === "match"
+        ? runHandler(awaitingQueries(client, apply), context, ofApply)
+        : runHandler(awaitingQueries(client, revert), context, ofRevert)
+    return { ...define({ ...definition, name }, run, problems, STANDING_KEYS), standing: true }
+  },
+}
+
+const functionProblems = (fields: Readonly<Record<string, unknown>>): ReadonlyArray<Problem> =>
+  Object.keys(fields)
+    .filter((path) => typeof fields[path] !== "function")
+    .map((path) => ({ path, message: "must be a function" }))
+
+const onProblems = (on: ReadonlyArray<Subscription>): ReadonlyArray<Problem> => {
+  if (on.length === 0)
+    return [{ path: "on", message: "must be an event type, a typed monitor, a Match.of, or several; it is empty" }]
+  const names = on.map((one) => (one.kind === "event" ? `event type "${one.name}"` : `matches of "${one.monitor}"`))
+  return names
+    .filter((name, i) => names.indexOf(name) < i)
+    .map((name) => ({ path: "on", message: `holds ${name} twice; leave one out` }))
+}
+
+const clientProblems = (client: DatabaseClient, calls: Operations): ReadonlyArray<Problem> => {
+  if (typeof client?.transaction !== "function" || typeof client.query !== "function") {
+    const makers = "fromPg, fromDrizzle, fromKysely, fromPrisma, fromMikroOrm or fromEffectSql"
+    return [{ path: "client", message: `must come from ${makers}, or have the functions transaction and query` }]
+  }
+  if (client.isolation !== undefined && !ISOLATION_LEVELS.includes(client.isolation))
+    return [{ path: "client.isolation", message: 'must be "read committed", "repeatable read" or "serializable"' }]
+  if (client.poolSize !== undefined && !(client.poolSize >= 1))
+    return [{ path: "client.poolSize", message: "must be a number of at least 1" }]
+  if (Object.keys(calls).length === 0) return []
+  const advice = "emit an event, and call the provider in an action on that event"
+  return [{ path: "calls", message: `would hold the transaction of the client open; ${advice}` }]
+}
+
+const callProblems = (calls: Operations): ReadonlyArray<Problem> => {
+  const changing = Object.entries(calls).filter(([, { repeat }]) => repeat !== "safe")
+  const never = changing.filter(([, { repeat }]) => repeat === "never")
+  if (never.length === 0 || changing.length === 1) return []
+  const others = changing.map(([name]) => name).join(", ")
+  return never.map(([name]) => ({
+    path: `calls.${name}`,
+    message:
+      `may never be repeated, so it must be the only call of this action that changes anything, not one of ${others}; ` +
+      "put the others into an action of their own, on an event that this one emits",
+  }))
+}

@@ -1,0 +1,60 @@
+import type { Schema } from "effect"
+import { nameProblems, refuseInvalid } from "../error.ts"
+
+/** An event type: its name and payload schema. */
+export interface EventType<Name extends string = string, A = any> {
+  readonly kind: "event"
+  readonly name: Name
+  /** The payload's version, starting at 1. A program does not read events of a later version than its own. */
+  readonly version: number
+  readonly schema: Schema.Codec<A, any>
+}
+
+/** An event that an action or the host program emitted, as an action gets it. */
+export interface EmittedEvent<Name extends string, A> {
+  readonly type: Name
+  /** The event's unique id. */
+  readonly id: string
+  readonly payload: A
+}
+
+/** The option of `emit` that makes it safe to repeat. */
+export interface EventKey {
+  /**
+   * The name of the request or payout that the event stands for. Only the first emit of a type, tenant and key stores an
+   * event, however late a repeat comes. The repeat's other writes still commit, so debit in the event's action.
+   *
+   * @example
+   * await app.emit(WithdrawalRequested, withdrawal, { key: `${customer}:${requestId}` })
+   */
+  readonly key?: string
+}
+
+/** Names that are reserved for the events of monitors. */
+const OF_MATCHES = new Set(["match", "retracted"])
+
+/** The constructor of event types. */
+export const EventType = {
+  /**
+   * Defines an event type. Throws `DefinitionInvalid` with all problems.
+   *
+   * @example
+   * const OrderPaid = EventType.make({ name: "order-paid", version: 1, schema: Schema.Struct({ order: Schema.String }) })
+   */
+  make: <const Name extends string, A, I>(definition: {
+    readonly name: Name
+    readonly version: number
+    /** The payload's schema. Payloads are stored in its JSON encoding, and big integers exactly, as text. */
+    readonly schema: Schema.Codec<A, I>
+  }): EventType<Name, A> => {
+    const { name, version } = definition
+    const problems = [...nameProblems(name)]
+    if (OF_MATCHES.has(name))
+      problems.push({ path: "name", message: `"${name}" is reserved for the events of monitors` })
+    if (!Number.isSafeInteger(version) || version < 1) {
+      problems.push({ path: "version", message: `must be a positive integer, not ${version}` })
+    }
+    refuseInvalid(`event type "${name}"`, problems)
+    return { kind: "event", ...definition }
+  },
+}
