@@ -2,7 +2,7 @@
 export type {
   /** @deprecated Use `functionSink`, or the type `AsyncHostSink`, whose functions may also return promises. */
   HostSink,
-} from "./definitions/host-sink.ts"
+} from "./definitions/sinks/host-sink.ts"
 export {
   /** @deprecated Import it from `blockwatcher/plugin`. */
   type AddressFormat,

@@ -22,8 +22,8 @@ export type { ClusterOptions } from "./runtime/cluster/options.ts"
 export type { AnyPlugin, EgressPolicy } from "./plugin/index.ts"
 
 // Consume matches with a function, at least once.
-export { functionSink, type FunctionSinkOptions } from "./definitions/typed-sink.ts"
-export type { AsyncHostSink } from "./definitions/host-sink.ts"
+export { functionSink, type FunctionSinkOptions } from "./definitions/sinks/typed-sink.ts"
+export type { AsyncHostSink } from "./definitions/sinks/host-sink.ts"
 export {
   Permanent,
   Transient,
@@ -72,7 +72,7 @@ export type {
   WatchInput as WatchDefinition,
   SilenceInput as SilenceDefinition,
   SinkInput as SinkDefinition,
-} from "./definitions/inputs.ts"
+} from "./definitions/input/inputs.ts"
 export {
   type TypedMonitor,
   type PayloadOf,

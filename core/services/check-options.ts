@@ -1,4 +1,4 @@
-import type { ResourceInputs } from "../definitions/inputs.ts"
+import type { ResourceInputs } from "../definitions/input/inputs.ts"
 import { type OptionKeys, type UnknownOption, unknownOptions } from "../plugin/config/unknown-options.ts"
 import type { EgressPolicy } from "../plugin/egress.ts"
 import type { ClusterOptions } from "../runtime/cluster/options.ts"

@@ -1,7 +1,7 @@
 /* Completes the events of a test with the `testEvents` of their source, and shows them to each monitor of the network. */
 import { isDeepStrictEqual } from "node:util"
 import { Effect, Predicate, Record, Result } from "effect"
-import { readSelector } from "../definitions/compile-monitor.ts"
+import { readSelector } from "../definitions/compile/monitor.ts"
 import { interestOf } from "../flow/pipeline/interest-versions.ts"
 import { valueAt } from "../history/tests/fields.ts"
 import { completeFields } from "../history/tests/steps.ts"

@@ -1,8 +1,8 @@
 /* Starts a real runtime from a program's options, with stand-ins for all that is outside the process. */
 import { Clock, Context, Effect, Layer, Struct } from "effect"
 import type { Action } from "../actions/define/action.ts"
-import { type HostSink, isHostSink } from "../definitions/host-sink.ts"
-import type { SinkInput } from "../definitions/inputs.ts"
+import type { SinkInput } from "../definitions/input/inputs.ts"
+import { type HostSink, isHostSink } from "../definitions/sinks/host-sink.ts"
 import { noting } from "../plugin/config/unknown-options.ts"
 import type { AnyPlugin } from "../plugin/contract/sink.ts"
 import {

@@ -5,7 +5,7 @@
 import { Effect, Fiber, Layer, Stream } from "effect"
 import { Actions } from "../actions/actions.ts"
 import type { DeliveryView } from "../actions/operate/views.ts"
-import { isHostDefinition } from "../definitions/host-sink.ts"
+import { isHostDefinition } from "../definitions/sinks/host-sink.ts"
 import type { NetworkView } from "../definitions/views.ts"
 import { DeadLetters } from "../services/dead-letters.ts"
 import { Resources } from "../services/resources.ts"

@@ -1,8 +1,8 @@
 /* Prepares the sinks in a program's `resources` for a test. */
 import { Effect } from "effect"
-import { type HostSink, isHostSink } from "../definitions/host-sink.ts"
-import type { SinkInput } from "../definitions/inputs.ts"
-import { withDeliver } from "../definitions/typed-sink.ts"
+import type { SinkInput } from "../definitions/input/inputs.ts"
+import { type HostSink, isHostSink } from "../definitions/sinks/host-sink.ts"
+import { withDeliver } from "../definitions/sinks/typed-sink.ts"
 import { effectOf } from "../plugin/guard/call.ts"
 import { MAX_ATTEMPTS, type TestOptions } from "./options.ts"
 import { sendingModule } from "./plugins.ts"

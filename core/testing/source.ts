@@ -1,7 +1,7 @@
 /* A source that reads a test's chain in place of a node. */
 import { isDeepStrictEqual } from "node:util"
 import { Effect, Option, Predicate, Stream } from "effect"
-import { pluginOfNetwork } from "../definitions/network-plugin.ts"
+import { pluginOfNetwork } from "../definitions/catalog/network-plugin.ts"
 import { type Confirmations, newestConfirmed } from "../model/confirmations.ts"
 import { type Cursor, endOf, isAfter, nextOf } from "../model/cursor.ts"
 import type { Fields } from "../model/fields.ts"

@@ -1,7 +1,7 @@
 import { join } from "node:path"
 import { Config, ConfigProvider, Effect, Layer, Option, Predicate, type Scope } from "effect"
 import { Command, Flag } from "effect/cli"
-import type { NetworkInput } from "../../core/definitions/inputs.ts"
+import type { NetworkInput } from "../../core/definitions/input/inputs.ts"
 import type { Match, SinkEvent } from "../../core/model/sink-event.ts"
 import { QuietRollbacks } from "../../core/runtime/network/rollback-log.ts"
 import { LogSinkWriter } from "../../plugins/sinks/log/writer.ts"

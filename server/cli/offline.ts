@@ -1,6 +1,6 @@
 import { join } from "node:path"
 import { ConfigProvider, Console, Context, Effect, FileSystem, Layer, Option } from "effect"
-import { decodeDefinition } from "../../core/definitions/decode-definition.ts"
+import { decodeDefinition } from "../../core/definitions/input/decode-definition.ts"
 import { SinkDefinition } from "../../core/model/resource.ts"
 import { fileOf } from "../../core/definitions/seeds/origins.ts"
 import { readSeedFiles, type Seed } from "../../core/definitions/seeds/read.ts"

@@ -16,7 +16,7 @@ import {
   OperationTypeNode,
 } from "graphql"
 import { collectFields, collectSubfields, type ExecutionContext, getFieldDef } from "./internals.ts"
-import { mergeDefinition } from "../../core/definitions/merge.ts"
+import { mergeDefinition } from "../../core/definitions/input/merge.ts"
 import { MAX_PAGE_SIZE } from "../../core/history/feed/page-size.ts"
 import { jsonSize } from "../../core/model/json-size.ts"
 import { Budget } from "./budget.ts"

@@ -1,7 +1,7 @@
 /* Converts the input of a resource to what core takes. */
 import { Effect, Record, Result } from "effect"
+import type { DefinedKind } from "../../core/definitions/catalog/stored-definitions.ts"
 import { Refused } from "../../core/definitions/error.ts"
-import type { DefinedKind } from "../../core/definitions/stored-definitions.ts"
 import { isPlainObject, type PlainObject } from "../../core/model/input.ts"
 import { Resources } from "../../core/services/resources.ts"
 import type { GraphqlContext } from "./builder.ts"

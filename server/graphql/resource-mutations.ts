@@ -1,7 +1,7 @@
 /* Defines the put and the update of a kind of resource, with both inputs from one list of fields. */
 import type { InputRef, InputType, OutputType } from "@pothos/core"
 import { Effect, Record, String as Strings } from "effect"
-import type { DefinedKind } from "../../core/definitions/stored-definitions.ts"
+import type { DefinedKind } from "../../core/definitions/catalog/stored-definitions.ts"
 import type { PlainObject } from "../../core/model/input.ts"
 import { type PutOptions, Resources } from "../../core/services/resources.ts"
 import type { Scope } from "../access/caller.ts"

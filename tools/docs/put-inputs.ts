@@ -3,7 +3,7 @@ import { definitionShape } from "../../core/definitions/seeds/shapes.ts"
 import { RESOURCE_KINDS } from "../../core/model/resource.ts"
 import type { Shape } from "../../core/plugin/config/json-schema.ts"
 
-export const PUT_INPUTS = "core/definitions/put-inputs.ts"
+export const PUT_INPUTS = "core/definitions/input/put-inputs.ts"
 
 const HEAD = `/*
  * Written by \`npm run docs\` from the schemas in core/model. Do not edit it.

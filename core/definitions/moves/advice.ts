@@ -10,7 +10,7 @@ import {
   nextOf,
 } from "../../model/cursor.ts"
 import { OUTBOX_SINK } from "../../storage/events.ts"
-import { idOf } from "../monitor-table.ts"
+import { idOf } from "../catalog/monitor-table.ts"
 import type { Arrival } from "./arrivals.ts"
 import type { Position } from "./position.ts"
 import type { Past } from "./past.ts"

@@ -1,12 +1,12 @@
 /* Finds the monitors that begin on a network with a change, and that may have run on another network of its chain. */
 import { isDeepStrictEqual } from "node:util"
 import { levelsOf, type MonitorDefinition, type NetworkDefinition } from "../../model/resource.ts"
-import type { MonitorEntry } from "../catalog.ts"
-import type { CheckedSet } from "../check-definitions.ts"
-import { selectionOf } from "../counted-once.ts"
-import { routingAfter } from "../lost-sinks.ts"
-import { idOf } from "../monitor-table.ts"
+import type { MonitorEntry } from "../catalog/catalog.ts"
+import { idOf } from "../catalog/monitor-table.ts"
+import type { CheckedSet } from "../check/definitions.ts"
+import { routingAfter } from "../consequences/lost-sinks.ts"
 import type { Deleted } from "../seeds/prune.ts"
+import { selectionOf } from "../warnings/counted-once.ts"
 import { areSiblings, namedChainOf } from "./chains.ts"
 import type { MoveParts } from "./parts.ts"
 

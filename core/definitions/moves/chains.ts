@@ -6,7 +6,7 @@ import { decodeWithoutSecrets } from "../../plugin/config/plugin-config.ts"
 import type { SourcePlugin } from "../../plugin/contract/source.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import type { SeedRecord } from "../../storage/stored.ts"
-import { decodedConfigOf } from "../network-plugin.ts"
+import { decodedConfigOf } from "../catalog/network-plugin.ts"
 import { deletedNetworkRecord } from "./notes.ts"
 import { askSource, type MoveParts } from "./parts.ts"
 

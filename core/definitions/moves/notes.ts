@@ -4,7 +4,7 @@
  */
 import type { Cursor } from "../../model/cursor.ts"
 import type { SeedRecord } from "../../storage/stored.ts"
-import type { MonitorTable } from "../monitor-table.ts"
+import type { MonitorTable } from "../catalog/monitor-table.ts"
 
 /** A monitor whose network is paused, because it would deliver the monitor's matches again. */
 interface HeldMove {

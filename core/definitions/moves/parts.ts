@@ -5,7 +5,7 @@ import type { SourceError, SourceRefused } from "../../plugin/contract/error.ts"
 import type { Source } from "../../plugin/contract/source.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import type { Storage } from "../../storage/storage.ts"
-import type { CurrentDefinitions } from "../check-definitions.ts"
+import type { CurrentDefinitions } from "../check/definitions.ts"
 
 /** The parts of the engine that judge a monitor's move to another network. */
 export interface MoveParts extends CurrentDefinitions {

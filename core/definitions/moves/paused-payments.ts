@@ -1,7 +1,7 @@
 /* A payment stays credited while one of its matches stands, and a paused network retracts none of its matches. */
 import { Effect } from "effect"
+import { idOf } from "../catalog/monitor-table.ts"
 import { Conflict } from "../error.ts"
-import { idOf } from "../monitor-table.ts"
 import type { MoveParts } from "./parts.ts"
 
 /** Refuses to delete a network that an operator has paused, if the newest match of one of its monitors is a payment. */

@@ -4,8 +4,8 @@
  */
 import { Effect } from "effect"
 import { type Cursor, endOf, isAfter, maxCursor } from "../../model/cursor.ts"
-import { idOf } from "../monitor-table.ts"
-import { networkWaitOrNull } from "../network-plugin.ts"
+import { idOf } from "../catalog/monitor-table.ts"
+import { networkWaitOrNull } from "../catalog/network-plugin.ts"
 import type { Arrival } from "./arrivals.ts"
 import type { MoveParts } from "./parts.ts"
 import type { Past } from "./past.ts"

@@ -1,7 +1,7 @@
 import { Effect, Result } from "effect"
 import { firstProblems, type Problem } from "../../model/problem.ts"
 import { pluralOf, RESOURCE_KINDS, type ResourceKind } from "../../model/resource.ts"
-import { checkDefinitions, type CurrentDefinitions, type DefinitionSet } from "../check-definitions.ts"
+import { checkDefinitions, type CurrentDefinitions, type DefinitionSet } from "../check/definitions.ts"
 import { Refused } from "../error.ts"
 import { seedProblem } from "./keys.ts"
 import type { Seed } from "./read.ts"

@@ -5,7 +5,7 @@ import { canonicalJson } from "../../model/canonical.ts"
 import type { NetworkDefinition, SinkDefinition } from "../../model/resource.ts"
 import { shownConfig } from "../../plugin/secrets/mask.ts"
 import type { Plugins } from "../../plugin/registry.ts"
-import { changedKeys, type DefinedKind, type Definition } from "../stored-definitions.ts"
+import { changedKeys, type DefinedKind, type Definition } from "../catalog/stored-definitions.ts"
 import { toSeed } from "./keys.ts"
 
 /** The old and the new value of a key, as short text for people. Null where the key is not set. */

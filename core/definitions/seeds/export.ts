@@ -7,7 +7,7 @@ import { decodeConfig } from "../../plugin/config/decode-config.ts"
 import { isSensitive, replaceSecrets, sensitiveIn } from "../../plugin/secrets/mask.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import { isDurableByDefault } from "../../plugin/contract/sink.ts"
-import type { DefinedKind, Definition } from "../stored-definitions.ts"
+import type { DefinedKind, Definition } from "../catalog/stored-definitions.ts"
 
 /** A variable that stands for a literal secret. */
 export interface SecretVariable {

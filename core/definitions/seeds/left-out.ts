@@ -5,7 +5,7 @@
 import { Effect } from "effect"
 import { firstFew } from "../../base/text.ts"
 import type { SeedRecord } from "../../storage/stored.ts"
-import type { CurrentDefinitions } from "../check-definitions.ts"
+import type { CurrentDefinitions } from "../check/definitions.ts"
 import { Conflict } from "../error.ts"
 import { idOf } from "./check.ts"
 import { isStillStored } from "./leftovers.ts"

@@ -2,10 +2,10 @@ import { isDeepStrictEqual } from "node:util"
 import { Array as Arrays } from "effect"
 import { revisionOf } from "../../model/canonical.ts"
 import type { StoredMonitor } from "../../storage/stored.ts"
-import type { Catalog } from "../catalog.ts"
-import type { CheckedSet } from "../check-definitions.ts"
-import { lostSinks } from "../lost-sinks.ts"
-import { changedKeys } from "../stored-definitions.ts"
+import type { Catalog } from "../catalog/catalog.ts"
+import { changedKeys } from "../catalog/stored-definitions.ts"
+import type { CheckedSet } from "../check/definitions.ts"
+import { lostSinks } from "../consequences/lost-sinks.ts"
 
 /** The keys of selectors under which a further value selects more. Under any other key, it might be an exclusion. */
 const ALTERNATIVES = new Set(["address", "from", "to", "event", "function", "owner", "account", "mint"])

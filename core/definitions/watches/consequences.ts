@@ -1,7 +1,7 @@
 import { addressKey, type Derivation } from "../../model/watch.ts"
 import type { SeedRecord } from "../../storage/stored.ts"
-import type { Catalog } from "../catalog.ts"
-import type { CheckedSet } from "../check-definitions.ts"
+import type { Catalog } from "../catalog/catalog.ts"
+import type { CheckedSet } from "../check/definitions.ts"
 import { IN_PROGRAM, isFile } from "../seeds/origins.ts"
 import { entriesOf, type WatchEntry } from "./watch-table.ts"
 

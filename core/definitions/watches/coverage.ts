@@ -7,7 +7,7 @@ import { Record } from "effect"
 import { canonicalJson } from "../../model/canonical.ts"
 import { addressKey, type Derivation, emptyDerivation, type PresetChoices } from "../../model/watch.ts"
 import type { StoredWatch } from "../../storage/stored.ts"
-import type { Catalog } from "../catalog.ts"
+import type { Catalog } from "../catalog/catalog.ts"
 import { entriesOf, type WatchEntry, type WatchTable } from "./watch-table.ts"
 
 /** An address that a change adds to the watches, or whose presets it edits. */

@@ -4,8 +4,8 @@ import { escalates } from "../../model/resource.ts"
 import { addressKey } from "../../model/watch.ts"
 import type { Custody } from "../../plugin/contract/run.ts"
 import { PredicateFailure } from "../../rules/predicate/failure.ts"
-import type { Catalog, MonitorEntry } from "../catalog.ts"
-import { problemsOf } from "../monitor-errors.ts"
+import type { Catalog, MonitorEntry } from "../catalog/catalog.ts"
+import { problemsOf } from "../catalog/monitor-errors.ts"
 
 /** Whether a monitor is enabled and has no problem above a warning. So a gap in the past does not count. */
 const isWorking = (entry: MonitorEntry | undefined): boolean =>

@@ -4,8 +4,8 @@ import { forEachYielding } from "../../base/for-each-yielding.ts"
 import type { PlainObject } from "../../model/input.ts"
 import type { Problem } from "../../model/problem.ts"
 import { addressKey, WatchDefinition } from "../../model/watch.ts"
-import { decodeDefinition } from "../decode-definition.ts"
 import { Refused } from "../error.ts"
+import { decodeDefinition } from "../input/decode-definition.ts"
 import { canonicalAddress, type KnownNetworks, sourcesOf } from "./check.ts"
 
 const WatchEdit = Schema.Struct({

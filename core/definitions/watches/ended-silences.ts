@@ -1,5 +1,5 @@
 import { levelsOf, type MonitorDefinition } from "../../model/resource.ts"
-import type { Catalog } from "../catalog.ts"
+import type { Catalog } from "../catalog/catalog.ts"
 
 /**
  * The silences of monitors, addresses or watches that select nothing once these monitors are gone. Each would be a fault

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import type { Catalog } from "../catalog.ts"
+import type { Catalog } from "../catalog/catalog.ts"
 import { Conflict } from "../error.ts"
 
 /** Fails for a derived monitor, because its next derivation would undo any change. */

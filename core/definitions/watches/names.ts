@@ -1,5 +1,5 @@
 import type { NetworkDefinition } from "../../model/resource.ts"
-import type { Catalog } from "../catalog.ts"
+import type { Catalog } from "../catalog/catalog.ts"
 
 const cache = new WeakMap<NetworkDefinition, { readonly changes: number; readonly named: NetworkDefinition }>()
 

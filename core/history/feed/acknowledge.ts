@@ -2,7 +2,7 @@
 import { Clock, Effect } from "effect"
 import { currentRequester } from "../../definitions/audit/changes.ts"
 import { InvalidPosition, NotFound, Refused } from "../../definitions/error.ts"
-import type { MonitorTable } from "../../definitions/monitor-table.ts"
+import type { MonitorTable } from "../../definitions/catalog/monitor-table.ts"
 import type { MatchView } from "../../definitions/views.ts"
 import { type Acknowledgement, isFollowUp } from "../../model/acknowledgement.ts"
 import { MAX_COMMENT_LENGTH } from "../../model/wording.ts"

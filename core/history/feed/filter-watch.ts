@@ -2,7 +2,7 @@
 import { Effect, Latch } from "effect"
 import { backgroundJob } from "../../plugin/background-job.ts"
 import { firstFew, shortened } from "../../base/text.ts"
-import type { Catalog } from "../../definitions/catalog.ts"
+import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import { makeTrouble } from "../../plugin/trouble.ts"
 import type { FeedListener } from "./item.ts"
 

@@ -1,6 +1,6 @@
 /* The open alerts by monitor, so that one with thousands of keys hides no other. */
 import { Array as Arrays, Effect } from "effect"
-import type { MonitorTable } from "../../definitions/monitor-table.ts"
+import type { MonitorTable } from "../../definitions/catalog/monitor-table.ts"
 import { jsonSize } from "../../model/json-size.ts"
 import { Severity } from "../../model/message.ts"
 import { levelsOf, severityOf } from "../../model/resource.ts"

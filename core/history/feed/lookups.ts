@@ -1,6 +1,6 @@
 /* What a reader asks about one match. */
 import { Clock, Effect } from "effect"
-import type { Catalog } from "../../definitions/catalog.ts"
+import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import { atLevel, levelsOf } from "../../model/resource.ts"
 import type { Alert } from "../../model/sink-event.ts"
 import { type MatchDelivery, type MatchReference, Storage, type StoredMatch } from "../../storage/storage.ts"

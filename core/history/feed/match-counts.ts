@@ -1,7 +1,7 @@
 /* How many matches there were in each step of a range of time. */
 import { Clock, Effect } from "effect"
+import { idOf, type MonitorEntry, type MonitorTable } from "../../definitions/catalog/monitor-table.ts"
 import { NotFound, Refused } from "../../definitions/error.ts"
-import { idOf, type MonitorEntry, type MonitorTable } from "../../definitions/monitor-table.ts"
 import { durationMs } from "../../model/duration.ts"
 import type { Severity } from "../../model/message.ts"
 import { severityOf } from "../../model/resource.ts"

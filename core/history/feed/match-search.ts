@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import type { MonitorTable } from "../../definitions/monitor-table.ts"
+import type { MonitorTable } from "../../definitions/catalog/monitor-table.ts"
 import { type MatchKey, type PositionRange, Storage } from "../../storage/storage.ts"
 import type { MatchFilter } from "./item.ts"
 import { type SearchTerm, searchTermOf } from "./search-term.ts"

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
+import type { MonitorTable } from "../../definitions/catalog/monitor-table.ts"
 import { InvalidPosition } from "../../definitions/error.ts"
-import type { MonitorTable } from "../../definitions/monitor-table.ts"
 import { type MatchKey, type MatchRow, Storage } from "../../storage/storage.ts"
 import type { MatchesRequest, MatchPage } from "./item.ts"
 import { MatchSearch } from "./match-search.ts"

@@ -2,7 +2,7 @@ import { Struct } from "effect"
 import { isCriticalIn } from "../../model/sink-event.ts"
 import type { FeedEnd, FeedState, StoredFeedItem } from "../../storage/feed-item.ts"
 import { InvalidPosition, StalePosition } from "../../definitions/error.ts"
-import type { MonitorTable } from "../../definitions/monitor-table.ts"
+import type { MonitorTable } from "../../definitions/catalog/monitor-table.ts"
 import { crossed, crossingOf, isMark, mustCross, withoutNetwork } from "./across-restore.ts"
 import type { MatchFilter } from "./item.ts"
 

@@ -1,6 +1,6 @@
 /* What became of an alert. No index leads to its updates or its resolution, so its monitor's later matches are read, once for all that are asked. */
 import { Effect } from "effect"
-import type { MonitorTable } from "../../definitions/monitor-table.ts"
+import type { MonitorTable } from "../../definitions/catalog/monitor-table.ts"
 import type { MatchView } from "../../definitions/views.ts"
 import { isFollowUp } from "../../model/acknowledgement.ts"
 import { type MatchRow, Storage } from "../../storage/storage.ts"

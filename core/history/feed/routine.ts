@@ -1,8 +1,8 @@
 /* Tells a program's ordinary work, such as its deposits, from warnings that somebody should read. */
 import { Effect, Result } from "effect"
-import type { Catalog } from "../../definitions/catalog.ts"
-import { isHostDefinition } from "../../definitions/host-sink.ts"
-import { idOf, type MonitorEntry } from "../../definitions/monitor-table.ts"
+import type { Catalog } from "../../definitions/catalog/catalog.ts"
+import { idOf, type MonitorEntry } from "../../definitions/catalog/monitor-table.ts"
+import { isHostDefinition } from "../../definitions/sinks/host-sink.ts"
 import type { SinkDefinition } from "../../model/resource.ts"
 import { OUTBOX_SINK } from "../../storage/events.ts"
 import type { Storage } from "../../storage/storage.ts"

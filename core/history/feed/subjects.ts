@@ -1,5 +1,5 @@
 import { Context, Effect } from "effect"
-import type { MadeMatch } from "../../definitions/revisions.ts"
+import type { MadeMatch } from "../../definitions/compile/revisions.ts"
 import type { StorageError } from "../../storage/error.ts"
 import type { SearchTerm } from "./search-term.ts"
 

@@ -4,7 +4,7 @@
  * searched once, and afterwards only the candidates that an answer counts are read again.
  */
 import { Effect, Semaphore } from "effect"
-import type { MonitorTable } from "../../definitions/monitor-table.ts"
+import type { MonitorTable } from "../../definitions/catalog/monitor-table.ts"
 import type { FeedEnd } from "../../storage/feed-item.ts"
 import { needsAcknowledgement } from "../../storage/operations/acknowledgements.ts"
 import { Storage } from "../../storage/storage.ts"

@@ -1,6 +1,6 @@
 import { unescape } from "node:querystring"
 import { Effect } from "effect"
-import type { Catalog } from "../../definitions/catalog.ts"
+import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import { NotFound } from "../../definitions/error.ts"
 import type { LetterFilter } from "../../storage/dead-letter.ts"
 import type { StorageError } from "../../storage/error.ts"

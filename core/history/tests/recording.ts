@@ -1,7 +1,7 @@
 /* Makes a test of what a backtest sees. */
 import { Effect, Predicate, Record, Result } from "effect"
 import { counted } from "../../base/format.ts"
-import { readSelector } from "../../definitions/compile-monitor.ts"
+import { readSelector } from "../../definitions/compile/monitor.ts"
 import { someValue } from "../../flow/lists/view.ts"
 import { messageProblemOf } from "../../flow/message/messages.ts"
 import { compareCursors, type Cursor, endOf } from "../../model/cursor.ts"

@@ -1,9 +1,9 @@
 /* Checks the definitions that a test needs, without building a source or reading a secret. */
 import { Effect, Result } from "effect"
-import { missingPlugin } from "../../definitions/check-definitions.ts"
-import { nameProblems } from "../../definitions/check-wording.ts"
-import { decodeDefinition } from "../../definitions/decode-definition.ts"
-import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
+import { pluginOfNetwork } from "../../definitions/catalog/network-plugin.ts"
+import { missingPlugin } from "../../definitions/check/definitions.ts"
+import { nameProblems } from "../../definitions/check/wording.ts"
+import { decodeDefinition } from "../../definitions/input/decode-definition.ts"
 import { under } from "../../model/problem.ts"
 import { MonitorDefinition, NetworkDefinition } from "../../model/resource.ts"
 import { decodeWithoutSecrets } from "../../plugin/config/plugin-config.ts"

@@ -1,5 +1,5 @@
 import { Effect, Result } from "effect"
-import { compileMonitor, readSelector } from "../../definitions/compile-monitor.ts"
+import { compileMonitor, readSelector } from "../../definitions/compile/monitor.ts"
 import { checkValues, readValue } from "../../flow/lists/changes.ts"
 import { List } from "../../flow/lists/list.ts"
 import { Lists } from "../../flow/lists/lists.ts"

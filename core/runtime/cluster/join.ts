@@ -1,7 +1,7 @@
 import { Context, Effect, Latch, Redacted, Result } from "effect"
 import { backgroundJob } from "../../plugin/background-job.ts"
 import { Signal } from "../../base/signal.ts"
-import { CHECK_SECRETS_EVERY } from "../../definitions/secret-files.ts"
+import { CHECK_SECRETS_EVERY } from "../../definitions/sinks/secret-files.ts"
 import { isSecretReference, Secrets } from "../../plugin/secrets.ts"
 import { ServerCount } from "../../plugin/contract/sink.ts"
 import { Storage } from "../../storage/storage.ts"

@@ -16,10 +16,10 @@
  * - The cost depends on the number of monitors only if routes or silences change.
  */
 import { Effect } from "effect"
-import type { Catalog, MonitorEntry } from "../../definitions/catalog.ts"
-import type { CheckedSet } from "../../definitions/check-definitions.ts"
-import type { SinkPauses } from "../../definitions/sink-pauses.ts"
-import type { SinkRegistry } from "../../definitions/sink-registry.ts"
+import type { Catalog, MonitorEntry } from "../../definitions/catalog/catalog.ts"
+import type { CheckedSet } from "../../definitions/check/definitions.ts"
+import type { SinkPauses } from "../../definitions/sinks/sink-pauses.ts"
+import type { SinkRegistry } from "../../definitions/sinks/sink-registry.ts"
 import type { WatchUpdate } from "../../definitions/watches/watch-table.ts"
 import type { ResourceKind } from "../../model/resource.ts"
 import type { SecondarySources } from "../network/secondary-sources.ts"

@@ -1,5 +1,5 @@
 import { Clock, Effect } from "effect"
-import type { CheckedSet } from "../../definitions/check-definitions.ts"
+import type { CheckedSet } from "../../definitions/check/definitions.ts"
 import { type ChainPosition, coverageChangesOf, withCoverageStart } from "../../definitions/watches/coverage.ts"
 import { currentPrimary } from "../../plugin/current-primary.ts"
 import type { EngineParts } from "./apply.ts"

@@ -1,6 +1,6 @@
 import { Effect } from "effect"
-import type { CheckedSet } from "../../definitions/check-definitions.ts"
-import { networkWaitOf, shortensNetworkWait } from "../../definitions/network-plugin.ts"
+import { networkWaitOf, shortensNetworkWait } from "../../definitions/catalog/network-plugin.ts"
+import type { CheckedSet } from "../../definitions/check/definitions.ts"
 import { IN_PROGRAM } from "../../definitions/seeds/origins.ts"
 import type { EngineParts } from "./apply.ts"
 

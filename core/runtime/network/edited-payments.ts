@@ -4,7 +4,7 @@
  */
 import { Clock, Effect } from "effect"
 import { counted } from "../../base/format.ts"
-import { trackedOf } from "../../definitions/monitor-table.ts"
+import { trackedOf } from "../../definitions/catalog/monitor-table.ts"
 import { OwnedNetwork } from "../../flow/ownership/owned-network.ts"
 import { skippedOfMonitor } from "../../flow/pipeline/skipped.ts"
 import { backfillRemedy } from "../../model/causes.ts"

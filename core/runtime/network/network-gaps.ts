@@ -1,5 +1,5 @@
-import type { Catalog } from "../../definitions/catalog.ts"
-import { trackedOf } from "../../definitions/monitor-table.ts"
+import type { Catalog } from "../../definitions/catalog/catalog.ts"
+import { trackedOf } from "../../definitions/catalog/monitor-table.ts"
 import { isCurrent } from "../../flow/pipeline/gaps.ts"
 import { skippedText } from "../../flow/pipeline/skipped.ts"
 import { type NetworkGap, UNSAMPLED } from "../../model/network-gap.ts"

@@ -1,5 +1,5 @@
-import type { Catalog } from "../../definitions/catalog.ts"
-import type { SinkRegistry } from "../../definitions/sink-registry.ts"
+import type { Catalog } from "../../definitions/catalog/catalog.ts"
+import type { SinkRegistry } from "../../definitions/sinks/sink-registry.ts"
 import type { Condition } from "../../model/condition.ts"
 import { problemsText } from "../../model/problem.ts"
 

@@ -1,6 +1,6 @@
 import { Clock, Effect, FiberMap } from "effect"
 import { backgroundJob } from "../../plugin/background-job.ts"
-import type { SinkRegistry } from "../../definitions/sink-registry.ts"
+import type { SinkRegistry } from "../../definitions/sinks/sink-registry.ts"
 import { Senders } from "../../flow/delivery/senders.ts"
 import type { SinkRuntime } from "../../flow/sinks/sink-handle.ts"
 

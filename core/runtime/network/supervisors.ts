@@ -1,5 +1,5 @@
 import { Effect, Exit, Latch, Scope } from "effect"
-import type { Catalog } from "../../definitions/catalog.ts"
+import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import { Conflict } from "../../definitions/error.ts"
 import { NotOwner } from "../../storage/error.ts"
 import type { Ending } from "./network-condition.ts"

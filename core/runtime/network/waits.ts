@@ -1,7 +1,7 @@
 /* The confirmations that the sinks and actions of a network wait for, and the fault that one cannot get them. */
 import { Effect } from "effect"
-import type { Catalog } from "../../definitions/catalog.ts"
-import { networkWaitOrNull } from "../../definitions/network-plugin.ts"
+import type { Catalog } from "../../definitions/catalog/catalog.ts"
+import { networkWaitOrNull } from "../../definitions/catalog/network-plugin.ts"
 import {
   type ChainDepth,
   type Confirmations,

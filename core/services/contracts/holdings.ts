@@ -2,7 +2,7 @@
 import { Effect, Predicate } from "effect"
 import { formatAmount } from "../../base/format.ts"
 import { forEachYielding } from "../../base/for-each-yielding.ts"
-import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
+import { pluginOfNetwork } from "../../definitions/catalog/network-plugin.ts"
 import { namedNetwork } from "../../definitions/watches/names.ts"
 import { namesOf, wordsOf } from "../../flow/message/words.ts"
 import type { Json, JsonObject } from "../../model/fields.ts"

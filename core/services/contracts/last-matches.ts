@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { stringsOf } from "../../definitions/monitor-search.ts"
+import { stringsOf } from "../../definitions/catalog/monitor-search.ts"
 import { awaitSlice } from "../../history/feed/time-slices.ts"
 import { Feed, type FoundMatch, type MatchPage } from "../feed.ts"
 import type { ContractView } from "./contracts.ts"

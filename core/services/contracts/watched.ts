@@ -1,8 +1,8 @@
 /* The addresses that the watches and monitors of a network name. Lists and factories are not expanded. */
 import { Effect } from "effect"
 import { forEachYielding } from "../../base/for-each-yielding.ts"
-import { stringsOf } from "../../definitions/monitor-search.ts"
-import { idOf, type MonitorEntry } from "../../definitions/monitor-table.ts"
+import { stringsOf } from "../../definitions/catalog/monitor-search.ts"
+import { idOf, type MonitorEntry } from "../../definitions/catalog/monitor-table.ts"
 import type { WatchTable } from "../../definitions/watches/watch-table.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../../model/resource.ts"
 import { addressKey } from "../../model/watch.ts"

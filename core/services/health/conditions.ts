@@ -1,12 +1,12 @@
 import { Clock, Effect, Result } from "effect"
-import type { MonitorEntry } from "../../definitions/catalog.ts"
+import type { MonitorEntry } from "../../definitions/catalog/catalog.ts"
 import {
   errorsByNetwork,
   type MonitorError,
   type MonitorProblem,
   problemsOf,
-} from "../../definitions/monitor-errors.ts"
-import { mistakesOf } from "../../definitions/warnings.ts"
+} from "../../definitions/catalog/monitor-errors.ts"
+import { mistakesOf } from "../../definitions/warnings/warnings.ts"
 import type { Condition } from "../../model/condition.ts"
 import type { NetworkActivity } from "../../runtime/network/network-condition.ts"
 import { currentTroubles, type Trouble } from "../../plugin/trouble.ts"

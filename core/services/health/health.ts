@@ -1,5 +1,5 @@
 import { Clock, Context, Effect } from "effect"
-import type { MonitorError } from "../../definitions/monitor-errors.ts"
+import type { MonitorError } from "../../definitions/catalog/monitor-errors.ts"
 import type { NetworkState, SinkState } from "../../definitions/views.ts"
 import { errorFrom } from "../../model/condition.ts"
 import { isIdle } from "../../runtime/network/network-condition.ts"

@@ -1,6 +1,6 @@
 import { Effect, Result, Struct } from "effect"
 import { formatTime } from "../../base/format.ts"
-import type { MonitorEntry } from "../../definitions/catalog.ts"
+import type { MonitorEntry } from "../../definitions/catalog/catalog.ts"
 import { Conflict, NotFound, Refused } from "../../definitions/error.ts"
 import { type Problem, problemsText } from "../../model/problem.ts"
 import type { StorageError } from "../../storage/error.ts"

@@ -1,7 +1,7 @@
 import { Clock, Effect, Layer, Result, Stream } from "effect"
 import { isBuiltInSink, unpausable } from "../../actions/subscribers/sink.ts"
 import { Conflict, NotFound } from "../../definitions/error.ts"
-import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
+import { pluginOfNetwork } from "../../definitions/catalog/network-plugin.ts"
 import { describeLeftover } from "../../definitions/seeds/leftovers.ts"
 import { MonitorLists } from "../../flow/lists/monitor-lists.ts"
 import type { MonitorDefinition, NetworkDefinition, SinkDefinition } from "../../model/resource.ts"

@@ -1,7 +1,7 @@
 import { Effect, Result } from "effect"
 import { type Conflict, NotFound, Refused } from "../../definitions/error.ts"
 import { namedNetwork } from "../../definitions/watches/names.ts"
-import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
+import { pluginOfNetwork } from "../../definitions/catalog/network-plugin.ts"
 import { describeValues, type MemberValues, type ValuesFilter } from "../../history/values/describe.ts"
 import type { Engine } from "../../runtime/engine/engine.ts"
 import type { StorageError } from "../../storage/error.ts"

@@ -1,6 +1,6 @@
 import { Schema } from "effect"
 import { replaceMessage } from "../../base/replace-message.ts"
-import type { ResourceInputs } from "../../definitions/inputs.ts"
+import type { ResourceInputs } from "../../definitions/input/inputs.ts"
 import type { TestOutcome } from "../../history/tests/play.ts"
 import type { MonitorTest } from "../../model/monitor-test.ts"
 import { Problem, problemText } from "../../model/problem.ts"

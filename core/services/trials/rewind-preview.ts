@@ -1,6 +1,6 @@
 /* A rewind reads old blocks with today's definitions. This finds where the result differs from what sinks have. */
 import { Effect, Result, Stream } from "effect"
-import type { Catalog } from "../../definitions/catalog.ts"
+import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import { awaitSlice } from "../../history/feed/time-slices.ts"
 import { NetworkMarks } from "../../flow/lists/network-marks.ts"
 import { type Cursor, isAfter, nextOf } from "../../model/cursor.ts"

@@ -1,7 +1,7 @@
 import { Effect, Semaphore } from "effect"
 import { pastedId } from "../../base/explorer-link.ts"
 import { NotFound } from "../../definitions/error.ts"
-import { pluginOfNetwork } from "../../definitions/network-plugin.ts"
+import { pluginOfNetwork } from "../../definitions/catalog/network-plugin.ts"
 import { wordingContextOf } from "../../flow/message/words.ts"
 import { namedNetwork } from "../../definitions/watches/names.ts"
 import { vocabulariesOn } from "../../definitions/watches/vocabularies.ts"

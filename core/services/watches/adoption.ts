@@ -1,6 +1,6 @@
 import { hash } from "node:crypto"
 import { Option, Schema } from "effect"
-import type { Catalog } from "../../definitions/catalog.ts"
+import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import { withoutDefaults } from "../../definitions/seeds/export.ts"
 import { isFile, REPLACED } from "../../definitions/seeds/origins.ts"
 import type { Seed } from "../../definitions/seeds/read.ts"

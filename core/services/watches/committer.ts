@@ -3,7 +3,7 @@
  * inspections, under the writer lock, and commits the monitors together with their derivations and notices.
  */
 import { Array as Arrays, Clock, Effect, Result } from "effect"
-import { EMPTY_SET } from "../../definitions/check-definitions.ts"
+import { EMPTY_SET } from "../../definitions/check/definitions.ts"
 import { canonicalJson } from "../../model/canonical.ts"
 import type { AddressProblem, Derivation } from "../../model/watch.ts"
 import { Engine } from "../../runtime/engine/engine.ts"

@@ -1,6 +1,6 @@
 import { Effect, Result } from "effect"
-import type { Catalog, MonitorEntry } from "../../definitions/catalog.ts"
-import { checkDefinitions } from "../../definitions/check-definitions.ts"
+import type { Catalog, MonitorEntry } from "../../definitions/catalog/catalog.ts"
+import { checkDefinitions } from "../../definitions/check/definitions.ts"
 import type { Notice } from "../../model/notice.ts"
 import { problemsText } from "../../model/problem.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"

@@ -3,7 +3,7 @@
  * backtest. The evidence is the blocks from before its address was added, so an attack cannot silence what reports it.
  */
 import { Effect, Record, Result, Struct } from "effect"
-import type { Catalog } from "../../definitions/catalog.ts"
+import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import { agedAt, isCatchingUp } from "../../flow/pipeline/watch-start.ts"
 import type { Notice } from "../../model/notice.ts"
 import type { Derivation } from "../../model/watch.ts"

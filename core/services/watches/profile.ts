@@ -1,5 +1,5 @@
 /* What people are shown of a watched address: who controls it, which code it runs, and what stays unseen. No node is asked. */
-import type { Catalog } from "../../definitions/catalog.ts"
+import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import type { Derivation } from "../../model/watch.ts"
 import type { Inspection } from "../../plugin/contract/preset.ts"
 import { choicesOf } from "./choices.ts"

@@ -3,7 +3,7 @@
  * monitors or a problem for each address. One of a release before 0.5.0 stores neither, so another server must say it.
  */
 import { Clock, Effect } from "effect"
-import { EMPTY_SET } from "../../definitions/check-definitions.ts"
+import { EMPTY_SET } from "../../definitions/check/definitions.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import { OVERDUE_MS } from "./committer.ts"
 import { withProblem } from "./problems.ts"

@@ -1,4 +1,4 @@
-import type { Catalog } from "../../definitions/catalog.ts"
+import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import type { WatchedAddressView, WatchView } from "../../definitions/views.ts"
 import { entriesOf, type WatchEntry } from "../../definitions/watches/watch-table.ts"
 import { addressKey } from "../../model/watch.ts"

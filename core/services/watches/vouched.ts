@@ -1,5 +1,5 @@
 import { Predicate } from "effect"
-import type { Catalog } from "../../definitions/catalog.ts"
+import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import type { WatchTarget } from "./targets.ts"
 
 /* Finds the addresses for which the operator vouches. If one of them is a token, its loss can page. */

@@ -1,6 +1,6 @@
 import { Effect, type Option, Stream } from "effect"
 import type { BacktestRange } from "../../../core/history/backtest/range.ts"
-import { decodeDefinition } from "../../../core/definitions/decode-definition.ts"
+import { decodeDefinition } from "../../../core/definitions/input/decode-definition.ts"
 import type { Seed } from "../../../core/definitions/seeds/read.ts"
 import type { MonitorTest } from "../../../core/model/monitor-test.ts"
 import { MonitorDefinition } from "../../../core/model/resource.ts"

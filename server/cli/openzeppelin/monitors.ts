@@ -1,7 +1,7 @@
 import { basename } from "node:path"
 import { oneLine } from "../../../core/base/defang.ts"
 import { shortened } from "../../../core/base/text.ts"
-import { monitorProblems } from "../../../core/definitions/compile-monitor.ts"
+import { monitorProblems } from "../../../core/definitions/compile/monitor.ts"
 import { problemsText } from "../../../core/model/problem.ts"
 import evmRpc from "../../../plugins/sources/evm-rpc/index.ts"
 import { celOf } from "./cel.ts"

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { decodeDefinition } from "../../../core/definitions/decode-definition.ts"
+import { decodeDefinition } from "../../../core/definitions/input/decode-definition.ts"
 import { seedProblem } from "../../../core/definitions/seeds/keys.ts"
 import { readSeedFiles, type Seed } from "../../../core/definitions/seeds/read.ts"
 import { checkValues } from "../../../core/flow/lists/changes.ts"

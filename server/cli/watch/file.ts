@@ -1,7 +1,7 @@
 import { Effect, Struct } from "effect"
 import { visit } from "jsonc-parser"
 import { isMap, isNode, isSeq, stringify, type YAMLMap, type YAMLSeq } from "yaml"
-import { decodeDefinition } from "../../../core/definitions/decode-definition.ts"
+import { decodeDefinition } from "../../../core/definitions/input/decode-definition.ts"
 import { fileOf } from "../../../core/definitions/seeds/origins.ts"
 import { readSeedFiles, type Seed } from "../../../core/definitions/seeds/read.ts"
 import { canonicalJson } from "../../../core/model/canonical.ts"

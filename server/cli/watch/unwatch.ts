@@ -1,7 +1,7 @@
 import { Console, Effect, Option, References } from "effect"
 import { Prompt } from "effect/cli"
 import { pastedId } from "../../../core/base/explorer-link.ts"
-import { stringsOf } from "../../../core/definitions/monitor-search.ts"
+import { stringsOf } from "../../../core/definitions/catalog/monitor-search.ts"
 import type { WatchDefinition, WatchedAddress } from "../../../core/model/watch.ts"
 import { builtInSources } from "../../../core/plugin/loader/builtin.ts"
 import { section } from "../add/report.ts"

@@ -1,7 +1,7 @@
 /* The fields `plugin` and `select`, in which a user chooses one plugin, and then one kind of selector. */
 import { Result, Struct } from "effect"
 import { type DefinitionNode, parse } from "graphql"
-import type { DefinedKind } from "../../../core/definitions/stored-definitions.ts"
+import type { DefinedKind } from "../../../core/definitions/catalog/stored-definitions.ts"
 import { isPlainObject, type PlainObject } from "../../../core/model/input.ts"
 import type { Shape } from "../../../core/plugin/config/json-schema.ts"
 import { isBuiltInPath } from "../../../core/plugin/loader/builtin.ts"

@@ -1,5 +1,5 @@
 import { Effect, Struct } from "effect"
-import { withStoredAbis } from "../../../core/definitions/merge.ts"
+import { withStoredAbis } from "../../../core/definitions/input/merge.ts"
 import type { WatchEdit } from "../../../core/definitions/watches/edit.ts"
 import { WatchDefinition, WatchedAddress } from "../../../core/model/watch.ts"
 import { Resources, type WatchedAddressView, type WatchView } from "../../../core/services/resources.ts"

@@ -1,6 +1,6 @@
 import { assert } from "@effect/vitest"
 import { Effect, String as Strings } from "effect"
-import type { DefinedKind } from "../../../core/definitions/stored-definitions.ts"
+import type { DefinedKind } from "../../../core/definitions/catalog/stored-definitions.ts"
 import { builtInDirectories } from "../../../core/plugin/loader/builtin.ts"
 import { graphql, type GraphqlResult } from "../../support/graphql.ts"
 import { FAR_FUTURE } from "../../support/routing.ts"

@@ -1,6 +1,6 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { DEFINED_KINDS } from "../../../core/definitions/stored-definitions.ts"
+import { DEFINED_KINDS } from "../../../core/definitions/catalog/stored-definitions.ts"
 import { startApi } from "./api.ts"
 
 it.live("the input of each resource can be put again, with its masks, and changes nothing", () =>

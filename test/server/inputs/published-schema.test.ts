@@ -12,7 +12,7 @@ import {
   parse,
   validate,
 } from "graphql"
-import { DEFINED_KINDS } from "../../../core/definitions/stored-definitions.ts"
+import { DEFINED_KINDS } from "../../../core/definitions/catalog/stored-definitions.ts"
 import { printedSchema } from "../../../server/graphql/print.ts"
 import { EXAMPLES } from "../../../server/http/graphiql-examples.ts"
 

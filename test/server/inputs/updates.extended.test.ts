@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Predicate } from "effect"
-import { DEFINED_KINDS, type DefinedKind } from "../../../core/definitions/stored-definitions.ts"
+import { DEFINED_KINDS, type DefinedKind } from "../../../core/definitions/catalog/stored-definitions.ts"
 import { Blockwatcher, layerSqlite } from "../../../core/index.ts"
 import log from "../../../plugins/sinks/log/index.ts"
 import { makeHarness } from "../../core/runtime/cluster/harness.ts"

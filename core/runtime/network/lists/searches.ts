@@ -1,5 +1,5 @@
 import { Result } from "effect"
-import type { Catalog } from "../../../definitions/catalog.ts"
+import type { Catalog } from "../../../definitions/catalog/catalog.ts"
 import type { NetworkMarks, OpenMark } from "../../../flow/lists/network-marks.ts"
 import type { SourceBatch } from "../../../plugin/contract/source.ts"
 

@@ -1,7 +1,7 @@
 /* Applies routes and silences to faults. */
 import { Struct } from "effect"
-import type { Catalog } from "../../../definitions/catalog.ts"
-import type { Rule } from "../../../definitions/routing.ts"
+import type { Catalog } from "../../../definitions/catalog/catalog.ts"
+import type { Rule } from "../../../definitions/catalog/routing.ts"
 import { MatchIndex } from "../../../model/match-index.ts"
 import { levelsOf, type MonitorDefinition } from "../../../model/resource.ts"
 import { type SilenceMatch, sinksOfRoutes } from "../../../model/routing.ts"

@@ -1,6 +1,6 @@
 import { Clock, Effect, FiberHandle, Struct } from "effect"
 import { pastedId } from "../../../base/explorer-link.ts"
-import { pluginOfNetwork } from "../../../definitions/network-plugin.ts"
+import { pluginOfNetwork } from "../../../definitions/catalog/network-plugin.ts"
 import type { NetworkDefinition } from "../../../model/resource.ts"
 import { Plugins } from "../../../plugin/registry.ts"
 import { addressKey, type Derivation } from "../../../model/watch.ts"

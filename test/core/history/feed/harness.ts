@@ -1,6 +1,6 @@
 import { Effect, Layer, Stream } from "effect"
 import { Feed, type FeedItem, type FeedRequest } from "../../../../core/services/feed.ts"
-import { Catalog } from "../../../../core/definitions/catalog.ts"
+import { Catalog } from "../../../../core/definitions/catalog/catalog.ts"
 import { FeedHub } from "../../../../core/history/feed/hub.ts"
 import { type FeedLimits, makeFeed } from "../../../../core/history/feed/make.ts"
 import type { Storage } from "../../../../core/storage/storage.ts"

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
-import { matchRevisionOf } from "../../../../core/definitions/compile-monitor.ts"
+import { matchRevisionOf } from "../../../../core/definitions/compile/monitor.ts"
 import { type GateHit, gateSession } from "../../../../core/rules/gates/evaluation.ts"
 import { DeadLetters } from "../../../../core/index.ts"
 import { layer as layerPostgres } from "../../../../core/storage/postgres/service.ts"

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer, Schema } from "effect"
-import { matchRevisionOf } from "../../../../core/definitions/compile-monitor.ts"
+import { matchRevisionOf } from "../../../../core/definitions/compile/monitor.ts"
 import {
   Action,
   Blockwatcher,

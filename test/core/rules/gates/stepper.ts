@@ -1,5 +1,5 @@
 import { Effect, Fiber, Result, Schema } from "effect"
-import { compileMonitor } from "../../../../core/definitions/compile-monitor.ts"
+import { compileMonitor } from "../../../../core/definitions/compile/monitor.ts"
 import { CheckpointTracker } from "../../../../core/flow/delivery/checkpoint-tracker.ts"
 import { matchView } from "../../../../core/history/feed/view.ts"
 import { Lists } from "../../../../core/flow/lists/lists.ts"

@@ -15,7 +15,7 @@ import { Cluster, standalone } from "../../../../core/runtime/cluster/cluster.ts
 import { makeServerHolder, PRESENCE_MS } from "../../../../core/runtime/cluster/leases.ts"
 import * as messages from "../../../../core/runtime/cluster/messages.ts"
 import { makeTransport } from "../../../../core/runtime/cluster/transport.ts"
-import { Catalog } from "../../../../core/definitions/catalog.ts"
+import { Catalog } from "../../../../core/definitions/catalog/catalog.ts"
 import { Conflict } from "../../../../core/definitions/error.ts"
 import type { Supervisor } from "../../../../core/runtime/network/supervisor.ts"
 import { Engine } from "../../../../core/runtime/engine/engine.ts"

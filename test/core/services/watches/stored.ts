@@ -1,6 +1,6 @@
 /* Watches over a source that inspects nothing, so that a test stores the derivations itself. */
 import { Effect, Schema } from "effect"
-import { matchRevisionOf } from "../../../../core/definitions/compile-monitor.ts"
+import { matchRevisionOf } from "../../../../core/definitions/compile/monitor.ts"
 import type { SeedFile } from "../../../../core/index.ts"
 import { revisionOf } from "../../../../core/model/canonical.ts"
 import { MonitorDefinition, pluralOf } from "../../../../core/model/resource.ts"

@@ -1,6 +1,6 @@
 import { assert } from "@effect/vitest"
 import { Effect, Result, Stream } from "effect"
-import { Catalog } from "../../../../core/definitions/catalog.ts"
+import { Catalog } from "../../../../core/definitions/catalog/catalog.ts"
 import { FeedHub } from "../../../../core/history/feed/hub.ts"
 import type { MatchFilter, MatchPage } from "../../../../core/history/feed/item.ts"
 import { defaultLimits, makeFeed } from "../../../../core/history/feed/make.ts"

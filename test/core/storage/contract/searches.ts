@@ -1,6 +1,6 @@
 import { assert } from "@effect/vitest"
 import { Effect, Result } from "effect"
-import { MonitorTable } from "../../../../core/definitions/monitor-table.ts"
+import { MonitorTable } from "../../../../core/definitions/catalog/monitor-table.ts"
 import { matchesPage } from "../../../../core/history/feed/matches-page.ts"
 import type { MatchFilter, MatchPage } from "../../../../core/history/feed/item.ts"
 import { findMatch } from "../../../../core/history/feed/lookups.ts"

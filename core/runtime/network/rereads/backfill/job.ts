@@ -15,8 +15,8 @@
  */
 import { Clock, Effect, Metric, Result, Stream } from "effect"
 import { runBacktest } from "../../../../history/backtest/run.ts"
-import { compileMonitor } from "../../../../definitions/compile-monitor.ts"
-import { pluginOfNetwork } from "../../../../definitions/network-plugin.ts"
+import { compileMonitor } from "../../../../definitions/compile/monitor.ts"
+import { pluginOfNetwork } from "../../../../definitions/catalog/network-plugin.ts"
 import { Conflict } from "../../../../definitions/error.ts"
 import { PRESENT } from "../../../../flow/lists/list.ts"
 import { MonitorLists } from "../../../../flow/lists/monitor-lists.ts"

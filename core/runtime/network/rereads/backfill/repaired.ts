@@ -1,5 +1,5 @@
 import { Effect, Result } from "effect"
-import { ledgersOf } from "../../../../definitions/warnings.ts"
+import { ledgersOf } from "../../../../definitions/warnings/warnings.ts"
 import { OwnedNetwork } from "../../../../flow/ownership/owned-network.ts"
 import { isRecheckable, needsBackfill, skippedOfMonitor } from "../../../../flow/pipeline/skipped.ts"
 import type { SkippedRange } from "../../../../storage/stored.ts"

@@ -1,6 +1,6 @@
 import { Clock, Effect, Result, Stream } from "effect"
 import { counted, formatCount } from "../../../../base/format.ts"
-import { idOf } from "../../../../definitions/monitor-table.ts"
+import { idOf } from "../../../../definitions/catalog/monitor-table.ts"
 import { OwnedNetwork } from "../../../../flow/ownership/owned-network.ts"
 import { withAnswers, withReadOnlyAnswers } from "../../../../flow/pipeline/answers.ts"
 import { afterRecheck } from "../../../../flow/pipeline/gaps.ts"

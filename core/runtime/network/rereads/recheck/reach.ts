@@ -1,5 +1,5 @@
-import type { MonitorEntry } from "../../../../definitions/catalog.ts"
-import { trackedOf } from "../../../../definitions/monitor-table.ts"
+import type { MonitorEntry } from "../../../../definitions/catalog/catalog.ts"
+import { trackedOf } from "../../../../definitions/catalog/monitor-table.ts"
 import { wasNeverRead } from "../../../../flow/pipeline/gaps.ts"
 import { nextOf } from "../../../../model/cursor.ts"
 import type { FeedState } from "../../../../storage/feed-item.ts"

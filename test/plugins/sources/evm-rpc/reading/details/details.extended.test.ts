@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Schema, Stream } from "effect"
 import { stringToHex } from "viem"
-import { monitorProblems } from "../../../../../../core/definitions/compile-monitor.ts"
+import { monitorProblems } from "../../../../../../core/definitions/compile/monitor.ts"
 import { noAnswers } from "../../../../../../core/plugin/contract/answers.ts"
 import { Egress } from "../../../../../../core/plugin/egress.ts"
 import type { SourcePlugin } from "../../../../../../core/plugin/contract/source.ts"

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { monitorProblems } from "../../../../../../core/definitions/compile-monitor.ts"
+import { monitorProblems } from "../../../../../../core/definitions/compile/monitor.ts"
 import { unreadOf } from "../../../../../../core/model/fields.ts"
 import type { SourcePlugin } from "../../../../../../core/plugin/contract/source.ts"
 import { describeFields } from "../../../../../../core/rules/predicate/vocabulary.ts"

@@ -1,0 +1,168 @@
+import { Array, Effect, Predicate, Result } from "effect"
+import { forEachYielding } from "../../base/for-each-yielding.ts"
+import { checkValues, difference, type MonitorUse } from "../../flow/lists/changes.ts"
+import { List } from "../../flow/lists/list.ts"
+import { misfitProblem } from "../../flow/lists/monitor-lists.ts"
+import type { AddressFormat } from "../../model/fields.ts"
+import type { ListUse } from "../../model/lists.ts"
+import { type Problem, problemText, refusalsOf, under } from "../../model/problem.ts"
+import { ListDefinition } from "../../model/resource.ts"
+import type { Plugins } from "../../plugin/registry.ts"
+import type { ListChange } from "../../storage/operations/lists.ts"
+import type { Catalog, MonitorEntry } from "../catalog/catalog.ts"
+import { decodeDefinition } from "../input/decode-definition.ts"
+
+const MAX_MISFITS = 5
+
+const usesOf = ({ stored, active }: MonitorEntry): ReadonlyArray<MonitorUse> =>
+  Result.isSuccess(active)
+    ? (active.success.compiled.lists?.uses.map((use) => ({ ...use, monitor: stored.definition.id })) ?? [])
+    : []
+
+/** The ids of the lists by which a monitor matches now. A disabled one has none. */
+export const listsInUseBy = (monitor: MonitorEntry): ReadonlySet<string> =>
+  new Set(monitor.stored.definition.enabled ? usesOf(monitor).map(({ list }) => list) : [])
+
+/**
+ * Indexes monitors by the lists that they use. One that does not compile here may compile in another process, so it
+ * counts if its definition contains the list's id.
+ */
+export const usersAmong = (monitors: Iterable<MonitorEntry>) => {
+  const all = [...monitors]
+  const byList = Map.groupBy(
+    all.flatMap((entry) => usesOf(entry).map((use) => ({ use, entry }))),
+    ({ use }) => use.list,
+  )
+  const broken = all
+    .filter(({ active }) => Result.isFailure(active))
+    .map((entry) => {
+      const { selector, predicate, gate } = entry.stored.definition
+      return { entry, text: JSON.stringify([selector, predicate, gate]) }
+    })
+  return (id: string) => {
+    const found = byList.get(id) ?? []
+    const users = [...found, ...broken.filter(({ text }) => text.includes(id))].map(
+      ({ entry }) => entry.stored.definition,
+    )
+    return {
+      monitors: [...new Set(users.map((user) => user.id))],
+      networks: [...new Set(users.map(({ network }) => network))],
+      uses: found.map(({ use }) => use),
+    }
+  }
+}
+
+export const addressFormatsOf = (plugins: Plugins["Service"]): ReadonlyArray<AddressFormat> => [
+  ...new Set(plugins.reports.flatMap(({ name }) => plugins.source(name)?.address ?? [])),
+]
+
+/** Says where in its seed or definition each problem of a list is. */
+export type Locate = (problems: ReadonlyArray<Problem>) => ReadonlyArray<Problem>
+
+export interface ListContext {
+  readonly catalog: Catalog
+  readonly plugins: Plugins["Service"]
+  readonly isStrict: boolean
+}
+
+/**
+ * Checks a list against the monitors that use it, and returns the change to store. Unless the check is strict, the list
+ * is a seed. Its tolerated problems are logged now, because a wrong checksum no longer shows in the stored value.
+ */
+export const checkList = Effect.fnUntraced(function* (
+  { catalog, plugins, isStrict }: ListContext,
+  usersOf: ReturnType<typeof usersAmong>,
+  input: unknown,
+  locate?: Locate,
+): Effect.fn.Return<Result.Result<ListChange, ReadonlyArray<Problem>>> {
+  const { fields, problems: wrong } = decodeDefinition(ListDefinition, input)
+  const { id = "", values = [] } = fields
+  const { networks, uses } = usersOf(id)
+  const list = catalog.lists.all.get(id)
+  const rules = { uses, addresses: addressFormatsOf(plugins), stored: isStrict ? list : undefined }
+  const found = [...wrong, ...(yield* checkValues("values", values, rules))]
+  const problems = refusalsOf(found, isStrict)
+  if (problems.length > 0) return Result.fail(problems)
+  for (const problem of locate?.(found) ?? under(`list ${id}`, found)) yield* Effect.logWarning(problemText(problem))
+  const isSeed = !isStrict
+  const changed = yield* difference(list ?? new List(), values, isSeed)
+  return Result.succeed({ id, ...changed, networks: list === undefined ? [] : networks, isNew: !list, isSeed })
+})
+
+type Check = NonNullable<ListUse["check"]>
+
+const misfitsOf = Effect.fnUntraced(function* (list: List, check: Check, removed: ReadonlySet<string>) {
+  const misfits: Array<string> = []
+  yield* forEachYielding(list.changedAfter(0), (index) => {
+    if (misfits.length === MAX_MISFITS || !list.isMember(index)) return
+    const value = list.values.at(index)
+    if (!removed.has(value) && check(value) !== null) misfits.push(value)
+  })
+  return misfits
+})
+
+/** Checks that the stored members of a monitor's lists fit it, apart from those that `changes` remove. */
+const makeMemberCheck = (catalog: Catalog, changes: ReadonlyArray<ListChange>) => {
+  /** Whether a stored monitor has this check on the list, so that the members are known to pass it. */
+  const isStored = (list: string, check: ListUse["check"]) =>
+    catalog.totals.values().some(({ listChecks }) => listChecks.get(list)?.has(check))
+  const removals = new Map(changes.map(({ id, remove }) => [id, remove]))
+  /** The members that fail, by list and check. Monitors with the same check share the result. */
+  const known = new Map<string, Map<ListUse["check"], ReadonlyArray<string>>>()
+  return Effect.fnUntraced(function* (monitor: MonitorEntry) {
+    const problems: Array<Problem> = []
+    for (const use of usesOf(monitor)) {
+      const { list: id, check } = use
+      const list = catalog.lists.all.get(id)
+      if (list === undefined || check === undefined || isStored(id, check)) continue
+      const ofList = known.get(id) ?? new Map<ListUse["check"], ReadonlyArray<string>>()
+      const misfits = ofList.get(check) ?? (yield* misfitsOf(list, check, new Set(removals.get(id))))
+      known.set(id, ofList.set(check, misfits))
+      problems.push(...misfits.map((value) => misfitProblem(use, value, check(value)!)))
+    }
+    return problems
+  })
+}
+
+/** Checks the lists of a set of definitions, and the lists that its monitors use. */
+export const checkLists = Effect.fnUntraced(function* (
+  context: ListContext & { readonly deletedMonitors: ReadonlySet<string> },
+  inputs: ReadonlyArray<unknown>,
+  monitors: ReadonlyArray<MonitorEntry>,
+  locators: ReadonlyArray<Locate>,
+) {
+  const { catalog, isStrict } = context
+  const users = monitors.filter((monitor) => usesOf(monitor).length > 0)
+  const changes: Array<ListChange> = []
+  const ofLists = new Map<number, ReadonlyArray<Problem>>()
+  const ofMonitors = new Map<string, ReadonlyArray<Problem>>()
+  if (inputs.length + users.length === 0) return { changes, ofLists, ofMonitors }
+  yield* catalog.lists.sync
+  const put = monitors.map((entry) => [entry.stored.definition.id, entry] as const)
+  const future = new Map(inputs.length === 0 ? [] : [...catalog.monitors, ...put])
+  for (const id of context.deletedMonitors) future.delete(id)
+  const usersOf = usersAmong(future.values())
+  const ids = new Set(inputs.map((input) => (Predicate.hasProperty(input, "id") ? input.id : undefined)))
+  for (const [index, input] of inputs.entries()) {
+    const checked = yield* checkList(context, usersOf, input, locators[index])
+    if (Result.isSuccess(checked)) changes.push(checked.success)
+    else ofLists.set(index, checked.failure)
+  }
+  const checkMembers = makeMemberCheck(catalog, changes)
+  for (const monitor of users) {
+    const missing = usesOf(monitor)
+      .filter(({ list }) => !catalog.lists.all.has(list) && !ids.has(list))
+      .map(({ list, path, span }) => ({
+        path,
+        message: `there is no list "${list}"; create it with putList or in lists/`,
+        ...span,
+      }))
+    const problems = Array.dedupe([...missing, ...(yield* checkMembers(monitor))])
+    const { definition, matchRevision } = monitor.stored
+    const isChanged = catalog.monitors.get(definition.id)?.stored.matchRevision !== matchRevision
+    if (isStrict && isChanged && problems.length === 0)
+      problems.push(...Result.getOrThrow(monitor.active).compiled.lists!.misfits())
+    if (problems.length > 0) ofMonitors.set(definition.id, problems)
+  }
+  return { changes, ofLists, ofMonitors }
+})

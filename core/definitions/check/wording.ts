@@ -1,0 +1,45 @@
+import { Effect, Option, Schema } from "effect"
+import { shortened } from "../../base/text.ts"
+import { sentenceProblems } from "../../flow/message/sentence.ts"
+import { addressFault } from "../../model/fields.ts"
+import type { Problem } from "../../model/problem.ts"
+import { MonitorDefinition, type NetworkDefinition } from "../../model/resource.ts"
+import type { SourcePlugin } from "../../plugin/contract/source.ts"
+import type { Catalog } from "../catalog/catalog.ts"
+
+/** Checks the addresses in a network's `names`. */
+export const nameProblems = (plugin: SourcePlugin, names: NetworkDefinition["names"] = {}): ReadonlyArray<Problem> => {
+  const known = new Map<string, string>()
+  return Object.entries(names).flatMap(([written, name]) => {
+    const path = `names.${shortened(written, 100)}`
+    const address = plugin.address.parse(written)
+    if (address === null) {
+      const message =
+        addressFault(plugin.address, written) ??
+        `is not an address of ${plugin.name}; write the address as the key, and its name as the value`
+      return [{ path, message }]
+    }
+    const first = known.get(address) ?? name
+    known.set(address, first)
+    return first === name ? [] : [{ path, message: `is already named ${JSON.stringify(first)}; keep one of the names` }]
+  })
+}
+
+const decodeMessage = Schema.decodeUnknownOption(Schema.Struct({ message: MonitorDefinition.fields.message }))
+
+/**
+ * The problems of the monitors' templates, by template. One that is stored already passes, because an embedding program
+ * saves its monitors again at every start.
+ */
+export const checkMessages = Effect.fnUntraced(function* (catalog: Catalog, monitors: ReadonlyArray<unknown>) {
+  const sources = new Set(monitors.flatMap((input) => Option.getOrUndefined(decodeMessage(input))?.message ?? []))
+  const problems = new Map<unknown, ReadonlyArray<Problem>>()
+  for (const source of sources) {
+    if (catalog.totals.values().some(({ messages }) => messages.has(source))) continue
+    problems.set(
+      source,
+      (yield* sentenceProblems(source)).map((message) => ({ path: "message", message })),
+    )
+  }
+  return problems
+})
