@@ -15,7 +15,7 @@ const importCli = (name) => {
 
 const run = async ([command, ...flags]) => {
   await import("./resolve-cache.js")
-  if (command === "devnet") (await importCli("devnet-first-line")).printFirstLine(flags)
+  if (command === "devnet") (await importCli("commands/devnet/first-line")).printFirstLine(flags)
   await importCli("main")
 }
 

@@ -1,5 +1,5 @@
 import { Effect } from "effect"
-import { reconcileLedger } from "../../server/cli/reconcile/run.ts"
+import { reconcileLedger } from "../../server/cli/commands/reconcile/run.ts"
 import { contend, startClock } from "../contender.ts"
 
 await contend(async ({ url, rows }: { readonly url: string; readonly rows: string }) => {

@@ -3,11 +3,11 @@ import { ConfigProvider, Console, Effect, Layer } from "effect"
 import { CliOutput, Command } from "effect/cli"
 import { version } from "../package.ts"
 import { loadCommands } from "./commands.ts"
-import { followingDotEnv, loadDotEnv } from "./dot-env.ts"
-import { helpText } from "./help-text.ts"
-import { PROGRAM } from "./hints.ts"
-import { loggingLayer } from "./logging.ts"
-import { runMain } from "./run-main.ts"
+import { followingDotEnv, loadDotEnv } from "./process/dot-env.ts"
+import { loggingLayer } from "./process/logging.ts"
+import { runMain } from "./process/run-main.ts"
+import { helpText } from "./terminal/help-text.ts"
+import { PROGRAM } from "./terminal/hints.ts"
 
 // Not through the log: the file can configure the log, and some commands print JSON.
 for (const warning of loadDotEnv()) console.error(`blockwatcher: ${warning}`)

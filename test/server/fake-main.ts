@@ -1,8 +1,8 @@
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { ConfigProvider, Effect, Layer } from "effect"
-import { loggingLayer } from "../../server/cli/logging.ts"
-import { runMain, untilSignal } from "../../server/cli/run-main.ts"
-import { runServer } from "../../server/cli/run-server.ts"
+import { runServer } from "../../server/cli/commands/serve/run.ts"
+import { loggingLayer } from "../../server/cli/process/logging.ts"
+import { runMain, untilSignal } from "../../server/cli/process/run-main.ts"
 import { readEnvironment } from "../../server/environment.ts"
 import { FakeEngine } from "./fake-engine.ts"
 

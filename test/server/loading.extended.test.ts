@@ -42,7 +42,7 @@ it.live("a server on SQLite loads neither PostgreSQL's driver nor another comman
     const server = yield* observed([BIN, "serve"])
     yield* server.waitUntil("the server is up", () => /open http/.test(server.output.stdout))
     assert.strictEqual(yield* server.stop, 0)
-    assert.deepStrictEqual(yield* server.loadedOf([...RUNTIME, ...POSTGRES, "/cli/token.ts"]), RUNTIME)
+    assert.deepStrictEqual(yield* server.loadedOf([...RUNTIME, ...POSTGRES, "/cli/commands/token.ts"]), RUNTIME)
   }),
 )
 
@@ -50,8 +50,8 @@ it.live("a simple command loads neither the runtime nor another command", () =>
   Effect.gen(function* () {
     const command = yield* observed([BIN, "token", "new", "alice", "--scope", "read"])
     assert.strictEqual(yield* command.ended, 0, command.output.stderr)
-    const parts = ["/cli/token.ts", "/cli/serve.ts", ...RUNTIME, ...POSTGRES]
-    assert.deepStrictEqual(yield* command.loadedOf(parts), ["/cli/token.ts"])
+    const parts = ["/cli/commands/token.ts", "/cli/commands/serve/command.ts", ...RUNTIME, ...POSTGRES]
+    assert.deepStrictEqual(yield* command.loadedOf(parts), ["/cli/commands/token.ts"])
   }),
 )
 

@@ -1,7 +1,7 @@
 import { Console, Effect } from "effect"
 import { LogSinkWriter } from "../../plugins/sinks/log/writer.ts"
-import { loggingLayer } from "../../server/cli/logging.ts"
-import { runMain, untilSignal } from "../../server/cli/run-main.ts"
+import { loggingLayer } from "../../server/cli/process/logging.ts"
+import { runMain, untilSignal } from "../../server/cli/process/run-main.ts"
 
 // Logs 5 MB, then delivers to a log sink until that fails. Reports its progress on standard error.
 Effect.gen(function* () {

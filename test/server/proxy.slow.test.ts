@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { secretsOfSeeds } from "../../server/cli/dot-env.ts"
+import { secretsOfSeeds } from "../../server/cli/process/dot-env.ts"
 import { startChat } from "../support/destinations/chat.ts"
 import { slackWebhook } from "../support/destinations/slack.ts"
 import { startHttpProxy } from "../support/http-proxy.ts"

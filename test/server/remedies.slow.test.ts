@@ -16,8 +16,8 @@ import { resourcesOf, startRuntime } from "../support/runtime.ts"
 import { allTransfers, transfer } from "../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
-import { recoverFromLostRuntime } from "./reconcile/seeded/operator.ts"
-import { makeEvmService, monitorsOf } from "./reconcile/service.ts"
+import { recoverFromLostRuntime } from "./cli/reconcile/seeded/operator.ts"
+import { makeEvmService, monitorsOf } from "./cli/reconcile/service.ts"
 
 /** What a case can break. The operator's repair is to clear them all. */
 type Breakage =

@@ -1,7 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Option } from "effect"
-import { readStatus } from "../../server/cli/status/read.ts"
-import { screenOf } from "../../server/cli/status/screen.ts"
+import { readStatus } from "../../server/cli/commands/status/read.ts"
+import { screenOf } from "../../server/cli/commands/status/screen.ts"
 import { respond, startReceiver } from "../support/receiver.ts"
 
 /** What a healthy server answers to the other queries of `status`. */

@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { periodMs } from "../../core/model/duration.ts"
-import { readBound } from "../../server/cli/backtest/bound.ts"
+import { readBound } from "../../server/cli/commands/backtest/bound.ts"
 
 it("reads a duration in words, unless its length is in doubt", () => {
   for (const text of ["2 days", "2 Days", "2D", "48 hrs", "1 day, 23 hours 59 minutes 60 secs"])

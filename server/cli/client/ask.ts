@@ -5,7 +5,7 @@ import { HttpClient, HttpClientRequest } from "effect/http"
 import { getOperationAST, Kind, parse } from "graphql"
 import { rootCause } from "../../../core/base/error-text.ts"
 import { Problem } from "../../../core/model/problem.ts"
-import { PROGRAM } from "../hints.ts"
+import { PROGRAM } from "../terminal/hints.ts"
 import { CommandFailed, unexpectedData } from "./command-failed.ts"
 import { type Operation, textOf } from "./operation.ts"
 

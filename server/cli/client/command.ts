@@ -1,9 +1,9 @@
 import { Console, Effect, Option } from "effect"
 import { Flag } from "effect/cli"
+import { oneLine, safeJson } from "../terminal/table.ts"
 import { readAddress } from "./address.ts"
 import { CommandFailed } from "./command-failed.ts"
 import type { Operation } from "./operation.ts"
-import { oneLine, safeJson } from "./table.ts"
 
 /** The flags of every command that calls a running server. */
 export const common = {

@@ -1,10 +1,10 @@
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { Effect, Layer, Schedule, Schema } from "effect"
 import { Action, Blockwatcher, Match } from "../../../core/index.ts"
-import { runtimeOptions } from "../../../server/cli/engine.ts"
-import { loggingLayer } from "../../../server/cli/logging.ts"
-import { runMain, untilSignal } from "../../../server/cli/run-main.ts"
-import { runServer } from "../../../server/cli/run-server.ts"
+import { runServer } from "../../../server/cli/commands/serve/run.ts"
+import { loggingLayer } from "../../../server/cli/process/logging.ts"
+import { runMain, untilSignal } from "../../../server/cli/process/run-main.ts"
+import { runtimeOptions } from "../../../server/cli/runtime/engine.ts"
 import { readEnvironment } from "../../../server/environment.ts"
 
 // `blockwatcher serve` with an action. It runs one at a time, until ACTION_URL answers 2xx.

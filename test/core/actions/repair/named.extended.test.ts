@@ -5,7 +5,7 @@ import { shellWord } from "../../../../core/base/text.ts"
 import { type Actions, Feed } from "../../../../core/index.ts"
 import { bitcoinDeposits } from "../../../../plugins/sources/bitcoin-rpc/index.ts"
 import { solanaDeposits } from "../../../../plugins/sources/solana-rpc/index.ts"
-import type { Report } from "../../../../server/cli/reconcile/report.ts"
+import type { Report } from "../../../../server/cli/commands/reconcile/report.ts"
 import { SimulatedChain } from "../../../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf } from "../../../../server/devnet/simulated/transfer.ts"
@@ -19,7 +19,7 @@ import {
   PAYER,
   type Row,
   runCommand,
-} from "../../../server/reconcile/service.ts"
+} from "../../../server/cli/reconcile/service.ts"
 import { extended, startBitcoinNode } from "../../../support/bitcoin-node.ts"
 import { fromBundle } from "../../../support/bundle/bundled.ts"
 import { graphqlData } from "../../../support/graphql.ts"

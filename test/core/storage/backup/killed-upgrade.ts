@@ -3,7 +3,7 @@ import { syncBuiltinESMExports } from "node:module"
 import { Effect, Logger, References } from "effect"
 import { layerPostgres } from "../../../../core/storage/postgres/layer.ts"
 import { layerSqlite } from "../../../../core/storage/sqlite/layer.ts"
-import { loggingLayer } from "../../../../server/cli/logging.ts"
+import { loggingLayer } from "../../../../server/cli/process/logging.ts"
 
 // Opens a database with the server's log. It kills itself as it logs `moment`, or at "rename" before it publishes a file.
 const [database, moment] = process.argv.slice(2) as [string, string]

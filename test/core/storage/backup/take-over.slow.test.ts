@@ -3,7 +3,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { restore, type RestoreMode } from "../../../../core/storage/backup/restore.ts"
 import { assignDatabaseId, RESET_RECORD } from "../../../../core/storage/generation.ts"
-import { describeRestore } from "../../../../server/cli/restore-report.ts"
+import { describeRestore } from "../../../../server/cli/commands/maintenance/restore-report.ts"
 import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { backUp, migrated, newPath, onNewPostgres, onSqlite, released, sql } from "./databases.ts"
 

@@ -1,0 +1,27 @@
+import type { Effect, Stream } from "effect"
+import type { BacktestProgress, BacktestSkipped } from "../../../../core/history/backtest/items.ts"
+import type { Seed } from "../../../../core/definitions/seeds/read.ts"
+import type { CommandFailed } from "../../client/command-failed.ts"
+
+export interface ShownMatch {
+  readonly _tag: "BacktestMatch"
+  readonly block: number
+  readonly time: number | null
+  readonly payload: string
+  readonly emission: string | null
+  /** The sentence of the match's message. */
+  readonly text: Effect.Effect<string>
+}
+
+export type Skipped = Pick<BacktestSkipped, "_tag" | "from" | "to" | "count" | "reason">
+
+/** What the command needs of a backtest, from a server or from its own engine. */
+export type Item = ShownMatch | Skipped | BacktestProgress
+
+/** A monitor that the user named: a definition in a file, or an id that a server knows. */
+export type Named = Seed | string
+
+export interface Run {
+  readonly id: string
+  readonly items: Stream.Stream<Item, CommandFailed>
+}

@@ -1,0 +1,291 @@
+import { Effect, Option, Struct } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import { isUnjudged } from "../../../core/storage/letter-reason.ts"
+import { counted } from "../../../core/base/format.ts"
+import { shellWord } from "../../../core/base/text.ts"
+import { CommandFailed } from "../client/command-failed.ts"
+import { common, each, print, send } from "../client/command.ts"
+import { operation, type ResultOf } from "../client/operation.ts"
+import { oneLine, table } from "../terminal/table.ts"
+import { withHelp } from "../terminal/help.ts"
+import { PROGRAM } from "../terminal/hints.ts"
+
+const network = Flag.String("network").pipe(Flag.withDescription("Only dead letters of this network."))
+const sink = Flag.String("sink").pipe(Flag.withDescription("Only dead letters for this sink."))
+
+/** The flags that select dead letters, as the variables of `SELECTION`. */
+const selection = {
+  network: Flag.optional(network),
+  sink: Flag.optional(sink),
+  monitor: Flag.String("monitor").pipe(Flag.withDescription("Only dead letters of this monitor."), Flag.optional),
+  group: Flag.String("group").pipe(
+    Flag.withDescription("Only dead letters of this group, as shown by groups."),
+    Flag.optional,
+  ),
+  kind: Flag.Literals("kind", ["match", "retracted"]).pipe(
+    Flag.withDescription("Only dead letters of this kind: matches or retractions."),
+    Flag.map((kind) => kind.toUpperCase()),
+    Flag.optional,
+  ),
+  ended: Flag.Boolean("ended").pipe(
+    Flag.withDescription("Only dead letters of retracted matches; --no-ended: only of matches that still hold."),
+    Flag.optional,
+  ),
+}
+
+const VARIABLES = "$network: ID, $sink: ID, $monitor: ID, $group: ID, $kind: DeliveryKind, $ended: Boolean"
+const SELECTION = "network: $network, sink: $sink, monitor: $monitor, group: $group, kind: $kind, ended: $ended"
+
+/** What `replay` and `discard` act on. */
+const target = {
+  ...selection,
+  all: Flag.Boolean("all").pipe(
+    Flag.withDescription("The dead letters of all networks and sinks."),
+    Flag.withDefault(false),
+  ),
+  ids: Argument.String("ID").pipe(
+    Argument.withDescription("Dead letter ids, as shown by list; or select dead letters with the flags."),
+    Argument.variadic(),
+  ),
+}
+
+/** Whether flags select the dead letters, rather than ids. Fails if both or neither are given. */
+const isFilter = Effect.fnUntraced(function* (
+  named: ReadonlyArray<string>,
+  all: boolean,
+  { kind, ended, ...names }: { readonly [name in keyof typeof selection]: Option.Option<unknown> },
+) {
+  const isSelected = all || Object.values(names).some(Option.isSome)
+  if (isSelected === named.length > 0) {
+    return yield* new CommandFailed({
+      reason: "give either dead letter ids or --network, --sink, --monitor, --group or --all",
+    })
+  }
+  if (!isSelected && (Option.isSome(kind) || Option.isSome(ended))) {
+    return yield* new CommandFailed({ reason: "--kind and --ended go with --network or another filter, not with ids" })
+  }
+  return isSelected
+})
+
+const LETTER = `id network sink monitor matchId cursor { primary secondary } kind attempts reason createdAt replayable whyNot`
+
+const LIST = operation(`query (${VARIABLES}, $first: Int, $after: String) {
+    deadLetters(${SELECTION}, first: $first, after: $after) {
+      totalCount edges { node { ${LETTER} } } pageInfo { hasNextPage endCursor }
+    }
+  }`)
+
+const GROUPS = operation(
+  `query (${VARIABLES}) { deadLetterGroups(${SELECTION}, first: 1000) { id sink cause count networks oldestAt newestAt reason } }`,
+)
+
+const REPLAY = operation(`mutation ($id: ID!) { replayDeadLetter(id: $id) { delivered deadLetter { ${LETTER} } } }`)
+
+const REPLAY_ALL = operation(`mutation (${VARIABLES}, $first: Int, $after: String, $sendUnjudged: Boolean) {
+    replayDeadLetters(${SELECTION}, first: $first, after: $after, sendUnjudged: $sendUnjudged) {
+      delivered matched unmatched failed skipped whySkipped endCursor
+    }
+  }`)
+
+const DISCARD = operation(`mutation ($id: ID!) { discardDeadLetter(id: $id) }`)
+
+const DISCARD_ALL = operation(`mutation (${VARIABLES}, $all: Boolean) { discardDeadLetters(${SELECTION}, all: $all) }`)
+
+const OFFER = operation(`mutation ($network: ID!, $sink: ID!) { offerRetractions(network: $network, sink: $sink) }`)
+
+type Letter = ResultOf<typeof LIST>["deadLetters"]["edges"][number]["node"]
+
+const HEADING = ["ID", "DIED", "SINK", "MONITOR", "KIND", "AT", "ATTEMPTS", "REPLAY", "REASON"]
+
+const UNJUDGED = "An unjudged event may be no match. A replay with --monitor judges it; one by id sends it as it is."
+
+const lineOf = (letter: Letter): ReadonlyArray<string> => [
+  letter.id,
+  letter.createdAt,
+  letter.sink,
+  letter.monitor,
+  letter.kind,
+  `${letter.cursor.primary}:${letter.cursor.secondary}`,
+  `${letter.attempts}`,
+  letter.whyNot ?? (isUnjudged(letter) ? "unjudged" : "yes"),
+  letter.reason,
+]
+
+const list = Command.make(
+  "list",
+  {
+    ...selection,
+    first: Flag.Int("first").pipe(
+      Flag.withDescription("How many dead letters to show at most, 1 to 1000 (default 50)."),
+      Flag.withDefault(50),
+    ),
+    after: Flag.String("after").pipe(
+      Flag.withDescription("Continues after this cursor, as printed with the previous page."),
+      Flag.optional,
+    ),
+    ...common,
+  },
+  Effect.fnUntraced(function* ({ url, json, first, ...rest }) {
+    const { deadLetters } = yield* send(url, LIST, { ...rest, first: Option.some(first) })
+    const { totalCount, pageInfo } = deadLetters
+    const letters = deadLetters.edges.map(({ node }) => node)
+    const more = pageInfo.hasNextPage ? `; continue with --after ${pageInfo.endCursor}` : ""
+    const footer = `${letters.length} of ${counted(totalCount, "dead letter")}${more}`
+    const advice = letters.some((letter) => letter.replayable && isUnjudged(letter)) ? `\n${UNJUDGED}` : ""
+    yield* print(
+      json,
+      { totalCount, ...pageInfo, deadLetters: letters },
+      letters.length === 0 ? footer : `${table(HEADING, letters.map(lineOf))}\n\n${footer}${advice}`,
+    )
+  }),
+).pipe(withHelp({ summary: "Lists dead letters, oldest first.", examples: ["dead-letters list --sink ledger"] }))
+
+const groups = Command.make(
+  "groups",
+  { ...selection, ...common },
+  Effect.fnUntraced(function* ({ url, json, ...by }) {
+    const { deadLetterGroups: found } = yield* send(url, GROUPS, by)
+    const lines = found.map(({ count, networks, oldestAt, newestAt, id }) => [
+      `${count}`,
+      networks.join(),
+      oldestAt,
+      newestAt,
+      id,
+    ])
+    const heading = ["COUNT", "NETWORKS", "OLDEST", "NEWEST", "GROUP"]
+    yield* print(json, { groups: found }, found.length === 0 ? "0 dead letters" : table(heading, lines))
+  }),
+).pipe(
+  withHelp({
+    summary: "Counts dead letters by sink and cause, the largest group first.",
+    examples: ["dead-letters groups"],
+  }),
+)
+
+const RETRACTED = operation(`query ($network: ID, $sink: ID, $monitor: ID, $group: ID) {
+  deadLetters(network: $network, sink: $sink, monitor: $monitor, group: $group, kind: MATCH, ended: true, first: 1) { totalCount }
+}`)
+
+type Names = Readonly<Record<"network" | "sink" | "monitor" | "group", Option.Option<string>>>
+
+const flagsOf = (names: Names): string =>
+  Object.entries(names)
+    .flatMap(([name, value]) => (Option.isSome(value) ? [`--${name} ${shellWord(value.value)}`] : []))
+    .join(" ") || "--all"
+
+/** How to be rid of the dead letters that every replay skips, if there are any. */
+const retractedAdvice = (url: Option.Option<string>, names: Names) =>
+  Effect.match(send(url, RETRACTED, names), {
+    onFailure: () => [],
+    onSuccess: ({ deadLetters: { totalCount } }) =>
+      totalCount === 0
+        ? []
+        : [`to discard the retracted matches: ${PROGRAM} dead-letters discard ${flagsOf(names)} --kind match --ended`],
+  })
+
+const replay = Command.make(
+  "replay",
+  {
+    ...target,
+    first: Flag.Int("first").pipe(
+      Flag.withDescription("Without ids: how many dead letters to send at most, 1 to 10000 (default 500)."),
+      Flag.optional,
+    ),
+    after: Flag.String("after").pipe(
+      Flag.withDescription("Without ids: continues after this cursor, as printed by replay or list."),
+      Flag.optional,
+    ),
+    sendUnjudged: Flag.Boolean("send-unjudged").pipe(
+      Flag.withDescription(
+        "Without ids: sends events on which the monitor failed as they are, instead of judging them.",
+      ),
+      Flag.optional,
+    ),
+    ...common,
+  },
+  Effect.fnUntraced(function* ({ url, json, ids: named, all, first, after, sendUnjudged, ...by }) {
+    if (yield* isFilter(named, all, by)) {
+      const { replayDeadLetters } = yield* send(url, REPLAY_ALL, { ...by, first, after, sendUnjudged })
+      const { matched, unmatched, ...counts } = replayDeadLetters
+      const { delivered, failed, skipped, whySkipped, endCursor } = counts
+      const hasJudged = matched + unmatched > 0
+      const lines = [
+        `${delivered} delivered, ${failed} failed, ${skipped} skipped`,
+        ...(hasJudged ? [`judged anew: ${matched} match and are being sent, ${unmatched} do not`] : []),
+        ...whySkipped.map((reason) => `skipped: ${oneLine(reason)}`),
+        ...(skipped === 0 ? [] : yield* retractedAdvice(url, Struct.omit(by, ["kind", "ended"]))),
+        ...(endCursor === null ? [] : [`continue with --after ${endCursor}`]),
+      ]
+      yield* print(json, hasJudged ? replayDeadLetters : counts, lines.join("\n"))
+      if (failed > 0)
+        return yield* new CommandFailed({
+          reason: `${counted(failed, "dead letter")} failed again; \`dead-letters list\` says why`,
+        })
+      if (delivered === 0 && !hasJudged && skipped > 0)
+        return yield* new CommandFailed({ reason: "nothing was delivered" })
+      return
+    }
+    yield* each(json, "dead letters", named, (id) =>
+      Effect.map(send(url, REPLAY, { id: Option.some(id) }), ({ replayDeadLetter: { delivered, deadLetter } }) => ({
+        done: delivered,
+        said:
+          deadLetter === null
+            ? "delivered"
+            : `kept after ${counted(deadLetter.attempts, "attempt")} in all: ${deadLetter.reason}`,
+      })),
+    )
+  }),
+).pipe(
+  withHelp({
+    summary: "Sends dead letters again.",
+    details: "It takes the given ids, or the oldest that the flags select, and uses their sinks' current config.",
+    examples: ["dead-letters replay --sink ledger"],
+  }),
+)
+
+const discard = Command.make(
+  "discard",
+  { ...target, ...common },
+  Effect.fnUntraced(function* ({ url, json, ids: named, all, ...by }) {
+    if (yield* isFilter(named, all, by)) {
+      const { discardDeadLetters: discarded } = yield* send(url, DISCARD_ALL, { ...by, all: Option.some(all) })
+      return yield* print(json, { discarded }, `${counted(discarded, "dead letter is", "dead letters are")} discarded`)
+    }
+    yield* each(json, "dead letters", named, (id) =>
+      Effect.as(send(url, DISCARD, { id: Option.some(id) }), { done: true, said: "discarded" }),
+    )
+  }),
+).pipe(
+  withHelp({
+    summary: "Discards dead letters permanently, without sending them.",
+    details: "It takes the given ids, or all that the flags select.",
+    examples: ["dead-letters discard ID"],
+  }),
+)
+
+const offerRetractions = Command.make(
+  "offer-retractions",
+  { network, sink, ...common },
+  Effect.fnUntraced(function* ({ url, json, network, sink }) {
+    const variables = { network: Option.some(network), sink: Option.some(sink) }
+    const { offerRetractions: offered } = yield* send(url, OFFER, variables)
+    const summary = `${counted(offered, "retraction is", "retractions are")} queued again`
+    yield* print(
+      json,
+      { offered },
+      offered === 0
+        ? summary
+        : `${summary}; retractions are sent in order, and any that fails becomes a dead letter again`,
+    )
+  }),
+).pipe(
+  withHelp({
+    summary: "Queues a sink's dead retractions for delivery again.",
+    examples: ["dead-letters offer-retractions --network ethereum --sink ledger"],
+  }),
+)
+
+export const deadLetters = Command.make("dead-letters").pipe(
+  Command.withDescription("Lists, replays and discards what could not be delivered."),
+  Command.withSubcommands([list, groups, replay, discard, offerRetractions]),
+)

@@ -1,0 +1,172 @@
+import { Console, Effect, Logger } from "effect"
+import { Argument, Command, Flag } from "effect/cli"
+import { createReadStream } from "node:fs"
+import { constants, setPriority } from "node:os"
+import { pipeline } from "node:stream/promises"
+import { builtInDirectories } from "../../../../core/plugin/loader/builtin.ts"
+import { attempt } from "../../../../core/storage/backup/error.ts"
+import { isStandardInput, temporaryPlace, workFile } from "../../../../core/storage/backup/file.ts"
+import { readEnvironment } from "../../../environment.ts"
+import { loadMaintenance } from "../../../environment/former-database.ts"
+import { CommandFailed } from "../../client/command-failed.ts"
+import { isStandardOutput, onDisk } from "../../flags/output-path.ts"
+import { withHelp } from "../../terminal/help.ts"
+import { describeRestore, describeTime } from "./restore-report.ts"
+
+const flag = (name: string, description: string) =>
+  Flag.Boolean(name).pipe(Flag.withDescription(description), Flag.withDefault(false))
+
+const fileArgument = (description: string) => Argument.String("FILE").pipe(Argument.withDescription(description))
+
+/** Logs to standard error. A warning on standard output would damage the backup that is written there. */
+const logsToStderr = Logger.layer([Logger.withConsoleError(Logger.formatLogFmt)])
+
+/** The environment without its seeds directory, which these commands do not read, and a new machine may not have yet. */
+const environmentWithoutSeeds = readEnvironment(undefined, "")
+
+/** The database of BLOCKWATCHER_DATABASE_URL. */
+const loadDatabase = Effect.gen(function* () {
+  const { database } = yield* environmentWithoutSeeds
+  if (database.kind === "memory") {
+    return yield* new CommandFailed({
+      reason: "BLOCKWATCHER_DATABASE_URL is memory:. Name an SQLite file or a PostgreSQL database",
+    })
+  }
+  const loaded = yield* loadMaintenance(database)
+  // These commands are safe to kill. A graceful stop would wait for SQLite, and exit with 0 although nothing was done.
+  process.removeAllListeners("SIGINT").removeAllListeners("SIGTERM")
+  return loaded
+})
+
+/** Asks each source plugin which of its settings identify a chain. */
+const loadFixedFields = Effect.gen(function* () {
+  const { pluginsDir } = yield* environmentWithoutSeeds
+  const { Plugins } = yield* Effect.promise(() => import("../../../../core/plugin/registry.ts"))
+  const directories = [...builtInDirectories, ...(pluginsDir === null ? [] : [pluginsDir])]
+  const { reports, source } = yield* Effect.provide(Plugins, Plugins.layer({ plugins: [], directories }))
+  return Object.fromEntries(reports.map(({ name }) => [name, source(name)?.fixed ?? []]))
+})
+
+export const backup = Command.make(
+  "backup",
+  {
+    file: fileArgument("The backup file, or - for standard output."),
+    beforeUpgrade: flag("before-upgrade", "Writes the backup that the last upgrade kept."),
+  },
+  Effect.fnUntraced(
+    function* ({ file, beforeUpgrade }) {
+      const isPiped = isStandardOutput(file)
+      if (isPiped && process.stdout.isTTY)
+        return yield* new CommandFailed({
+          reason: "standard output is a terminal. Redirect it to a file, and give a container no TTY",
+        })
+      const database = yield* loadDatabase
+      // So that a server on this machine is not slowed down. This fails harmlessly if the priority is already lower.
+      yield* Effect.ignore(Effect.try(() => setPriority(constants.priority.PRIORITY_BELOW_NORMAL)))
+      const path = isPiped ? yield* workFile(temporaryPlace()) : file
+      const leftOut = yield* database.backUp(path, { beforeUpgrade })
+      if (isPiped) yield* attempt("write the backup", () => pipeline(createReadStream(path), process.stdout))
+      const report = isPiped ? Console.error : Console.log
+      yield* report(`Backed up ${database.name} to ${isPiped ? "standard output" : file}.`)
+      const { timeOfBackup } = yield* Effect.promise(() => import("../../../../core/storage/backup/time.ts"))
+      const time = yield* timeOfBackup(path)
+      if (time !== null) yield* report(describeTime(time))
+      if (leftOut.length > 0) yield* report(`Tables of other programs are not included: ${leftOut.join(", ")}.`)
+    },
+    Effect.scoped,
+    (backUp, { file }) => (isStandardOutput(file) ? Effect.provide(backUp, logsToStderr) : backUp),
+  ),
+).pipe(
+  withHelp({
+    summary: "Writes a backup of the database.",
+    details: "The server can keep running.",
+    examples: ["backup backup.db"],
+  }),
+)
+
+export const restore = Command.make(
+  "restore",
+  {
+    file: fileArgument("The backup file, or - for standard input."),
+    move: flag("move", "Confirms that no server has run since the backup, so that ids and feed positions stay valid."),
+    newGeneration: flag("new-generation", "Takes over nothing from the database that is replaced."),
+  },
+  Effect.fnUntraced(function* ({ file, move, newGeneration }) {
+    if (move && newGeneration) return yield* new CommandFailed({ reason: "use --move or --new-generation, not both" })
+    if (isStandardInput(file) && process.stdin.isTTY)
+      return yield* new CommandFailed({ reason: "standard input is a terminal. Redirect the backup into it" })
+    const database = yield* loadDatabase
+    const { nameOfBackup, restore } = yield* Effect.promise(() => import("../../../../core/storage/backup/restore.ts"))
+    const mode = move ? "move" : newGeneration ? "new-generation" : "auto"
+    const restored = yield* restore(database, file, mode, yield* loadFixedFields)
+    yield* Console.log(
+      [`Restored ${nameOfBackup(file)} into ${database.name}.`, ...describeRestore(restored)].join("\n"),
+    )
+  }),
+).pipe(
+  withHelp({
+    summary: "Restores a backup into the database.",
+    details: "Stop the server first.",
+    examples: ["restore backup.db"],
+  }),
+)
+
+export const downgrade = Command.make(
+  "downgrade",
+  { file: onDisk(fileArgument("The backup file.")) },
+  Effect.fnUntraced(function* ({ file }) {
+    const database = yield* loadDatabase
+    const migration = yield* database.downgrade(file)
+    yield* Console.log(
+      `Downgraded ${database.name} to migration ${migration}.\n` +
+        `What that release cannot store is now only in the backup ${file}.` +
+        (migration === "0007-rules"
+          ? " That includes the title, severity, labels and message of monitors, the names and explorer of networks, and the format of log sinks."
+          : ""),
+    )
+    const { lossesAt } = yield* Effect.promise(() => import("../../../../core/storage/backup/downgrade-losses.ts"))
+    const losses = yield* lossesAt(migration, file)
+    if (losses.length > 0) yield* Console.log(["Warning: the downgrade ends or drops these:", ...losses].join("\n  "))
+    const { deletedSilencesAt, unsupportedAt } = yield* Effect.promise(
+      () => import("../../../../core/storage/backup/unsupported.ts"),
+    )
+    const { lack, ids: deleted } = yield* deletedSilencesAt(migration, file)
+    if (deleted.length > 0) {
+      const warning = `Warning: that release cannot ${lack}, so these silences were deleted, and the alerts that they held will be sent. Remove their seed files too:`
+      yield* Console.log([warning, ...deleted.map((id) => `silence "${id}"`)].join("\n  "))
+    }
+    const unsupported = yield* unsupportedAt(migration, file)
+    if (unsupported.length > 0) {
+      const warning =
+        "Warning: that release does not know the following. Remove each from its seed file first, or that release will not start. " +
+        "A network, monitor or sink that no file corrects keeps its sink or its whole network FAILED until you remove it there. " +
+        "A watch gets no new monitors of a preset with an unknown value:"
+      yield* Console.log([warning, ...unsupported].join("\n  "))
+    }
+    yield* Console.log(
+      "Start the previous release now: this version would upgrade the database again. " +
+        "If you have seed files, the `blockwatcher check` of that release names those that it would not start with.",
+    )
+  }),
+).pipe(
+  withHelp({
+    summary: "Returns the database to the previous release's format.",
+    details:
+      "It writes a backup before that, and refuses if that release would not start, or would send matches early. Stop the server first.",
+    examples: ["downgrade before-downgrade.db"],
+  }),
+)
+
+const megabytes = (bytes: number): string => `${(bytes / 1e6).toFixed(1)} MB`
+
+export const vacuum = Command.make(
+  "vacuum",
+  {},
+  Effect.fnUntraced(function* () {
+    const database = yield* loadDatabase
+    const { before, after } = yield* database.vacuum
+    yield* Console.log(`Vacuumed ${database.name} from ${megabytes(before)} to ${megabytes(after)}.`)
+  }),
+).pipe(
+  withHelp({ summary: "Returns the database's free space to the file system.", details: "Stop the server first." }),
+)

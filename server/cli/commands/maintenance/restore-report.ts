@@ -1,0 +1,106 @@
+import { tmpdir } from "node:os"
+import { dirname } from "node:path"
+import { formatTime } from "../../../../core/base/format.ts"
+import { nextOf } from "../../../../core/model/cursor.ts"
+import { endOf } from "../../../../core/model/routing.ts"
+import { rewindCommand } from "../../../../core/runtime/network/rewind-command.ts"
+import type { Restored, RestoredNetwork } from "../../../../core/storage/backup/restore.ts"
+import { PROGRAM } from "../../terminal/hints.ts"
+import { selectedBy } from "../silence/scope.ts"
+
+const describeNetwork = ({ id, cursor, isLost }: RestoredNetwork, { takenOver }: Restored): string => {
+  if (isLost) {
+    return cursor === null
+      ? 'had not started in the backup. Receivers must check all its matches. If its start is "latest", set a block.'
+      : `reads again from block ${nextOf(cursor)}. Receivers must check their matches from block ${nextOf(cursor)} on.`
+  }
+  if (takenOver === null) return cursor === null ? "has not started." : `continues at block ${nextOf(cursor)}.`
+  const continues = "continues where the replaced database stopped."
+  if (cursor === null || !takenOver.changed.includes(id)) return continues
+  return (
+    `${continues} Its monitors were changed after the backup. To deliver what they missed, start the server and run: ` +
+    `${PROGRAM} recheck --network ${id} --from ${nextOf(cursor)}`
+  )
+}
+
+const CONSEQUENCES = [
+  ["revived", "Resources that the replaced database did not have are back"],
+  ["reverted", "Resources that were changed are again as they were in the backup"],
+  [
+    "revertedWaits",
+    "Warning: the confirmations of these are again as in the backup, also for waiting matches and for later resources that are kept",
+  ],
+  ["dropped", "Warning: resources that are not in the backup are gone"],
+  ["interrupted", "Warning: the backfills or rechecks of these have ended unfinished"],
+  ["unpaused", "No longer paused"],
+  ["paused", "Paused until you resume them"],
+  ["disabled", "These monitors are disabled, and match nothing until you enable them"],
+] as const
+
+function* describeConsequences(restored: Restored): Iterable<string> {
+  for (const [kind, text] of CONSEQUENCES) if (restored[kind].length > 0) yield `${text}: ${restored[kind].join(", ")}.`
+  for (const silence of restored.silences) {
+    const { id, match, sinks, from } = silence
+    const destinations = sinks?.join(", ") ?? "all destinations"
+    const start = from === undefined ? "" : `, starting at ${formatTime(Date.parse(from))},`
+    yield `Warning: silence ${id} keeps the matches of ${selectedBy(match)} from ${destinations}${start} until ${formatTime(endOf(silence))}.`
+  }
+  if (restored.silences.length > 0) yield `  To end a silence, start the server and run: ${PROGRAM} silence --end ID`
+}
+
+const REWIND_REPEATS =
+  "  A rewind also repeats what receivers and actions did for all later matches, so a payout without a key is paid twice. Try it with --dry-run first."
+
+export const describeTime = (time: string): string =>
+  `The backup's time is ${time}, that of its last checkpoint or change.`
+
+/** What an operator must know after a restore, as lines. */
+export function* describeRestore(restored: Restored): Iterable<string> {
+  const { time, networks, isNewGeneration, takenOver, keptAs, leftOut, forgotten, isUnsafeMove } = restored
+  if (time !== null) yield describeTime(time)
+  if (keptAs !== null) {
+    const caveat = dirname(keptAs) === tmpdir() ? " That folder is temporary, so move the file if you need it." : ""
+    yield `The replaced database is kept as ${keptAs}.${caveat}`
+  }
+  for (const network of networks) {
+    const { id, cursor, isLost } = network
+    yield `Network ${id} ${describeNetwork(network, restored)}`
+    if (isLost)
+      yield `  To check a ledger once the server has caught up, give its --action, or its --sink and --rows, to: ${PROGRAM} reconcile --network ${id} --from ${cursor === null ? "BLOCK" : nextOf(cursor)}`
+  }
+  if (takenOver !== null && takenOver.added.length > 0) {
+    yield `Resources that were created after the backup are kept: ${takenOver.added.join(", ")}.`
+  }
+  if (takenOver !== null && takenOver.resumed.length > 0) {
+    yield `Alerts that a change after the backup resolved fire again, with new ids. Monitors: ${takenOver.resumed.join(", ")}.`
+  }
+  if (leftOut.length > 0) yield `Tables of other programs were not restored: ${leftOut.join(", ")}.`
+  yield* describeConsequences(restored)
+  for (const { network, after, start } of forgotten) {
+    yield `Warning: since the backup, a rewind, reorganisation or reset made receivers forget the matches of ${network} from block ${nextOf(after)} on.`
+    yield `  To deliver them again, start the server and run: ${rewindCommand(network, after, start)}`
+  }
+  if (forgotten.length > 0) yield REWIND_REPEATS
+  if (isUnsafeMove) {
+    yield "Warning: when this backup was made, the server was running or had not stopped cleanly. If it was running, ids would repeat:"
+    yield "  before you start, move a new backup of the stopped server, or restore this one with --new-generation."
+  }
+  if (!isNewGeneration) return
+  yield "What was delivered after the backup is unknown, so a new generation starts:"
+  yield "  Matches that still hold are delivered again, with the same match id and a new delivery id."
+  yield '  Matches that were orphaned since are not retracted. Sinks with "resets": true get a reset.'
+  if (takenOver === null) {
+    // A block's timestamp can be earlier than the server's clock.
+    const since =
+      time === null ? "an earlier time as `since`" : `\`since: "${new Date(Date.parse(time) - 60_000).toISOString()}"\``
+    yield "  Resources, lists and the audit log are as in the backup. Repeat later changes: an address that was added since is not watched."
+    yield `  Add such addresses with changeList, and pass ${since}, or their payments in the meantime are missed.`
+    yield "  If you rewound a network after the backup, repeat that rewind, or receivers may lack the matches that it retracted."
+    if (forgotten.length === 0) yield REWIND_REPEATS
+    yield "  Networks that were created after the backup get no reset. Receivers must check all their matches, as reconcile does."
+  }
+  yield "  Alerts that fired after the backup may never be resolved. Before you start the server, close all open alerts at each receiver"
+  yield `  that gets no reset${takenOver === null ? "" : ", for the networks that read again"}. The server then sends again every alert that is firing.`
+  yield "  Subscribers get STALE_POSITION for their old positions. Those that use `follow` get a reset and continue."
+  yield '  If your program has actions, their deliveries that could repeat a provider call are parked as "restored".'
+}

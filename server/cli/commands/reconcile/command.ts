@@ -1,0 +1,71 @@
+import { Effect, Option } from "effect"
+import { Command, Flag } from "effect/cli"
+import { periodMs } from "../../../../core/model/duration.ts"
+import { readAddress } from "../../client/address.ts"
+import { failed } from "../../client/command-failed.ts"
+import { common, print } from "../../client/command.ts"
+import { withHelp } from "../../terminal/help.ts"
+import { readRange } from "../backtest/bound.ts"
+import { ROWS_HELP } from "./rows.ts"
+import { failureOf, reportText } from "./text.ts"
+
+const optional = (name: string, description: string) =>
+  Flag.String(name).pipe(Flag.withDescription(description), Flag.optional)
+
+const MAX_GRACE_MS = 3_600_000
+
+export const reconcile = Command.make(
+  "reconcile",
+  {
+    network: Flag.String("network").pipe(Flag.withDescription("The network whose chain is read.")),
+    action: optional("action", "The action that keeps the ledger. Without --rows, what it has applied is compared."),
+    sink: optional("sink", "Instead of --action: the sink that sends to the ledger. It needs --rows."),
+    rows: optional("rows", ROWS_HELP),
+    last: optional("last", "The newest confirmed blocks: a time (1w, 3d, 12h, 30m) or a number (5000)."),
+    from: optional("from", "Instead of --last: the first block, day (2026-01-31) or time, in UTC."),
+    to: optional("to", "With --from: the last block, day or time. By default the newest confirmed block."),
+    grace: optional(
+      "grace",
+      "How many seconds a delivery may take to show in the ledger. A difference is read again after that time. By default 60.",
+    ),
+    receipts: Flag.Boolean("receipts").pipe(
+      Flag.withDescription("Reads every block as a recheck does, and so finds the logs that a node still omits."),
+      Flag.withDefault(false),
+    ),
+    ...common,
+  },
+  Effect.fnUntraced(function* ({ url, json, network, action, sink, rows, grace, receipts, ...blocks }) {
+    const [ledger, other] = [
+      ...Option.toArray(action).map((name) => ({ kind: "action" as const, name })),
+      ...Option.toArray(sink).map((name) => ({ kind: "sink" as const, name })),
+    ]
+    if (ledger === undefined || other !== undefined) return yield* failed("give either --action, or --sink with --rows")
+    const seconds = Option.getOrElse(grace, () => "60")
+    const graceMs = /^\d+(\.\d+)?s?$/.test(seconds) ? 1000 * Number.parseFloat(seconds) : periodMs(seconds)
+    if (!(graceMs >= 0 && graceMs <= MAX_GRACE_MS))
+      return yield* failed(`--grace is ${JSON.stringify(seconds)}; expected 0 to 3600 seconds, such as 60`)
+    const request = {
+      network,
+      ledger,
+      rows: Option.getOrNull(rows),
+      range: yield* readRange(blocks),
+      graceMs,
+      receipts,
+    }
+    const server = yield* readAddress(url)
+    // Loaded lazily to keep --help fast.
+    const { reconcileLedger } = yield* Effect.promise(() => import("./run.ts"))
+    const report = yield* reconcileLedger(server, { ...request, namesServer: Option.isSome(url) })
+    yield* print(json, report, reportText(report))
+    if (!report.clean) return yield* failed(failureOf(report))
+  }),
+).pipe(
+  withHelp({
+    summary: "Compares a ledger with the chain, and names the repairs.",
+    details: "It changes nothing. It exits with 0 only if it has read the whole range and found no difference.",
+    examples: [
+      "reconcile --network eth --action credit --last 2d",
+      "reconcile --network eth --sink ledger --rows deposits.csv --from 21000000",
+    ],
+  }),
+)

@@ -1,0 +1,97 @@
+/* Reads what the runtime has stored about the blocks that differ, and tells how far each match has come. */
+import { Array as Arr, Effect, Stream } from "effect"
+import type { Match } from "../../../../core/model/sink-event.ts"
+import { OUTBOX_SINK, recipientOfAction } from "../../../../core/storage/events.ts"
+import { factsOf, type MatchFacts } from "../../../../core/model/match-facts.ts"
+import { ask, follow } from "../../client/ask.ts"
+import { operation, type ResultOf } from "../../client/operation.ts"
+import type { Setting } from "./setting.ts"
+
+const PROGRESS = operation(
+  `query ($network: ID!) { network(id: $network) { state isLate checkpoint { cursor { primary } } } }`,
+)
+const BACKLOGS = operation(`{ sinks { id oldestWaitingAt } }`)
+const STORED = operation(`subscription ($network: ID!, $blocks: [BigInt!]!) {
+  storedMatches(network: $network, blocks: $blocks) {
+    block payload retracted
+    deliveries { sink state settledAt deadLetter unconfirmed { since } retraction { state settledAt } actions { id action kind state settledAt } }
+  }
+}`)
+
+/** How far a match has come on its way to the ledger. For a retracted match, this is about its retraction. */
+export type Delivery =
+  | { readonly state: "none" | "cancelled" | "dead_retraction" }
+  /** `since` is when the action got it, or when the backlog of its sink began. It is null while it lacks confirmations. */
+  | { readonly state: "waiting"; readonly since: number | null }
+  | { readonly state: "done"; readonly at: number }
+  | { readonly state: "dead_letter" | "failed" | "parked"; readonly id: string }
+
+export interface Stored extends MatchFacts {
+  readonly retracted: boolean
+  readonly delivery: Delivery
+}
+
+type Item = ResultOf<typeof STORED>["storedMatches"]
+
+const doneAt = (time: string | null): Delivery => ({ state: "done", at: time === null ? 0 : Date.parse(time) })
+
+const atSink = ({ deliveries, retracted }: Item, sink: string, backlogSince: number | null): Delivery => {
+  const delivery = deliveries.find((one) => one.sink === sink)
+  const progress = retracted ? delivery?.retraction : delivery
+  if (progress?.state === "WAITING") return { state: "waiting", since: delivery?.unconfirmed ? null : backlogSince }
+  if (progress?.state === "DELIVERED") return doneAt(progress.settledAt)
+  if (progress?.state !== "DEAD") return { state: "none" }
+  if (retracted) return { state: "dead_retraction" }
+  return delivery?.deadLetter ? { state: "dead_letter", id: delivery.deadLetter } : { state: "cancelled" }
+}
+
+const atAction = (item: Item, action: string, backlogSince: number | null): Delivery => {
+  const run = item.deliveries
+    .flatMap(({ actions }) => actions ?? [])
+    .findLast((one) => one.action === action && one.kind === (item.retracted ? "RETRACTED" : "MATCH"))
+  switch (run?.state) {
+    case "WAITING":
+    case "RUNNING": {
+      const handedOver = atSink(item, OUTBOX_SINK, backlogSince)
+      return { state: "waiting", since: handedOver.state === "done" ? handedOver.at : null }
+    }
+    case "SUCCEEDED":
+      return doneAt(run.settledAt)
+    case "FAILED":
+      return { state: "failed", id: run.id }
+    case "PARKED":
+      return { state: "parked", id: run.id }
+    case "CANCELLED":
+      return { state: "cancelled" }
+    case undefined: {
+      const earlier = [recipientOfAction(action), OUTBOX_SINK].map((sink) => atSink(item, sink, backlogSince))
+      return earlier.find(({ state }) => state === "waiting" || state === "dead_letter") ?? { state: "none" }
+    }
+  }
+}
+
+/** Reads the network's state, and the last block that it has read and delivered. */
+export const readProgress = ({ server, network: id }: Setting) =>
+  Effect.map(ask(server, PROGRESS, { network: id }), ({ network }) => ({
+    isStuck: network?.checkpoint == null || network.state === "FAILED" || network.isLate,
+    checkpoint: Number(network?.checkpoint?.cursor.primary ?? -1),
+  }))
+
+export const readStored = Effect.fnUntraced(function* (
+  { server, network, ledger }: Setting,
+  all: ReadonlyArray<number | null>,
+) {
+  if (all.length === 0) return []
+  const { sinks } = yield* ask(server, BACKLOGS, {})
+  const oldest = sinks.find(({ id }) => id === (ledger.kind === "sink" ? ledger.name : OUTBOX_SINK))?.oldestWaitingAt
+  return yield* Stream.fromIterable(Arr.chunksOf(new Set(all.filter((block) => block !== null)), 1000)).pipe(
+    Stream.flatMap((blocks) => follow(server, STORED, { network, blocks })),
+    Stream.map(({ storedMatches: item }): Stored => ({
+      ...factsOf(JSON.parse(item.payload) as Match),
+      block: Number(item.block),
+      retracted: item.retracted,
+      delivery: (ledger.kind === "sink" ? atSink : atAction)(item, ledger.name, oldest ? Date.parse(oldest) : null),
+    })),
+    Stream.runCollect,
+  )
+})

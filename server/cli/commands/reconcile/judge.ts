@@ -1,0 +1,113 @@
+/* The rules that say whether a payment or an entry is right, in flight, different or undecided. */
+import type { Transfer } from "../../../../core/model/match-facts.ts"
+import type { BlockFate, Found } from "./chain.ts"
+import type { Stored } from "./deliveries.ts"
+import type { Entry } from "./ledger.ts"
+import { type Payment, wrongColumns } from "./pairing.ts"
+import type { Cause } from "./report.ts"
+import { roundingOf } from "./rows/values.ts"
+import { type Difference, IN_FLIGHT, RIGHT, undecided, type Verdict } from "./verdict.ts"
+
+/** How long a delivery counts as in flight, while it waits or after an export. A stuck delivery or a stale file must not pass for ever. */
+const MAX_AGE_MS = 6 * 3_600_000
+
+/** The verdict on a difference that a delivery on its way explains, or null if none does. */
+export const judgeFlight = (stored: ReadonlyArray<Stored>, asOf: number): Verdict | null => {
+  const waits = stored.flatMap(({ delivery }) =>
+    delivery.state === "waiting" ? [asOf - (delivery.since ?? asOf)] : [],
+  )
+  if (waits.some((ms) => ms >= MAX_AGE_MS))
+    return undecided(
+      "its delivery, or one before it, has waited for hours; mend what holds it up, and do not enter it yourself",
+    )
+  if (waits.length > 0) return IN_FLIGHT
+  const times = stored.flatMap(({ delivery }) => (delivery.state === "done" && delivery.at > asOf ? [delivery.at] : []))
+  if (times.length === 0) return null
+  return Math.min(...times) - asOf < MAX_AGE_MS
+    ? IN_FLIGHT
+    : undecided("it was delivered hours after the ledger was read; compare newer rows")
+}
+
+const isSymbol = (asset: string | null | undefined): boolean => /^[a-z][\w.]{1,9}$/i.test(asset ?? "")
+
+/** Compares the columns of an entry with what was paid. */
+export const judgeColumns = (entry: Entry, transfer: Transfer | null, matches?: ReadonlyArray<Found>): Verdict => {
+  if (transfer === null) {
+    const hasColumns = (entry.address ?? entry.asset ?? entry.amount) !== undefined
+    return hasColumns ? undecided("the amount of its event is unknown; export only id, block and hash") : RIGHT
+  }
+  const wrong = wrongColumns(entry, transfer, matches)
+  if (wrong.length === 0) return entry.lacksAmount ? undecided("it has no amount, unlike other rows") : RIGHT
+  if (wrong.every((column) => column === "asset") && isSymbol(entry.asset) && !isSymbol(transfer.asset))
+    return undecided("its asset is a symbol; export the token's address, and nothing for the coin")
+  const corrections = wrong.map((column) => `${column} ${transfer[column] ?? "coin"}`)
+  const rounding = roundingOf(entry.amount ?? transfer.amount, transfer.amount)
+  return {
+    kind: "wrong",
+    cause: "wrong",
+    detail: `the chain has ${corrections.join(", ")}${rounding ? `; ${rounding}` : ""}`,
+  }
+}
+
+export const doubled = (id: string): Verdict => ({ kind: "doubled", cause: "doubled", detail: `it repeats ${id}` })
+
+/** The delivery that waits for an operator, if there is one. */
+const haltedIn = (stored: ReadonlyArray<Stored>): Pick<Difference, "cause" | "target"> | undefined =>
+  stored.flatMap(({ delivery }) => ("id" in delivery ? [{ cause: delivery.state, target: delivery.id }] : []))[0]
+
+/** What is known of an entry for which no payment was found. */
+interface Unmatched {
+  readonly entry: Entry
+  readonly fate: BlockFate
+  /** Its retracted matches. */
+  readonly retracted: ReadonlyArray<Stored>
+  /** The id of the match for which the action still holds it. */
+  readonly applied: string | undefined
+  /** Why it may be right although its block is not on this chain. */
+  readonly doubt: string | null
+}
+
+/** An entry is an orphan only if its block has left the chain, and its payment stands in no other. */
+export const judgeUnmatched = ({ entry, fate, retracted, applied, doubt }: Unmatched): Verdict => {
+  if (fate.stands === null) return undecided(`no monitor matches it, and ${fate.reason}`)
+  if (fate.stands) {
+    // An earlier definition or list has matched it.
+    if (entry.facts !== undefined) return judgeColumns(entry, entry.facts.transfer)
+    return undecided("its block stands, but no monitor matches it, and no stored match has its id")
+  }
+  if (doubt !== null) return undecided(`its block is not on the chain, but ${doubt}`)
+  const halted = haltedIn(retracted)
+  if (halted !== undefined) return { kind: "orphaned", ...halted }
+  if (applied !== undefined) return { kind: "orphaned", cause: "not_reverted", target: applied }
+  const isDead = retracted.some(({ delivery }) => delivery.state === "dead_retraction")
+  return { kind: "orphaned", cause: isDead ? "dead_retraction" : "orphaned_row" }
+}
+
+/** What is known of a payment that the ledger lacks. */
+interface Missing {
+  /** The match by which it would be sent. */
+  readonly match: Found
+  /** Its canonical matches. */
+  readonly stored: ReadonlyArray<Stored>
+  /** Whether the action has applied it, or null if nothing records that. */
+  readonly isApplied: boolean | null
+  readonly isSink: boolean
+  /** Why the network has not found it, if the second reading shows that. */
+  readonly hiddenBy: Extract<Cause, "omitted" | "unlisted"> | undefined
+}
+
+export const judgeMissing = ({ match, stored, isApplied, isSink, hiddenBy }: Missing): Difference => {
+  const kind = "missing"
+  if (isApplied ?? stored.some(({ delivery }) => delivery.state === "done")) return { kind, cause: "dropped" }
+  const halted = haltedIn(stored)
+  if (halted !== undefined) return { kind, ...halted }
+  const [first] = stored
+  const found = { kind, target: match.match, toFind: match } as const
+  if (first === undefined && hiddenBy === "omitted") return { ...found, cause: hiddenBy }
+  if (!isSink && isApplied === null) return { kind, cause: "cannot_resend" }
+  if (first === undefined) return { ...found, cause: hiddenBy ?? "not_sent" }
+  return isSink ? { ...found, cause: "not_sent" } : { kind, cause: "not_applied", target: first.match }
+}
+
+/** Whether a ledger may leave out a match, because it pays nothing. */
+export const paysNothing = ({ transfer }: Payment): boolean => transfer?.amount === "0"

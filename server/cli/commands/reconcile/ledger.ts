@@ -1,0 +1,86 @@
+/* Reads the ledger's side of a comparison: exported rows, or the matches that an action has applied. */
+import { fstatSync, statSync } from "node:fs"
+import { Clock, Effect, Result, Stream } from "effect"
+import type { MatchFacts, Transfer } from "../../../../core/model/match-facts.ts"
+import { follow } from "../../client/ask.ts"
+import { type CommandFailed, failed } from "../../client/command-failed.ts"
+import { operation } from "../../client/operation.ts"
+import { readLedgerRows } from "./rows.ts"
+import type { Setting } from "./setting.ts"
+
+const APPLIED = operation(`subscription ($action: ID!) {
+  appliedMatches(action: $action) {
+    match: matchId monitor network paymentId chain block hash fingerprint formerName transfer { address asset amount }
+  }
+}`)
+
+/** One credit in a ledger. */
+export interface Entry extends Partial<Transfer>, Pick<MatchFacts, "block" | "hash"> {
+  /** The id of a match or of a payment. */
+  readonly id: string
+  /** Its line in the file, if it is a row. */
+  readonly line?: number
+  /** Whether it is a row without an amount, in a file that has amounts. */
+  readonly lacksAmount?: boolean
+  /** The match for which it was made, if that is known. */
+  readonly facts?: MatchFacts
+  /** The name under which it was applied, if no action has that name now. */
+  readonly formerName?: string
+}
+
+export interface Snapshot {
+  readonly entries: ReadonlyArray<Entry>
+  /** The time from which deliveries may be missing from it, in ms since 1970. */
+  readonly asOf: number
+}
+
+/** When a file was written, or null for a pipe. */
+const writtenAt = (path: string): number | null => {
+  const stats = Result.getOrUndefined(Result.try(() => (path === "-" ? fstatSync(0) : statSync(path))))
+  return stats?.isFile() ? stats.mtimeMs : null
+}
+
+export const readRows = Effect.fnUntraced(function* ({
+  rows: path,
+  graceMs,
+}: Setting): Effect.fn.Return<Snapshot | null, CommandFailed> {
+  if (path === null) return null
+  const asOf = (writtenAt(path) ?? (yield* Clock.currentTimeMillis)) - graceMs
+  const rows = yield* readLedgerRows(path)
+  const hasAmounts = rows.some(({ amount }) => amount !== undefined)
+  const entries = rows.map(({ amount, hash = null, ...row }) => ({
+    ...row,
+    hash,
+    ...(amount === undefined ? { lacksAmount: hasAmounts } : { amount: `${amount}` }),
+  }))
+  return { entries, asOf }
+})
+
+/** Reads what the action has applied on all networks. Returns null for a ledger of which the runtime keeps no such record. */
+export const readApplied = Effect.fnUntraced(function* ({
+  server,
+  ledger,
+  rows,
+}: Setting): Effect.fn.Return<Snapshot | null, CommandFailed> {
+  if (ledger.kind === "sink") return null
+  const asOf = yield* Clock.currentTimeMillis
+  const noRecord = `action "${ledger.name}" is no Action.whileStanding, so nothing records what it holds; export its rows, and pass them with --rows`
+  return yield* follow(server, APPLIED, { action: ledger.name }).pipe(
+    Stream.map(({ appliedMatches: { formerName, ...match } }): Entry => {
+      const facts = { ...match, block: match.block === null ? null : Number(match.block) }
+      return {
+        id: facts.match,
+        block: facts.block,
+        hash: facts.hash,
+        facts,
+        ...(formerName !== null && { formerName }),
+      }
+    }),
+    Stream.runCollect,
+    Effect.map((entries) => ({ entries, asOf })),
+    Effect.catchIf(
+      ({ code }) => code === "NOT_FOUND",
+      () => (rows === null ? Effect.fail(failed(noRecord)) : Effect.succeed(null)),
+    ),
+  )
+})

@@ -1,0 +1,83 @@
+/* The request and the result of `reconcile`. `--json` prints the `Report`. */
+import type { BacktestRange } from "../../../../core/history/backtest/range.ts"
+
+export interface Request {
+  readonly network: string
+  readonly ledger: { readonly kind: "action" | "sink"; readonly name: string }
+  /** The file with the ledger's rows. Without one, the matches that the action has applied are compared. */
+  readonly rows: string | null
+  readonly range: BacktestRange
+  readonly graceMs: number
+  readonly receipts: boolean
+  /** Whether the printed commands need `--url`. */
+  readonly namesServer?: boolean
+}
+
+/** The blocks `from` to `to`, both included. */
+export interface Blocks {
+  readonly from: number
+  readonly to: number
+}
+
+export interface Unread extends Blocks {
+  readonly reason: string
+}
+
+/** What decides the remedy of a finding. `remedies.ts` explains each. */
+export type Cause =
+  | "dead_retraction"
+  | "not_reverted"
+  | "orphaned_row"
+  | "dead_letter"
+  | "failed"
+  | "parked"
+  | "omitted"
+  | "not_applied"
+  | "not_sent"
+  | "unlisted"
+  | "cannot_resend"
+  | "dropped"
+  | "doubled"
+  | "wrong"
+  | "undecided"
+
+export interface Finding {
+  readonly kind: "missing" | "orphaned" | "doubled" | "wrong" | "undecided"
+  readonly cause: Cause
+  /** The row's id. Without a row it is the payment's, or the match's if the monitor reports no payments. */
+  readonly id: string
+  readonly match: string | null
+  readonly block: number | null
+  readonly address: string | null
+  /** The token's address, null for the coin, or `unknown`. */
+  readonly asset: string | null
+  readonly amount: string | null
+  readonly detail: string | null
+}
+
+export interface Remedy {
+  readonly cause: Cause
+  readonly advice: string
+  /** The commands to run, in order. There are none if only the ledger's owner can correct it. */
+  readonly commands: ReadonlyArray<string>
+}
+
+/** The sums of one asset, in its smallest unit. In a sound ledger, `chain` is `ledger` plus `inFlight`. */
+export interface Total extends Readonly<Record<"chain" | "ledger" | "inFlight", string>> {
+  readonly asset: string | null
+}
+
+export interface Report extends Blocks {
+  readonly network: string
+  /** Whether the whole range was read, and nothing differs or is undecided. */
+  readonly clean: boolean
+  /** How many payments the chain has in the range. */
+  readonly payments: number
+  /** How many credits and reverts are still on their way, and so were not compared. */
+  readonly inFlight: number
+  readonly totals: ReadonlyArray<Total>
+  readonly findings: ReadonlyArray<Finding>
+  readonly remedies: ReadonlyArray<Remedy>
+  readonly unread: ReadonlyArray<Unread>
+  readonly notes: ReadonlyArray<string>
+}

@@ -1,0 +1,67 @@
+/*
+ * Compares a ledger with the chain. One backtest reads the range with every address that was ever listed. A difference
+ * is reported only if no delivery on its way explains it, and a second reading after the grace period confirms it.
+ */
+import { Console, Effect } from "effect"
+import { counted } from "../../../../core/base/format.ts"
+import type { Address } from "../../client/ask.ts"
+import type { CommandFailed } from "../../client/command-failed.ts"
+import { scan } from "./chain.ts"
+import { compare } from "./compare.ts"
+import { readApplied, readRows } from "./ledger.ts"
+import type { Payment } from "./pairing.ts"
+import type { Report, Request } from "./report.ts"
+import { confirmMissing, readAgain } from "./second-reading.ts"
+import { readSetting } from "./setting.ts"
+import { summarise } from "./summary.ts"
+import { differs, IN_FLIGHT, type Judged } from "./verdict.ts"
+
+const keyOf = ({ id, matches }: Payment) => `${id} ${matches[0]!.match}`
+
+/**
+ * Counts as in flight what has changed between two comparisons, because it has had no grace period: an entry that was
+ * made meanwhile, and a payment that was reverted or still on its way.
+ */
+const withoutNewDifferences = (before: ReadonlyArray<Judged>, after: ReadonlyArray<Judged>): ReadonlyArray<Judged> => {
+  const entries = new Set(before.map(({ entry }) => entry?.id))
+  const sound = new Set(before.flatMap((one) => (one.payment && !differs(one) ? [keyOf(one.payment)] : [])))
+  const isNew = ({ payment, entry }: Judged) =>
+    payment === undefined ? !entries.has(entry!.id) : entry === undefined && sound.has(keyOf(payment))
+  return after.map((one) => (differs(one) && isNew(one) ? { ...one, verdict: IN_FLIGHT } : one))
+}
+
+export const reconcileLedger = Effect.fnUntraced(function* (
+  server: Address,
+  request: Request,
+): Effect.fn.Return<Report, CommandFailed> {
+  const { range, receipts, graceMs } = request
+  const setting = yield* readSetting(server, request)
+  const rows = yield* readRows(setting)
+  const applied = yield* readApplied(setting)
+  const first = yield* scan(setting, range, "EVER", receipts)
+  // The ledger was read first. So an entry after the head shows that a node lags, or that the chain has become shorter.
+  const open = (range.to ?? range.until) === undefined ? (rows ?? applied)!.entries : []
+  const to = open.reduce(
+    (last, { block, facts }) => (facts && facts.network !== request.network ? last : Math.max(last, block ?? last)),
+    first.to,
+  )
+  const sides = { rows, range: first, booked: { from: first.from, to } }
+  const before = yield* compare(setting, {
+    ...sides,
+    applied,
+    chain: { found: first.found, hidden: new Map(), doubt: null },
+  })
+  const differences = before.judged.filter(differs)
+  if (differences.length === 0) return summarise(setting, first, before)
+
+  if (graceMs > 0) {
+    yield* Console.error(
+      `Checking ${counted(differences.length, "difference")} again in ${graceMs / 1000} s (--grace).`,
+    )
+    yield* Effect.sleep(graceMs)
+  }
+  const chain = yield* readAgain(setting, first, differences)
+  const after = yield* compare(setting, { ...sides, chain, applied: yield* readApplied(setting) })
+  const settled = withoutNewDifferences(before.judged, after.judged)
+  return summarise(setting, first, { ...after, judged: yield* confirmMissing(setting, settled) })
+})

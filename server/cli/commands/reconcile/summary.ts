@@ -1,0 +1,117 @@
+/* Turns verdicts into the report. */
+import { counted } from "../../../../core/base/format.ts"
+import type { Transfer } from "../../../../core/model/match-facts.ts"
+import type { Scan } from "./chain.ts"
+import type { Comparison } from "./compare.ts"
+import { normal } from "./pairing.ts"
+import { prescribe } from "./remedies.ts"
+import type { Finding, Report, Total } from "./report.ts"
+import { gateProblem, type Setting } from "./setting.ts"
+import type { Difference, Judged } from "./verdict.ts"
+
+const UNKNOWN_ASSET = "unknown"
+
+/** What was paid on the chain. An entry that is right without a payment was matched by an earlier definition. */
+const paidOf = ({ payment, entry, verdict }: Judged): Transfer | null | undefined =>
+  payment?.transfer ?? (verdict.kind === "right" || verdict.kind === "wrong" ? entry?.facts?.transfer : null)
+
+/** What the ledger has booked, or should have. The columns that a row lacks are taken from its match. */
+const bookedOf = ({ payment, entry, verdict }: Judged): Partial<Transfer> => ({
+  ...(payment ?? entry?.facts)?.transfer,
+  ...(verdict.kind !== "right" && entry),
+})
+
+const totalsOf = (judged: ReadonlyArray<Judged>): ReadonlyArray<Total> => {
+  const totals = new Map<string | null, { asset: string | null; chain: bigint; ledger: bigint; inFlight: bigint }>()
+  const add = (
+    column: Exclude<keyof Total, "asset">,
+    { asset = UNKNOWN_ASSET, amount }: Partial<Transfer>,
+    sign = 1n,
+  ) => {
+    if (amount === undefined) return
+    const key = normal(asset)
+    if (!totals.has(key)) totals.set(key, { asset, chain: 0n, ledger: 0n, inFlight: 0n })
+    totals.get(key)![column] += sign * BigInt(amount)
+  }
+  for (const one of judged) {
+    add("chain", paidOf(one) ?? {})
+    if (one.entry !== undefined) add("ledger", bookedOf(one))
+    if (one.verdict.kind === "in_flight") add("inFlight", bookedOf(one), one.entry === undefined ? 1n : -1n)
+  }
+  return Array.from(totals.values(), ({ asset, chain, ledger, inFlight }) => ({
+    asset,
+    chain: `${chain}`,
+    ledger: `${ledger}`,
+    inFlight: `${inFlight}`,
+  })).toSorted((a, b) => (a.asset ?? "").localeCompare(b.asset ?? ""))
+}
+
+const findingOf = ({ withPayments }: Setting, judged: Judged<Difference>): Finding => {
+  const { payment, entry, verdict } = judged
+  const { address = null, asset = UNKNOWN_ASSET, amount = null } = bookedOf(judged)
+  const match = entry?.facts ?? verdict.toFind ?? payment?.matches[0]
+  const ofEntry = entry?.line === undefined ? (entry?.facts?.paymentId ?? entry?.id) : entry.id
+  const details = [
+    entry?.line === undefined ? [] : `line ${entry.line}`,
+    entry?.formerName ? `applied as "${entry.formerName}"` : [],
+    verdict.detail ?? [],
+  ]
+  return {
+    kind: verdict.kind,
+    cause: verdict.cause,
+    id: ofEntry ?? (withPayments.has(match!.monitor) ? payment!.id : match!.match),
+    match: match?.match ?? null,
+    block: (entry ?? payment)!.block,
+    address,
+    asset,
+    amount,
+    detail: details.flat().join(": ") || null,
+  }
+}
+
+function* notesOf(setting: Setting, { to, problems, unread }: Scan, { judged, checkpoint, appliedTwice }: Comparison) {
+  if (appliedTwice > 0)
+    yield `${counted(appliedTwice, "payment was", "payments were")} applied under two names of the action. That is a double credit unless your rows are keyed by the payment, so compare your table with --rows.`
+  yield* problems.filter((problem) => !unread.some(({ reason }) => reason === problem))
+  for (const monitor of setting.disabled) yield `Monitor "${monitor}" is disabled, but its payments count.`
+  if (checkpoint < to) yield `The network has not finished block ${checkpoint + 1} yet.`
+  const right = judged.filter(({ verdict }) => verdict.kind === "right")
+  const bare = right.filter(({ entry }) => entry?.line !== undefined && entry.amount === undefined).length
+  if (bare > 0) yield `${counted(bare, "row has", "rows have")} no \`amount\`, so the totals take it from the chain.`
+  const unaddressed = judged.filter(({ entry }) => entry?.line !== undefined && entry.address === undefined).length
+  if (unaddressed > 0)
+    yield `${counted(unaddressed, "row has", "rows have")} no \`address\`, so a credit to the wrong customer is not found.`
+  const earlier = right.filter(({ payment }) => payment === undefined).length
+  if (earlier > 0)
+    yield `${counted(earlier, "credit stands", "credits stand")} on the chain, but would not be matched today. If a list has lost addresses, put them back, because their missing payments are not found.`
+  for (const name of new Set(right.flatMap(({ entry }) => entry?.formerName ?? [])))
+    yield `What "${name}" has applied counts as this action's, as after a rename. To be sure, compare your table with --rows.`
+}
+
+export const summarise = (setting: Setting, first: Scan, comparison: Comparison): Report => {
+  const { judged } = comparison
+  const { from, to } = first
+  const { differences, remedies } = prescribe(setting, judged)
+  const matchesNoCredit = first.found.length === 0 && judged.some(({ verdict }) => verdict.kind === "right")
+  const blindSpots = [
+    ...setting.gated.map(gateProblem),
+    ...(matchesNoCredit ? setting.emptyLists : []).map(
+      (list) =>
+        `the list "${list}" is empty, and no credit would be matched today; put back the addresses that it has lost`,
+    ),
+  ]
+  const unread = [...first.unread, ...blindSpots.map((reason) => ({ from, to, reason }))]
+  return {
+    network: setting.network,
+    from,
+    to,
+    clean: differences.length === 0 && unread.length === 0,
+    payments: judged.filter(({ payment, verdict }) => payment !== undefined || verdict.kind === "right").length,
+    inFlight: judged.filter(({ verdict }) => verdict.kind === "in_flight").length,
+    totals: totalsOf(judged),
+    findings: differences.map((one) => findingOf(setting, one)),
+    remedies,
+    unread,
+    notes: [...notesOf(setting, first, comparison)],
+  }
+}

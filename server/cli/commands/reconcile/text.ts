@@ -1,0 +1,72 @@
+/* Words a report for a terminal. */
+import { counted, formatCount } from "../../../../core/base/format.ts"
+import { oneLine, table } from "../../terminal/table.ts"
+import type { Finding, Remedy, Report } from "./report.ts"
+
+/** The most findings that are shown for one remedy. Its commands cover all of them. */
+const MAX_SHOWN = 50
+
+const findingText = ({ kind, id, match, block, address, asset, amount, detail }: Finding): string => {
+  const paid = [
+    amount && `${amount} (${asset ?? "coin"})`,
+    address && `to ${address}`,
+    block !== null && `in block ${block}`,
+  ]
+  const lines = [
+    `${kind} ${id}`,
+    `  ${paid.filter(Boolean).join(" ")}`,
+    match === null || match === id ? "" : `  as the match ${match}`,
+    `  ${detail ?? ""}`,
+  ]
+  return lines
+    .filter((line) => line.trim() !== "")
+    .map((line) => `  ${oneLine(line)}`)
+    .join("\n")
+}
+
+const remedyText = ({ cause, advice, commands }: Remedy, all: ReadonlyArray<Finding>): string => {
+  const findings = all.filter((finding) => finding.cause === cause)
+  const more = findings.length - MAX_SHOWN
+  return [
+    advice,
+    ...commands.map(oneLine),
+    ...findings.slice(0, MAX_SHOWN).map(findingText),
+    ...(more > 0 ? [`  --json lists ${formatCount(more)} more.`] : []),
+  ].join("\n")
+}
+
+export const reportText = ({
+  network,
+  from,
+  to,
+  totals,
+  findings,
+  remedies,
+  unread,
+  notes,
+  ...report
+}: Report): string => {
+  const sums = totals.map(({ asset, chain, ledger, inFlight }) => [asset ?? "coin", chain, ledger, inFlight])
+  const gaps = unread.map((gap) => [`${gap.from} to ${gap.to}`, gap.reason])
+  return [
+    `${network}, blocks ${from} to ${to}: ${counted(report.payments, "payment")}, ${formatCount(report.inFlight)} in flight`,
+    sums.length > 0 && table(["ASSET", "CHAIN", "LEDGER", "IN FLIGHT"], sums),
+    ...remedies.map((remedy) => remedyText(remedy, findings)),
+    gaps.length > 0 && table(["NOT READ", "REASON"], gaps),
+    notes.map(oneLine).join("\n"),
+    report.clean && `The ledger equals the chain${report.inFlight > 0 ? ", apart from what is in flight" : ""}.`,
+  ]
+    .filter(Boolean)
+    .join("\n\n")
+}
+
+/** Why a report is not clean. */
+export const failureOf = ({ findings }: Report): string => {
+  const counts = Array.from(
+    Map.groupBy(findings, ({ kind }) => kind),
+    ([kind, { length }]) => `${formatCount(length)} ${kind}`,
+  )
+  if (counts.length === 0) return "not everything was read, so the ledger may differ from the chain"
+  const isSure = findings.some(({ kind }) => kind !== "undecided")
+  return `the ledger ${isSure ? "differs" : "may differ"} from the chain: ${counts.join(", ")}`
+}

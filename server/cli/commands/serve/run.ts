@@ -1,0 +1,189 @@
+import { Deferred, Effect, Fiber, Layer, Redacted } from "effect"
+import { longestStopMs, makeShutdown, Shutdown } from "../../../../core/base/shutdown.ts"
+import { makeTrouble } from "../../../../core/plugin/trouble.ts"
+import { shownAddress } from "../../../../core/storage/postgres/address.ts"
+import { acceptingTokenIn } from "../../../access/tokens.ts"
+import { type Environment, EnvironmentRefused } from "../../../environment.ts"
+import { tokenPath } from "../../../environment/token-file.ts"
+import type { Database } from "../../../environment/values.ts"
+import { GraphqlServer } from "../../../http.ts"
+import { isLoopback } from "../../../http/guard.ts"
+import { printText } from "../../../logging/layer.ts"
+import { followSeeds } from "../../../seeds.ts"
+import { seedStatusLayer } from "../../../seeds/status.ts"
+import type { TracingEnvironment } from "../../../tracing/environment.ts"
+import { ignoredDatabaseOfDotEnv, unreadDotEnv } from "../../process/dot-env.ts"
+import { survivePluginErrors } from "../../process/uncaught.ts"
+import type { Engine } from "../../runtime/engine.ts"
+import { keepStatusLine } from "../devnet/status-line.ts"
+import type { Trial } from "../devnet/trial.ts"
+
+/** The share of the drain timeout that in-flight requests get at shutdown. */
+const REQUEST_SHARE = 0.25
+
+/** Ends the process after a time. It uses a plain timer, so that the exit does not depend on the Effect runtime. */
+const forceExit = (afterMs: number): void =>
+  void setTimeout(() => {
+    console.error(`blockwatcher did not finish within ${afterMs} ms; forcing an exit`)
+    process.exit(1)
+  }, afterMs).unref()
+
+/** Starts the countdown of the stop when the server is interrupted, and ends the process if the server overruns it. */
+const stoppingWithin = (drainTimeoutMs: number) =>
+  Effect.fnUntraced(function* <A, E, R>(server: Effect.Effect<A, E, R>) {
+    const shutdown = yield* makeShutdown(drainTimeoutMs)
+    // Forked, so that the countdown also starts while the server is in an uninterruptible write.
+    const fiber = yield* Effect.forkScoped(Effect.provideService(server, Shutdown, shutdown))
+    return yield* Effect.onInterrupt(Fiber.join(fiber), () =>
+      Effect.gen(function* () {
+        forceExit(longestStopMs(drainTimeoutMs))
+        yield* shutdown.begin
+        yield* Effect.logInfo("shutting down: finishing what is in flight (signal again to exit immediately)")
+        yield* Fiber.interrupt(fiber)
+        // Reports a defect in a finalizer.
+        yield* Fiber.join(fiber)
+      }),
+    )
+  }, Effect.scoped)
+
+/** Shows ignored settings as faults. Fails instead if the API would be open only because `.env` was not read. */
+const reportIgnored = Effect.fnUntraced(function* (environment: Environment) {
+  const ignored = new Map(environment.ignored)
+  const unread = unreadDotEnv()
+  if (unread !== null && environment.apiToken === null && environment.tokensFile === null) {
+    const problem = `${unread}. It may hold the token, without which the API would be open. Correct the file or its permissions, or remove it`
+    return yield* new EnvironmentRefused({ problems: [problem] })
+  }
+  const ofDatabase = ignoredDatabaseOfDotEnv()
+  if (ofDatabase !== null) yield* Effect.logWarning(ofDatabase)
+  const ofDotEnv = [unread, ofDatabase].filter((message) => message !== null)
+  if (ofDotEnv.length > 0) ignored.set(".env", ofDotEnv.join("; "))
+  for (const [setting, message] of ignored) (yield* makeTrouble({ setting }))("setting_ignored", message)
+})
+
+/** The database's location, without credentials. */
+const locationOf = (database: Database): string => {
+  if (database.kind === "memory") return "in memory, lost on exit"
+  return database.kind === "sqlite" ? database.path : shownAddress(Redacted.value(database.url))
+}
+
+/** Shell code that expands to the token, so that the token itself is not printed. */
+const tokenInShell = (setting: Redacted.Redacted | null): string =>
+  setting === null || tokenPath(setting) === null
+    ? "$BLOCKWATCHER_API_TOKEN"
+    : `$(tr -cd '[:graph:]' < "\${BLOCKWATCHER_API_TOKEN_FILE:-\${BLOCKWATCHER_API_TOKEN#file:}}")`
+
+/** The chain of the `devnet` command. */
+export interface Demo {
+  readonly urls: ReadonlyArray<string>
+  readonly token: string
+  readonly trial?: Trial
+  /** Starts the deposits that the demo's action credits. It is missing if the demo runs no action. */
+  readonly startDeposits?: Effect.Effect<void>
+}
+
+/** The text printed once the server is up. */
+export const banner = (input: {
+  readonly url: string
+  readonly consoleUrl: string
+  readonly environment: Environment
+  readonly devnet?: Demo
+}): string => {
+  const { url, consoleUrl, environment, devnet } = input
+  const { apiToken, tokensFile, tracing } = environment
+  const access = [
+    ...(apiToken === null ? [] : ["BLOCKWATCHER_API_TOKEN"]),
+    ...(tokensFile === null ? [] : [`the tokens in ${tokensFile}`]),
+  ]
+  const lines = [
+    "",
+    `  blockwatcher is up, and its console is at ${consoleUrl}`,
+    "",
+    `  For GraphiQL, open ${url} in a browser.`,
+    "  From a script:",
+    `    curl ${url} -H 'content-type: application/json' \\`,
+    ...(access.length === 0 ? [] : [`      -H "authorization: Bearer ${tokenInShell(apiToken)}" \\`]),
+    `      -d '{"query":"{ networks { id state } }"}'`,
+    "",
+    `  data     ${locationOf(environment.database)}`,
+    `  seeds    ${environment.seedsDir ?? "none (BLOCKWATCHER_SEEDS_DIR)"}`,
+    ...(devnet === undefined ? [] : [`  devnet   ${devnet.urls.join(", ")}`, `  token    contract ${devnet.token}`]),
+    ...(devnet?.trial?.contracts ?? []),
+    ...(devnet?.startDeposits === undefined
+      ? []
+      : ["  action   credit, which books deposits; see Actions in the console"]),
+    environment.publicUrl === null
+      ? "  links    from messages to the console need BLOCKWATCHER_PUBLIC_URL"
+      : `  links    in messages lead to ${environment.publicUrl}/`,
+    ...(tracing === null ? [] : [`  traces   ${tracing.endpoint.origin}${tracing.endpoint.pathname}`]),
+    ...(access.length === 0 ? [] : [`  access   by ${access.join(" and ")}`]),
+    ...(access.length === 0 && !isLoopback(environment.host)
+      ? [`  access   OPEN: anyone who can reach ${environment.host} can change everything; set BLOCKWATCHER_API_TOKEN`]
+      : []),
+    "  to stop  Ctrl-C",
+    "",
+    ...(devnet?.trial === undefined
+      ? []
+      : ["  Try in another terminal:", ...devnet.trial.commands.map((command) => `    ${command}`), ""]),
+  ]
+  return lines.join("\n")
+}
+
+/**
+ * Runs the engine, the seed files and the control plane until interrupted, then drains. Networks start only after the
+ * server listens and the seeds are applied, so a failed start changes nothing. Forces an exit if the drain times out.
+ *
+ * @param makeEngine builds the engine, whose networks wait for `startAfter`
+ */
+export const runServer = <E>(
+  environment: Environment,
+  makeEngine: (startAfter: Effect.Effect<void>) => Layer.Layer<Engine, E>,
+  devnet?: Demo,
+) =>
+  Effect.flatMap(Deferred.make<void>(), (ready) =>
+    Effect.gen(function* () {
+      const { url, consoleUrl } = yield* GraphqlServer
+      if (environment.seedsDir !== null) yield* followSeeds(environment.seedsDir)
+      yield* Deferred.succeed(ready, undefined)
+      // The demo's banner offers a theft, which must not come before the watch can see it.
+      if (devnet?.trial !== undefined) yield* devnet.trial.untilReady
+      if (devnet?.startDeposits !== undefined) yield* devnet.startDeposits
+      yield* printText(banner({ url, consoleUrl, environment, ...(devnet === undefined ? {} : { devnet }) }))
+      if (devnet !== undefined) yield* Effect.forkScoped(keepStatusLine(consoleUrl))
+      return yield* devnet?.trial?.follow ?? Effect.never
+    }).pipe(
+      Effect.scoped,
+      Effect.provide(
+        GraphqlServer.layer({
+          host: environment.host,
+          port: environment.port,
+          token: environment.apiToken,
+          tokensFile: environment.tokensFile,
+          authenticate: environment.secondTokenFile ? acceptingTokenIn(environment.secondTokenFile) : undefined,
+          allowedOrigins: environment.allowedOrigins,
+          closeTimeoutMs: environment.drainTimeoutMs * REQUEST_SHARE,
+        }).pipe(
+          Layer.provideMerge(seedStatusLayer),
+          Layer.provideMerge(makeEngine(Deferred.await(ready))),
+          Layer.provide(
+            environment.pluginsDir === null
+              ? Layer.empty
+              : Layer.effectDiscard(survivePluginErrors(environment.pluginsDir)),
+          ),
+          Layer.provide(Layer.effectDiscard(reportIgnored(environment))),
+          // Closed last, so that the drain is traced too.
+          Layer.provide(environment.tracing === null ? Layer.empty : loadTracing(environment.tracing)),
+        ),
+      ),
+      stoppingWithin(environment.drainTimeoutMs),
+    ),
+  )
+
+/** The layer that exports traces. It is loaded lazily, so that a server without tracing starts faster. */
+const loadTracing = (environment: TracingEnvironment) =>
+  Layer.unwrap(
+    Effect.map(
+      Effect.promise(() => import("../../../tracing/layer.ts")),
+      ({ tracingLayer }) => tracingLayer(environment),
+    ),
+  )

@@ -1,0 +1,23 @@
+import { ReadableStream } from "node:stream/web"
+import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
+import { Effect, Redacted } from "effect"
+import type { Endpoint } from "../../../../client/follow/connection.ts"
+import { DEFAULT_TIMEOUT_MS, headersOf } from "../../../../client/follow/options.ts"
+import type { Address } from "../../client/address.ts"
+
+/** Reaches a server that has answered `ask`, in the same way. `fetch` refuses some ports, and may use a proxy. */
+export const endpointAt = Effect.fnUntraced(function* (address: Address) {
+  const dispatcher = yield* NodeHttpClient.makeDispatcher
+  const url = new URL(address.url)
+  const headers = headersOf(address.token && Redacted.value(address.token))
+  const request = { method: "POST", origin: url.origin, path: url.pathname + url.search, headers }
+  const post: Endpoint["post"] = async (body, signal) => {
+    const answer = await dispatcher.request({ ...request, body, signal })
+    return {
+      status: answer.statusCode,
+      headers: new Headers({ "content-type": String(answer.headers["content-type"]) }),
+      body: ReadableStream.from(answer.body),
+    }
+  }
+  return { url, post, timeoutMs: DEFAULT_TIMEOUT_MS, hasAnswered: true } satisfies Endpoint
+})
