@@ -13,6 +13,8 @@ const REFUSED = {
   "core/base/up.ts": `export type { A } from "../model/a.ts"`,
   "core/flow/delivery/sibling.ts": `export * from "../pipeline/a.ts"`,
   "core/storage/sqlite/lazy.ts": `export const a = import("../../services/a.ts")`,
+  "core/actions/store/up.ts": `export * from "../runner/a.ts"`,
+  "core/actions/runner/root.ts": `export * from "../layer.ts"`,
   "core/services/server.ts": `export * from "../../server/a.ts"`,
   "core/services/chain.ts": `export * from "viem"`,
   "core/unlisted/a.ts": `export * from "../model/a.ts"`,
@@ -27,6 +29,7 @@ const REFUSED = {
 
 const ACCEPTED = {
   "core/flow/pipeline/down.ts": `export * from "../delivery/a.ts"`,
+  "core/actions/runner/down.ts": `export * from "../store/a.ts"`,
   "core/storage/sqlite/own.ts": `export * from "../a.ts"`,
   "plugins/sinks/log/public.ts": `export * from "../../../core/plugin/index.ts"`,
 }
