@@ -27,7 +27,7 @@ const deposit = Action.whileStanding({
   apply: ({ em, event }) => add(em, event.payload.args.from, event.payload.args.value),
   revert: ({ em, event }) => add(em, event.payload.args.from, -event.payload.args.value),
 })
-const debit = Action.async({
+const debit = Action.make({
   name: "debit",
   on: Withdrawal,
   run: async ({ em, emit, event: { payload } }) => {
@@ -39,15 +39,18 @@ const debit = Action.async({
 })
 // For a day, this bank answers a repeated idempotency key with its first answer.
 const bank = { url: BANK_URL, keyLastsMs: 86_400_000, rejectsRepeats: false }
-const pay = Action.async({
+const pay = Action.make({
   name: "pay",
   on: Debited,
   calls: { payOut: Provider.post({ ...bank, name: "bank.payout", input: Amount }) },
-  run: ({ em, calls, event: { payload } }) =>
-    calls.payOut(payload).catch((error) => {
+  run: async ({ em, calls, event: { payload } }) => {
+    try {
+      await calls.payOut(payload)
+    } catch (error) {
       if (!(error instanceof ProviderRefused)) throw error
-      return add(em, payload.from, payload.value)
-    }),
+      await add(em, payload.from, payload.value)
+    }
+  },
 })
 
 const config = { chain_id: 31337, urls: [RPC_URL], start: 0, confirmations: 0 }

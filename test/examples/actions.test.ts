@@ -6,7 +6,7 @@ import { transfer } from "../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
 import { waitUntil } from "../support/wait.ts"
 
-describe("the example of docs/guides/actions.md", () => {
+describe("the example of docs/reference/actions.md", () => {
   it.live("credits what stands, takes back what does not, and tells of each credit once", () =>
     Effect.gen(function* () {
       const feed = new ScriptedFeed()

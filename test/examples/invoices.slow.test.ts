@@ -66,7 +66,9 @@ it.live("no paid invoice expires when two processes restart with a backlog of co
     const untilSucceeded = (action: string, count: number) =>
       waitFor(
         `${count} deliveries of ${action} have succeeded`,
-        query(`select 1 from blockwatcher.blockwatcher_action_deliveries where action = '${action}' and state = 'succeeded'`),
+        query(
+          `select 1 from blockwatcher.blockwatcher_action_deliveries where action = '${action}' and state = 'succeeded'`,
+        ),
         (rows) => rows.length >= count,
       )
     const expired = query("select address from invoices where expired order by address")

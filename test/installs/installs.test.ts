@@ -49,7 +49,9 @@ const ALL_PROGRAMS = [...codeBlocks("ts", "js"), ...LINKED].map(({ place, langua
 
 /** These need PostgreSQL, so test/core/actions/clients/guide.integration.test.ts runs them. */
 const ON_DRIZZLE = ALL_PROGRAMS.filter(({ code }) => code.includes('from "drizzle-orm'))
-const PROGRAMS = ALL_PROGRAMS.filter((program) => !ON_DRIZZLE.includes(program))
+/** The recipe for deadlines is only a part of a program, which test/examples/invoices.slow.test.ts runs. */
+const isExcerpt = (code: string) => readFileSync(join(root, "examples/invoices.ts"), "utf8").includes(code)
+const PROGRAMS = ALL_PROGRAMS.filter((program) => !ON_DRIZZLE.includes(program) && !isExcerpt(program.code))
 
 /** Makes documented code use a free port and the local chain, without waiting for confirmations. */
 const forTestChain = (code: string) =>

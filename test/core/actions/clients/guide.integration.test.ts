@@ -18,7 +18,7 @@ const WALLET = pad("0x22", { size: 20 })
 const printed = (file: string): string =>
   codeBlocks("ts").find(({ place, code }) => place.includes("actions.md") && code.startsWith(`// ${file}\n`))!.code
 
-it.live("the guide's first example credits exactly, and reverts after drizzle-kit push", () =>
+it.live("the manual's ledger on Drizzle credits exactly, and reverts after drizzle-kit push", () =>
   Effect.gen(function* () {
     const anvil = yield* Effect.acquireRelease(
       wait(() => Anvil.start()),
