@@ -5,6 +5,7 @@ import { extname, join } from "node:path"
 import { promisify } from "node:util"
 import { gzip } from "node:zlib"
 import { Effect, Exit, Fiber } from "effect"
+import { hasBasic } from "../http/credentials.ts"
 import { acceptsGzip, notFound, sendRefusal } from "../http/reply.ts"
 import { builtConsole, ConsoleUnavailable, EarlyBuild, filesIn } from "./build.ts"
 
@@ -106,11 +107,13 @@ export const makeConsole = Effect.fnUntraced(function* (root: string, prefix = "
     response.setHeader("content-security-policy", policy(nonce))
     const sendPage = (status: number, type: string, text: string) =>
       send(request, response, status, { type: `${type}; charset=utf-8`, plain: Buffer.from(text) }, "no-store")
+    const filledIn = (page: string) =>
+      page.replaceAll("CSP_NONCE", nonce).replace("IS_BEHIND_BASIC", String(hasBasic(request.headers)))
     return Effect.match(build, {
       onFailure: ({ message }) =>
         sendPage(503, "text/plain", `${message}\n\nThe API and GraphiQL work, at ${prefix}/graphql.\n`),
       onSuccess: ({ page, assets }) => {
-        if (path === "/") return sendPage(200, "text/html", page.replaceAll("CSP_NONCE", nonce))
+        if (path === "/") return sendPage(200, "text/html", filledIn(page))
         const asset = assets.get(path)
         if (asset === undefined) return sendRefusal(response, notFound(prefix))
         send(request, response, 200, asset, "public, max-age=31536000, immutable")

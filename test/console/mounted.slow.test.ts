@@ -11,15 +11,16 @@ import { press } from "./support.ts"
 
 const LOGIN = "alice:wonder"
 
-/** Mounts the console behind a guard, which answers what it does not admit with a challenge. */
-const mountBehind = async (challenge: string, admits: (request: IncomingMessage) => boolean) => {
+/** Mounts the console behind a guard, which answers what it does not admit with a challenge, or else with 403. */
+const mountBehind = async (challenge: string | null, admits: (request: IncomingMessage) => boolean) => {
   const { runtime, feed } = await startScripted()
   const plane = await GraphqlServer.handlers(runtime, { path: PATH, token: TOKEN })
   const challenged: Array<string> = []
   const server = createServer((request, response) => {
     if (admits(request)) return plane.handle(request, response)
     if (request.url!.startsWith(PATH)) challenged.push(request.url!)
-    response.writeHead(401, { "www-authenticate": challenge }).end()
+    if (challenge === null) response.writeHead(403).end()
+    else response.writeHead(401, { "www-authenticate": challenge }).end()
   })
   server.on("upgrade", (request, socket, head) =>
     admits(request)
@@ -74,7 +75,7 @@ describe("the mounted console", () => {
 
   it("works behind a host that checks the bearer token too", async () => {
     const { page, address } = await mountBehind(
-      "Bearer",
+      null,
       ({ method, headers }) => method === "GET" || headers.authorization === HEADERS.authorization,
     )
     await page.addInitScript(`sessionStorage.setItem("blockwatcher token ${PATH}/", "${TOKEN}")`)

@@ -1,6 +1,6 @@
 import { print } from "@0no-co/graphql.web"
 import type { Document } from "./graphql.ts"
-import { authorization, hasToken } from "./token.ts"
+import { authorization } from "./token.ts"
 
 /** The URL of the GraphQL API. It lies beside the page, whatever its path prefix. */
 export const ENDPOINT = new URL("graphql", location.href.split(/[?#]/, 1)[0])
@@ -38,28 +38,11 @@ export class ApiError extends Error {
 const unreachable = (message: string, cause?: unknown) =>
   new ApiError({ message, extensions: { code: "UNREACHABLE" } }, { cause })
 
-/** The header for the token. It is our own, because the browser may need `authorization` for the host's HTTP Basic. */
-let tokenHeader = "blockwatcher-authorization"
-
-/**
- * Posts to the API. The server never answers our own header with 401, so that status comes from something that expects the
- * usual one: a host that checks the token too, or a server of 0.9.0.
- */
-const post = async (body: string, signal?: AbortSignal): Promise<Response> => {
-  const sendIn = (header: string) =>
-    fetch(ENDPOINT, {
-      method: "POST",
-      headers: { "content-type": "application/json", [header]: authorization()["authorization"] ?? "none" },
-      body,
-      signal,
-    })
-  const header = tokenHeader
-  const response = await sendIn(header)
-  if (response.status !== 401 || header === "authorization" || !hasToken()) return response
-  const second = await sendIn("authorization")
-  if (second.ok) tokenHeader = "authorization"
-  return second
-}
+/** The header with the token. Behind a host's HTTP Basic, the browser needs `authorization` for the host's password. */
+const credentials = (): Record<string, string> =>
+  document.querySelector("meta[name=behind-basic][content=true]") === null
+    ? authorization()
+    : { "blockwatcher-authorization": authorization()["authorization"] ?? "none" }
 
 /** Sends a query or mutation. It rejects with an `ApiError`, also for a partial result. */
 export const request = async <Result, Variables>(
@@ -67,7 +50,12 @@ export const request = async <Result, Variables>(
   variables: NoInfer<Variables>,
   signal?: AbortSignal,
 ): Promise<Result> => {
-  const response = await post(JSON.stringify({ query: print(document), variables }), signal).catch((cause: unknown) => {
+  const response = await fetch(ENDPOINT, {
+    method: "POST",
+    headers: { "content-type": "application/json", ...credentials() },
+    body: JSON.stringify({ query: print(document), variables }),
+    signal,
+  }).catch((cause: unknown) => {
     throw unreachable("The server does not answer.", cause)
   })
   const answer: { data?: Result; errors?: ReadonlyArray<ResponseError> } | null = await response
