@@ -8,12 +8,12 @@ const MARKUP = "<img src=x onerror=alert(1)>"
 const HOUR_MS = 3_600_000
 
 /** The fields that all refunds share. They come first, and would fill a row. */
-const ALIKE = { shop: "berlin", currency: "EUR", method: "card", channel: "web" }
+const ALIKE = { shop: "berlin", currency: "EUR", method: "card", channel: "web", approver: null }
 
 const Refunded = EventType.make({
   name: "refund.requested",
   version: 1,
-  schema: Schema.Record(Schema.String, Schema.String),
+  schema: Schema.Record(Schema.String, Schema.NullOr(Schema.String)),
 })
 const Withdrawn = EventType.make({
   name: "withdrawal.requested",
@@ -117,6 +117,21 @@ describe("the page Actions", () => {
     assert.strictEqual(await rowsOf(page).count(), 2)
   })
 
+  it("lists only fields such as the invoice if the server lacks the action, and so cannot mask its secrets", async () => {
+    const page = await app.open("/actions?action=refund")
+    const note = rowsOf(page).getByText("damaged")
+    await note.waitFor()
+    await page.route("**/graphql", async (route) => {
+      const { query } = route.request().postDataJSON()
+      if (!query.startsWith("query Actions ")) return route.fallback()
+      const actions = (await app.api(query)).actions.map((action: object) => ({ ...action, subscriptions: [] }))
+      return route.fulfill({ json: { data: { actions } } })
+    })
+    await note.waitFor({ state: "detached" })
+    await page.getByRole("link", { name: /invoice INV-1042 amount 980.00$/ }).waitFor()
+    await page.unrouteAll({ behavior: "ignoreErrors" })
+  })
+
   it("stands for the built-in sink, and shows the payments that keep failing", async () => {
     const page = await app.open("/sinks")
     await page.getByRole("row", { name: /^actions Needs attention actions 5 waiting$/ }).waitFor()
@@ -140,6 +155,8 @@ describe("the page Actions", () => {
     assert.strictEqual(await failed.getAttribute("href"), "#/actions?action=book&state=failed")
     await page.getByRole("link", { name: "Open the parked deliveries: refund" }).click()
     await rowsOf(page).getByText(MARKUP).waitFor()
+    // The fault of possible duplicates has this cause too, and only its remedy says how to settle them.
+    await page.getByRole("list", { name: "Faults" }).getByText("--state parked").first().waitFor()
     await assertLooksRight(page)
     await page.getByRole("link", { name: /invoice INV-1041 amount 25.00/ }).click()
     await page.getByRole("region", { name: "Payload" }).getByText(MARKUP).waitFor()
@@ -149,6 +166,7 @@ describe("the page Actions", () => {
 
     const dialog = page.getByRole("dialog")
     await dialog.getByText("INV-1041").waitFor()
+    assert.match(await dialog.innerText(), /approver\s+null/)
     await choose(dialog, "Did the provider carry out the call?", "Yes: continue without sending it")
     await dialog.getByText('{ "receipt": string, "state"?: "paid" | "pending" }').waitFor()
     await assertLooksRight(page)
@@ -198,6 +216,7 @@ describe("the page Actions", () => {
     const page = await app.open("/actions?action=book&state=failed")
     const question = page.getByRole("alertdialog")
     await press(page, "button", "Retry all")
+    assert.match(await question.innerText(), /with a new key.*is skipped/s)
     await press(question, "button", "Retry all")
     await page.getByText("No failed deliveries").waitFor()
     await until('action: "book", state: SUCCEEDED', 1)

@@ -1,14 +1,17 @@
 import { visible } from "./values.tsx"
 
-const isFilledObject = (value: unknown): value is object =>
-  typeof value === "object" && value !== null && !Array.isArray(value) && Object.keys(value).length > 0
+const isFilled = (value: unknown): value is object =>
+  typeof value === "object" && value !== null && Object.keys(value).length > 0
 
-/** The values in nested objects, by paths such as `config.url`. A list is one value. */
-export const entriesOf = (value: unknown, path = ""): ReadonlyArray<readonly [path: string, value: unknown]> => {
-  if (!isFilledObject(value)) return path === "" ? [] : [[path, value]]
+/** The values in nested objects, by paths such as `config.url`. A list is one value, unless `opensLists` is set. */
+export const entriesOf = (
+  value: unknown,
+  { path = "", opensLists = false } = {},
+): ReadonlyArray<readonly [path: string, value: unknown]> => {
+  if (!isFilled(value) || (Array.isArray(value) && !opensLists)) return path === "" ? [] : [[path, value]]
   return Object.entries(value).flatMap(([key, part]) => {
     const name = /^[\w$-]+$/.test(key) ? key : visible(JSON.stringify(key))
-    return entriesOf(part, path === "" ? name : `${path}.${name}`)
+    return entriesOf(part, { path: path === "" ? name : `${path}.${name}`, opensLists })
   })
 }
 

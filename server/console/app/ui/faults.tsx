@@ -125,17 +125,14 @@ export const isOfHaltedDeliveries = ({ cause }: Fault): boolean =>
 interface FaultsProps {
   readonly kind?: Fault["kind"]
   readonly resource?: string
-  /** Selects the faults to leave out, because the page shows them in another way. */
-  readonly except?: (fault: Fault) => boolean
 }
 
 /** The faults of one resource, of a kind, or all, each with its remedy. Without any, it shows nothing. */
-export const Faults = ({ kind, resource, except }: FaultsProps) => (
+export const Faults = ({ kind, resource }: FaultsProps) => (
   <Loaded query={useFaults()}>
     {({ faults }) => {
       const own = faults.filter(
-        (fault) =>
-          fault.kind === (kind ?? fault.kind) && fault.resource === (resource ?? fault.resource) && !except?.(fault),
+        (fault) => fault.kind === (kind ?? fault.kind) && fault.resource === (resource ?? fault.resource),
       )
       return (
         own.length > 0 && (

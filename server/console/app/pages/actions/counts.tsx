@@ -14,6 +14,9 @@ const ACTIONS = graphql(`
       elsewhere
       oldestWaitingSeconds
       eventTypes
+      subscriptions {
+        type
+      }
       counts {
         state
         deliveries

@@ -1,7 +1,6 @@
 /* Chooses the few values of a payload that a row of the list shows. */
-import { textOf } from "../../ui/entries.tsx"
+import { entriesOf, textOf } from "../../ui/entries.tsx"
 import { isObject } from "../../ui/schema-form/schema.ts"
-import { visible } from "../../ui/values.tsx"
 
 interface Event {
   readonly type: string
@@ -20,20 +19,34 @@ const subjectOf = ({ matchId, payload }: Event): unknown => {
   return { amount, to, asset, transaction }
 }
 
-const leavesOf = (value: unknown, path: ReadonlyArray<string>): ReadonlyArray<readonly [string, string]> =>
-  typeof value === "object" || value === undefined
-    ? Object.entries(value ?? {}).flatMap(([key, part]) => leavesOf(part, [...path, key]))
-    : [[visible(path.join(".")), textOf(value)]]
-
 /** The values of an event's subject as text, by paths such as `lines.0.invoice`. A bare value has the empty path. */
-export const valuesOf = (event: Event): ReadonlyMap<string, string> => new Map(leavesOf(subjectOf(event), []))
+export const valuesOf = (event: Event): ReadonlyMap<string, string> => {
+  const subject = subjectOf(event)
+  const entries = typeof subject === "object" ? entriesOf(subject, { opensLists: true }) : [["", subject] as const]
+  return new Map(entries.filter(([, value]) => value !== undefined).map(([path, value]) => [path, textOf(value)]))
+}
+
+interface Listed extends Event {
+  /** Whether the server has the payload's schema, without which it cannot mask secrets. */
+  readonly isMasked: boolean
+}
+
+/** The keys that tell payments apart and are hardly ever secret. */
+const HARMLESS =
+  /^(id|amount|currency|asset|reference|(invoice|order|refund|payment|payout|withdrawal|deposit|customer|user)_?(id|number)?)$/i
+
+/** The values that a row may show. Secrets differ most, so an unmasked payload gives only harmless keys. A match is public. */
+const listableOf = (event: Listed): ReadonlyMap<string, string> =>
+  event.isMasked || event.matchId !== null
+    ? valuesOf(event)
+    : new Map([...valuesOf(event)].filter(([path]) => path.split(".").every((key) => HARMLESS.test(key))))
 
 /**
  * The values to show for each event. Those that differ among the events of one type are chosen, so two refunds show
  * their invoices even if ten other fields are alike.
  */
-export const gistsOf = (events: ReadonlyArray<Event>): ReadonlyArray<ReadonlyArray<readonly [string, string]>> => {
-  const all = events.map((event) => ({ type: event.type, values: valuesOf(event) }))
+export const gistsOf = (events: ReadonlyArray<Listed>): ReadonlyArray<ReadonlyArray<readonly [string, string]>> => {
+  const all = events.map((event) => ({ type: event.type, values: listableOf(event) }))
   return all.map(({ type, values }) => {
     const peers = all.filter((other) => other.type === type)
     return [...values]

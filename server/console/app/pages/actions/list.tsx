@@ -66,8 +66,10 @@ const Outcome = ({ state, attempts, due, reason }: Delivery) => (
   </>
 )
 
-const Rows = ({ deliveries }: { readonly deliveries: ReadonlyArray<Delivery> }) => {
-  const gists = gistsOf(deliveries.map(({ event }) => event))
+const Rows = ({ deliveries, selected }: { readonly deliveries: ReadonlyArray<Delivery> } & Pick<Props, "selected">) => {
+  const isMasked = ({ action, event }: Delivery) =>
+    selected.some(({ name, subscriptions }) => name === action && subscriptions.some(({ type }) => type === event.type))
+  const gists = gistsOf(deliveries.map((delivery) => ({ ...delivery.event, isMasked: isMasked(delivery) })))
   return (
     <Table
       label="Deliveries"
@@ -149,7 +151,7 @@ export const Deliveries = ({ names, selected, action, state }: Props) => {
         {({ actionDeliveries: { nodes, pageInfo } }) => (
           <>
             {nodes.length > 0 ? (
-              <Rows deliveries={nodes} />
+              <Rows deliveries={nodes} selected={selected} />
             ) : (
               !query.isPlaceholderData && (
                 <Empty title={`No ${paging.page > 0 ? "further" : (state?.toLowerCase() ?? "stored")} deliveries`} />

@@ -1,7 +1,7 @@
 import { useParameters } from "../../shell/location.ts"
 import { paths } from "../../shell/paths.ts"
 import { Empty } from "../../ui/empty.tsx"
-import { Faults, isOfHaltedDeliveries } from "../../ui/faults.tsx"
+import { Faults } from "../../ui/faults.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Page } from "../../ui/page.tsx"
 import { Unconfirmed } from "../sinks/unconfirmed.tsx"
@@ -34,7 +34,7 @@ export default function ActionsPage() {
           return (
             <>
               {selected.length > 0 ? <Summary actions={selected} /> : <Empty title="There is no such action" />}
-              <Faults kind="ACTION" resource={action} except={isOfHaltedDeliveries} />
+              <Faults kind="ACTION" resource={action} />
               {selected.length > 0 && (
                 <Deliveries names={actions.map(({ name }) => name)} selected={selected} action={action} state={state} />
               )}

@@ -30,6 +30,12 @@ const RETRY_FAILED = graphql(`
 const WHAT_REPEATS =
   "The action runs again from its start. Its transaction commits once, and recorded calls that are done are not sent again. Anything else that it does can happen twice."
 
+const NEW_KEY =
+  "A refused call is sent again with a new key. Check that the provider has carried out no earlier request."
+
+const WHAT_IS_SKIPPED =
+  "A delivery is skipped if its state has just changed, or if the provider refused a repeat of its call and may have carried out the first. Open each that remains."
+
 /** How a retry can pay twice, by the delivery's code. A cancelled delivery keeps its code. */
 const RISKS: Readonly<Record<string, string>> = {
   maybe_duplicate:
@@ -43,8 +49,7 @@ const risksOf = ({ state, code, calls }: Delivery): ReadonlyArray<string> =>
   [
     RISKS[code ?? ""],
     state === "CANCELLED" && "It was cancelled, so someone may have done its work in another way.",
-    calls.at(-1)?.state === "FAILED" &&
-      "A refused call is sent again with a new key. Check that the provider has carried out no earlier request.",
+    calls.at(-1)?.state === "FAILED" && NEW_KEY,
   ].filter((risk) => typeof risk === "string")
 
 export const RetryButton = ({ delivery }: OfDelivery) => {
@@ -81,7 +86,9 @@ const retryFailed = async (action: string | undefined): Promise<void> => {
     after = step.endCursor
   } while (after !== null)
   await refresh()
-  toast(`${formatInteger(changed)} queued, ${formatInteger(skipped)} skipped.`)
+  toast(
+    `${formatInteger(changed)} queued, ${formatInteger(skipped)} skipped.${skipped > 0 ? ` ${WHAT_IS_SKIPPED}` : ""}`,
+  )
 }
 
 /** Retries the failed deliveries of one action, or of all. Parked ones have no such button, because each needs a check. */
@@ -90,11 +97,14 @@ export const RetryAllButton = ({ action }: { readonly action: string | undefined
     <ConfirmButton
       label="Retry all"
       question={`Retry all failed deliveries to ${action ?? "every action"}?`}
-      variant="primary"
+      variant="danger"
       onConfirm={() => retryFailed(action)}
     >
+      <Notice tone="bad" title="This can pay twice">
+        First cancel those whose work was done by hand or by a renamed action. {NEW_KEY}
+      </Notice>
       <p>{WHAT_REPEATS}</p>
-      <p>First cancel those whose work was done by hand or by a renamed action, or they pay twice.</p>
+      <p>{WHAT_IS_SKIPPED}</p>
     </ConfirmButton>
   </WithScope>
 )
