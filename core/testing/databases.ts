@@ -23,8 +23,8 @@ interface Databases {
 
 /** Waits until no other test uses a store that outlives this one. */
 const inTurn = (store: StoreLayer, lock: DatabaseLock) =>
-  Effect.map(takeTurn(lock), (isAlone): StoreLayer =>
-    Layer.provide(Layer.effect(EventStore, withoutLeftovers(isAlone)), store),
+  Effect.map(takeTurn(lock), (turn): StoreLayer =>
+    Layer.provide(Layer.effect(EventStore, withoutLeftovers(turn)), store),
   )
 
 const isInMemory = (orm: MikroORM): boolean => orm.config.get("dbName") === ":memory:"

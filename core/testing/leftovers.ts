@@ -3,6 +3,7 @@ import { randomUUID } from "node:crypto"
 import { Effect } from "effect"
 import { TEST_EVENT_IDS } from "../actions/emit/event-identity.ts"
 import { EventStore } from "../actions/event-store.ts"
+import { shownId } from "../actions/runner/job.ts"
 import { readThrough } from "../actions/store/announcements.ts"
 import { IN_LIST, type Session, sessionsOf } from "../actions/store/session.ts"
 import { makeTransactions, type Transactions } from "../actions/store/transactions.ts"
@@ -10,10 +11,17 @@ import { makeDirectory } from "../actions/subscribers/announce.ts"
 import { counted } from "../base/format.ts"
 import { describeHolder, isGone } from "../storage/holder.ts"
 import { testFailed } from "./failure.ts"
+import type { Turn } from "./turns.ts"
+import { warn } from "./warnings.ts"
 
 const IS_UNFINISHED = "state not in ('succeeded', 'cancelled')"
 const IS_OF_TEST = `exists (select 1 from blockwatcher_events e where e.seq = event_seq and e.id like '${TEST_EVENT_IDS}')`
 const CANCEL = `update blockwatcher_action_deliveries set state = 'cancelled', settled_at = created_at where ${IS_UNFINISHED}`
+
+/** Removes the sign that a program has run. Each test then clears all records at its start. */
+const FORGET_PROGRAMS = "delete from blockwatcher_known_actions"
+
+const RECORDS_STAY = `the test's database has records of a program or a killed test, with which a payment may count as applied already; if only tests use it, run once: ${FORGET_PROGRAMS}`
 
 /** The records that would decide a later test's runs, or raise a fault in a program: applied matches and refused repeats. */
 const RECORDS = [
@@ -67,7 +75,7 @@ const refuseIfInUse = Effect.fnUntraced(function* ({ read }: Transactions) {
   if (count > 0)
     reasons.push(
       `the test's database has ${counted(count, "unfinished delivery", "unfinished deliveries")} that a program may be waiting for; name a database that only tests use. ` +
-        `If these are leftovers of older tests, under blockwatcher 0.9.0, clear them once with: ${CANCEL}`,
+        `If these are leftovers of older tests, under blockwatcher 0.9.0, clear them once with:\n${FORGET_PROGRAMS};\n${CANCEL}`,
     )
   if (reasons.length > 0) return yield* testFailed(...reasons)
 })
@@ -75,20 +83,22 @@ const refuseIfInUse = Effect.fnUntraced(function* ({ read }: Transactions) {
 /**
  * Prepares the opened store for a test that has its turn. It is cleared at the end, and at the start too, because the last
  * test may have been killed.
- *
- * @param isAlone tells whether no other app of this process is open on the store
  */
-export const withoutLeftovers = Effect.fnUntraced(function* (isAlone: () => boolean) {
+export const withoutLeftovers = Effect.fnUntraced(function* ({ isAlone, noteCancelled }: Turn) {
   const store = yield* EventStore
   const transactions = yield* makeTransactions(store.name, store.database, sessionsOf(store.orm, store.database))
   yield* refuseIfInUse(transactions)
   const clear = (snapshot: Snapshot) =>
     transactions.write("clear what tests have left", async (session) => {
-      await session.run(`${CANCEL} and ${IS_OF_TEST}`)
+      const cancelled = await session.all<{ pk: unknown; action: string }>(
+        `${CANCEL} and ${IS_OF_TEST} returning pk, action`,
+      )
+      for (const { pk, action } of cancelled) noteCancelled(shownId(store.name, Number(pk)), action)
       if (isAlone()) await returnTo(session, snapshot)
     })
   yield* clear(UNUSED)
   const before = yield* transactions.read("read the records", takeSnapshot)
+  if (isAlone() && before.keys.some(({ size }) => size > 0)) warn(RECORDS_STAY)
   // A test may close its ORM or drop its tables before it stops its app.
   const canClear = Effect.promise(async () => isAlone() && (await store.orm.isConnected()))
   yield* Effect.addFinalizer(() =>

@@ -111,8 +111,7 @@ const readFailures = Effect.gen(function* () {
 
 /** Makes the effect that waits until all is settled. It reports each failure once, so that a test can go on after it. */
 export const makeSettle = Effect.gen(function* () {
-  const { chains, mistakes, progress } = yield* TestState
-  const reported = new Set<string>()
+  const { chains, mistakes, progress, reported } = yield* TestState
   const noteChanges = Stream.runForEach((yield* Actions).changes, ({ id, state }) =>
     Effect.sync(() => {
       if (state === "running") reported.delete(id)

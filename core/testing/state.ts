@@ -11,6 +11,8 @@ export class TestState extends Context.Service<
     readonly chainOf: (network: string) => Chain
     /** The mistakes that stand-ins have seen since the last step. A program cannot hide them by catching an error. */
     readonly mistakes: Set<string>
+    /** The ids of the deliveries and dead letters whose failure a step has reported. */
+    readonly reported: Set<string>
     /** Notified whenever the runtime has done something that a step may wait for. */
     readonly progress: Signal
     /** Notified to make the runner of actions look for due deliveries. */
@@ -30,6 +32,7 @@ export const makeTestState = (): TestState["Service"] => {
     chains,
     chainOf,
     mistakes: new Set(),
+    reported: new Set(),
     progress: new Signal(),
     deliveriesDue: new Signal(),
     activity: { idleSince: Infinity },

@@ -53,6 +53,7 @@ describe.each(["SQLite", "PostgreSQL"])("on %s,", (kind) => {
     const refusal = await database.test(paying()).then((app) => app.stop(), String)
     expect(refusal).toContain("3 unfinished deliveries")
     expect(await database.states()).toEqual(["waiting", "waiting", "waiting"])
+    expect(refusal).toContain("delete from blockwatcher_known_actions")
     await database.execute(/update .*/.exec(refusal!)![0])
     await (await database.test(paying())).stop()
   })
@@ -111,19 +112,46 @@ describe.each(["SQLite", "PostgreSQL"])("on %s,", (kind) => {
     }),
   )
 
-  check("tests of one process take turns, but not with an app that is left open", async ({ test }) => {
-    const order: Array<string> = []
-    const run = async () => {
-      await using app = await test(paying())
-      order.push("start")
-      await app.chain.mine()
-      order.push("end")
-    }
-    await Promise.all([run(), run()])
-    expect(order).toEqual(["start", "end", "start", "end"])
+  check(
+    "tests of one process take turns, and an app that is left open hears what it has lost",
+    async ({ test, states }) => {
+      const order: Array<string> = []
+      const run = async () => {
+        await using app = await test(paying())
+        order.push("start")
+        await app.chain.mine()
+        order.push("end")
+      }
+      await Promise.all([run(), run()])
+      expect(order).toEqual(["start", "end", "start", "end"])
+      await using first = await test(broken)
+      await first.emit(Withdrawal, null)
+      await expect.poll(states, PATIENCE).toEqual(["failed"])
+      await using second = await test(broken)
+      expect(warnings).toContain("has not stopped")
+      await expect(first.settled()).rejects.toThrow("has cancelled a delivery to action pay")
+
+      // No app grows idle on this clock, so the third starts only if it does not wait again.
+      using _ = vi.spyOn(performance, "now").mockReturnValue(performance.now())
+      await second.emit(Withdrawal, null)
+      await expect.poll(states, PATIENCE).toEqual(["cancelled", "failed"])
+      await expect(second.settled()).rejects.toThrow("it is broken")
+      await using third = await test(paying())
+      for (const app of [first, second, third]) await app.settled()
+    },
+  )
+
+  check("a warning says how to clear a killed test's records where a program has run", async (database) => {
+    const { execute, program, test } = database
+    await (await program()).stop()
+    await execute(
+      "insert into blockwatcher_applied_matches (action, match_id, delivery_pk, life) values ('pay', 'payment:a', 1, 1)",
+    )
+    await (await test(paying())).stop()
+    expect(warnings).toContain("killed test")
+    await execute(/delete from \w+/.exec(warnings)![0])
     await using _ = await test(paying())
-    await run()
-    expect(warnings).toContain("has not stopped")
+    expect(await execute("select * from blockwatcher_applied_matches")).toEqual([])
   })
 
   check("a write outside the transaction is one warning", async ({ test, execute }) => {
