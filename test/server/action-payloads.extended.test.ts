@@ -146,6 +146,16 @@ describeEachDatabase("the subject of a delivery on %s", (database) => {
     }).pipe(Effect.provide(Logger.layer([Logger.map(Logger.formatLogFmt, (line) => void seen.push(line))])))
   })
 
+  it.live("is masked if it is a secret as a whole", () =>
+    Effect.gen(function* () {
+      const on = EventType.make({ name: "pin", version: 1, schema: Schema.Redacted(Schema.String) })
+      const { start } = yield* setUpExchange(database)
+      const { actions } = yield* start({ actions: [Action.make({ name: "tell", on, run: () => Effect.void })] })
+      yield* actions.emit(on, Redacted.make("1234"))
+      assert.strictEqual((yield* actions.get("runtime:1")).payload, "***")
+    }),
+  )
+
   it.live("is the event of its match", () =>
     Effect.gen(function* () {
       const { start, feed, watching } = yield* setUpExchange(database)

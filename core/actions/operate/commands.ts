@@ -20,6 +20,7 @@ import type { Store } from "../store/store.ts"
 import { type DeliveryRow, type DeliveryState, readDeliveries, readDelivery } from "../store/views.ts"
 import type { Registry } from "../subscribers/registry.ts"
 import { CANCELLABLE, isCancellable, isResolvable, isRetryable, RETRYABLE } from "./allowed-commands.ts"
+import { viewOfRow } from "./delivery-view.ts"
 import {
   type LocatedDelivery,
   type InternalQueries,
@@ -184,6 +185,8 @@ export const makeCommands = (
     change: typeof startAgain,
     from: ReadonlyArray<DeliveryState>,
   ) {
+    // Nothing is read after the commit, because a failure would then report a change that was made as not made.
+    const { payload } = (yield* viewsOf(store, [row]))[0]!
     const now = yield* Clock.currentTimeMillis
     const decided = yield* store.write(operation, async (session) =>
       // Read in the same transaction, because a runner may claim it right after the commit.
@@ -193,7 +196,7 @@ export const makeCommands = (
     const { pk, action, event, state, code } = decided
     yield* PubSub.publish(changes, { id: shownId(store.name, pk), store: store.name, action, event, state, code })
     yield* wake
-    return (yield* viewsOf(store, [decided]))[0]!
+    return { ...viewOfRow(store, decided), payload, resultSchema: null }
   })
 
   const retry = Effect.fn("Actions.retry")(function* (id: string) {

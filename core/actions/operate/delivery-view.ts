@@ -1,5 +1,6 @@
 /* Adds to stored deliveries what an operator needs to judge them. */
 import { Effect, Schema } from "effect"
+import { oncePerObject } from "../../base/shared-values.ts"
 import type { Json } from "../../model/fields.ts"
 import { jsonSchemaOf } from "../../plugin/config/json-schema.ts"
 import { mapRedacted } from "../../plugin/secrets/redacted.ts"
@@ -15,10 +16,13 @@ import type { Registry } from "../subscribers/registry.ts"
 import { isCancellable, isResolvable, isRetryable } from "./allowed-commands.ts"
 import type { DeliveryView } from "./views.ts"
 
+/** Wraps a schema in a tuple, because `mapRedacted` never replaces the root. */
+const wrapped = oncePerObject((schema: Schema.Top) => Schema.Tuple([schema]))
+
 const payloadOf = (registry: Registry, { action, type, kind }: DeliveryRow, text: string | null): Json => {
   const json = jsonOf(text, kind === null ? "event" : "match") ?? null
   const schema = registry.subscribed(action, type)?.subscription.schema
-  return schema === undefined ? json : (mapRedacted(schema, json, () => "***") as Json)
+  return schema === undefined ? json : (mapRedacted(wrapped(schema), [json], () => "***") as [Json])[0]
 }
 
 const resultSchemaOf = ({ actions }: Registry, { action }: DeliveryRow, calls: ReadonlyArray<RecordedCall> = []) => {
@@ -26,6 +30,19 @@ const resultSchemaOf = ({ actions }: Registry, { action }: DeliveryRow, calls: R
   const operation = Object.values(actions.get(action)?.calls ?? {}).find(({ name }) => name === open?.operation)
   return operation === undefined ? null : jsonSchemaOf(Schema.toCodecJson(operation.output))
 }
+
+/** The part of a view that its row gives, without a further read. */
+export const viewOfRow = (
+  store: Store,
+  { pk, ...row }: DeliveryRow,
+): Omit<DeliveryView, "payload" | "resultSchema"> => ({
+  id: shownId(store.name, pk),
+  store: store.name,
+  ...row,
+  retryable: isRetryable(row),
+  resolvable: isResolvable(row),
+  cancellable: isCancellable(row),
+})
 
 /** Makes the views of deliveries in one store, with at most two statements. */
 export type ViewsOf = (
@@ -40,17 +57,9 @@ export const makeViewsOf = (written: Store, registry: Registry): ViewsOf =>
     const payloads = yield* store.read("read payloads", (session) => readPayloads(session, pks, store.name === RUNTIME))
     const keys = rows.filter(isResolvable).map((row) => deliveryKey(store.name, row))
     const calls = keys.length === 0 ? null : yield* written.read("read calls", (session) => readCalls(session, keys))
-    return rows.map((row) => {
-      const { pk, ...columns } = row
-      return {
-        id: shownId(store.name, pk),
-        store: store.name,
-        ...columns,
-        payload: payloadOf(registry, row, payloads.get(pk) ?? null),
-        resultSchema: resultSchemaOf(registry, row, calls?.get(deliveryKey(store.name, row))),
-        retryable: isRetryable(row),
-        resolvable: isResolvable(row),
-        cancellable: isCancellable(row),
-      }
-    })
+    return rows.map((row) => ({
+      ...viewOfRow(store, row),
+      payload: payloadOf(registry, row, payloads.get(row.pk) ?? null),
+      resultSchema: resultSchemaOf(registry, row, calls?.get(deliveryKey(store.name, row))),
+    }))
   })

@@ -151,6 +151,16 @@ export const makeQueries = (
     return rows.flat().map(({ type }) => type)
   })
 
+  const declarationOf = (name: string): Omit<ActionView, "counts"> => ({
+    name,
+    declared: registry.actions.has(name),
+    subscriptions: (registry.actions.get(name)?.on ?? []).map((one) => ({
+      type: typeOf(one),
+      version: one.version,
+      monitor: one.kind === "match" ? one.monitor : null,
+    })),
+  })
+
   const describe = Effect.fnUntraced(function* (name: string, others: ReadonlyArray<AnnouncedAction>) {
     const releases = others.filter((one) => one.name === name)
     const subscribed = [
@@ -158,7 +168,7 @@ export const makeQueries = (
       ...releases.flatMap(({ types }) => types),
     ]
     const eventTypes = new Set(subscribed.length > 0 ? subscribed : yield* typesDeliveredTo(name))
-    return { name, elsewhere: releases.length > 0, eventTypes: [...eventTypes].toSorted() }
+    return { ...declarationOf(name), elsewhere: releases.length > 0, eventTypes: [...eventTypes].toSorted() }
   })
 
   const parts: InternalQueries["parts"] = Effect.fnUntraced(function* ({
@@ -283,16 +293,7 @@ export const makeQueries = (
     overview: Effect.fn("Actions.overview")(function* (states = deliveryStates) {
       const names = yield* actionNames
       const counts = Map.groupBy(yield* countsOf(stores, states, names), ({ action }) => action)
-      return names.map((name) => ({
-        name,
-        declared: registry.actions.has(name),
-        subscriptions: (registry.actions.get(name)?.on ?? []).map((one) => ({
-          type: typeOf(one),
-          version: one.version,
-          monitor: one.kind === "match" ? one.monitor : null,
-        })),
-        counts: counts.get(name) ?? [],
-      }))
+      return names.map((name) => ({ ...declarationOf(name), counts: counts.get(name) ?? [] }))
     }),
   }
 }

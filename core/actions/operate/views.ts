@@ -102,8 +102,7 @@ export interface ActionView {
 }
 
 /** An action that this process declares, that another one announces, or that only has deliveries. */
-export interface KnownAction {
-  readonly name: string
+export interface KnownAction extends Omit<ActionView, "counts"> {
   /** Whether another process has it that runs, or may be restarting. */
   readonly elsewhere: boolean
   /** The types that it gets in any process. If no process has it, those of its newest deliveries. */

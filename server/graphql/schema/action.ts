@@ -31,7 +31,7 @@ const ActionDeliveryCountType = builder.objectRef<ActionView["counts"][number]>(
 })
 
 /** An action, and the time at which it was read. */
-interface Shown extends Omit<ActionView, "counts">, KnownAction {
+interface Shown extends KnownAction {
   readonly now: number
   readonly counts: () => Promise<ActionView["counts"]>
 }
@@ -76,14 +76,12 @@ const ActionType = builder.objectRef<Shown>("Action").implement({
 /** Reads the actions. Their deliveries are counted once, and only if the query asks for that. */
 const allActions = Effect.fnUntraced(function* (context: WithServices) {
   const { known, overview } = yield* Actions
-  const uncounted = yield* overview([])
   const now = yield* Clock.currentTimeMillis
   let counted: Promise<ReadonlyArray<ActionView>> | undefined
   return (yield* known).map((action): Shown => {
     const isOwn = ({ name }: ActionView) => name === action.name
-    const { declared = false, subscriptions = [] } = uncounted.find(isOwn) ?? {}
     const counts = async () => (await (counted ??= run(context, overview()))).find(isOwn)?.counts ?? []
-    return { ...action, declared, subscriptions, now, counts }
+    return { ...action, now, counts }
   })
 })
 

@@ -56,8 +56,8 @@ export const many = (test: Test): void => {
       yield* start(databases, [failing("pay", { now: false })], { settings: { concurrency: 0 } })
       yield* writeMatch(web, ["gone"], { id: "1" })
       assert.deepStrictEqual(yield* web.actions.known, [
-        { name: "gone", elsewhere: false, eventTypes: ["match:transfers"] },
-        { name: "pay", elsewhere: true, eventTypes: ["deposited"] },
+        { name: "gone", declared: false, subscriptions: [], elsewhere: false, eventTypes: ["match:transfers"] },
+        { name: "pay", declared: false, subscriptions: [], elsewhere: true, eventTypes: ["deposited"] },
       ])
       assert.isEmpty((yield* web.actions.list({ action: "pay" })).deliveries)
     }))
