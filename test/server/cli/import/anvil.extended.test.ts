@@ -3,7 +3,7 @@ import { Effect } from "effect"
 import * as viem from "viem"
 import type { Address, Hex } from "viem"
 import { ACCOUNT, type Anvil, anvil } from "../../../support/anvil.ts"
-import contracts from "../../support/contracts/Scripted.json" with { type: "json" }
+import contracts from "../../../support/contracts/Scripted.json" with { type: "json" }
 import { startServe } from "../../../support/process.ts"
 import { startReceiver } from "../../../support/receiver.ts"
 import { waitUntil } from "../../../support/wait.ts"
