@@ -27,6 +27,8 @@ export const Dialog = ({ title, role, onClose, children }: DialogProps) => (
 interface QuestionProps extends Omit<DialogProps, "role"> {
   /** The text of the button that confirms. */
   readonly label: string
+  /** The text of the button that declines. */
+  readonly closeLabel?: string
   readonly variant?: "danger" | "primary"
   readonly isPending?: boolean
   readonly onConfirm: () => void
@@ -36,6 +38,7 @@ interface QuestionProps extends Omit<DialogProps, "role"> {
 export const Question = ({
   title,
   label,
+  closeLabel = "Cancel",
   variant = "danger",
   isPending,
   onConfirm,
@@ -46,7 +49,7 @@ export const Question = ({
     {children}
     <div className="row end">
       <Button autoFocus onPress={onClose}>
-        Cancel
+        {closeLabel}
       </Button>
       <Button variant={variant} isPending={isPending} onPress={onConfirm}>
         {label}
@@ -61,6 +64,7 @@ interface ConfirmProps {
   /** Tells the buttons of several rows apart. */
   readonly "aria-label"?: string
   readonly question: string
+  readonly closeLabel?: string
   /** The look of the button that confirms. */
   readonly variant?: "danger" | "primary"
   /** Takes the step. The dialog stays open and shows the error if this rejects. */
@@ -88,6 +92,7 @@ export const ConfirmButton = (props: ConfirmProps) => {
         <Question
           title={asked.question}
           label={asked.label}
+          closeLabel={asked.closeLabel}
           variant={asked.variant}
           isPending={isPending}
           onConfirm={() => mutate(asked)}

@@ -56,6 +56,7 @@ const Buttons = ({ delivery }: OfDelivery) => {
         {cancellable && (
           <ConfirmButton
             label="Cancel delivery"
+            closeLabel="Keep it"
             question={`Cancel the delivery ${id} to ${action}?`}
             onConfirm={() => announce(cancel.mutateAsync({ id }), `${id} is cancelled.`)}
           >
@@ -127,7 +128,7 @@ const Progress = ({ delivery: { action, state, code, attempts, due, createdAt, s
 
 const Calls = ({ delivery: { calls } }: OfDelivery) =>
   calls.length > 0 && (
-    <Section title="Calls to providers">
+    <Section title="Calls to providers" description="A call that was sent again with a new key shows only that key.">
       <Table
         label="Calls"
         rows={calls}
@@ -159,6 +160,7 @@ export default function DeliveryPage({ id }: { readonly id: string }) {
           ) : (
             <>
               <Reason delivery={delivery} />
+              <Calls delivery={delivery} />
               <div className="columns">
                 <Section title="Progress">
                   <div className="panel padded">
@@ -167,7 +169,6 @@ export default function DeliveryPage({ id }: { readonly id: string }) {
                 </Section>
                 <Payload payload={delivery.event.payload} />
               </div>
-              <Calls delivery={delivery} />
             </>
           )
         }

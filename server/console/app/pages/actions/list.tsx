@@ -78,10 +78,10 @@ const Rows = ({ deliveries, selected }: { readonly deliveries: ReadonlyArray<Del
       columns={[
         {
           title: "Delivery",
-          cell: ({ id, event, gist }) => (
+          cell: ({ id, action, event, gist }) => (
             <Link href={paths.delivery(id)} className="action-delivery">
               <span className="row name">
-                {event.type} {event.kind === "RETRACTED" && <Badge tone="neutral">Retraction</Badge>}{" "}
+                {action} {event.kind === "RETRACTED" && <Badge tone="neutral">Retraction</Badge>}{" "}
                 <span className="hint">{id}</span>
               </span>
               <span className="row action-gist">
@@ -95,7 +95,7 @@ const Rows = ({ deliveries, selected }: { readonly deliveries: ReadonlyArray<Del
           ),
         },
         { title: "State", isWide: true, cell: (delivery) => <Outcome {...delivery} /> },
-        { title: "Action", cell: ({ action }) => action },
+        { title: "Event", cell: ({ event }) => event.type },
         { title: "Created", kind: "number", cell: ({ createdAt }) => <Time value={createdAt} /> },
       ]}
     />
