@@ -49,7 +49,7 @@ const WORDINGS = {
   NOT_STORED: (matches, sinks) =>
     `has matches that are no longer stored: ${matches} cannot be retracted, so ${sinks} may get them twice, or keep orphaned ones, which the command \`reconcile\` finds`,
   CALLS_REPEATED: (matches, sinks) =>
-    `reaches actions, and an action calls a provider: ${matches} will be retracted and may reach ${sinks} again, which can pay twice, unless each payout was emitted with a key`,
+    `reaches actions, and an action calls a provider: ${matches} will be retracted and may reach ${sinks} again, which can pay twice, unless each payout was emitted with a key, and does not depend on the order of payments`,
 } satisfies Record<string, Wording>
 
 const worded = (finding: Finding): RewindWarning => {
