@@ -65,7 +65,8 @@ it.each(["keyed", "never", "safe"] as const)(
 it("a preview warns of the calls of an action that only a restarting worker has", async () => {
   const [path, feed] = [file("split"), new ScriptedFeed()]
   const worker = await Blockwatcher.start({ storage: layerSqlite({ path }), actions: [paying("keyed")] })
-  const announced = () => worker.orm.em.getConnection().execute("select 1 from blockwatcher_known_actions")
+  const announced = () =>
+    worker.orm.em.getConnection().execute("select 1 from blockwatcher_known_actions where action = 'pay'")
   await until("the worker is known", async () => (await announced()).length > 0).finally(worker.stop)
   await using web = await Blockwatcher.start({
     storage: layerSqlite({ path }),
