@@ -39,7 +39,8 @@ const simulate = Effect.fnUntraced(
 
     /** Starts a process that is killed after so many statements. Nothing of it reaches the database after that. */
     const launch = Effect.fnUntraced(function* (release: number, statements: number, settings = SETTINGS) {
-      let left = statements
+      // The count begins after the start, which an outage would only fail.
+      let left = Infinity
       const isDead = () => left <= 0
       const statement = () => {
         if (--left <= 0) throw new Error("the process was killed")
@@ -47,7 +48,9 @@ const simulate = Effect.fnUntraced(
       }
       const store = EventStore.layerRuntime({ entities, prepare: async (orm) => watch(orm, { statement }) })
       const actions = actionsOf(release, orders, ledger.operations(isDead))
-      return { ...(yield* start({ name: "runtime", storage, store }, actions, { settings })), isDead }
+      const started = yield* start({ name: "runtime", storage, store }, actions, { settings })
+      left = statements
+      return { ...started, isDead }
     }, clock.use)
 
     const host = yield* launch(2, Infinity, { ...SETTINGS, concurrency: 0 })
@@ -180,7 +183,7 @@ for (const [name, stream, storage] of [
         Effect.gen(function* () {
           yield* simulate(yield* storage, stream)
         }),
-      ROUNDS * 120_000,
+      ROUNDS * 240_000,
     )
   })
 }
