@@ -34,7 +34,7 @@ describe("a request's traceparent", () => {
       )
       const { url } = Context.get(services, GraphqlServer)
       for (const [i, traceparent] of [VALID, INVALID].entries()) {
-        yield* Effect.promise(() => graphql(url, "{ actions { name } }", {}, { traceparent }))
+        yield* Effect.promise(() => graphql(url, "{ actions { counts { state } } }", {}, { traceparent }))
         const span = spans.findLast(({ name }) => name === "Actions.overview")!
         assert.strictEqual(span.traceId === TRACE, traceparent === VALID)
 
