@@ -3,7 +3,7 @@ import { Effect, Option } from "effect"
 import { CliOutput, Command, type HelpDoc } from "effect/cli"
 import { loadCommands } from "../../server/cli/commands.ts"
 import { version } from "../../server/package.ts"
-import { escaped, LIST, table } from "./table.ts"
+import { escaped, LIST, optionList } from "./table.ts"
 
 /** What `--help` would print, as data. */
 const helpOf = async (path: ReadonlyArray<string>): Promise<HelpDoc.HelpDoc> => {
@@ -25,11 +25,9 @@ const helpOf = async (path: ReadonlyArray<string>): Promise<HelpDoc.HelpDoc> => 
 // Without `required`, which Effect also sets for a repeatable flag that can be left out.
 const row = (names: ReadonlyArray<string>, { type, description }: HelpDoc.ArgDoc | HelpDoc.FlagDoc) => [
   names.map((name) => `\`${name}\``).join(", "),
-  type,
+  type === "boolean" ? "" : type,
   Option.getOrElse(description, () => ""),
 ]
-
-const HEAD = ["argument or flag", "type", "description"]
 
 /** A flag that at least this many commands have, with the same description, is described once. */
 const SHARED_FROM = 10
@@ -60,12 +58,13 @@ const sectionOf = ({ path, help, rows }: Described, isShared: (cells: ReadonlyAr
   const own = rows.filter((cells) => !isShared(cells))
   const shared = rows.filter(isShared).map(([names]) => names!)
   const examples = (help.examples ?? []).map(({ command }) => command)
+  const addsToUsage = examples.some((example) => example !== `blockwatcher ${path.join(" ")}`)
   return [
     `#${"#".repeat(path.length)} ${path.join(" ")}`,
     escaped(help.description),
-    ...(examples.length > 0 ? [["```sh", ...examples, "```"].join("\n")] : []),
+    ...(addsToUsage ? [["```sh", ...examples, "```"].join("\n")] : []),
     `\`${help.usage}\`${shared.length > 0 ? `, with ${LIST.format(shared)}` : ""}`,
-    ...(own.length > 0 ? [table(HEAD, own)] : []),
+    ...(own.length > 0 ? [optionList(own)] : []),
   ]
 }
 
@@ -90,8 +89,8 @@ export const commandSections = async (): Promise<string> => {
     const ofGroup = sharedRows(group, SHARED_IN_GROUP_FROM).filter((cells) => !isAmong(ofAll, cells))
     const section = sectionOf(command, (cells) => isAmong([...ofAll, ...ofGroup], cells))
     return command.path.length === 1 && ofGroup.length > 0
-      ? [...section, "Several subcommands share these flags:", table(HEAD, ofGroup)]
+      ? [...section, "Several subcommands share these flags:", optionList(ofGroup)]
       : section
   })
-  return [table(HEAD, ofAll), ...sections].join("\n\n")
+  return [optionList(ofAll), ...sections].join("\n\n")
 }

@@ -31,9 +31,10 @@ interface Plugin {
   readonly sensitive?: ReadonlyArray<string>
 }
 
-/** Plugins that share a page and many keys. The table of the `first`, to which `link` leads, describes those keys. */
+/** Plugins that share many keys. The table of the `first`, to which `link` leads, describes those keys. */
 const FAMILIES = [
   { first: "evm-rpc", link: "[`evm-rpc`](#configuration)", others: ["evm-mempool"] },
+  { first: "bitcoin-rpc", link: "[Bitcoin](bitcoin.md)", others: ["solana-rpc"] },
   { first: "nats", link: "[NATS](#nats)", others: ["amqp", "kafka"] },
   { first: "slack", link: "[Slack](#slack)", others: ["discord", "telegram", "teams"] },
 ]
@@ -49,5 +50,6 @@ export const configTables = (plugins: ReadonlyArray<Plugin>): Array<[name: strin
     const described = new Set(configRows(plugins.find(({ name }) => name === family.first)!).map(String))
     const own = rows.filter((cells) => !described.has(String(cells)))
     const shared = rows.filter((cells) => described.has(String(cells))).map(([key]) => key!)
-    return [plugin.name, `${table(HEAD, own)}\n\n${LIST.format(shared)} are as for ${family.link}.`]
+    const sentence = `${LIST.format(shared)} are as for ${family.link}.`
+    return [plugin.name, own.length === 0 ? sentence : `${table(HEAD, own)}\n\n${sentence}`]
   })

@@ -2,11 +2,11 @@ import type { Preset, PresetParameter } from "../../core/plugin/contract/preset.
 import { PRESETS as bitcoin } from "../../plugins/sources/bitcoin-rpc/presets.ts"
 import { PRESETS as evm } from "../../plugins/sources/evm-rpc/presets/presets.ts"
 import { PRESETS as solana } from "../../plugins/sources/solana-rpc/presets.ts"
-import { escaped, table } from "./table.ts"
+import { escaped, optionList } from "./table.ts"
 
 const rowOf = (parameter: PresetParameter) => [
   `\`${parameter.name}\``,
-  parameter.required ? "required" : parameter.default === undefined ? "" : `\`${parameter.default}\``,
+  parameter.required ? "required" : parameter.default === undefined ? "" : `default \`${parameter.default}\``,
   parameter.description,
 ]
 
@@ -15,7 +15,7 @@ const sectionsOf = (presets: ReadonlyArray<Preset>): string =>
     .flatMap(({ name, description, parameters }) => [
       `### ${name}`,
       escaped(description),
-      ...(parameters.length > 0 ? [table(["parameter", "default", "description"], parameters.map(rowOf))] : []),
+      ...(parameters.length > 0 ? [optionList(parameters.map(rowOf))] : []),
     ])
     .join("\n\n")
 

@@ -1,6 +1,6 @@
 import { posix } from "node:path"
 import { type Declaration, PREFIX, VARIABLES } from "../../server/environment/variables.ts"
-import { escaped, markdownTable } from "./table.ts"
+import { cell, markdownTable } from "./table.ts"
 
 /** For a page in `docs/reference`. */
 export const variablesTable = (): string =>
@@ -9,6 +9,6 @@ export const variablesTable = (): string =>
     Object.entries<Declaration>(VARIABLES).map(([name, { meaning, byDefault, otherwise = "none", page }]) => [
       page === undefined ? `\`${PREFIX}${name}\`` : `[\`${PREFIX}${name}\`](${posix.relative("reference", page)})`,
       byDefault === undefined ? otherwise : `\`${byDefault}\``,
-      escaped(meaning),
+      cell(meaning),
     ]),
   )
