@@ -61,6 +61,9 @@ export interface RuntimeOptions<
   /**
    * Deletes what `resources` defined at an earlier start and defines no longer. Without it, such a resource stays, with a
    * warning and a fault. What the API or a seed file made is never deleted. Default: false.
+   *
+   * It keeps a sink, network or list that is still in use, has undelivered matches or dead letters, or holds values that
+   * came through the API. To protect any other resource from pruning, save it through the API.
    */
   readonly prune?: boolean
   /** Seed files, applied at the start before anything runs. */

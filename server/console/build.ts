@@ -109,7 +109,11 @@ const whyNotBuilt = (cause: unknown): string => {
   return `The console's build failed. Run \`npm ci\`, then load this page again.\n\n${output.slice(0, 4_000)}`.trim()
 }
 
-/** The folder of the built console. A package has one. A checkout builds it in a child process, unless it is cached. */
+/**
+ * The folder of the built console. A package has one. A checkout builds it in a child process, unless it is cached.
+ * That happens when the demo starts or the console is first opened, and needs the development dependencies and a
+ * writable `node_modules`.
+ */
 export const builtConsole = Effect.fnUntraced(function* (root: string) {
   if (!existsSync(join(root, APP))) return join(root, PACKAGED)
   const unavailable = ({ cause }: Error) =>

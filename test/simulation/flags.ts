@@ -12,8 +12,12 @@
  *
  * --small plays small seeds instead, which small/oracle.ts judges. It takes none of the flags that add to a seed.
  * --watches plays the life of a watch instead, which watches/oracle.ts judges. It takes none of them either.
+ *   Among payments, thefts and new owners, each loss and takeover must page once, and nothing else may.
  * --age plays a year of a watch on anvil instead, which age/oracle.ts judges. It takes none of them either.
+ *   The year has grants, upgrades, airdrops, restarts and pruning.
  * --operators plays an operator's changes to a ledger instead, which operators/oracle.ts judges. It also takes --postgres.
+ *   The operator moves confirmations between a network, a sink and an action. The oracle demands that
+ *   no ledger gets a payment early, and that each ends equal to the chain.
  */
 import { parseArgs } from "node:util"
 import { allowsRouting, hasRules } from "./seed-kinds.ts"

@@ -1,4 +1,5 @@
 // Runs a server under light load with everything that operators do around it. Linux only.
+// Through its outages, backups and restores, its memory, descriptors and files must stay flat.
 // node test/soak/main.ts [MINUTES, default 60] [sqlite (default) | postgres]
 import * as NodeRuntime from "@effect/platform-node/NodeRuntime"
 import { Console, type Duration, Effect, Schedule, Schema } from "effect"

@@ -65,6 +65,9 @@ export interface SourceConformance<R = never, Given = Egress | Secrets> {
  * The contract of sources, as checks for any test runner. A source that is not resumable is never asked for the past.
  * Batches must leave no gaps, events must fit `describe` and keep their ids, and `scan` must agree with `run`. A run
  * must resume exactly after its cursor, wait while `emit` waits, and stop promptly.
+ *
+ * The checks call `run` without the optional members of its argument, so `run` must not need them. They need a real
+ * clock, so use `it.live` with `@effect/vitest`.
  */
 export const sourceConformance = <R = never, Given = never>(
   options: SourceConformance<R, Given>,

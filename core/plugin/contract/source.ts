@@ -98,6 +98,7 @@ export interface SelectorDescription {
    * The path of the string that identifies the payment which an event reports, such as `payment.id`. Matches with the
    * same value count once in `Action.whileStanding` and `receive`, whatever their monitor, network or source. So the value
    * must name its chain, and stay the same when the payment is mined again. It is null if the event pays nothing.
+   * Without this path, a field named `payment` has no such effect.
    */
   readonly paymentId?: string
   readonly hints?: FieldHints
@@ -210,6 +211,23 @@ const withScan = <Selector>(name: string, source: LiveSource<Selector>): Source<
 /**
  * Defines a source plugin. Make the result the file's default export. If TypeScript takes the selector in your hooks for
  * `unknown`, give your `make` a parameter without a type, as in `(_config) =>`. Type arguments rule out services.
+ *
+ * These features of a source are optional:
+ * - To keep state across restarts, use a batch's `records`, which a reorganisation undoes.
+ * - To store answers that a node may not give again later, use `run.answers`.
+ * - To let a selector name a list, use the schema `ListReference`, `lists` in the result of `describe`, and
+ *   `interest.lists`.
+ * - To save requests for events that cannot match, use `interest.mayMatch` and a batch's `ruledOut`.
+ * - To say that a field or a block could not be read, use `UNREAD`, a batch's `skipped`, and `run.report`.
+ * - The gate `absence` and a list's `since` need `blockTimes` and `blockAt`.
+ * - Rechecks need `recheck`, `explain` needs `locate`, and the console's page of a transaction needs `transaction`.
+ * - To share a rate limit with backtests, use `spareRequests`.
+ * - To describe events in messages for people, use `wording`.
+ * - `add`, watches and `init` need `presets`, `inspect` and `recognise`. `hasAcquired` and `findArrivals` find new
+ *   holdings between inspections, and `abiProblems` lets a watched address take an `abi`.
+ * - Tests of monitors use `testEvents`, and typed monitors are made with `typedMonitor`.
+ * - To let other plugins extend your selectors, as functions extend `evm-rpc`, use `ExtensionPlugin`, `extensionsOf`
+ *   and `callExtension`.
  */
 export const SourcePlugin = {
   make: <Config, Selector, Made = undefined, OfPresets = never, OfRecognise = never>(

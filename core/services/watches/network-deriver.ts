@@ -1,7 +1,10 @@
 /*
  * Keeps the derivations of one network up to date, by choosing what to ask its nodes next. Inspections and backtests run in
  * the background, and leave their results in memory (progress.ts). Each turn first commits what follows from those
- * (committer.ts), and then starts the most urgent work. So a kill only repeats some reading.
+ * (committer.ts), and then starts the most urgent work.
+ *
+ * There is no queue of this work. What is due follows from the stored watches and derivations, so a crash or a new owner
+ * only repeats some reading.
  */
 import { Clock, Effect } from "effect"
 import type { Derivation } from "../../model/watch.ts"

@@ -1,6 +1,11 @@
 /*
  * A small seed: one chain, one ledger and a few dozen steps, in the deterministic world. No payment or payout may be lost,
  * invented, doubled or early.
+ *
+ * Where the ledger counts payments, a transaction can have two equal transfers, and the operator turns the include on, or
+ * changes monitors and networks (layout-steps.ts). Every fourth seed rolls a release out and back beside the running one
+ * (exchange/deploys.ts): it adds, drops or renames a monitor or action, or splits the actions between processes.
+ * Customers also repeat requests, and the bank may reject repeated calls.
  */
 import { Effect } from "effect"
 import { Resources } from "../../../core/index.ts"

@@ -1,3 +1,9 @@
+/*
+ * Proves the payments that a trace may show wrongly. The traces of reth and anvil repeat a payment when a contract
+ * self-destructs to itself, and Besu's `trace_block` can mark a successful call as reverted. A proof is how the
+ * transaction changed balances, or another node's trace that raises no doubt. Without one, the payment is skipped and
+ * reported.
+ */
 import { Effect, Result } from "effect"
 import { inOrderOfHealth } from "../../../../shared/json-rpc/index.ts"
 import type { TraceRouting } from "../../routing/trace-routing.ts"

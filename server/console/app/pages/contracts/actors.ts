@@ -1,4 +1,7 @@
-/* Works out who can act on an address, and how soon. In doubt, it takes the worse case. */
+/*
+ * Works out who can act on an address, and how soon. In doubt, it takes the worse case.
+ * A ProxyAdmin, or a Safe that needs one signature, counts as the single key behind it.
+ */
 import { formatDuration } from "../../../../../core/base/format.ts"
 
 export interface Party {

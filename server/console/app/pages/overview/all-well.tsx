@@ -7,7 +7,10 @@ import { useNow } from "../../ui/values.tsx"
 /** How old an answer may be to count as current. An older one comes from a tab that slept, or a server that hangs. */
 const FRESH_MS = 12_000
 
-/** The panel that says "All is well", but only while the answers that it rests on are current. */
+/**
+ * The panel that says "All is well", but only while the answers that it rests on are current.
+ * The overview shows it only if a monitor is enabled.
+ */
 export const AllWell = ({ queries }: { readonly queries: ReadonlyArray<UseQueryResult> }) => {
   const now = useNow()
   const isConnected = useStore(connection) === "connected"

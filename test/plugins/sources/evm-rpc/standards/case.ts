@@ -9,7 +9,13 @@ export type Step =
   | readonly [page: RegExp, sender: Address, signature: string, ...args: ReadonlyArray<unknown>]
   | readonly [page: RegExp, action: () => Promise<unknown>]
 
-/** Deploys a controller. The test watches a contract that obeys it, and takes the steps in their order. */
+/**
+ * Deploys a controller. The test watches a contract that obeys it, and takes the steps in their order.
+ *
+ * The steps must cause each declared event, and change each value that has no event. Each function that they call must be
+ * listed under `functions.control` or `functions.upgrade`. After each step, the map of control must show whoever can
+ * call those functions.
+ */
 export type Case = (
   contracts: StandardContracts,
   chain: Anvil,
