@@ -2,7 +2,7 @@ import { type Stream, Struct } from "effect"
 import type { DeclaredConfirmations } from "../../model/confirmations.ts"
 import { deliveryId } from "../../model/sink-event.ts"
 import { bulk } from "../bulk.ts"
-import { columnsOf, rowOf } from "../columns.ts"
+import { columnsOf, computed, rowOf } from "../columns.ts"
 import { waitTermsOf, type WaitTerms } from "../committed-rows.ts"
 import { EventEntity } from "../entities/events.ts"
 import { DeliveryEntity, MatchEntity } from "../entities/rows.ts"
@@ -73,8 +73,16 @@ export const TO_ACTIONS = rowOf({
 })
 
 const MATCH = rowOf(Struct.pick(m, ["pk", "monitor", "id", "life"]))
+
+/**
+ * Whether a rollback is about to retract a match. It retracts the oldest first, so without this test an action could see a
+ * block as canonical after the payments of earlier blocks have been reverted.
+ */
+const IS_INVALIDATED = `EXISTS (SELECT 1 FROM invalidations i WHERE i.network = m.network AND i.retracted = 0
+  AND (i.from_primary, i.from_secondary) < (m.primary_pos, m.secondary_pos))`
+
 const STATE = rowOf({
-  canonical: m.ended.map((ended) => ended === 0),
+  canonical: computed<number>(`CAST(m.ended = 0 AND NOT ${IS_INVALIDATED} AS integer)`).map(Boolean),
   life: columnsOf(EventEntity, "e").life.narrow<number>(),
 })
 

@@ -175,6 +175,9 @@ export const actions = (test: Test): void => {
       const back = Effect.fnUntraced(function* () {
         yield* settleAll(owner, yield* storage.owed("net", "log", all))
         yield* storage.invalidate(owner, { from: at(2), cause: "reorg" })
+        // The orphans leave the chain together, although they are retracted in steps.
+        assert.deepInclude(yield* storage.matchState("m-3-0"), { canonical: false })
+        assert.deepInclude(yield* storage.matchState("m-2-0"), { canonical: true })
         yield* retractAllTo(owner)
         assert.deepStrictEqual(yield* storage.owedSinks("net"), ["log"])
         yield* settleAll(owner, yield* storage.owed("net", "log", all))
