@@ -71,6 +71,8 @@ export interface Recipient {
 export interface Routing {
   /** The recipients that only other processes subscribe. `twins` are the types of other matches of the same event. */
   readonly recipientsOf: (type: string, twins?: ReadonlyArray<string>) => ReadonlyArray<Recipient>
+  /** The recipients in all announcements of other processes, also those that were replaced or have expired. */
+  readonly formerRecipientsOf: (type: string) => ReadonlyArray<Recipient>
   /** The monitors that any process subscribes to. */
   readonly monitors: () => ReadonlyArray<string>
 }
@@ -117,7 +119,7 @@ export interface EventTerms {
 
 /** The current state of a match that has events. */
 export interface MatchState {
-  /** False if it has been retracted. */
+  /** False if it has been retracted, or a rollback that will retract it has begun. */
   readonly canonical: boolean
   /** Its newest life. */
   readonly life: number

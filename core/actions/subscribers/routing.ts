@@ -56,6 +56,10 @@ export const makeRouting = (own: Declaration, all: ReadonlyArray<Announcement>, 
       const subscribers = processesFor(types).map((one) => subscribersIn(one, types))
       return chooseAmong(subscribersIn(own, types), subscribers).filter((one) => one.type === type)
     },
+    formerRecipientsOf: (type) => {
+      const subscribers = others.map((one) => subscribersIn(one, [type]))
+      return chooseAmong([], subscribers)
+    },
     monitors: () => [...new Set([own, ...others].flatMap(({ actions }) => actions.flatMap(monitorsOf)))],
   }
 }

@@ -102,6 +102,26 @@ export const releases = (test: Test): void => {
       assert.strictEqual(yield* actions.count({}), 1)
     }))
 
+  test("a key gets one delivery if it is emitted before, while and after its action passes for dropped", (databases) =>
+    Effect.gen(function* () {
+      const [mail, pay] = [
+        Action.make({ name: "mail", on: Deposited, run }),
+        Action.make({ name: "pay", on: Noted, run }),
+      ]
+      const { actions, sql, until } = yield* start(databases, [])
+      const emit = (...keys: Array<string>) =>
+        Effect.forEach(keys, (key) => actions.emit(Noted, { text: key }, { key }))
+      yield* Effect.scoped(Effect.all([start(databases, [mail, pay]), emit("a"), until("succeeded", "pay")]))
+      yield* start(databases, [mail])
+      yield* sql(`update blockwatcher_known_actions set known_until = known_until - 3600000
+        where type in (select type from blockwatcher_known_actions where action = 'process replaced')`)
+      yield* emit("a", "b", "c")
+      yield* start(databases, [pay])
+      yield* emit("a", "b")
+      assert.strictEqual(yield* actions.count({}), 3)
+      yield* until("succeeded", "pay", 3)
+    }))
+
   test("neither a shared action nor another subscriber takes the place of a worker that is down", (databases) =>
     Effect.gen(function* () {
       const mail = Action.make({ name: "mail", on: Deposited, run })
