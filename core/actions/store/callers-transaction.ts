@@ -1,5 +1,6 @@
 import type { EntityManager, MikroORM } from "@mikro-orm/core"
 import { Context, Effect, type Scope } from "effect"
+import { backgroundJob } from "../../plugin/background-job.ts"
 import type { Database } from "./session.ts"
 
 interface StoreDatabase {
@@ -16,13 +17,18 @@ export const CallersTransaction = Context.Reference<EntityManager | undefined>("
 export const holdsConnection = (em: EntityManager | undefined, store: StoreDatabase): boolean =>
   store.database === "sqlite" && em?.config === store.orm.config && em.isInTransaction()
 
-/** Runs a step of the start. If the caller's transaction holds the store's connection, the start does not wait for the step. */
+/**
+ * Runs a step of the start. If the caller's transaction holds the store's connection, the start does not wait for the step.
+ * A failure can then no longer end the start, so the step is repeated until it succeeds.
+ */
 export const whenConnectionIsFree = <E>(
   store: StoreDatabase,
   step: Effect.Effect<unknown, E>,
 ): Effect.Effect<unknown, E, Scope.Scope> =>
   Effect.flatMap(CallersTransaction, (em): Effect.Effect<unknown, E, Scope.Scope> =>
     holdsConnection(em, store)
-      ? Effect.forkScoped(Effect.catchDefect(Effect.orDie(step), Effect.logError), { startImmediately: true })
+      ? Effect.forkScoped(backgroundJob("finish the start", step, { after: () => Effect.never }), {
+          startImmediately: true,
+        })
       : step,
   )
