@@ -33,7 +33,7 @@ const write = Provider.post({
   rejectsRepeats: false,
 })
 const PAUSE = { functionName: "function pause()", args: [] }
-const pause = Action.async({ name: "pause", on: Tripped, calls: { write }, run: ({ calls }) => calls.write(PAUSE) })
+const pause = Action.make({ name: "pause", on: Tripped, calls: { write }, run: ({ calls }) => calls.write(PAUSE) })
 
 export const actions = [trip, pause]
 export const eventStore = EventStore.layerRuntime({ entities: [Breaker], prepare: (orm) => orm.schema.update() })

@@ -2,7 +2,7 @@ import { NodeRuntime } from "@effect/platform-node"
 import { defineEntity, type EntityManager, p } from "@mikro-orm/core"
 import { Effect, Layer, Schema } from "effect"
 import { Action, Actions, Blockwatcher, EventStore, EventType, layerSqlite, Provider } from "blockwatcher"
-import evmRpc, { evmEvent } from "blockwatcher/plugins/evm-rpc"
+import evmRpc, { evmDeposits } from "blockwatcher/plugins/evm-rpc"
 
 export const Account = defineEntity({
   name: "Account",
@@ -23,11 +23,11 @@ const add = (em: EntityManager, id: string, value: bigint) =>
     account.balance += value
   })
 
-const TRANSFER = "event Transfer(address indexed from, address indexed to, uint256 value)"
 const deposit = Action.whileStanding({
-  on: evmEvent({ id: "deposits", network: "devnet", address: TOKEN, event: TRANSFER, args: { to: WALLET } }),
-  apply: ({ em, event }) => add(em, event.payload.args.from, event.payload.args.value),
-  revert: ({ em, event }) => add(em, event.payload.args.from, -event.payload.args.value),
+  name: "deposits",
+  on: evmDeposits({ network: "devnet", list: "wallets", tokens: [TOKEN], coin: false }),
+  apply: ({ em, event: { payload } }) => add(em, payload.payment.from!, payload.payment.amount),
+  revert: ({ em, event: { payload } }) => add(em, payload.payment.from!, -payload.payment.amount),
 })
 const debit = Action.make({
   name: "debit",
@@ -56,7 +56,7 @@ export const exchange = Blockwatcher.layer({
   eventStore: EventStore.postgres(DATABASE_URL, [Account]),
   plugins: [evmRpc],
   actions: [deposit, debit, pay],
-  resources: { networks: [{ id: "devnet", module: "evm-rpc", config }] },
+  resources: { networks: [{ id: "devnet", module: "evm-rpc", config }], lists: [{ id: "wallets", values: [WALLET] }] },
 })
 /** Requests a withdrawal. A double click sends the same `requestId`, and is paid once. */
 export const withdraw = (requestId: string, from: string, value: bigint) =>

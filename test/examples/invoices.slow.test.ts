@@ -9,6 +9,7 @@ import { codeBlocks } from "../support/code-blocks.ts"
 import { postgresServer } from "../support/postgres-server.ts"
 import { nameIn } from "../support/postgres.ts"
 import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
+import { startReceiver } from "../support/receiver.ts"
 import { wait, waitFor, waitUntil } from "../support/wait.ts"
 
 const postgres = postgresServer()
@@ -19,35 +20,57 @@ const [LATE, UNPAID, HELD] = [addressOf(0), addressOf(1), addressOf(2)]
 const PAID = [HELD, ...Array.from({ length: 49 }, (_, i) => addressOf(3 + i))]
 const ALL = [LATE, UNPAID, ...PAID]
 
+/** Runs the shop. SIGUSR2 pauses and rewinds its network, and SIGHUP resumes it. */
 const MAIN = `import { shop } from ${JSON.stringify(EXAMPLE)}
 await shop.resources.changeList("invoices", { add: ${JSON.stringify(ALL)} })
+process.on("SIGUSR2", async () => {
+  await shop.resources.pauseNetwork("devnet")
+  await shop.resources.rewindNetwork("devnet", { primary: 1, secondary: 0 })
+})
+process.on("SIGHUP", () => shop.resources.resumeNetwork("devnet"))
 console.log("the shop is open")`
 
-const paymentTo = (address: Hex) => ({
+const paymentTo = (address: Hex, amount = 5) => ({
   topics: [toEventSelector("Transfer(address,address,uint256)"), pad("0x11"), pad(address)],
-  data: pad("0x05"),
+  data: toHex(amount, { size: 32 }),
 })
 
-it("the guide's recipe for deadlines is part of examples/invoices.ts", () =>
-  assert.include(readFileSync(EXAMPLE, "utf8"), codeBlocks("js").find(({ code }) => code.includes("UNFINISHED"))!.code))
+/** A chain, a bank and the shop's database, in which the shop has run once. */
+const openShop = Effect.gen(function* () {
+  const [node, url, cwd, bank] = yield* Effect.all([anvil(), postgres.database, temporaryFolder, startReceiver()])
+  const token = yield* wait(() => node.deployEmitter())
+  const query = (sql: string) => wait(() => postgres.server.execute(nameIn(url), sql))
+  yield* writeFiles(cwd, { "main.mjs": MAIN })
+  const start = Effect.gen(function* () {
+    const env = { DATABASE_URL: url, RPC_URL: node.url, BANK_URL: bank.origin, TOKEN: token }
+    const program = yield* launchNode(["--conditions=blockwatcher-source", "main.mjs"], { cwd, env })
+    const isOpen = Effect.sync(() => program.output.stdout.includes("the shop is open"))
+    yield* Effect.raceFirst(waitUntil("the shop is open", isOpen), program.ended)
+    assert.isTrue(yield* isOpen, program.output.stderr)
+    return program
+  })
+  const deliveriesWhere = (condition: string) =>
+    query(`select 1 from blockwatcher.blockwatcher_action_deliveries where ${condition}`)
+  const untilSucceeded = (action: string, count: number) =>
+    waitFor(
+      `${count} deliveries of ${action} have succeeded`,
+      deliveriesWhere(`action = '${action}' and state = 'succeeded'`),
+      (rows) => rows.length >= count,
+    )
+  const expired = query("select address from invoices where expired order by address")
+  yield* (yield* start).stop
+  return { node, url, token, bank, query, start, deliveriesWhere, untilSucceeded, expired }
+})
+
+it.each(["UNFINISHED", "refunded"])("the guide's recipe with %s is part of examples/invoices.ts", (word) =>
+  assert.include(readFileSync(EXAMPLE, "utf8"), codeBlocks("js").find(({ code }) => code.includes(word))!.code),
+)
 
 it.live("no paid invoice expires when two processes restart with a backlog of confirmed blocks", () =>
   Effect.gen(function* () {
-    const [node, url, cwd] = yield* Effect.all([anvil(), postgres.database, temporaryFolder])
-    const token = yield* wait(() => node.deployEmitter())
-    const query = (sql: string) => wait(() => postgres.server.execute(nameIn(url), sql))
-    yield* writeFiles(cwd, { "main.mjs": MAIN })
-    const start = Effect.gen(function* () {
-      const env = { DATABASE_URL: url, RPC_URL: node.url, TOKEN: token }
-      const program = yield* launchNode(["--conditions=blockwatcher-source", "main.mjs"], { cwd, env })
-      const isOpen = Effect.sync(() => program.output.stdout.includes("the shop is open"))
-      yield* Effect.raceFirst(waitUntil("the shop is open", isOpen), program.ended)
-      assert.isTrue(yield* isOpen, program.output.stderr)
-      return program
-    })
-    yield* (yield* start).stop
-
-    yield* wait(() => node.emit(token, PAID.map(paymentTo)))
+    const { node, url, token, query, start, untilSucceeded, expired } = yield* openShop
+    const payments = PAID.map((address) => paymentTo(address))
+    yield* wait(() => node.emit(token, payments))
     const { timestamp } = yield* wait(() => node.client.getBlock())
     yield* query(`insert into invoices values ${ALL.map((address) => `('${address}', 5, ${timestamp})`).join()}`)
     yield* wait(() => node.client.increaseTime({ seconds: 60 }))
@@ -63,15 +86,6 @@ it.live("no paid invoice expires when two processes restart with a backlog of co
     yield* wait(() => holder.query(`begin; insert into payments values ('held', '${HELD}', 0, 0)`))
     yield* Effect.all([start, start], { concurrency: 2 })
 
-    const untilSucceeded = (action: string, count: number) =>
-      waitFor(
-        `${count} deliveries of ${action} have succeeded`,
-        query(
-          `select 1 from blockwatcher.blockwatcher_action_deliveries where action = '${action}' and state = 'succeeded'`,
-        ),
-        (rows) => rows.length >= count,
-      )
-    const expired = query("select address from invoices where expired order by address")
     yield* untilSucceeded("expire", 8)
     assert.isEmpty(yield* expired)
 
@@ -80,5 +94,49 @@ it.live("no paid invoice expires when two processes restart with a backlog of co
     yield* wait(() => node.mine(1))
     yield* waitFor("the next block expires invoices", expired, (rows) => rows.length > 0)
     assert.deepStrictEqual(yield* expired, [{ address: LATE }, { address: UNPAID }])
+  }),
+)
+
+it.live("a rewind that applies payments in another order repeats no refund, and expires no paid invoice", () =>
+  Effect.gen(function* () {
+    const { node, token, bank, query, start, deliveriesWhere, untilSucceeded, expired } = yield* openShop
+    const invoices = PAID.slice(0, 5)
+    const payAll = (amount: number) => {
+      const payments = invoices.map((address) => paymentTo(address, amount))
+      return wait(() => node.emit(token, payments).then(() => node.mine(3)))
+    }
+    const refunds = Effect.gen(function* () {
+      yield* waitFor("all deliveries have succeeded", deliveriesWhere("state <> 'succeeded'"), (rows) => !rows.length)
+      const bodies = bank.requests.map(({ body }) => JSON.parse(body.toString()))
+      return invoices.map((address) => bodies.filter(({ invoice }) => invoice === address).map(({ amount }) => amount))
+    })
+    yield* payAll(3)
+    yield* payAll(4)
+    const { timestamp } = yield* wait(() => node.client.getBlock())
+    yield* query(`insert into invoices values ${invoices.map((address) => `('${address}', 5, ${timestamp})`).join()}`)
+    yield* wait(() => node.client.increaseTime({ seconds: 60 }).then(() => node.mine(5)))
+
+    // A constraint fails the credits of 3 until those of 4 are in, so the earlier payments make the excess.
+    yield* query("alter table payments add constraint held check (amount <> 3)")
+    const shop = yield* start
+    yield* untilSucceeded("credit", invoices.length)
+    yield* query("alter table payments drop constraint held")
+    yield* untilSucceeded("credit", 2 * invoices.length)
+    assert.deepStrictEqual(yield* refunds, Array(invoices.length).fill(["2"]))
+
+    // The network stays paused until all payments are reverted. This time, the later payments make the excess.
+    yield* shop.signal("SIGUSR2")
+    yield* waitFor("all payments are reverted", query("select 1 from payments"), (rows) => rows.length === 0)
+    yield* query("alter table payments add constraint held check (amount <> 4)")
+    yield* shop.signal("SIGHUP")
+    yield* untilSucceeded("credit", 5 * invoices.length)
+    yield* query("alter table payments drop constraint held")
+    yield* untilSucceeded("credit", 6 * invoices.length)
+    assert.deepStrictEqual(yield* refunds, Array(invoices.length).fill(["2"]))
+
+    yield* payAll(1)
+    yield* untilSucceeded("credit", 7 * invoices.length)
+    assert.deepStrictEqual(yield* refunds, Array(invoices.length).fill(["2", "1"]))
+    assert.isEmpty(yield* expired)
   }),
 )

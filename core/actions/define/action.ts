@@ -227,7 +227,7 @@ export const Action = {
    * const ship = Action.async({
    *   name: "ship",
    *   on: OrderPaid,
-   *   client: fromPg(pool),
+   *   client: fromPg(pool, { isolation: "read committed" }),
    *   run: async ({ tx, event }) => {
    *     await tx.query("insert into shipments (order_id) values ($1)", [event.payload.order])
    *   },
@@ -257,14 +257,15 @@ export const Action = {
    * is applied, and it is reverted when none of them stands.
    *
    * @example
-   * const ADD = "update accounts set balance = balance + $2 where address = $1"
+   * const ADD = `insert into accounts values ($1, $2)
+   *   on conflict (address) do update set balance = accounts.balance + $2`
    * const credit = Action.whileStanding({
    *   name: "credit",
-   *   on: evmEvent({ id: "deposits", network: "eth", address: TOKEN, event: TRANSFER, args: { to: WALLET } }),
+   *   on: evmDeposits({ network: "eth", list: "customers", tokens: [USDC], coin: false }),
    *   confirmations: 12,
-   *   client: fromPg(pool),
-   *   apply: ({ tx, event: { payload } }) => tx.query(ADD, [payload.args.from, payload.args.value]),
-   *   revert: ({ tx, event: { payload } }) => tx.query(ADD, [payload.args.from, -payload.args.value]),
+   *   client: fromPg(pool, { isolation: "read committed" }),
+   *   apply: ({ tx, event: { payload } }) => tx.query(ADD, [payload.payment.to, payload.payment.amount]),
+   *   revert: ({ tx, event: { payload } }) => tx.query(ADD, [payload.payment.to, -payload.payment.amount]),
    * })
    */
   whileStanding: <const On extends OneOrMore<MatchOf | TypedMonitor>, Applied, Reverted, Tx = undefined>(
