@@ -19,6 +19,8 @@ export interface JoinedRun {
   readonly store: Store
   readonly session: Session
   readonly cause: Pick<NewEvent, "tenant" | "depth">
+  /** Whether the run is a repair whose events may be repeats. */
+  readonly parksEvents: boolean
 }
 
 const runs = new WeakMap<object, JoinedRun>()

@@ -164,6 +164,7 @@ export const makeEmit = (written: Store, write: EventWriter, runner: Runner): Em
         tenant,
         traceparent: yield* currentTraceparent,
         depth: 0,
+        mayBeRepeat: (run ?? currentRun())?.parksEvents === true,
         emitter: yield* Effect.context<never>(),
       }
       const emission = { write, event, now: yield* Clock.currentTimeMillis }

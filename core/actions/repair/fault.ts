@@ -16,7 +16,8 @@ const readFirstOpenDue = async (session: Session, names: ReadonlyArray<string>):
   return Math.min(...Object.values(row!).map((due) => numberOf(due) ?? Infinity))
 }
 
-const hasLostWrites = Effect.fnUntraced(function* (action: string, parts: RepairParts, maxPages: number) {
+/** Continues an action's comparison, notes how far it has come, and returns whether the action has lost writes. */
+const advanceToLoss = Effect.fnUntraced(function* (action: string, parts: RepairParts, maxPages: number) {
   const { runtime, registry } = parts
   const notes = yield* readNotes(action, parts)
   if (notes.isBeyondRepair) return true
@@ -63,32 +64,46 @@ const remedyOf = (action: string, isBeyondRepair: boolean, { registry }: RepairP
   return `Hold withdrawals, and ${steps}. The program's other writes since the backup, such as debits, stay lost too. Then run \`blockwatcher actions dismiss ${action}\`.`
 }
 
+/** Ends the comparison of what an `Action.make` has run until now, and any fault about that. */
+const acceptLosses = Effect.fnUntraced(function* (action: string, parts: RepairParts) {
+  const { compared, lost } = yield* readNotes(action, parts)
+  yield* changeNote("compared", action, compared, Math.ceil(yield* Clock.currentTimeMillis), parts)
+  if (lost !== undefined) yield* changeNote("lost", action, lost, undefined, parts)
+})
+
 /** Ends an action's fault if no repair can, and returns whether it did. */
 export const dismissLostWrites = Effect.fnUntraced(function* (action: string, parts: RepairParts) {
-  const { compared, lost, isBeyondRepair } = yield* readNotes(action, parts)
+  const { lost, isBeyondRepair } = yield* readNotes(action, parts)
   if (!isBeyondRepair) return false
-  if (!parts.registry.actions.get(action)!.standing)
-    yield* changeNote("compared", action, compared, Math.ceil(yield* Clock.currentTimeMillis), parts)
-  yield* changeNote("lost", action, lost, undefined, parts)
+  if (parts.registry.actions.get(action)!.standing) yield* changeNote("lost", action, lost, undefined, parts)
+  else yield* acceptLosses(action, parts)
   return true
 })
 
-/** Finds those of these actions that have lost writes. It compares at most `maxPages` for each. */
-export const findLostWrites = (
+const faultOf = (name: string, parts: RepairParts) =>
+  Effect.map(readNotes(name, parts), ({ isBeyondRepair }): StuckAction => ({
+    name,
+    cause: "action_writes_lost",
+    text: "the program's database lacks the writes of runs that have succeeded, as after a restore, so credits can be missing and orphans can be back",
+    remedy: remedyOf(name, isBeyondRepair, parts),
+    since: null,
+  }))
+
+/**
+ * Finds those of these actions that have lost writes. It compares at most `maxPages` for each.
+ * The fault of a `whileStanding` action says that all other writes stay lost, so no `Action.make` gets a fault beside it.
+ */
+export const findLostWrites = Effect.fnUntraced(function* (
   names: ReadonlyArray<string>,
   parts: RepairParts,
   maxPages: number,
-): Effect.Effect<ReadonlyArray<StuckAction>, Error> =>
-  Effect.flatMap(
-    Effect.filter(names, (name) => hasLostWrites(name, parts, maxPages)),
-    (found) =>
-      Effect.forEach(found, (name) =>
-        Effect.map(readNotes(name, parts), ({ isBeyondRepair }): StuckAction => ({
-          name,
-          cause: "action_writes_lost",
-          text: "the program's database lacks the writes of runs that have succeeded, as after a restore, so credits can be missing and orphans can be back",
-          remedy: remedyOf(name, isBeyondRepair, parts),
-          since: null,
-        })),
-      ),
+): Effect.fn.Return<ReadonlyArray<StuckAction>, Error> {
+  const { standing = [], plain = [] } = Object.groupBy(names, (name) =>
+    parts.registry.actions.get(name)!.standing ? "standing" : "plain",
   )
+  const withLoss = (some: ReadonlyArray<string>) => Effect.filter(some, (name) => advanceToLoss(name, parts, maxPages))
+  const repairable = yield* withLoss(standing)
+  if (repairable.length > 0) yield* Effect.forEach(plain, (name) => acceptLosses(name, parts))
+  const found = repairable.length > 0 ? repairable : yield* withLoss(plain)
+  return yield* Effect.forEach(found, (name) => faultOf(name, parts))
+})

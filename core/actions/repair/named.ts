@@ -184,7 +184,7 @@ const mayHaveRun = Effect.fnUntraced(function* (
     delivery.mark === SUCCESS_MARKS.replaced
   )
     return false
-  if (delivery.mark === SUCCESS_MARKS.plain) return true
+  if (delivery.mark === SUCCESS_MARKS.plain || delivery.mark === SUCCESS_MARKS.unwritten) return true
   const keys = [deliveryKey(runtime.name, delivery)]
   const handled = yield* written.read("read delivery records", (session) => readHandled(session, keys))
   return handled.size > 0 || delivery.pk < (first?.pk ?? Infinity)

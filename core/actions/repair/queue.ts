@@ -1,7 +1,7 @@
 /* Stores corrections in the runtime's database, and finds those that have not ended. */
 import { randomUUID } from "node:crypto"
 import { deliveryId } from "../../model/sink-event.ts"
-import { ENCODING } from "../../storage/events.ts"
+import { ENCODING, MAYBE_DUPLICATE } from "../../storage/events.ts"
 import type { Action } from "../define/action.ts"
 import { CORRECTION, type Terms } from "../runner/correction.ts"
 import { SUCCESS_MARKS } from "../store/deliveries.ts"
@@ -79,6 +79,8 @@ export const queueCorrection = async (
     )
   await replace(`reader = ${SUCCESS_MARKS.replaced}`, "'succeeded'")
   await replace(`state = 'cancelled', settled_at = ${Math.floor(now)}`, "'waiting', 'failed', 'parked'")
+  // A possible duplicate gets no retraction, but the action now holds this match.
+  await replace(`code = nullif(code, '${MAYBE_DUPLICATE.code}')`, "'cancelled'")
 }
 
 /** Whether an action has a correction that was cancelled, and that no later event of its match has replaced. */

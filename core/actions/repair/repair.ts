@@ -61,11 +61,10 @@ export const startRepairs = Effect.fnUntraced(function* (
   const { runtime, written, storage } = parts
   const openInquiry = yield* OpenInquiry
   const lock = yield* Semaphore.make(1)
-  // The fault of a whileStanding action also speaks for the other actions, and ends with its repair.
-  const repairable = actions.filter(({ standing }) => standing)
-  // One database loses a delivery's success together with its writes.
+  // One database loses a delivery's success together with its writes. That includes the deliveries of emitted events.
+  const onMatches = actions.filter(({ on }) => on.some(({ kind }) => kind === "match"))
   const isCompared = runtime !== written && written.testId === undefined
-  const watched = isCompared ? (repairable.length > 0 ? repairable : actions).map(({ name }) => name) : []
+  const watched = isCompared ? onMatches.map(({ name }) => name) : []
   if (watched.length > 0) {
     yield* Effect.forkScoped(
       backgroundJob("look for lost writes", findLostWrites(watched, parts, Infinity), { before: "1 minute" }),

@@ -13,6 +13,7 @@ import { continueIn } from "../staging/contexts.ts"
 import type { StoreFailed } from "../store/error.ts"
 import type { Store } from "../store/store.ts"
 import { commitThroughClient } from "./commit-through-client.ts"
+import { parksEvents } from "./correction.ts"
 import type { OutsideWrites } from "./outside-writes.ts"
 import { stagingOf } from "./staged-writes.ts"
 import { type BeginWrites, RERUNS, type RunFailure, type RunWrites } from "./writes.ts"
@@ -72,7 +73,12 @@ export const clientWrites =
   ): BeginWrites =>
   (job, event) =>
     Effect.map(begin(job.claimed.tenant), (open): RunWrites => {
-      noteRun(open.transaction.tx, { store: written, session: open.session, cause: job.claimed })
+      noteRun(open.transaction.tx, {
+        store: written,
+        session: open.session,
+        cause: job.claimed,
+        parksEvents: parksEvents(job.claimed),
+      })
       // The action may read through `em`. The staging notices a change of an entity, which the commit would lose.
       const staging = stagingOf(job, event, written, outsideWrites)
       return {
@@ -81,9 +87,10 @@ export const clientWrites =
         commit: (records) =>
           staging.hasChanges()
             ? Effect.die(new StagingRefused({ reason: CHANGED_ENTITIES }))
-            : Effect.map(commitThroughClient(job, action, written, writeEvents, open, records), () =>
-                staging.noteCommitted(),
-              ),
+            : Effect.map(commitThroughClient(job, action, written, writeEvents, open, records), () => {
+                staging.noteCommitted()
+                return { hasHandledRecord: true }
+              }),
         abandon: () => {
           staging.noteDiscarded()
           void open.transaction.abandon()

@@ -13,7 +13,7 @@ import { AlreadyHandled, endNumbers, holdNumbers, Overtaken, readHandled, record
 import type { Store } from "../store/store.ts"
 import type { Kind } from "../store/transactions.ts"
 import type { Job } from "./job.ts"
-import type { RunRecords } from "./writes.ts"
+import type { Committed, RunRecords } from "./writes.ts"
 
 /** A successful run to commit. */
 interface Ending extends RunRecords {
@@ -126,11 +126,11 @@ export const commitStaged = (
   writeEvents: EventWriter,
   staging: Staging,
   records: RunRecords,
-): Effect.Effect<void, StoreFailed> => {
+): Effect.Effect<Committed, StoreFailed> => {
   const inserts = staging.newRows()
   const ofPayment = job.payment === undefined ? [] : [job.payment]
   const rows = written.database === "postgres" ? [...changedRows(staging.em), ...ofPayment] : []
   const own = job.store === written
   const ending: Ending = { ...records, job, written, writeEvents, inserts, own, staging, rows, wrote: false }
-  return written.writeOf(endings, ending)
+  return Effect.map(written.writeOf(endings, ending), () => ({ hasHandledRecord: ending.wrote }))
 }

@@ -32,6 +32,9 @@ export const unwrap = (claimed: Claimed): Omit<Terms, "as"> & { readonly origina
   return { ...repair, original: { ...claimed, ...repair.as, payload: JSON.stringify(match) } }
 }
 
+/** Whether the events of a delivery's run are parked, because it repeats a lost run that may have led to a payout. */
+export const parksEvents = (claimed: Claimed): boolean => unwrap(claimed).parksEvents === true
+
 export const digestOf = (rows: ReadonlyArray<AppliedRow>): string =>
   hash(
     "sha256",

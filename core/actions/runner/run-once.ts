@@ -9,7 +9,7 @@ import { checkHeld, Lost, succeed, SUCCESS_MARKS } from "../store/deliveries.ts"
 import type { StoreFailed } from "../store/error.ts"
 import { AlreadyHandled, Overtaken } from "../store/records.ts"
 import { isLogged, settleDelivery, successMarkOf } from "./completer.ts"
-import { unwrap } from "./correction.ts"
+import { parksEvents } from "./correction.ts"
 import type { Job } from "./job.ts"
 import type { JobResult } from "./result.ts"
 import { runAction } from "./run-action.ts"
@@ -62,12 +62,11 @@ export const fencedOff = ({ cause }: StoreFailed): JobResult | undefined => {
 
 /** Commits a run. A delivery in another store than its writes is checked before them, and ended after them. */
 const commit = Effect.fnUntraced(function* (job: Job, running: InRunner, writes: RunWrites, records: RunRecords) {
-  if (job.store === running.written) return yield* writes.commit(records)
+  if (job.store === running.written) return yield* Effect.asVoid(writes.commit(records))
   yield* job.store.read("check a lease", (session) => checkHeld(session, job.held, records.now))
-  yield* writes.commit(records)
-  yield* settleDelivery(job, "end a delivery", (session) =>
-    succeed(session, job.held, records.now, successMarkOf(job, running) ?? SUCCESS_MARKS.plain),
-  )
+  const { hasHandledRecord } = yield* writes.commit(records)
+  const mark = successMarkOf(job, running) ?? (hasHandledRecord ? SUCCESS_MARKS.plain : SUCCESS_MARKS.unwritten)
+  yield* settleDelivery(job, "end a delivery", (session) => succeed(session, job.held, records.now, mark))
 })
 
 /** Runs a task once. Only the wait for a connection and the action itself can be interrupted. */
@@ -113,7 +112,7 @@ const runAndCommit = Effect.fnUntraced(function* (
   }
 
   const now = yield* Clock.currentTimeMillis
-  const events = unwrap(job.claimed).parksEvents ? emitted.map((one) => ({ ...one, mayBeRepeat: true })) : emitted
+  const events = parksEvents(job.claimed) ? emitted.map((one) => ({ ...one, mayBeRepeat: true })) : emitted
   const committed = yield* Effect.exit(
     running.withoutSlot(action.name, commit(job, running, writes, { emitted: events, changes, now })),
   )

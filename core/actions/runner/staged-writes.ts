@@ -4,13 +4,14 @@ import type { EventWriter } from "../emit/event-writer.ts"
 import { Staging } from "../staging/staging.ts"
 import type { Store } from "../store/store.ts"
 import { commitStaged } from "./commit-staged.ts"
+import { parksEvents } from "./correction.ts"
 import type { Job } from "./job.ts"
 import type { OutsideWrites } from "./outside-writes.ts"
 import { type BeginWrites, RERUNS } from "./writes.ts"
 
 /** Makes the staging of a run, which reports the writes that miss it. */
 export const stagingOf = (job: Job, event: string, written: Store, outsideWrites: OutsideWrites): Staging =>
-  new Staging(written, job.claimed.tenant, outsideWrites.watch(job, event))
+  new Staging(written, job.claimed.tenant, outsideWrites.watch(job, event), parksEvents(job.claimed))
 
 /** The writes of an action without a client. Its `em` collects them, and no transaction is open until the commit. */
 export const stagedWrites =
@@ -28,7 +29,10 @@ export const stagedWrites =
           staging.collect(Effect.scoped(Effect.suspend(() => action.run({ ...context, em: staging.em })))),
         joinedEvents: staging.events,
         commit: (records) =>
-          Effect.map(commitStaged(job, written, writeEvents, staging, records), () => staging.noteCommitted()),
+          Effect.map(commitStaged(job, written, writeEvents, staging, records), (committed) => {
+            staging.noteCommitted()
+            return committed
+          }),
         abandon: () => staging.noteDiscarded(),
         classify: (cause) => ({ kind: "error", cause }),
         rerunsAfter: () => RERUNS,

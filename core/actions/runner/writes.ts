@@ -13,6 +13,10 @@ export interface RunRecords {
   readonly now: number
 }
 
+export interface Committed {
+  readonly hasHandledRecord: boolean
+}
+
 /** Why an action's function has failed: by a conflict with another writer, which a rerun mends, or by another error. */
 export type RunFailure =
   | { readonly kind: "conflict"; readonly error: StoreFailed }
@@ -24,8 +28,8 @@ export interface RunWrites {
   readonly run: (context: Omit<ActionContext, "em">) => Effect.Effect<unknown, unknown>
   /** The events that the program's services have emitted as a part of the run. */
   readonly joinedEvents: ReadonlyArray<NewEvent>
-  /** Commits the writes and records together, and marks the delivery as handled. */
-  readonly commit: (records: RunRecords) => Effect.Effect<void, StoreFailed>
+  /** Commits the writes and records together. A run that is known to have written nothing leaves no handled record. */
+  readonly commit: (records: RunRecords) => Effect.Effect<Committed, StoreFailed>
   /** Discards the writes, and frees their locks. */
   readonly abandon: () => void
   readonly classify: (cause: Cause.Cause<unknown>) => RunFailure

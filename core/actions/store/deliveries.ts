@@ -56,8 +56,9 @@ const change = async (
  * - `standing`: a `whileStanding` action has handled it in another database, which must therefore show that.
  * - `replaced`: a repair has taken its place.
  * - `plain`: an `Action.make` has committed in another database, which must therefore have its handled record.
+ * - `unwritten`: an `Action.make` has run without writing to that database.
  */
-export const SUCCESS_MARKS = { standing: 0, replaced: 1, plain: 2 } as const
+export const SUCCESS_MARKS = { standing: 0, replaced: 1, plain: 2, unwritten: 3 } as const
 
 /**
  * Marks a delivery as succeeded. Like the other updates of one delivery, it throws `Lost` if that is no longer held.

@@ -41,6 +41,10 @@ export const ActionDeliveryEntity = defineEntity({
     holder: p.text().nullable(),
     code: p.text().nullable(),
     reason: p.text().nullable(),
+    /**
+     * In a succeeded delivery, one of `SUCCESS_MARKS`. If negative, its counts of crashes (`actions/store/crashes.ts`).
+     * Otherwise the version of the type that could not read its payload (`actions/store/unreadable.ts`).
+     */
     reader: p.bigint("number").nullable(),
     createdAt: p.bigint("number").fieldName("created_at"),
     settledAt: p.bigint("number").fieldName("settled_at").nullable(),
@@ -49,14 +53,17 @@ export const ActionDeliveryEntity = defineEntity({
   },
 })
 
-/** Marks a delivery key as handled. */
+/** Marks a delivery key as handled. The table also holds the keys of events (`actions/store/event-keys.ts`). */
 export const HandledDeliveryEntity = defineEntity({
   name: "HandledDelivery",
   tableName: "blockwatcher_handled_deliveries",
   properties: { delivery: p.text().primary(), handledAt: p.bigint("number").fieldName("handled_at") },
 })
 
-/** A delivery's provider call: the intent to send it, or its result. `place` is its index in the run. */
+/**
+ * A delivery's provider call: the intent to send it, or its result. `place` is its index in the run.
+ * The table also holds the refused repeats that wait for an operator (`actions/store/refused-repeats.ts`).
+ */
 export const ProviderCallEntity = defineEntity({
   name: "ProviderCall",
   tableName: "blockwatcher_provider_calls",
@@ -72,7 +79,10 @@ export const ProviderCallEntity = defineEntity({
   },
 })
 
-/** The number of the newest run for a match, or for a delivery that has no match. */
+/**
+ * The number of the newest run for a match, or for a delivery that has no match. The table also holds the notes of missed
+ * blocks (`actions/store/loss-notes.ts`) and of lost writes (`actions/repair/comparison-notes.ts`).
+ */
 export const RunEntity = defineEntity({
   name: "Run",
   tableName: "blockwatcher_runs",

@@ -32,6 +32,8 @@ interface Release {
   readonly name?: string
   readonly isPlain?: boolean
   readonly fails?: boolean
+  /** Whether a run emits through the runtime, as a service of the program does. */
+  readonly emitsAsService?: boolean
   readonly others?: ReadonlyArray<Action<any, never>>
 }
 
@@ -47,6 +49,7 @@ const setUp = Effect.fnUntraced(function* (paymentId?: "name" | "block.hash", ru
     name = "credit",
     isPlain,
     fails,
+    emitsAsService,
     others = [],
   }: Release = {}) {
     const pool = new Pool({ connectionString: url }).on("error", () => {})
@@ -54,17 +57,20 @@ const setUp = Effect.fnUntraced(function* (paymentId?: "name" | "block.hash", ru
       MikroORM.init({ clientUrl: url, entities: [], discovery: { warnWhenNoEntities: false } }),
     )
     yield* Effect.addFinalizer(() => wait(() => Promise.all([orm.close(), pool.end()])))
+    const client = fromPg(pool, { isolation: "read committed" })
+    const started = Promise.withResolvers<Actions["Service"]>()
     const book = async ({ tx, event, emit }: any) => {
       if (fails) throw new Error("refused")
       await tx.query("insert into entries values ($1)", [event.payload.args.value * (event.type === "match" ? 1 : -1)])
-      if (others.length > 0) await emit(Credited, event.payload.args.value)
+      if (emitsAsService) await Effect.runPromise((await started.promise).emit(Credited, "all", { client, tx }))
+      else if (others.length > 0) await emit(Credited, event.payload.args.value)
     }
     const on = monitors.map((id) => Match.of(id, Schema.Struct({ args: Schema.Struct({ value: Schema.String }) })))
     const common = {
       name,
       on,
       ...(fails && { retry: { maxAttempts: 1 } }),
-      client: fromPg(pool, { isolation: "read committed" }),
+      client,
     }
     const credit = isPlain
       ? Action.make({ ...common, run: book })
@@ -81,6 +87,7 @@ const setUp = Effect.fnUntraced(function* (paymentId?: "name" | "block.hash", ru
       },
     })
     const actions = Context.get(runtime, Actions)
+    started.resolve(actions)
     return {
       actions,
       fault: Effect.map(faultsIn(runtime), (all) => all.find(({ cause }) => cause === "action_writes_lost")),
@@ -186,36 +193,38 @@ it.live("a payment that was mined again is only recorded, and its later reorg st
   }),
 )
 
-it.live("a payment of two monitors is applied once, and its payout is parked", () =>
-  Effect.gen(function* () {
-    const { feed, start, runUntil, backUp, entries } = yield* setUp("block.hash", yield* newDatabase)
-    let payouts = 0
-    const pay = Provider.operation({
-      name: "pay",
-      repeat: "never",
-      input: Schema.String,
-      output: Schema.Number,
-      call: async () => ++payouts,
-    })
-    const payOut = Action.make({ name: "pay", on: Credited, calls: { pay }, run: ({ calls }) => calls.pay("all") })
-    const release = { monitors: ["a", "b"], others: [payOut] }
-    const restore = yield* backUp
-    feed.append([transfer(1)])
-    yield* runUntil(3, release)
-    assert.isUndefined(yield* Effect.scoped(Effect.flatMap(start(release), ({ fault }) => fault)))
-    yield* restore
-    // The process that is asked need not be the one that pays.
-    const elsewhere = Action.make({ name: "pay", on: Credited, run: async () => void payouts++ })
-    const { actions, fault } = yield* start({ ...release, others: [elsewhere] })
-    assert.deepInclude(yield* actions.repair("credit"), { applied: 1, recorded: 1 })
-    yield* waitFor("the fault ends", fault, (found) => found === undefined)
-    const { deliveries } = yield* actions.list({ action: "pay" })
-    assert.deepStrictEqual(
-      deliveries.map(({ state, code }) => [state, code]),
-      [["parked", "restored"]],
-    )
-    assert.deepStrictEqual([yield* entries, payouts], [[1], 1])
-  }),
+it.live.each([false, true])(
+  "a payment of two monitors is applied once, and its payout is parked (by a service: %s)",
+  (emitsAsService) =>
+    Effect.gen(function* () {
+      const { feed, start, runUntil, backUp, entries } = yield* setUp("block.hash", yield* newDatabase)
+      let payouts = 0
+      const pay = Provider.operation({
+        name: "pay",
+        repeat: "never",
+        input: Schema.String,
+        output: Schema.Number,
+        call: async () => ++payouts,
+      })
+      const payOut = Action.make({ name: "pay", on: Credited, calls: { pay }, run: ({ calls }) => calls.pay("all") })
+      const release = { monitors: ["a", "b"], others: [payOut], emitsAsService }
+      const restore = yield* backUp
+      feed.append([transfer(1)])
+      yield* runUntil(3, release)
+      assert.isUndefined(yield* Effect.scoped(Effect.flatMap(start(release), ({ fault }) => fault)))
+      yield* restore
+      // The process that is asked need not be the one that pays.
+      const elsewhere = Action.make({ name: "pay", on: Credited, run: async () => void payouts++ })
+      const { actions, fault } = yield* start({ ...release, others: [elsewhere] })
+      assert.deepInclude(yield* actions.repair("credit"), { applied: 1, recorded: 1 })
+      yield* waitFor("the fault ends", fault, (found) => found === undefined)
+      const { deliveries } = yield* actions.list({ action: "pay" })
+      assert.deepStrictEqual(
+        deliveries.map(({ state, code }) => [state, code]),
+        [["parked", "restored"]],
+      )
+      assert.deepStrictEqual([yield* entries, payouts], [[1], 1])
+    }),
 )
 
 it.live("what an Action.make has credited is not credited again, but the lost runs of 0.9.0 are", () =>
@@ -320,5 +329,52 @@ it.live.each([
     assert.match((yield* fault)?.remedy ?? "", /reconcile.*actions dismiss credit/)
     yield* actions.dismiss("credit")
     assert.isUndefined(yield* fault)
+  }),
+)
+
+const Anything = Match.of("all", Schema.Struct({}))
+
+it.live("an Action.make that writes nothing has lost nothing", () =>
+  Effect.gen(function* () {
+    const { feed, start } = yield* setUp()
+    feed.append([transfer(1)])
+    const others = [Action.make({ name: "notify", on: Anything, run: async () => {} })]
+    const { handled, fault } = yield* start({ isPlain: true, others })
+    yield* handled(2)
+    assert.isUndefined(yield* fault)
+  }),
+)
+
+it.live.each([true, false])("a whileStanding action reports another's lost writes only with its own (%s)", (hasLost) =>
+  Effect.gen(function* () {
+    const { feed, start, runUntil, backUp } = yield* setUp()
+    const others = [Action.make({ name: "note", on: Anything, run: ({ emit }) => emit(Credited, "") })]
+    const restore = yield* backUp
+    feed.append([transfer(1)])
+    yield* runUntil(hasLost ? 2 : 1, { others, fails: !hasLost })
+    yield* restore
+    const { actions, fault } = yield* start({ others, fails: !hasLost })
+    assert.strictEqual((yield* fault)?.resource, hasLost ? "credit" : "note")
+    yield* hasLost ? actions.repair("credit") : actions.dismiss("note")
+    yield* waitFor("the fault ends", fault, (found) => found === undefined)
+  }),
+)
+
+it.live.each(["parked", "cancelled"])("a %s duplicate that was credited by hand is reverted after a reorg", (state) =>
+  Effect.gen(function* () {
+    const { feed, start, runUntil, backUp, entries, alter } = yield* setUp()
+    const restore = yield* backUp
+    feed.append([transfer(1)])
+    yield* Effect.andThen(runUntil(1), restore)
+    yield* alter(
+      `update blockwatcher_action_deliveries set state = '${state}', code = 'maybe_duplicate', reader = null`,
+    )
+    const { actions, handled } = yield* start()
+    const matches = [(yield* actions.list({})).deliveries[0]!.matchId!]
+    yield* Effect.andThen(actions.repair("credit", { matches, byHand: true }), handled(1))
+    feed.fork(1, "other", [], [transfer(2)])
+    yield* waitFor("the later payment is credited", entries, (all) => all.includes(2))
+    yield* handled((yield* actions.count({})) - (yield* actions.count({ state: "cancelled" })))
+    assert.deepStrictEqual(yield* entries, [-1, 2])
   }),
 )
