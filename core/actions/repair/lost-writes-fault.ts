@@ -5,7 +5,7 @@ import type { StuckAction } from "../model/stuck-action.ts"
 import type { DuePosition } from "../store/known-actions.ts"
 import { IN_LIST, numberOf, type Session } from "../store/session.ts"
 import { CLOCK_MARGIN_MS, type ComparedPage, makeComparison } from "./lost-writes.ts"
-import { BEYOND_REPAIR, changeNote, readNotes } from "./notes.ts"
+import { BEYOND_REPAIR, changeNote, readNotes } from "./comparison-notes.ts"
 import type { RepairParts } from "./parts.ts"
 import { countUnfinished, hasCancelledCorrection } from "./queue.ts"
 
