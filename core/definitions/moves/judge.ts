@@ -50,11 +50,13 @@ const countsPayments = ({ catalog }: MoveParts, { entry, sinks, formerIds }: Arr
 
 const outcomeOf = (parts: MoveParts, set: CheckedSet, move: Move): Outcome => {
   const { catalog } = parts
-  const { entry, past, leaves } = move
-  const id = idOf(entry)
-  const after = move.position.after ?? BEFORE_ALL
+  const { entry, past, leaves, position, isHeld } = move
+  const continues = leaves.length > 0 || catalog.seeds.moves.held.has(idOf(entry))
+  // A network whose first block is unknown may also skip blocks, and no fault could name them.
+  const isUnknown = position.after === null && (position.isUnanswered || isHeld)
+  if (isUnknown && continues && !isForPeople(parts, set, move)) return "Doubles"
+  const after = position.after ?? BEFORE_ALL
   if (!isAfter(past.matchedTo, after)) {
-    const continues = leaves.length > 0 || catalog.seeds.moves.held.has(id)
     // A network that begins right after blocks which are not final misses what a reorg puts into them.
     const misses = move.unfinalAfter === null ? isAfter(after, past.readTo) : !isAfter(past.readTo, after)
     return continues && misses ? "Gap" : "Seamless"

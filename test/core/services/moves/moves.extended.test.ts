@@ -121,6 +121,25 @@ describe("a move whose nodes do not answer", () => {
       assert.strictEqual(startIn(refusal), head + 1)
     }),
   )
+
+  it.live("holds a ledger of payments too, which could skip blocks, until its start is fixed", () =>
+    Effect.gen(function* () {
+      const { release, on, network, pay, hasRead, withPayment, faults } = yield* makeService(yield* evm())
+      const head = pay(2)
+      yield* release({ resources: on("old", 1, withPayment) })
+      yield* hasRead("old")
+      const renamed = on("new", "latest", withPayment)
+      const unanswered = { ...renamed, networks: [network("new", "latest", yield* stopped(evm()))] }
+      for (const resources of [unanswered, renamed]) {
+        yield* release({ resources, prune: true })
+        pay()
+        const starts = (yield* faults("network_repeats")).map(({ text }) => startIn(text))
+        assert.deepStrictEqual(starts, [head + 1])
+      }
+      yield* release({ resources: on("new", head + 1, withPayment), prune: true })
+      yield* hasRead("new")
+    }),
+  )
 })
 
 describe("a paused network whose payments have moved", () => {
