@@ -8,6 +8,8 @@ export interface Timeline {
   readonly addsFrom: (seq: number) => number
   /** The first primary in which a removal counts, when membership is asked for in `primary`. */
   readonly removesFrom: (seq: number, primary: number) => number
+  /** The timeline for a list whose members a predicate only excludes, if that differs. */
+  readonly ofExclusions?: Timeline | undefined
 }
 
 /** The timeline in which every change counts in all primaries, so that the members are the current ones. */

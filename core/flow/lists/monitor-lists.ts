@@ -54,7 +54,8 @@ export class MonitorLists implements ListScope {
   readonly use = (use: ListUse) => {
     const has = (text: string) => {
       const list = this.#lists.get(use.list)
-      return someValue(list, text, use.encode, (index) => list.isMemberAt(index, this.#primary, this.#current))
+      const timeline = (use.onlyExcludes && this.#current.ofExclusions) || this.#current
+      return someValue(list, text, use.encode, (index) => list.isMemberAt(index, this.#primary, timeline))
     }
     const isMember = (fields: Fields, path: ReadonlyArray<string>) => {
       const value = path.reduce<FieldValue>((inner, name) => (inner as Fields | null)?.[name] ?? null, fields)

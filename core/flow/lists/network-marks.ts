@@ -61,21 +61,33 @@ export class NetworkMarks implements Timeline {
     removesFrom: this.removesFrom,
   }
 
+  /**
+   * The timeline in which a value counts up to its removal. If a wallet leaves the list `own` at block 100, what it has
+   * sent in block 95 is no deposit, and what it sends in block 105 is one.
+   */
+  readonly #untilRemoved: Timeline = {
+    addsFrom: (seq) => (this.#fixed.has(seq) ? this.addsFrom(seq) : -Infinity),
+    removesFrom: this.removesFrom,
+  }
+
   /** The timeline in which only changes after the head have a boundary, so that a removal by mistake hides nothing. */
   readonly ever: Timeline = {
-    addsFrom: (seq) => (this.#fixed.has(seq) ? this.addsFrom(seq) : -Infinity),
+    addsFrom: this.#untilRemoved.addsFrom,
     removesFrom: (seq) => (this.#fixed.has(seq) ? this.removesFrom(seq) : Infinity),
+    ofExclusions: this.#untilRemoved,
   }
 
   /**
    * The timeline of a backfill: the current members count, except that a change after the head keeps its boundary, and so
    * does every removal in the primaries that the monitor has seen live. Otherwise a repair would find the payments of a
-   * moved address again, and take those of a retired address for a stranger's.
+   * moved address again, and take those of a retired address for a stranger's. A monitor with payments may be
+   * backfilled before its network's start, so its exclusions keep their boundaries there too.
    */
-  forBackfill(firstLive: number): Timeline {
+  forBackfill(firstLive: number, hasPayments = false): Timeline {
     return {
-      addsFrom: (seq) => (this.#fixed.has(seq) ? this.addsFrom(seq) : -Infinity),
+      addsFrom: this.#untilRemoved.addsFrom,
       removesFrom: (seq, primary) => (this.#fixed.has(seq) || primary >= firstLive ? this.removesFrom(seq) : -Infinity),
+      ofExclusions: hasPayments ? this.#untilRemoved : undefined,
     }
   }
 

@@ -40,13 +40,20 @@ export const LIST_USAGE = 'list() takes the id of a list in quotes, and follows 
 
 export const isSharedList = (node: Node): boolean => node.op === "call" && node.args[0] === "list"
 
+/** The operands of a node whose being true can never make the node false. */
+const positiveOperandsOf = (node: Node): ReadonlyArray<Node> => {
+  if (node.op === "&&" || node.op === "||") return node.args
+  if (node.op === "?:") return node.args.slice(1)
+  return node.op === "rcall" && ["all", "exists"].includes(node.args[0]) ? node.args[2] : []
+}
+
 /** Whether a condition's being true can only make the whole expression false, as with `b` in `a && !(b || c)`. */
 const onlyExcludes = (root: Node, condition: Node): boolean => {
   const parts = [{ node: root, isNegated: false }]
   for (const { node, isNegated } of parts) {
     if (node === condition) return isNegated
     if (node.op === "!_") parts.push({ node: node.args, isNegated: !isNegated })
-    if (node.op === "&&" || node.op === "||") parts.push(...node.args.map((operand) => ({ node: operand, isNegated })))
+    parts.push(...positiveOperandsOf(node).map((operand) => ({ node: operand, isNegated })))
   }
   return false
 }

@@ -93,7 +93,11 @@ const BacktestListsType = builder.enumType("BacktestLists", {
   description: "Which members of lists a backtest uses. A monitor with a gate always uses today's.",
   values: {
     THEN: { value: "then", description: "The members at each block." },
-    EVER: { value: "ever", description: "All that a list ever had. Only changes with `afterHead` keep their blocks." },
+    EVER: {
+      value: "ever",
+      description:
+        "All that a list ever had. Only changes with `afterHead`, and removals from a list that the predicate excludes, keep their blocks.",
+    },
   } as const,
 })
 

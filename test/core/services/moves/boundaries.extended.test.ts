@@ -7,6 +7,7 @@ import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, transfer, TRANSFER } from "../../../../server/devnet/simulated/transfer.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { resourcesOf, startRuntime } from "../../../support/runtime.ts"
+import { waitFor } from "../../../support/wait.ts"
 import { filesOf } from "./service.ts"
 
 const [STRANGER, CUSTOMER, RETIRED, JOINED, WALLET] = [2, 3, 4, 5, 6]
@@ -98,6 +99,20 @@ describe("the changes of lists", () => {
       })
       payAll(20)
       assert.deepStrictEqual(yield* reportedBy("new"), [11, 22, 23])
+    }),
+  )
+
+  it.live("keep a former wallet's payments out of a backfill before the new network's start", () =>
+    Effect.gen(function* () {
+      const { chain, resources, on, payAll, reportedBy } = yield* running
+      chain.mine(2)
+      yield* Effect.andThen(reportedBy("old"), resources.pauseNetwork("old"))
+      payAll(20).mine(2)
+      yield* resources.applySeeds(on("new", { start: chain.head.number }, [LISTS[0]!, listFile("own", 9)]))
+      yield* reportedBy("new")
+      yield* resources.backfillMonitor("deposits", { from: 1, sinks: ["ledger"] })
+      const reported = yield* waitFor("the backfill is delivered", reportedBy("new"), (all) => all.includes(23))
+      assert.deepStrictEqual(reported, [11, 21, 23])
     }),
   )
 

@@ -18,6 +18,7 @@ import { runBacktest } from "../../../../history/backtest/run.ts"
 import { compileMonitor } from "../../../../definitions/compile/monitor.ts"
 import { pluginOfNetwork } from "../../../../definitions/catalog/network-plugin.ts"
 import { Conflict } from "../../../../definitions/error.ts"
+import { reportsPayments } from "../../../../definitions/warnings/counted-once.ts"
 import { PRESENT } from "../../../../flow/lists/list.ts"
 import { MonitorLists } from "../../../../flow/lists/monitor-lists.ts"
 import { type Cursor, endOf, formatCursor, isAfter, maxCursor, minCursor, nextOf } from "../../../../model/cursor.ts"
@@ -53,10 +54,11 @@ const compile = Effect.fnUntraced(function* ({ network: id, monitor, revision }:
     return yield* new Conflict({ reason: "its monitor is not loaded" })
   }
   const { definition } = stored
+  const hasPayments = reportsPayments(catalog.monitors.get(monitor)!)
   const { listsFrom } = yield* (yield* OwnedNetwork).storage.prunedHistory(id, monitor)
   const firstLive = Math.min(listsFrom, nextOf(effectiveFrom))
   // A gate takes its keys from the current members.
-  const timeline = definition.gate ? PRESENT : catalog.lists.marksOf(id).forBackfill(firstLive)
+  const timeline = definition.gate ? PRESENT : catalog.lists.marksOf(id).forBackfill(firstLive, hasPayments)
   const active = compileMonitor(plugin, definition, new MonitorLists(catalog.lists, null, timeline))
   if (Result.isFailure(active)) return yield* new Conflict({ reason: problemsText(active.failure) })
   // A reminder of the past tells nothing, and could reach a sink after an earlier backfill has resolved its alert.
