@@ -3,7 +3,16 @@ import { Effect } from "effect"
 import type { MatchFacts } from "../../../../core/model/match-facts.ts"
 import { type Found, isWithin, readFates } from "./chain.ts"
 import { readProgress, readStored, type Stored } from "./deliveries.ts"
-import { doubled, judgeColumns, judgeFlight, judgeMissing, judgeUnmatched, paysNothing } from "./judge.ts"
+import {
+  doubled,
+  judgeColumns,
+  judgeFlight,
+  judgeMissing,
+  judgeRepeat,
+  judgeSides,
+  judgeUnmatched,
+  paysNothing,
+} from "./judge.ts"
 import type { Entry, Snapshot } from "./ledger.ts"
 import { contentOf, idsOf, indexBy, normal, pair, type Pairing, type Payment, paymentsOf } from "./pairing.ts"
 import type { Blocks } from "./report.ts"
@@ -79,9 +88,9 @@ const makeDoubts = ({ setting, chain, payments, entryOf }: Evidence) => {
   }
 }
 
-/** Whether two names have applied one id. That leaves one row in a table that is keyed by it, but doubles a plain sum. */
-const sharesRow = (entry: Entry, first: Entry): boolean =>
-  entry.formerName !== undefined && (entry.facts!.paymentId !== null || entry.id === first.id)
+/** Whether several matches report a payment to a ledger that counts matches, and so may book a debit and a credit. */
+const mayHaveSides = ({ withPayments }: Setting, { matches }: Payment): boolean =>
+  matches.length > 1 && matches.some(({ monitor }) => !withPayments.has(monitor))
 
 const judgeSurplus = Effect.fnUntraced(function* (evidence: Evidence) {
   const { setting, range, booked, entryOf, stored, appliedById, asOf } = evidence
@@ -90,16 +99,14 @@ const judgeSurplus = Effect.fnUntraced(function* (evidence: Evidence) {
     .filter(({ entry, repeated }) => {
       if (repeated === undefined)
         return (entry.block === null || isWithin(booked, entry.block)) && scopeOf(entry) !== "no"
-      return (
-        !sharesRow(entry, entryOf.get(repeated)!) && (isWithin(range, repeated.block) || isWithin(booked, entry.block))
-      )
+      return isWithin(range, repeated.block) || isWithin(booked, entry.block)
     })
     .map(({ entry, repeated }) => {
       const ids = entry.facts === undefined ? [entry.id] : idsOf(entry.facts)
       const retracted = ids.flatMap((id) => stored.get(id) ?? []).filter((one) => one.retracted)
-      const twin = repeated && entryOf.get(repeated)!.id
-      const flight = twin === entry.id ? null : judgeFlight(retracted, asOf)
-      return { entry, retracted, verdict: flight ?? (twin === undefined ? null : doubled(twin)) }
+      const twin = repeated && entryOf.get(repeated)!
+      const flight = twin?.id === entry.id ? null : judgeFlight(retracted, asOf)
+      return { entry, retracted, verdict: flight ?? (twin === undefined ? null : judgeRepeat(entry, twin)) }
     })
   const fateOf = yield* readFates(
     setting,
@@ -164,7 +171,9 @@ const judgePayments = (evidence: Evidence, surplus: ReadonlyArray<Judged>): Read
     const flight = judgeFlight(canonical, asOf)
     if (flight !== null) return flight
     if (canonical.length === 0 && payment.block > evidence.checkpoint)
-      return evidence.isStuck ? undecided("the network is late or has failed, and has not read this block") : IN_FLIGHT
+      return evidence.isStuck
+        ? undecided("the network is late, paused or has failed, and has not read this block")
+        : IN_FLIGHT
     const lookalike = lookalikeOf(payment)
     if (lookalike !== undefined) return undecided(`the ledger lacks it, unless it is ${lookalike.id}`)
     const isApplied = applied && (appliedFor?.has(payment) ?? false)
@@ -180,7 +189,7 @@ const judgePayments = (evidence: Evidence, surplus: ReadonlyArray<Judged>): Read
   return payments.flatMap((payment): ReadonlyArray<Judged> => {
     const entry = entryOf.get(payment)
     if (!isWithin(evidence.range, payment.block) && !isWithin(evidence.booked, entry?.block ?? null)) return []
-    if (entry === undefined) return paysNothing(payment) ? [] : [{ payment, verdict: judgeAbsent(payment) }]
+    if (entry === undefined) return paysNothing(payment, setting) ? [] : [{ payment, verdict: judgeAbsent(payment) }]
     // If this action was given the same match too, the other name may be that of another action.
     const own = entry.formerName ? (stored.get(entry.id) ?? []) : []
     if (own.some(({ retracted, delivery }) => !retracted && !["none", "waiting"].includes(delivery.state)))
@@ -192,7 +201,8 @@ const judgePayments = (evidence: Evidence, surplus: ReadonlyArray<Judged>): Read
             undecided(`only "${entry.formerName}" has applied it; compare your table with --rows`),
         },
       ]
-    return [{ payment, entry, verdict: judgeColumns(entry, payment.transfer, payment.matches) }]
+    const sides = mayHaveSides(setting, payment) ? payment.matches.flatMap(({ match }) => stored.get(match) ?? []) : []
+    return [{ payment, entry, verdict: judgeSides(sides) ?? judgeColumns(entry, payment.transfer, payment.matches) }]
   })
 }
 
@@ -204,7 +214,9 @@ export const compare = Effect.fnUntraced(function* (setting: Setting, sides: Sid
   // The progress is read first, so that a block never counts as read while its matches are missing.
   const progress = yield* readProgress(setting)
   const isOpen = (payment: Payment) =>
-    !first.entryOf.has(payment) || first.entryOf.get(payment)!.formerName !== undefined
+    !first.entryOf.has(payment) ||
+    first.entryOf.get(payment)!.formerName !== undefined ||
+    mayHaveSides(setting, payment)
   const blocks = [
     ...payments.filter((payment) => isWithin(range, payment.block) && isOpen(payment)),
     ...first.surplus.flatMap(({ entry, repeated }) => (repeated || isWithin(booked, entry.block) ? [entry] : [])),
@@ -227,11 +239,7 @@ export const compare = Effect.fnUntraced(function* (setting: Setting, sides: Sid
         )
   const evidence = { ...sides, ...pairing, ...progress, setting, payments, asOf, stored, appliedById }
   const surplus = yield* judgeSurplus(evidence)
-  const appliedTwice = pairing.surplus.filter(
-    ({ entry, repeated }) =>
-      repeated && isWithin(range, repeated.block) && sharesRow(entry, pairing.entryOf.get(repeated)!),
-  ).length
-  return { appliedTwice, judged: [...judgePayments(evidence, surplus), ...surplus], checkpoint: progress.checkpoint }
+  return { judged: [...judgePayments(evidence, surplus), ...surplus], checkpoint: progress.checkpoint }
 })
 
 export type Comparison = Effect.Success<ReturnType<typeof compare>>

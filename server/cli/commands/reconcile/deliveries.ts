@@ -1,5 +1,5 @@
 /* Reads what the runtime has stored about the blocks that differ, and tells how far each match has come. */
-import { Array as Arr, Effect, Stream } from "effect"
+import { Array as Arr, Clock, Effect, Stream } from "effect"
 import type { Match } from "../../../../core/model/sink-event.ts"
 import { OUTBOX_SINK, recipientOfAction } from "../../../../core/storage/events.ts"
 import { factsOf, type MatchFacts } from "../../../../core/model/match-facts.ts"
@@ -8,7 +8,7 @@ import { operation, type ResultOf } from "../../client/operation.ts"
 import type { Setting } from "./setting.ts"
 
 const PROGRESS = operation(
-  `query ($network: ID!) { network(id: $network) { state isLate checkpoint { cursor { primary } } } }`,
+  `query ($network: ID!) { network(id: $network) { state isLate checkpoint { updatedAt cursor { primary } } } }`,
 )
 const BACKLOGS = operation(`{ sinks { id oldestWaitingAt } }`)
 const STORED = operation(`subscription ($network: ID!, $blocks: [BigInt!]!) {
@@ -70,12 +70,17 @@ const atAction = (item: Item, action: string, backlogSince: number | null): Deli
   }
 }
 
+/** How long a payment counts as in flight. A stuck delivery, a forgotten pause or a stale file must not pass for ever. */
+export const MAX_AGE_MS = 6 * 3_600_000
+
 /** Reads the network's state, and the last block that it has read and delivered. */
-export const readProgress = ({ server, network: id }: Setting) =>
-  Effect.map(ask(server, PROGRESS, { network: id }), ({ network }) => ({
-    isStuck: network?.checkpoint == null || network.state === "FAILED" || network.isLate,
-    checkpoint: Number(network?.checkpoint?.cursor.primary ?? -1),
-  }))
+export const readProgress = Effect.fnUntraced(function* ({ server, network: id }: Setting) {
+  const { network } = yield* ask(server, PROGRESS, { network: id })
+  if (network?.checkpoint == null) return { isStuck: true, checkpoint: -1 }
+  const { cursor, updatedAt } = network.checkpoint
+  const isIdle = (yield* Clock.currentTimeMillis) - Date.parse(updatedAt) >= MAX_AGE_MS
+  return { isStuck: network.state === "FAILED" || network.isLate || isIdle, checkpoint: Number(cursor.primary) }
+})
 
 export const readStored = Effect.fnUntraced(function* (
   { server, network, ledger }: Setting,

@@ -1,15 +1,13 @@
 /* The rules that say whether a payment or an entry is right, in flight, different or undecided. */
 import type { Transfer } from "../../../../core/model/match-facts.ts"
 import type { BlockFate, Found } from "./chain.ts"
-import type { Stored } from "./deliveries.ts"
+import { MAX_AGE_MS, type Stored } from "./deliveries.ts"
 import type { Entry } from "./ledger.ts"
 import { type Payment, wrongColumns } from "./pairing.ts"
 import type { Cause } from "./report.ts"
 import { roundingOf } from "./rows/values.ts"
+import type { Setting } from "./setting.ts"
 import { type Difference, IN_FLIGHT, RIGHT, undecided, type Verdict } from "./verdict.ts"
-
-/** How long a delivery counts as in flight, while it waits or after an export. A stuck delivery or a stale file must not pass for ever. */
-const MAX_AGE_MS = 6 * 3_600_000
 
 /** The verdict on a difference that a delivery on its way explains, or null if none does. */
 export const judgeFlight = (stored: ReadonlyArray<Stored>, asOf: number): Verdict | null => {
@@ -50,6 +48,27 @@ export const judgeColumns = (entry: Entry, transfer: Transfer | null, matches?: 
 }
 
 export const doubled = (id: string): Verdict => ({ kind: "doubled", cause: "doubled", detail: `it repeats ${id}` })
+
+/**
+ * Judges an entry whose payment already has one. If two names of an action have applied one id, a table that is keyed by
+ * that id has one row, but a plain sum is doubled.
+ */
+export const judgeRepeat = (entry: Entry, first: Entry): Verdict =>
+  entry.formerName !== undefined && (entry.facts!.paymentId !== null || entry.id === first.id)
+    ? undecided(
+        `"${entry.formerName}" has applied it too, which may be a double credit; compare your table with --rows`,
+      )
+    : doubled(first.id)
+
+/** The verdict on a booked payment if one of its matches has not arrived, and will not by itself. Otherwise it is null. */
+export const judgeSides = (sides: ReadonlyArray<Stored>): Verdict | null => {
+  const lost = sides.find(
+    ({ retracted, delivery }) => !retracted && ("id" in delivery || delivery.state === "cancelled"),
+  )
+  return lost
+    ? undecided(`the match of "${lost.monitor}" has not arrived, so a debit or a credit may be missing`)
+    : null
+}
 
 /** The delivery that waits for an operator, if there is one. */
 const haltedIn = (stored: ReadonlyArray<Stored>): Pick<Difference, "cause" | "target"> | undefined =>
@@ -109,5 +128,8 @@ export const judgeMissing = ({ match, stored, isApplied, isSink, hiddenBy }: Mis
   return isSink ? { ...found, cause: "not_sent" } : { kind, cause: "not_applied", target: first.match }
 }
 
-/** Whether a ledger may leave out a match, because it pays nothing. */
-export const paysNothing = ({ transfer }: Payment): boolean => transfer?.amount === "0"
+/** Whether a ledger may leave out a match, because it pays nothing, as with an amount of 0 or a transfer to oneself. */
+export const paysNothing = ({ transfer, matches }: Payment, { withPayments }: Setting): boolean =>
+  transfer !== null &&
+  (transfer.amount === "0" ||
+    matches.every(({ monitor, paymentId }) => paymentId === null && withPayments.has(monitor)))

@@ -29,7 +29,8 @@ const ADVICE: Readonly<Record<Cause, string>> = {
     "The ledger lacks these payments, but a backfill could repeat other credits or calls. Enter them yourself.",
   dropped:
     "The ledger has accepted these payments, but has no rows for them. Check your export, and then enter them yourself.",
-  doubled: "These payments are credited more than once. Check your table, and undo the surplus yourself.",
+  doubled:
+    "These payments are credited more than once. Check your table, and undo the surplus yourself. If two monitors book a debit and its credit, keep both.",
   wrong: "These rows differ from their payments. Correct them yourself.",
   undecided: "These could not be decided. Look each one up on the chain before you change the ledger.",
 }

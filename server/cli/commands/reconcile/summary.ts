@@ -69,9 +69,7 @@ const findingOf = ({ withPayments }: Setting, judged: Judged<Difference>): Findi
   }
 }
 
-function* notesOf(setting: Setting, { to, problems, unread }: Scan, { judged, checkpoint, appliedTwice }: Comparison) {
-  if (appliedTwice > 0)
-    yield `${counted(appliedTwice, "payment was", "payments were")} applied under two names of the action. That is a double credit unless your rows are keyed by the payment, so compare your table with --rows.`
+function* notesOf(setting: Setting, { to, problems, unread }: Scan, { judged, checkpoint }: Comparison) {
   yield* problems.filter((problem) => !unread.some(({ reason }) => reason === problem))
   for (const monitor of setting.disabled) yield `Monitor "${monitor}" is disabled, but its payments count.`
   if (checkpoint < to) yield `The network has not finished block ${checkpoint + 1} yet.`

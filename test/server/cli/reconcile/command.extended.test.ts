@@ -260,7 +260,9 @@ it.live("says that two names of an action have applied one payment", () =>
     chain.reorg(1, { length: 1 })
     pay([20])
     const { check } = yield* deploy({ on, database: "new", config: { start: 2 } })
-    assert.match((yield* check("action")).notes.join(), /1 payment was applied under two names.*--rows/)
+    const report = yield* check("action")
+    assert.deepStrictEqual(brief(report), ["undecided undecided 20"])
+    assert.match(report.findings[0]!.detail!, /"former" has applied it too.*--rows/)
     assert.deepStrictEqual(brief(yield* check("table")), ["doubled doubled 20"])
   }),
 )
@@ -290,5 +292,62 @@ it.live("passes neither a row without its amount, a symbol for an asset, nor a l
     yield* close
     const emptied = yield* deploy({ on, database: "new", listed: [], config: { start: 3 } })
     assert.match((yield* emptied.check("action")).unread[0]!.reason, /list "customers" is empty/)
+  }),
+)
+
+it.live("passes no payment that a paused network has left unread for hours", () =>
+  Effect.gen(function* () {
+    const { deploy, pay } = yield* makeEvmService
+    const { check, resources } = yield* deploy({ on })
+    yield* resources.pauseNetwork("net")
+    pay([20])
+    assert.deepStrictEqual(brief(yield* withClock(check("action"), aDayLater)), ["undecided undecided 20"])
+  }),
+)
+
+it.live("finds a missing deposit from a sender that is no longer an own wallet", () =>
+  Effect.gen(function* () {
+    const { deploy, chain, refused } = yield* makeEvmService
+    const payFromBob = (amount: number) =>
+      chain
+        .mine(3)
+        .mine(1, [transfer(TOKEN_CONTRACT, BOB, ALICE, amount)])
+        .mine(3)
+    payFromBob(20)
+    const { check, resources, settle } = yield* deploy({ on })
+    yield* resources.changeList("customers", { remove: [addressOf(BOB)] })
+    refused.add("300")
+    payFromBob(300)
+    yield* settle
+    assert.deepStrictEqual(brief(yield* check("action")), ["missing failed 300"])
+  }),
+)
+
+const transfersOf = (side: "from" | "to") =>
+  ({ id: side, network: "net", event: TRANSFER, args: { [side]: { list: "customers" } } }) as const
+
+it.live("does not miss a transfer that is no payment", () =>
+  Effect.gen(function* () {
+    const { deploy, chain } = yield* makeEvmService
+    chain.mine(1, [transfer(TOKEN_CONTRACT, ALICE, ALICE, 20)])
+    const { check } = yield* deploy({ on: [evmEvent({ ...transfersOf("to"), include: ["payment"] })] })
+    assert.isEmpty(brief(yield* check("sink", {}, (rows) => rows.filter(({ amount }) => amount !== "20"))))
+  }),
+)
+
+it.live("does not let the debit of an older ledger stand for a credit that has failed", () =>
+  Effect.gen(function* () {
+    const { deploy, chain, refused } = yield* makeEvmService
+    chain.mine(1, [transfer(TOKEN_CONTRACT, BOB, ALICE, 20)])
+    refused.add("20")
+    const { check, actions, settle } = yield* deploy({
+      on: [evmEvent(transfersOf("from")), evmEvent(transfersOf("to"))],
+    })
+    refused.clear()
+    const [first, second] = (yield* actions.list({ state: "failed" })).deliveries
+    yield* Effect.andThen(actions.retry(first!.id), settle)
+    assert.deepStrictEqual(brief(yield* check("action")), ["undecided undecided 20"])
+    yield* Effect.andThen(actions.retry(second!.id), settle)
+    assert.match((yield* check("action")).remedies[0]!.advice, /debit/)
   }),
 )
