@@ -38,6 +38,12 @@ export const plainTransferOf = ({ args, to, owner, address, mint, received, valu
     ? transferOf(firstText(to, owner, address), firstText(mint), firstText(received, value, amount))
     : transferOf(firstText(at(args, "to")), firstText(address), firstText(at(args, "value"), at(args, "amount")))
 
+/** Whether an event names one address as its sender and its receiver. */
+export const isToSelf = (event: Match["event"]): boolean => {
+  const [from, to] = ["from", "to"].map((side) => firstText(at(event["args"] ?? event, side)))
+  return from !== null && from === to
+}
+
 export const factsOf = ({ id, monitor, network, payment_id, event }: Match): MatchFacts => {
   const paid = (key: string) => (payment_id === undefined ? null : firstText(at(event, "payment", key)))
   const [block, blockHash] = [at(event, "block", "number"), firstText(at(event, "block", "hash"))]

@@ -3,7 +3,7 @@ import { Array as Arr, Clock, Effect, Schedule, Stream } from "effect"
 import { counted } from "../../../../core/base/format.ts"
 import type { BacktestRange } from "../../../../core/history/backtest/range.ts"
 import type { Match } from "../../../../core/model/sink-event.ts"
-import { factsOf, type MatchFacts, plainTransferOf } from "../../../../core/model/match-facts.ts"
+import { factsOf, isToSelf, type MatchFacts, plainTransferOf } from "../../../../core/model/match-facts.ts"
 import { makeProgressLine } from "../backtest/progress.ts"
 import { ask, follow } from "../../client/ask.ts"
 import { type CommandFailed, failed } from "../../client/command-failed.ts"
@@ -36,6 +36,8 @@ export interface Found extends MatchFacts {
   readonly block: number
   /** The token that its event names, which may stand for the coin, as wrapped SOL does. */
   readonly token: string | null
+  /** Whether its sender is also its receiver. */
+  readonly isToSelf: boolean
 }
 
 export interface Scan extends Blocks {
@@ -78,7 +80,12 @@ export const scan = Effect.fnUntraced(
       } else {
         const match = JSON.parse(item.payload) as Match
         const token = plainTransferOf(match.event)?.asset ?? null
-        found.push({ ...factsOf(match), block: Number(item.match.cursor.primary), token })
+        found.push({
+          ...factsOf(match),
+          block: Number(item.match.cursor.primary),
+          token,
+          isToSelf: isToSelf(match.event),
+        })
       }
       return Effect.void
     })

@@ -5,6 +5,7 @@ import { type Found, isWithin, readFates } from "./chain.ts"
 import { readProgress, readStored, type Stored } from "./deliveries.ts"
 import {
   doubled,
+  isNoPayment,
   judgeColumns,
   judgeFlight,
   judgeMissing,
@@ -177,13 +178,16 @@ const judgePayments = (evidence: Evidence, surplus: ReadonlyArray<Judged>): Read
     const lookalike = lookalikeOf(payment)
     if (lookalike !== undefined) return undecided(`the ledger lacks it, unless it is ${lookalike.id}`)
     const isApplied = applied && (appliedFor?.has(payment) ?? false)
-    return judgeMissing({
+    const missing = judgeMissing({
       match,
       stored: canonical,
       isApplied,
       isSink: setting.ledger.kind === "sink",
       hiddenBy: chain.hidden.get(match.match),
     })
+    return missing.cause === "dropped" && isNoPayment(payment, setting)
+      ? undecided("its event is no payment; if the ledger rightly skips those, add has(payment) to the predicate")
+      : missing
   }
 
   return payments.flatMap((payment): ReadonlyArray<Judged> => {

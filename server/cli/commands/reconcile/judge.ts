@@ -129,7 +129,9 @@ export const judgeMissing = ({ match, stored, isApplied, isSink, hiddenBy }: Mis
 }
 
 /** Whether a ledger may leave out a match, because it pays nothing, as with an amount of 0 or a transfer to oneself. */
-export const paysNothing = ({ transfer, matches }: Payment, { withPayments }: Setting): boolean =>
-  transfer !== null &&
-  (transfer.amount === "0" ||
-    matches.every(({ monitor, paymentId }) => paymentId === null && withPayments.has(monitor)))
+export const paysNothing = (payment: Payment, setting: Setting): boolean =>
+  payment.transfer?.amount === "0" || (isNoPayment(payment, setting) && payment.matches[0]!.isToSelf)
+
+/** Whether a transfer has reached the ledger with a `payment` of null, which many ledgers skip. */
+export const isNoPayment = ({ transfer, matches }: Payment, { withPayments }: Setting): boolean =>
+  transfer !== null && matches.every(({ monitor, paymentId }) => paymentId === null && withPayments.has(monitor))

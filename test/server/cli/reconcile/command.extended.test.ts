@@ -4,6 +4,7 @@ import { createServer } from "node:http"
 import type { AddressInfo } from "node:net"
 import { assert, it } from "@effect/vitest"
 import { Clock, Context, Duration, Effect, Redacted, Schema, Stream, Struct } from "effect"
+import { toEventSelector } from "viem"
 import { Action, Actions, Match } from "../../../../core/index.ts"
 import { evmNativeTransfer, evmEvent } from "../../../../plugins/sources/evm-rpc/index.ts"
 import { reconcileLedger } from "../../../../server/cli/commands/reconcile/run.ts"
@@ -332,6 +333,20 @@ it.live("does not miss a transfer that is no payment", () =>
     chain.mine(1, [transfer(TOKEN_CONTRACT, ALICE, ALICE, 20)])
     const { check } = yield* deploy({ on: [evmEvent({ ...transfersOf("to"), include: ["payment"] })] })
     assert.isEmpty(brief(yield* check("sink", {}, (rows) => rows.filter(({ amount }) => amount !== "20"))))
+  }),
+)
+
+it.live("leaves a lost row undecided if its event moves something else than a payment", () =>
+  Effect.gen(function* () {
+    const { deploy, chain } = yield* makeEvmService
+    const granted = "event Granted(address indexed from, address indexed to, uint256 value)"
+    const log = transfer(TOKEN_CONTRACT, PAYER, ALICE, 20)
+    chain.mine(1, [{ ...log, topics: [toEventSelector(granted), ...log.topics.slice(1)] }])
+    const { check } = yield* deploy({
+      on: [evmEvent({ id: "all", network: "net", event: [TRANSFER, granted], include: ["payment"] })],
+    })
+    const report = yield* check("sink", {}, (rows) => rows.filter(({ amount }) => amount !== "20"))
+    assert.deepStrictEqual(brief(report), ["undecided undecided 20"])
   }),
 )
 
