@@ -4,6 +4,7 @@
  */
 import { Pool } from "pg"
 import { Action, Blockwatcher, EventType, fromPg, layerPostgres, Provider, Schema } from "blockwatcher"
+import type { DeliveryPage, DeliveryView } from "blockwatcher"
 import evmRpc, { evmBlock, evmDeposits } from "blockwatcher/plugins/evm-rpc"
 
 const { DATABASE_URL = "", BANK_URL = "", TOKEN = "" } = process.env
@@ -51,21 +52,23 @@ const refund = Action.make({
 })
 
 /** An action can run before `Blockwatcher.start` has returned, so this waits for the runtime. */
-const countDeliveries = async (): Promise<ReadonlyArray<{ action: string; state: string }>> =>
-  (await starting).actions.counts()
+const unfinishedCredits = async (): Promise<DeliveryPage> =>
+  (await starting).actions.list({ action: "credit", states: ["waiting", "running", "failed", "parked"] })
 
-const UNFINISHED = new Set(["waiting", "running", "failed", "parked"])
+const readCredit = Schema.decodeUnknownSync(Schema.Struct({ payment: Schema.Struct({ to: Schema.String }) }))
+const invoiceOf = ({ payload }: DeliveryView) => readCredit(payload).payment.to.toLowerCase()
+
 const expire = Action.make({
   name: "expire",
   on: evmBlock({ id: "clock", network: "devnet" }),
   client,
   run: async ({ tx, event, matches }) => {
-    const counts = await countDeliveries()
-    if (counts.some(({ action, state }) => action === "credit" && UNFINISHED.has(state))) return
+    const { deliveries, next } = await unfinishedCredits()
+    if (next !== null) return // After a long backlog, a later block does the work.
     const { rows } = await tx.query(
-      `select address from invoices i where not expired and deadline < $1 and price >
+      `select address from invoices i where not expired and deadline < $1 and address <> all($2) and price >
         (select coalesce(sum(amount), 0) from payments where address = i.address and mined_at <= i.deadline)`,
-      [event.payload.block.timestamp],
+      [event.payload.block.timestamp, deliveries.map(invoiceOf)],
     )
     // Ask this last. If the block has not been retracted since, no reorg or rewind has reverted an earlier payment.
     const block = await matches.state(event.matchId)

@@ -39,7 +39,7 @@ const SETTINGS: OptionKeys<ActionSettings> = {
 const RUN_EMIT: OptionKeys<RunEmitOptions> = { key: true, tenant: true }
 const EMIT: OptionKeys<EmitOptions> = { ...RUN_EMIT, em: true, client: true, tx: true, traceparent: true }
 const FILTER: OptionKeys<DeliveriesFilter> = { state: true, action: true, store: true, matchId: true }
-const PAGE: OptionKeys<DeliveriesRequest> = { ...FILTER, after: true, limit: true, newestFirst: true }
+const PAGE: OptionKeys<DeliveriesRequest> = { ...FILTER, states: true, after: true, limit: true, newestFirst: true }
 const MANY: OptionKeys<ManyRequest<never>> = {
   states: true,
   action: true,

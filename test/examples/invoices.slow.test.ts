@@ -62,7 +62,7 @@ const openShop = Effect.gen(function* () {
   return { node, url, token, bank, query, start, deliveriesWhere, untilSucceeded, expired }
 })
 
-it.each(["UNFINISHED", "refunded"])("the guide's recipe with %s is part of examples/invoices.ts", (word) =>
+it.each(["unfinishedCredits", "refunded"])("the guide's recipe with %s is part of examples/invoices.ts", (word) =>
   assert.include(readFileSync(EXAMPLE, "utf8"), codeBlocks("js").find(({ code }) => code.includes(word))!.code),
 )
 
@@ -87,12 +87,12 @@ it.live("no paid invoice expires when two processes restart with a backlog of co
     yield* Effect.all([start, start], { concurrency: 2 })
 
     yield* untilSucceeded("expire", 8)
-    assert.isEmpty(yield* expired)
+    yield* untilSucceeded("credit", PAID.length)
+    yield* wait(() => node.mine(1))
+    yield* waitFor("other invoices expire in spite of the unfinished credit", expired, (rows) => rows.length >= 2)
 
     yield* wait(() => holder.query("rollback"))
     yield* untilSucceeded("credit", PAID.length + 1)
-    yield* wait(() => node.mine(1))
-    yield* waitFor("the next block expires invoices", expired, (rows) => rows.length > 0)
     assert.deepStrictEqual(yield* expired, [{ address: LATE }, { address: UNPAID }])
   }),
 )

@@ -39,6 +39,8 @@ export interface DeliveriesFilter {
 }
 
 export interface DeliveriesRequest extends DeliveriesFilter {
+  /** In place of `state`: any of these. With `action`, a page cannot miss a delivery that moves between them. */
+  readonly states?: ReadonlyArray<DeliveryState>
   /** The id of a delivery, usually `next` of the previous page. */
   readonly after?: string | null
   /** The size of the page. Default: 100. At most 1,000. */
