@@ -5,7 +5,7 @@ import { deliveryKey } from "../model/keys.ts"
 import { payloadProblems } from "../model/payload-problems.ts"
 import { NO_RESULT, type RecordedOutcome } from "../provider/outcome.ts"
 import { shownId } from "../runner/job.ts"
-import { reopenRefusals, resolveIntent } from "../store/calls.ts"
+import { readCalls, reopenRefusals, resolveIntent } from "../store/calls.ts"
 import type { StoreFailed } from "../store/error.ts"
 import { readRecords } from "../store/records.ts"
 import { forgetRefusedRepeat, withRefusedRepeat } from "../store/refused-repeats.ts"
@@ -13,6 +13,7 @@ import {
   cancelDelivery,
   cancelMany,
   cancelManyDuplicates,
+  readAbandonedTwins,
   startAgain,
   startManyAgain,
 } from "../store/retry-and-cancel.ts"
@@ -164,6 +165,9 @@ export interface Commands extends Queries, BulkCommands {
   readonly dismiss: (id: string) => Effect.Effect<void, DeliveryRefused | StoreFailed>
 }
 
+const AFTER_RESTORE =
+  "But a restore may have lost the record of its call; if the provider has carried that out, cancel the delivery, and book the result yourself"
+
 const refuse = (id: string, reason: string) => new DeliveryRefused({ id, reason })
 
 /** Makes the `Commands` for these stores. `wake` makes the runner check for due deliveries. */
@@ -199,6 +203,20 @@ export const makeCommands = (
     return { ...viewOfRow(store, decided), payload, resultSchema: null }
   })
 
+  /** Refuses to run a possible duplicate whose twin may have paid, because its calls would get other idempotency keys. */
+  const refuseIfTwinHasCalled = Effect.fnUntraced(function* (id: string, { store, row }: LocatedDelivery) {
+    for (const twin of yield* store.read("list deliveries", (session) => readAbandonedTwins(session, row.pk))) {
+      const key = deliveryKey(store.name, twin)
+      const calls = yield* written.read("read calls", (session) => readCalls(session, [key]))
+      if (calls.get(key)?.some(({ state }) => state === "intent" || state === "done")) {
+        return yield* refuse(
+          id,
+          `the action "${twin.action}" has called a provider for the same event, so a retry could pay twice; bring that action back, and retry ${shownId(store.name, twin.pk)} first`,
+        )
+      }
+    }
+  })
+
   const retry = Effect.fn("Actions.retry")(function* (id: string) {
     const found = yield* find(id)
     const { row } = found
@@ -207,6 +225,7 @@ export const makeCommands = (
     }
     const refused = (state: string) => refuse(id, `it is ${state}; a running or succeeded delivery cannot be retried`)
     if (!isRetryable(row)) return yield* refused(row.state)
+    if (row.code === MAYBE_DUPLICATE.code) yield* refuseIfTwinHasCalled(id, found)
     yield* written.write("reopen a refused call", (session) =>
       reopenRefusals(session, [deliveryKey(found.store.name, row)]),
     )
@@ -266,7 +285,7 @@ export const makeCommands = (
       if (done !== outcome.done) {
         return yield* refuse(
           id,
-          `it was resolved as ${done ? "done" : "not done"} before; resolve it the same way, or cancel it`,
+          `it was resolved as ${done ? "done" : "not done"} before; resolve it the same way, or cancel it. ${AFTER_RESTORE}`,
         )
       }
     } else {

@@ -64,19 +64,18 @@ const remedyOf = (action: string, isBeyondRepair: boolean, { registry }: RepairP
   return `Hold withdrawals, and ${steps}. The program's other writes since the backup, such as debits, stay lost too. Then run \`blockwatcher actions dismiss ${action}\`.`
 }
 
-/** Ends the comparison of what an `Action.make` has run until now, and any fault about that. */
-const acceptLosses = Effect.fnUntraced(function* (action: string, parts: RepairParts) {
-  const { compared, lost } = yield* readNotes(action, parts)
+/** Leaves out of its comparison what an `Action.make` has run until now. */
+const skipPastRuns = Effect.fnUntraced(function* (action: string, parts: RepairParts) {
+  const { compared } = yield* readNotes(action, parts)
   yield* changeNote("compared", action, compared, Math.ceil(yield* Clock.currentTimeMillis), parts)
-  if (lost !== undefined) yield* changeNote("lost", action, lost, undefined, parts)
 })
 
 /** Ends an action's fault if no repair can, and returns whether it did. */
 export const dismissLostWrites = Effect.fnUntraced(function* (action: string, parts: RepairParts) {
   const { lost, isBeyondRepair } = yield* readNotes(action, parts)
   if (!isBeyondRepair) return false
-  if (parts.registry.actions.get(action)!.standing) yield* changeNote("lost", action, lost, undefined, parts)
-  else yield* acceptLosses(action, parts)
+  if (!parts.registry.actions.get(action)!.standing) yield* skipPastRuns(action, parts)
+  yield* changeNote("lost", action, lost, undefined, parts)
   return true
 })
 
@@ -91,7 +90,7 @@ const faultOf = (name: string, parts: RepairParts) =>
 
 /**
  * Finds those of these actions that have lost writes. It compares at most `maxPages` for each.
- * The fault of a `whileStanding` action says that all other writes stay lost, so no `Action.make` gets a fault beside it.
+ * The fault of a `whileStanding` action says that all other writes stay lost, so no `Action.make` gets a new fault beside it.
  */
 export const findLostWrites = Effect.fnUntraced(function* (
   names: ReadonlyArray<string>,
@@ -103,7 +102,7 @@ export const findLostWrites = Effect.fnUntraced(function* (
   )
   const withLoss = (some: ReadonlyArray<string>) => Effect.filter(some, (name) => advanceToLoss(name, parts, maxPages))
   const repairable = yield* withLoss(standing)
-  if (repairable.length > 0) yield* Effect.forEach(plain, (name) => acceptLosses(name, parts))
-  const found = repairable.length > 0 ? repairable : yield* withLoss(plain)
+  if (repairable.length > 0) yield* Effect.forEach(plain, (name) => skipPastRuns(name, parts))
+  const found = [...repairable, ...(yield* withLoss(plain))]
   return yield* Effect.forEach(found, (name) => faultOf(name, parts))
 })

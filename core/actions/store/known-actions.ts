@@ -1,4 +1,4 @@
-import { matchType } from "../../storage/events.ts"
+import { MAKES_CHANGING_CALLS, matchType } from "../../storage/events.ts"
 import { IS_PROCESS_ROW } from "../../storage/operations/subscribers.ts"
 import { places, type Session } from "./session.ts"
 
@@ -28,6 +28,11 @@ export const readPastSubscribers = async (
     prefixes.flatMap((prefix) => (type.startsWith(prefix) ? [{ action, monitor: type.slice(prefix.length) }] : [])),
   )
 }
+
+/** Whether any process has ever announced a call that is not `safe`. */
+export const hasChangingCalls = async (session: Session): Promise<boolean> =>
+  (await session.all("select action from blockwatcher_known_actions where type = ? limit 1", [MAKES_CHANGING_CALLS]))
+    .length > 0
 
 /** Keeps other processes from failing the deliveries of these subscribers before `until`. */
 export const markKnown = async (

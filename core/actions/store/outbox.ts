@@ -44,8 +44,8 @@ const parkRepeats = async (session: Session, events: ReadonlyArray<NewEvent>): P
   const ids = events.filter(({ mayBeRepeat }) => mayBeRepeat).map(({ id }) => id)
   if (ids.length === 0) return
   await session.run(
-    `update blockwatcher_action_deliveries set state = 'parked', code = 'restored', reason = ?
-      where code is null and event_seq in (select seq from blockwatcher_events where id in ${places(1, ids.length)})`,
+    `update blockwatcher_action_deliveries set state = 'parked', code = 'restored', reason = ? || coalesce('. Also, ' || reason, '')
+      where event_seq in (select seq from blockwatcher_events where id in ${places(1, ids.length)})`,
     [REPEAT_REASON, ...ids],
   )
 }

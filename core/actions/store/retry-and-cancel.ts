@@ -1,3 +1,4 @@
+import type { DeliveryName } from "../model/keys.ts"
 import { places, type Session } from "./session.ts"
 import type { DeliveryState } from "./views.ts"
 
@@ -38,10 +39,30 @@ export const startManyAgain = changeMany(AGAIN, "and (state <> 'parked' or code 
 /** Cancels many deliveries, and returns the `pk` of the changed ones. */
 export const cancelMany = changeMany(CANCEL, "")
 
-/** Cancels many possible duplicates, except those whose event another action has not run. That action may be gone for good. */
+const HAS_NOT_RUN = "twin.state in ('waiting', 'running', 'failed')"
+
+/**
+ * Cancels many possible duplicates, except those whose twin has not run, because its action or monitor may be gone for good.
+ * Any match of another monitor in the same block counts as a twin.
+ */
 export const cancelManyDuplicates = changeMany(
   CANCEL,
   `and not exists (select 1 from blockwatcher_action_deliveries twin
     where twin.event_seq = blockwatcher_action_deliveries.event_seq
-      and (twin.state in ('waiting', 'running') or twin.code = 'unknown_action'))`,
+      and (${HAS_NOT_RUN} or twin.code = 'unknown_action'))
+  and not exists (select 1 from blockwatcher_events own cross join blockwatcher_action_deliveries twin
+    cross join blockwatcher_events other
+    where own.seq = blockwatcher_action_deliveries.event_seq and ${HAS_NOT_RUN} and other.seq = twin.event_seq
+      and other.primary_pos = own.primary_pos and other.kind = own.kind and other.type <> own.type)`,
 )
+
+/** Reads the other deliveries of a delivery's event that have ended because no process had their action. */
+export const readAbandonedTwins = async (session: Session, pk: number): Promise<ReadonlyArray<DeliveryName>> => {
+  const rows = await session.all<DeliveryName>(
+    `select twin.pk, twin.action, e.id as event from blockwatcher_action_deliveries d
+      join blockwatcher_events e on e.seq = d.event_seq join blockwatcher_action_deliveries twin on twin.event_seq = e.seq
+      where d.pk = ? and twin.code = 'unknown_action'`,
+    [pk],
+  )
+  return rows.map((row) => ({ ...row, pk: Number(row.pk) }))
+}

@@ -59,14 +59,18 @@ export const announceStart = Effect.fnUntraced(function* (
   const { own } = directory
   const others = yield* readOthers(store, directory)
   const replaced = replacedBy(own, others, own.startedAt)
+  const noteMissed = Effect.forEach(returningSubscribers(own, others), (one) =>
+    store.write(OPERATION, (session) => recordMissed(session, store.name, one, one.since)),
+  )
+  // After the announcement, a restart would not look again. Before it, events are still being missed. So this runs twice.
+  yield* noteMissed
   const until = yield* nextExpiry(own)
   yield* store.write(OPERATION, async (session) => {
     await writeAnnouncement(session, own, until)
     // A fixed order avoids deadlocks.
     for (const holder of replaced.map((one) => one.holder).toSorted()) await markProcess(session, holder, "replaced")
   })
-  for (const one of returningSubscribers(own, others))
-    yield* store.write(OPERATION, (session) => recordMissed(session, store.name, one, one.since))
+  yield* noteMissed
 }, Effect.mapError(startFailed))
 
 /** Marks this process as stopped. It bypasses the store's writer, for which a stop would wait without a limit. */

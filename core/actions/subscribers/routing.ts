@@ -6,6 +6,7 @@ import {
   type Declaration,
   isCurrent,
   renewalDue,
+  replacedBy,
   resembles,
   withoutTakenOver,
 } from "../model/announcement.ts"
@@ -69,13 +70,16 @@ const RENEWAL_MARGIN_MS = 90_000
 
 /**
  * The subscribers that return after they were replaced or had expired, each with the time from which it may have missed
- * events. A process that took their place must still run, or this is only the rollback of a rename.
+ * events. Another process must have taken their place. If this start replaces that one, it is only the rollback of a rename.
  */
 export const returningSubscribers = (own: Declaration, others: ReadonlyArray<Announcement>) => {
-  const running = others.filter(({ state }) => state === "running")
+  const replaced = replacedBy(own, others, own.startedAt)
+  const outlasts = (other: Announcement, one: Announcement) =>
+    other.state === "running" || (other.state === "stopped" && other.until > one.until && !replaced.includes(other))
   return subscribersIn(own, [...new Set(own.actions.flatMap(({ types }) => types))]).flatMap((subscriber) => {
     const former = others.filter((one) => has(subscribersIn(one, [subscriber.type]), subscriber))
-    const hasRival = former.some((one) => running.some((other) => resembles(one, other)))
+    const rivals = others.filter((other) => !former.includes(other))
+    const hasRival = former.some((one) => rivals.some((other) => outlasts(other, one) && resembles(one, other)))
     if (!hasRival || former.some((one) => isCurrent(one, own.startedAt))) return []
     const ends = former.map((one) => Math.max(one.startedAt, renewalDue(one) - RENEWAL_MARGIN_MS))
     return { ...subscriber, since: Math.max(...ends) }

@@ -3,6 +3,7 @@ import { Effect, Schema, Scope } from "effect"
 import { Action } from "../../../../core/actions/define/action.ts"
 import { EventType } from "../../../../core/actions/define/event-type.ts"
 import { Match } from "../../../../core/actions/define/match.ts"
+import { Provider } from "../../../../core/actions/define/provider.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { start } from "../program.ts"
 import { Deposited, Noted, type Test, Transfers, writeMatch } from "./fixtures.ts"
@@ -148,6 +149,64 @@ export const releases = (test: Test): void => {
         deliveries.map(({ state }) => state),
         ["cancelled", "parked", "parked"],
       )
+    }))
+
+  test("cancelling possible duplicates spares a match whose twin of another monitor has not run", (databases) =>
+    Effect.gen(function* () {
+      const program = yield* start(databases, [])
+      for (const id of ["a", "b"]) yield* writeMatch(program, ["credit"], { id })
+      const set = (id: string, state: string, code: string) =>
+        program.runtimeSql(
+          `update blockwatcher_action_deliveries set state = '${state}', code = '${code}' where match_id = '${id}'`,
+        )
+      yield* program.runtimeSql("update blockwatcher_events set type = 'match:former' where match_id = 'a'")
+      yield* Effect.andThen(set("a", "failed", "unknown_action"), set("b", "parked", "maybe_duplicate"))
+      const cancel = program.actions.cancelAll({ states: ["parked"], code: "maybe_duplicate" })
+      assert.deepInclude(yield* cancel, { changed: 0 })
+      assert.deepInclude(yield* Effect.andThen(set("a", "succeeded", ""), cancel), { changed: 1 })
+    }))
+
+  test("a possible duplicate is not retried if the action that is gone has called its provider", (databases) =>
+    Effect.gen(function* () {
+      const pay = Provider.operation({
+        name: "pay",
+        repeat: "never",
+        input: Schema.Null,
+        output: Schema.Null,
+        call: async () => null,
+      })
+      const named = (name: string) =>
+        start(databases, [Action.make({ name, on: Noted, calls: { pay }, run: ({ calls }) => calls.pay(null) })])
+      const { actions, sql, until } = yield* Effect.tap(named("pay"), named("payout"))
+      yield* Effect.andThen(actions.emit(Noted, { text: "a" }), until("succeeded", "pay"))
+      yield* sql(
+        "update blockwatcher_action_deliveries set state = 'cancelled', code = 'unknown_action' where action = 'pay'",
+      )
+      const { id } = yield* until("parked", "payout")
+      assert.match((yield* Effect.flip(actions.retry(id))).message, /"pay" has called a provider/)
+    }))
+
+  test("a worker finds what it has missed parked, even if the process that got it has stopped too", (databases) =>
+    Effect.gen(function* () {
+      const named = (name: string) => start(databases, [Action.make({ name, on: Noted, run })])
+      yield* Effect.gen(function* () {
+        const { actions, sql } = yield* named("audit")
+        yield* Effect.scoped(named("pay"))
+        yield* sql(`update blockwatcher_known_actions set known_until = known_until - 3600000
+          where type in (select type from blockwatcher_known_actions where action = 'process stopped')`)
+        yield* actions.emit(Noted, { text: "a" })
+        assert.strictEqual(yield* actions.count({}), 1)
+      }).pipe(Effect.scoped)
+      assert.strictEqual(yield* (yield* named("pay")).actions.count({ action: "pay", state: "parked" }), 1)
+    }))
+
+  test("what was running in a backup can be cancelled at a process that runs nothing", (databases) =>
+    Effect.gen(function* () {
+      const idle = start(databases, [Action.make({ name: "pay", on: Noted, run })], { settings: { concurrency: 0 } })
+      const { actions, sql } = yield* idle
+      yield* actions.emit(Noted, { text: "a" })
+      yield* sql("update blockwatcher_action_deliveries set state = 'running', holder = 'elsewhere', lease_until = 1")
+      assert.deepInclude(yield* (yield* idle).actions.cancelAll({ states: ["waiting"] }), { changed: 1 })
     }))
 
   test("an action gets the retractions of a monitor that it no longer names, but not its matches", (databases) =>

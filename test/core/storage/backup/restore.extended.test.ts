@@ -108,47 +108,50 @@ describeEachDatabase("a restore on %s", (name) => {
     }),
   )
 
-  it.live("parks action deliveries that could repeat a provider call, until they are retried", () =>
-    Effect.gen(function* () {
-      const { chain, run, start } = yield* makeInstallation
-      let calls = 0
-      const pay = Provider.operation({
-        name: "pay",
-        repeat: "never",
-        input: Schema.Null,
-        output: Schema.Int,
-        call: () => Effect.sync(() => ++calls),
-      })
-      const action = Action.make({
-        name: "pay",
-        on: Match.of("all", Schema.Unknown),
-        calls: { pay },
-        run: (context) => context.calls.pay(null),
-      })
-      const until = (runtime: Runtime, state: "succeeded" | "parked", count: number) =>
-        waitFor(state, Context.get(runtime, Actions).list({ state }), ({ deliveries }) => deliveries.length === count)
-      const lost = yield* EMPTY.SQLite
-      const file = yield* run(
-        lost,
-        (runtime) =>
-          Effect.gen(function* () {
-            yield* until(runtime, "succeeded", 5)
-            const file = yield* backUp(lost)
-            chain.mine(1, logs)
-            yield* until(runtime, "succeeded", 6)
-            return file
-          }),
-        [action],
-      )
-      const database = yield* EMPTY[name]
-      yield* restore(database, file, "auto")
-      const runtime = yield* start(database, [action])
-      const [parked] = (yield* until(runtime, "parked", 1)).deliveries
-      assert.deepStrictEqual([parked!.code, calls], ["restored", 6])
-      yield* Context.get(runtime, Actions).retry(parked!.id)
-      yield* until(runtime, "succeeded", 6)
-      assert.strictEqual(calls, 7)
-    }),
+  it.live.each(["this", "another"])(
+    "parks action deliveries that could repeat a call of %s process, until they are retried",
+    (payer) =>
+      Effect.gen(function* () {
+        const { chain, run, start } = yield* makeInstallation
+        let calls = 0
+        const pay = Provider.operation({
+          name: "pay",
+          repeat: "never",
+          input: Schema.Null,
+          output: Schema.Int,
+          call: () => Effect.sync(() => ++calls),
+        })
+        const action = Action.make({
+          name: "pay",
+          on: Match.of("all", Schema.Unknown),
+          calls: { pay },
+          run: (context) => context.calls.pay(null),
+        })
+        const until = (runtime: Runtime, state: "succeeded" | "parked", count: number) =>
+          waitFor(state, Context.get(runtime, Actions).list({ state }), ({ deliveries }) => deliveries.length === count)
+        const lost = yield* EMPTY.SQLite
+        const file = yield* run(
+          lost,
+          (runtime) =>
+            Effect.gen(function* () {
+              yield* until(runtime, "succeeded", 5)
+              const file = yield* backUp(lost)
+              chain.mine(1, logs)
+              yield* until(runtime, "succeeded", 6)
+              return file
+            }),
+          [action],
+        )
+        const database = yield* EMPTY[name]
+        yield* restore(database, file, "auto")
+        const relay = Action.make({ name: "pay", on: Match.of("all", Schema.Unknown), run: async () => ++calls })
+        const runtime = yield* start(database, [payer === "this" ? action : relay])
+        const [parked] = (yield* until(runtime, "parked", 1)).deliveries
+        assert.deepStrictEqual([parked!.code, calls], ["restored", 6])
+        yield* Context.get(runtime, Actions).retry(parked!.id)
+        yield* until(runtime, "succeeded", 6)
+        assert.strictEqual(calls, 7)
+      }),
   )
 })
 
