@@ -105,10 +105,13 @@ it.live("a rewind that applies payments in another order repeats no refund, and 
       const payments = invoices.map((address) => paymentTo(address, amount))
       return wait(() => node.emit(token, payments).then(() => node.mine(3)))
     }
-    const refunds = Effect.gen(function* () {
+    const assertRefunds = Effect.fnUntraced(function* (ofEach: Array<string>) {
       yield* waitFor("all deliveries have succeeded", deliveriesWhere("state <> 'succeeded'"), (rows) => !rows.length)
       const bodies = bank.requests.map(({ body }) => JSON.parse(body.toString()))
-      return invoices.map((address) => bodies.filter(({ invoice }) => invoice === address).map(({ amount }) => amount))
+      for (const address of invoices) {
+        const amounts = bodies.filter(({ invoice }) => invoice === address).map(({ amount }) => amount)
+        assert.deepStrictEqual(amounts, ofEach)
+      }
     })
     yield* payAll(3)
     yield* payAll(4)
@@ -122,7 +125,7 @@ it.live("a rewind that applies payments in another order repeats no refund, and 
     yield* untilSucceeded("credit", invoices.length)
     yield* query("alter table payments drop constraint held")
     yield* untilSucceeded("credit", 2 * invoices.length)
-    assert.deepStrictEqual(yield* refunds, Array(invoices.length).fill(["2"]))
+    yield* assertRefunds(["2"])
 
     // The network stays paused until all payments are reverted. This time, the later payments make the excess.
     yield* shop.signal("SIGUSR2")
@@ -132,11 +135,11 @@ it.live("a rewind that applies payments in another order repeats no refund, and 
     yield* untilSucceeded("credit", 5 * invoices.length)
     yield* query("alter table payments drop constraint held")
     yield* untilSucceeded("credit", 6 * invoices.length)
-    assert.deepStrictEqual(yield* refunds, Array(invoices.length).fill(["2"]))
+    yield* assertRefunds(["2"])
 
     yield* payAll(1)
     yield* untilSucceeded("credit", 7 * invoices.length)
-    assert.deepStrictEqual(yield* refunds, Array(invoices.length).fill(["2", "1"]))
+    yield* assertRefunds(["2", "1"])
     assert.isEmpty(yield* expired)
   }),
 )

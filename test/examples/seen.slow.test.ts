@@ -5,6 +5,7 @@ import { DatabaseSync } from "node:sqlite"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { encodeFunctionData, type Hex, parseAbi } from "viem"
+import { runPrinted } from "../support/advice.ts"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
 import { codeBlocks } from "../support/code-blocks.ts"
 import payments from "../support/contracts/Payments.json" with { type: "json" }
@@ -118,7 +119,43 @@ it.live(
         confirmed.map(({ tx }) => tx),
         [...hashes, ...hashes],
       )
+
+      // The guide adds a customer, who pays and is retired before the payment is confirmed.
+      const [add, retire] = inGuide("graphql")
+      const commandWith = (word: string) => inGuide("sh").find((code) => code.includes(word))!
+      const payment = JSON.parse(/-d '([^']+)'/.exec(commandWith("curl"))![1]!)
+      yield* ask(add!)
+      const hash = (yield* Effect.promise(() => evm.client.request(payment))) as Hex
+      yield* Effect.promise(() => evm.client.waitForTransactionReceipt({ hash, pollingInterval: 20 }))
+      yield* Effect.andThen(ask(retire!), mine(5))
+      yield* waitFor("it is credited", rows, (all) => all.some(({ tx, state }) => tx === hash && state === "confirmed"))
+
+      for (const word of ["explain", "backfill"]) {
+        const command = commandWith(word)
+          .replace("npx ", "")
+          .replace("0xTRANSACTION_HASH", hash)
+          .replace("21000000", "1")
+        const { code, output } = yield* runPrinted(url, command.replace("token-", "coin-"))
+        assert.strictEqual(code, 0, output)
+      }
+      assert.lengthOf(yield* rows, confirmed.length + 1)
       assert.notInclude(ledger.stdout, "reversed")
     }),
   240_000,
 )
+
+it("the view for other consumers counts a payment once while any of its matches stands", () => {
+  using db = new DatabaseSync(":memory:")
+  db.exec(codeBlocks("sql").find(({ code }) => code.includes("create view deposits"))!.code)
+  const countAfter = (sql: string) => {
+    db.exec(sql)
+    return db.prepare("select * from deposits").all().length
+  }
+  const changes = [
+    ...["old", "new"].map(
+      (match) => `insert into reports values ('${match}', 'paid', 'eip155:1', null, '${CUSTOMER}', 7)`,
+    ),
+    ...["old", "new"].map((match) => `delete from reports where match_id = '${match}'`),
+  ]
+  assert.deepStrictEqual(changes.map(countAfter), [1, 1, 1, 0])
+})

@@ -324,14 +324,14 @@ it.live("finds a missing deposit from a sender that is no longer an own wallet",
   }),
 )
 
-const transfersOf = (side: "from" | "to") =>
-  ({ id: side, network: "net", event: TRANSFER, args: { [side]: { list: "customers" } } }) as const
+const SENT = { id: "sent", network: "net", event: TRANSFER, args: { from: { list: "customers" } } } as const
+const RECEIVED = { ...SENT, id: "received", args: { to: { list: "customers" } } } as const
 
 it.live("does not miss a transfer that is no payment", () =>
   Effect.gen(function* () {
     const { deploy, chain } = yield* makeEvmService
     chain.mine(1, [transfer(TOKEN_CONTRACT, ALICE, ALICE, 20)])
-    const { check } = yield* deploy({ on: [evmEvent({ ...transfersOf("to"), include: ["payment"] })] })
+    const { check } = yield* deploy({ on: [evmEvent({ ...RECEIVED, include: ["payment"] })] })
     assert.isEmpty(brief(yield* check("sink", {}, (rows) => rows.filter(({ amount }) => amount !== "20"))))
   }),
 )
@@ -356,7 +356,7 @@ it.live("does not let the debit of an older ledger stand for a credit that has f
     chain.mine(1, [transfer(TOKEN_CONTRACT, BOB, ALICE, 20)])
     refused.add("20")
     const { check, actions, settle } = yield* deploy({
-      on: [evmEvent(transfersOf("from")), evmEvent(transfersOf("to"))],
+      on: [evmEvent(SENT), evmEvent(RECEIVED)],
     })
     refused.clear()
     const [first, second] = (yield* actions.list({ state: "failed" })).deliveries
