@@ -19,6 +19,8 @@ const withoutDuration = (line: string) => line.replace(/ in \d[^,]*,/, ",")
 
 const ALARM = withoutDuration(/^\[critical\] .+/m.exec(TUTORIAL)![0])
 
+const ENDING = /Resolved|reorganisation/
+
 const BOOKING = /^The ledger (credits|reverts) (\d+) DEVD; (\S+) now has (\S+) DEVD/gm
 
 const WATCHES = "{ watches { addresses { address inspectedAt error } } }"
@@ -57,8 +59,8 @@ const assertPages = Effect.fnUntraced(function* (demo: Demo, from: () => number 
       : demo
           .messages()
           .slice(from())
-          .find((line) => !/Resolved|reorganisation/.test(line))
-  yield* demo.waitUntil("the alarm is printed", () => alarm() !== undefined)
+          .find((line) => !ENDING.test(line))
+  yield* waitFor("the alarm is printed", Effect.sync(demo.messages), () => alarm() !== undefined)
   assert.strictEqual(withoutDuration(alarm()!), ALARM)
   const alerts = demo.query("{ alerts(first: 20) { edges { node { message { severity title } } } } }")
   yield* waitFor("the alert is open", alerts, (open) =>
@@ -104,10 +106,9 @@ describe("the demo", () => {
       assert.match(yield* controlOf("reserve"), /^Its owner is the account .*obeys a single key/)
       assert.match(yield* controlOf("vault"), /^Its owner is the timelock .*by 2 d.*\nThe admin .* is the account/)
 
-      // The second alarm counts only after the first has ended.
-      const known = demo.messages().length
+      // The second alarm counts only after the first has ended. A reorganisation of its sample can end it too.
       yield* demo.runPrinted("devnet-theft")
-      yield* assertPages(demo, () => demo.messages().findIndex((line, i) => i >= known && line.includes("Resolved")))
+      yield* assertPages(demo, () => demo.messages().findLastIndex((line) => ENDING.test(line)))
     }),
   )
 
