@@ -1,6 +1,7 @@
 /* Runs `npm run simulate` for tests. Simulated time needs a process of its own. */
 import { execFile } from "node:child_process"
 import { delimiter, join } from "node:path"
+import { Array as Arr } from "effect"
 import { assert, onTestFinished } from "vitest"
 import { BUNDLES, COMPILE_CACHE } from "../support/bundle/bundled.ts"
 
@@ -21,6 +22,9 @@ export const simulate = (flags: ReadonlyArray<string>, seeds: ReadonlyArray<numb
     onTestFinished(() => void child.kill())
   })
 
+/** More seeds than these play in two processes, because one would outlast the rest of its suite. */
+const MAX_IN_ONE_PROCESS = 100
+
 const PASSED = /^seed (\d+) passed(?:, trace (\w+))?.*\n/gm
 
 /** Plays seeds that must all pass and together reach these steps, and returns the hash of each one's trace. */
@@ -29,7 +33,8 @@ export const expectToPass = async (
   seeds: ReadonlyArray<number>,
   steps: ReadonlyArray<string> = [],
 ) => {
-  const output = await simulate(flags, seeds)
+  const parts = Arr.split(seeds, seeds.length > MAX_IN_ONE_PROCESS ? 2 : 1)
+  const output = (await Promise.all(parts.map((part) => simulate(flags, part)))).join("")
   const passed = Array.from(output.matchAll(PASSED), ([, seed, hash]) => [Number(seed), hash] as const)
   if (passed.length < seeds.length) assert.fail(output.replaceAll(PASSED, ""))
   const missed = steps.filter((name) => !output.includes(`reached "${name}"`))
