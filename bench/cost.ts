@@ -6,7 +6,8 @@
  *
  * The commands and the engine run against the models of the plans, with real contracts on anvil, a token that is
  * transferred in every block, and 60 ms for each request. Ten minutes are counted once the watch has settled, and scaled
- * to a day. They vary by a few percent with the moment of the start, and include the call a minute with which a watch
+ * to a day. They vary by a few percent with the moment of the start: on Arbitrum, it decides how many headers are read,
+ * so compare two commits only with the same arguments. They include the call a minute with which a watch
  * looks for first deposits at up to about 35 addresses. The cost of a start is all that `init`, `watch` and the server
  * spend until those monitors run which the watch gets on an unlimited node.
  *
