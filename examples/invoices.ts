@@ -64,7 +64,7 @@ const expire = Action.make({
   client,
   run: async ({ tx, event, matches }) => {
     const { deliveries, next } = await unfinishedCredits()
-    if (next !== null) return // After a long backlog, a later block does the work.
+    if (next !== null) return // More than 100 unfinished credits leave the work to a later block.
     const { rows } = await tx.query(
       `select address from invoices i where not expired and deadline < $1 and address <> all($2) and price >
         (select coalesce(sum(amount), 0) from payments where address = i.address and mined_at <= i.deadline)`,

@@ -211,7 +211,7 @@ export const makeCommands = (
       if (calls.get(key)?.some(({ state }) => state === "intent" || state === "done")) {
         return yield* refuse(
           id,
-          `the action "${twin.action}" has called a provider for the same event, so a retry could pay twice; bring that action back, and retry ${shownId(store.name, twin.pk)} first`,
+          `the action "${twin.action}" has called a provider for the same event, so a retry could pay twice; after a rename, bring that name back, retry ${shownId(store.name, twin.pk)}, and cancel this delivery. If the two do different work, retry this one with --action instead of its id`,
         )
       }
     }

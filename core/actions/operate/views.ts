@@ -54,7 +54,7 @@ export interface ManyRequest<State extends DeliveryState> {
   readonly states: ReadonlyArray<State>
   readonly action?: string
   readonly store?: string
-  /** Skips the deliveries with another code. Cancelling `maybe_duplicate` also skips the events that another action has not run. */
+  /** Skips the deliveries with another code. Cancelling `maybe_duplicate` also skips the events and blocks with a delivery that has not run. */
   readonly code?: string
   /** `next` of the previous call. */
   readonly after?: string | null

@@ -43,17 +43,16 @@ const HAS_NOT_RUN = "twin.state in ('waiting', 'running', 'failed')"
 
 /**
  * Cancels many possible duplicates, except those whose twin has not run, because its action or monitor may be gone for good.
- * Any match of another monitor in the same block counts as a twin.
+ * A twin of another monitor has another event, so any match in the same block counts as one.
  */
 export const cancelManyDuplicates = changeMany(
   CANCEL,
   `and not exists (select 1 from blockwatcher_action_deliveries twin
     where twin.event_seq = blockwatcher_action_deliveries.event_seq
       and (${HAS_NOT_RUN} or twin.code = 'unknown_action'))
-  and not exists (select 1 from blockwatcher_events own cross join blockwatcher_action_deliveries twin
-    cross join blockwatcher_events other
-    where own.seq = blockwatcher_action_deliveries.event_seq and ${HAS_NOT_RUN} and other.seq = twin.event_seq
-      and other.primary_pos = own.primary_pos and other.kind = own.kind and other.type <> own.type)`,
+  and (select coalesce(primary_pos, -1) from blockwatcher_events where seq = event_seq) not in (
+    select e.primary_pos from blockwatcher_action_deliveries twin cross join blockwatcher_events e
+      where ${HAS_NOT_RUN} and e.seq = twin.event_seq and e.primary_pos is not null)`,
 )
 
 /** Reads the other deliveries of a delivery's event that have ended because no process had their action. */

@@ -50,10 +50,9 @@ export const repetitionText = (moves: ReadonlyArray<Move>): string => {
     moves.flatMap(({ past }) => past.networks),
   )
   const isUncertain = position.after === null || unidentifiedOf(moves).length > 0
-  const cause = position.isUnanswered
-    ? ". Its nodes did not answer, so its first block is unknown, and it may skip blocks instead"
-    : ""
-  return `network "${network.id}" ${isUncertain ? "may" : "would"} read blocks again whose matches ${monitorsOf(moves)} delivered on ${former}, so those matches come twice, under different ids${cause}`
+  const cause = position.isUnanswered ? ". Its nodes did not answer, so its first block is unknown" : ""
+  const gap = position.after === null ? ". Or it may skip blocks" : ""
+  return `network "${network.id}" ${isUncertain ? "may" : "would"} read blocks again whose matches ${monitorsOf(moves)} delivered on ${former}, so those matches come twice, under different ids${cause}${gap}`
 }
 
 /** Says how these monitors can move without repeating or missing a block. */
