@@ -69,7 +69,7 @@ const first = arg.int({
 const code = arg.string({
   required: false,
   description:
-    "Skips the deliveries with another code. Cancelling `maybe_duplicate` also skips the events that another action has not run.",
+    "Skips the deliveries with another code. Cancelling `maybe_duplicate` also skips the events and blocks with a delivery that has not run.",
 })
 const store = arg.id({ required: false, description: "Only deliveries in this store." })
 const after = arg.string({
