@@ -59,7 +59,7 @@ describe("the console's view of actions", () => {
     await page.getByRole("link", { name: id, exact: true }).waitFor()
     await page.getByRole("link", { name: "credit", exact: true }).click()
     await row(/^credit 2 failed Matches of all/).waitFor()
-    await row(/^match:all Retraction/).waitFor()
+    await row(/^credit Retraction .* match:all/).waitFor()
     await assertAccessible(page)
     await assertFitsPhone(page)
 
