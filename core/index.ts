@@ -109,6 +109,7 @@ export {
   InvalidCursor,
   InvalidPayload,
   RepairRefused,
+  RetireRefused,
   ResultInvalid,
   StagingRefused,
   TenantViolation,
@@ -123,6 +124,7 @@ export type { AuditEntry, AuditPage, AuditPageRequest } from "./definitions/audi
 export type * from "./definitions/views.ts"
 export type { EmitOptions } from "./actions/emit/emit.ts"
 export type { RepairedMatch, RepairOptions, RepairReport } from "./actions/repair/report.ts"
+export type { RetireOptions, RetireReport } from "./actions/operate/retire.ts"
 export type { StuckAction } from "./actions/model/stuck-action.ts"
 export * from "./actions/operate/views.ts"
 export type * from "./history/backtest/items.ts"

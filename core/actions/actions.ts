@@ -4,7 +4,9 @@ import type { Storage } from "../storage/storage.ts"
 import type { Action, Requirements } from "./define/action.ts"
 import type { Emit } from "./emit/emit.ts"
 import type { ActionNotFound, DefinitionInvalid, RepairRefused } from "./error.ts"
+import type { DeployOptions } from "./model/announcement.ts"
 import type { Commands } from "./operate/commands.ts"
+import type { Retire } from "./operate/retire.ts"
 import type { DeliveryChange } from "./operate/views.ts"
 import type { RepairOptions, RepairReport } from "./repair/report.ts"
 import type { StoreFailed } from "./store/error.ts"
@@ -20,7 +22,7 @@ export interface ActionSettings {
   readonly unknownTimeoutMs?: number | undefined
 }
 
-export interface ActionsOptions<A extends Action> {
+export interface ActionsOptions<A extends Action> extends DeployOptions {
   readonly actions: ReadonlyArray<A>
   readonly settings: ActionSettings
 }
@@ -45,6 +47,14 @@ export class Actions extends Context.Service<
       action: string,
       options?: RepairOptions,
     ) => Effect.Effect<RepairReport, ActionNotFound | RepairRefused | StoreFailed>
+    /**
+     * Ends an action that no process runs: it gets no more events, and its unfinished deliveries are cancelled, except those
+     * that have called a provider. Its applied matches stay. If its name starts again, it gets the events from then on.
+     *
+     * @example
+     * const { cancelled } = await app.actions.retire("mail", { dryRun: true })
+     */
+    readonly retire: Retire
     /** The state changes of deliveries that this process or its cluster makes from now on. A slow reader misses the oldest. */
     readonly changes: Stream.Stream<DeliveryChange>
   }

@@ -56,7 +56,12 @@ const ofClient = (client: DatabaseClient | undefined) => unknownOptions("a clien
 
 /** The unknown options of `Actions.layer`, of its actions, and of all that they declare. */
 export const unknownActionOptions = (options: ActionsOptions<Action>): ReadonlyArray<UnknownOption> => [
-  ...unknownOptions<typeof options>("Actions.layer", options, { actions: true, settings: true }),
+  ...unknownOptions<typeof options>("Actions.layer", options, {
+    actions: true,
+    settings: true,
+    service: true,
+    retired: true,
+  }),
   ...unknownOptions("the settings of Actions.layer", options.settings, SETTINGS),
   ...options.actions.flatMap((action) => [
     ...unknownOptions<Action>(`action ${action.name}`, action, { ...ACTION_KEYS, standing: false }),

@@ -23,10 +23,16 @@ export const refuseInvalid = (what: string, problems: ReadonlyArray<Problem>): v
 }
 
 /** Validates a name that is stored with rows. */
-export const nameProblems = (name: string): ReadonlyArray<Problem> =>
+export const nameProblems = (name: string, path = "name"): ReadonlyArray<Problem> =>
   /^[\w.-]{1,100}$/.test(name)
     ? []
-    : [{ path: "name", message: "must be 1 to 100 letters, digits, '.', '_' or '-'; it is stored with every row" }]
+    : [{ path, message: "must be 1 to 100 letters, digits, '.', '_' or '-'; it is stored with every row" }]
+
+/** Validates a list of the names of actions. */
+export const namesProblems = (names: unknown, path: string): ReadonlyArray<Problem> =>
+  Array.isArray(names)
+    ? names.flatMap((name, i) => nameProblems(typeof name === "string" ? name : "", `${path}.${i}`))
+    : [{ path, message: 'must be an array of names, such as ["pay"]' }]
 
 export class DeliveryNotFound extends Schema.TaggedError<DeliveryNotFound>()("DeliveryNotFound", {
   id: Schema.String,
@@ -84,6 +90,19 @@ export class RepairRefused extends Schema.TaggedError<RepairRefused>()("RepairRe
 }) {
   override get message() {
     return `action "${this.action}" was not repaired, and nothing was changed:${this.reasons.map((reason) => `\n  ${reason}`).join("")}`
+  }
+  override set message(text: string) {
+    replaceMessage(this, text)
+  }
+}
+
+/** An action cannot be retired, or not without `force`. Nothing was changed. */
+export class RetireRefused extends Schema.TaggedError<RetireRefused>()("RetireRefused", {
+  action: Schema.String,
+  reason: Schema.String,
+}) {
+  override get message() {
+    return `action "${this.action}" was not retired: ${this.reason}`
   }
   override set message(text: string) {
     replaceMessage(this, text)

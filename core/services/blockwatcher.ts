@@ -3,6 +3,7 @@ import type { Action, Requirements } from "../actions/define/action.ts"
 import type { Actions } from "../actions/actions.ts"
 import type { DefinitionInvalid } from "../actions/error.ts"
 import type { EventStore } from "../actions/event-store.ts"
+import type { DeployOptions } from "../actions/model/announcement.ts"
 import type { ClusterOptions } from "../runtime/cluster/options.ts"
 import type { Conflict, Refused } from "../definitions/error.ts"
 import type { HostSink } from "../definitions/sinks/host-sink.ts"
@@ -47,7 +48,7 @@ export interface RuntimeOptions<
   S = never,
   P extends ReadonlyArray<AnyPlugin<unknown>> = ReadonlyArray<AnyPlugin>,
   R3 = never,
-> {
+> extends DeployOptions {
   /** The database: `layerSqlite({ path })` or `layerPostgres({ url })`. The path ":memory:" keeps nothing. */
   readonly storage: Layer.Layer<Storage, E, R3>
   /** Plugins of the host program. None is loaded by default, not even a built-in one. */

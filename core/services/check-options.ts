@@ -18,6 +18,8 @@ const RUNTIME: OptionKeys<RuntimeOptions<never>> = {
   publicUrl: true,
   settings: true,
   actions: true,
+  service: true,
+  retired: true,
   eventStore: true,
   startAfter: true,
   heartbeat: true,

@@ -185,6 +185,7 @@ const OPERATIONS = {
     cancel: { ...local, audit: ["cancelActionDelivery", byId] },
     dismiss: { ...local, audit: ["dismissActionFault", byId] },
     repair: { ...local, audit: ["repairAction", (action, options) => ({ ...options, action })] },
+    retire: { ...local, audit: ["retireAction", (action, options) => ({ ...options, action })] },
     retryAll: { ...local, audit: ["retryActionDeliveries", (request) => ({ ...request })] },
     cancelAll: { ...local, audit: ["cancelActionDeliveries", (request) => ({ ...request })] },
   },

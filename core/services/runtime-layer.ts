@@ -10,7 +10,7 @@ import { layerActions } from "../actions/layer.ts"
 import { MonitorNetworks } from "../actions/repair/lost-runtime.ts"
 import { OpenInquiry } from "../actions/repair/parts.ts"
 import { slotsFor } from "../actions/runner/slots.ts"
-import { actionsPlugin, withOutbox } from "../actions/subscribers/sink.ts"
+import { actionsPlugin, hasOutbox, withOutbox } from "../actions/subscribers/sink.ts"
 import { explainMissingStore } from "../actions/store/no-entities.ts"
 import { announceEarly, makeDirectory, UNKNOWN_TIMEOUT_MS } from "../actions/subscribers/announce.ts"
 import { RuntimeDirectory } from "../actions/subscribers/directory.ts"
@@ -143,28 +143,24 @@ export const layerRuntime = <
   const standIns = standInsFor(() => own)
   const plugins = Effect.map(Effect.context(), (provided) =>
     Plugins.layer({
-      plugins: [
-        ...(programActions.length === 0 ? [] : [actionsPlugin]),
-        ...(options.plugins ?? []),
-        ...hosts.map(hostPlugin),
-      ],
+      plugins: [...(hasOutbox(options) ? [actionsPlugin] : []), ...(options.plugins ?? []), ...hosts.map(hostPlugin)],
       directories: options.pluginDirectories ?? [],
       reload: options.reloadPlugins ?? false,
       // A hook keeps a runtime's service that the program provides to this layer, such as that of another runtime.
       services: (caller) => Context.mergeAll(provided, caller, standIns, own, pickRuntimeServices(provided)),
     }),
   ).pipe(Layer.unwrap)
-  const outbox = makeDirectory(programActions, settings.unknownActionTimeoutMs ?? UNKNOWN_TIMEOUT_MS).pipe(
+  const outbox = makeDirectory(programActions, settings.unknownActionTimeoutMs ?? UNKNOWN_TIMEOUT_MS, options).pipe(
     Effect.tap(announceEarly),
     Effect.map((directory) =>
-      Layer.merge(withOutbox(programActions, directory, areSiblings), Layer.succeed(RuntimeDirectory, directory)),
+      Layer.merge(
+        withOutbox(programActions, directory, areSiblings, { isStandIn: !hasOutbox(options) }),
+        Layer.succeed(RuntimeDirectory, directory),
+      ),
     ),
     Layer.unwrap,
   )
-  const foundation = Layer.mergeAll(
-    programActions.length === 0 ? options.storage : Layer.provide(outbox, [options.storage, plugins]),
-    plugins,
-  ).pipe(
+  const foundation = Layer.mergeAll(Layer.provide(outbox, [options.storage, plugins]), plugins).pipe(
     Layer.provideMerge(Egress.layer(options.egress ?? { loopback: true, allow: [] })),
     Layer.provideMerge(Layer.provide(Secrets.layer, NodeFileSystem.layer)),
   )
@@ -182,6 +178,8 @@ export const layerRuntime = <
   )
   const actions = layerActions<A>({
     actions: programActions.map(withOwnServices),
+    service: options.service,
+    retired: options.retired,
     settings: {
       concurrency:
         options.settings?.actionConcurrency ??
@@ -259,7 +257,7 @@ const exposed = Layer.effectContext(
 const start = Effect.fnUntraced(function* <S>(
   options: Pick<
     RuntimeOptions<unknown, Action, never, never, S>,
-    "resources" | "prune" | "seeds" | "startAfter" | "actions" | "heartbeat"
+    "resources" | "prune" | "seeds" | "startAfter" | "actions" | "service" | "retired" | "heartbeat"
   >,
   startAfter: () => unknown,
   isTest: boolean,

@@ -71,8 +71,6 @@ export interface Recipient {
 export interface Routing {
   /** The recipients that only other processes subscribe. `twins` are the types of other matches of the same event. */
   readonly recipientsOf: (type: string, twins?: ReadonlyArray<string>) => ReadonlyArray<Recipient>
-  /** The recipients in all announcements of other processes, also those that were replaced or have expired. */
-  readonly formerRecipientsOf: (type: string) => ReadonlyArray<Recipient>
   /** The monitors that any process subscribes to. */
   readonly monitors: () => ReadonlyArray<string>
 }
@@ -85,10 +83,12 @@ export interface ActionRelease {
 
 /** The actions that other processes announce. */
 export interface OtherProcesses {
-  /** Reads the announcements, and updates `releases`. */
+  /** Reads the announcements, and updates `releases` and `retired`. */
   refresh(): Queries<Routing>
-  /** The releases of each action whose confirmations apply beside those of this process. */
+  /** The releases whose confirmations apply, by each name of their action. */
   readonly releases: ReadonlyMap<string, ReadonlyArray<ActionRelease>>
+  /** The names of actions that get no more events. */
+  readonly retired: ReadonlySet<string>
 }
 
 /** The event of a match, before it is stored. */

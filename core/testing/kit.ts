@@ -54,7 +54,7 @@ const layerOfProgram = Effect.fnUntraced(function* (program: ProgramOptions, tes
   const storage = Layer.succeedContext(yield* Layer.build(Layer.provide(layerObserved, databases.storage)))
   const options = {
     // Options such as `heartbeat` and `cluster` would reach other hosts.
-    ...Struct.pick(program, ["seeds", "egress", "publicUrl", "eventStore"]),
+    ...Struct.pick(program, ["service", "retired", "seeds", "egress", "publicUrl", "eventStore"]),
     ...noting(unknownRuntimeOptions(program)),
     ...databases,
     storage,

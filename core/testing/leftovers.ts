@@ -7,7 +7,7 @@ import { shownId } from "../actions/runner/job.ts"
 import { readThrough } from "../actions/store/announcements.ts"
 import { IN_LIST, type Session, sessionsOf } from "../actions/store/session.ts"
 import { makeTransactions, type Transactions } from "../actions/store/transactions.ts"
-import { makeDirectory } from "../actions/subscribers/announce.ts"
+import { makeReader } from "../actions/subscribers/announce.ts"
 import { counted } from "../base/format.ts"
 import { describeHolder, isGone } from "../storage/holder.ts"
 import { testFailed } from "./failure.ts"
@@ -58,7 +58,7 @@ const returnTo = async (session: Session, before: Snapshot): Promise<void> => {
 }
 
 const refuseIfInUse = Effect.fnUntraced(function* ({ read }: Transactions) {
-  const directory = yield* makeDirectory([], 0)
+  const directory = yield* makeReader
   const announced = yield* read("read announcements", (session) => readThrough(session, directory.announcements()))
   const running = announced.find(({ state, holder }) => state === "running" && !isGone(holder))
   const [row] = yield* read("count deliveries", (session) =>

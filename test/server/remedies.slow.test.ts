@@ -2,6 +2,9 @@
 import { rmSync } from "node:fs"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Exit, Metric, Schema, Scope, Stream } from "effect"
+import { addLossNotes } from "../../core/actions/store/loss-notes.ts"
+import { NO_ENTITIES } from "../../core/actions/store/no-entities.ts"
+import { sessionsOf } from "../../core/actions/store/session.ts"
 import { Action, Match, Permanent, Provider, SourcePlugin, layerSqlite } from "../../core/index.ts"
 import { CAUSES, type FaultCode } from "../../core/model/causes.ts"
 import { endOf, SinkPlugin, type SourceBatch, type SourceOutcome, SourceRefused } from "../../core/plugin/index.ts"
@@ -379,6 +382,21 @@ const CASES: Record<WithCommand, ReturnType<typeof remedyAfter>> = {
         assert.isEmpty(yield* web.faults)
       }
     }),
+  // The remedy names the retry first, and retiring last.
+  action_missing: (code) =>
+    Effect.gen(function* () {
+      const [path, feed] = [`${yield* temporaryFolder}/rows.db`, new ScriptedFeed()]
+      const start = (...payers: Array<string>) => startRelease(layerSqlite({ path }), feed, { payers })
+      yield* (yield* start("pay")).stop
+      const web = yield* start("mail")
+      yield* web.withdraw(1)
+      const [retry] = commandsIn((yield* web.faults).find(({ cause }) => cause === code)!.remedy)
+      yield* start("pay")
+      const { code: exitCode, output } = yield* runPrinted(yield* serveRuntime(web.context), retry!)
+      assert.strictEqual(exitCode, 0, output)
+      yield* web.expectBooked({ mail: 1, pay: 1 })
+      assert.isEmpty(yield* web.faults)
+    }),
   action_blocks_skipped: () => recoverFromLostRuntime,
   action_matches_missed: (code) =>
     Effect.gen(function* () {
@@ -386,8 +404,20 @@ const CASES: Record<WithCommand, ReturnType<typeof remedyAfter>> = {
       const on = monitorsOf(true)
       yield* (yield* deploy({ on })).close
       const owner = yield* deploy({ on, withoutCredit: true })
+      yield* owner.actions.retire("credit", { force: true })
       pay([2])
       yield* owner.settle
+      // Only 0.10.0 writes such a note.
+      const note = {
+        kind: "missed",
+        action: "credit",
+        monitor: on[0]!.id,
+        network: on[0]!.network,
+        from: 2,
+        to: 2,
+      } as const
+      const orm = yield* owner.storage.orm(NO_ENTITIES)
+      yield* Effect.promise(() => addLossNotes(sessionsOf(orm, "sqlite").any, [note]))
       const { runtime, url, assertMends } = yield* deploy({ on })
       const faults = Effect.map(faultsIn(runtime), (all) => all.filter((fault) => fault.code === code))
       const [compare, dismiss] = commandsIn((yield* faults)[0]!.remedy)

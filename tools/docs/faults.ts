@@ -71,7 +71,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   action_matches_missed: "matches were stored while no process had the action",
   action_repeat_refused: "a provider has refused the repeat of a call that it may have paid",
   action_writes_lost: "the program's database has lost an action's writes",
-  action_missing: "an action that has applied matches is gone, so nothing reverts them",
+  action_missing: "no process runs an action that has deliveries or applied matches",
 } satisfies Record<Exclude<CodeWithoutText, "catching_up">, string>
 
 type Entry = readonly [code: string, row: CauseRow]

@@ -6,7 +6,7 @@ import { decodeConfig } from "../../plugin/config/decode-config.ts"
 import { noting, type OptionKeys, unknownOptions } from "../../plugin/config/unknown-options.ts"
 import { ignoreRejection, isThenable } from "../../plugin/guard/shape.ts"
 import type { TypedMonitor } from "../../plugin/typed-monitor.ts"
-import { nameProblems, refuseInvalid } from "../error.ts"
+import { nameProblems, namesProblems, refuseInvalid } from "../error.ts"
 import { awaitingQueries } from "./awaiting-queries.ts"
 import type {
   ActionContext,
@@ -33,6 +33,7 @@ type Key = string | number | bigint | null
  */
 export interface Action<E = any, R = any> {
   readonly name: string
+  readonly formerly?: ReadonlyArray<string> | undefined
   readonly on: ReadonlyArray<Subscription>
   readonly calls: Operations
   readonly retry: Retry
@@ -58,8 +59,16 @@ type Each<On> = On extends ReadonlyArray<infer One> ? One : On
 type ServicesOf<A> = A extends Effect.Effect<any, any, infer R> ? R : never
 
 interface Definition<On, Tx> {
-  /** The action's name. It is stored with each delivery, so renaming creates a different action. */
+  /** The action's name. It is stored with each delivery, so list the old one in `formerly` when you change it. */
   readonly name: string
+  /**
+   * The names that the action has had, the oldest first. It runs their deliveries under their idempotency keys, and reverts
+   * what they have applied.
+   *
+   * @example
+   * Action.make({ name: "payout", formerly: ["pay"], on: Debited, run })
+   */
+  readonly formerly?: ReadonlyArray<string> | undefined
   readonly on: On
   /**
    * The program's own client of the event store's PostgreSQL database, such as `fromDrizzle` makes. Each run then gets a
@@ -88,6 +97,7 @@ interface Definition<On, Tx> {
 
 const SHARED_KEYS: OptionKeys<Definition<never, never>> = {
   name: true,
+  formerly: true,
   on: true,
   client: true,
   retry: true,
@@ -153,10 +163,16 @@ const define = (
   ownProblems: ReadonlyArray<Problem>,
   keys: typeof SHARED_KEYS = ACTION_KEYS,
 ): Action<any, never> => {
-  const { name, oneAtATime, confirmations, client, calls = {}, timeoutMs = TIMEOUT_MS } = definition
+  const { name, formerly = [], oneAtATime, confirmations, client, calls = {}, timeoutMs = TIMEOUT_MS } = definition
   const on = subscriptionsIn(definition.on)
   const retry = decodeRetry(definition.retry ?? {})
   const problems = [...nameProblems(name), ...onProblems(on), ...callProblems(calls), ...ownProblems]
+  problems.push(...namesProblems(formerly, "formerly"))
+  if (Array.isArray(formerly) && formerly.includes(name))
+    problems.push({
+      path: "formerly",
+      message: "holds the action's own name; list only the names that it has had before",
+    })
   if (oneAtATime !== undefined) problems.push(...functionProblems({ oneAtATime }))
   if (client !== undefined) problems.push(...clientProblems(client, calls))
   if (Result.isFailure(retry)) problems.push(...under("retry", retry.failure))
@@ -170,6 +186,7 @@ const define = (
   // Each constructor declares the requirements of its `run`.
   return {
     name,
+    formerly: formerly.length === 0 ? undefined : [...new Set<string>(formerly)],
     on,
     calls,
     client,

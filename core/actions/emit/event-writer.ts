@@ -70,13 +70,10 @@ export const makeEventWriter = (store: Store, registry: Registry, directory: Dir
   return async (session, events, now) => {
     if (events.length === 0) return
     const routing = store.testId === undefined ? await readRouting(session) : undefined
-    const recipients = [...Map.groupBy(events, ({ type }) => type)].flatMap(([type, ofType]) => {
-      const own = registry.subscribers(type).map((action) => ({ type, action, isParked: false }))
-      const current = [...own, ...(routing?.recipientsOf(type) ?? [])]
-      if (current.length > 0 || !ofType.some(({ isKeyed }) => isKeyed)) return current
-      // A dropped action that returns gets what it has missed, so a key that was left free could be paid twice.
-      return routing?.formerRecipientsOf(type) ?? []
-    })
+    const recipients = [...new Set(events.map(({ type }) => type))].flatMap((type) => [
+      ...registry.subscribers(type).map((action) => ({ type, action, isParked: false })),
+      ...(routing?.recipientsOf(type) ?? []),
+    ])
     const isHeard = ({ type }: NewEvent) => recipients.some((one) => one.type === type)
     const identified = events.map((event) => (isHeard(event) ? event : asUnheard(event)))
     const { firsts, repeats } = await takeKeys(session, identified, now)

@@ -1,4 +1,4 @@
-/* What a process tells the others of its actions, and for how long that counts. */
+/* What a process tells the others of its actions. `subscriptions.ts` says what follows from all announcements together. */
 import type { DeclaredConfirmations } from "../../model/confirmations.ts"
 
 export interface AnnouncedAction {
@@ -6,87 +6,52 @@ export interface AnnouncedAction {
   /** The event types in its `on`, sorted. Former monitors are not among them. */
   readonly types: ReadonlyArray<string>
   readonly confirmations?: DeclaredConfirmations | undefined
+  readonly formerly?: ReadonlyArray<string> | undefined
 }
 
-/** The part of an announcement that never changes. */
-export interface Declaration {
+/** What a program declares about its releases, and about the other programs on its database. */
+export interface DeployOptions {
+  /**
+   * The name of this program among those that share its database, such as "web" or "worker". Actions of two named services
+   * both get each event. Without names, one may be the other renamed, so its deliveries are parked.
+   */
+  readonly service?: string | undefined
+  /**
+   * The names of actions that were dropped. Once no process runs such an action, it gets no more events, and its unfinished
+   * deliveries are cancelled, except those that have called a provider. Nothing reverts what it has applied.
+   */
+  readonly retired?: ReadonlyArray<string> | undefined
+}
+
+/** The part of an announcement that never changes. Only those of 0.10.0 lack `retired`. */
+export interface Declaration extends DeployOptions {
   /** The process, as `makeHolder` names it. */
   readonly holder: string
   readonly startedAt: number
-  /** How long the announcement outlives its process, in ms. */
+  /** How long deliveries wait for the process after it has stopped, in ms. */
   readonly timeoutMs: number
   /** The actions, sorted by name. */
   readonly actions: ReadonlyArray<AnnouncedAction>
 }
 
 export interface Announcement extends Declaration {
-  /** When it expires, in ms since 1970. */
+  /** Until when deliveries wait for the process, in ms since 1970. Each renewal moves this time. */
   readonly until: number
-  /** A stopped process may be restarting. A replaced one had stopped before its next release started. */
+  /** A replaced process is a stopped one whose actions 0.10.0 has dropped. */
   readonly state: "running" | "stopped" | "replaced"
 }
 
-/** How long an expired announcement is kept, for a worker that is down: a week. */
-const KEPT_MS = 7 * 86_400_000
+/** The time between two renewals of an announcement, in ms: 30 s by default, and 15 s if deliveries wait for a minute. */
+export const renewalMs = ({ timeoutMs }: Pick<Declaration, "timeoutMs">): number =>
+  Math.min(Math.max(timeoutMs / 4, 250), 30_000)
 
 /** When the process was to renew its announcement, in ms since 1970. */
 export const renewalDue = ({ until, timeoutMs }: Pick<Announcement, "until" | "timeoutMs">): number => until - timeoutMs
 
+/** The last time at which a process was certainly alive, in ms since 1970. For a running one, it is later than any other. */
+export const lastSeen = (one: Announcement): number =>
+  one.state === "running" ? Number.MAX_SAFE_INTEGER : Math.max(one.startedAt, renewalDue(one) - renewalMs(one))
+
 /** Whether a process runs, or has stopped so recently that it may be restarting. */
 export const isCurrent = ({ state, until }: Announcement, now: number): boolean =>
   state === "running" || (state === "stopped" && until > now)
-
-/** How long before a process's end its successor may have started, in ms. */
-const OVERLAP_MS = 600_000
-
-/**
- * An expired announcement without the subscriptions that were taken over. A process that has outlasted it takes over its own
- * actions. If it started about when the other ended, as in a deploy that renames an action, it also takes over its types.
- */
-export const withoutTakenOver = (one: Announcement, all: ReadonlyArray<Announcement>): Announcement => {
-  const later = all.filter((other) => renewalDue(other) > one.until)
-  const successors = later.filter(({ startedAt }) => startedAt > Math.max(one.startedAt, renewalDue(one) - OVERLAP_MS))
-  const names = new Set(later.flatMap(({ actions }) => actions.map(({ name }) => name)))
-  const types = new Set(successors.flatMap(({ actions }) => actions.flatMap((action) => action.types)))
-  const actions = one.actions
-    .map((action) => ({ ...action, types: action.types.filter((type) => !types.has(type)) }))
-    .filter((action) => !names.has(action.name) && action.types.length > 0)
-  return { ...one, actions }
-}
-
-const traitsOf = ({ actions }: Declaration) =>
-  new Set(
-    actions.flatMap(({ name, types }) => [name, ...types.flatMap((type) => [`on ${type}`, `${name} on ${type}`])]),
-  )
-
-/** Whether two processes share an action or a type. */
-export const resembles = (one: Declaration, other: Declaration): boolean =>
-  !traitsOf(one).isDisjointFrom(traitsOf(other))
-
-/** In how many names, types and subscriptions two processes differ. */
-const distance = (one: Declaration, other: Declaration): number =>
-  traitsOf(one).symmetricDifference(traitsOf(other)).size
-
-/**
- * The stopped processes that a starting one replaces: those of the release that it resembles most, if only one does.
- * They must share an action or a type with it.
- *
- * If a process with `pay` stops and one with `payout` starts, `pay` gets no more events. But if a web process and a worker
- * both stop, the web process replaces only its former self, and the worker's events wait for the worker.
- */
-export const replacedBy = (own: Declaration, others: ReadonlyArray<Announcement>, now: number) => {
-  const candidates = others
-    .filter(
-      (one) => isCurrent(one, now) || (one.state === "stopped" && withoutTakenOver(one, others).actions.length > 0),
-    )
-    .filter((one) => resembles(one, own))
-  const least = Math.min(...candidates.map((one) => distance(own, one)))
-  const nearest = candidates.filter((one) => distance(own, one) === least)
-  const isOneRelease = nearest.every((one) => distance(one, nearest[0]!) === 0)
-  return isOneRelease ? nearest.filter(({ state }) => state === "stopped") : []
-}
-
-/** Whether an announcement can be deleted, because it is too old or a running process says the same. */
-export const isObsolete = (one: Announcement, running: Declaration, now: number): boolean =>
-  one.state !== "running" &&
-  (one.until + KEPT_MS <= now || JSON.stringify(one.actions) === JSON.stringify(running.actions))

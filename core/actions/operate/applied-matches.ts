@@ -9,7 +9,7 @@ import type { Registry } from "../subscribers/registry.ts"
 
 /** A match that was applied and not reverted. */
 export interface AppliedMatch {
-  /** The name under which it was applied, if no action has that name now. Nothing records whose name it was. */
+  /** The name under which it was applied, if no action has that name or lists it in `formerly`. */
   readonly formerName: string | null
   /** The JSON of the match, as `apply` got it. */
   readonly payload: string
@@ -22,8 +22,9 @@ export const appliedMatches = (
 ): Stream.Stream<AppliedMatch, ActionNotFound | StoreFailed> =>
   Effect.gen(function* () {
     const { actions, namesOf } = registry
-    const known = [...actions.keys()].filter((name) => actions.get(name)!.standing)
-    if (!known.includes(action)) return yield* new ActionNotFound({ what: "action", name: action, known })
+    const known = registry.declared.filter(({ standing }) => standing).map(({ name }) => name)
+    if (actions.get(action)?.standing !== true)
+      return yield* new ActionNotFound({ what: "action", name: action, known })
     const { former } = yield* readUndeclaredNames(written, registry, action)
     return Stream.map(streamApplied(written, [...namesOf(action), ...former]), ({ action: name, payload }) => ({
       formerName: actions.has(name) ? null : name,

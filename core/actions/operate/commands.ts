@@ -19,9 +19,9 @@ import {
 } from "../store/retry-and-cancel.ts"
 import type { Store } from "../store/store.ts"
 import { type DeliveryRow, type DeliveryState, readDeliveries, readDelivery } from "../store/views.ts"
-import type { Registry } from "../subscribers/registry.ts"
 import { CANCELLABLE, isCancellable, isResolvable, isRetryable, RETRYABLE } from "./allowed-commands.ts"
 import { viewOfRow } from "./delivery-view.ts"
+import type { FaultParts } from "./missing-actions.ts"
 import {
   type LocatedDelivery,
   type InternalQueries,
@@ -30,7 +30,6 @@ import {
   parseId,
   type Part,
   type Queries,
-  type ReadAnnounced,
 } from "./queries.ts"
 import type { CallOutcome, DeliveryChange, DeliveryView, ManyOutcome, ManyRequest } from "./views.ts"
 
@@ -172,14 +171,12 @@ const refuse = (id: string, reason: string) => new DeliveryRefused({ id, reason 
 
 /** Makes the `Commands` for these stores. `wake` makes the runner check for due deliveries. */
 export const makeCommands = (
-  stores: ReadonlyArray<Store>,
-  written: Store,
-  registry: Registry,
+  sources: FaultParts,
   changes: PubSub.PubSub<DeliveryChange>,
   wake: Effect.Effect<void>,
-  announced: ReadAnnounced,
 ): Commands => {
-  const { viewsOf, find, parts, ...queries } = makeQueries(stores, written, registry, announced)
+  const { stores, written, registry } = sources
+  const { viewsOf, find, parts, ...queries } = makeQueries(sources)
   const { get } = queries
 
   /** Changes a delivery and publishes the change. Returns the new view, or null if its state was not in `from`. */
@@ -211,7 +208,7 @@ export const makeCommands = (
       if (calls.get(key)?.some(({ state }) => state === "intent" || state === "done")) {
         return yield* refuse(
           id,
-          `the action "${twin.action}" has called a provider for the same event, so a retry could pay twice; after a rename, bring that name back, retry ${shownId(store.name, twin.pk)}, and cancel this delivery. If the two do different work, retry this one with --action instead of its id`,
+          `the action "${twin.action}" has called a provider for the same event, so a retry could pay twice; after a rename, list that name in formerly, retry ${shownId(store.name, twin.pk)}, and cancel this delivery. If the two do different work, retry this one with --action instead of its id`,
         )
       }
     }

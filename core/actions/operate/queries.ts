@@ -1,11 +1,11 @@
-import { Effect, type Stream } from "effect"
+import { Clock, Effect, type Stream } from "effect"
 import { makeViewsOf, type ViewsOf } from "./delivery-view.ts"
 import { ActionNotFound, DeliveryNotFound, InvalidCursor } from "../error.ts"
 import { type AppliedMatch, appliedMatches } from "./applied-matches.ts"
 import { callKey, deliveryKey } from "../model/keys.ts"
 import type { StuckAction } from "../model/stuck-action.ts"
 import { cursorsOf, idsIn, interleave } from "./newest-first.ts"
-import { type Registry, typeOf } from "../subscribers/registry.ts"
+import { typeOf } from "../subscribers/registry.ts"
 import { readCalls, type RecordedCall } from "../store/calls.ts"
 import type { StoreFailed } from "../store/error.ts"
 import type { Store } from "../store/store.ts"
@@ -23,7 +23,9 @@ import {
   readDelivery,
 } from "../store/views.ts"
 import { findStuck } from "./delivery-faults.ts"
-import type { AnnouncedAction } from "../model/announcement.ts"
+import type { FaultParts } from "./missing-actions.ts"
+import { isCurrent } from "../model/announcement.ts"
+import type { ActionInForce } from "../model/subscriptions.ts"
 import type {
   ActionView,
   CallView,
@@ -96,9 +98,6 @@ export interface InternalQueries extends Queries {
   readonly parts: (request: PartsRequest) => Effect.Effect<ReadonlyArray<Part>, ListError>
 }
 
-/** Reads the actions of other processes. */
-export type ReadAnnounced = Effect.Effect<ReadonlyArray<AnnouncedAction>, StoreFailed>
-
 export const parseId = (id: string): { readonly store: string; readonly pk: number } | null => {
   const [, store, pk] = /^(.+):(\d{1,15})$/.exec(id) ?? []
   return store === undefined ? null : { store, pk: Number(pk) }
@@ -115,13 +114,9 @@ const countsOf = (of: ReadonlyArray<Store>, states: ReadonlyArray<DeliveryState>
     (all) => all.flat(),
   )
 
-/** Makes the queries over these stores. `written` is the one that actions write to, which holds the recorded calls. */
-export const makeQueries = (
-  stores: ReadonlyArray<Store>,
-  written: Store,
-  registry: Registry,
-  announced: ReadAnnounced = Effect.succeed([]),
-): InternalQueries => {
+/** Makes the queries over the stores. `written` is the one that actions write to, which holds the recorded calls. */
+export const makeQueries = (sources: FaultParts): InternalQueries => {
+  const { stores, written, registry, subscriptionsIn } = sources
   const viewsOf = makeViewsOf(written, registry)
 
   const find = Effect.fnUntraced(function* (id: string) {
@@ -136,10 +131,15 @@ export const makeQueries = (
   /** The declared actions, followed by those that only have stored deliveries. */
   const actionNames = Effect.map(
     Effect.forEach(stores, (store) => store.read("read actions", readActions)),
-    (kept) => [...new Set([...registry.actions.keys(), ...kept.flat().toSorted()])],
+    (kept) => [...new Set([...registry.declared.map(({ name }) => name), ...kept.flat().toSorted()])],
   )
 
-  const namesWith = (others: ReadonlyArray<AnnouncedAction>) =>
+  /** The actions of other processes that get events. The first announcement is that of this process. */
+  const announced = Effect.map(Effect.forEach(stores, subscriptionsIn), (all) =>
+    all.flatMap(({ actions, announcements }) => actions.filter(({ process }) => process !== announcements[0])),
+  )
+
+  const namesWith = (others: ReadonlyArray<ActionInForce>) =>
     Effect.map(actionNames, (names) => [...new Set([...names, ...others.map(({ name }) => name).toSorted()])])
 
   const typesDeliveredTo = Effect.fnUntraced(function* (action: string) {
@@ -151,9 +151,15 @@ export const makeQueries = (
     return rows.flat().map(({ type }) => type)
   })
 
+  const otherNamesOf = (name: string): Pick<ActionView, "otherNames"> => {
+    const otherNames = registry.actions.has(name) ? registry.namesOf(name).filter((other) => other !== name) : []
+    return otherNames.length === 0 ? {} : { otherNames }
+  }
+
   const declarationOf = (name: string): Omit<ActionView, "counts"> => ({
     name,
     declared: registry.actions.has(name),
+    ...otherNamesOf(name),
     subscriptions: (registry.actions.get(name)?.on ?? []).map((one) => ({
       type: typeOf(one),
       version: one.version,
@@ -161,14 +167,16 @@ export const makeQueries = (
     })),
   })
 
-  const describe = Effect.fnUntraced(function* (name: string, others: ReadonlyArray<AnnouncedAction>) {
+  const describe = Effect.fnUntraced(function* (name: string, others: ReadonlyArray<ActionInForce>) {
     const releases = others.filter((one) => one.name === name)
     const subscribed = [
       ...(registry.actions.get(name)?.on.map(typeOf) ?? []),
       ...releases.flatMap(({ types }) => types),
     ]
     const eventTypes = new Set(subscribed.length > 0 ? subscribed : yield* typesDeliveredTo(name))
-    return { ...declarationOf(name), elsewhere: releases.length > 0, eventTypes: [...eventTypes].toSorted() }
+    const now = yield* Clock.currentTimeMillis
+    const elsewhere = releases.some(({ process }) => isCurrent(process, now))
+    return { ...declarationOf(name), elsewhere, eventTypes: [...eventTypes].toSorted() }
   })
 
   const parts: InternalQueries["parts"] = Effect.fnUntraced(function* ({
@@ -288,7 +296,7 @@ export const makeQueries = (
       const rows = yield* written.read("read calls", (session) => readCalls(session, [...ids.keys()]))
       return new Map([...rows].map(([key, calls]) => [ids.get(key)!, calls.map((call) => callView(key, call))]))
     }),
-    stuck: Effect.flatMap(actionNames, (names) => findStuck(stores, written, registry, names)),
+    stuck: Effect.flatMap(actionNames, (names) => findStuck(names, sources)),
     applied: (action) => appliedMatches(written, registry, action),
     overview: Effect.fn("Actions.overview")(function* (states = deliveryStates) {
       const names = yield* actionNames

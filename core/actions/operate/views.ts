@@ -89,6 +89,8 @@ export interface ActionView {
   readonly name: string
   /** Whether the program declares the action. */
   readonly declared: boolean
+  /** Set if a declared action has other names, from before a rename or a rollback. It runs their deliveries too. */
+  readonly otherNames?: ReadonlyArray<string>
   readonly subscriptions: ReadonlyArray<{
     /**
      * The event type that the action subscribes to. It is `match:<monitor>` for a monitor's matches and retractions.

@@ -2,26 +2,28 @@ import { Clock, Effect } from "effect"
 import { type Announcement, isCurrent } from "../model/announcement.ts"
 import { readThrough } from "../store/announcements.ts"
 import { readAppliers } from "../store/applied.ts"
+import { readKnownUntil } from "../store/known-actions.ts"
 import type { Store } from "../store/store.ts"
-import { makeDirectory } from "../subscribers/announce.ts"
+import { makeReader } from "../subscribers/announce.ts"
 import type { Registry } from "../subscribers/registry.ts"
 
 const has = ({ actions }: Announcement, action: string): boolean => actions.some(({ name }) => name === action)
 
 /**
  * Finds the names that have applied matches and that this program lacks, and those among them that an action may have had
- * before a rename. Nothing records a rename, so this rules out the names that a process has now, or had beside the action,
- * and those that have applied one of its matches too.
+ * before a rename. The rename was not declared, so this rules out the names that are retired, that a process has now or had
+ * beside the action, and that have applied one of its matches too.
  */
 export const readUndeclaredNames = Effect.fnUntraced(function* (written: Store, { actions }: Registry, action: string) {
   const now = yield* Clock.currentTimeMillis
-  const directory = yield* makeDirectory([], 0)
+  const directory = yield* makeReader
   return yield* written.read("read the actions that have applied matches", async (session) => {
-    const undeclared = (await readAppliers(session)).filter((one) => !actions.has(one.action))
-    const announcements = await readThrough(session, directory.announcements())
+    const undeclared = (await readAppliers(session)).filter((name) => !actions.has(name))
+    const { announcements, retired, namesOf } = await readThrough(session, directory.subscriptions())
     const former: Array<string> = []
-    for (const { action: name, knownUntil } of undeclared) {
-      const processes = announcements.filter((one) => has(one, name))
+    for (const name of undeclared.filter((one) => !retired.has(one))) {
+      const processes = announcements.filter((one) => namesOf(name).some((linked) => has(one, linked)))
+      const knownUntil = await readKnownUntil(session, name)
       // 0.9.0 announces only until when it knows a name.
       if (processes.length === 0 ? knownUntil > now : processes.some((one) => isCurrent(one, now) || has(one, action)))
         continue
@@ -32,7 +34,7 @@ export const readUndeclaredNames = Effect.fnUntraced(function* (written: Store, 
       )
       if (shared.length === 0) former.push(name)
     }
-    return { all: undeclared.map((one) => one.action), former }
+    return { all: undeclared, former }
   })
 })
 

@@ -84,6 +84,7 @@ export const watchForLostRuntime = Effect.fnUntraced(function* (
   ofRuntime: Store,
   written: Store,
   all: ReadonlyArray<Action>,
+  namesOf: (action: string) => ReadonlyArray<string>,
 ): Effect.fn.Return<LostRuntime, StoreFailed, Storage | Scope.Scope> {
   const [storage, networkOf] = [yield* Storage, yield* MonitorNetworks]
   const actions = all.filter(({ standing }) => standing)
@@ -91,7 +92,7 @@ export const watchForLostRuntime = Effect.fnUntraced(function* (
     return { faults: Effect.succeed([]), dismiss: () => Effect.succeed(false) }
   const readNotes = written.read("read the notes of a lost database", readLossNotes)
 
-  const noteApplied = Effect.fnUntraced(function* ({ name: action }: Action) {
+  const noteApplied = Effect.fnUntraced(function* (action: string) {
     const applied = yield* written.read("read the applied blocks", (session) => readAppliedBlocks(session, action))
     const notes = applied.map((blocks): AppliedNote => ({
       kind: "applied",
@@ -132,7 +133,7 @@ export const watchForLostRuntime = Effect.fnUntraced(function* (
     const waiting = (yield* readNotes).filter((note) => note.kind === "applied")
     const results: Array<boolean> = []
     for (const action of actions) {
-      const own = waiting.filter((note) => note.action === action.name)
+      const own = waiting.filter((note) => namesOf(action.name).includes(note.action))
       for (const [network, notes] of Map.groupBy(own, (note) => currentNetwork(note, action, networkOf)))
         results.push(yield* judge(action, network, notes))
     }
@@ -140,7 +141,9 @@ export const watchForLostRuntime = Effect.fnUntraced(function* (
   })
 
   const past = yield* ofRuntime.read("read past subscriptions", readPastSubscribers)
-  const unknown = actions.filter(({ name }) => !past.some(({ action }) => action === name))
+  const unknown = actions
+    .map(({ name }) => namesOf(name))
+    .flatMap((names) => (past.some(({ action }) => names.includes(action)) ? [] : names))
   const job = backgroundJob("look for skipped blocks", judgeAll, {
     after: () => (isJudged ? Effect.never : Effect.sleep("1 second")),
   })
@@ -157,7 +160,7 @@ export const watchForLostRuntime = Effect.fnUntraced(function* (
     Effect.map((notes) =>
       Map.groupBy(
         notes.filter((note) => note.kind === "skipped"),
-        ({ action }) => action,
+        (note) => actions.find(({ name }) => namesOf(name).includes(note.action))?.name ?? note.action,
       ),
     ),
   )

@@ -59,11 +59,11 @@ const readLatest = async (session: Session, pks: ReadonlyArray<number>) => {
 
 /** Whether the rows of a delivery's match and payment are other than it has left them. */
 const hasOtherRows = Effect.fnUntraced(function* (
-  { action, kind, matchId, life, payload }: Claimed,
+  { kind, matchId, life, payload }: Claimed,
   rows: ReadonlyMap<string, ReadonlyArray<AppliedRow>>,
   { matches }: RepairParts,
 ) {
-  const isApplied = rows.get(matchId!)?.some((row) => row.action === action) === true
+  const isApplied = rows.has(matchId!)
   const payment = paymentIdOf(payload!)
   const record = payment === undefined ? undefined : rows.get(paymentKey(payment))?.[0]
   if (record === undefined) return isApplied !== (kind === "match")

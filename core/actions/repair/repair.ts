@@ -2,8 +2,8 @@ import { Clock, Effect, Iterable, Schedule, Semaphore } from "effect"
 import { backgroundJob } from "../../plugin/background-job.ts"
 import type { Action } from "../define/action.ts"
 import { ActionNotFound, RepairRefused } from "../error.ts"
-import { StoreFailed } from "../store/error.ts"
-import { RUNTIME } from "../store/name.ts"
+import type { StoreFailed } from "../store/error.ts"
+import { asStoreFailed } from "../store/failure.ts"
 import { makesChangingCalls } from "../subscribers/registry.ts"
 import { repairLostWrites } from "./after-restore.ts"
 import { dismissLostWrites, findLostWrites } from "./lost-writes-fault.ts"
@@ -31,11 +31,6 @@ const WARNINGS = {
   parked:
     "What these runs emit is parked as `restored`, because it may have been paid already. Check `blockwatcher actions list --state parked` with your providers, and retry or cancel each delivery.",
 }
-
-const asStoreFailed = (cause: Error): StoreFailed =>
-  cause instanceof StoreFailed
-    ? cause
-    : new StoreFailed({ store: RUNTIME, operation: "read matches", failure: "away", reason: cause.message, cause })
 
 const problemOf = ({ standing }: Action, { matches = [], byHand, dryRun, ...others }: RepairOptions): string | null => {
   if (standing !== true) return "only an Action.whileStanding records what it has applied; retry its deliveries instead"
@@ -113,7 +108,7 @@ export const startRepairs = Effect.fnUntraced(function* (
     name: string,
     options: RepairOptions = {},
   ): Effect.fn.Return<RepairReport, ActionNotFound | RepairRefused | StoreFailed> {
-    const action = actions.find((one) => one.name === name)
+    const action = parts.registry.actions.get(name)
     if (action === undefined)
       return yield* new ActionNotFound({ what: "action", name, known: actions.map((one) => one.name) })
     const problem = problemOf(action, options)
@@ -121,7 +116,7 @@ export const startRepairs = Effect.fnUntraced(function* (
     const report = yield* Effect.mapError(lock.withPermit(begin(action, options)), (error) =>
       error instanceof RepairRefused ? error : asStoreFailed(error),
     )
-    const unfinished = runtime.read("count corrections", (session) => countUnfinished(session, name))
+    const unfinished = runtime.read("count corrections", (session) => countUnfinished(session, action.name))
     if (!options.dryRun)
       yield* Effect.repeat(unfinished, { schedule: WHILE_RUNNING, until: ({ untried }) => untried === 0 })
     return { ...report, unfinished: (yield* unfinished).all }

@@ -9,10 +9,9 @@ import { areOutdated, type RowChange, writeChanges } from "../store/applied.ts"
 import { LEASE_MARGIN_MS } from "../store/claim.ts"
 import { extend, Lost } from "../store/deliveries.ts"
 import type { StoreFailed } from "../store/error.ts"
-import { hasChangingCalls } from "../store/known-actions.ts"
 import { RUNTIME } from "../store/name.ts"
 import { holdNumber, readHandled, readRecords } from "../store/records.ts"
-import { makesChangingCalls, type Registry, subscribedToFormer } from "../subscribers/registry.ts"
+import { makesChangingCalls, subscribedToFormer } from "../subscribers/registry.ts"
 import { correctionStepOf, isCorrection } from "./correction.ts"
 import type { Job } from "./job.ts"
 import type { JobResult } from "./result.ts"
@@ -35,12 +34,10 @@ const RERUN_MS = { least: 5, most: 500 }
 const EXTEND_LEASE_AFTER_MS = 5_000
 
 /** Whether a run could repeat a call whose record was lost. The actions of all processes count, because a run can emit events for others. */
-const mayRepeatCalls = ({ store, claimed }: Job, registry: Registry, generation: number) => {
+const mayRepeatCalls = ({ store, claimed }: Job, { registry, hasChangingCalls }: Running, generation: number) => {
   if (generation === 0 || store.name !== RUNTIME || claimed.occurredAt > restoredAt(generation))
     return Effect.succeed(false)
-  return registry.actions.values().some(makesChangingCalls)
-    ? Effect.succeed(true)
-    : store.read("read known actions", hasChangingCalls)
+  return registry.declared.some(makesChangingCalls) ? Effect.succeed(true) : hasChangingCalls
 }
 
 /** Works on a delivery. The caller must be uninterruptible, so that an interrupt becomes a result too. */
@@ -75,7 +72,7 @@ export const execute = Effect.fnUntraced(function* (
   const payload = read({ version: source.version, encoding: source.encoding, text: source.payload })
   if (Result.isFailure(payload)) return { kind: "park", code: "payload_unreadable", ...payload.failure }
   const generation = running.generation()
-  if (yield* mayRepeatCalls(job, registry, generation)) {
+  if (yield* mayRepeatCalls(job, running, generation)) {
     const key = restoredKey(job.run.key, generation)
     const parkedBefore = yield* job.store.read("read delivery records", (session) => readHandled(session, [key]))
     if (parkedBefore.size === 0) return { kind: "restored", key }

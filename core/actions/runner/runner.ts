@@ -3,6 +3,7 @@ import { backoff } from "../../base/backoff.ts"
 import { backgroundJob } from "../../plugin/background-job.ts"
 import { Shutdown } from "../../base/shutdown.ts"
 import type { Runner } from "../model/runner-handle.ts"
+import type { Subscriptions } from "../model/subscriptions.ts"
 import type { StoreFailed } from "../store/error.ts"
 import type { Store } from "../store/store.ts"
 import { readBacklog } from "../store/views.ts"
@@ -29,7 +30,9 @@ export interface RunnerOptions extends Running {
   readonly drainTimeoutMs: number
   /** How long an event is kept after all its deliveries have finished, in ms. */
   readonly retentionMs: number
+  /** How long a due delivery waits for a process that has its action, in ms. */
   readonly unknownTimeoutMs: number
+  readonly subscriptionsIn: (store: Store) => Effect.Effect<Subscriptions, StoreFailed>
 }
 
 /** The polling interval while idle. Other processes commit events without waking this runner. */
@@ -57,7 +60,7 @@ const processJob = (job: Job, running: InRunner): Effect.Effect<void> => {
     // A stored failure would clear a suspect that is about to end its process.
     Effect.tap(({ kind }) => (kind === "retry" && crashes?.isAlone ? Effect.sleep(AFTERMATH_MS) : Effect.void)),
     Effect.flatMap((result) => complete(job, result, running)),
-    Effect.map((outcome) => running.metrics.ended(action, outcome)),
+    Effect.map((outcome) => running.metrics.ended(running.registry.actions.get(action)!.name, outcome)),
     Effect.catchCause((cause) =>
       Effect.logError(
         `delivery ${delivery} to action ${action} could not be settled; it is retried when its lease expires`,
@@ -82,7 +85,11 @@ export const startRunner = Effect.fnUntraced(function* (
   const wanted = Latch.makeUnsafe(true)
   const wake = Effect.sync(() => void wanted.openUnsafe())
 
-  const slots = new Slots(concurrency, registry.actions.keys())
+  const slots = new Slots(
+    concurrency,
+    registry.declared.map(({ name }) => name),
+    (action) => registry.actions.get(action)!.name,
+  )
   /** Whether the last claim left slots unused because keys or matches were held. */
   let isBlocked = false
   /** How many runs have ended since the last claim. */
@@ -218,7 +225,7 @@ export const startRunner = Effect.fnUntraced(function* (
         backgroundJob("release the deliveries of stopped runners", recover, { after: RECOVERY_EVERY }),
         backgroundJob("requeue the deliveries that another release left", requeue, { after: REQUEUE_EVERY }),
         ...stores.flatMap((store) => {
-          const fail = makeFailUnknown(store, options, options.unknownTimeoutMs)
+          const fail = makeFailUnknown(store, options)
           const sweep = makeSweep(store, written, options.retentionMs)
           return [
             backgroundJob("fail the deliveries of unknown actions", fail, { before: RECOVERY_EVERY }),

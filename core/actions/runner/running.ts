@@ -1,6 +1,7 @@
 import type { Effect } from "effect"
 import type { DeliveryName } from "../model/keys.ts"
 import type { Code } from "../store/deliveries.ts"
+import type { StoreFailed } from "../store/error.ts"
 import type { Store } from "../store/store.ts"
 import type { Registry } from "../subscribers/registry.ts"
 import type { ActionMetrics } from "./metrics.ts"
@@ -17,6 +18,8 @@ export interface Running extends Environment {
   /** Whether a network has run in this database, and was not deleted since. */
   readonly hasNetwork: (network: string) => Effect.Effect<boolean, Error>
   readonly generation: () => number
+  /** Whether any process has ever announced a call that is not `safe`. */
+  readonly hasChangingCalls: Effect.Effect<boolean, StoreFailed>
   readonly metrics: ActionMetrics
   /** Called when a delivery's state changes. */
   readonly changed: (

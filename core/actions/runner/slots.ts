@@ -14,11 +14,14 @@ export const slotsFor = (actions: number): number => SHARED + actions - 1
 export class Slots {
   readonly #concurrency: number
   readonly #running: Map<string, number>
+  readonly #declaredName: (action: string) => string
   #used = 0
   #idleActions: number
   #committing = 0
 
-  constructor(concurrency: number, actions: Iterable<string>) {
+  /** @param declaredName gives the name in `actions` for any name of an action, because all its names share its slots */
+  constructor(concurrency: number, actions: Iterable<string>, declaredName = (action: string) => action) {
+    this.#declaredName = declaredName
     this.#concurrency = concurrency
     this.#running = new Map(Array.from(actions, (action) => [action, 0]))
     this.#idleActions = this.#running.size
@@ -36,7 +39,7 @@ export class Slots {
   }
 
   usedBy(action: string): number {
-    return this.#running.get(action)!
+    return this.#running.get(this.#declaredName(action))!
   }
 
   allows(action: string): boolean {
@@ -47,12 +50,12 @@ export class Slots {
 
   take(action: string): void {
     if (this.usedBy(action) === 0) this.#idleActions--
-    this.#running.set(action, this.usedBy(action) + 1)
+    this.#running.set(this.#declaredName(action), this.usedBy(action) + 1)
     this.#used++
   }
 
   release(action: string): void {
-    this.#running.set(action, this.usedBy(action) - 1)
+    this.#running.set(this.#declaredName(action), this.usedBy(action) - 1)
     if (this.usedBy(action) === 0) this.#idleActions++
     this.#used--
   }

@@ -46,14 +46,24 @@ export const countedPaymentId = (claimed: Claimed, registry: Registry): string |
 
 const ownRowId = ({ action, matchId }: Claimed): RowId => ({ action, key: matchId! })
 
-/** Where a payment's record may be. A new record takes the first place. */
-const recordIds = ({ action }: Claimed, payment: string, registry: Registry): ReadonlyArray<RowId> =>
-  registry.namesOf(action).map((name) => ({ action: name, key: paymentKey(payment) }))
+/** The rows with a key under each name of an action, those of the name `first` first. */
+const underAllNames = (first: string, key: string, registry: Registry): ReadonlyArray<RowId> =>
+  [first, ...registry.namesOf(first).filter((name) => name !== first)].map((action) => ({ action, key }))
+
+/**
+ * Where a payment's record may be. A new record takes the first place, under the action's oldest name. So if `credit` and
+ * its successor `book` get two matches of one payment at once, they insert the same row, and only one commits.
+ */
+const recordIds = ({ action }: Claimed, payment: string, registry: Registry): ReadonlyArray<RowId> => {
+  const { name, formerly } = registry.actions.get(action)!
+  return underAllNames(formerly?.[0] ?? name, paymentKey(payment), registry)
+}
 
 /** The rows that decide nearly every step, which a claim reads for all its deliveries at once. */
 export const rowsToRead = (claimed: Claimed, payment: string | undefined, registry: Registry): ReadonlyArray<RowId> => {
   if (!isStanding(claimed, registry)) return []
-  return [ownRowId(claimed), ...(payment === undefined ? [] : recordIds(claimed, payment, registry))]
+  const ofMatch = underAllNames(claimed.action, claimed.matchId!, registry)
+  return [...ofMatch, ...(payment === undefined ? [] : recordIds(claimed, payment, registry))]
 }
 
 /**
@@ -122,7 +132,7 @@ const readPayment = Effect.fnUntraced(function* (
   const { claimed } = job
   const ids = recordIds(claimed, id, registry)
   const rows = id === job.payment ? job.applied : yield* read(ids)
-  const record = rows.find(({ key }) => key === ids[0]!.key)
+  const [record] = ids.flatMap((one) => rows.filter((row) => isSameRow(row, one)))
   const stored = record && (JSON.parse(record.payload!) as PaymentRecord)
   // The row is gone if 0.9.0 has reverted the match.
   const applied = stored && (rows.find((row) => isSameRow(row, stored.applied)) ?? (yield* read([stored.applied]))[0])
@@ -130,7 +140,7 @@ const readPayment = Effect.fnUntraced(function* (
   // A match can report another payment in its next life, as when a node had omitted the first of two equal logs.
   return ofMatch !== undefined && (paymentIdIn(ofMatch) ?? id) !== id
     ? { ...known, own: undefined, ownId: { action: claimed.action, key: `${ofMatch.key} ${ids[0]!.key}` } }
-    : { ...known, own: ofMatch, ownId: ownRowId(claimed) }
+    : { ...known, own: ofMatch, ownId: ofMatch ?? ownRowId(claimed) }
 })
 
 /** The change that gives a payment this record. */

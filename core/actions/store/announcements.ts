@@ -36,18 +36,15 @@ export const readThrough = async <A>(session: Session, queries: Queries<A>): Pro
 
 const DELETE = "delete from blockwatcher_known_actions where"
 
-/** Stores or renews an announcement. If the process was only frozen, it no longer counts as replaced. */
-export const writeAnnouncement = async (session: Session, declaration: Declaration, until: number): Promise<void> => {
-  const { lease, replaced } = PROCESS_ROWS
-  await markKnown(session, [{ action: lease, type: declaration.holder }, ...rowsOf(declaration)], until)
-  await session.run(`${DELETE} action = ? and type = ?`, [replaced, declaration.holder])
-}
+/** Stores or renews an announcement. */
+export const writeAnnouncement = (session: Session, declaration: Declaration, until: number): Promise<void> =>
+  markKnown(session, [{ action: PROCESS_ROWS.lease, type: declaration.holder }, ...rowsOf(declaration)], until)
 
-/** Marks a process, unless its announcement is deleted. */
-export const markProcess = (session: Session, holder: string, state: "stopped" | "replaced"): Promise<number> =>
+/** Marks a process as stopped, unless its announcement is deleted. */
+export const markStopped = (session: Session, holder: string): Promise<number> =>
   session.run(
     `insert into blockwatcher_known_actions (action, type, known_until)
-      select '${PROCESS_ROWS[state]}', type, 0 from blockwatcher_known_actions where action = ? and type = ?
+      select '${PROCESS_ROWS.stopped}', type, 0 from blockwatcher_known_actions where action = ? and type = ?
       on conflict do nothing`,
     [PROCESS_ROWS.lease, holder],
   )

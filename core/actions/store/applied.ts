@@ -138,18 +138,15 @@ export const areOutdated = async (session: Session, changes: ReadonlyArray<RowCh
   })
 }
 
-/** The actions that have applied matches, and until when a process has announced each. One index lookup per action. */
-export const readAppliers = async (
-  session: Session,
-): Promise<ReadonlyArray<{ readonly action: string; readonly knownUntil: number }>> => {
-  const rows = await session.all<{ readonly action: string; readonly known: number | string | null }>(
+/** The actions that have applied matches. One index lookup per action. */
+export const readAppliers = async (session: Session): Promise<ReadonlyArray<string>> => {
+  const rows = await session.all<{ readonly action: string }>(
     `with recursive names (action) as (
       select min(action) from blockwatcher_applied_matches
       union all
       select (select min(a.action) from blockwatcher_applied_matches a where a.action > names.action)
         from names where names.action is not null
-    ) select action, (select max(k.known_until) from blockwatcher_known_actions k where k.action = names.action) as known
-      from names where action is not null`,
+    ) select action from names where action is not null`,
   )
-  return rows.map(({ action, known }) => ({ action, knownUntil: Number(known ?? 0) }))
+  return rows.map(({ action }) => action)
 }

@@ -2,6 +2,7 @@ import { OptimisticLockError } from "@mikro-orm/core"
 import { errorText } from "../../base/error-text.ts"
 import { codeOf, hasCode, isLock, SQLITE_TRANSIENT, StorageError } from "../../storage/error.ts"
 import { type Failure, StoreFailed } from "./error.ts"
+import { RUNTIME } from "./name.ts"
 
 // Serialization failures, deadlocks, lock timeouts and unique violations.
 const conflicts = new Set([
@@ -43,3 +44,9 @@ export const startFailed = (cause: StoreFailed): StorageError =>
     retryable: cause.failure !== "refused",
     cause,
   })
+
+/** Turns the failure of a read through `Storage` into one of the runtime's store. */
+export const asStoreFailed = (cause: Error): StoreFailed =>
+  cause instanceof StoreFailed
+    ? cause
+    : new StoreFailed({ store: RUNTIME, operation: "read matches", failure: "away", reason: cause.message, cause })

@@ -1,6 +1,6 @@
-import { MAKES_CHANGING_CALLS, matchType } from "../../storage/events.ts"
+import { matchType } from "../../storage/events.ts"
 import { IS_PROCESS_ROW } from "../../storage/operations/subscribers.ts"
-import { places, type Session } from "./session.ts"
+import { IN_LIST, places, type Session } from "./session.ts"
 
 /** An action and one of the event types that it subscribes to. */
 export interface Subscriber {
@@ -29,10 +29,34 @@ export const readPastSubscribers = async (
   )
 }
 
-/** Whether any process has ever announced a call that is not `safe`. */
-export const hasChangingCalls = async (session: Session): Promise<boolean> =>
-  (await session.all("select action from blockwatcher_known_actions where type = ? limit 1", [MAKES_CHANGING_CALLS]))
-    .length > 0
+/** The type under which a process announces the event store that an action writes to. */
+export const writesTo = (store: string): string => `writes to ${store}`
+
+/** The event stores that these actions have written to, and until when a process has announced each. 0.10.0 announces none. */
+export const readEventStores = async (
+  session: Session,
+  actions: ReadonlyArray<string>,
+): Promise<ReadonlyArray<{ readonly action: string; readonly store: string; readonly knownUntil: number }>> => {
+  const rows = await session.all<Subscriber & { readonly known: number | string }>(
+    `select action, type, known_until as known from blockwatcher_known_actions
+      where action ${IN_LIST[session.database]} and type like '${writesTo("%")}'`,
+    [actions],
+  )
+  return rows.map(({ action, type, known }) => ({
+    action,
+    store: type.slice(writesTo("").length),
+    knownUntil: Number(known),
+  }))
+}
+
+/** Until when the deliveries of an action wait for a process, in ms since 1970. It is 0 if none has ever had the action. */
+export const readKnownUntil = async (session: Session, action: string): Promise<number> => {
+  const [row] = await session.all<{ readonly known: number | string | null }>(
+    "select max(known_until) as known from blockwatcher_known_actions where action = ?",
+    [action],
+  )
+  return Number(row!.known ?? 0)
+}
 
 /** Keeps other processes from failing the deliveries of these subscribers before `until`. */
 export const markKnown = async (
@@ -40,6 +64,7 @@ export const markKnown = async (
   subscribers: ReadonlyArray<Subscriber>,
   until: number,
 ): Promise<void> => {
+  if (subscribers.length === 0) return
   await session.run(
     `insert into blockwatcher_known_actions (action, type, known_until) values ${places(subscribers.length, 3)}
       on conflict (action, type) do update set known_until = excluded.known_until

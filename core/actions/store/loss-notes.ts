@@ -32,7 +32,7 @@ export interface SkippedNote {
   readonly to: number
 }
 
-/** Blocks whose matches were stored while no process had the action. The runtime's own database keeps this note. */
+/** Blocks whose matches 0.10.0 stored while it took the action for dropped. The runtime's own database keeps this note. */
 export interface MissedNote extends Omit<SkippedNote, "kind"> {
   readonly kind: "missed"
 }

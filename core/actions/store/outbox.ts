@@ -1,6 +1,5 @@
 import { type Context, Iterable } from "effect"
 import { codeAndReasonSql, ENCODING, type Recipient } from "../../storage/events.ts"
-import type { Subscriber } from "./known-actions.ts"
 import { places, type Session } from "./session.ts"
 
 export interface NewEvent {
@@ -83,11 +82,4 @@ const writePiece: typeof writeEvents = async (session, events, recipients, now) 
     const added = `select seq, type, created_at from blockwatcher_events where seq in ${places(1, seqs.length)}`
     await session.run(deliveriesSql(added, recipients), [...seqs, ...ofRecipients])
   }
-}
-
-/** Gives a subscriber a parked delivery of each event that was emitted without one for it, from `since` on. */
-export const parkMissed = (session: Session, { action, type }: Subscriber, since: number): Promise<number> => {
-  const missed = `select seq, type, created_at from blockwatcher_events where network is null and created_at >= ?`
-  const insert = deliveriesSql(missed, [{ action, type, isParked: true }])
-  return session.run(`${insert} on conflict do nothing`, [Math.floor(since), type, action])
 }

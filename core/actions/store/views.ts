@@ -1,6 +1,5 @@
 import { setImmediate } from "node:timers/promises"
 import { Iterable } from "effect"
-import { MAYBE_DUPLICATE } from "../../storage/events.ts"
 import { numberOf, places, type Session, type Value } from "./session.ts"
 
 export const deliveryStates = ["waiting", "running", "succeeded", "failed", "parked", "cancelled"] as const
@@ -231,15 +230,15 @@ export const countDeliveries = async (
   return found
 }
 
-/** Counts an action's parked deliveries up to `COUNTED`, and the possible duplicates among them. */
-export const countParked = async (session: Session, action: string) => {
+/** Counts those of an action's first `COUNTED` deliveries in a state that have a code, or that have none. */
+export const countWithCode = async (session: Session, action: string, state: DeliveryState, code: string | null) => {
   const [row] = await session.all<Row>(
-    `select count(*) as parked, count(case when code = ? then 1 end) as duplicates, min(created_at) as oldest
-      from (select code, created_at from blockwatcher_action_deliveries
-        where action = ? and state = 'parked' order by pk limit ?) counted`,
-    [MAYBE_DUPLICATE.code, action, COUNTED],
+    `select count(*) as scanned, count(created_at) as found, min(created_at) as oldest
+      from (select case when coalesce(code, '') = ? then created_at end as created_at from blockwatcher_action_deliveries
+        where action = ? and state = ? order by pk limit ?) counted`,
+    [code ?? "", action, state, COUNTED],
   )
-  return { parked: Number(row!["parked"]), duplicates: Number(row!["duplicates"]), oldest: numberOf(row!["oldest"]) }
+  return { scanned: Number(row!["scanned"]), count: Number(row!["found"]), oldest: numberOf(row!["oldest"]) }
 }
 
 /** The number of waiting deliveries and their earliest due time. */

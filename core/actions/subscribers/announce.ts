@@ -4,8 +4,10 @@ import { backgroundJob } from "../../plugin/background-job.ts"
 import { isGone, makeHolder } from "../../storage/holder.ts"
 import { Storage } from "../../storage/storage.ts"
 import type { Action } from "../define/action.ts"
-import { type Announcement, type Declaration, isObsolete, replacedBy } from "../model/announcement.ts"
-import { deleteAnnouncement, markProcess, readThrough, writeAnnouncement } from "../store/announcements.ts"
+import { type Announcement, type Declaration, type DeployOptions, renewalMs } from "../model/announcement.ts"
+import { isObsolete, type Subscriptions } from "../model/subscriptions.ts"
+import { deleteAnnouncement, markStopped, readThrough, writeAnnouncement } from "../store/announcements.ts"
+import type { StoreFailed } from "../store/error.ts"
 import { startFailed } from "../store/failure.ts"
 import { markKnown } from "../store/known-actions.ts"
 import { RUNTIME } from "../store/name.ts"
@@ -13,69 +15,84 @@ import { NO_ENTITIES } from "../store/no-entities.ts"
 import { sessionsOf } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
 import { makeTransactions, type Transactions } from "../store/transactions.ts"
+import { checkNames, checkRenames } from "./check-names.ts"
 import { Directory } from "./directory.ts"
-import { recordMissed } from "./missed.ts"
 import { type Registry, typeOf } from "./registry.ts"
-import { returningSubscribers } from "./routing.ts"
 
 const OPERATION = "announce actions"
 
-/** How long an announcement outlives its process by default, in ms. */
+/** How long deliveries wait for a stopped process by default, in ms. */
 export const UNKNOWN_TIMEOUT_MS = 600_000
 
 /** How long a stop waits to be recorded. If it is not, the others notice the missing renewals. */
 const STOP_WAIT = "1 second"
 
-const renewalMs = ({ timeoutMs }: Declaration): number => Math.min(Math.max(timeoutMs / 4, 250), 30_000)
-
 const nextExpiry = (own: Declaration) =>
   Effect.map(Clock.currentTimeMillis, (now) => Math.ceil(now + renewalMs(own) + own.timeoutMs))
 
-export const makeDirectory = Effect.fnUntraced(function* (declared: ReadonlyArray<Action>, timeoutMs: number) {
-  const clock = yield* Clock.Clock
-  const now = () => clock.currentTimeMillisUnsafe()
+const directoryOf = (declared: Omit<Declaration, "holder" | "startedAt">) =>
+  Clock.clockWith((clock) => {
+    const now = () => clock.currentTimeMillisUnsafe()
+    return Effect.succeed(new Directory({ holder: makeHolder(), startedAt: now(), ...declared }, now))
+  })
+
+/** Makes a directory that only reads. */
+export const makeReader: Effect.Effect<Directory> = directoryOf({ timeoutMs: 0, actions: [] })
+
+/** Makes the directory of a starting program, whose names it checks. */
+export const makeDirectory = Effect.fnUntraced(function* (
+  declared: ReadonlyArray<Action>,
+  timeoutMs: number,
+  { service, retired = [] }: DeployOptions,
+) {
+  yield* checkNames(declared, { service, retired })
   const actions = declared
-    .map(({ name, on, confirmations }) => ({ name, types: on.map(typeOf).toSorted(), confirmations }))
+    .map(({ name, on, confirmations, formerly }) => ({
+      name,
+      types: on.map(typeOf).toSorted(),
+      confirmations,
+      formerly,
+    }))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
-  return new Directory({ holder: makeHolder(), startedAt: now(), timeoutMs, actions }, now)
+  return yield* directoryOf({ timeoutMs, actions, service, retired })
 })
+
+/** Whether a process has something to announce. */
+export const hasNames = ({ actions, retired = [] }: Declaration): boolean => actions.length + retired.length > 0
 
 /** Reads the announcements of other processes, and marks those that have exited on this machine as stopped. */
 const readOthers = Effect.fnUntraced(function* (store: Transactions, directory: Directory) {
   const others: Array<Announcement> = []
   for (const one of yield* store.read(OPERATION, (session) => readThrough(session, directory.announcements()))) {
     const hasExited = one.state === "running" && isGone(one.holder)
-    if (hasExited) yield* store.write(OPERATION, (session) => markProcess(session, one.holder, "stopped"))
-    if (one.holder !== directory.own.holder) others.push(hasExited ? { ...one, state: "stopped" } : one)
+    if (hasExited) yield* store.write(OPERATION, (session) => markStopped(session, one.holder))
+    others.push(hasExited ? { ...one, state: "stopped" } : one)
   }
   return others
 })
 
-/** Announces a starting process, in place of those that it replaces. */
-export const announceStart = Effect.fnUntraced(function* (
-  store: Transactions & Pick<Store, "name">,
-  directory: Directory,
-) {
+/** Reads the subscriptions in a store, in which no process counts as running that has exited on this machine. */
+export const readSubscriptions = Effect.fnUntraced(function* (store: Transactions, directory: Directory) {
+  const read = store.read(OPERATION, (session) => readThrough(session, directory.subscriptions()))
+  const found = yield* read
+  if (!found.announcements.some(({ state, holder }) => state === "running" && isGone(holder))) return found
+  return yield* Effect.andThen(readOthers(store, directory), read)
+})
+
+/** Announces a starting process, unless its renames are refused. */
+export const announceStart = Effect.fnUntraced(function* (store: Transactions, directory: Directory) {
   const { own } = directory
-  const others = yield* readOthers(store, directory)
-  const replaced = replacedBy(own, others, own.startedAt)
-  const noteMissed = Effect.forEach(returningSubscribers(own, others), (one) =>
-    store.write(OPERATION, (session) => recordMissed(session, store.name, one, one.since)),
-  )
-  // After the announcement, a restart would not look again. Before it, events are still being missed. So this runs twice.
-  yield* noteMissed
+  yield* checkRenames(own, yield* Effect.mapError(readOthers(store, directory), startFailed))
   const until = yield* nextExpiry(own)
-  yield* store.write(OPERATION, async (session) => {
-    await writeAnnouncement(session, own, until)
-    // A fixed order avoids deadlocks.
-    for (const holder of replaced.map((one) => one.holder).toSorted()) await markProcess(session, holder, "replaced")
-  })
-  yield* noteMissed
-}, Effect.mapError(startFailed))
+  yield* Effect.mapError(
+    store.write(OPERATION, (session) => writeAnnouncement(session, own, until)),
+    startFailed,
+  )
+})
 
 /** Marks this process as stopped. It bypasses the store's writer, for which a stop would wait without a limit. */
 const announceStop = ({ orm, database }: Pick<Store, "orm" | "database">, { holder }: Declaration) =>
-  Effect.tryPromise(() => markProcess(sessionsOf(orm, database).any, holder, "stopped")).pipe(
+  Effect.tryPromise(() => markStopped(sessionsOf(orm, database).any, holder)).pipe(
     Effect.interruptible,
     Effect.timeout(STOP_WAIT),
     Effect.ignore,
@@ -86,11 +103,12 @@ const announceStop = ({ orm, database }: Pick<Store, "orm" | "database">, { hold
  * at once. The event store is not open yet, so this takes a connection for a moment.
  */
 export const announceEarly = Effect.fnUntraced(function* (directory: Directory) {
+  if (!hasNames(directory.own)) return
   const { orm: open, database } = yield* Storage
   yield* Effect.scoped(
     Effect.gen(function* () {
       const sessions = sessionsOf(yield* open(NO_ENTITIES), database, { hasDurableSessions: true })
-      yield* announceStart({ name: RUNTIME, ...(yield* makeTransactions(RUNTIME, database, sessions)) }, directory)
+      yield* announceStart(yield* makeTransactions(RUNTIME, database, sessions), directory)
     }),
   )
   const endFailedStart = Effect.flatMap(open(NO_ENTITIES), (orm) => announceStop({ orm, database }, directory.own))
@@ -99,21 +117,28 @@ export const announceEarly = Effect.fnUntraced(function* (directory: Directory) 
   )
 })
 
-/** Renews the process's announcement and its known actions until the scope closes, and deletes obsolete announcements. */
-export const keepAnnounced = Effect.fnUntraced(function* (store: Store, directory: Directory, { known }: Registry) {
+/**
+ * Renews the process's announcement and its known actions until the scope closes, and deletes obsolete announcements.
+ * After each renewal, it passes the subscriptions of all processes to `follow`.
+ */
+export const keepAnnounced = Effect.fnUntraced(function* (
+  store: Store,
+  directory: Directory,
+  registry: Registry,
+  follow: (subscriptions: Subscriptions) => Effect.Effect<void, StoreFailed>,
+) {
   const { own } = directory
   const renew = Effect.gen(function* () {
     const until = yield* nextExpiry(own)
     yield* store.write(OPERATION, async (session) => {
-      await markKnown(session, known, until)
+      await markKnown(session, registry.known, until)
       await writeAnnouncement(session, own, until)
     })
-    const now = yield* Clock.currentTimeMillis
-    for (const one of yield* readOthers(store, directory)) {
-      if (isObsolete(one, own, now))
-        yield* store.write(OPERATION, (session) => deleteAnnouncement(session, one.holder, one.until))
-    }
-    yield* store.read(OPERATION, (session) => readThrough(session, directory.refresh()))
+    const subscriptions = yield* readSubscriptions(store, directory)
+    const { announcements } = subscriptions
+    for (const { holder, until: renewed } of announcements.filter((one) => isObsolete(one, announcements)))
+      yield* store.write(OPERATION, (session) => deleteAnnouncement(session, holder, renewed))
+    yield* follow(subscriptions)
   })
   directory.haveActionsStarted = true
   yield* Effect.addFinalizer(() => announceStop(store, own))

@@ -2,18 +2,16 @@ import { Context } from "effect"
 import type { OtherProcesses, Routing } from "../../storage/events.ts"
 import { announcementSql, PROCESS_ROWS } from "../../storage/operations/subscribers.ts"
 import { all, type Queries } from "../../storage/queries.ts"
-import {
-  type AnnouncedAction,
-  type Announcement,
-  type Declaration,
-  isCurrent,
-  renewalDue,
-} from "../model/announcement.ts"
+import { type Announcement, type Declaration, lastSeen, renewalDue } from "../model/announcement.ts"
+import { type Subscriptions, subscriptionsOf } from "../model/subscriptions.ts"
 import { type AnnouncementRow, declarationsIn } from "../store/announcements.ts"
 import { makeRouting, releasesAmong } from "./routing.ts"
 
 /** How late a renewal may be before its process counts as stopped, in ms. Hosts' clocks may differ by as much. */
 const SILENCE_MS = 60_000
+
+/** Puts first the process that is most likely to stay: the newest running one, and then the last that has stopped. */
+const byProspect = (a: Announcement, b: Announcement): number => lastSeen(b) - lastSeen(a) || b.startedAt - a.startedAt
 
 /**
  * Reads the announcements in one database. Every read asks which processes there are, so that no event misses one that
@@ -25,6 +23,8 @@ export class Directory implements OtherProcesses {
   #declarations: ReadonlyMap<string, Declaration>
   #refreshes = 0
   #newestRefresh = 0
+  /** What the newest `refresh` has found. */
+  latest: Subscriptions
   releases: OtherProcesses["releases"] = new Map()
   /** Whether the actions have started, whose stop then marks this process as stopped. */
   haveActionsStarted = false
@@ -33,8 +33,14 @@ export class Directory implements OtherProcesses {
     this.own = own
     this.#now = now
     this.#declarations = new Map([[own.holder, own]])
+    this.latest = this.#beside([])
   }
 
+  get retired(): ReadonlySet<string> {
+    return this.latest.retired
+  }
+
+  /** Reads the announcements of the other processes. */
   *announcements(): Queries<ReadonlyArray<Announcement>> {
     let rows = yield* all<AnnouncementRow>(announcementSql.announcedProcesses)
     if (rows.some(([kind, holder]) => kind === PROCESS_ROWS.lease && !this.#declarations.has(holder))) {
@@ -45,39 +51,44 @@ export class Directory implements OtherProcesses {
     const [stopped, replaced] = [marked(PROCESS_ROWS.stopped), marked(PROCESS_ROWS.replaced)]
     return rows.flatMap(([kind, holder, until]): ReadonlyArray<Announcement> => {
       const declaration = this.#declarations.get(holder)
-      if (kind !== PROCESS_ROWS.lease || declaration === undefined) return []
+      if (kind !== PROCESS_ROWS.lease || declaration === undefined || declaration === this.own) return []
       const one = { ...declaration, until: Number(until) }
-      if (replaced.has(holder)) return [{ ...one, state: "replaced" }]
+      // What 0.10.0 has dropped stays dropped, but its mark is a guess, which ends no action of a later release.
+      if (replaced.has(holder) && one.retired === undefined) return [{ ...one, state: "replaced" }]
       const hasStopped = stopped.has(holder) || renewalDue(one) + SILENCE_MS < this.#now()
       return [{ ...one, state: hasStopped ? "stopped" : "running" }]
     })
   }
 
-  /** Reads the actions of the other processes that run, or may be restarting. */
-  *actionsOfOthers(): Queries<ReadonlyArray<AnnouncedAction>> {
-    return (yield* this.announcements())
-      .filter((one) => one.holder !== this.own.holder && isCurrent(one, this.#now()))
-      .flatMap(({ actions }) => actions)
+  /** The subscriptions of this process and the others. Its own come first, because they always run. */
+  #beside(others: ReadonlyArray<Announcement>): Subscriptions {
+    return subscriptionsOf([{ ...this.own, until: Infinity, state: "running" }, ...others.toSorted(byProspect)])
   }
 
   /** Reads who gets events. Unlike `refresh`, it may run in a transaction with an old snapshot. */
   *routing(): Queries<Routing> {
-    return makeRouting(this.own, yield* this.announcements(), this.#now())
+    return makeRouting(this.own, this.#beside(yield* this.announcements()))
   }
 
-  *refresh(): Queries<Routing> {
+  /** Reads the subscriptions, and keeps them as `latest`. */
+  *subscriptions(): Queries<Subscriptions> {
     const number = ++this.#refreshes
-    const announcements = yield* this.announcements()
+    const subscriptions = this.#beside(yield* this.announcements())
     // The reads of two networks can overtake each other.
     if (number > this.#newestRefresh) {
       this.#newestRefresh = number
-      this.releases = releasesAmong(this.own, announcements, this.#now())
+      this.latest = subscriptions
+      this.releases = releasesAmong(subscriptions)
     }
-    return makeRouting(this.own, announcements, this.#now())
+    return subscriptions
+  }
+
+  *refresh(): Queries<Routing> {
+    return makeRouting(this.own, yield* this.subscriptions())
   }
 }
 
-/** The directory of the runtime's database, if the process has announced itself there before its actions start. */
+/** The directory of the runtime's database, if the runtime has made it before its actions start. */
 export const RuntimeDirectory = Context.Reference<Directory | undefined>("blockwatcher/RuntimeDirectory", {
   defaultValue: () => undefined,
 })

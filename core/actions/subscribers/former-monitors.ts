@@ -13,22 +13,22 @@ export const RenamedMonitors = Context.Reference<ReadonlyMap<string, string>>("b
 
 /** A monitor that an action once subscribed to. */
 export interface FormerMonitor {
-  /** The action, under the name that it had then. */
   readonly action: Action
-  /** The name that the action has now. */
-  readonly declaredAs: string
+  /** The name that the action had then, if it is named after its monitor and so was renamed with it. */
+  readonly formerName: string | undefined
   readonly monitor: string
   /** The monitor's new id, if it was only renamed. The action then also runs the matches that still wait. */
   readonly renamedTo: string | undefined
 }
 
 /**
- * Finds the monitors that actions once subscribed to. It runs only at the start, so that the subscriptions of a release
+ * Finds the monitors that actions once subscribed to, under any of their names. It runs only at the start, so that the subscriptions of a release
  * that starts later are left to that release.
  */
 export const findFormerMonitors = Effect.fnUntraced(function* (
   store: Store,
   actions: ReadonlyArray<Action>,
+  namesOf: (action: string) => ReadonlyArray<string>,
 ): Effect.fn.Return<ReadonlyArray<FormerMonitor>, StoreFailed> {
   const ofMatches = actions.filter(({ on }) => on.some(({ kind }) => kind === "match"))
   if (ofMatches.length === 0) return []
@@ -42,11 +42,14 @@ export const findFormerMonitors = Effect.fnUntraced(function* (
     const oldIds = current.flatMap((id) => renamed.get(id) ?? [])
     // An action that is named after its monitor is renamed with it.
     const isNamedAfter = (monitor: string) => current.includes(action.name) && !declared.has(monitor)
-    const former = new Set([...monitorsOf(action.name), ...oldIds, ...oldIds.filter(isNamedAfter).flatMap(monitorsOf)])
-    return [...former.difference(new Set(current))].flatMap((monitor) => {
+    const former = new Set([
+      ...namesOf(action.name).flatMap(monitorsOf),
+      ...oldIds,
+      ...oldIds.filter(isNamedAfter).flatMap(monitorsOf),
+    ])
+    return [...former.difference(new Set(current))].map((monitor) => {
       const renamedTo = current.find((id) => renamed.get(id) === monitor)
-      const names = isNamedAfter(monitor) ? [action.name, monitor] : [action.name]
-      return names.map((name) => ({ action: { ...action, name }, declaredAs: action.name, monitor, renamedTo }))
+      return { action, formerName: isNamedAfter(monitor) ? monitor : undefined, monitor, renamedTo }
     })
   })
   // The next start no longer sees the rename. One row per transaction cannot deadlock with an announcement.

@@ -1,9 +1,8 @@
-import { Effect, Schema } from "effect"
+import { Schema } from "effect"
 import { MAKES_CHANGING_CALLS, matchType, WAITS_FOR_CONFIRMATIONS } from "../../storage/events.ts"
 import type { Action, Subscription } from "../define/action.ts"
 import { type Reader, readerOf } from "../define/payload.ts"
-import { DefinitionInvalid } from "../error.ts"
-import { retractionsOf, type Subscriber } from "../store/known-actions.ts"
+import { retractionsOf, type Subscriber, writesTo } from "../store/known-actions.ts"
 import type { FormerMonitor } from "./former-monitors.ts"
 
 /** How an action reads events of one type. */
@@ -13,17 +12,25 @@ export interface Subscribed {
   readonly onlyRetractions?: boolean
 }
 
-/** A program's actions and their subscriptions. */
+/** Gives all names that the announcements link to a name. */
+export type LinkedNames = (name: string) => ReadonlyArray<string>
+
+/** A program's actions and their subscriptions. An action also runs what is stored under its other names. */
 export interface Registry {
+  /** The actions as the program declares them. */
+  readonly declared: ReadonlyArray<Action>
+  /** The actions by each of their names. */
   readonly actions: ReadonlyMap<string, Action>
-  /** Each action with each of its types. Sorted, so that processes lock their rows in the same order. */
+  /** Each name of each action with each of its types. Sorted, so that processes lock their rows in the same order. */
   readonly known: ReadonlyArray<Subscriber>
-  /** The actions that get events of this type. */
+  /** The actions that get new events of this type. */
   readonly subscribers: (type: string) => ReadonlyArray<string>
   /** How an action reads events of a type; undefined if it does not get them. */
   readonly subscribed: (action: string, type: string) => Subscribed | undefined
-  /** All names of an action, the current one first. It has several if it was renamed with its monitor. */
+  /** All names of an action, the declared one first. */
   readonly namesOf: (action: string) => ReadonlyArray<string>
+  /** Takes the names that other processes have given to the actions. So `pay` finishes the work of a withdrawn `payout`. */
+  readonly learnNames: (linked: LinkedNames) => void
 }
 
 /** The event type that a subscription receives. */
@@ -33,10 +40,6 @@ export const typeOf = (subscription: Subscription): string =>
 /** Whether an action has a call that changes something at its provider, such as a payout. */
 export const makesChangingCalls = ({ calls }: Action): boolean =>
   Object.values(calls).some(({ repeat }) => repeat !== "safe")
-
-const add = (map: Map<string, Array<string>>, key: string, name: string): void => {
-  map.set(key, [...(map.get(key) ?? []), name])
-}
 
 /** How an action reads the matches of a former monitor: by the first of its schemas that fits the payload. */
 export const subscribedToFormer = (action: Action, monitor: string, renamedTo?: string): Subscribed => {
@@ -52,62 +55,68 @@ export const subscribedToFormer = (action: Action, monitor: string, renamedTo?: 
   return { subscription, read: readerOf(subscription), onlyRetractions }
 }
 
-export const makeRegistry = Effect.fnUntraced(function* (
-  all: ReadonlyArray<Action>,
+const readersOf = (action: Action, former: ReadonlyArray<FormerMonitor>): ReadonlyMap<string, Subscribed> =>
+  new Map([
+    ...action.on.map((subscription) => [typeOf(subscription), { subscription, read: readerOf(subscription) }] as const),
+    ...former.map(
+      ({ monitor, renamedTo }) => [matchType(monitor), subscribedToFormer(action, monitor, renamedTo)] as const,
+    ),
+  ])
+
+/** Makes the registry of actions that write to the event store named `store`. */
+export const makeRegistry = (
+  declared: ReadonlyArray<Action>,
   former: ReadonlyArray<FormerMonitor>,
-): Effect.fn.Return<Registry, DefinitionInvalid> {
-  const names = all.map(({ name }) => name)
-  const twice = names.filter((name, i) => names.indexOf(name) < i)
-  if (twice.length > 0) {
-    return yield* new DefinitionInvalid({
-      what: "the set of actions",
-      problems: twice.map((name) => ({
-        path: name,
-        message: "is the name of two actions; each action needs a unique name",
-      })),
-    })
-  }
-  const read = new Map<string, Map<string, Subscribed>>(
-    all.map(({ name, on }) => [
-      name,
-      new Map(on.map((subscription) => [typeOf(subscription), { subscription, read: readerOf(subscription) }])),
-    ]),
+  store: string,
+): Registry => {
+  const formerOf = (action: Action) => former.filter((one) => one.action === action)
+  const readers = new Map(declared.map((action) => [action, readersOf(action, formerOf(action))]))
+  const typesOf = (action: Action) => [
+    ...Array.from(readers.get(action)!, ([type, { onlyRetractions }]) =>
+      onlyRetractions ? retractionsOf(type) : type,
+    ),
+    ...(action.confirmations ? [WAITS_FOR_CONFIRMATIONS] : []),
+    ...(makesChangingCalls(action) ? [MAKES_CHANGING_CALLS] : []),
+    writesTo(store),
+  ]
+  const subscribers = Map.groupBy(
+    declared.flatMap(({ name, on }) => on.map((subscription) => ({ name, type: typeOf(subscription) }))),
+    ({ type }) => type,
   )
-  const actions = new Map(all.map((action) => [action.name, action]))
-  const allNames = new Map(names.map((name) => [name, [name]]))
-  for (const one of former) {
-    const { name } = one.action
-    const shared = allNames.get(one.declaredAs)!
-    if (!shared.includes(name)) shared.push(name)
-    allNames.set(name, shared)
-    actions.set(name, one.action)
-    read.set(
-      name,
-      (read.get(name) ?? new Map<string, Subscribed>()).set(
-        matchType(one.monitor),
-        subscribedToFormer(one.action, one.monitor, one.renamedTo),
-      ),
+  // A name that an action has lost stays here, because one of its deliveries may be running.
+  const actions = new Map<string, Action>()
+  let names: ReadonlyMap<Action, ReadonlyArray<string>>
+  let known: ReadonlyArray<Subscriber>
+
+  const learnNames = (linked: LinkedNames): void => {
+    const owners = new Map<string, Action>()
+    const sources: ReadonlyArray<(action: Action) => ReadonlyArray<string>> = [
+      ({ name }) => [name],
+      ({ formerly = [] }) => formerly,
+      (action) => formerOf(action).flatMap(({ formerName }) => formerName ?? []),
+      ({ name }) => linked(name),
+    ]
+    for (const namesIn of sources)
+      for (const action of declared) for (const name of namesIn(action)) if (!owners.has(name)) owners.set(name, action)
+    for (const [name, action] of owners) actions.set(name, action)
+    names = Map.groupBy(owners.keys(), (name) => owners.get(name)!)
+    known = [...owners.keys()].toSorted().flatMap((action) =>
+      typesOf(owners.get(action)!)
+        .toSorted()
+        .map((type) => ({ action, type })),
     )
   }
-  const typesOf = (action: string) =>
-    Array.from(read.get(action)!, ([type, { onlyRetractions }]) => (onlyRetractions ? retractionsOf(type) : type))
-  const marksOf = (action: string) => [
-    ...(actions.get(action)!.confirmations ? [WAITS_FOR_CONFIRMATIONS] : []),
-    ...(makesChangingCalls(actions.get(action)!) ? [MAKES_CHANGING_CALLS] : []),
-  ]
-  const subscribers = new Map<string, Array<string>>()
-  for (const { name, on } of all) {
-    for (const subscription of on) {
-      add(subscribers, typeOf(subscription), name)
-    }
-  }
+  learnNames(() => [])
+
   return {
+    declared,
     actions,
-    known: [...actions.keys()]
-      .toSorted()
-      .flatMap((action) => [...typesOf(action), ...marksOf(action)].toSorted().map((type) => ({ action, type }))),
-    subscribers: (type) => subscribers.get(type) ?? [],
-    subscribed: (action, type) => read.get(action)?.get(type),
-    namesOf: (action) => allNames.get(action)!,
+    get known() {
+      return known
+    },
+    subscribers: (type) => subscribers.get(type)?.map(({ name }) => name) ?? [],
+    subscribed: (action, type) => readers.get(actions.get(action)!)?.get(type),
+    namesOf: (action) => names.get(actions.get(action)!)!,
+    learnNames,
   }
-})
+}

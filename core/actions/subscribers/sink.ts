@@ -1,4 +1,4 @@
-import { Effect, Layer, Schema } from "effect"
+import { Effect, Layer, Schema, type Types } from "effect"
 import { confirmationsOn } from "../../model/confirmations.ts"
 import { defaultRetry } from "../../model/policy.ts"
 import type { Problem } from "../../model/problem.ts"
@@ -6,8 +6,10 @@ import type { NetworkDefinition, SinkDefinition } from "../../model/resource.ts"
 import { Plugins } from "../../plugin/registry.ts"
 import { SinkPlugin } from "../../plugin/contract/sink.ts"
 import { type EventTerms, type OtherProcesses, OUTBOX_SINK } from "../../storage/events.ts"
+import type { StandIn } from "../../storage/operations/outbox.ts"
 import { type Owner, Storage } from "../../storage/storage.ts"
 import type { Action } from "../define/action.ts"
+import type { DeployOptions } from "../model/announcement.ts"
 
 type Subscriber = Pick<Action, "name" | "on" | "confirmations">
 
@@ -33,6 +35,14 @@ export const actionsPlugin: SinkPlugin = SinkPlugin.make({
       timeoutMs: 1,
     }),
 })
+
+/** Whether a program has the built-in sink. One that names a service or retires an action has it without any action. */
+export const hasOutbox = ({
+  actions = [],
+  service,
+  retired,
+}: DeployOptions & { readonly actions?: ReadonlyArray<Action> }): boolean =>
+  actions.length > 0 || service !== undefined || (retired?.length ?? 0) > 0
 
 /** The built-in sink, as it is stored. */
 export const actionsDefinition = { id: OUTBOX_SINK, module: OUTBOX_SINK, config: {} }
@@ -104,17 +114,37 @@ const termsOn = (network: string, actions: ReadonlyArray<Subscriber>): EventTerm
   }
 }
 
-/** Wraps Storage for a program with actions: the transactions that commit and retract matches also write their events. */
+/** Makes the stand-in of a process without actions. */
+const makeStandIn = (storage: Storage["Service"], plugins: Plugins["Service"], others: OtherProcesses): StandIn => {
+  const standIn: Types.Mutable<StandIn> = {
+    serves: ({ id, module }) => id === OUTBOX_SINK && module === OUTBOX_SINK && plugins.sink(module) === undefined,
+    refresh: Effect.map(storage.routing(others), (routing) => {
+      standIn.monitors = new Set(routing.monitors())
+    }),
+    monitors: new Set(),
+    obstacle: null,
+    isActive: () => false,
+  }
+  return standIn
+}
+
+/**
+ * Wraps Storage so that the transactions that commit and retract matches also write their events. With `isStandIn`, they do
+ * so only while that is safe for the actions of other processes.
+ */
 export const withOutbox = (
   actions: ReadonlyArray<Subscriber>,
   others: OtherProcesses,
   areSiblings: (plugins: Plugins["Service"], a: NetworkDefinition, b: NetworkDefinition) => boolean,
+  { isStandIn = false } = {},
 ): Layer.Layer<Storage, never, Storage | Plugins> =>
   Layer.effect(
     Storage,
     Effect.gen(function* () {
-      const storage = yield* Storage
-      const shared = { others, mayShareChain: areSiblings.bind(undefined, yield* Plugins) }
+      const [storage, plugins] = [yield* Storage, yield* Plugins]
+      const shared = { others, mayShareChain: areSiblings.bind(undefined, plugins) }
+      const standIn = isStandIn ? makeStandIn(storage, plugins, others) : undefined
+      const isIdle = () => standIn?.isActive() === false
       const withFormer = new Map(subscriptions(actions))
       const declared = new Map(
         actions.map((action) => [action.name, { confirmations: action.confirmations, monitors: monitorsOf(action) }]),
@@ -126,14 +156,16 @@ export const withOutbox = (
       }
       return Storage.of({
         ...storage,
-        mint: (owner, input) => storage.mint(owner, { ...input, ...termsOf(owner) }),
-        mintLate: (owner, input) => storage.mintLate(owner, { ...input, ...termsOf(owner) }),
-        retract: (owner, limit) => storage.retract(owner, limit, { actions: withFormer, ...shared }),
+        mint: (owner, input) => storage.mint(owner, isIdle() ? input : { ...input, ...termsOf(owner) }),
+        mintLate: (owner, input) => storage.mintLate(owner, isIdle() ? input : { ...input, ...termsOf(owner) }),
+        retract: (owner, limit) =>
+          storage.retract(owner, limit, isIdle() ? undefined : { actions: withFormer, ...shared }),
         oldestUnconfirmed: (network) => storage.oldestUnconfirmed(network, others),
         outbox: {
           sink: OUTBOX_SINK,
           actions: declared,
           others,
+          ...(standIn && { standIn }),
           addFormer: ({ name, confirmations }, monitor) => {
             withFormer.set(monitor, [...(withFormer.get(monitor) ?? []), name])
             if (!declared.has(name)) declared.set(name, { confirmations, monitors: [] })

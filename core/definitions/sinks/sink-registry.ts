@@ -1,5 +1,6 @@
 import { hash } from "node:crypto"
 import { Clock, Effect, Exit, Latch, Result, Scope } from "effect"
+import { actionsPlugin } from "../../actions/subscribers/sink.ts"
 import { problemsText, under } from "../../model/problem.ts"
 import type { SinkDefinition } from "../../model/resource.ts"
 import { makeSinkMetrics } from "../../flow/sinks/sink-metrics.ts"
@@ -11,6 +12,7 @@ import type { Egress } from "../../plugin/egress.ts"
 import { makeSink } from "../../plugin/build.ts"
 import { Plugins } from "../../plugin/registry.ts"
 import { Secrets, SkipsSecrets } from "../../plugin/secrets.ts"
+import type { StandIn } from "../../storage/operations/outbox.ts"
 import type { Stored } from "../../storage/stored.ts"
 import { type SecretFiles, trackSecretFiles } from "./secret-files.ts"
 import { whyMissing } from "../../plugin/loader/missing.ts"
@@ -43,13 +45,16 @@ export interface SinkRegistry {
 
 const buildRuntime = Effect.fnUntraced(function* (
   definition: SinkDefinition,
+  standIn: StandIn | undefined,
 ): Effect.fn.Return<
   { readonly runtime: SinkRuntime | null; readonly error: string | null },
   never,
   Scope.Scope | Plugins | Egress | Secrets
 > {
   const plugins = yield* Plugins
-  const plugin = plugins.sink(definition.module)
+  const isStandIn = standIn?.serves(definition) === true
+  if (isStandIn && standIn.obstacle !== null) return { runtime: null, error: standIn.obstacle }
+  const plugin = isStandIn ? actionsPlugin : plugins.sink(definition.module)
   if (plugin === undefined) return { runtime: null, error: whyMissing(plugins.reports, "sink", definition.module) }
   const decoded = yield* Effect.result(decodeWithSecrets(plugin, definition.config))
   if (Result.isFailure(decoded)) {
@@ -70,11 +75,9 @@ const buildRuntime = Effect.fnUntraced(function* (
   }
 })
 
-export const makeSinkRegistry = Effect.fnUntraced(function* (): Effect.fn.Return<
-  SinkRegistry,
-  never,
-  Scope.Scope | Plugins | Egress | Secrets
-> {
+export const makeSinkRegistry = Effect.fnUntraced(function* (
+  standIn?: StandIn,
+): Effect.fn.Return<SinkRegistry, never, Scope.Scope | Plugins | Egress | Secrets> {
   const context = yield* Effect.context<Plugins | Egress | Secrets>()
   const secrets = yield* Secrets
   const parent = yield* Effect.scope
@@ -86,7 +89,7 @@ export const makeSinkRegistry = Effect.fnUntraced(function* (): Effect.fn.Return
   const instantiate = Effect.fnUntraced(function* (definition: SinkDefinition) {
     const scope = yield* Scope.fork(parent)
     const files = trackSecretFiles(secrets, usesFiles)
-    const { runtime, error } = yield* buildRuntime(definition).pipe(
+    const { runtime, error } = yield* buildRuntime(definition, standIn).pipe(
       Scope.provide(scope),
       Effect.provideService(Secrets, files.secrets),
       Effect.provideContext(context),

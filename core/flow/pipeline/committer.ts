@@ -16,6 +16,7 @@ import type { Changes } from "../../rules/gates/fold.ts"
 import { withSilences } from "../../rules/gates/silences.ts"
 import type { Hold } from "../../storage/operations/held-matches.ts"
 import type { LateMintInput, NewMatch } from "../../storage/storage.ts"
+import { outboxSinkOf } from "../../storage/operations/outbox.ts"
 import type { ActivityCounter } from "./activity.ts"
 import type { CheckpointWriter } from "./checkpoint-writer.ts"
 import type { Confirmer } from "./confirmer.ts"
@@ -98,7 +99,7 @@ export const makeCommitter = Effect.fnUntraced(function* (
   const commit = (progress: Progress, changes: Changes) => Effect.flatMap(store(progress, changes), dispatch)
 
   /** Whether a sink's deliveries go through a worker. Those to the outbox commit with the match, and need none. */
-  const isSent = (sink: string): boolean => sink !== storage.outbox?.sink
+  const isSent = (sink: string): boolean => sink !== outboxSinkOf(storage)
 
   /**
    * Waits for busy workers, but not for their sinks. Waiting for a worker's database write does not count towards the

@@ -16,6 +16,7 @@ import { type ChainDepth, type Confirmations, newestConfirmed } from "../../mode
 import { type Cursor, nextOf } from "../../model/cursor.ts"
 import { covers } from "../../model/wait-order.ts"
 import { actionOf } from "../../storage/events.ts"
+import { outboxSinkOf } from "../../storage/operations/outbox.ts"
 import type { WorkItem } from "../delivery/work-item.ts"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
 import { NetworkMonitors } from "./monitors.ts"
@@ -141,7 +142,7 @@ export const makeConfirmer = Effect.fnUntraced(function* (
      */
     noteChange: (): boolean => {
       if (isDue) return false
-      isDue = known !== null || waiting.size > 0 || storage.outbox !== undefined
+      isDue = known !== null || waiting.size > 0 || outboxSinkOf(storage) !== undefined
       return isDue
     },
     /** Whether `release` may have work. It does not ask the database. */

@@ -14,6 +14,7 @@ import { type DeliveryServices, Senders } from "../../flow/delivery/senders.ts"
 import type { SinkHandle } from "../../flow/sinks/sink-handle.ts"
 import { type DeadLetterRow, type NoReplay, noReplay } from "../../storage/dead-letter.ts"
 import { type DeliveryOutcome, Storage } from "../../storage/storage.ts"
+import { outboxSinkOf } from "../../storage/operations/outbox.ts"
 
 export type Letter = Pick<DeadLetterRow, "seq" | "sink">
 
@@ -208,7 +209,7 @@ export const makeReplays = Effect.fnUntraced(function* (
     if (letter.life > 1 && (yield* storage.isRetractionOwed(letter))) {
       return { _tag: "Left", reason: retractionFirst(sink) }
     }
-    const replaying = sink === storage.outbox?.sink ? emit(letter) : deliver(letter, policy, during)
+    const replaying = sink === outboxSinkOf(storage) ? emit(letter) : deliver(letter, policy, during)
     return yield* replaying.pipe(Effect.annotateLogs({ network, sink, monitor: letter.monitor, match: letter.matchId }))
   })
 

@@ -13,7 +13,7 @@
  * - Step 2 never yields, so no batch sees a part of a change.
  * - A monitor that keeps its compiled form keeps its `effectiveFrom`.
  * - The caller has stopped a deleted network, and no pipeline can still add deliveries for a deleted sink.
- * - The cost depends on the number of monitors only if routes or silences change.
+ * - The cost depends on the number of monitors only if routes or silences change, or the process is a stand-in.
  */
 import { Effect } from "effect"
 import type { Catalog, MonitorEntry } from "../../definitions/catalog/catalog.ts"
@@ -28,6 +28,7 @@ import type { Plugins } from "../../plugin/registry.ts"
 import type { StaleResources, StorageError } from "../../storage/error.ts"
 import type { Storage } from "../../storage/storage.ts"
 import type { StoredSink } from "../../storage/stored.ts"
+import { endStandIn } from "./stand-in.ts"
 
 /** What a change of definitions acts on. */
 export interface EngineParts {
@@ -72,10 +73,8 @@ export const reopenedBy = ({ storage, catalog, sinks, supervisors }: EngineParts
   )
 
 /** Returns the affected networks. The caller refreshes them, because it may run this inside one's supervisor. */
-export const apply = Effect.fnUntraced(function* (
-  { catalog, sinks, pauses, supervisors }: EngineParts,
-  update: Update,
-) {
+export const apply = Effect.fnUntraced(function* (parts: EngineParts, update: Update) {
+  const { catalog, sinks, pauses, supervisors } = parts
   const { deleted = {} } = update
   const changedSinks = new Set<string>()
   for (const [i, sink] of (update.sinks ?? []).entries()) {
@@ -121,6 +120,7 @@ export const apply = Effect.fnUntraced(function* (
   const paused = catalog.seeds.moves.pausedNetworks(catalog.monitors)
   for (const id of new Set(paused.keys()).symmetricDifference(catalog.pausedByMoves)) affected.add(id)
   catalog.pausedByMoves = paused
+  for (const id of yield* endStandIn(parts)) affected.add(id)
 
   for (const id of deleted.sink ?? []) {
     catalog.sinkWaits.delete(id)

@@ -6,6 +6,7 @@ import { backgroundJob } from "../../plugin/background-job.ts"
 import { applyProgress } from "../../definitions/catalog/resource-sync.ts"
 import { CHECK_SECRETS_EVERY } from "../../definitions/sinks/secret-files.ts"
 import { type EngineParts, retry } from "./apply.ts"
+import { readSubscribers, reviewStandIn } from "./stand-in.ts"
 import type { Writer } from "./writer.ts"
 
 /** How often to poll for changes by other processes. */
@@ -70,10 +71,15 @@ export const engineJobs = (parts: EngineParts, writer: Writer, deletions: Deleti
     ids.length === 0 ? Effect.void : writer.asServer(deleteExpiredSilences),
   )
 
+  const followSubscribers = Effect.suspend(() => readSubscribers(parts)).pipe(
+    Effect.andThen(writer.withLock(reviewStandIn(parts))),
+  )
+
   const polling = { before: SYNC_EVERY } as const
   return [
     Effect.andThen(sinks.untilSecretFiles, watchSecrets),
     backgroundJob("apply the changes of other processes", writer.poll, polling),
+    backgroundJob("follow the actions of other processes", followSubscribers, polling),
     backgroundJob("read the progress of other processes", pollProgress, polling),
     backgroundJob("clear the troubles of moved sinks", Effect.sync(clearTroubleOfMovedSinks), polling),
     backgroundJob("delete expired silences", expireSilences, polling),

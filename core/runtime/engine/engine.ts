@@ -44,6 +44,7 @@ import { makeSupervisors, type Supervisors } from "../network/supervisors.ts"
 import { type EngineParts, failedSinks, retry } from "./apply.ts"
 import { put } from "./puts.ts"
 import { AUDIT_RETENTION_MS, type EngineSettings } from "./settings.ts"
+import { connectStandIn } from "./stand-in.ts"
 import { engineJobs } from "./engine-jobs.ts"
 import { makeWriter, type Writer } from "./writer.ts"
 
@@ -148,7 +149,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
     return module !== undefined && plugins.sink(module)?.destination === true
   }
   const catalog: Catalog = new Catalog(isDestination, (network) => pluginOfNetwork(plugins, network))
-  const sinks = yield* makeSinkRegistry().pipe(Scope.provide(scope))
+  const sinks = yield* makeSinkRegistry(storage.outbox?.standIn).pipe(Scope.provide(scope))
   const messages = catalogMessages(catalog, plugins, storage, publicUrl)
   const holder = makeHolder()
 
@@ -202,6 +203,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
   const storePause = (id: string, paused: string | null) => writer.commit({ pauseSinks: [{ id, paused }] })
   const pauses = makeSinkPauses(sinks, storePause, (pause) => writer.asServer(pause), scope)
   const parts: EngineParts = { storage, plugins, catalog, sinks, pauses, supervisors, secondarySources }
+  connectStandIn(parts)
   const writer: Writer = yield* makeWriter(parts)
   const deletions = yield* makeDeletions(parts, writer)
   for (const job of engineJobs(parts, writer, deletions)) yield* Effect.forkIn(job, scope)

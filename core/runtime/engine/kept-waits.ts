@@ -12,7 +12,7 @@ export const keepWaits = Effect.fnUntraced(function* (
   { catalog, plugins, storage }: EngineParts,
   changed: CheckedSet["networks"],
 ) {
-  if (storage.outbox === undefined) return
+  if (!storage.outbox?.actions.size) return
   for (const { definition } of changed) {
     const { id } = definition
     const before = catalog.networks.get(id)?.definition ?? definition

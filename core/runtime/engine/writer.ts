@@ -21,6 +21,7 @@ import { Conflict } from "../../definitions/error.ts"
 import { differenceOf } from "../../definitions/catalog/resource-sync.ts"
 import { apply, type EngineParts, failedSinks, reopenedBy, retry } from "./apply.ts"
 import { keepWaits } from "./kept-waits.ts"
+import { readSubscribers } from "./stand-in.ts"
 
 /**
  * How often a change is retried after losing a race with another process: `least` times, and up to `most` within `ms`.
@@ -47,6 +48,7 @@ export const makeWriter = Effect.fnUntraced(function* (parts: EngineParts) {
 
   const stored = yield* storage.resourcesSince(null)
   yield* syncLists
+  yield* readSubscribers(parts, stored.sinks)
   catalog.seeds.update(stored)
   yield* apply(parts, yield* differenceOf(parts, stored))
   yield* logWarnings(parts)
@@ -87,6 +89,7 @@ export const makeWriter = Effect.fnUntraced(function* (parts: EngineParts) {
     if (current !== generation) yield* Effect.provideService(catalog.lists.reload, Storage, storage)
     else if (update.version === known.version && update.stamp === known.stamp) return
     yield* syncLists
+    yield* readSubscribers(parts, update.sinks)
     catalog.seeds.update(update)
     const failed = failedSinks(parts)
     const { deleted, ...changed } = yield* differenceOf(parts, update)

@@ -6,6 +6,7 @@ import { covers } from "../../model/wait-order.ts"
 import type { WaitTerms } from "../../storage/committed-rows.ts"
 import { OUTBOX_SINK } from "../../storage/events.ts"
 import type { DeliveryOutcome } from "../../storage/storage.ts"
+import { outboxSinkOf } from "../../storage/operations/outbox.ts"
 import { SupervisedNetwork } from "./supervised-network.ts"
 
 /** Rows per transaction, which keeps it to about 5 ms. */
@@ -41,7 +42,7 @@ export const makeOutboxDeliveries = Effect.gen(function* () {
   return {
     /** Delivers the backlog that a process without an outbox left for the outbox sink. Call it before a pipeline opens. */
     deliverBacklog: Effect.gen(function* () {
-      if (storage.outbox === undefined) return
+      if (storage.outbox === undefined || outboxSinkOf(storage) === undefined) return
       yield* moveUnconfirmedToBacklog
       const terms = yield* readWaitTerms
       while ((yield* storage.outbox.deliverBacklog(owner, BACKLOG_STEP, terms)) >= BACKLOG_STEP) yield* Effect.yieldNow

@@ -146,6 +146,8 @@ export class NetworkWaits {
     const action = actionOf(recipient)
     const name = action === null ? `sink ${recipient}` : `action ${action}`
     const confirmations = this.of(recipient)
+    // They are about to be dropped.
+    if (action !== null && this.#outbox?.others?.retired.has(action)) return null
     if (this.#declared(recipient).length === 0) return `matches wait for ${name}, which this program does not have`
     if (confirmations === null) return `the confirmations of ${name} have no value for ${this.#options.network}`
     if (confirmations !== 0 && source?.knowsDepth === false && status.reading)

@@ -1,7 +1,8 @@
 /* Stores an embedding program's `resources` at its start, and finds what earlier releases of it have left behind. */
 import { Effect, Result } from "effect"
 import type { Action } from "../../actions/define/action.ts"
-import { actionsDefinition, idConflicts } from "../../actions/subscribers/sink.ts"
+import type { DeployOptions } from "../../actions/model/announcement.ts"
+import { actionsDefinition, hasOutbox, idConflicts } from "../../actions/subscribers/sink.ts"
 import type { Catalog, MonitorEntry } from "../../definitions/catalog/catalog.ts"
 import { checkConflicts } from "../../definitions/check/conflicts.ts"
 import { checkDefinitions, type CheckedSet } from "../../definitions/check/definitions.ts"
@@ -25,7 +26,7 @@ import { Resources } from "../resources.ts"
 import { type SeedFile, Seeds } from "../seeds.ts"
 import { forWorker, replacementWarning, subscribersAmong, unlistedMonitors } from "./program-monitors.ts"
 
-interface Program<S> {
+interface Program<S> extends DeployOptions {
   readonly resources?: ResourceInputs<S>
   readonly seeds?: ReadonlyArray<SeedFile>
   readonly prune?: boolean
@@ -99,11 +100,12 @@ const watchesLeftBy = (catalog: Catalog, watches: ReadonlyArray<{ readonly id?: 
 }
 
 /** Checks and stores a program's `resources`, and returns the records of what has left them. */
-const store = Effect.fnUntraced(function* <S>({ resources, seeds = [], prune = false, actions = [] }: Program<S>) {
+const store = Effect.fnUntraced(function* <S>(program: Program<S>) {
+  const { resources, seeds = [], prune = false, actions = [] } = program
   const engine = yield* Engine
   const { catalog } = engine
   const { networks = [], monitors: listed = [], sinks = [], lists = [], routes = [], silences = [] } = resources ?? {}
-  const builtIn = actions.length === 0 ? [] : [actionsDefinition]
+  const builtIn = hasOutbox(program) ? [actionsDefinition] : []
   const conflicts = builtIn.flatMap(({ id }) => idConflicts(engine.sinks.get(id)?.definition))
   if (conflicts.length > 0) return yield* new Refused({ resource: "the set of actions", problems: conflicts })
   const described = sinks.map((sink) => (isHostSink(sink) ? hostDefinition(sink) : sink))

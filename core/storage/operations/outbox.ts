@@ -1,5 +1,6 @@
 import { type Stream, Struct } from "effect"
 import type { DeclaredConfirmations } from "../../model/confirmations.ts"
+import type { SinkDefinition } from "../../model/resource.ts"
 import { deliveryId } from "../../model/sink-event.ts"
 import { bulk } from "../bulk.ts"
 import { columnsOf, computed, rowOf } from "../columns.ts"
@@ -16,6 +17,7 @@ import {
   MAYBE_DUPLICATE,
   type OtherProcesses,
   OUTBOX_SINK,
+  type Routing,
 } from "../events.ts"
 import type { Owner } from "../network-row.ts"
 import { all, type Database, type Read, run, type Write, type Writes } from "../queries.ts"
@@ -24,6 +26,24 @@ import { type DeliveryOutcome, UNDELIVERED } from "./deliveries.ts"
 import { readOtherRecipients } from "./subscribers.ts"
 import { addEvents } from "./unconfirmed.ts"
 
+/** The state of a process without actions, which stores matches for those of other processes. */
+export interface StandIn {
+  /** Whether a sink is the built-in one, and not a user's own with the same id. */
+  readonly serves: (sink: SinkDefinition) => boolean
+  /** Reads the announcements, and updates `monitors`. */
+  readonly refresh: Read<void>
+  /** The monitors that an announced action subscribes to. */
+  readonly monitors: ReadonlySet<string>
+  /** Why the sink is FAILED, or null while each of its monitors has a subscriber. */
+  obstacle: string | null
+  /** Whether it stores matches now: the sink is the built-in one, and neither FAILED nor paused. The engine sets this. */
+  isActive: () => boolean
+}
+
+/** The id of the sink whose deliveries commit with the match, if this process has one now. */
+export const outboxSinkOf = ({ outbox }: { readonly outbox?: Pick<Outbox, "sink" | "standIn"> }): string | undefined =>
+  outbox?.standIn?.isActive() === false ? undefined : outbox?.sink
+
 /** A sink whose deliveries commit with the match, as events. No worker sends them. */
 export interface Outbox {
   readonly sink: string
@@ -31,6 +51,8 @@ export interface Outbox {
   readonly actions: ReadonlyMap<string, ActionRelease>
   /** @internal The actions of other processes. */
   readonly others?: OtherProcesses
+  /** @internal Set in a process that declares neither actions nor a service. */
+  readonly standIn?: StandIn
   /**
    * Adds a monitor that an action once subscribed to, under the name that the action had then. The action still gets that
    * monitor's retractions, and its matches that wait for confirmations.
@@ -49,7 +71,7 @@ export interface Outbox {
 }
 
 export interface OutboxOperations {
-  /** The outbox, which the layer of a program with actions sets. */
+  /** The outbox, which a runtime's layer sets. */
   readonly outbox?: Outbox
   /**
    * Turns up to `limit` undelivered rows of the outbox sink into events, and returns their number. Such rows are stored
@@ -58,6 +80,8 @@ export interface OutboxOperations {
   readonly emitOwed: (owner: Owner, terms: EventTerms & Partial<WaitTerms>, limit: number) => Write<number>
   /** Emits after each commit of this process that wrote events of matches. */
   readonly newEvents: Stream.Stream<void>
+  /** @internal Reads who gets events, by what processes have announced. */
+  readonly routing: (others: OtherProcesses) => Read<Routing>
   /** The current state of a match. Null if it has no event, or its events were pruned. */
   readonly matchState: (matchId: string) => Read<MatchState | null>
 }
@@ -153,6 +177,8 @@ export const outboxOperations = ({ read, write }: Database): Omit<OutboxOperatio
       yield* run(outboxSql.emitted, now, seqs)
       return found.length
     }),
+
+  routing: (others) => read("routing", () => others.refresh()),
 
   matchState: (matchId) =>
     read("matchState", function* () {

@@ -18,6 +18,7 @@ import { expectsKeys, isAlertGate, observesMisses } from "../../../model/gate.ts
 import { type NetworkFault, OwnedNetwork } from "../../ownership/owned-network.ts"
 import type { Anchor, DeferredEvents, LateBatch } from "../../../plugin/contract/source.ts"
 import type { LateMintInput } from "../../../storage/storage.ts"
+import { outboxSinkOf } from "../../../storage/operations/outbox.ts"
 import { COMMIT_SIZE } from "../chunks.ts"
 import { noteFinding } from "../findings.ts"
 import { endOfGaps } from "../gaps.ts"
@@ -181,7 +182,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
     for (const series of among) {
       while (!sent.has(series)) {
         const unsent = yield* storage.unsentKeys(network, series.id, COMMIT_SIZE)
-        for (const state of unsent) fold.send(series, state, storage.outbox?.sink)
+        for (const state of unsent) fold.send(series, state, outboxSinkOf(storage))
         if (unsent.length > 0) yield* commitLate({ anchors: [], matches: [], alerts: fold.take() })
         if (unsent.length < COMMIT_SIZE) sent.add(series)
       }

@@ -105,9 +105,10 @@ const HALTED = ["failed", "parked"] as const
 const ofAction = ({ name, counts }: ActionView, stuck: ReadonlyArray<StuckAction>): ReadonlyArray<Fault> =>
   HALTED.flatMap((state) => {
     const stores = counts.filter((one) => one.state === state)
-    // Possible duplicates have a fault of their own, because the usual advice to retry could pay twice.
-    const duplicates = (state === "parked" && stuck.find((one) => one.name === name && one.parked)?.parked) || 0
-    const total = stores.reduce((sum, { deliveries }) => sum + deliveries, 0) - duplicates
+    // Possible duplicates and the deliveries of a missing action have faults of their own, with other advice.
+    const explained = stuck.find((one) => one.name === name && one[state])?.[state] ?? 0
+    const duplicates = state === "parked" ? explained : 0
+    const total = stores.reduce((sum, { deliveries }) => sum + deliveries, 0) - explained
     if (total <= 0) return []
     const caution =
       duplicates === 0 ? "" : " besides its possible duplicates, which you must settle before any bulk retry"

@@ -1,10 +1,10 @@
 import { assert } from "@effect/vitest"
-import { Effect, Schema, Scope } from "effect"
+import { Effect, Schema } from "effect"
 import { Action } from "../../../../core/actions/define/action.ts"
 import { EventType } from "../../../../core/actions/define/event-type.ts"
 import { Match } from "../../../../core/actions/define/match.ts"
 import { Provider } from "../../../../core/actions/define/provider.ts"
-import { waitUntil } from "../../../support/wait.ts"
+import { waitFor, waitUntil } from "../../../support/wait.ts"
 import { start } from "../program.ts"
 import { Deposited, Noted, type Test, Transfers, writeMatch } from "./fixtures.ts"
 
@@ -42,7 +42,7 @@ export const releases = (test: Test): void => {
       assert.strictEqual(yield* actions.count({ state: "waiting", action: "added" }), 1)
     }))
 
-  test("a worker that is down for long still gets what nobody else does, but a renamed action's old name expires", (databases) =>
+  test("a worker that is down for long still gets its events, and so does the old name of an undeclared rename", (databases) =>
     Effect.gen(function* () {
       const { actions, sql } = yield* start(databases, [])
       const named = (name: string) =>
@@ -52,20 +52,18 @@ export const releases = (test: Test): void => {
         const { deliveries } = yield* actions.list({})
         return deliveries.flatMap(({ event, action, state }) => (event === id ? `${action} ${state}` : []))
       })
-      const expireStopped = sql(`update blockwatcher_known_actions set known_until = known_until - 3600000
+      const passYear = sql(`update blockwatcher_known_actions set known_until = known_until - 31536000000
         where type in (select type from blockwatcher_known_actions where action = 'process stopped')`)
-      yield* Effect.andThen(Effect.scoped(named("pay")), expireStopped)
+      yield* Effect.andThen(Effect.scoped(named("pay")), passYear)
       assert.deepStrictEqual(yield* emit, ["pay waiting"])
 
-      yield* Effect.scoped(Effect.andThen(named("pay"), Scope.provide(named("payout"), yield* Effect.scope)))
+      yield* named("payout")
       assert.deepStrictEqual(yield* emit, ["payout waiting", "pay parked"])
       yield* actions.cancelAll({ states: ["parked"], action: "pay" })
       assert.deepInclude(yield* actions.retryAll({ states: ["cancelled"], action: "pay" }), { changed: 0, skipped: 1 })
-      yield* expireStopped
-      assert.deepStrictEqual(yield* emit, ["payout waiting"])
     }))
 
-  test("an emit without a subscriber waits for the action of a replaced process, and restarts leave no rows", (databases) =>
+  test("an emit waits for an action that a later release lacks, and restarts leave no rows", (databases) =>
     Effect.gen(function* () {
       // Their declaration is longer than a key of PostgreSQL may be.
       const many = Array.from({ length: 50 }, () => Action.make({ name: crypto.randomUUID(), on: Deposited, run }))
@@ -75,22 +73,48 @@ export const releases = (test: Test): void => {
       yield* actions.emit(Noted, { text: "a" })
       yield* start(databases, [...many, pay])
       yield* until("succeeded", "pay")
-      const left = sql("select 1 from blockwatcher_known_actions where action in ('process lease', 'process replaced')")
+      const left = sql("select 1 from blockwatcher_known_actions where action in ('process lease', 'process stopped')")
       yield* waitUntil(
         "only the running processes are announced",
         Effect.map(left, ({ length }) => length === 2),
       )
     }))
 
-  test("a worker that was taken for renamed finds what it has missed parked", (databases) =>
+  test("a renamed action repeats its old name's unanswered call with the same key, and retiring spares that call", (databases) =>
     Effect.gen(function* () {
-      const named = (name: string) => start(databases, [Action.make({ name, on: Noted, run })])
-      yield* Effect.scoped(named("pay"))
-      const { actions } = yield* named("audit")
-      yield* actions.emit(Noted, { text: "a" })
-      assert.strictEqual(yield* actions.count({}), 1)
-      yield* named("pay")
-      assert.strictEqual(yield* actions.count({ action: "pay", state: "parked" }), 1)
+      const keys: Array<string> = []
+      const payOut = (isAnswered: boolean) =>
+        Provider.operation({
+          name: "pay-out",
+          input: Schema.Null,
+          output: Schema.Null,
+          call: async (_, { idempotencyKey }) => {
+            keys.push(idempotencyKey)
+            if (!isAnswered) throw new Error("the answer is lost")
+            return null
+          },
+        })
+      const payer = (isAnswered: boolean, names: { name: string; formerly?: Array<string> }) =>
+        Action.make({
+          ...names,
+          on: Noted,
+          retry: { maxAttempts: 2, initialBackoffMs: 3_600_000, maxBackoffMs: 3_600_000 },
+          calls: { payOut: payOut(isAnswered) },
+          run: ({ calls }) => calls.payOut(null),
+        })
+      const { actions, until } = yield* start(databases, [])
+      yield* Effect.gen(function* () {
+        yield* (yield* start(databases, [payer(false, { name: "pay" })])).actions.emit(Noted, { text: "a" })
+        yield* waitFor("it has tried", until("waiting", "pay"), ({ attempts }) => attempts === 1)
+      }).pipe(Effect.scoped)
+      yield* actions.emit(Noted, { text: "b" })
+      assert.deepInclude(yield* actions.retire("pay", { dryRun: true }), { cancelled: 1, spared: 1 })
+
+      yield* start(databases, [payer(true, { name: "payout", formerly: ["pay"] })])
+      yield* until("succeeded", "pay")
+      yield* actions.retryAll({ states: ["waiting"], action: "pay" })
+      yield* until("succeeded", "pay", 2)
+      assert.deepStrictEqual([keys.length, keys[2]], [3, keys[0]])
     }))
 
   test("an event that reaches nobody leaves its key free", (databases) =>
@@ -101,26 +125,6 @@ export const releases = (test: Test): void => {
       yield* start(databases, [Action.make({ name: "pay", on: Noted, run })])
       yield* twice
       assert.strictEqual(yield* actions.count({}), 1)
-    }))
-
-  test("a key gets one delivery if it is emitted before, while and after its action passes for dropped", (databases) =>
-    Effect.gen(function* () {
-      const [mail, pay] = [
-        Action.make({ name: "mail", on: Deposited, run }),
-        Action.make({ name: "pay", on: Noted, run }),
-      ]
-      const { actions, sql, until } = yield* start(databases, [])
-      const emit = (...keys: Array<string>) =>
-        Effect.forEach(keys, (key) => actions.emit(Noted, { text: key }, { key }))
-      yield* Effect.scoped(Effect.all([start(databases, [mail, pay]), emit("a"), until("succeeded", "pay")]))
-      yield* start(databases, [mail])
-      yield* sql(`update blockwatcher_known_actions set known_until = known_until - 3600000
-        where type in (select type from blockwatcher_known_actions where action = 'process replaced')`)
-      yield* emit("a", "b", "c")
-      yield* start(databases, [pay])
-      yield* emit("a", "b")
-      assert.strictEqual(yield* actions.count({}), 3)
-      yield* until("succeeded", "pay", 3)
     }))
 
   test("neither a shared action nor another subscriber takes the place of a worker that is down", (databases) =>
@@ -184,20 +188,6 @@ export const releases = (test: Test): void => {
       )
       const { id } = yield* until("parked", "payout")
       assert.match((yield* Effect.flip(actions.retry(id))).message, /"pay" has called a provider/)
-    }))
-
-  test("a worker finds what it has missed parked, even if the process that got it has stopped too", (databases) =>
-    Effect.gen(function* () {
-      const named = (name: string) => start(databases, [Action.make({ name, on: Noted, run })])
-      yield* Effect.gen(function* () {
-        const { actions, sql } = yield* named("audit")
-        yield* Effect.scoped(named("pay"))
-        yield* sql(`update blockwatcher_known_actions set known_until = known_until - 3600000
-          where type in (select type from blockwatcher_known_actions where action = 'process stopped')`)
-        yield* actions.emit(Noted, { text: "a" })
-        assert.strictEqual(yield* actions.count({}), 1)
-      }).pipe(Effect.scoped)
-      assert.strictEqual(yield* (yield* named("pay")).actions.count({ action: "pay", state: "parked" }), 1)
     }))
 
   test("what was running in a backup can be cancelled at a process that runs nothing", (databases) =>

@@ -1,9 +1,9 @@
-import { assert } from "@effect/vitest"
+import { assert, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Scope } from "effect"
 import { Actions, EventStore, faults } from "../../../../core/index.ts"
 import type { Storage } from "../../../../core/storage/storage.ts"
 import { waitForEnd } from "../../../support/network.ts"
-import type { ScriptedFeed } from "../../../support/scripted-source.ts"
+import { ScriptedFeed } from "../../../support/scripted-source.ts"
 import { wait, waitFor } from "../../../support/wait.ts"
 import { layerOf, type Release, Withdrawal } from "./release.ts"
 
@@ -31,13 +31,22 @@ export const startRelease = Effect.fnUntraced(function* (
     stop: Scope.close(scope, Exit.void),
     withdraw: (count: number) => Effect.replicateEffect(actions.emit(Withdrawal, 1), count),
     faults: Effect.map(Effect.provide(faults, context), (all) => all.filter(({ kind }) => kind === "action")),
+    allFaults: Effect.provide(faults, context),
+    /** The deliveries as words such as "pay waiting", the oldest first. */
+    deliveries: Effect.map(actions.list(), (page) => page.deliveries.map(({ action, state }) => `${action} ${state}`)),
+    /** Makes all that is stored so far an hour older, as if every stopped process had been down for that long. */
+    passHour: Effect.andThen(
+      sql("update blockwatcher_action_deliveries set due = due - 3600000, created_at = created_at - 3600000"),
+      sql(`update blockwatcher_known_actions set known_until = known_until - 3600000
+        where action not like 'process %' or type in (select type from blockwatcher_known_actions where action = 'process stopped')`),
+    ),
     /** Mines empty blocks until the network's owner has every stored monitor. */
     untilWatching: waitFor(
       "the monitors have taken effect",
       Effect.andThen(mine(), sql("select id from monitors where effective_primary is null")),
       ({ length }) => length === 0,
     ),
-    untilCount: (state: "parked" | "succeeded", count: number) =>
+    untilCount: (state: "parked" | "succeeded" | "failed" | "cancelled", count: number) =>
       waitFor(`${count} are ${state}`, actions.count({ state }), (found) => found === count),
     /** Waits until no delivery is left to run, and checks the sum that each action has booked. */
     expectBooked: Effect.fnUntraced(function* (expected: Readonly<Record<string, number>>) {
@@ -48,3 +57,18 @@ export const startRelease = Effect.fnUntraced(function* (
     }),
   }
 })
+
+type Start = (release: Release) => ReturnType<typeof startRelease>
+
+export type NewStorage = Effect.Effect<Layer.Layer<Storage, unknown>, never, Scope.Scope>
+
+/** Makes the function that defines a test of releases on one new database. The first one that starts owns the network. */
+export const testsOn =
+  (newStorage: NewStorage) =>
+  (name: string, body: (start: Start, feed: ScriptedFeed) => Generator<Effect.Effect<any, any, Scope.Scope>>): void =>
+    it.live(name, () =>
+      Effect.gen(function* () {
+        const [storage, feed] = [yield* newStorage, new ScriptedFeed()]
+        yield* body((release) => startRelease(storage, feed, release), feed)
+      }),
+    )

@@ -1,24 +1,10 @@
-import { assert, it } from "@effect/vitest"
-import { Effect, type Layer, type Scope } from "effect"
-import type { Storage } from "../../../../core/storage/storage.ts"
-import { ScriptedFeed } from "../../../support/scripted-source.ts"
-import { startRelease } from "./fixture.ts"
-import type { Release } from "./release.ts"
+import { assert } from "@effect/vitest"
+import { Effect } from "effect"
+import { type NewStorage, testsOn } from "./fixture.ts"
 
-type Start = (release: Release) => ReturnType<typeof startRelease>
-
-/** The tests of matches while two releases share a database. The first one that starts owns the network. */
-export const overlaps = (newStorage: Effect.Effect<Layer.Layer<Storage, unknown>, never, Scope.Scope>): void => {
-  const test = (
-    name: string,
-    body: (start: Start, feed: ScriptedFeed) => Generator<Effect.Effect<any, any, Scope.Scope>>,
-  ) =>
-    it.live(name, () =>
-      Effect.gen(function* () {
-        const [storage, feed] = [yield* newStorage, new ScriptedFeed()]
-        yield* body((release) => startRelease(storage, feed, release), feed)
-      }),
-    )
+/** The tests of matches while two releases share a database. */
+export const overlaps = (newStorage: NewStorage): void => {
+  const test = testsOn(newStorage)
 
   test("a rename without pruning parks the second match once it is confirmed, and a fork removes it", function* (start, feed) {
     const old = yield* start({ ledgers: { credit: ["usdc"] }, confirmations: 2 })
@@ -98,19 +84,6 @@ export const overlaps = (newStorage: Effect.Effect<Layer.Layer<Storage, unknown>
     yield* owner.untilCount("succeeded", 1)
   })
 
-  test("a split by a stop and start names the blocks that the later process has missed", function* (start) {
-    const worker = { ledgers: { credit: ["usdc"] }, confirmations: 2 }
-    const whole = yield* start({ ...worker, payers: ["mail"] })
-    yield* Effect.andThen(whole.mine("usdc"), whole.stop)
-    const web = yield* start({ payers: ["mail"] })
-    yield* Effect.andThen(web.mine("usdc"), web.mine("usdc"))
-    yield* (yield* start(worker)).stop
-    const { actions, faults } = yield* start(worker)
-    assert.include((yield* faults)[0]?.remedy ?? "", "--action credit --from 2 --to 3`")
-    yield* actions.dismiss("credit")
-    assert.isEmpty(yield* faults)
-  })
-
   test("an unrelated process does not replace a restarting worker", function* (start) {
     yield* (yield* start({ ledgers: { credit: ["usdc"] } })).stop
     const owner = yield* start({ payers: ["mail"] })
@@ -130,20 +103,4 @@ export const overlaps = (newStorage: Effect.Effect<Layer.Layer<Storage, unknown>
       assert.strictEqual(yield* owner.actions.count({ action: "credit", state: "parked" }), parked)
     })
   }
-
-  test("a plain stop and start that renames and drops actions leaves nothing for them, nor does its rollback", function* (start) {
-    const first = { ledgers: { credit: ["usdc"], show: ["usdc"], fees: ["dai"] }, payers: ["pay"] }
-    yield* (yield* start(first)).stop
-    for (const [release, deliveries] of [
-      [{ ledgers: { book: ["usdc"] }, payers: ["payout"] }, 2],
-      [first, 2 + 4],
-    ] as const) {
-      const next = yield* start(release)
-      yield* Effect.andThen(next.mine("usdc", "dai"), next.withdraw(1))
-      assert.strictEqual(yield* next.actions.count({}), deliveries)
-      yield* next.untilCount("succeeded", deliveries)
-      assert.isEmpty(yield* next.faults)
-      yield* next.stop
-    }
-  })
 }

@@ -5,6 +5,8 @@ import { layerPostgres } from "../../../../core/index.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
 import { launchNode, temporaryFolder } from "../../../support/process.ts"
 import { ScriptedFeed } from "../../../support/scripted-source.ts"
+import { waitFor } from "../../../support/wait.ts"
+import { declarations } from "./declarations.ts"
 import { startRelease } from "./fixture.ts"
 import { overlaps } from "./overlaps.ts"
 import type { Release } from "./release.ts"
@@ -49,7 +51,7 @@ it.live("a worker pays what a process without actions emits, also while it resta
     const restarted = yield* web.launch({ payers: ["pay"] })
     yield* web.expectBooked({ pay: 6 })
     yield* restarted.kill
-    yield* web.launch({ payers: ["payout"] })
+    yield* web.launch({ payers: ["payout"], formerly: { payout: ["pay"] } })
     yield* web.withdraw(1)
     yield* web.expectBooked({ pay: 6, payout: 1 })
     assert.isEmpty(yield* web.faults)
@@ -85,4 +87,55 @@ it.live("beside another action on the event, the worker's deliveries are parked 
   }),
 )
 
-overlaps(Effect.map(postgres.database, (url) => layerPostgres({ url })))
+for (const isDeclared of [false, true]) {
+  it.live(
+    `a nightly job does not end the payouts of a sleeping worker, ${isDeclared ? "with" : "without"} services`,
+    () =>
+      Effect.gen(function* () {
+        const named = (service: string, ...payers: Array<string>) => ({ payers, ...(isDeclared && { service }) })
+        const web = yield* deploy(named("web"))
+        yield* (yield* web.launch(named("worker", "pay", "mail"))).kill
+        const nightly = yield* web.launch(named("nightly", "mail"))
+        yield* web.withdraw(2)
+        yield* web.untilCount("succeeded", 2)
+        yield* nightly.kill
+        yield* web.launch(named("worker", "pay", "mail"))
+        if (!isDeclared) {
+          const [fault, ...others] = yield* web.faults
+          assert.isEmpty(others)
+          assert.include(
+            fault!.remedy,
+            "`blockwatcher actions retry --action pay --state parked --code maybe_duplicate`",
+          )
+          yield* web.actions.retryAll({ action: "pay", states: ["parked"], code: "maybe_duplicate" })
+        }
+        yield* web.expectBooked({ mail: 2, pay: 2 })
+        assert.isEmpty(yield* web.faults)
+      }),
+  )
+}
+
+it.live("a web process that declares nothing keeps the network, and its deposits reach a worker that restarts", () =>
+  Effect.gen(function* () {
+    const web = yield* deploy({})
+    const worker = { ledgers: { credit: ["usdc"] }, confirmations: 1 }
+    const first = yield* web.launch(worker)
+    yield* web.untilWatching
+    yield* Effect.andThen(web.mine("usdc"), web.mine())
+    yield* web.untilCount("succeeded", 1)
+    yield* first.kill
+    yield* Effect.andThen(web.mine("usdc", "usdc"), web.mine("usdc"))
+    yield* waitFor("two are confirmed", web.actions.count({ state: "waiting" }), (count) => count === 2)
+    assert.isEmpty(yield* web.allFaults)
+    yield* web.launch(worker)
+    yield* web.expectBooked({ credit: 3 })
+    web.feed.fork(web.feed.blocks.length - 2, "other", [], [])
+    yield* web.mine()
+    yield* web.expectBooked({ credit: 1 })
+    assert.isEmpty(yield* web.allFaults)
+  }),
+)
+
+const newStorage = Effect.map(postgres.database, (url) => layerPostgres({ url }))
+overlaps(newStorage)
+declarations(newStorage)

@@ -3,6 +3,7 @@ import { randomUUID } from "node:crypto"
 import { Console, Effect, type Layer, Schema } from "effect"
 import { Action, Blockwatcher, EventStore, EventType, layerPostgres, Match } from "../../../../core/index.ts"
 import type { DeclaredConfirmations } from "../../../../core/model/confirmations.ts"
+import type { EngineSettings } from "../../../../core/runtime/engine/settings.ts"
 import type { Storage } from "../../../../core/storage/storage.ts"
 import { sourceThatRuns } from "../../../support/scripted-network.ts"
 import { ScriptedFeed } from "../../../support/scripted-source.ts"
@@ -19,6 +20,11 @@ export interface Release {
   /** The config of a second network, which then has the monitors. */
   readonly secondNetwork?: object
   readonly prune?: boolean
+  readonly service?: string
+  readonly retired?: ReadonlyArray<string>
+  /** The former names of each action that has any. */
+  readonly formerly?: Readonly<Record<string, ReadonlyArray<string>>>
+  readonly settings?: Pick<Partial<EngineSettings>, "actionConcurrency" | "unknownActionTimeoutMs">
 }
 
 /** How many blocks after it make a block finalized. */
@@ -44,23 +50,37 @@ const book = (action: string, amount: string) => async (context: any) =>
 export const layerOf = (
   storage: Layer.Layer<Storage, unknown>,
   feed: ScriptedFeed,
-  { ledgers = {}, payers = [], prune = false, secondNetwork, ...waits }: Release,
+  {
+    ledgers = {},
+    payers = [],
+    prune = false,
+    secondNetwork,
+    service,
+    retired,
+    formerly = {},
+    settings = {},
+    ...waits
+  }: Release,
 ) =>
   Blockwatcher.layer({
     storage,
     eventStore: EventStore.layerRuntime({ entities, prepare }),
     plugins: [confirmingSource(feed)],
+    service,
+    retired,
+    settings,
     actions: [
       ...Object.entries(ledgers).map(([name, monitors]) =>
         Action.whileStanding({
           ...waits,
           name,
+          formerly: formerly[name],
           on: monitors.map((id) => Match.of(id, Schema.Unknown)),
           apply: book(name, "1"),
           revert: book(name, "-1"),
         }),
       ),
-      ...payers.map((name) => Action.async({ name, on: Withdrawal, run: book(name, "1") })),
+      ...payers.map((name) => Action.async({ name, formerly: formerly[name], on: Withdrawal, run: book(name, "1") })),
     ],
     prune,
     resources: {

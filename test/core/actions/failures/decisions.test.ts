@@ -3,8 +3,7 @@ import { Effect, PubSub } from "effect"
 import { makeCommands } from "../../../../core/actions/operate/commands.ts"
 import type { DeliveryChange } from "../../../../core/actions/operate/views.ts"
 import { makeStore, type Store } from "../../../../core/actions/store/store.ts"
-import { makeRegistry } from "../../../../core/actions/subscribers/registry.ts"
-import { openEmpty } from "./exchange.ts"
+import { aloneOn, openEmpty } from "./exchange.ts"
 
 it.live("a retry that has committed is reported as made, although the database then fails", () =>
   Effect.gen(function* () {
@@ -26,7 +25,7 @@ it.live("a retry that has committed is reported as made, although the database t
     // The runner is woken right after the commit.
     const wake = Effect.sync(() => void (isDown = true))
     const changes = yield* PubSub.unbounded<DeliveryChange>()
-    const { retry } = makeCommands([store], store, yield* makeRegistry([], []), changes, wake, Effect.succeed([]))
+    const { retry } = makeCommands(aloneOn(store, []), changes, wake)
     assert.include(yield* retry("runtime:1"), { state: "waiting", attempts: 0, payload: 25 })
     assert.isTrue(isDown)
   }),

@@ -1,4 +1,8 @@
 import { Context, Effect, Layer, Schema } from "effect"
+import { subscriptionsOf } from "../../../../core/actions/model/subscriptions.ts"
+import type { FaultParts } from "../../../../core/actions/operate/missing-actions.ts"
+import type { Store } from "../../../../core/actions/store/store.ts"
+import { makeRegistry } from "../../../../core/actions/subscribers/registry.ts"
 import { Action, Actions, layerPostgres, Match, Storage } from "../../../../core/index.ts"
 import { openStorage, resourcesOf, runOver } from "../../../support/runtime.ts"
 import { allTransfers } from "../../../support/scripted-network.ts"
@@ -53,4 +57,13 @@ export const setUpExchange = Effect.fnUntraced(function* (database: Database) {
     return { runtime, resources: resourcesOf(runtime), actions, states, untilStates }
   })
   return { storage, feed, ledger, watching, start }
+})
+
+/** What the queries and commands need of a process that has a store to itself. */
+export const aloneOn = (store: Store, actions: ReadonlyArray<Action>): FaultParts => ({
+  stores: [store],
+  written: store,
+  registry: makeRegistry(actions, [], store.name),
+  subscriptionsIn: () => Effect.succeed(subscriptionsOf([])),
+  unknownTimeoutMs: 600_000,
 })

@@ -11,13 +11,12 @@ import { type Session, sessionsOf } from "../../../../core/actions/store/session
 import { makeStore, type Store } from "../../../../core/actions/store/store.ts"
 import { readKept } from "../../../../core/actions/store/sweep.ts"
 import { COUNTED, readBacklog } from "../../../../core/actions/store/views.ts"
-import { makeRegistry } from "../../../../core/actions/subscribers/registry.ts"
 import { Action } from "../../../../core/index.ts"
 import { describeEachDatabase } from "../../../support/suites/databases.ts"
 import { at, batch, match } from "../../storage/builders.ts"
 import { claim } from "../../storage/contract/steps.ts"
 import { Noted } from "../contract/fixtures.ts"
-import { openEmpty, WEEK_MS } from "./exchange.ts"
+import { aloneOn, openEmpty, WEEK_MS } from "./exchange.ts"
 
 const FAILURES = 100_000
 
@@ -81,8 +80,9 @@ describeEachDatabase("many failed deliveries on %s", (database) => {
           select seq, 'withdraw', '${state}', 1, created_at, created_at, ${state === "waiting" ? "null" : "created_at"}
           from blockwatcher_events where created_at >= ${from}`)
       })
-      const registry = yield* makeRegistry([Action.make({ name: "withdraw", on: Noted, run: () => Effect.void })], [])
-      const queries = makeQueries([store], store, registry)
+      const parts = aloneOn(store, [Action.make({ name: "withdraw", on: Noted, run: () => Effect.void })])
+      const { registry } = parts
+      const queries = makeQueries(parts)
       const sweep = makeSweep(store, store, WEEK_MS)
       yield* add("failed", 1, FAILURES)
       yield* add("waiting", FAILURES + 1, FAILURES + 100)

@@ -1,0 +1,90 @@
+/*
+ * Tells from the announcements of a database which actions get events, which names are one action, and which are retired.
+ * An action outlasts its process. Only a later announcement that names it changes or ends it: a nightly job without `pay`
+ * writes the same rows as a release that drops `pay`, so a missing name says nothing.
+ */
+import { type AnnouncedAction, type Announcement, type Declaration, lastSeen, renewalDue } from "./announcement.ts"
+
+/** An action that gets events, as one process has declared it. */
+export interface ActionInForce extends AnnouncedAction {
+  readonly process: Announcement
+}
+
+export interface Subscriptions {
+  readonly announcements: ReadonlyArray<Announcement>
+  /** The actions that get events, in the order of their announcements. */
+  readonly actions: ReadonlyArray<ActionInForce>
+  /** All names that `formerly` links to a name, including that name. */
+  readonly namesOf: (name: string) => ReadonlyArray<string>
+  /** The names that get no events, because they or another name of their action were retired. */
+  readonly retired: ReadonlySet<string>
+}
+
+/**
+ * Whether one announcement is a newer word than that of a stopped process. The later start decides, unless the earlier
+ * process has outlasted it: a canary that ran from 10:00 to 10:05 says nothing about the worker that ran from 9:00 to 12:00.
+ */
+const supersedes = (later: Announcement, one: Announcement): boolean =>
+  later.startedAt > one.startedAt &&
+  one.state !== "running" &&
+  (later.state === "running" || lastSeen(one) <= Math.max(later.startedAt, renewalDue(later)))
+
+const declaredBy = ({ actions }: Declaration): ReadonlyArray<string> => actions.map(({ name }) => name)
+
+const endedBy = ({ actions, retired = [] }: Declaration): ReadonlyArray<string> => [
+  ...retired,
+  ...actions.flatMap(({ formerly = [] }) => formerly),
+]
+
+const namedBy = (one: Declaration): ReadonlyArray<string> => [...declaredBy(one), ...endedBy(one)]
+
+/** The names that `read` finds in the announcements which supersede this one. */
+const saidSince = (one: Announcement, all: ReadonlyArray<Announcement>, read: typeof declaredBy): ReadonlySet<string> =>
+  new Set(all.filter((later) => supersedes(later, one)).flatMap(read))
+
+/** The actions of an announcement whose `formerly` still holds, because no newer word declares the same name. */
+const renamedIn = (one: Announcement, all: ReadonlyArray<Announcement>): ReadonlyArray<AnnouncedAction> =>
+  one.actions.filter(({ name, formerly }) => formerly !== undefined && !saidSince(one, all, declaredBy).has(name))
+
+const linkNames = (all: ReadonlyArray<Announcement>): Subscriptions["namesOf"] => {
+  const groups = new Map<string, ReadonlyArray<string>>()
+  const namesOf = (name: string) => groups.get(name) ?? [name]
+  for (const { name, formerly = [] } of all.flatMap((one) => renamedIn(one, all))) {
+    const names = [...new Set([name, ...formerly].flatMap(namesOf))]
+    for (const linked of names) groups.set(linked, names)
+  }
+  return namesOf
+}
+
+export const subscriptionsOf = (all: ReadonlyArray<Announcement>): Subscriptions => {
+  const namesOf = linkNames(all)
+  // An old pod that restarts during a rolling deploy starts last, but must not undo what the running release says.
+  const endedNow = new Set(all.filter(({ state }) => state === "running").flatMap(endedBy))
+  const inForce = (process: Announcement): ReadonlyArray<AnnouncedAction> => {
+    if (process.state !== "stopped") return process.state === "running" ? process.actions : []
+    const ended = saidSince(process, all, (later) => [...declaredBy(later).flatMap(namesOf), ...endedBy(later)])
+    return process.actions.filter(({ name }) => !ended.has(name) && !endedNow.has(name))
+  }
+  const actions = all.flatMap((process) => inForce(process).map((action) => ({ ...action, process })))
+  const listed = all.flatMap((one) => one.retired?.filter((name) => !saidSince(one, all, namedBy).has(name)) ?? [])
+  const retired = new Set(listed.flatMap(namesOf)).difference(new Set(actions.flatMap(({ name }) => namesOf(name))))
+  return { announcements: all, actions, namesOf, retired }
+}
+
+/** The actions in force that have this name, or had it. */
+export const actionsNamed = ({ actions, namesOf }: Subscriptions, name: string): ReadonlyArray<ActionInForce> =>
+  actions.filter((action) => namesOf(name).includes(action.name))
+
+/** The running process that has an action, under any of its names. */
+export const processRunning = (subscriptions: Subscriptions, name: string): Announcement | undefined =>
+  actionsNamed(subscriptions, name).find(({ process }) => process.state === "running")?.process
+
+/** Whether two processes are of two named services. */
+export const areTwoServices = ({ service: a }: Declaration, { service: b }: Declaration): boolean =>
+  a !== undefined && b !== undefined && a !== b
+
+/** Whether an announcement can be deleted, because newer ones say something of each of its names, and of its renames. */
+export const isObsolete = (one: Announcement, all: ReadonlyArray<Announcement>): boolean =>
+  one.state !== "running" &&
+  saidSince(one, all, namedBy).isSupersetOf(new Set(namedBy(one))) &&
+  renamedIn(one, all).length === 0

@@ -1,0 +1,90 @@
+/* Reads and ends the unfinished work of a name that gets no more events. */
+import { MAYBE_DUPLICATE, parkingRecipientOf, recipientOfAction } from "../../storage/events.ts"
+import { DROPPED_STATE } from "../../storage/operations/recipients.ts"
+import type { DeliveryName } from "../model/keys.ts"
+import { IN_LIST, type Session } from "./session.ts"
+
+export interface Unfinished extends DeliveryName {
+  readonly kind: "match" | "retracted" | null
+}
+
+export const UNFINISHED_STATES = ["waiting", "failed", "parked"] as const
+
+export type UnfinishedState = (typeof UNFINISHED_STATES)[number]
+
+/** Reads a page of an action's deliveries in one state that were due at `dueBy`, in key order. */
+export const readUnfinished = async (
+  session: Session,
+  query: { readonly action: string; readonly state: UnfinishedState; readonly dueBy: number },
+  after: number,
+  limit: number,
+): Promise<ReadonlyArray<Unfinished>> => {
+  const rows = await session.all<Unfinished>(
+    `select d.pk, d.action, e.id as event, e.kind from (select pk, action, event_seq from blockwatcher_action_deliveries
+        where action = ? and state = ? and pk > ? and due + 0 <= ? order by pk limit ?) d
+      join blockwatcher_events e on e.seq = d.event_seq order by d.pk`,
+    [query.action, query.state, after, query.dueBy, limit],
+  )
+  return rows.map((row) => ({ ...row, pk: Number(row.pk) }))
+}
+
+/**
+ * Cancels deliveries of a retired action that are still in a state, and returns their `pk`. Their code keeps a bulk cancel
+ * from taking a possible duplicate of the same event too. A possible duplicate keeps its own, so that no bulk retry runs it.
+ */
+export const cancelAsRetired = async (
+  session: Session,
+  pks: ReadonlyArray<number>,
+  state: UnfinishedState,
+  now: number,
+): Promise<ReadonlyMap<number, string>> => {
+  const rows = await session.all<{ readonly pk: number | string; readonly code: string }>(
+    `update blockwatcher_action_deliveries set state = 'cancelled', settled_at = ?, reason = 'its action is retired',
+        code = case code when '${MAYBE_DUPLICATE.code}' then code else 'unknown_action' end
+      where pk ${IN_LIST[session.database]} and state || '' = ? returning pk, code`,
+    [now, pks, state],
+  )
+  return new Map(rows.map(({ pk, code }) => [Number(pk), code]))
+}
+
+const UNCONFIRMED = `state = 'unconfirmed' and network in (select network from pipelines) and sink in (?, ?)`
+
+const recipientsOf = (action: string) => [recipientOfAction(action), parkingRecipientOf(action)]
+
+/** Counts the matches that wait for an action's confirmations. Only the runtime's database has them. */
+export const countUnconfirmed = async (session: Session, action: string): Promise<number> => {
+  const [row] = await session.all<{ readonly total: number | string }>(
+    `select count(*) as total from deliveries where ${UNCONFIRMED}`,
+    recipientsOf(action),
+  )
+  return Number(row!.total)
+}
+
+/** Drops up to `limit` of the matches that wait for an action's confirmations, and returns their number. */
+export const dropUnconfirmed = (session: Session, action: string, limit: number): Promise<number> =>
+  session.run(
+    `update deliveries set state = ${DROPPED_STATE}
+      where seq in (select seq from deliveries where ${UNCONFIRMED} limit ?) and state || '' = 'unconfirmed'`,
+    [...recipientsOf(action), limit],
+  )
+
+/**
+ * Cancels up to `limit` possible duplicates under one name of an action, whose event also has a delivery under another of its
+ * `names` that runs or has run. Returns their number.
+ */
+export const cancelSecondNames = (
+  session: Session,
+  { action, names }: { readonly action: string; readonly names: ReadonlyArray<string> },
+  limit: number,
+  now: number,
+): Promise<number> =>
+  session.run(
+    `update blockwatcher_action_deliveries set state = 'cancelled', settled_at = ? where state || '' = 'parked' and pk in (
+      select d.pk from blockwatcher_action_deliveries d
+      where d.action = ? and d.state = 'parked' and d.code = '${MAYBE_DUPLICATE.code}'
+        and (select 1 from blockwatcher_action_deliveries twin
+          where twin.event_seq = d.event_seq and twin.action || '' ${IN_LIST[session.database]} and twin.state || '' <> 'cancelled'
+            and coalesce(twin.code, '') <> '${MAYBE_DUPLICATE.code}' limit 1) = 1
+      order by d.pk limit ?)`,
+    [now, action, names, limit],
+  )

@@ -1,0 +1,260 @@
+import { assert } from "@effect/vitest"
+import { Context, Effect } from "effect"
+import { endOf, Resources } from "../../../../core/index.ts"
+import { waitFor } from "../../../support/wait.ts"
+import { type NewStorage, testsOn } from "./fixture.ts"
+import type { Release } from "./release.ts"
+
+const IDLE = { settings: { actionConcurrency: 0 } }
+/** A process that renews its announcement, and so learns of the others, four times a second. */
+const PROMPT = { settings: { unknownActionTimeoutMs: 1_000 } }
+
+const OLD = { ledgers: { credit: ["usdc"] }, payers: ["pay"] }
+const RENAMED = { ledgers: { book: ["usdc"] }, payers: ["payout"], formerly: { book: ["credit"], payout: ["pay"] } }
+
+const messageOf = (failing: Effect.Effect<unknown, unknown, any>) =>
+  Effect.map(Effect.flip(failing), (error) => (error as Error).message) as Effect.Effect<string, unknown>
+
+/** The tests of `service`, `formerly` and `retired`, and of programs that lack them. */
+export const declarations = (newStorage: NewStorage): void => {
+  const test = testsOn(newStorage)
+
+  test("two services both get an event and a match, whichever stores it", function* (start) {
+    const a = yield* start({ service: "a", ledgers: { show: ["usdc"] }, payers: ["mail"] })
+    const b = yield* start({ service: "b", ...OLD })
+    yield* Effect.all([a.mine(), a.mine("usdc"), a.withdraw(1), b.withdraw(1)])
+    yield* a.expectBooked({ show: 1, credit: 1, mail: 2, pay: 2 })
+    assert.isEmpty(yield* a.faults)
+  })
+
+  test("a script of its own service parks no payout, and its action is retired after it", function* (start) {
+    const worker = yield* start({ service: "worker", payers: ["pay"] })
+    const script = yield* start({ service: "script", payers: ["audit"] })
+    yield* Effect.andThen(script.withdraw(2), worker.expectBooked({ pay: 2, audit: 2 }))
+    assert.include(yield* messageOf(worker.actions.retire("audit")), "has it; deploy a release without it first")
+    yield* Effect.andThen(script.stop, worker.withdraw(1))
+    assert.deepInclude(yield* worker.actions.retire("audit"), { cancelled: 1, spared: 0, warning: null })
+    assert.strictEqual((yield* worker.actions.list({ state: "cancelled" })).deliveries[0]?.code, "unknown_action")
+    yield* Effect.andThen(worker.withdraw(1), worker.expectBooked({ pay: 4, audit: 2 }))
+    assert.strictEqual(yield* worker.actions.count({}), 7)
+
+    yield* (yield* start({ service: "script", payers: ["audit"] })).stop
+    yield* worker.withdraw(1)
+    assert.strictEqual(yield* worker.actions.count({ action: "audit", state: "waiting" }), 1)
+  })
+
+  test("a rename runs the backlog and reverts the credits of the old names, and so does its rollback", function* (start, feed) {
+    const old = yield* start(OLD)
+    yield* Effect.all([old.mine(), old.mine("usdc"), old.expectBooked({ credit: 1 }), old.stop])
+    const idle = yield* start({ ...OLD, ...IDLE })
+    yield* Effect.all([idle.mine("usdc"), idle.withdraw(1), idle.stop])
+
+    const renamed = yield* start(RENAMED)
+    yield* renamed.expectBooked({ credit: 1, book: 1, payout: 1 })
+    feed.fork(1, "other", [], [])
+    yield* renamed.mine("usdc")
+    yield* Effect.andThen(renamed.expectBooked({ credit: 1, book: 0, payout: 1 }), renamed.stop)
+    const last = yield* start({ ...RENAMED, ...IDLE })
+    yield* Effect.andThen(last.withdraw(1), last.stop)
+
+    const back = yield* start(OLD)
+    feed.fork(3, "third", [])
+    yield* Effect.andThen(back.mine(), back.withdraw(1))
+    yield* back.expectBooked({ credit: 0, book: 0, payout: 1, pay: 2 })
+    assert.isEmpty(yield* back.faults)
+  })
+
+  test("a match that returns after a rename is applied once, and reverted although its event is pruned", function* (start, feed) {
+    const old = yield* start(OLD)
+    yield* Effect.all([old.mine(), old.mine("usdc"), old.expectBooked({ credit: 1 }), old.stop])
+    const renamed = yield* start(RENAMED)
+    yield* Context.get(renamed.context, Resources).rewindNetwork("test", endOf(1))
+    yield* Effect.andThen(renamed.mine(), renamed.untilCount("succeeded", 3))
+    const [row] = yield* renamed.sql("select sum(cast(amount as integer)) as sum from credits")
+    assert.strictEqual(Number(row.sum), 1)
+    for (const table of ["action_deliveries", "events"]) yield* renamed.sql(`delete from blockwatcher_${table}`)
+    feed.fork(1, "other", [], [])
+    yield* renamed.mine()
+    yield* waitFor(
+      "it is reverted",
+      renamed.sql("select 1 from blockwatcher_applied_matches"),
+      (rows) => rows.length === 0,
+    )
+  })
+
+  test("a rolling rename runs each event once, and the old release finishes the work of a withdrawn canary", function* (start) {
+    const web = yield* start({})
+    const old = yield* start({ payers: ["pay"], ...PROMPT })
+    const canary = yield* start({ payers: ["payout"], formerly: { payout: ["pay"] }, ...IDLE })
+    yield* Effect.all([old.withdraw(1), canary.withdraw(1), web.withdraw(1), canary.stop, web.withdraw(1)])
+    yield* old.expectBooked({ pay: 4 })
+    assert.deepStrictEqual(
+      yield* old.deliveries,
+      ["pay", "payout", "payout", "pay"].map((name) => `${name} succeeded`),
+    )
+    assert.isEmpty(yield* web.faults)
+    assert.include(yield* messageOf(web.actions.retire("payout")), "has it")
+  })
+
+  test("matches that wait under a former name keep its successor's confirmations, at any owner", function* (start) {
+    const web = yield* start({ service: "web" })
+    const old = yield* start({ ledgers: { credit: ["usdc"] }, confirmations: 1 })
+    yield* Effect.all([web.untilWatching, web.mine("usdc"), old.stop])
+    yield* start({ ledgers: { book: ["usdc"] }, formerly: { book: ["credit"] }, confirmations: 3 })
+    yield* Effect.replicateEffect(web.mine(), 2)
+    assert.strictEqual(yield* web.actions.count({}), 0)
+    yield* Effect.andThen(web.mine(), web.untilCount("succeeded", 1))
+    assert.isEmpty(yield* web.allFaults)
+  })
+
+  test("a rolling drop leaves no fault: the backlog waits for a rollback, and is then cancelled", function* (start) {
+    const kept = { payers: ["pay"], ledgers: { credit: ["usdc"] }, confirmations: 5 }
+    const next = yield* start({ ...kept, retired: ["mail", "show"], ...PROMPT })
+    const old = yield* start({
+      ...kept,
+      payers: ["pay", "mail"],
+      ledgers: { credit: ["usdc"], show: ["usdc"] },
+      ...IDLE,
+    })
+    yield* Effect.all([next.mine(), next.mine("usdc"), old.withdraw(1), next.withdraw(1), old.stop, next.withdraw(1)])
+    yield* next.untilCount("cancelled", 2)
+    const unconfirmed = next.sql("select sink from deliveries where state = 'unconfirmed'")
+    yield* waitFor("only the kept action waits", unconfirmed, (rows) => rows.length === 1)
+    yield* Effect.andThen(Effect.replicateEffect(next.mine(), 5), next.untilCount("succeeded", 4))
+    yield* next.expectBooked({ pay: 3, credit: 1 })
+    assert.isEmpty(yield* next.allFaults)
+  })
+
+  test("a withdrawn canary does not retire the action of the worker that has outlasted it", function* (start) {
+    const web = yield* start({})
+    const worker = yield* start({ payers: ["pay", "mail"], ...PROMPT })
+    yield* (yield* start({ payers: ["pay"], retired: ["mail"], ...PROMPT })).stop
+    const leases = web.sql(`select known_until as until from blockwatcher_known_actions where action = 'process lease'
+      order by type in (select type from blockwatcher_known_actions where action = 'process stopped')`)
+    yield* waitFor("the worker has outlasted it", leases, ([running, stopped]) => running.until - stopped.until > 500)
+    yield* Effect.andThen(worker.stop, web.withdraw(1))
+    assert.sameMembers(yield* web.deliveries, ["pay waiting", "mail waiting"])
+  })
+
+  test("a program that is split by a stop and start misses nothing", function* (start) {
+    const whole = yield* start({ ledgers: { credit: ["usdc"] }, confirmations: 1, payers: ["pay", "mail"] })
+    yield* Effect.all([whole.mine(), whole.mine("usdc"), whole.stop])
+    const web = yield* start({ service: "web", payers: ["mail"] })
+    yield* Effect.all([web.mine("usdc"), web.mine(), web.withdraw(1)])
+    yield* start({ service: "worker", ...OLD, confirmations: 1 })
+    yield* Effect.andThen(web.withdraw(1), web.untilCount("succeeded", 6))
+    yield* web.expectBooked({ credit: 2, pay: 2, mail: 2 })
+    assert.isEmpty(yield* web.faults)
+  })
+
+  test("a renamed release that is dead for an hour beside the old one needs no command", function* (start) {
+    const old = yield* start(OLD)
+    yield* (yield* start(RENAMED)).stop
+    yield* Effect.all([old.passHour, old.mine(), old.mine("usdc"), old.withdraw(1)])
+    yield* old.expectBooked({ credit: 1, pay: 1 })
+    yield* start(RENAMED)
+    assert.deepStrictEqual(yield* old.deliveries, ["credit succeeded", "pay succeeded"])
+    assert.isEmpty(yield* old.faults)
+  })
+
+  test("an undeclared drop costs one warning, which retiring ends without forgetting the applied matches", function* (start, feed) {
+    const old = yield* start({ ledgers: { credit: ["usdc"], show: ["usdc", "dai"] } })
+    yield* Effect.all([old.mine(), old.mine("usdc"), old.expectBooked({ credit: 1, show: 1 }), old.stop])
+    const next = yield* start({ ledgers: { credit: ["usdc"] } })
+    yield* Effect.all([next.mine("usdc", "dai"), next.passHour, next.untilCount("failed", 1)])
+    const [fault, ...others] = yield* next.faults
+    assert.isEmpty(others)
+    assert.deepInclude(fault, { cause: "action_missing", severity: "warning", resource: "show" })
+    assert.match(fault!.text, /1 parked delivery and 1 failed delivery and applied matches/)
+    assert.match(fault!.remedy, /retry .*--state parked.*retry .*--state failed.*formerly.*actions retire show/)
+
+    assert.match(yield* messageOf(next.actions.retire("show")), /applied matches.*formerly.*--force/)
+    assert.include(yield* messageOf(next.actions.retire("show", { dryrun: true } as {})), "its only options")
+    assert.deepInclude(yield* next.actions.retire("show", { dryRun: true }), { cancelled: 2 })
+    assert.lengthOf(yield* next.faults, 1)
+    assert.deepInclude(yield* next.actions.retire("show", { force: true }), { cancelled: 2 })
+    assert.isEmpty(yield* next.faults)
+    assert.lengthOf(yield* next.sql("select 1 from blockwatcher_applied_matches where action = 'show'"), 1)
+    feed.fork(1, "other", [], [])
+    yield* Effect.all([next.mine("usdc"), next.passHour])
+    yield* next.expectBooked({ credit: 1, show: 1 })
+    assert.isEmpty(yield* next.faults)
+  })
+
+  test("a process that runs no action warns of a worker that stays down, whose deliveries still wait", function* (start) {
+    const web = yield* start({})
+    yield* (yield* start({ payers: ["pay"] })).stop
+    yield* web.withdraw(1)
+    assert.isEmpty(yield* web.faults)
+    yield* web.passHour
+    assert.deepInclude((yield* web.faults)[0], { cause: "action_missing", resource: "pay" })
+    yield* start({ payers: ["pay"] })
+    yield* web.expectBooked({ pay: 1 })
+  })
+
+  test("declaring a rename late cancels its parked duplicates", function* (start) {
+    yield* (yield* start({ payers: ["pay"] })).stop
+    const undeclared = yield* start({ payers: ["payout"] })
+    yield* Effect.all([undeclared.withdraw(2), undeclared.expectBooked({ payout: 2 }), undeclared.stop])
+    const declared = yield* start({ payers: ["payout"], formerly: { payout: ["pay"] } })
+    yield* Effect.andThen(declared.untilCount("cancelled", 2), declared.expectBooked({ payout: 2 }))
+    assert.isEmpty(yield* declared.faults)
+  })
+
+  test("a process that declares nothing waits while a monitor has no subscriber, and goes on once it has", function* (start) {
+    const web = yield* start({})
+    const worker = { ledgers: { credit: ["usdc"] } }
+    yield* Effect.andThen((yield* start(worker)).stop, web.untilWatching)
+    yield* web.sql("delete from blockwatcher_known_actions")
+    const found = yield* waitFor("the sink fails", web.allFaults, (all) => all.some(({ kind }) => kind === "sink"))
+    assert.include(found.find(({ kind }) => kind === "sink")!.text, "no other has announced one for monitor usdc")
+    const mined = yield* Effect.forkScoped(web.mine("usdc"), { startImmediately: true })
+    yield* start(worker)
+    yield* web.untilCount("succeeded", 1)
+    yield* waitFor(
+      "the block is read",
+      Effect.sync(() => mined.pollUnsafe()),
+      Boolean,
+    )
+    assert.isEmpty(yield* web.allFaults)
+  })
+
+  const refusals: ReadonlyArray<readonly [string, ReadonlyArray<Release>, Release, RegExp]> = [
+    [
+      "a declared name that is retired",
+      [],
+      { payers: ["pay"], retired: ["pay"] },
+      /pay: is both the name of an action and in retired/,
+    ],
+    [
+      "a former name that is retired",
+      [],
+      { ...RENAMED, retired: ["pay"] },
+      /pay: is both in the formerly of "payout" and in retired/,
+    ],
+    ["a text instead of a list", [], { retired: "pay" as never }, /retired: must be an array of names/],
+    ["an empty service", [], { service: "" }, /service: must be 1 to 100/],
+    ["a merge", [{ payers: ["pay", "fee"] }], { payers: ["pay"], formerly: { pay: ["fee"] } }, /have run side by side/],
+    [
+      "a merge of two services",
+      [
+        { service: "a", payers: ["pay"] },
+        { service: "b", payers: ["fee"] },
+      ],
+      { payers: ["payout"], formerly: { payout: ["pay", "fee"] } },
+      /have run side by side/,
+    ],
+    ["a former name for a new action", [RENAMED], { payers: ["pay", "payout"] }, /two names of one action/],
+  ]
+  for (const [name, running, refused, message] of refusals) {
+    test(`${name} is refused before it is announced`, function* (start) {
+      const web = yield* start({})
+      yield* Effect.forEach(running, start)
+      assert.match(yield* messageOf(start(refused)), message)
+      assert.lengthOf(
+        yield* web.sql("select 1 from blockwatcher_known_actions where action = 'process lease'"),
+        running.length,
+      )
+    })
+  }
+}
