@@ -26,6 +26,7 @@ const FOLDERS = {
   today: join(import.meta.dirname, "../../examples"),
   b9a265bb: recorded("b9a265bb", "examples"),
   "0.4.0": recorded("0.4.0", "examples"),
+  "0.10.0": recorded("0.10.0", "examples"),
 }
 
 const programs = {
@@ -65,7 +66,7 @@ describe.each(["small-exchange", "small-exchange-async"] as const)("examples/%s.
     assert.strictEqual(/effect/i.test(source), name === "small-exchange")
   })
 
-  it.live.each(["today", "b9a265bb", "0.4.0"] as const)(
+  it.live.each(["today", "b9a265bb", "0.4.0", "0.10.0"] as const)(
     "credits deposits, reverts an orphaned one, pays withdrawals once and refunds a refused one (%s)",
     (version) =>
       Effect.gen(function* () {
@@ -100,7 +101,8 @@ describe.each(["small-exchange", "small-exchange-async"] as const)("examples/%s.
 
         bank.next(respond(503), respond(200), respond(402))
         for (const units of [3n, 2n, 8n]) {
-          yield* version === "today" ? Effect.replicateEffect(click(units * UNIT), 2) : emit(units * UNIT)
+          const hasKeys = version === "today" || version === "0.10.0"
+          yield* hasKeys ? Effect.replicateEffect(click(units * UNIT), 2) : emit(units * UNIT)
           yield* settlesAt(7n)
         }
         const amounts = bank.requests.map(({ body }) => BigInt(JSON.parse(body.toString()).value) / UNIT)

@@ -74,7 +74,8 @@ const PRINTED: Record<Release, ReadonlyArray<string>> = {
   "0.6.0": [],
   "0.7.0": ["guides/backups.md"],
   "0.8.0": ["reference/postgresql.md"],
-  "0.9.0": [],
+  "0.9.0": ["guides/testing.md"],
+  "0.10.0": [],
 }
 
 it("the pages and headings that a release has printed still exist", () => {

@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from "node:child_process"
-import { readFileSync, symlinkSync } from "node:fs"
+import { copyFileSync, readFileSync, rmSync, symlinkSync } from "node:fs"
 import { join } from "node:path"
 import { Effect } from "effect"
 import { temporaryFolder, writeFiles } from "../support/process.ts"
@@ -22,6 +22,17 @@ export const checkOut = Effect.fnUntraced(function* (release: Release) {
   symlinkSync(join(root, "node_modules"), join(folder, "node_modules"))
   return folder
 })
+
+/** Copies a program into a checkout, where it imports that checkout's code, and returns its path. */
+export const copyInto = (checkout: string, program: string) =>
+  Effect.acquireRelease(
+    Effect.sync(() => {
+      const copy = join(checkout, "tested-program.ts")
+      copyFileSync(program, copy)
+      return copy
+    }),
+    (copy) => Effect.sync(() => rmSync(copy)),
+  )
 
 /** Returns a program that runs the `serve` of a release. */
 export const checkOutServer = Effect.fnUntraced(function* (release: Release) {

@@ -133,6 +133,12 @@ await Effect.gen(function* () {
     yield* savePostgres("ledger-store", store)
     write("ledger.json", JSON.stringify({ unansweredKey }))
   }
+  if (release === "0.10.0") {
+    const { fillDeploys } = yield* Effect.promise(() => import("./deploys/steps.ts"))
+    const { runtime, store } = yield* fillDeploys(checkout, yield* postgres)
+    yield* savePostgres("deploys-runtime", runtime)
+    yield* savePostgres("deploys-store", store)
+  }
   if (isSince(release, "0.9.0")) {
     const { assertShapes } = yield* Effect.promise(() => import("blockwatcher/testing"))
     const { Withdrawal } = yield* Effect.promise(() => import("./event-types.ts"))

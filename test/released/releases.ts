@@ -15,6 +15,7 @@ export const COMMITS = {
   "0.7.0": "5317f2d8",
   "0.8.0": "9760a131",
   "0.9.0": "012c0734",
+  "0.10.0": "6fa3cab4",
 } as const
 
 export type Release = keyof typeof COMMITS
@@ -26,7 +27,7 @@ export const isSince = (release: Release, first: Release): boolean =>
   RELEASES.indexOf(release) >= RELEASES.indexOf(first)
 
 /** Whether a release's slowest tests take turns in CI, because a later release has the same tables and the same steps. */
-export const takesTurns = (release: Release): boolean => release === "0.7.0" || release === "0.8.0"
+export const takesTurns = (release: Release): boolean => isSince(release, "0.7.0") && !isSince(release, "0.10.0")
 
 /** The path of a file or folder in the recording of a release. */
 export const recorded = (release: Release, path = ""): string =>

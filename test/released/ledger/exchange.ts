@@ -1,6 +1,5 @@
 /* Runs program.ts with its node and its bank, and compares its ledgers with the chain. */
 import assert from "node:assert/strict"
-import { copyFileSync, rmSync } from "node:fs"
 import { join } from "node:path"
 import { isDeepStrictEqual } from "node:util"
 import { Effect } from "effect"
@@ -11,22 +10,15 @@ import { launchNode, temporaryFolder } from "../../support/process.ts"
 import { respond, startReceiver } from "../../support/receiver.ts"
 import { wait, waitFor } from "../../support/wait.ts"
 import { RECIPIENT, startNode, TOKEN } from "../chain.ts"
+import { copyInto } from "../checkout.ts"
 import type { Settings } from "./program.ts"
 
 const PROGRAM = join(import.meta.dirname, "program.ts")
 const CONFIRMATIONS = 2
 export const LEDGERS = ["em", "client", "receive"] as const
 
-/** Copies the program into a checkout, where it imports that checkout's code, and returns its path. */
-export const programIn = (checkout: string) =>
-  Effect.acquireRelease(
-    Effect.sync(() => {
-      const copy = join(checkout, "ledger-program.ts")
-      copyFileSync(PROGRAM, copy)
-      return copy
-    }),
-    (copy) => Effect.sync(() => rmSync(copy)),
-  )
+/** The path of a copy of the program that runs on a checkout's code. */
+export const programIn = (checkout: string) => copyInto(checkout, PROGRAM)
 
 /** What a ledger must hold for a chain: the token and the coin of each confirmed block after the first, once. */
 const dueOn = (chain: ReadonlyArray<number>) =>

@@ -1,10 +1,9 @@
 import { readFileSync } from "node:fs"
-import { gunzipSync } from "node:zlib"
 import { Effect } from "effect"
 import { nameIn } from "../../support/postgres.ts"
 import { sharedPostgres } from "../../support/shared-postgres.ts"
-import { wait } from "../../support/wait.ts"
 import { recorded } from "../releases.ts"
+import { restorePostgres } from "../tables.ts"
 import { startExchange } from "./exchange.ts"
 import { RECORDED_CHAIN } from "./steps.ts"
 
@@ -17,23 +16,18 @@ const RIGHTS = [
   "all on entry, entry_id_seq, seen, held",
 ]
 
-const read = (name: string) => readFileSync(recorded("0.9.0", name))
-
 /** Loads the exchange that 0.9.0 has recorded, a day later. Its client connects under a role that has only `RIGHTS`. */
 export const restoreExchange = Effect.gen(function* () {
   const server = yield* sharedPostgres
-  const restore = (name: string) =>
-    wait(async () => {
-      const url = await server.database(name)
-      await server.execute(nameIn(url), gunzipSync(read(`ledger-${name}.sql.gz`)).toString())
-      return url
-    })
-  const [runtime, store] = [yield* restore("runtime"), yield* restore("store")]
+  const runtime = yield* restorePostgres(server, "0.9.0", "ledger-runtime")
+  const store = yield* restorePostgres(server, "0.9.0", "ledger-store")
   const role = `${nameIn(store)}_client`
   const urls = { runtime, store, client: Object.assign(new URL(store), { username: role, password: role }).href }
   const exchange = yield* startExchange({ server, urls, chain: RECORDED_CHAIN, date: "2026-01-02" })
   yield* exchange.sql(`create role ${role} login password '${role}'`)
   for (const right of RIGHTS) yield* exchange.sql(`grant ${right} to ${role}`)
-  const { unansweredKey }: { unansweredKey: string } = JSON.parse(read("ledger.json").toString())
+  const { unansweredKey }: { unansweredKey: string } = JSON.parse(
+    readFileSync(recorded("0.9.0", "ledger.json"), "utf8"),
+  )
   return { ...exchange, unansweredKey }
 })

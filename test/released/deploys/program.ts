@@ -1,0 +1,119 @@
+/*
+ * A team's program, whose settings say which actions a process has. It runs on 0.10.0 or on today's code.
+ * Actions only add entries, so that nothing hides repeated work. It imports no other file, because tests copy it into a release.
+ */
+import { createServer } from "node:http"
+import { defineEntity, p } from "@mikro-orm/core"
+import { Action, Blockwatcher, EventStore, EventType, layerPostgres, Provider, Schema } from "blockwatcher"
+import evmRpc, { evmEvent } from "blockwatcher/plugins/evm-rpc"
+import { GraphqlServer } from "blockwatcher/server"
+
+/** What distinguishes the processes of the program. */
+export interface Lineup {
+  readonly actions: ReadonlyArray<keyof typeof ACTIONS>
+  /** Whether the monitors include `payment`. With `overlapping`, a further one reports each payment again. Default: `on`. */
+  readonly payments?: "off" | "on" | "overlapping"
+}
+
+/** What the variable `SETTINGS` holds as JSON. */
+export interface Settings extends Lineup {
+  readonly urls: Readonly<Record<"runtime" | "store" | "bank", string>>
+  readonly port: number
+  readonly token: string
+  readonly confirmations: number
+  /** Moves the clock to a fixed date, so that recorded rows never outlive their retention. */
+  readonly clockOffsetMs: number
+}
+
+const settings: Settings = JSON.parse(process.env["SETTINGS"]!)
+const { urls, confirmations, payments = "on" } = settings
+
+const realNow = Date.now
+Date.now = () => realNow() + settings.clockOffsetMs
+
+const Entry = defineEntity({
+  name: "Entry",
+  properties: { id: p.integer().primary(), ledger: p.text(), item: p.integer(), change: p.integer() },
+})
+
+const Amount = Schema.Struct({ value: Schema.Int })
+const EVENTS = {
+  withdrawal: EventType.make({ name: "withdrawal", version: 1, schema: Amount }),
+  signup: EventType.make({ name: "signup", version: 1, schema: Amount }),
+}
+export type EventName = keyof typeof EVENTS
+
+const tokens = evmEvent({
+  id: "tokens",
+  network: "eth",
+  address: settings.token,
+  event: "event Transfer(address indexed from, address indexed to, uint256 value)",
+  ...(payments !== "off" && { include: ["payment"] }),
+})
+const monitors = payments === "overlapping" ? [tokens, { ...tokens, id: "tokens-again" }] : [tokens]
+
+const retry = { maxAttempts: 100, initialBackoffMs: 200, maxBackoffMs: 1_000 }
+
+const paying = (name: string) =>
+  Action.async({
+    name,
+    on: EVENTS.withdrawal,
+    retry,
+    calls: { payOut: Provider.post({ name: "bank.payout", url: urls.bank, input: Amount }) },
+    run: async ({ em, calls, event: { payload } }) => {
+      await calls.payOut(payload)
+      em.create(Entry, { ledger: "paid", item: payload.value, change: 1 })
+    },
+  })
+
+const noting = (on: EventName, ledger: string) => (name: string) =>
+  Action.async({
+    name,
+    on: EVENTS[on],
+    run: async ({ em, event }) => void em.create(Entry, { ledger, item: event.payload.value, change: 1 }),
+  })
+
+const booking = (on: typeof monitors, ledger: string) => (name: string) =>
+  Action.whileStanding({
+    name,
+    on,
+    confirmations,
+    retry,
+    apply: ({ em, event }) => em.create(Entry, { ledger, item: Number(event.payload.args.value), change: 1 }),
+    revert: ({ em, event }) => em.create(Entry, { ledger, item: Number(event.payload.args.value), change: -1 }),
+  })
+
+const ACTIONS = {
+  pay: paying,
+  mail: noting("withdrawal", "mailed"),
+  greet: noting("signup", "greeted"),
+  credit: booking(monitors, "credited"),
+  tally: booking([tokens], "tallied"),
+}
+
+const node = { chain_id: 31_337, urls: ["env:NODE_URL"], start: 1, confirmations: 0, poll_interval_ms: 200 }
+const runtime = await Blockwatcher.start({
+  storage: layerPostgres({ url: urls.runtime }),
+  eventStore: EventStore.postgres(urls.store, [Entry]),
+  plugins: [evmRpc],
+  actions: settings.actions.map((name) => ACTIONS[name](name)),
+  resources: { networks: [{ id: "eth", module: "evm-rpc", config: node }] },
+  settings: { drainTimeoutMs: 1_000 },
+})
+
+/** Answers a path such as `/withdrawal/100` by emitting that event, with its value as its key. */
+const emit = (path: string) => {
+  const [, name, value] = path.split("/")
+  return runtime.actions.emit(EVENTS[name as EventName], { value: Number(value) }, { key: value! })
+}
+
+createServer((request, response) =>
+  emit(request.url!).then(
+    () => response.end(),
+    (error) => response.writeHead(500).end(String(error)),
+  ),
+).listen(settings.port, "127.0.0.1")
+
+const { url } = await GraphqlServer.start(runtime, { host: "127.0.0.1", port: 0, token: null })
+process.once("SIGTERM", () => runtime.stop().then(() => process.exit()))
+console.log(`serving ${url}`)

@@ -1,0 +1,3 @@
+import { testLedgerBeside } from "./ledger/mixed.ts"
+
+testLedgerBeside("0.9.0")
