@@ -25,6 +25,7 @@ import { makeEvmService, monitorsOf } from "./cli/reconcile/service.ts"
 /** What a case can break. The operator's repair is to clear them all. */
 type Breakage =
   | "skips"
+  | "fields"
   | "unserved"
   | "unsent"
   | "children"
@@ -46,6 +47,8 @@ const sourceOf = (feed: ScriptedFeed, broken: ReadonlySet<Breakage>) => {
     const [from, to] = [batch.resume[0]!.primary, batch.upTo.primary]
     const skipped = [{ interest: "all", from, to, count: to - from + 1, reason: "no node has them" }]
     if (broken.has("journal")) return { ...batch, resume: batch.resume.filter(({ primary }) => primary > 1) }
+    if (broken.has("fields"))
+      return { ...batch, events: batch.events.map((event) => ({ ...event, fields: () => ({}) })) }
     if (broken.has("jumps")) return { ...batch, events: [], gap: { from, to, time: to * 1000 } }
     if (broken.has("unserved")) return { ...batch, events: [], skipped: [{ ...skipped[0]!, code: "unserved" }] }
     if (broken.has("children")) return { ...batch, events: [], skipped: [{ ...skipped[0]!, code: "children_missed" }] }
@@ -261,6 +264,7 @@ type WithCommand = { [C in FaultCode]: (typeof CAUSES)[C]["remedy"] extends stri
 
 const CASES: Record<WithCommand, ReturnType<typeof remedyAfter>> = {
   events_skipped: remedyAfter(payWhile("skips")),
+  events_undecodable: remedyAfter(payWhile("fields")),
   past_unsent: remedyAfter(payWhile("unsent")),
   gap: remedyAfter(failedOwnRecheck("jumps")),
   unserved: remedyAfter(failedOwnRecheck("unserved")),

@@ -7,6 +7,8 @@ type CodeWithoutText = { [Code in FaultCode]: (typeof CAUSES)[Code] extends { te
 /** The meaning of each fault that has no fixed `text`. */
 const MEANINGS: Readonly<Record<string, string>> = {
   events_skipped: "it may have missed the events of some blocks",
+  events_undecodable: "it skipped events that did not decode",
+  events_lost: "it skipped events that did not decode, and cannot be read again",
   samples_skipped: "it has not seen the values in some blocks",
   plugin_missing: "it skipped blocks while its plugin was missing",
   unserved: "it skipped blocks that no node served",

@@ -2,6 +2,7 @@
 import { Result } from "effect"
 import { type StandingFinding, shownTexts } from "../../flow/pipeline/findings.ts"
 import { codeOf, mayBeStreak, type SkippedStatus, skippedText } from "../../flow/pipeline/skipped.ts"
+import { undecodableText } from "../../flow/pipeline/undecodable.ts"
 import { CAUSES, type FaultCode } from "../../model/causes.ts"
 import { problemText } from "../../model/problem.ts"
 import type { Finding } from "../../plugin/contract/source.ts"
@@ -69,6 +70,14 @@ const ofSkipped = ({ ranges, streak }: SkippedStatus, samples: boolean | undefin
   return text === null ? gaps : [{ code, subject: "", text, since: streak.since }, ...gaps]
 }
 
+const ofUndecodable = ({ undecodable: ranges }: SkippedStatus): ReadonlyArray<MonitorProblem> => {
+  const text = undecodableText(ranges)
+  if (text === null) return []
+  const since = Math.min(...ranges.map((range) => range.since ?? 0))
+  const blocks = { from: ranges[0]!.from, to: ranges.at(-1)!.to }
+  return [{ code: codeOf(ranges[0]!, false), subject: "", text, since, blocks }]
+}
+
 const ofPredicate = ({ error: text }: MonitorEntry, since: number | null): ReadonlyArray<MonitorProblem> =>
   text === null ? [] : [{ code: since === null ? "events_unjudged" : "predicate_failing", subject: "", text, since }]
 
@@ -82,6 +91,7 @@ export const problemsOf = (entry: MonitorEntry): ReadonlyArray<MonitorProblem> =
   return [
     ...ofPredicate(entry, findings.failingSince),
     ...ofFindings("error", findings.at("error")),
+    ...ofUndecodable(skipped),
     ...ofSkipped(skipped, samples),
     ...Array.from(lists?.errors ?? [], ([subject, text]) => ({
       code: "list_unread" as const,

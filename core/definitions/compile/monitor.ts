@@ -174,6 +174,8 @@ export const compileMonitor = (
         ...sharedAlertProblems(gate ?? {}, described),
       ],
       samples: described.samples,
+      hasLookalikes: described.hasLookalikes,
+      isResumable: plugin.resumable,
       ...(described.plotted !== undefined && {
         plotted: plottedIn(
           described.fields,

@@ -3,7 +3,7 @@
  * A skipped range is stored before the batch that passes it, so a crash cannot hide that a monitor was blind.
  */
 import { Effect } from "effect"
-import { type Cursor, endOf, maxCursor, nextOf, startOf } from "../../model/cursor.ts"
+import { type Cursor, endOf, maxCursor, startOf } from "../../model/cursor.ts"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
 import type { Skipped, SourceBatch } from "../../plugin/contract/source.ts"
 import { noteDecoding } from "./findings.ts"
@@ -40,7 +40,7 @@ export const makeCoverage = Effect.fnUntraced(function* (pending: PendingProgres
     if (batch.decoding !== undefined)
       yield* skipped.store(yield* noteDecoding(monitors, batch.decoding, batch.upTo.primary))
     if (batch.undecodable) metrics.count("undecodable", batch.undecodable)
-    if (pending.position === null && before !== null) yield* skipped.resume(monitors, nextOf(before))
+    if (pending.position === null && before !== null) yield* skipped.resume(monitors, before)
     const unread = [
       ...(batch.skipped ?? []).map((range) => withStartCode(range, monitors.get(range.interest))),
       ...skippedInGap(batch, monitors.values()),
@@ -52,7 +52,7 @@ export const makeCoverage = Effect.fnUntraced(function* (pending: PendingProgres
   /** Stores what suspended monitors miss. Returns those that take effect all the same, so that a recheck reaches that far. */
   const noteSuspended = Effect.fnUntraced(function* (batch: SourceBatch, monitors: Monitors, from: Cursor) {
     const absent = new Map(suspended().flatMap((one) => (monitors.has(one.id) ? [] : [[one.id, one]])))
-    if (pending.position === null) yield* skipped.resume(absent, nextOf(from))
+    if (pending.position === null) yield* skipped.resume(absent, from)
     yield* skipped.note(
       { get: (id) => absent.get(id) ?? monitors.get(id) },
       gapsIn(batch, from, absent.keys(), monitors),

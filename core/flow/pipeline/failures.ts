@@ -1,21 +1,57 @@
 import { Clock, Effect } from "effect"
 import { counted } from "../../base/format.ts"
-import type { NetworkMetrics } from "../ownership/metrics.ts"
+import type { Skipped } from "../../plugin/contract/source.ts"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
-import { failureText, type MatchReport } from "./matcher.ts"
+import { type CompiledMonitor, failureText, type MatchReport, type UndecodableEvent } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"
-import { makeSkippedReporter } from "./skipped.ts"
+import { makeSkippedReporter, PAST_UNREAD } from "./skipped.ts"
+import { isUndecodable } from "./undecodable.ts"
 
-/** Reports the events that did not decode since the last call. */
-export const reportUndecodable = (metrics: NetworkMetrics, report: MatchReport): Effect.Effect<void> => {
-  if (report.undecodable.length === 0) return Effect.void
-  const reasons = report.undecodable.splice(0)
-  metrics.count("undecodable", reasons.length)
-  return Effect.logWarning(`skipped ${counted(reasons.length, "event")} that did not decode: ${reasons[0]}`)
+/** The range that a monitor stores for an event that did not decode. */
+const rangeOf = (
+  { primary, reason, isSample }: UndecodableEvent,
+  monitor: CompiledMonitor,
+  isEdited: boolean,
+): Skipped => {
+  const range = { interest: monitor.id, from: primary, to: primary, count: 1, reason }
+  if (isSample) return { ...range, code: "samples_skipped" }
+  if (!monitor.isResumable) return { ...range, code: "events_lost" }
+  return isEdited ? { ...range, ...PAST_UNREAD } : { ...range, code: "events_undecodable" }
 }
 
 /**
- * Returns a function that reports what could not be decoded or evaluated, and matches that repeat those of another
+ * Returns a function that stores the positions of the events that have not decoded since its last call, and returns them.
+ * Call it before each commit, so that the cursor passes no such event without its record.
+ */
+export const makeUndecodableReporter = Effect.gen(function* () {
+  const { metrics } = yield* OwnedNetwork
+  const { currentOf } = yield* NetworkMonitors
+  const skipped = yield* makeSkippedReporter
+
+  return Effect.fnUntraced(function* (report: MatchReport) {
+    const events = report.undecodable.splice(0)
+    if (events.length === 0) return []
+    metrics.count("undecodable", events.length)
+    const { primary, reason } = events[0]!
+    yield* Effect.logWarning(
+      `skipped ${counted(events.length, "event")} that did not decode, beginning at position ${primary}: ${reason}`,
+    )
+    // A monitor may have been edited, or its plugin reloaded, since the batch was read.
+    const tracked = new Map<string, CompiledMonitor>()
+    const ranges = events.flatMap((event) =>
+      event.monitors.map((monitor) => {
+        const current = currentOf(monitor.id) ?? monitor
+        tracked.set(monitor.id, current)
+        return rangeOf(event, monitor, current.matchRevision !== monitor.matchRevision)
+      }),
+    )
+    yield* skipped.note(tracked, ranges)
+    return ranges.filter(isUndecodable)
+  })
+})
+
+/**
+ * Returns a function that reports what could not be evaluated, and matches that repeat those of another
  * monitor: in metrics, in the log and at the monitor.
  */
 export const makeFailureReporter = Effect.gen(function* () {
@@ -27,7 +63,6 @@ export const makeFailureReporter = Effect.gen(function* () {
 
   return Effect.fnUntraced(function* (report: MatchReport) {
     const { failures, sampled, retried, repetitions } = report
-    yield* reportUndecodable(metrics, report)
     for (const [monitor, { primary, reason }] of repetitions) {
       monitor.findings.noteRepetition(primary, reason)
       yield* Effect.logError(`monitor "${monitor.id}": ${reason}`)

@@ -6,9 +6,10 @@ import { Clock, Effect } from "effect"
 import { compareCursors, type Cursor } from "../../model/cursor.ts"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
 import type { DeferredEvents, LateBatch, SourceEvent } from "../../plugin/contract/source.ts"
+import type { LateMintInput } from "../../storage/storage.ts"
 import { chunks } from "./chunks.ts"
 import type { OnFound } from "./committer.ts"
-import { reportUndecodable } from "./failures.ts"
+import { makeUndecodableReporter } from "./failures.ts"
 import {
   isOutdated,
   judgesOf,
@@ -18,19 +19,24 @@ import {
   skippedWithoutHash,
   withoutDuplicates,
 } from "./late-events.ts"
-import { type CompiledMonitor, matchEvents } from "./matcher.ts"
+import { type CompiledMonitor, matchEvents, type MatchReport } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"
 import { checkRecords } from "./progress.ts"
+import { withoutRenamed } from "./renamed-matches.ts"
 import type { BatchContext } from "./batch-context.ts"
 import { makeSkippedReporter } from "./skipped.ts"
 import { missedBreaches } from "./suspended.ts"
 
 export const makeLateBatches = Effect.fnUntraced(function* (context: BatchContext) {
   const { committer, alerts, activity, report, values, checkpoints } = context
-  const { network, metrics, status, sinkHandle } = yield* OwnedNetwork
+  const { network, status, sinkHandle } = yield* OwnedNetwork
   const { interests, currentOf, sinksOf, isCritical, effectiveFrom } = yield* NetworkMonitors
   const clock = yield* Clock.Clock
   const skipped = yield* makeSkippedReporter
+  const reportUndecodable = yield* makeUndecodableReporter
+
+  const noteUndecodable = (batch: LateBatch, matched: MatchReport) =>
+    Effect.map(reportUndecodable(matched), (ranges) => batch.ofRecheck?.onUndecodable(ranges))
 
   /** Commits the absences and reminders that waited for a monitor's deferred events. */
   const runLateTimers = Effect.fnUntraced(function* (
@@ -59,15 +65,22 @@ export const makeLateBatches = Effect.fnUntraced(function* (context: BatchContex
     yield* skipped.note({ get: currentOf }, yield* lostToEdits(seen.skipped, batch, monitors, match))
     const matched = match(seen.events)
     activity.noteLate(matched.sightings, clock.currentTimeMillisUnsafe())
+    yield* noteUndecodable(batch, matched)
     yield* report(matched)
     const hashes = new Map(batch.resume.map(({ primary, hash }) => [primary, hash]))
     const withHash = <A extends { readonly cursor: Cursor }>(found: A) => {
       const hash = hashes.get(found.cursor.primary)
       return hash === undefined ? [] : [{ ...found, hash }]
     }
-    const fresh = yield* withoutDuplicates(matched.matches, batch, monitors)
-    yield* skipped.note({ get: currentOf }, skippedWithoutHash([...fresh, ...matched.observations], hashes))
-    const found = fresh.flatMap(withHash)
+    const fresh = yield* batch.ofRecheck !== undefined && batch.fingerprint === undefined
+      ? withoutRenamed(matched.matches, monitors)
+      : withoutDuplicates(matched.matches, batch, monitors)
+    const { needsNoHash = false } = batch
+    if (!needsNoHash)
+      yield* skipped.note({ get: currentOf }, skippedWithoutHash([...fresh, ...matched.observations], hashes))
+    const found: LateMintInput["matches"] = needsNoHash
+      ? fresh.map((match) => ({ ...match, hash: null }))
+      : fresh.flatMap(withHash)
     let records = (batch.records ?? []).filter(isCommitted).flatMap(withHash)
     const pieces = found.length === 0 && records.length > 0 ? [{ matches: [] }] : chunks(found)
     for (const { matches } of pieces) {
@@ -79,9 +92,14 @@ export const makeLateBatches = Effect.fnUntraced(function* (context: BatchContex
     for (const sighting of yield* plottedOnChain(matched.sightings, hashes)) values?.note(sighting)
     if (committed !== null) values?.committed(committed.primary, clock.currentTimeMillisUnsafe())
     if (!alerts.isUsed(monitors)) return
-    const overtaken = yield* alerts.commitLate(monitors, matched.observations, batch.resume, onFound)
+    const overtaken = yield* alerts.commitLate(
+      monitors,
+      matched.observations,
+      needsNoHash ? null : batch.resume,
+      onFound,
+    )
     yield* skipped.note(monitors, missedBreaches(overtaken, monitors))
-    yield* reportUndecodable(metrics, matched)
+    yield* noteUndecodable(batch, matched)
   })
 
   const finishDeferral = ({ finished }: LateBatch) => {

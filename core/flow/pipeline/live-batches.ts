@@ -10,7 +10,7 @@ import type { Changes } from "../../rules/gates/fold.ts"
 import type { NewMatch } from "../../storage/storage.ts"
 import { LARGE_BATCH, matchInSteps } from "./chunks.ts"
 import { makeCoverage } from "./coverage.ts"
-import { reportUndecodable } from "./failures.ts"
+import { makeUndecodableReporter } from "./failures.ts"
 import type { makeLateBatches } from "./late-batches.ts"
 import { type CompiledMonitor, emptyReport, matchEvents, missesOf } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"
@@ -32,6 +32,7 @@ export const makeLiveBatches = Effect.fnUntraced(function* (
   const clock = yield* Clock.Clock
   const coverage = yield* makeCoverage(pending, values)
   const notePastGaps = yield* makePastGaps
+  const reportUndecodable = yield* makeUndecodableReporter
 
   const commitPart = (batch: SourceBatch, upTo: Cursor, changes: Changes, anchors?: Progress["anchors"]) =>
     Effect.suspend(() => committer.commit(pending.takeUpTo(batch, upTo, anchors), changes))
@@ -44,9 +45,11 @@ export const makeLiveBatches = Effect.fnUntraced(function* (
     yield* report(matched)
     const beginning = new Map(pending.effective.map(({ monitor, from }) => [monitor, from]))
     const beginOf = (monitor: CompiledMonitor) => effectiveFrom(monitor) ?? beginning.get(monitor) ?? null
-    const input = { batch, before: before ?? batch.upTo, commit: commitPart.bind(null, batch) }
+    const commit = (upTo: Cursor, changes: Changes, anchors?: Progress["anchors"]) =>
+      Effect.andThen(reportUndecodable(matched), commitPart(batch, upTo, changes, anchors))
+    const input = { batch, before: before ?? batch.upTo, commit }
     const last = yield* alerts.batch(input, monitors, beginOf, matched)
-    yield* reportUndecodable(metrics, matched)
+    yield* reportUndecodable(matched)
     return last
   })
 
@@ -59,13 +62,16 @@ export const makeLiveBatches = Effect.fnUntraced(function* (
       matchEvents(network, monitors, sinksOf, events, before, isCritical, matched).matches.splice(0)
     // A small batch dispatches each part at once. A worker that lacks a stored part seems idle and is offered the next too,
     // which a rollback must then retract.
-    const storePart = (upTo: Cursor, matches: ReadonlyArray<NewMatch>, onInsert: () => void) =>
+    const store = (upTo: Cursor, matches: ReadonlyArray<NewMatch>, onInsert: () => void) =>
       batch.events.length < LARGE_BATCH
         ? Effect.as(commitPart(batch, upTo, { matches }), [])
         : committer.store(pending.takeUpTo(batch, upTo), { matches }, onInsert)
+    const storePart: typeof store = (upTo, matches, onInsert) =>
+      Effect.andThen(reportUndecodable(matched), store(upTo, matches, onInsert))
     const last: Changes = {
       matches: yield* commitParts(matchInSteps(batch.events, match), storePart, committer.dispatch),
     }
+    yield* reportUndecodable(matched)
     yield* report(matched)
     return last
   })

@@ -1,3 +1,4 @@
+import { shortened } from "../../base/text.ts"
 import { thrownText } from "../../plugin/guard/place.ts"
 import type { CompiledGate, Observation } from "../../rules/gates/observation.ts"
 import type { MonitorLists } from "../lists/monitor-lists.ts"
@@ -8,7 +9,7 @@ import type { Problem } from "../../model/problem.ts"
 import { incidentKey } from "../../model/incident.ts"
 import { encodePayload } from "../../model/sink-event.ts"
 import { checked, object, WrongResult } from "../../plugin/guard/shape.ts"
-import type { Finding, SourceEvent } from "../../plugin/contract/source.ts"
+import type { SourceEvent } from "../../plugin/contract/source.ts"
 import { type CompiledPredicate, PredicateFailure } from "../../rules/predicate/predicate.ts"
 import type { NewMatch } from "../../storage/storage.ts"
 import { letterReason } from "../../storage/letter-reason.ts"
@@ -26,6 +27,10 @@ export interface CompiledMonitor {
   readonly tolerated?: ReadonlyArray<Problem>
   /** Whether its events are samples. */
   readonly samples?: boolean | undefined
+  /** Whether an event whose `fields` throws only looks like one of its own. */
+  readonly hasLookalikes?: boolean | undefined
+  /** Whether its source can read an event again. */
+  readonly isResumable: boolean
   /** The numbers of its samples that are plotted. Undefined if it has none. */
   readonly plotted?: Plotted | undefined
   /** The lists that it uses. Undefined if it uses none. */
@@ -55,13 +60,21 @@ export interface Sighting {
   readonly sample: Fields | null
 }
 
+/** An event that did not decode. */
+export interface UndecodableEvent {
+  readonly primary: number
+  readonly reason: string
+  /** The monitors that may have lost a match with it. */
+  readonly monitors: ReadonlyArray<CompiledMonitor>
+  readonly isSample: boolean
+}
+
 export interface MatchReport {
   /** Every event that a selector found, in cursor order. */
   readonly sightings: Array<Sighting>
   readonly matches: Array<NewMatch>
   readonly observations: Array<Observation>
-  /** Events that did not decode, one reason each at most. */
-  readonly undecodable: Array<string>
+  readonly undecodable: Array<UndecodableEvent>
   /** Predicates and gates that could not be evaluated. */
   readonly failures: Array<MatchFailure & { readonly cursor: Cursor }>
   /** The monitors that saw a sample. */
@@ -104,19 +117,37 @@ const signalOf = (
   return opens(fields) ? "open" : isHit ? "close" : null
 }
 
-/** Skips an event that does not decode. A plugin that breaks its contract would lose them all, so it stops its network. */
-const skip = (monitor: CompiledMonitor | undefined, level: Finding["level"], error: unknown) => {
+/** The longest reason that is kept for an event that did not decode. A plugin's error may quote the whole event. */
+const MAX_REASON = 500
+
+/**
+ * Skips an event that does not decode. A plugin that breaks its contract would lose them all, so it stops its network.
+ *
+ * @param failed `fields` if that function threw, and `kinds` if a value does not have the kind that the selector declares
+ */
+const skip = (
+  event: SourceEvent,
+  selecting: ReadonlyArray<CompiledMonitor>,
+  failed: "fields" | "kinds",
+  error: unknown,
+): UndecodableEvent => {
   if (error instanceof WrongResult) throw error
-  monitor?.findings.note(`fields ${level}`, { level, problem: `an event was skipped: ${thrownText(error)}` })
+  const reason = shortened(thrownText(error), MAX_REASON)
+  const monitors = selecting.filter(({ hasLookalikes }) => failed === "kinds" || hasLookalikes !== true)
+  const isSample = event.sample === true || selecting[0]!.samples === true
+  // No lasting record tells of a lookalike or of a sample, so the monitor shows them for as long as the process runs.
+  const level = failed === "fields" ? "warning" : "error"
+  for (const monitor of selecting)
+    if (isSample || (failed === "fields" && monitor.hasLookalikes === true))
+      monitor.findings.note(`fields ${level}`, { level, problem: `an event was skipped: ${reason}` })
+  return { primary: event.cursor.primary, reason, monitors, isSample }
 }
 
-const show = (monitor: CompiledMonitor, { cursor, index }: SourceEvent, fields: Fields, report: MatchReport) => {
+const show = (monitor: CompiledMonitor, event: SourceEvent, fields: Fields, report: MatchReport) => {
   try {
-    return { id: monitor.matchId(cursor, index, fields), event: monitor.render(fields) }
+    return { id: monitor.matchId(event.cursor, event.index, fields), event: monitor.render(fields) }
   } catch (error) {
-    // The fields do not have the types that the selector declares.
-    skip(monitor, "error", error)
-    report.undecodable.push(thrownText(error))
+    report.undecodable.push(skip(event, [monitor], "kinds", error))
     return null
   }
 }
@@ -248,8 +279,8 @@ export const matchEvents = (
         try {
           fields = checked("the result of fields", object, event.fields())
         } catch (error) {
-          for (const id of event.interests) skip(monitors.get(id), "warning", error)
-          report.undecodable.push(thrownText(error))
+          const selecting = event.interests.flatMap((id) => monitors.get(id) ?? [])
+          report.undecodable.push(skip(event, selecting, "fields", error))
           break
         }
       }

@@ -2,8 +2,10 @@ import { Clock, Effect, Record, Struct } from "effect"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
 import { untilStored } from "../ownership/until-stored.ts"
 import type { Findings } from "./findings.ts"
+import { isUndecodable, undecodableText, withUndecodable } from "./undecodable.ts"
 import { isCatchingUp } from "./watch-start.ts"
 import { CAUSES, isSkipCode, type SkipCode, type SkipRow } from "../../model/causes.ts"
+import { type Cursor, nextOf } from "../../model/cursor.ts"
 import type { Skipped } from "../../plugin/contract/source.ts"
 import { Storage } from "../../storage/storage.ts"
 import type { SkippedRange } from "../../storage/stored.ts"
@@ -34,6 +36,12 @@ export const REASONS = {
     "the predicate held while the monitor lacked its plugin, and that ended before an alert could fire. Look at it in a " +
     "backtest, then disable and enable the monitor to clear this error",
 } satisfies Partial<Record<SkipCode, string>>
+
+/** What a range becomes if its monitor starts afresh before it was read. */
+export const PAST_UNREAD = {
+  code: "past_unread",
+  reason: "the monitor was edited or disabled before they were read",
+} as const
 
 const withCode = (range: SkippedRange): SkippedRange => {
   const code = range.code ?? Record.keys(REASONS).find((one) => REASONS[one] === range.reason)
@@ -107,6 +115,7 @@ export class SkippedStatus {
   #ranges: ReadonlyArray<SkippedRange> = []
   #gaps: ReadonlyArray<SkippedRange> = []
   #unsampled: ReadonlyArray<SkippedRange> = []
+  #undecodable: ReadonlyArray<SkippedRange> = []
   /** The primaries before a new monitor of a watch, while their recheck is routine and so no problem. */
   #catchingUp: ReadonlyArray<SkippedRange> = []
   #streak: Streak | null = null
@@ -130,14 +139,24 @@ export class SkippedStatus {
     return this.#unsampled
   }
 
+  /** The ranges in which events did not decode, in order. Together they are one fault. */
+  get undecodable(): ReadonlyArray<SkippedRange> {
+    return this.#undecodable
+  }
+
   get all(): ReadonlyArray<SkippedRange> {
-    const hasOthers = this.#gaps.length + this.#unsampled.length + this.#catchingUp.length > 0
-    return hasOthers ? [...this.#ranges, ...this.#gaps, ...this.#unsampled, ...this.#catchingUp] : this.#ranges
+    const others = this.#gaps.length + this.#unsampled.length + this.#catchingUp.length + this.#undecodable.length
+    return others === 0
+      ? this.#ranges
+      : [...this.#ranges, ...this.#gaps, ...this.#unsampled, ...this.#catchingUp, ...this.#undecodable]
   }
 
   set all(all: ReadonlyArray<SkippedRange>) {
     if (all.length + this.all.length > 0) this.onChange?.()
-    this.#ranges = all.filter((range) => !isGap(range) && !isUnsampled(range) && !isCatchingUp(range))
+    this.#ranges = all.filter(
+      (range) => !isGap(range) && !isUnsampled(range) && !isCatchingUp(range) && !isUndecodable(range),
+    )
+    this.#undecodable = all.filter(isUndecodable).toSorted((a, b) => a.from - b.from)
     this.#catchingUp = all.filter(isCatchingUp)
     this.#gaps = all.filter(isGap)
     this.#unsampled = all.filter(isUnsampled)
@@ -166,6 +185,11 @@ export class SkippedStatus {
     if (isCatchingUp(range)) {
       // It replaces the range of a batch that a crash has kept from being committed.
       this.all = [...this.all.filter((old) => !isCatchingUp(old)), range]
+      return null
+    }
+    if (isUndecodable(range)) {
+      this.#undecodable = withUndecodable(this.#undecodable, range)
+      this.onChange?.()
       return null
     }
     if (isUnsampled(range)) {
@@ -203,14 +227,18 @@ export class SkippedStatus {
     return rests.some((rest, i) => rest !== before[i])
   }
 
-  /** Forgets the primaries from `next` on. Returns whether there were any. The count of a cut range is an estimate. */
-  cut(next: number): boolean {
-    this.#read = Math.min(this.#read, next - 1)
-    if (this.all.every(({ to }) => to < next)) return false
+  /**
+   * Forgets the primaries that are read again after a cursor. Returns whether there were any. If the cursor is inside a
+   * primary, the undecodable events there stay, because they may be before it. The count of a cut range is an estimate.
+   */
+  cut(cursor: Cursor): boolean {
+    const lastKept = (range: SkippedRange) => (isUndecodable(range) ? cursor.primary : nextOf(cursor) - 1)
+    this.#read = Math.min(this.#read, nextOf(cursor) - 1)
+    if (this.all.every((range) => range.to <= lastKept(range))) return false
     this.#streak = null
     return this.narrow((range) => {
       const { from, to, count } = range
-      const last = Math.min(to, next - 1)
+      const last = Math.min(to, lastKept(range))
       return from > last
         ? null
         : { ...range, to: last, count: Math.ceil((count * (last - from + 1)) / (to - from + 1)) }
@@ -218,7 +246,12 @@ export class SkippedStatus {
   }
 
   get error(): string | null {
-    return this.ranges.map(skippedText).join("; ") || null
+    return (
+      this.ranges
+        .map(skippedText)
+        .concat(undecodableText(this.#undecodable) ?? [])
+        .join("; ") || null
+    )
   }
 }
 
@@ -265,14 +298,15 @@ export const makeSkippedReporter = Effect.gen(function* () {
         const monitor = monitors.get(interest)
         if (monitor === undefined) continue
         changed.add(monitor)
-        if (!isCatchingUp(range) && !isUnsampled(range)) metrics.count("skipped", range.count, { monitor: interest })
+        if (!isCatchingUp(range) && !isUnsampled(range) && !isUndecodable(range))
+          metrics.count("skipped", range.count, { monitor: interest })
         const line = monitor.skipped.note(range, now)
         if (line !== null) yield* Effect.logWarning(`monitor "${interest}": ${line}`)
       }
       yield* store([...changed])
     }),
-    /** Forgets the skipped primaries from `next` on, which are read again after a rollback or a crash. */
-    resume: (monitors: ReadonlyMap<string, TrackedMonitor>, next: number) =>
-      Effect.suspend(() => store([...monitors.values()].filter(({ skipped }) => skipped.cut(next)))),
+    /** Forgets the skipped primaries after a cursor, which are read again after a rollback or a crash. */
+    resume: (monitors: ReadonlyMap<string, TrackedMonitor>, cursor: Cursor) =>
+      Effect.suspend(() => store([...monitors.values()].filter(({ skipped }) => skipped.cut(cursor)))),
   }
 })

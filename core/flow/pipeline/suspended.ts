@@ -6,6 +6,7 @@ import { type Cursor, isAfter, nextOf } from "../../model/cursor.ts"
 import type { Skipped, SourceBatch } from "../../plugin/contract/source.ts"
 import type { SkippedRange } from "../../storage/stored.ts"
 import { automaticRecheckOf, REASONS, type TrackedMonitor } from "./skipped.ts"
+import { holds, isUndecodable } from "./undecodable.ts"
 
 export interface SuspendedMonitor extends TrackedMonitor {
   /** The names of the extensions that the monitor's selector asks for. */
@@ -42,6 +43,11 @@ const BREACH_IN_GAP = {
   reason: "the predicate held in a gap of the network, and that ended before an alert could fire",
 } as const
 
+const UNDECODABLE_BREACH = {
+  ...BREACH,
+  reason: "the predicate held for an event that did not decode, and that ended before an alert could fire",
+} as const
+
 /**
  * The skipped ranges that report hits which a recheck found too late. A gate cannot fire for a hit that is older than
  * what it has seen, but one in a gap must not go unnoticed.
@@ -53,7 +59,8 @@ export const missedBreaches = (
   overtaken.flatMap(({ monitor, cursor: { primary } }) => {
     const range = monitors
       .get(monitor)!
-      .skipped.all.find((one) => automaticRecheckOf(one) !== undefined && one.from <= primary && primary <= one.to)
-    const breach = range?.code === GAP.code ? BREACH : BREACH_IN_GAP
-    return range === undefined ? [] : [{ interest: monitor, from: primary, to: primary, count: 1, ...breach }]
+      .skipped.all.find((one) => (automaticRecheckOf(one) !== undefined || isUndecodable(one)) && holds(one, primary))
+    if (range === undefined) return []
+    const breach = isUndecodable(range) ? UNDECODABLE_BREACH : range.code === GAP.code ? BREACH : BREACH_IN_GAP
+    return [{ interest: monitor, from: primary, to: primary, count: 1, ...breach }]
   })

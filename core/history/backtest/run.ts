@@ -13,6 +13,8 @@ import { thinHistory } from "../../model/value-history.ts"
 import { describeValues } from "../values/describe.ts"
 import { withReadOnlyAnswers } from "../../flow/pipeline/answers.ts"
 import type { NetworkMonitors } from "../../flow/pipeline/monitors.ts"
+import type { SkippedStatus } from "../../flow/pipeline/skipped.ts"
+import { undecodableText } from "../../flow/pipeline/undecodable.ts"
 import type { Answers } from "../../plugin/contract/answers.ts"
 import type { SourceError } from "../../plugin/contract/error.ts"
 import type { Source, SourceBatch, SourcePlugin } from "../../plugin/contract/source.ts"
@@ -58,6 +60,9 @@ export interface Backtest {
 const BUFFER = 256
 
 const MAX_PROBLEMS = 10
+
+const undecodableIn = ({ undecodable }: SkippedStatus): ReadonlyArray<string> =>
+  undecodable.length === 0 ? [] : [undecodableText(undecodable)!]
 
 /**
  * Joins the network's stored answers with the backtest's own. The former stand in for state that nodes have dropped,
@@ -120,8 +125,9 @@ const run = Effect.fnUntraced(function* (
       ...(undecodable === 0
         ? []
         : [`${counted(undecodable, "event did not decode and was", "events did not decode and were")} left out`]),
-      ...compiled.flatMap(({ id, findings, tolerated = [] }) =>
+      ...compiled.flatMap(({ id, findings, skipped, tolerated = [] }) =>
         [
+          ...undecodableIn(skipped),
           ...findings.problems("error"),
           ...findings.problems("warning"),
           ...(tolerated.length === 0 ? [] : [problemsText(tolerated)]),
@@ -214,9 +220,9 @@ const run = Effect.fnUntraced(function* (
     },
   )
   // A comparison with the network must not take a monitor that is blind for one that has found nothing.
-  for (const { id, findings } of backtest.followsNetwork ? compiled : []) {
+  for (const { id, findings, skipped } of backtest.followsNetwork ? compiled : []) {
     const count = to - from + 1
-    for (const reason of findings.problems("error"))
+    for (const reason of [...undecodableIn(skipped), ...findings.problems("error")])
       yield* emit([
         { _tag: "BacktestSkipped", scanned: count, monitor: id, from, to, count, reason: about(id, reason) },
       ])

@@ -46,7 +46,8 @@ export interface SourceEvent {
   readonly sample?: boolean
   /**
    * Returns the decoded fields, in the shape of the interests. It may decode lazily: it is called only a few times, and
-   * only if the event may match. If it throws, the event is counted as undecodable and skipped.
+   * only if the event may match. If it throws, or a value does not fit its kind, the event is skipped. Each monitor in
+   * `interests` then has a fault until a recheck has read the event, so list only those that it may concern.
    */
   readonly fields: () => Fields
 }
@@ -218,4 +219,8 @@ export interface LateBatch {
   readonly finished?: RecordId
   /** @internal Set by the runtime if it has checked the events that are older than their monitor's definition. */
   readonly isBackdated?: boolean
+  /** @internal Set by the runtime if the source tells no hashes for these events, so that `resume` cannot hold them. */
+  readonly needsNoHash?: boolean
+  /** @internal Set by the runtime for the batch of a recheck, which learns of the events that still do not decode. */
+  readonly ofRecheck?: { readonly onUndecodable: (ranges: ReadonlyArray<Skipped>) => void }
 }

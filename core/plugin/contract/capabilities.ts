@@ -69,7 +69,7 @@ export interface RecheckedPiece {
 export interface Rereading<Selector> {
   /** Recognises the events that `scan` reads again. */
   readonly fingerprint?: LateBatch["fingerprint"]
-  /** Reads emitted primaries again, as thoroughly as it can, while `run` continues. Without it, `recheckNetwork` is refused. */
+  /** Reads emitted primaries again, as thoroughly as it can, while `run` continues. Without it, a recheck uses `scan`. */
   readonly recheck?: (request: RecheckRequest<Selector>) => Stream.Stream<RecheckedPiece, SourceError>
 }
 

@@ -107,6 +107,11 @@ export interface SelectorDescription {
    * unknown. It is shown as the monitor's `error`, but becomes no dead letter, and gates ignore it.
    */
   readonly samples?: boolean
+  /**
+   * Set this if strangers can make events that the selector finds although they are of another kind, as with a log that
+   * only shares its topic. An event whose `fields` throws then counts as such a lookalike, and leaves no lasting fault.
+   */
+  readonly hasLookalikes?: boolean
   /** The field of a sample whose numbers are kept for plots, such as `reads`, or its path. The field `key` tells members apart. */
   readonly plotted?: string | ReadonlyArray<string>
   /** The paths of its keys that only affect messages, such as `reads.assets.unit`. Editing those ends no alert. */
@@ -220,7 +225,8 @@ const withScan = <Selector>(name: string, source: LiveSource<Selector>): Source<
  * - To save requests for events that cannot match, use `interest.mayMatch` and a batch's `ruledOut`.
  * - To say that a field or a block could not be read, use `UNREAD`, a batch's `skipped`, and `run.report`.
  * - The gate `absence` and a list's `since` need `blockTimes` and `blockAt`.
- * - Rechecks need `recheck`, `explain` needs `locate`, and the console's page of a transaction needs `transaction`.
+ * - A recheck reads with `scan`, unless there is a `recheck`.
+ * - `explain` needs `locate`, and the console's page of a transaction needs `transaction`.
  * - To share a rate limit with backtests, use `spareRequests`.
  * - To describe events in messages for people, use `wording`.
  * - `add`, watches and `init` need `presets`, `inspect` and `recognise`. `hasAcquired` and `findArrivals` find new

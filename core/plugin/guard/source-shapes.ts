@@ -220,6 +220,7 @@ export const description = orRefusal(
     fields: recordType,
     identity: texts,
     paymentId: optional(text),
+    hasLookalikes: optional(boolean),
     wordingKeys: optional(texts),
     plotted: optional((value) => (Array.isArray(value) ? texts : text)(value)),
     hints: optional(recordOf(optional(text))),

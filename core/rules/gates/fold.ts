@@ -180,7 +180,14 @@ export class Fold {
     return stored?.firing === null && isAfter(stored.seen, cursor)
   }
 
-  observe(series: OpenSeries, observation: Observation): void {
+  observe(series: OpenSeries, given: Observation): void {
+    let isUndecodable = false
+    const show = () => {
+      const shown = given.show()
+      isUndecodable = shown === null
+      return shown
+    }
+    const observation = { ...given, show }
     const { key, cursor } = observation
     if (series.keyLists?.hasKey(key) === false) return
     // A key that left and is back has missed observations. It starts afresh when its series applies that change.
@@ -197,6 +204,8 @@ export class Fold {
     if (news !== null)
       return this.#remind(series, { ...last, seen: cursor }, { ...observation, ...news, id: this.#usableId(news.id) })
     const next = { ...last, ...this.#step(series, last, observation), cursor, seen: cursor }
+    // The key must not count this event as seen, or it would ignore it when a recheck brings it again.
+    if (isUndecodable) return
     const isChanged = next.since !== last.since || next.firing !== last.firing || next.opened !== last.opened
     const order = compareCursors(last.cursor, cursor)
     if (order < 0 && isChanged) this.#write(series, { ...last, until: cursor.primary })

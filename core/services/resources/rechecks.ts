@@ -212,7 +212,11 @@ export const makeRecheckCommands = Effect.gen(function* () {
       const running = yield* awaitSource(supervisor)
       yield* supervisor.ownership
       if (running === null) return yield* refuse(id, whyStopped(supervisor))
-      if (running.source.recheck === undefined) return yield* refuse(id, "its source plugin does not support that")
+      if (
+        running.source.recheck === undefined &&
+        engine.plugins.source(catalog.networks.get(id)!.definition.module)?.resumable !== true
+      )
+        return yield* refuse(id, "its source plugin does not support that")
       const blocks = given ?? (yield* blocksOfPeriod(engine, id, range, lastRead(running)))
       const job = yield* engine.exclusively(startOrJoin(id, requestOf(range), blocks, lastRead(running)))
       const closed = new Conflict({ reason: `this process stops; the recheck of network "${id}" goes on after that` })

@@ -49,7 +49,13 @@ export const testMonitor = Effect.fnUntraced(function* (
   }
   const findings = new Findings()
   for (const { decoding = [], upTo } of batches) for (const one of decoding) findings.noteDecoding(one, upTo.primary)
-  const undecoded = findings.problems("error").map((message) => ({ path: "selector", message }))
+  const skips = report.undecodable.flatMap(({ monitors: lost, reason }) =>
+    lost.length > 0 ? `an event does not decode: ${reason}` : [],
+  )
+  const undecoded = [...findings.problems("error"), ...skips.slice(0, 1)].map((message) => ({
+    path: "selector",
+    message,
+  }))
   if (report.matches.length + hits.length === 0 && undecoded.length > 0) {
     return yield* new Refused({ resource: `monitor "${monitor.id}"`, problems: undecoded })
   }

@@ -154,8 +154,8 @@ function* commitLate(network: NetworkRow, input: LateMintInput & WaitTerms, now:
   )
   const primaries = [...new Set([...matches, ...records].map(({ cursor }) => cursor.primary))]
   const recorded = new Map(yield* all<[primary: number, hash: string]>(commitSql.anchorsAt, network.id, primaries))
-  const isProven = ({ cursor, hash }: { readonly cursor: Cursor; readonly hash: string }) =>
-    recorded.get(cursor.primary) === hash
+  const isProven = ({ cursor, hash }: { readonly cursor: Cursor; readonly hash: string | null }) =>
+    hash === null || recorded.get(cursor.primary) === hash
   yield* keepRecords(network.id, { records: records.filter(isProven) })
   const terms = {
     ...input,

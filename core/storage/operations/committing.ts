@@ -44,7 +44,8 @@ export interface MintInput extends Partial<EventTerms>, HoldTerms {
 export interface LateMintInput extends Partial<EventTerms>, HoldTerms, Pick<MintInput, "mustWait"> {
   /** The anchors of the late matches. They are stored only for heights that have none. */
   readonly anchors: ReadonlyArray<Anchor>
-  readonly matches: ReadonlyArray<NewMatch & { readonly hash: string }>
+  /** The `hash` of a match is null if its stream has none, and it then needs no anchor. */
+  readonly matches: ReadonlyArray<NewMatch & { readonly hash: string | null }>
   /** Matches and rows of alerts, which need no hash. Only these matches may be unsilenced. */
   readonly alerts?: Pick<MintInput, "matches" | "states">
   /** Source records to store if their hash equals the stored anchor. */

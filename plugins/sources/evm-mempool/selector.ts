@@ -61,6 +61,8 @@ const transaction: RecordType = {
 const describeCalls = (watched: WatchedCalls): SelectorDescription => ({
   fields: { kind: "record", fields: { ...signedCall(watched), transaction } },
   identity: ["transaction.hash", "to", "signature", "args"],
+  // Anyone can send a function's selector with other data.
+  hasLookalikes: true,
 })
 
 const transactionDescription: SelectorDescription = {

@@ -224,7 +224,7 @@ export const makeAlerts = Effect.fnUntraced(function* (
       const [stored] = yield* storage.anchors(network, primary, 1)
       if (stored?.primary !== primary || stored.hash === hash) proven.add(primary)
     }
-    return observations.filter(({ monitor, cursor }) => open.has(monitor) && proven.has(cursor.primary))
+    return observations.filter(({ cursor }) => proven.has(cursor.primary))
   })
 
   return {
@@ -322,17 +322,25 @@ export const makeAlerts = Effect.fnUntraced(function* (
       )
     }, Effect.provideContext(services)),
 
-    /** Folds and commits late observations. Returns the hits of `edge` gates that came too late to fire. */
+    /**
+     * Folds and commits late observations. Returns the hits of `edge` gates that came too late to fire.
+     *
+     * @param anchors prove that the observations are of the network's fork; null if they need no proof
+     */
     commitLate: Effect.fnUntraced(function* (
       all: Monitors,
       observations: ReadonlyArray<Observation>,
-      anchors: ReadonlyArray<Anchor>,
+      anchors: ReadonlyArray<Anchor> | null,
       onFound?: (matches: number) => void,
       judged?: LateMintInput["judged"],
     ) {
       // An edited monitor may judge deferred events before its first batch.
       yield* beginLate(all, new Set(observations.map(({ monitor }) => monitor)), true)
-      const found = yield* withoutOutdated(open, yield* canonical(observations, anchors))
+      const proven = anchors === null ? observations : yield* canonical(observations, anchors)
+      const found = yield* withoutOutdated(
+        open,
+        proven.filter(({ monitor }) => open.has(monitor)),
+      )
       const overtaken: Array<Observation> = []
       for (const { items } of pieces(found.toSorted((a, b) => compareCursors(a.cursor, b.cursor)))) {
         const [from, to] = [items[0]!.cursor.primary, items.at(-1)!.cursor.primary]
@@ -348,7 +356,8 @@ export const makeAlerts = Effect.fnUntraced(function* (
             overtaken.push(observation)
           fold.observe(series, observation)
         }
-        if (fold.hasChanges) yield* commitLate({ anchors, matches: [], alerts: fold.take(), judged }, onFound)
+        if (fold.hasChanges)
+          yield* commitLate({ anchors: anchors ?? [], matches: [], alerts: fold.take(), judged }, onFound)
       }
       return overtaken
     }, Effect.provideContext(services)),

@@ -116,4 +116,6 @@ export const describeCalls = (watched: WatchedCalls): SelectorDescription => ({
     },
   },
   identity: ["block.number", "block.hash", "transaction.index", "to", "signature", "args"],
+  // Anyone can send a function's selector with other data.
+  hasLookalikes: true,
 })

@@ -114,7 +114,7 @@ export const readEvents = (selector: EventSelector): WatchedEvents | { readonly 
 }
 
 /** The fields of a log that matches the selector, and those that identify it. */
-export const describeEvents = ({ events }: WatchedEvents): SelectorDescription => ({
+export const describeEvents = ({ events, addresses, lists = [] }: WatchedEvents): SelectorDescription => ({
   fields: {
     kind: "record",
     fields: {
@@ -129,4 +129,6 @@ export const describeEvents = ({ events }: WatchedEvents): SelectorDescription =
     },
   },
   identity: ["block.number", "block.hash", "log.index", "address", "signature", "args"],
+  // Any contract can log this topic with other data.
+  ...(addresses === null && !lists.some(({ field }) => field?.[0] === "address") && { hasLookalikes: true }),
 })

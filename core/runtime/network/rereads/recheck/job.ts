@@ -5,6 +5,7 @@ import { OwnedNetwork } from "../../../../flow/ownership/owned-network.ts"
 import { withAnswers, withReadOnlyAnswers } from "../../../../flow/pipeline/answers.ts"
 import { afterRecheck } from "../../../../flow/pipeline/gaps.ts"
 import { automaticRecheckOf, isRecheckable, skippedOfMonitor } from "../../../../flow/pipeline/skipped.ts"
+import { isUndecodable } from "../../../../flow/pipeline/undecodable.ts"
 import type { LateBatch, RecheckedPiece } from "../../../../plugin/contract/source.ts"
 import { heldFrom } from "../../../../storage/operations/rereads.ts"
 import type { Recheck, RecheckPlan } from "../../../../storage/storage.ts"
@@ -12,7 +13,8 @@ import type { RunningSource } from "../../network-condition.ts"
 import { readinessOf } from "../../readiness.ts"
 import { SupervisedNetwork } from "../../supervised-network.ts"
 import { PROGRESS_MS, StepRefused } from "../steps.ts"
-import { reachOf, watchedFromOf } from "./reach.ts"
+import { recheckByScan } from "./by-scan.ts"
+import { lastPrunedOf, reachOf, watchedFromOf } from "./reach.ts"
 import { RecheckProgress, SPARE_CALLS } from "./report.ts"
 import { awaitSource, lastRead, type Observed, whyStopped } from "./source.ts"
 
@@ -67,10 +69,12 @@ const makePlan = Effect.fnUntraced(function* (progress: RecheckProgress) {
   const { catalog, journalDepth } = yield* SupervisedNetwork
   const { journalFrom } = yield* storage.history(owner, journalDepth())
   const trims = (yield* storage.feedStates(network)).flatMap((state) => state.trims)
-  const reaches = catalog
+  const entries = catalog
     .enabledMonitorsOf(network)
     .filter((entry) => progress.spare?.monitors.includes(idOf(entry)) !== false)
-    .map((entry) => reachOf(entry, progress, journalFrom, trims))
+  const reaches = yield* Effect.forEach(entries, (entry) =>
+    Effect.map(lastPrunedOf(entry), (last) => reachOf(entry, progress, Math.min(journalFrom, last + 1), trims)),
+  )
   for (const { monitor, watchedFrom, from, reason } of reaches) {
     const to = Math.min(progress.to, from - 1)
     progress.addUnchecked({ from: Math.max(progress.from, watchedFrom), to, monitor, reason })
@@ -123,10 +127,11 @@ const holdRows = Effect.fnUntraced(function* ({ pipeline }: RunningSource, progr
 const readWith = Effect.fnUntraced(function* (running: RunningSource, progress: RecheckProgress) {
   const { network } = yield* OwnedNetwork
   const { source, pipeline } = running
-  const { recheck } = source
-  if (recheck === undefined) return progress.advance(progress.to, "not read: the source plugin has changed")
+  const { recheck = recheckByScan(source) } = source
   yield* holdRows(running, progress)
   const bounds = progress.bounds()
+  const recorded = yield* running.recorded
+  const ofRecheck = { onUndecodable: progress.noteUndecodable.bind(progress) }
   let storedAt = -Infinity
   const take = Effect.fnUntraced(function* ({ to, batch, problem, pending, skipped = [], calls = 0 }: RecheckedPiece) {
     const { found } = progress
@@ -138,7 +143,9 @@ const readWith = Effect.fnUntraced(function* (running: RunningSource, progress: 
       yield* store(progress)
     }
     if (batch !== null && (batch.events.length > 0 || hasRecords)) {
-      yield* pipeline.late(within(bounds, batch), (matches) => {
+      // A stream that cannot fork has no anchors.
+      const needsNoHash = batch.needsNoHash ?? batch.resume.length + recorded.anchors.length === 0
+      yield* pipeline.late({ ...within(bounds, batch), needsNoHash, ofRecheck }, (matches) => {
         progress.found += matches
       })
       yield* pipeline.allCommitted
@@ -163,7 +170,7 @@ const readWith = Effect.fnUntraced(function* (running: RunningSource, progress: 
     const isSpare = progress.spare !== undefined
     const all = running.interests()
     const interests = isSpare ? { ...all, interests: all.interests.filter(({ id }) => bounds.has(id)) } : all
-    const request = { from: progress.next, to, interests, isSpare, ...(yield* running.recorded) }
+    const request = { from: progress.next, to, interests, isSpare, ...recorded }
     const takeWhileOpen = (piece: RecheckedPiece) => Effect.map(take(piece), () => progress.next <= progress.to)
     yield* withAnswers(({ put: keep }) =>
       withReadOnlyAnswers(network, (answers) =>
@@ -204,6 +211,8 @@ const forgetSkipped = Effect.fnUntraced(function* ({ monitors }: RecheckPlan, pr
     const isChanged = compiled.skipped.narrow((range) => {
       if (automaticRecheckOf(range) === "spare")
         return progress.restOf(compiled.id, range, watchedFromOf(entry)) ?? afterRecheck(compiled, range)
+      if (progress.spare === undefined && isUndecodable(range) && isRecheckable(range))
+        return progress.restOf(compiled.id, range, watchedFromOf(entry))
       return progress.spare === undefined && isRecheckable(range) && progress.hasChecked(compiled.id, range)
         ? null
         : range

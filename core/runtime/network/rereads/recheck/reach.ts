@@ -1,5 +1,7 @@
+import { Effect } from "effect"
 import type { MonitorEntry } from "../../../../definitions/catalog/catalog.ts"
 import { trackedOf } from "../../../../definitions/catalog/monitor-table.ts"
+import { OwnedNetwork } from "../../../../flow/ownership/owned-network.ts"
 import { wasNeverRead } from "../../../../flow/pipeline/gaps.ts"
 import { nextOf } from "../../../../model/cursor.ts"
 import type { FeedState } from "../../../../storage/feed-item.ts"
@@ -25,6 +27,19 @@ const PRUNED_WINDOWS =
 /** The first primary that a monitor has watched since it was last changed or enabled. */
 export const watchedFromOf = ({ effectiveFrom }: MonitorEntry): number =>
   effectiveFrom === null ? Infinity : nextOf(effectiveFrom)
+
+/**
+ * The last primary in which a monitor may have had a match that is no longer stored. A plugin is often corrected long
+ * after its skipped events have left the journal, so this is looked up for a monitor that has some, unless it has a gate.
+ * For any other it is Infinity.
+ */
+export const lastPrunedOf = Effect.fnUntraced(function* (entry: MonitorEntry) {
+  const { id, gate } = entry.stored.definition
+  if (gate != null || !trackedOf(entry)?.skipped.undecodable.length) return Infinity
+  const { network, storage } = yield* OwnedNetwork
+  const { matches, restored, deleted } = yield* storage.prunedHistory(network, id)
+  return Math.max(-Infinity, ...[...matches, ...restored, ...deleted].map(([, to]) => to))
+})
 
 /**
  * Works out how far back a monitor can be rechecked. A match's row stays while the journal or the feed holds it. What a

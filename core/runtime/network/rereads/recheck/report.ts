@@ -1,4 +1,5 @@
 import { asUnread } from "../../../../flow/pipeline/watch-start.ts"
+import type { Skipped } from "../../../../plugin/contract/source.ts"
 import type { SpareRecheck } from "../../../../storage/operations/rereads.ts"
 import type { Recheck, RecheckPlan, UnreadRange } from "../../../../storage/storage.ts"
 import type { SkippedRange } from "../../../../storage/stored.ts"
@@ -34,6 +35,9 @@ export interface RecheckReport {
 
 /** The budget of the spare rechecks of one skipped range. */
 export const SPARE_CALLS = 5000
+
+/** The most unchecked ranges that name undecodable events one by one. Further events extend a monitor's last range. */
+const MAX_UNCHECKED = 100
 
 const withoutNumbers = (reason: string): string => reason.replaceAll(/0x[0-9a-f]+|\d+/gi, "")
 
@@ -88,6 +92,21 @@ export class RecheckProgress {
     const continues = last?.to === range.from - 1 && withoutNumbers(last.reason) === withoutNumbers(range.reason)
     if (continues) this.#unchecked[at] = { ...last, to: range.to }
     else this.#unchecked.push(range)
+  }
+
+  /**
+   * Notes the primaries of events that still do not decode as unchecked, so that their record stays. A spare recheck does
+   * not, because it would read them again and again.
+   */
+  noteUndecodable(ranges: ReadonlyArray<Skipped>): void {
+    if (this.spare !== undefined) return
+    for (const { interest: monitor, from, to, reason } of ranges) {
+      const at = this.#unchecked.findLastIndex((one) => one.monitor === monitor)
+      const last = this.#unchecked[at]
+      if (last === undefined || last.from > from || (last.to < from && this.#unchecked.length < MAX_UNCHECKED))
+        this.addUnchecked({ from, to, monitor, reason: `an event does not decode: ${reason}` })
+      else this.#unchecked[at] = { ...last, to: Math.max(last.to, to) }
+    }
   }
 
   /** Moves past `to`. With a `problem`, the primaries up to it count as unchecked. */

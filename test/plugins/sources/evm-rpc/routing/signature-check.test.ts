@@ -75,6 +75,20 @@ describe("the error of a monitor", () => {
     }),
   )
 
+  it.live("keeps the block of a named contract's log that lacks its data, but not that of a stranger's", () =>
+    Effect.gen(function* () {
+      const { errorsAfter } = yield* watch(
+        monitorOf("one", at(1, TRANSFER)),
+        monitorOf("any", { kind: "event", event: TRANSFER }),
+      )
+      assert.isEmpty(yield* errorsAfter(transfer(1, 2, 3, 4), { ...transfer(9, 2, 3, 4), data: "0x" }))
+      yield* errorsAfter({ ...transfer(1, 2, 3, 4), data: "0x" })
+      const errors = yield* errorsAfter(transfer(1, 2, 3, 4))
+      assert.hasAllKeys(errors, ["one"])
+      assert.match(errors["one"]!, / 2 .*the data has 0 bytes/)
+    }),
+  )
+
   it.live("names the member of a list or the contract of a factory whose logs do not decode, although others do", () =>
     Effect.gen(function* () {
       const { errorsAfter, resources } = yield* watch(monitorOf("children", ofChildren()))

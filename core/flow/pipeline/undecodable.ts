@@ -1,0 +1,52 @@
+/*
+ * An event is undecodable if its `fields` throws, or returns a value that does not fit the declared kind. The network goes
+ * on without it, so each monitor that selected it stores its position among its skipped ranges. A recheck reads it again.
+ */
+import { inWords } from "../../base/text.ts"
+import type { SkippedRange } from "../../storage/stored.ts"
+
+/** The most ranges of undecodable events that a monitor keeps apart. Beyond that, the closest two are joined. */
+const KEPT_RANGES = 12
+
+export const isUndecodable = ({ code }: Pick<SkippedRange, "code">): boolean =>
+  code === "events_undecodable" || code === "events_lost"
+
+/** Whether a range holds a primary. */
+export const holds = ({ from, to }: Pick<SkippedRange, "from" | "to">, primary: number): boolean =>
+  from <= primary && primary <= to
+
+const joinClosest = (ranges: ReadonlyArray<SkippedRange>): ReadonlyArray<SkippedRange> => {
+  const distances = ranges.slice(1).map(({ from }, i) => from - ranges[i]!.to)
+  const at = distances.indexOf(Math.min(...distances))
+  const [first, second] = [ranges[at]!, ranges[at + 1]!]
+  return ranges.toSpliced(at, 2, { ...first, to: second.to, count: first.count + second.count })
+}
+
+/**
+ * Adds the range of one primary to a monitor's ranges of undecodable events, which are in order. If they hold it already,
+ * as when a recheck meets the event again, only the reason is renewed.
+ */
+export const withUndecodable = (
+  ranges: ReadonlyArray<SkippedRange>,
+  added: SkippedRange,
+): ReadonlyArray<SkippedRange> => {
+  const at = ranges.findIndex((range) => holds(range, added.from))
+  if (at !== -1)
+    return ranges[at]!.from === added.from ? ranges.with(at, { ...ranges[at]!, reason: added.reason }) : ranges
+  const all = [...ranges, added].toSorted((a, b) => a.from - b.from)
+  return all.length > KEPT_RANGES ? joinClosest(all) : all
+}
+
+/**
+ * Describes a monitor's ranges of undecodable events, with the reason of the first. Null if there are none.
+ *
+ * @example "events at positions 3 and 7 to 9 did not decode and were skipped, the first because …"
+ */
+export const undecodableText = (ranges: ReadonlyArray<SkippedRange>): string | null => {
+  const [first] = ranges
+  if (first === undefined) return null
+  if (first.from === ranges.at(-1)!.to)
+    return `an event at position ${first.from} did not decode and was skipped: ${first.reason}`
+  const places = inWords(ranges.map(({ from, to }) => (from === to ? `${from}` : `${from} to ${to}`)))
+  return `events at positions ${places} did not decode and were skipped, one of them because ${first.reason}`
+}

@@ -1,0 +1,228 @@
+import { assert, describe, it } from "@effect/vitest"
+import { Effect, Schema, Stream } from "effect"
+import type { Storage } from "../../../../core/index.ts"
+import { endOf, type InterestSet, isAfter, SourcePlugin, startOf } from "../../../../core/plugin/index.ts"
+import type { Owner } from "../../../../core/storage/storage.ts"
+import { commandsIn, faultsIn } from "../../../support/advice.ts"
+import { receiver, waitForWords } from "../../../support/host-sinks.ts"
+import { waitForEnd } from "../../../support/network.ts"
+import { databaseFile, startProcess } from "../../../support/runtime.ts"
+import { waitFor } from "../../../support/wait.ts"
+
+interface Version {
+  /** The kind of the field `args.value`. With `number`, a fraction does not fit. */
+  readonly kind?: "number" | "double"
+  /** The values for which `fields` throws. */
+  readonly throwsOn?: ReadonlyArray<number>
+  readonly resumable?: false
+  /** Gives all events of a position one cursor, so that only `index` tells them apart. */
+  readonly sharesCursors?: true
+}
+
+/** A stream that cannot fork, with one list of values at each position. It has no `recheck`, and the value is in its ids. */
+const gauges = (positions: ReadonlyArray<ReadonlyArray<number>>, version: Version) => {
+  const { kind = "number", throwsOn = [], resumable = true, sharesCursors = false } = version
+  const batchOf = (from: number, to: number, { interests, version }: InterestSet<{ readonly below?: number }>) => ({
+    upTo: endOf(to),
+    resume: [],
+    interests: version,
+    events: positions.slice(from - 1, to).flatMap((values, i) =>
+      values.map((value, place) => ({
+        cursor: { primary: from + i, secondary: sharesCursors ? 0 : place },
+        index: sharesCursors ? place : 0,
+        time: (from + i) * 1000,
+        interests: interests.filter(({ selector }) => value < (selector.below ?? Infinity)).map(({ id }) => id),
+        fields: () => {
+          if (throwsOn.includes(value)) throw new Error(`no unit is known for ${value}`)
+          return { args: { value } }
+        },
+      })),
+    ),
+  })
+  return SourcePlugin.make({
+    name: "gauges",
+    config: Schema.Struct({}),
+    selector: Schema.Struct({ below: Schema.optionalKey(Schema.Int) }),
+    resumable,
+    describe: () => ({
+      fields: { kind: "record", fields: { args: { kind: "record", fields: { value: { kind } } } } },
+      identity: ["args.value"],
+    }),
+    make: async (_config) => ({
+      start: Effect.succeed(startOf(1)),
+      run: Effect.fnUntraced(function* (run) {
+        const { cursor } = run.resume
+        const all = batchOf(1, positions.length, yield* run.interests)
+        yield* run.head(all.upTo)
+        yield* run.emit({ ...all, events: all.events.filter((event) => isAfter(event.cursor, cursor)) })
+        return yield* Effect.never
+      }),
+      scan: ({ from, to, interests }) => Stream.succeed(batchOf(from, to, interests)),
+    }),
+  })
+}
+
+const ALL = { id: "all", network: "test", selector: {}, sinks: ["ledger"] }
+
+/** Returns a function that starts a version of the plugin over one database. Each start ends the one before. */
+const setUp = Effect.fnUntraced(function* (
+  positions: ReadonlyArray<ReadonlyArray<number>>,
+  monitors: ReadonlyArray<object> = [ALL],
+) {
+  const path = yield* databaseFile
+  const ledger = receiver("ledger")
+  const resources = { networks: [{ id: "test", module: "gauges", config: {} }], monitors, sinks: [ledger.sink] }
+  let stop: Effect.Effect<void> = Effect.void
+  const launch = Effect.fnUntraced(function* (
+    version: Version,
+    alter?: (storage: Storage["Service"]) => Partial<Storage["Service"]>,
+  ) {
+    yield* stop
+    const started = yield* startProcess(path, { plugins: [gauges(positions, version)], resources }, alter)
+    stop = started.close
+    return started
+  })
+  const start = Effect.fnUntraced(function* (version: Version) {
+    const started = yield* launch(version)
+    yield* waitForEnd(started.runtime, positions.length)
+    const faults = Effect.map(faultsIn(started.runtime), (all) => all.filter(({ kind }) => kind === "monitor"))
+    /** Does what the command of the first fault does. */
+    const repair = Effect.gen(function* () {
+      const [command] = commandsIn((yield* faults)[0]!.remedy)
+      const [, from, to] = /^blockwatcher recheck --network test --from (\d+) --to (\d+)$/.exec(command!)!
+      return yield* started.resources.recheckNetwork("test", { from: Number(from), to: Number(to) })
+    })
+    return { ...started, faults, repair }
+  })
+  return { ledger, launch, start }
+})
+
+describe("an event that does not decode", () => {
+  for (const [what, version] of [
+    ["does not fit its fields", {}],
+    ["shares its cursor", { sharesCursors: true }],
+    ["makes `fields` throw", { kind: "double", throwsOn: [2.5] }],
+  ] as const)
+    it.live(`is named after a restart if it ${what}, and its command then delivers it alone`, () =>
+      Effect.gen(function* () {
+        const low = { ...ALL, id: "low", selector: { below: 2 } }
+        const { ledger, start } = yield* setUp([[7], [8], [2.5, 1, 3], [9]], [ALL, low])
+        yield* start(version)
+        const mended = yield* start({ ...version, kind: "double", throwsOn: [] })
+        const [fault, ...others] = yield* mended.faults
+        assert.deepInclude(fault, { resource: "all", code: "events_undecodable", severity: "critical" })
+        assert.match(fault!.text, /position 3 .*2\.5/)
+        assert.isEmpty(others)
+
+        assert.deepInclude(yield* mended.repair, { found: 1, unchecked: [] })
+        yield* waitFor("it arrives", Effect.sync(ledger.words), (words) => words.includes("+2.5"))
+        assert.sameMembers(ledger.words(), ["+7", "+8", "+1", "+1", "+3", "+9", "+2.5"])
+        assert.deepInclude(yield* mended.resources.recheckNetwork("test", { from: 1 }), { found: 0 })
+        assert.isEmpty(yield* (yield* start({ kind: "double" })).faults)
+      }),
+    )
+
+  it.live("keeps its record through a recheck that meets it again, while the mended ones go", () =>
+    Effect.gen(function* () {
+      const { ledger, start } = yield* setUp([[1], [2], [3], [4], [5], [6]])
+      const broken = yield* start({ throwsOn: [2, 4, 6] })
+      const before = yield* broken.faults
+      assert.match(before[0]!.text, /positions 2, 4 and 6 /)
+      assert.strictEqual((yield* broken.repair).found, 0)
+      assert.deepStrictEqual(yield* broken.faults, before)
+
+      const partly = yield* start({ throwsOn: [4] })
+      assert.deepInclude((yield* partly.repair).unchecked[0], { monitor: "all", from: 4, to: 4 })
+      yield* waitForWords(ledger, ["+1", "+3", "+5", "+2", "+6"])
+      assert.match((yield* (yield* start({})).faults)[0]!.text, /position 4 .*no unit is known for 4/)
+    }),
+  )
+
+  it.live("is recovered with thousands of others, whose record stays short", () =>
+    Effect.gen(function* () {
+      const { start } = yield* setUp(
+        Array.from({ length: 2_000 }, (_, i) => [i % 2 === 0 ? i : i + 0.5]),
+        [{ ...ALL, sinks: [] }],
+      )
+      yield* start({})
+      const mended = yield* start({ kind: "double" })
+      assert.isBelow((yield* mended.faults)[0]!.text.length, 400)
+      assert.deepInclude(yield* mended.repair, { found: 1_000, unchecked: [] })
+      assert.isEmpty(yield* mended.faults)
+    }),
+  )
+
+  for (const gate of [null, { type: "edge", by: "string(args.value)" }])
+    it.live(`is recorded before a part of its large position is stored, with the gate ${gate?.type}`, () =>
+      Effect.gen(function* () {
+        const values = [0.5, ...Array.from({ length: 1_200 }, (_, i) => i + 1)]
+        const { launch, start } = yield* setUp([values], [{ ...ALL, gate, sinks: [] }])
+        const writes: Array<"mint" | "putSkipped"> = []
+        const { runtime } = yield* launch({ kind: "double", throwsOn: [0.5] }, (storage) => ({
+          // The second part fails, so the network resumes inside the position.
+          mint: (owner, input) => (writes.push("mint") === 3 ? Effect.die("crash") : storage.mint(owner, input)),
+          putSkipped: (owner, monitors) => (writes.push("putSkipped"), storage.putSkipped(owner, monitors)),
+        }))
+        yield* waitForEnd(runtime, 1)
+        assert.deepStrictEqual(writes.slice(0, 3), ["putSkipped", "mint", "mint"])
+        const mended = yield* start({ kind: "double" })
+        assert.deepInclude(yield* mended.repair, { found: 1, unchecked: [] })
+      }),
+    )
+
+  it.live("fires its alert after all, or says that this has become too late", () =>
+    Effect.gen(function* () {
+      const alarm = { ...ALL, gate: { type: "edge" } }
+      const last = yield* setUp([[2.5]], [alarm])
+      yield* last.start({})
+      yield* (yield* last.start({ kind: "double" })).repair
+      yield* waitForWords(last.ledger, ["+2.5"])
+
+      const passed = yield* setUp([[2.5], [0]], [{ ...alarm, predicate: "args.value > 1.0" }])
+      yield* passed.start({ kind: "double", throwsOn: [2.5] })
+      const mended = yield* passed.start({ kind: "double" })
+      yield* mended.repair
+      assert.deepInclude((yield* mended.faults)[0], { code: "breach_missed" })
+    }),
+  )
+
+  it.live("is recovered after older matches were pruned", () =>
+    Effect.gen(function* () {
+      const positions = [[1], [2], [2.5], [], [], []]
+      const { ledger, launch, start } = yield* setUp(positions)
+      const owners: Array<Owner> = []
+      const { runtime, storage } = yield* launch({}, ({ mint }) => ({
+        mint: (owner, input) => (owners.push(owner), mint(owner, input)),
+      }))
+      yield* waitForEnd(runtime, positions.length)
+      const everything = { journalDepth: 0, feedRetention: 0, actionRetention: 0, keepFrom: Infinity, limit: 500 }
+      yield* Effect.repeat(storage.prune(owners[0]!, everything), { while: (more) => more })
+      const mended = yield* start({ kind: "double" })
+      assert.isEmpty(yield* mended.storage.payloads("test", 1, 6))
+      assert.deepInclude(yield* mended.repair, { found: 1, unchecked: [] })
+      yield* waitForWords(ledger, ["+1", "+2", "+2.5"])
+    }),
+  )
+
+  it.live("stays recorded through an edit of its monitor, until that is disabled and enabled", () =>
+    Effect.gen(function* () {
+      const { resources, faults } = yield* (yield* setUp([[1], [2.5]])).start({})
+      yield* resources.putMonitor({ ...ALL, predicate: "true" })
+      assert.include((yield* faults)[0]!.remedy, "blockwatcher backfill all --from 2 --sink ledger")
+      yield* resources.putMonitor({ ...ALL, enabled: false })
+      yield* resources.putMonitor(ALL)
+      assert.isEmpty(yield* faults)
+    }),
+  )
+
+  it.live("is called lost if its source cannot read it again", () =>
+    Effect.gen(function* () {
+      const { start } = yield* setUp([[1], [2.5]])
+      yield* start({ resumable: false })
+      const [fault] = yield* (yield* start({ kind: "double", resumable: false })).faults
+      assert.deepInclude(fault, { code: "events_lost" })
+      assert.include(fault!.text, "position 2 ")
+      assert.isEmpty(commandsIn(fault!.remedy))
+    }),
+  )
+})
