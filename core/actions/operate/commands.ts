@@ -21,7 +21,7 @@ import type { Store } from "../store/store.ts"
 import { type DeliveryRow, type DeliveryState, readDeliveries, readDelivery } from "../store/views.ts"
 import { CANCELLABLE, isCancellable, isResolvable, isRetryable, RETRYABLE } from "./allowed-commands.ts"
 import { viewOfRow } from "./delivery-view.ts"
-import type { FaultParts } from "./missing-actions.ts"
+import type { ProcessParts } from "../subscribers/parts.ts"
 import {
   type LocatedDelivery,
   type InternalQueries,
@@ -171,7 +171,7 @@ const refuse = (id: string, reason: string) => new DeliveryRefused({ id, reason 
 
 /** Makes the `Commands` for these stores. `wake` makes the runner check for due deliveries. */
 export const makeCommands = (
-  sources: FaultParts,
+  sources: ProcessParts,
   changes: PubSub.PubSub<DeliveryChange>,
   wake: Effect.Effect<void>,
 ): Commands => {

@@ -9,8 +9,9 @@ import type { StoreFailed } from "../store/error.ts"
 import { readRefusedRepeats } from "../store/refused-repeats.ts"
 import type { Store } from "../store/store.ts"
 import { readFailing } from "../store/views.ts"
+import type { ProcessParts } from "../subscribers/parts.ts"
 import type { Registry } from "../subscribers/registry.ts"
-import { countInStores, type FaultParts, findMissingActions } from "./missing-actions.ts"
+import { countInStores, findMissingActions } from "./missing-actions.ts"
 
 /**
  * The limits from which a failing delivery is reported: its number of attempts, or its age if its attempts are slow.
@@ -65,7 +66,7 @@ const findMaybeDuplicates = Effect.fnUntraced(function* (
 
 export const findStuck = Effect.fnUntraced(function* (
   names: ReadonlyArray<string>,
-  parts: FaultParts,
+  parts: ProcessParts,
 ): Effect.fn.Return<ReadonlyArray<StuckAction>, StoreFailed> {
   const { stores, written, registry } = parts
   const now = yield* Clock.currentTimeMillis

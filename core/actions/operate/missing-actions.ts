@@ -4,27 +4,17 @@ import { counted } from "../../base/format.ts"
 import { CAUSES } from "../../model/causes.ts"
 import { MAYBE_DUPLICATE } from "../../storage/events.ts"
 import type { StuckAction } from "../model/stuck-action.ts"
-import { actionsNamed, processRunning, type Subscriptions } from "../model/subscriptions.ts"
+import { actionsNamed, processRunning } from "../model/subscriptions.ts"
 import { readAppliers } from "../store/applied.ts"
 import type { StoreFailed } from "../store/error.ts"
 import { readKnownUntil } from "../store/known-actions.ts"
 import type { Store } from "../store/store.ts"
 import { COUNTED, countWithCode } from "../store/views.ts"
-import type { Registry } from "../subscribers/registry.ts"
-
-export interface FaultParts {
-  /** The stores, the runtime's first. */
-  readonly stores: ReadonlyArray<Store>
-  readonly written: Store
-  readonly registry: Registry
-  readonly subscriptionsIn: (store: Store) => Effect.Effect<Subscriptions, StoreFailed>
-  /** How long a delivery waits for a process that has its action, in ms. */
-  readonly unknownTimeoutMs: number
-}
+import type { ProcessParts } from "../subscribers/parts.ts"
 
 const NOT_REVERTED = "applied matches that nothing would revert after a reorganisation"
 
-const readUndeclaredAppliers = Effect.fnUntraced(function* ({ written, registry }: FaultParts) {
+const readUndeclaredAppliers = Effect.fnUntraced(function* ({ written, registry }: ProcessParts) {
   if (registry.declared.length === 0) return []
   const appliers = yield* written.read("read the actions that have applied matches", readAppliers)
   return appliers.filter((action) => !registry.actions.has(action))
@@ -35,7 +25,7 @@ const readUndeclaredAppliers = Effect.fnUntraced(function* ({ written, registry 
  * so the fault comes only later.
  */
 export const warnOfMissingActions = Effect.fnUntraced(
-  function* (parts: FaultParts) {
+  function* (parts: ProcessParts) {
     const appliers = yield* readUndeclaredAppliers(parts)
     if (appliers.length === 0) return
     const subscriptions = yield* parts.subscriptionsIn(parts.stores[0]!)
@@ -67,7 +57,7 @@ export const countInStores = Effect.fnUntraced(function* (
 /** The fault `action_missing` of each action among `names` and those with applied matches that has it. */
 export const findMissingActions = Effect.fnUntraced(function* (
   names: ReadonlyArray<string>,
-  parts: FaultParts,
+  parts: ProcessParts,
 ): Effect.fn.Return<ReadonlyArray<StuckAction>, StoreFailed> {
   const { stores, registry, unknownTimeoutMs } = parts
   const appliers = yield* readUndeclaredAppliers(parts)

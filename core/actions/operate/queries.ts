@@ -23,7 +23,7 @@ import {
   readDelivery,
 } from "../store/views.ts"
 import { findStuck } from "./delivery-faults.ts"
-import type { FaultParts } from "./missing-actions.ts"
+import type { ProcessParts } from "../subscribers/parts.ts"
 import { isCurrent } from "../model/announcement.ts"
 import type { ActionInForce } from "../model/subscriptions.ts"
 import type {
@@ -114,8 +114,8 @@ const countsOf = (of: ReadonlyArray<Store>, states: ReadonlyArray<DeliveryState>
     (all) => all.flat(),
   )
 
-/** Makes the queries over the stores. `written` is the one that actions write to, which holds the recorded calls. */
-export const makeQueries = (sources: FaultParts): InternalQueries => {
+/** Makes the queries over the stores. */
+export const makeQueries = (sources: ProcessParts): InternalQueries => {
   const { stores, written, registry, subscriptionsIn } = sources
   const viewsOf = makeViewsOf(written, registry)
 

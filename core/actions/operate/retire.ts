@@ -5,7 +5,6 @@ import { describeHolder, makeHolder } from "../../storage/holder.ts"
 import { ActionNotFound, RetireRefused } from "../error.ts"
 import { type Declaration, lastSeen } from "../model/announcement.ts"
 import { actionsNamed, processRunning, type Subscriptions } from "../model/subscriptions.ts"
-import type { Running } from "../runner/running.ts"
 import { markStopped, writeAnnouncement } from "../store/announcements.ts"
 import { readAppliers } from "../store/applied.ts"
 import type { StoreFailed } from "../store/error.ts"
@@ -13,6 +12,7 @@ import { readKnownUntil } from "../store/known-actions.ts"
 import type { Store } from "../store/store.ts"
 import { readActions } from "../store/views.ts"
 import { type EndedWork, endWork, otherStoreOf } from "../subscribers/ended-names.ts"
+import type { ChangeListener, ProcessParts } from "../subscribers/parts.ts"
 
 export interface RetireOptions {
   /** Only tells what would be cancelled. */
@@ -35,12 +35,6 @@ export type Retire = (
   options?: RetireOptions,
 ) => Effect.Effect<RetireReport, ActionNotFound | RetireRefused | StoreFailed>
 
-export interface RetireParts extends Pick<Running, "written" | "registry" | "changed"> {
-  /** The stores, the runtime's first. */
-  readonly stores: ReadonlyArray<Store>
-  readonly subscriptionsIn: (store: Store) => Effect.Effect<Subscriptions, StoreFailed>
-}
-
 const warningOf = (hasApplied: boolean, retractions: number): string | null => {
   const open = [
     ...(hasApplied ? ["applied matches"] : []),
@@ -55,7 +49,7 @@ const findObstacle = Effect.fnUntraced(function* (
   action: string,
   store: Store,
   subscriptions: Subscriptions,
-  { written, registry }: RetireParts,
+  { written, registry }: ProcessParts,
 ) {
   if (registry.actions.has(action)) return "this process has it; deploy a release without it first"
   const process = processRunning(subscriptions, action)
@@ -83,7 +77,7 @@ const announceRetired = Effect.fnUntraced(function* (action: string, store: Stor
   })
 })
 
-export const makeRetire = (parts: RetireParts): Retire =>
+export const makeRetire = (parts: ProcessParts & ChangeListener): Retire =>
   Effect.fn("Actions.retire")(function* (action, options = {}) {
     const { dryRun = false, force = false, ...unknown } = options
     const { stores, written, registry, subscriptionsIn } = parts

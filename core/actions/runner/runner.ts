@@ -3,10 +3,10 @@ import { backoff } from "../../base/backoff.ts"
 import { backgroundJob } from "../../plugin/background-job.ts"
 import { Shutdown } from "../../base/shutdown.ts"
 import type { Runner } from "../model/runner-handle.ts"
-import type { Subscriptions } from "../model/subscriptions.ts"
 import type { StoreFailed } from "../store/error.ts"
 import type { Store } from "../store/store.ts"
 import { readBacklog } from "../store/views.ts"
+import type { ProcessParts } from "../subscribers/parts.ts"
 import { makeSweep } from "./retention.ts"
 import { makeClaim } from "./claims.ts"
 import { complete } from "./completer.ts"
@@ -19,9 +19,7 @@ import { Slots } from "./slots.ts"
 import { AFTERMATH_MS, Suspects } from "./suspects.ts"
 import { makeFailUnknown } from "./unknown-actions.ts"
 
-export interface RunnerOptions extends Running {
-  /** The stores that hold events. */
-  readonly stores: ReadonlyArray<Store>
+export interface RunnerOptions extends Running, ProcessParts {
   /** The unique id of this process. */
   readonly holder: string
   /** How many deliveries run at once. The same number again may be waiting for their commit. */
@@ -30,9 +28,6 @@ export interface RunnerOptions extends Running {
   readonly drainTimeoutMs: number
   /** How long an event is kept after all its deliveries have finished, in ms. */
   readonly retentionMs: number
-  /** How long a due delivery waits for a process that has its action, in ms. */
-  readonly unknownTimeoutMs: number
-  readonly subscriptionsIn: (store: Store) => Effect.Effect<Subscriptions, StoreFailed>
 }
 
 /** The polling interval while idle. Other processes commit events without waking this runner. */

@@ -3,8 +3,7 @@ import type { StoreFailed } from "../store/error.ts"
 import { type DuePosition, failUnknown, readOverdue } from "../store/known-actions.ts"
 import type { Store } from "../store/store.ts"
 import { endRetiredWork } from "../subscribers/ended-names.ts"
-import type { FaultParts } from "../operate/missing-actions.ts"
-import type { Running } from "./running.ts"
+import type { ChangeListener, ProcessParts } from "../subscribers/parts.ts"
 
 /** How many overdue deliveries one query reads. */
 const PAGE = 500
@@ -20,7 +19,7 @@ const START: DuePosition = { due: -1, pk: 0 }
  */
 export const makeFailUnknown = (
   store: Store,
-  parts: FaultParts & Pick<Running, "changed">,
+  parts: ProcessParts & ChangeListener,
 ): Effect.Effect<void, StoreFailed> => {
   const { registry, changed, subscriptionsIn, unknownTimeoutMs: timeoutMs } = parts
   let after = START
@@ -38,7 +37,7 @@ export const makeFailUnknown = (
     if (unknown.length > 0) {
       const names = new Set(unknown.map(({ action }) => action))
       for (const action of (yield* subscriptionsIn(store)).retired.intersection(names))
-        yield* endRetiredWork(store, action, timeoutMs, parts)
+        yield* endRetiredWork(store, action, parts)
     }
     for (const [what, deliveries] of Map.groupBy(unknown, ({ action, type }) => `action ${action} on ${type}`)) {
       const reason = `no process has had ${what} for ${Duration.format(Duration.millis(timeoutMs))}; add it and retry, or cancel`

@@ -17,7 +17,7 @@ import {
   readUnfinished,
   UNFINISHED_STATES,
 } from "../store/unfinished.ts"
-import type { Running } from "../runner/running.ts"
+import type { ChangeListener, ProcessParts } from "./parts.ts"
 
 /** The most rows that one transaction changes, which keeps it to a few ms. */
 const STEP = 200
@@ -33,7 +33,7 @@ export interface EndedWork {
   readonly unconfirmed: number
 }
 
-type Parts = Pick<Running, "written" | "changed">
+type Parts = ProcessParts & ChangeListener
 
 /** Repeats a write until it changes less than a step, and returns how many rows it has changed in all. */
 const inSteps = Effect.fnUntraced(function* (write: Effect.Effect<number, StoreFailed>) {
@@ -92,17 +92,12 @@ export const endWork = Effect.fnUntraced(function* (
 })
 
 /**
- * Ends the work of a retired name. Its waiting deliveries still wait their `timeoutMs` for a process, so a rollback within ten
+ * Ends the work of a retired name. Its waiting deliveries still wait for a process, so a rollback within ten
  * minutes runs them. A process with another event store leaves them alone, because it cannot see their calls.
  */
-export const endRetiredWork = Effect.fnUntraced(function* (
-  store: Store,
-  action: string,
-  timeoutMs: number,
-  parts: Parts,
-) {
+export const endRetiredWork = Effect.fnUntraced(function* (store: Store, action: string, parts: Parts) {
   if ((yield* otherStoreOf(store, parts.written, action)) !== undefined) return
-  const dueBy = (yield* Clock.currentTimeMillis) - timeoutMs
+  const dueBy = (yield* Clock.currentTimeMillis) - parts.unknownTimeoutMs
   const { cancelled, retractions } = yield* endWork(store, action, { dueBy }, parts)
   if (cancelled === 0) return
   const text = `action ${action} is retired, and has ${counted(cancelled, "delivery", "deliveries")} cancelled`
@@ -128,13 +123,8 @@ const cancelDuplicates = Effect.fnUntraced(function* (store: Store, names: Reado
 })
 
 /** Ends in one store what the declarations of all processes have made needless. */
-export const endNeedlessWork = Effect.fnUntraced(function* (
-  store: Store,
-  { retired }: Subscriptions,
-  timeoutMs: number,
-  parts: Parts & Pick<Running, "registry">,
-) {
-  for (const action of retired) yield* endRetiredWork(store, action, timeoutMs, parts)
+export const endNeedlessWork = Effect.fnUntraced(function* (store: Store, { retired }: Subscriptions, parts: Parts) {
+  for (const action of retired) yield* endRetiredWork(store, action, parts)
   for (const { name } of parts.registry.declared) {
     const names = parts.registry.namesOf(name)
     if (names.length > 1) yield* cancelDuplicates(store, names)

@@ -86,10 +86,11 @@ export const releases = (test: Test): void => {
       const payOut = (isAnswered: boolean) =>
         Provider.operation({
           name: "pay-out",
+          repeat: "keyed",
           input: Schema.Null,
           output: Schema.Null,
-          call: async (_, { idempotencyKey }) => {
-            keys.push(idempotencyKey)
+          call: async (_, { key }) => {
+            keys.push(key)
             if (!isAnswered) throw new Error("the answer is lost")
             return null
           },

@@ -1,6 +1,6 @@
 import { Context, Effect, Layer, Schema } from "effect"
 import { subscriptionsOf } from "../../../../core/actions/model/subscriptions.ts"
-import type { FaultParts } from "../../../../core/actions/operate/missing-actions.ts"
+import type { ProcessParts } from "../../../../core/actions/subscribers/parts.ts"
 import type { Store } from "../../../../core/actions/store/store.ts"
 import { makeRegistry } from "../../../../core/actions/subscribers/registry.ts"
 import { Action, Actions, layerPostgres, Match, Storage } from "../../../../core/index.ts"
@@ -60,7 +60,7 @@ export const setUpExchange = Effect.fnUntraced(function* (database: Database) {
 })
 
 /** What the queries and commands need of a process that has a store to itself. */
-export const aloneOn = (store: Store, actions: ReadonlyArray<Action>): FaultParts => ({
+export const aloneOn = (store: Store, actions: ReadonlyArray<Action>): ProcessParts => ({
   stores: [store],
   written: store,
   registry: makeRegistry(actions, [], store.name),
