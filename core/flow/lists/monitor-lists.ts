@@ -1,5 +1,5 @@
 import type { Fields, FieldValue } from "../../model/fields.ts"
-import type { ListScope, ListUse } from "../../model/lists.ts"
+import { type ListScope, type ListUse, normalValue } from "../../model/lists.ts"
 import type { Problem } from "../../model/problem.ts"
 import type { ListViews } from "../../plugin/contract/lists.ts"
 import { type List, PRESENT, type Timeline } from "./list.ts"
@@ -59,7 +59,10 @@ export class MonitorLists implements ListScope {
     }
     const isMember = (fields: Fields, path: ReadonlyArray<string>) => {
       const value = path.reduce<FieldValue>((inner, name) => (inner as Fields | null)?.[name] ?? null, fields)
-      return typeof value !== "object" && has(String(value))
+      if (typeof value === "object") return false
+      // A list holds hex in lower case, but a field of the kind `string` may have any.
+      const [text, normal] = [String(value), normalValue(String(value))]
+      return has(text) || (normal !== text && has(normal))
     }
     const { field, anyField } = use
     if (field !== undefined) this.#fields.push((fields) => isMember(fields, field))
