@@ -13,7 +13,7 @@ export const errorText = (error: unknown): string => {
   }
 }
 
-/** The message of the innermost cause, such as the system error of a failed connection. */
+/** @internal The message of the innermost cause, such as the system error of a failed connection. */
 export const rootCause = (error: unknown): string => {
   let root = error
   while (root instanceof Error && root.cause !== undefined) root = root.cause

@@ -110,6 +110,7 @@ export {
   type TcpRequest,
 } from "./egress.ts"
 export { headersSchema, isHeaderValue, retryAfterMs } from "./egress/headers.ts"
+export { layerHttpClient } from "./egress/http-client.ts"
 export { parseHttpUrl } from "./egress/http.ts"
 
 // Test a plugin.
@@ -189,7 +190,7 @@ export { immediate } from "./guard/shape.ts"
 export { inSpan, within } from "./tracing.ts"
 export { makeTrouble, type SetTrouble, type TroubleCause } from "./trouble.ts"
 export { backoff, backoffSchedule } from "../base/backoff.ts"
-export { errorText } from "../base/error-text.ts"
+export { errorText, rootCause } from "../base/error-text.ts"
 export { counted, formatCount, formatDuration, formatTime } from "../base/format.ts"
 export { oneLine } from "../base/defang.ts"
 export { oncePerObject, SharedValues } from "../base/shared-values.ts"

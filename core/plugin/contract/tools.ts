@@ -1,5 +1,6 @@
-import { type Context, Effect, Redacted, type Scope } from "effect"
+import { Context, Effect, Redacted, type Scope } from "effect"
 import { Egress, type HttpRequest, type HttpResponse } from "../egress.ts"
+import { fetchThrough } from "../egress/fetch.ts"
 import { effectOf } from "../guard/call.ts"
 import { HookCall, runEffect } from "../guard/hook-call.ts"
 import { isBrokenReference, isSecretReference, Secrets } from "../secrets.ts"
@@ -15,6 +16,11 @@ export interface PluginTools {
   readonly request: (
     request: Partial<Omit<HttpRequest, "url">> & { readonly url: URL | string },
   ) => Promise<HttpResponse>
+  /**
+   * The standard `fetch`, sent through `Egress` and cancelled with the calling hook. A request may take 30 s and return
+   * 5 MB.
+   */
+  readonly fetch: (input: string | URL | Request, init?: RequestInit) => Promise<Response>
   /** Registers what releases a resource when the sink or source is closed. */
   readonly onClose: (release: () => unknown) => void
 }
@@ -40,6 +46,7 @@ export const pluginTools = (): PluginTools => {
         : written,
     request: (request) =>
       run(Egress.use((egress) => egress.request({ ...REQUEST, ...request, url: new URL(request.url) }))),
+    fetch: (input, init) => fetchThrough(Context.get(services, Egress), runEffect, input, init),
     onClose: (release) =>
       void Effect.runForkWith(services)(
         Effect.addFinalizer(() => Effect.orDie(effectOf("onClose", async () => release()))),

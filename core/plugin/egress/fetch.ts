@@ -1,9 +1,11 @@
 /* The standard `fetch`, on requests that obey the egress policy. */
 import { STATUS_CODES } from "node:http"
-import { type HttpRequest, type HttpResponse, parseHttpUrl } from "./http.ts"
+import { Effect } from "effect"
+import { type HttpFailure, type HttpRequest, type HttpResponse, parseHttpUrl } from "./http.ts"
 
 /** The largest body of a response, as for the `fetch` of a plugin's function. */
 const MAX_BYTES = 5_000_000
+const TIMEOUT_MS = 30_000
 const MAX_REDIRECTS = 5
 const REDIRECTS = new Set([301, 302, 303, 307, 308])
 const WITHOUT_BODY = new Set([204, 205, 304])
@@ -75,3 +77,24 @@ export const fetchWith = async (
   }
   throw new TypeError(`${url.origin}: it redirects more than ${MAX_REDIRECTS} times`)
 }
+
+/** Fails with the signal's reason once it aborts. */
+const aborted = (signal: AbortSignal) =>
+  Effect.callback<never, unknown>((resume, ended) => {
+    const abort = () => resume(Effect.fail(signal.reason))
+    if (signal.aborted) abort()
+    else signal.addEventListener("abort", abort, { signal: ended })
+  })
+
+/** Implements `fetch` over the service `Egress`. `run` runs each request. */
+export const fetchThrough = (
+  egress: { readonly request: (request: HttpRequest) => Effect.Effect<HttpResponse, HttpFailure> },
+  run: (request: Effect.Effect<HttpResponse, unknown>) => Promise<HttpResponse>,
+  input: string | URL | Request,
+  init?: RequestInit,
+): Promise<Response> =>
+  fetchWith(
+    (request, signal) => run(Effect.raceFirst(aborted(signal), egress.request({ ...request, timeoutMs: TIMEOUT_MS }))),
+    input,
+    init,
+  )
