@@ -13,6 +13,8 @@ export interface SeenEvent {
   readonly time: number | null
   /** Everything that must be equal each time the event is read. */
   readonly key: string
+  /** The ids of its matches, as one text. */
+  readonly ids: string
 }
 
 export type Shapes = ReadonlyMap<string, EventShape>
@@ -81,6 +83,10 @@ export const see = (event: SourceEvent, shapes: Shapes): Effect.Effect<SeenEvent
         cursor: event.cursor,
         time: event.time,
         key: JSON.stringify([event.cursor, event.index, event.time, matches.toSorted()]),
+        ids: matches
+          .map(([id]) => id)
+          .toSorted()
+          .join(),
       }
     },
     catch: (error) => broken(`the event at ${formatCursor(event.cursor)}: ${(error as Error).message}`),

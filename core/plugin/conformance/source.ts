@@ -1,5 +1,5 @@
 import { Effect, type Layer, Stream } from "effect"
-import type { HookValue, Written } from "../contract/hook.ts"
+import type { HookResult, HookValue, Written } from "../contract/hook.ts"
 import { effectOf, memberOf } from "../guard/call.ts"
 import { endOf, formatCursor, isAfter, startOf } from "../../model/cursor.ts"
 import {
@@ -17,6 +17,7 @@ import {
   refusesConfigs,
 } from "./check.ts"
 import { forkChecks, gapCheck, type Growth, timeCheck } from "./chain.ts"
+import { correctionCheck } from "./correction.ts"
 import { eventsOf, sameEvents, type SeenEvent, shapesOf, warnOfTimeUnit } from "./feed.ts"
 import {
   fresh,
@@ -59,6 +60,11 @@ export interface SourceConformance<R = never, Given = Egress | Secrets> {
   readonly range?: Range
   /** For a chain that can reorganise. Each check of forks runs it once. */
   readonly grow?: HookValue<Written<Growth>>
+  /**
+   * For a stream whose items can be corrected: changes or removes the events at a position, as the real stream would. It is
+   * called once, by the last check, for a position near the end of `range`.
+   */
+  readonly correct?: (position: number) => HookResult<unknown, unknown>
 }
 
 /**
@@ -73,7 +79,7 @@ export const sourceConformance = <R = never, Given = never>(
   options: SourceConformance<R, Given>,
 ): ReadonlyArray<ConformanceCheck<Exclude<PluginServices<SourcePlugin<any, any, R>>, Given>>> => {
   const [plugin, environment] = [options.plugin as SourcePlugin, environmentWith(options.environment)]
-  const { config, selectors, range, grow } = options
+  const { config, selectors, range, grow, correct } = options
   const { refusedConfigs = [], refusedSelectors = [] } = options
 
   const build = acceptedConfig(plugin, config).pipe(
@@ -130,6 +136,9 @@ export const sourceConformance = <R = never, Given = never>(
     ...(range === undefined ? [] : [gapCheck(environment, prepare, range)]),
     ...(range !== undefined && plugin.blockTimes === true ? [timeCheck(environment, prepare, range)] : []),
     ...(grow === undefined ? [] : forkChecks(environment, prepare, growthOf(options))),
+    ...(correct === undefined || range === undefined
+      ? []
+      : [correctionCheck(environment, prepare, range, (position) => effectOf("correct", () => correct(position)))]),
   ]
 }
 
