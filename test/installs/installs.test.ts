@@ -204,6 +204,19 @@ describe("the package's declarations", () => {
     assert.strictEqual(await tarball.run([TSC, "-p", "services.json"]), "")
   })
 
+  it("name the mistake of a source from a Schema in the first line of each error", async () => {
+    const code = readFileSync(join(root, "test/types/events.types.ts"), "utf8")
+    const expectation = /\/\/ @ts-expect-error (\w+)/g
+    tarball.write("events/types.ts", code.replaceAll(expectation, "//"))
+    tarball.write("events.json", tsconfigOf(["events"]))
+    const { exit, output } = tarball.start([TSC, "-p", "events.json"])
+    await exit
+    const errors = output().match(/^\S.*error TS.*/gm) ?? []
+    const names = Array.from(code.matchAll(expectation), ([, name]) => name!)
+    assert.lengthOf(errors, names.length, output())
+    for (const [i, name] of names.entries()) assert.include(errors[i], name)
+  })
+
   it("give an action's tx the type of its library", async () => {
     generatePrisma(tarball.path("clients"))
     tarball.copy("test/installs/clients.types.txt", "clients/types.ts")

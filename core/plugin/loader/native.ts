@@ -27,7 +27,7 @@ const isInPluginFolder = (url: string): boolean => {
 const resolveOwn = (specifier: string): string => {
   if (specifier === "blockwatcher") return new URL(`../../index${extension}`, import.meta.url).href
   if (specifier === "blockwatcher/plugin") return new URL(`../index${extension}`, import.meta.url).href
-  const kit = /^blockwatcher\/plugin\/(blocks|destination|json-rpc)$/.exec(specifier)?.[1]
+  const kit = /^blockwatcher\/plugin\/(blocks|destination|events|json-rpc)$/.exec(specifier)?.[1]
   if (kit !== undefined) return new URL(`../../../plugins/shared/${kit}/api${extension}`, import.meta.url).href
   const name = /^blockwatcher\/plugins\/([\w-]+)$/.exec(specifier)?.[1]
   for (const directory of name === undefined ? [] : builtInDirectories)
@@ -36,7 +36,7 @@ const resolveOwn = (specifier: string): string => {
       if (existsSync(url)) return url.href
     }
   throw new Error(
-    `a plugin cannot import "${specifier}": use "blockwatcher/plugin", "blockwatcher/plugin/<blocks, destination or json-rpc>", "blockwatcher" or "blockwatcher/plugins/<name of a built-in plugin>"`,
+    `a plugin cannot import "${specifier}": use "blockwatcher/plugin", "blockwatcher/plugin/<blocks, destination, events or json-rpc>", "blockwatcher" or "blockwatcher/plugins/<name of a built-in plugin>"`,
   )
 }
 
@@ -46,6 +46,17 @@ const resolveHosted = (specifier: string): string | undefined => {
     return import.meta.resolve(specifier)
   } catch {
     return undefined
+  }
+}
+
+/** Resolves a package to the plugin's own copy, or to the host's if the plugin has installed none. */
+const resolveOwnOrHosted: ResolveHookSync = (specifier, context, next) => {
+  try {
+    return next(specifier, context)
+  } catch (error) {
+    const url = resolveHosted(specifier)
+    if (url === undefined) throw error
+    return { url, shortCircuit: true }
   }
 }
 
@@ -76,7 +87,8 @@ const resolve: ResolveHookSync = (specifier, context, next) => {
   }
   // Before resolving, so that a file that is still missing is tracked too.
   if (fromPlugin && specifier.startsWith(".")) track(new URL(specifier, parent).href)
-  const result = next(specifier, context)
+  const result =
+    fromPlugin && specifier === "pg" ? resolveOwnOrHosted(specifier, context, next) : next(specifier, context)
   if (!isInPluginFolder(result.url)) return result
   // Without a package.json, Node would guess the module type and print a warning.
   const format = /\.ts(\?|$)/.test(result.url) ? { format: "module-typescript" } : {}

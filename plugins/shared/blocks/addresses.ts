@@ -15,9 +15,10 @@ export const addressProblems = (
   path: string,
   written: Addresses | undefined,
   format: AddressFormat,
+  noun = "an address",
 ): ReadonlyArray<Problem> => {
   if (Array.isArray(written) && written.length === 0)
-    return [{ path, message: "the list is empty; name an address, or leave the key out to match any" }]
+    return [{ path, message: `the list is empty; name ${noun}, or leave the key out to match any` }]
   return writtenAddresses(written).flatMap((text, i) => {
     if (format.parse(text) !== null) return []
     const fault = format.fault?.(text) ?? "is not an address"

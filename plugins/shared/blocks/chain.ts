@@ -24,7 +24,8 @@ export interface ReadBlock extends BlockTime {
 }
 
 export interface ChainHead extends Omit<SourcePoll, "intervalMs"> {
-  readonly standstillMs: number
+  /** True if `latest` is only the furthest that was seen so far. The next poll then follows at once. */
+  readonly hasMore?: boolean
   /** The hash of `latest`, if emitted blocks can be replaced. They are checked whenever it changes. */
   readonly hash?: string
   /** Why the head may be behind the chain's. The blocks up to it are still read. */
@@ -35,6 +36,8 @@ export interface ChainHead extends Omit<SourcePoll, "intervalMs"> {
 
 /** A chain that is read block by block. Primaries without a block, such as skipped slots, may lie between blocks. */
 export interface BlockChain<Selector> {
+  /** Set for a stream of events. Its primaries are called positions, and may lie millions apart. */
+  readonly isStream?: boolean
   readonly head: Effect.Effect<ChainHead, SourceError>
   /**
    * Reads consecutive blocks, beginning with the first at or after `from`: as many as suit one batch. The last may be
@@ -71,7 +74,19 @@ export interface BlockChain<Selector> {
    * @param newest the last block that was emitted
    */
   readonly isOrphaned: ((anchor: Anchor, newest: Anchor) => Effect.Effect<boolean, SourceError>) | undefined
+  /**
+   * For a stream whose items change without any link showing it: returns the first position up to `last` that no longer
+   * is as the anchors recorded it, or null.
+   */
+  readonly findCorrection?: (
+    anchors: ReadonlyArray<Anchor>,
+    last: number,
+    head: ChainHead,
+  ) => Effect.Effect<number | null, SourceError>
 }
+
+/** What messages call a primary of this chain. */
+export const unitOf = ({ isStream }: { readonly isStream?: boolean }): string => (isStream ? "position" : "block")
 
 /** Takes the failed call out of an error, so that a retry waits as long as its node asks. */
 export const failureOf = (error: SourceError): RpcFailure | SourceRefused => {

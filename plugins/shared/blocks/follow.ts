@@ -3,7 +3,8 @@ import { bisectEffect } from "../../../core/base/bisect.ts"
 import type { Anchor, Cursor, InterestSet, SourceError, SourceOutcome } from "../../../core/plugin/index.ts"
 import { endOf, nextOf, type SourceRefused, type SourceRun } from "../../../core/plugin/index.ts"
 import { isUsable, type Nodes, orUnavailable, pollNodes, type Step } from "../json-rpc/index.ts"
-import { anchorOf, batchOf, type BlockChain, type ChainHead, checkLinks, failureOf, lateBatchOf } from "./chain.ts"
+import type { BlockChain, ChainHead } from "./chain.ts"
+import { anchorOf, batchOf, checkLinks, failureOf, lateBatchOf, unitOf } from "./chain.ts"
 
 type FollowedNodes = Pick<Nodes, "list" | "confirmChain">
 
@@ -42,32 +43,47 @@ class Follower<Selector> {
     }
     const next = nextOf(this.#cursor)
     this.trouble = head.trouble ?? (head.latest < next - 1 ? yield* this.#lowerHead(head, next) : null)
-    yield* this.#run.waiting?.(unconfirmed(head, next)) ?? Effect.void
+    yield* this.#run.waiting?.(unconfirmed(head, next, this.#chain)) ?? Effect.void
     const interests = yield* this.#run.interests
     const last = this.#anchors.at(-1)
     const read = yield* this.#read(next, head.confirmed, interests, last)
     const blocks = read.filter(({ primary }) => primary <= head.confirmed)
+    // After the read, because the new blocks move older ones out of the range that is compared.
+    const correction = yield* this.#findCorrection(head)
+    if (correction !== null) return correction
     if (blocks.length === 0) {
       const awaited = yield* this.#run.awaited ?? Effect.succeed([])
       if (interests.interests.some(({ id }) => awaited.includes(id)))
         yield* this.#run.emit({ events: [], upTo: this.#cursor, resume: [], interests: interests.version })
       if (isDepthWanted) yield* this.#reportDepth(head)
-      return "idle"
+      return head.hasMore ? "more" : "idle"
     }
     if (last === undefined) yield* this.#confirmChain
     yield* checkLinks(blocks, next, last)
     const batch = batchOf(blocks, this.#cursor, interests.version)
     yield* this.#run.emit(batch)
     this.#cursor = batch.upTo
-    this.#anchors = [...this.#anchors, ...blocks.map(anchorOf)].slice(-this.#run.resume.depth - 1)
+    this.#addAnchors(blocks)
     if (isDepthWanted) yield* this.#reportDepth(head)
-    return batch.upTo.primary < head.confirmed ? "more" : "idle"
+    return head.hasMore || batch.upTo.primary < head.confirmed ? "more" : "idle"
   }).pipe(Effect.tapError(() => Effect.sync(() => (this.#checkedHead = undefined))))
+
+  /** Adds the anchors of emitted blocks, and drops those that no rollback reaches. */
+  #addAnchors(blocks: ReadonlyArray<Anchor>): void {
+    const { depth } = this.#run.resume
+    // A run that resumes inside a block has that block's anchor already.
+    const added = blocks.filter(({ primary }) => primary !== this.#anchors.at(-1)?.primary)
+    const anchors = [...this.#anchors, ...added.map(anchorOf)]
+    const oldest = this.#chain.isStream
+      ? anchors.findLastIndex(({ primary }) => primary <= this.#cursor.primary - depth)
+      : anchors.length - depth - 1
+    this.#anchors = anchors.slice(Math.max(0, oldest))
+  }
 
   /** Tells the runtime how deep the emitted blocks are, after they were compared with the chain of this head. */
   #reportDepth({ latest, confirmed }: ChainHead): Effect.Effect<void> {
     const last = nextOf(this.#cursor) - 1
-    const final = this.#chain.isOrphaned === undefined ? confirmed : null
+    const final = (this.#chain.isOrphaned ?? this.#chain.findCorrection) === undefined ? confirmed : null
     const depth = { latest: Math.min(latest, last + latest - confirmed), safe: final, finalized: final }
     return this.#run.confirm?.(depth) ?? Effect.void
   }
@@ -123,23 +139,35 @@ class Follower<Selector> {
     return { _tag: "Invalidated", from: endOf(from), cause } satisfies SourceOutcome
   })
 
+  /** Looks for a corrected item of a stream, and returns the outcome that rolls back to just before it, or null. */
+  readonly #findCorrection = Effect.fnUntraced(function* (this: Follower<Selector>, head: ChainHead) {
+    if (this.#chain.findCorrection === undefined) return null
+    const position = yield* this.#chain.findCorrection(this.#anchors, this.#cursor.primary, head)
+    if (position === null) return null
+    const cause = `correction: position ${position} was changed, removed or added after it was read`
+    return { _tag: "Invalidated", from: endOf(position - 1), cause } satisfies SourceOutcome
+  })
+
   /**
    * Returns the message for a head below the next block to read, and offers a rewind if blocks were emitted. A node
    * that is syncing looks like one that lost its chain, so the operator decides whether anything is retracted.
    */
   readonly #lowerHead = Effect.fnUntraced(function* (this: Follower<Selector>, { latest }: ChainHead, next: number) {
-    const fact = `no node is beyond block ${latest}; waiting for block ${next}, the next one to read`
+    const { isStream } = this.#chain
+    const unit = unitOf(this.#chain)
+    const fact = `${isStream ? "the stream ends at" : "no node is beyond"} ${unit} ${latest}; waiting for ${unit} ${next}, the next one to read`
     const { offerRewind } = this.#run
     if (offerRewind === undefined || this.#anchors.length === 0) return fact
     const command = yield* offerRewind(endOf(latest))
-    return `${fact}. If a node is syncing, wait. If the later blocks are gone for good, this retracts their matches: ${command}`
+    return `${fact}. If ${isStream ? "its server is catching up" : "a node is syncing"}, wait. If the later ${unit}s are gone for good, this retracts their matches: ${command}`
   })
 }
 
-const unconfirmed = ({ latest, confirmed }: ChainHead, next: number): string | null =>
-  next > confirmed && next <= latest
-    ? `block ${next} is read when the chain reaches block ${next + latest - confirmed}`
-    : null
+const unconfirmed = <S>({ latest, confirmed }: ChainHead, next: number, chain: BlockChain<S>): string | null => {
+  if (next <= confirmed || next > latest) return null
+  const [unit, whole] = [unitOf(chain), chain.isStream ? "stream" : "chain"]
+  return `${unit} ${next} is read when the ${whole} reaches ${unit} ${next + latest - confirmed}`
+}
 
 /** A source's `run`: emits blocks until a reorganisation replaces some. Reports and retries what is unavailable. */
 export const followBlocks = <Selector>(

@@ -1,6 +1,6 @@
 import { Effect, Option, Result, Stream } from "effect"
 import type { Anchor, InterestSet, RecheckedPiece, RecheckRequest } from "../../../core/plugin/index.ts"
-import type { SourceBatch, SourceError, SourceRecord } from "../../../core/plugin/index.ts"
+import type { LateBatch, SourceBatch, SourceError, SourceRecord } from "../../../core/plugin/index.ts"
 import { endOf, SourceUnavailable, startOf } from "../../../core/plugin/index.ts"
 import { retryBriefly } from "../json-rpc/index.ts"
 import { anchorOf, batchOf, type BlockChain, checkLinks, failureOf, type ReadBlock } from "./chain.ts"
@@ -80,20 +80,28 @@ export const scanBlocks = <Selector>(
 
 /**
  * Reads emitted blocks again, as a source's `recheck`. A block that cannot be read does not hide the others, but the
- * recheck fails if no node answers.
+ * recheck fails if no node answers. In a stream, a failed read ends the recheck, because the next position is unknown.
  */
 export const recheckBlocks = <Selector>(
   chain: BlockChain<Selector>,
   request: RecheckRequest<Selector>,
+  fingerprint?: LateBatch["fingerprint"],
 ): Stream.Stream<RecheckedPiece, SourceError> => {
   const emitted = new Map(request.anchors.map(({ primary, hash }) => [primary, hash]))
   const pieceOf = (block: ReadBlock): RecheckedPiece => {
     const { primary: to, hash, events, skipped = [] } = block
     if ((emitted.get(to) ?? hash) !== hash) {
-      const problem = `not read: block ${to} is not the one that the network read; run the recheck again after the reorganisation`
+      const problem = chain.isStream
+        ? `not read: position ${to} has changed since the network read it`
+        : `not read: block ${to} is not the one that the network read; run the recheck again after the reorganisation`
       return { to, batch: null, problem }
     }
-    const batch = { events, resume: [anchorOf(block)], interests: request.interests.version }
+    const batch = {
+      events,
+      resume: [anchorOf(block)],
+      interests: request.interests.version,
+      ...(fingerprint && { fingerprint }),
+    }
     return { to, batch, problem: skipped.length === 0 ? null : `read in part: ${skipped[0]!.reason}` }
   }
   const readPieces = Effect.fnUntraced(function* (
@@ -102,7 +110,7 @@ export const recheckBlocks = <Selector>(
   ): Effect.fn.Return<ReadonlyArray<RecheckedPiece>, SourceError> {
     const read = yield* Effect.result(readFirst(chain, { ...request, from, to }))
     if (Result.isSuccess(read)) return read.success.map(pieceOf)
-    if (read.failure._tag === "SourceRefused") return yield* read.failure
+    if (read.failure._tag === "SourceRefused" || chain.isStream) return yield* read.failure
     if (from < to) return yield* readPieces(from, from)
     yield* chain.head
     const last = Math.max(to, Math.min(request.to, (chain.prunedBelow?.() ?? 0) - 1))

@@ -1,4 +1,4 @@
-import { Effect, Predicate, Schema } from "effect"
+import { Effect, Predicate, Record, Schema } from "effect"
 import { type FromProgram, type RecordType, type Source, SourcePlugin } from "../../../../core/plugin/index.ts"
 import * as Rpc from "../../json-rpc/api.ts"
 import { between, orElse, urgently } from "../../json-rpc/index.ts"
@@ -77,7 +77,11 @@ export const BlocksPlugin = {
   ): SourcePlugin<any, any, FromProgram<R1> | FromProgram<R2> | FromProgram<R3>> => {
     checkDefinition(definition)
     const { name, address = ANY_ADDRESS, wording, classify = () => null, firstBlock = 0 } = definition
-    const { selector, event, describe, select, testEvents } = selectionOf(definition.fields, address)
+    const addressKeys = Record.map(
+      Record.filter(definition.fields, ({ kind }) => kind === "address"),
+      () => address,
+    )
+    const { selector, event, describe, select, testEvents } = selectionOf(definition.fields, addressKeys)
     const reads = checkedReads(definition, event)
     const dialect = { trivialCall: { method: definition.ping, params: [] }, classify }
     const standstillMs = Math.max(STANDSTILL.blocks * definition.blockMs, STANDSTILL.leastMs)

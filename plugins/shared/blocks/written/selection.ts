@@ -1,4 +1,4 @@
-/* Derives the selector from the fields of a user's events: each address among them is a key. */
+/* Derives the selector from the fields of a user's events. */
 import { Record, Schema } from "effect"
 import type {
   AddressFormat,
@@ -40,38 +40,59 @@ const namedIn = (selector: Selector) =>
     .map(([key, written]) => ({ key, wanted: writtenAddresses(written) }))
     .filter(({ wanted }) => wanted.length > 0)
 
-export const selectionOf = (own: RecordType["fields"], format: AddressFormat) => {
-  const addresses = Record.filter(own, ({ kind }) => kind === "address")
-  const keys = Object.keys(addresses)
+/** The values of an event's keys, in their canonical form. A null is absent, and an undefined value is unknown. */
+export type KeyValues = { readonly [key: string]: string | null | undefined }
+
+/** @param formats the fields that are keys of the selector, and how the values of each are written */
+export const selectionOf = (own: RecordType["fields"], formats: Readonly<Record<string, AddressFormat>>) => {
+  const keyed = Record.filter(own, (_, key) => Object.hasOwn(formats, key))
+  const keys = Object.keys(keyed)
+  const isAddress = (key: string) => own[key]!.kind === "address"
   const fields: RecordType = { kind: "record", fields: { ...own, block: BLOCK } }
-  const parse = (text: string) => immediate("address.parse", format.parse(text))
+  const parse = (key: string, text: string) => immediate("address.parse", formats[key]!.parse(text))
+  const listFormats = Record.map(formats, (format, key) =>
+    isAddress(key)
+      ? addressListFormat(format)
+      : { check: (value: string) => (parse(key, value) === null ? `a value that the field ${key} can have` : null) },
+  )
 
   const describe: SourcePlugin<unknown, Selector>["describe"] = (selector) => {
-    const problems = keys.flatMap((key) => addressProblems(key, selector[key], format))
+    const problems = keys.flatMap((key) =>
+      addressProblems(key, selector[key], formats[key]!, isAddress(key) ? "an address" : "a value"),
+    )
     const lists = Object.entries(selector).flatMap(([path, written]) =>
-      isListReference(written) ? [{ list: written.list, path, field: [path], ...addressListFormat(format) }] : [],
+      isListReference(written) ? [{ list: written.list, path, field: [path], ...listFormats[path] }] : [],
     )
     return problems.length > 0 ? { problems } : { fields, identity: ["block.hash"], ...(lists.length > 0 && { lists }) }
   }
 
   const indexesOf = oncePerObject(({ interests }: InterestSet<Selector>) =>
     keys.map((key) => {
-      const index = new AddressIndex<string>(parse)
+      const index = new AddressIndex<string>((text) => parse(key, text))
       for (const interest of interests) index.add(interest.id, interest.selector[key], interest)
       return { key, index }
     }),
   )
 
+  const keyValuesOf = (event: { readonly [field: string]: unknown }) =>
+    Record.map(keyed, (_, key) => {
+      const written = event[key]
+      return typeof written === "string" ? (parse(key, written) ?? written) : null
+    })
+
+  /** The ids of the interests that select an event with these values. */
+  const interestsIn = (values: KeyValues, primary: number, set: InterestSet<Selector>): ReadonlyArray<string> => {
+    const [fewest = set.interests.map(({ id }) => id), ...others] = indexesOf(set)
+      .filter(({ key }) => values[key] !== undefined)
+      .map(({ key, index }) => index.find(values[key]!, primary))
+      .toSorted((a, b) => a.length - b.length)
+    return fewest.filter((id) => others.every((ids) => ids.includes(id)))
+  }
+
   const select: Select = ({ number, hash, time, events }, set) =>
     events.flatMap((event, secondary) => {
-      const canonical = Record.map(addresses, (_, key) => {
-        const written = event[key]
-        return typeof written === "string" ? (parse(written) ?? written) : null
-      })
-      const [fewest = set.interests.map(({ id }) => id), ...others] = indexesOf(set)
-        .map(({ key, index }) => index.find(canonical[key] ?? null, number))
-        .toSorted((a, b) => a.length - b.length)
-      const interests = fewest.filter((id) => others.every((ids) => ids.includes(id)))
+      const canonical = keyValuesOf(event)
+      const interests = interestsIn(canonical, number, set)
       if (interests.length === 0) return []
       const fields = () => ({ ...event, ...canonical, block: { number, hash } })
       return [{ cursor: { primary: number, secondary }, index: 0, interests, time, fields }]
@@ -84,8 +105,9 @@ export const selectionOf = (own: RecordType["fields"], format: AddressFormat) =>
       return { fields: { ...Object.fromEntries(firsts), block } }
     },
     miss: (given, { interest }) => {
+      const values = keyValuesOf(given)
       const missed = namedIn(interest.selector).find(({ key, wanted }) =>
-        wanted.every((one) => parse(one) !== given[key]),
+        wanted.every((one) => parse(key, one) !== values[key]),
       )
       if (missed === undefined) return null
       return `its \`${missed.key}\` is ${given[missed.key]}, but the selector's is ${firstFew(missed.wanted, 3)}`
@@ -93,12 +115,14 @@ export const selectionOf = (own: RecordType["fields"], format: AddressFormat) =>
   }
 
   const selector: Schema.Codec<Selector, unknown> = Schema.Struct(
-    Record.map(addresses, (_, key) =>
-      Schema.optionalKey(Addresses).annotateKey({ description: `The addresses in the field ${key}. By default, any.` }),
+    Record.map(keyed, (_, key) =>
+      Schema.optionalKey(Addresses).annotateKey({
+        description: `The ${isAddress(key) ? "addresses" : "values"} in the field ${key}. By default, any.`,
+      }),
     ),
   )
   const event = Schema.Struct(
-    Record.map(addresses, ({ optional }) => (optional ? Schema.optional(Schema.NullOr(Schema.String)) : Schema.String)),
+    Record.map(keyed, ({ optional }) => (optional ? Schema.optional(Schema.NullOr(Schema.String)) : Schema.String)),
   )
-  return { selector, event, describe, select, testEvents }
+  return { selector, event, describe, keyValuesOf, interestsIn, select, testEvents }
 }

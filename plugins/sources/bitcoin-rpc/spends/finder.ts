@@ -70,7 +70,9 @@ export class SpendFinder {
   }
 
   /** The chain with spends among its events. */
-  chain(onRead: (blocks: ReadonlyArray<SpendingBlock>) => void): Required<BlockChain<Selector>> {
+  chain(
+    onRead: (blocks: ReadonlyArray<SpendingBlock>) => void,
+  ): Required<Omit<BlockChain<Selector>, "isStream" | "findCorrection">> {
     const read: BlockChain<Selector>["read"] = (from, to, interests) =>
       Effect.tap(this.read(from, to, interests), (blocks) => Effect.sync(() => onRead(blocks)))
     const { head, blockAt, prunedBelow, keptFrom, findsMissed, noteEmitted, isOrphaned } = this.#lookups.reader
