@@ -7,6 +7,7 @@ export const filesOf = (kind: Kind, name: string): Readonly<Record<string, strin
   "package.json": `{ "private": true, "type": "module" }\n`,
   "index.test.ts": { sink: SINK_TEST, source: SOURCE_TEST, function: FUNCTION_TEST }[kind],
   "index.ts": { sink, source, function: evmFunction }[kind](name),
+  ...(kind === "source" && { "stream.ts": SOURCE_STREAM }),
 })
 
 /** Where and how a resource names the new plugin. */
@@ -54,78 +55,64 @@ const checks = sinkConformance({
 for (const { name, effect } of checks) test(name, () => Effect.runPromise(effect))
 `
 
-const source = (name: string) => `import { Clock, Effect, Schema, Stream } from "effect"
-import { endOf, type InterestSet, type SourceBatch, type SourceEvent, SourcePlugin } from "blockwatcher/plugin"
+const source = (name: string) => `import { Schema } from "effect"
+import { EventsPlugin } from "blockwatcher/plugin/events"
+import { newest, readingsAfter } from "./stream.ts"
 
-// Emits one event per second. Replace "newest" and "read" to follow your own stream.
+// Reads a made-up stream. Replace the calls of stream.ts to follow your own.
 // A network and a monitor that use it:
 //   { "id": "${name}", "module": "${name}", "config": {} }
-//   { "id": "ticks", "network": "${name}", "selector": { "every": 5 }, "sinks": [] }
+//   { "id": "floods", "network": "${name}", "selector": { "station": "north" }, "predicate": "cm > 500" }
+export default EventsPlugin.make({
+  name: "${name}",
+  // Predicates can read each field, and each string is a key of the selector.
+  event: Schema.Struct({ station: Schema.Literals(["north", "south"]), cm: Schema.Int }),
+  // Add what a network must set, such as url: Schema.String. It is the argument of make.
+  config: Schema.Struct({}),
+  // Any of the newest 60 positions may change. If your stream only grows, remove this, "hash" and the test's "correct".
+  corrections: 60,
+  // Create your client here. For HTTP, use the fetch of pluginTools() from "blockwatcher/plugin".
+  make: async () => ({
+    // The next pages after a position, oldest first. Throw for a retry.
+    after: async (position, limit) =>
+      readingsAfter(position, limit).map((one) => ({ position: one.seq, hash: one.rev, time: one.at, events: [one] })),
+    // The position up to which nothing can still appear. Remove it if your stream cannot tell.
+    latest: async () => newest(),
+  }),
+})
+`
 
-const Config = Schema.Struct({ poll_interval_ms: Schema.optionalKey(Schema.Int.check(Schema.isGreaterThan(0))) })
-const Selector = Schema.Struct({ every: Schema.Int.check(Schema.isGreaterThan(0)) })
+const SOURCE_STREAM = `// Stands in for an outside service: reading number n is taken n seconds after 1970.
 
-/** The most positions in one batch. */
-const BATCH = 500
+const revisions = new Map<number, number>()
 
-/** The stream's newest position, such as a block number or an offset. */
-const newest = Effect.map(Clock.currentTimeMillis, (ms) => Math.floor(ms / 1000))
+export const newest = () => Math.floor(Date.now() / 1000)
 
-/** All selected events of an inclusive range of positions. Fail with SourceUnavailable for a retry. */
-const read = (from: number, to: number, set: InterestSet<typeof Selector.Type>) =>
-  Effect.sync((): SourceBatch => {
-    const events: Array<SourceEvent> = []
-    for (let tick = from; tick <= to; tick++) {
-      const interests = set.interests.filter(({ selector }) => tick % selector.every === 0).map(({ id }) => id)
-      if (interests.length === 0) continue
-      const cursor = { primary: tick, secondary: 0 }
-      events.push({ cursor, index: 0, interests, time: tick * 1000, fields: () => ({ tick }) })
-    }
-    return { events, upTo: endOf(to), resume: [], interests: set.version }
+export const readingsAfter = (after: number, limit: number) =>
+  Array.from({ length: Math.min(limit, newest() - after) }, (_, i) => {
+    const seq = after + 1 + i
+    const rev = revisions.get(seq) ?? 0
+    return { seq, rev, at: seq * 1000, station: seq % 2 === 0 ? "north" : "south", cm: ((seq * 37) % 700) + rev }
   })
 
-export default SourcePlugin.make({
-  name: "${name}",
-  config: Config,
-  selector: Selector,
-  // The fields that predicates can read, and those that identify an event.
-  describe: () => ({ fields: { kind: "record", fields: { tick: { kind: "number" } } }, identity: ["tick"] }),
-  // Keep this parameter even if it is unused: without it, TypeScript does not know the selector's type in the hooks.
-  make: ({ poll_interval_ms = 500 }) =>
-    Effect.succeed({
-      start: Effect.map(newest, endOf),
-      run: Effect.fnUntraced(function* ({ resume, interests, emit, head }) {
-        let next = resume.cursor.primary + 1
-        while (true) {
-          const last = yield* newest
-          yield* head(endOf(last))
-          while (next <= last) {
-            const to = Math.min(last, next + BATCH - 1)
-            yield* emit(yield* read(next, to, yield* interests))
-            next = to + 1
-          }
-          yield* Effect.sleep(poll_interval_ms)
-        }
-      }),
-      // If the stream has no history, remove this and set "resumable: false" next to "name".
-      scan: ({ from, to, interests }) => Stream.fromEffect(read(from, to, interests)),
-    }),
-})
+export const correct = (seq: number) => revisions.set(seq, (revisions.get(seq) ?? 0) + 1)
 `
 
 const SOURCE_TEST = `import { test } from "node:test"
 import { Effect } from "effect"
 import { sourceConformance } from "blockwatcher/plugin"
 import plugin from "./index.ts"
+import { correct, newest } from "./stream.ts"
 
 const checks = sourceConformance({
   plugin,
   config: {},
-  refusedConfigs: [{ poll_interval_ms: 0 }],
-  selectors: [{ every: 1 }, { every: 7 }],
-  refusedSelectors: [{ every: 0 }],
+  selectors: [{}, { station: "north" }],
+  refusedSelectors: [{ station: "west" }],
   // Past positions that have events.
-  range: { from: 100, to: 199 },
+  range: { from: newest() - 20, to: newest() - 1 },
+  // Changes the events at a position, so that the correction is checked.
+  correct: async (position) => correct(position),
 })
 for (const { name, effect } of checks) test(name, () => Effect.runPromise(effect))
 `
