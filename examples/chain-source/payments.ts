@@ -10,7 +10,7 @@ import {
 } from "blockwatcher/plugin"
 import * as Rpc from "blockwatcher/plugin/json-rpc"
 
-/* A source for a made-up chain of payments that can reorganise. docs/guides/plugins.md explains it. */
+/* A source for a made-up chain of payments that can reorganise. docs/reference/source-interface.md explains it. */
 
 const Block = Schema.Struct({
   height: Schema.Int,

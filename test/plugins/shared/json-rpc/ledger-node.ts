@@ -39,7 +39,7 @@ export const ledgerNode = Effect.fnUntraced(function* ({ chain = "main", height 
     if (method === "getHeight") return result(node.height)
     if (method !== "getBlock") return { code: -32601, message: "Method not found" }
     if (number > node.height) return { code: -8, message: "Block height out of range" }
-    return result({ height: number, hash: `${chain}${number}` })
+    return result({ height: number, hash: `${chain}${number}`, time: number * 1000 })
   }
 
   receiver.always(({ body, headers }: Arrived): Answer => {
