@@ -15,7 +15,7 @@ export interface EngineSettings {
   readonly actionRetentionMs: number
   /** How long entries of the audit log are kept, in ms. Default: 365 days. */
   readonly auditRetentionMs?: number
-  /** How long a due delivery waits for a process that has its action, and a stopped process still gets events, in ms. Default: ten minutes. */
+  /** How long a due delivery waits for a process that has its action, in ms. Default: ten minutes. */
   readonly unknownActionTimeoutMs?: number
 }
 

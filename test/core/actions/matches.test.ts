@@ -221,13 +221,15 @@ describe("matches for a program's actions", () => {
     }),
   )
 
-  it.live("wait, visibly, while the program has no actions, and are told when it has", () =>
+  it.live("wait, visibly, while no process has announced an action, and are told when one has", () =>
     Effect.gen(function* () {
       const db = yield* database
       const feed = new ScriptedFeed()
       feed.append([transfer(1)])
       yield* Effect.scoped(Effect.flatMap(db.start(watching(feed)), (runtime) => waitForEnd(runtime, 1)))
       feed.append([transfer(2)])
+      // A program of 0.9.0 leaves no announcement.
+      yield* db.execute("delete from blockwatcher_known_actions where action like 'process %'")
       yield* Effect.scoped(
         Effect.gen(function* () {
           const runtime = yield* db.start({ plugins: [scriptedSource(feed)] })

@@ -1,7 +1,8 @@
 /* A wait moves between a network and its ledgers. Both configurations are safe, so no payment may come early. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger, References, Schema } from "effect"
-import { Activity, Blockwatcher, Resources } from "../../../../core/index.ts"
+import { NO_ENTITIES } from "../../../../core/actions/store/no-entities.ts"
+import { Activity, Blockwatcher, Resources, Storage } from "../../../../core/index.ts"
 import { endOf, type LateBatch, SinkPlugin, type SourceRun } from "../../../../core/plugin/index.ts"
 import { restore } from "../../../../core/storage/backup/restore.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
@@ -96,6 +97,12 @@ describeEachDatabase("a late find by a process without actions, after the wait h
     const moved = yield* startWith(0, WAIT, { plugins: [plugin] })
     yield* Effect.all([pay(node, 1), pay(node, 2), hasKeptBack(2), moved.stop])
     yield* (yield* startWith(WAIT)).stop
+    // A program of 0.9.0 leaves no announcement, so the next process cannot store matches for its action.
+    yield* Effect.gen(function* () {
+      const { em } = yield* (yield* Storage).orm(NO_ENTITIES)
+      const forget = "delete from blockwatcher_known_actions where action like 'process %'"
+      yield* Effect.promise(() => em.getConnection().execute(forget))
+    }).pipe(Effect.scoped, Effect.provide(database.storage))
     const resources = { sinks: [seen.sink("seen"), ledger.sink("ledger")] }
     const untilFound = Activity.use(({ unconfirmed }) =>
       waitFor("both are found", unconfirmed(["net"]), (all) =>
