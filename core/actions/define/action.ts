@@ -97,8 +97,8 @@ interface Definition<On, Tx> {
 
 const SHARED_KEYS: OptionKeys<Definition<never, never>> = {
   name: true,
-  formerly: true,
   on: true,
+  formerly: true,
   client: true,
   retry: true,
   timeoutMs: true,

@@ -7,6 +7,8 @@ export interface AnnouncedAction {
   readonly types: ReadonlyArray<string>
   readonly confirmations?: DeclaredConfirmations | undefined
   readonly formerly?: ReadonlyArray<string> | undefined
+  /** Set for an `Action.whileStanding`. */
+  readonly standing?: boolean | undefined
 }
 
 /** What a program declares about its releases, and about the other programs on its database. */

@@ -42,9 +42,17 @@ const namedBy = (one: Declaration): ReadonlyArray<string> => [...declaredBy(one)
 const saidSince = (one: Announcement, all: ReadonlyArray<Announcement>, read: typeof declaredBy): ReadonlySet<string> =>
   new Set(all.filter((later) => supersedes(later, one)).flatMap(read))
 
-/** The actions of an announcement whose `formerly` still holds, because no newer word declares the same name. */
+/**
+ * The actions of an announcement whose `formerly` still holds, because no newer word declares the same name. A ledger's rows
+ * stay under its former names, so those hold until something newer is said of them too.
+ */
 const renamedIn = (one: Announcement, all: ReadonlyArray<Announcement>): ReadonlyArray<AnnouncedAction> =>
-  one.actions.filter(({ name, formerly }) => formerly !== undefined && !saidSince(one, all, declaredBy).has(name))
+  one.actions.filter(
+    ({ name, formerly, standing }) =>
+      formerly !== undefined &&
+      (!saidSince(one, all, declaredBy).has(name) ||
+        (standing === true && !saidSince(one, all, namedBy).isSupersetOf(new Set(formerly)))),
+  )
 
 const linkNames = (all: ReadonlyArray<Announcement>): Subscriptions["namesOf"] => {
   const groups = new Map<string, ReadonlyArray<string>>()

@@ -12,7 +12,7 @@ import type { Store } from "../store/store.ts"
 import { COUNTED, countWithCode } from "../store/views.ts"
 import type { ProcessParts } from "../subscribers/parts.ts"
 
-const NOT_REVERTED = "applied matches that nothing would revert after a reorganisation"
+const NOT_REVERTED = "applied matches that are not reverted after a reorganisation"
 
 const readUndeclaredAppliers = Effect.fnUntraced(function* ({ written, registry }: ProcessParts) {
   if (registry.declared.length === 0) return []

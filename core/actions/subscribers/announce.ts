@@ -47,11 +47,12 @@ export const makeDirectory = Effect.fnUntraced(function* (
 ) {
   yield* checkNames(declared, { service, retired })
   const actions = declared
-    .map(({ name, on, confirmations, formerly }) => ({
+    .map(({ name, on, confirmations, formerly, standing }) => ({
       name,
       types: on.map(typeOf).toSorted(),
       confirmations,
       formerly,
+      standing,
     }))
     .toSorted((a, b) => (a.name < b.name ? -1 : 1))
   return yield* directoryOf({ timeoutMs, actions, service, retired })

@@ -29,7 +29,7 @@ const start = Effect.fnUntraced(function* (
       plugins: [scriptedSource(feed)],
       resources: {
         networks: [{ id: "test", module: "scripted", config: {} }],
-        monitors: [allTransfers(["actions"]), allTransfers(["actions"], { id: "retired", enabled: false })],
+        monitors: [allTransfers(["actions"])],
       },
       actions,
       eventStore: EventStore.layerRuntime({ entities, prepare }),
@@ -53,10 +53,10 @@ const start = Effect.fnUntraced(function* (
   }
 })
 
-const credit = (name: string, { monitor = "all", isBroken = (): boolean => false, delayMs = 20 } = {}) =>
+const credit = (name: string, { isBroken = (): boolean => false, delayMs = 20 } = {}) =>
   Action.whileStanding({
     name,
-    on: Match.of(monitor, Schema.Struct({})),
+    on: Match.of("all", Schema.Struct({})),
     retry: { initialBackoffMs: delayMs, maxBackoffMs: delayMs },
     apply: async ({ em, event }) => {
       if (isBroken()) throw new Error("no ledger")
@@ -69,7 +69,7 @@ const credit = (name: string, { monitor = "all", isBroken = (): boolean => false
   })
 
 describe("a mistake in a program is reported:", () => {
-  it.live("an action that was renamed, until the old name reverts its matches again", () =>
+  it.live("an action that was renamed, until it lists its old name", () =>
     Effect.gen(function* () {
       const [path, feed] = [file("renamed.db"), new ScriptedFeed()]
       yield* Effect.gen(function* () {
@@ -79,14 +79,16 @@ describe("a mistake in a program is reported:", () => {
       }).pipe(Effect.scoped)
       yield* Effect.gen(function* () {
         const renamed = yield* start(path, feed, credit("new"))
-        expect(renamed.log()).toMatch(/action old: .*not reverted.*name back/)
+        expect(renamed.log()).toMatch(/action old: .*not reverted.*formerly/)
         expect(yield* renamed.untilFault("action_missing")).toMatchObject({ resource: "old" })
         feed.append([transfer(2)])
         yield* renamed.untilCredits(2)
         feed.fork(1, "x", [], [], [])
-        yield* renamed.untilFault("action_failed")
+        const failed = renamed.actions.count({ action: "old", state: "failed" })
+        yield* waitUntil("its retraction has failed", Effect.orDie(Effect.map(failed, (count) => count > 0)))
+        expect(yield* renamed.fault("action_failed")).toBeUndefined()
       }).pipe(Effect.scoped)
-      const repaired = yield* start(path, feed, credit("new"), credit("old", { monitor: "retired" }))
+      const repaired = yield* start(path, feed, { ...credit("new"), formerly: ["old"] })
       expect(repaired.log()).not.toContain("not reverted")
       expect(yield* repaired.fault("action_missing")).toBeUndefined()
       yield* repaired.actions.retryAll({ states: ["failed"] })

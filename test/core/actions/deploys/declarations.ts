@@ -82,6 +82,16 @@ export const declarations = (newStorage: NewStorage): void => {
     )
   })
 
+  test("a ledger that no longer lists its former name still reverts what it has applied", function* (start, feed) {
+    const renamed = yield* start(RENAMED)
+    yield* Effect.all([renamed.mine(), renamed.mine("usdc"), renamed.expectBooked({ book: 1 }), renamed.stop])
+    yield* (yield* start({ ...RENAMED, formerly: {} })).stop
+    const later = yield* start({ ...RENAMED, formerly: {} })
+    feed.fork(1, "other", [])
+    yield* Effect.all([later.mine(), later.expectBooked({ book: 0 }), later.passHour])
+    assert.isEmpty(yield* later.faults)
+  })
+
   test("a rolling rename runs each event once, and the old release finishes the work of a withdrawn canary", function* (start) {
     const web = yield* start({})
     const old = yield* start({ payers: ["pay"], ...PROMPT })
