@@ -15,5 +15,6 @@ export const errorCodes = {
   InvalidCursor: "INVALID_POSITION",
   RepairRefused: "CONFLICT",
   ResultInvalid: "INVALID",
+  RetireRefused: "CONFLICT",
   StoreFailed: "STORAGE_UNAVAILABLE",
 } as const

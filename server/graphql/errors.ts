@@ -7,6 +7,7 @@ import type {
   InvalidCursor,
   RepairRefused,
   ResultInvalid,
+  RetireRefused,
 } from "../../core/actions/error.ts"
 import type { StoreFailed } from "../../core/actions/store/error.ts"
 import { errorCodes } from "../../core/base/error-codes.ts"
@@ -39,6 +40,7 @@ export type EngineError =
   | InvalidCursor
   | RepairRefused
   | ResultInvalid
+  | RetireRefused
   | StoreFailed
 
 const codes = errorCodes satisfies Record<Exclude<EngineError["_tag"], "NotReplayable">, string>

@@ -46,6 +46,7 @@ import "./schema/rereads.ts"
 import "./schema/action-delivery.ts"
 import "./schema/action-operations.ts"
 import "./schema/action-repair.ts"
+import "./schema/action-retire.ts"
 import "./schema/action.ts"
 import "./schema/audit.ts"
 

@@ -1,7 +1,11 @@
 import { Effect, Schema } from "effect"
 import type { Page } from "playwright-core"
 import { assert, beforeAll, describe, it, vi } from "vitest"
-import { Action, Actions, EventType, Provider } from "../../core/index.ts"
+import { Action, Actions, EventType, layerSqlite, Provider } from "../../core/index.ts"
+import { startRelease } from "../core/actions/deploys/fixture.ts"
+import { Withdrawal } from "../core/actions/deploys/release.ts"
+import { databaseFile } from "../support/runtime.ts"
+import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
 import { assertAccessible, assertFitsPhone, choose, fill, press, settled, useConsole } from "./support.ts"
 
 const MARKUP = "<img src=x onerror=alert(1)>"
@@ -235,6 +239,50 @@ describe("the page Actions", () => {
   it("says so if a link names no action or delivery", async () => {
     await (await app.open("/actions?action=gone")).getByText("There is no such action").waitFor()
     await (await app.open("/actions/runtime:999")).getByText("There is no such delivery").waitFor()
+  })
+})
+
+describe("the page Actions after a release has dropped two actions and renamed one", () => {
+  const app = useConsole(
+    Effect.gen(function* () {
+      const [path, feed] = [yield* databaseFile, new ScriptedFeed()]
+      const old = yield* startRelease(layerSqlite({ path }), feed, {
+        ledgers: { credit: ["usdc"] },
+        payers: ["mail", "pay"],
+      })
+      yield* Effect.all([old.mine(), old.mine("usdc"), old.expectBooked({ credit: 1 }), old.stop])
+      const payout = Action.make({ name: "payout", formerly: ["pay"], on: Withdrawal, run: () => Effect.void })
+      return { path, tokens: true, pluginDirectories: [], plugins: [scriptedSource(feed)], actions: [payout] }
+    }),
+  )
+  const buttonsOf = (page: Page) => page.getByRole("button", { name: /^Retire / })
+
+  it("shows other names, and no button to a token that is no admin", async () => {
+    const page = await app.open("/actions", "operate")
+    await page.getByRole("row", { name: /^payout Also named pay / }).waitFor()
+    assert.strictEqual(await buttonsOf(page).count(), 0)
+  })
+
+  it("shows what retiring cancels, and overrides only a warning that it has shown", async () => {
+    for (const _ of [1, 2]) await app.run(Actions.use(({ emit }) => emit(Withdrawal, 1)))
+    const page = await app.open("/actions")
+    const question = page.getByRole("alertdialog")
+    await press(page, "button", "Retire mail")
+    await question.getByText("This cancels 2 deliveries").waitFor()
+    assert.strictEqual(
+      (await app.api("{ actionDeliveries(state: CANCELLED) { totalCount } }")).actionDeliveries.totalCount,
+      0,
+    )
+    await press(question, "button", "Retire")
+    await page.getByRole("row", { name: /^mail Retired 2 cancelled/ }).waitFor()
+    assert.strictEqual(await buttonsOf(page).count(), 1)
+    await assertLooksRight(page)
+
+    await press(page, "button", "Retire credit")
+    await question.getByText(/applied matches.*formerly/).waitFor()
+    await assertLooksRight(page)
+    await press(question, "button", "Retire anyway")
+    await page.getByRole("row", { name: /^credit Retired/ }).waitFor()
   })
 })
 

@@ -25,7 +25,7 @@ import {
 import { findStuck } from "./delivery-faults.ts"
 import type { ProcessParts } from "../subscribers/parts.ts"
 import { isCurrent } from "../model/announcement.ts"
-import type { ActionInForce } from "../model/subscriptions.ts"
+import type { ActionInForce, Subscriptions } from "../model/subscriptions.ts"
 import type {
   ActionView,
   CallView,
@@ -114,6 +114,10 @@ const countsOf = (of: ReadonlyArray<Store>, states: ReadonlyArray<DeliveryState>
     (all) => all.flat(),
   )
 
+/** The actions of other processes that get events. The first announcement is that of this process. */
+const othersIn = (all: ReadonlyArray<Subscriptions>) =>
+  all.flatMap(({ actions, announcements }) => actions.filter(({ process }) => process !== announcements[0]))
+
 /** Makes the queries over the stores. */
 export const makeQueries = (sources: ProcessParts): InternalQueries => {
   const { stores, written, registry, subscriptionsIn } = sources
@@ -134,10 +138,8 @@ export const makeQueries = (sources: ProcessParts): InternalQueries => {
     (kept) => [...new Set([...registry.declared.map(({ name }) => name), ...kept.flat().toSorted()])],
   )
 
-  /** The actions of other processes that get events. The first announcement is that of this process. */
-  const announced = Effect.map(Effect.forEach(stores, subscriptionsIn), (all) =>
-    all.flatMap(({ actions, announcements }) => actions.filter(({ process }) => process !== announcements[0])),
-  )
+  const subscriptions = Effect.forEach(stores, subscriptionsIn)
+  const announced = Effect.map(subscriptions, othersIn)
 
   const namesWith = (others: ReadonlyArray<ActionInForce>) =>
     Effect.map(actionNames, (names) => [...new Set([...names, ...others.map(({ name }) => name).toSorted()])])
@@ -167,8 +169,8 @@ export const makeQueries = (sources: ProcessParts): InternalQueries => {
     })),
   })
 
-  const describe = Effect.fnUntraced(function* (name: string, others: ReadonlyArray<ActionInForce>) {
-    const releases = others.filter((one) => one.name === name)
+  const describe = Effect.fnUntraced(function* (name: string, all: ReadonlyArray<Subscriptions>) {
+    const releases = othersIn(all).filter((one) => one.name === name)
     const subscribed = [
       ...(registry.actions.get(name)?.on.map(typeOf) ?? []),
       ...releases.flatMap(({ types }) => types),
@@ -176,7 +178,13 @@ export const makeQueries = (sources: ProcessParts): InternalQueries => {
     const eventTypes = new Set(subscribed.length > 0 ? subscribed : yield* typesDeliveredTo(name))
     const now = yield* Clock.currentTimeMillis
     const elsewhere = releases.some(({ process }) => isCurrent(process, now))
-    return { ...declarationOf(name), elsewhere, eventTypes: [...eventTypes].toSorted() }
+    return {
+      ...declarationOf(name),
+      elsewhere,
+      ...(elsewhere && releases.every(({ process }) => process.state !== "running") && { stopped: true }),
+      ...(all[0]!.retired.has(name) && { retired: true }),
+      eventTypes: [...eventTypes].toSorted(),
+    } satisfies KnownAction
   })
 
   const parts: InternalQueries["parts"] = Effect.fnUntraced(function* ({
@@ -265,8 +273,8 @@ export const makeQueries = (sources: ProcessParts): InternalQueries => {
       return (yield* viewsOf(store, [row]))[0]!
     }),
     known: Effect.gen(function* () {
-      const others = yield* announced
-      return yield* Effect.forEach(yield* namesWith(others), (name) => describe(name, others))
+      const all = yield* subscriptions
+      return yield* Effect.forEach(yield* namesWith(othersIn(all)), (name) => describe(name, all))
     }),
     count: Effect.fn("Actions.count")(function* ({ state, ...filter }: DeliveriesFilter = {}) {
       const states = state === undefined ? deliveryStates : [state]

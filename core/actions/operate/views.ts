@@ -109,6 +109,10 @@ export interface ActionView {
 export interface KnownAction extends Omit<ActionView, "counts"> {
   /** Whether another process has it that runs, or may be restarting. */
   readonly elsewhere: boolean
+  /** Set if it is `elsewhere` only in processes that have stopped. */
+  readonly stopped?: true
+  /** Set if it is retired, and so gets no events. */
+  readonly retired?: true
   /** The types that it gets in any process. If no process has it, those of its newest deliveries. */
   readonly eventTypes: ReadonlyArray<string>
 }

@@ -5,6 +5,10 @@ import { oneLine } from "./table.ts"
 
 /* What commands ask, and the flags that answer instead. */
 
+/** A flag without a value, which is off unless it is given. */
+export const switchOf = (name: string, description: string) =>
+  Flag.Boolean(name).pipe(Flag.withDescription(description), Flag.withDefault(false))
+
 export const yesFlag = (description: string) =>
   Flag.Boolean("yes").pipe(Flag.withAlias("y"), Flag.withDescription(description), Flag.withDefault(false))
 

@@ -166,7 +166,7 @@ mutation("dismissActionFault", {
   scope: "admin",
   type: "ID",
   description:
-    "Ends the fault `action_repeat_refused` for a delivery, or `action_blocks_skipped` or `action_writes_lost` for an action, and returns `id`. Follow the fault's remedy first. " +
+    "Ends the fault `action_repeat_refused` for a delivery, or `action_blocks_skipped`, `action_keys_elsewhere` or `action_writes_lost` for an action, and returns `id`. Follow the fault's remedy first. " +
     "CONFLICT unless that remedy says to dismiss it.",
   args: { id: arg.id({ description: "The delivery's id, or the action's name." }) },
   resolve: (args) => Actions.use((actions) => Effect.as(actions.dismiss(args.id), args.id)),

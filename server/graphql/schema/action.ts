@@ -40,6 +40,10 @@ const ActionType = builder.objectRef<Shown>("Action").implement({
   description: "A durable action of the program.",
   fields: (t) => ({
     name: t.exposeID("name", { description: "Stored with each of its deliveries." }),
+    otherNames: t.idList({
+      description: "Its names in other releases, as `formerly` declares them. It also runs their deliveries.",
+      resolve: ({ otherNames = [] }) => [...otherNames],
+    }),
     declared: t.exposeBoolean("declared", {
       description:
         "Whether this process declares it. If no process does, its deliveries fail with `unknown_action`: restore the action " +
@@ -47,6 +51,15 @@ const ActionType = builder.objectRef<Shown>("Action").implement({
     }),
     elsewhere: t.exposeBoolean("elsewhere", {
       description: "Whether another process has it that runs, or may be restarting.",
+    }),
+    retired: t.boolean({
+      description: "Whether it is retired, and so gets no events.",
+      resolve: ({ retired = false }) => retired,
+    }),
+    retirable: t.boolean({
+      description: "Whether `retireAction` is for it: it is not retired, and no process runs it.",
+      resolve: ({ declared, elsewhere, stopped = false, retired = false }) =>
+        !declared && !retired && (stopped || !elsewhere),
     }),
     eventTypes: t.exposeStringList("eventTypes", {
       description:

@@ -7,6 +7,7 @@ import { operation, type ResultOf } from "../../client/operation.ts"
 import { withHelp } from "../../terminal/help.ts"
 import { oneLine, safeJson, table } from "../../terminal/table.ts"
 import { repair } from "./repair.ts"
+import { retire } from "./retire.ts"
 
 const STATES = ["waiting", "running", "succeeded", "failed", "parked", "cancelled"] as const
 
@@ -297,12 +298,13 @@ const dismiss = Command.make(
     ),
 ).pipe(
   withHelp({
-    summary: "Ends the fault of refused repeats, skipped blocks or lost writes that you have checked.",
+    summary:
+      "Ends the fault of refused repeats, skipped blocks, lost writes or keys in another store that you have checked.",
     examples: ["actions dismiss ID"],
   }),
 )
 
 export const actions = Command.make("actions").pipe(
   Command.withDescription("Lists and repairs the deliveries to a program's actions."),
-  Command.withSubcommands([list, retry, resolve, cancel, dismiss, repair]),
+  Command.withSubcommands([list, retry, resolve, cancel, dismiss, repair, retire]),
 )

@@ -1,12 +1,12 @@
 import { Console, Effect, Option } from "effect"
-import { Argument, Command, Flag, Prompt } from "effect/cli"
+import { Argument, Command, Prompt } from "effect/cli"
 import { counted } from "../../../../core/base/format.ts"
 import { CommandFailed } from "../../client/command-failed.ts"
 import { common, print, send } from "../../client/command.ts"
 import { operation, type ResultOf } from "../../client/operation.ts"
 import { withHelp } from "../../terminal/help.ts"
 import { PROGRAM } from "../../terminal/hints.ts"
-import { ask, canAsk, yesFlag } from "../../terminal/questions.ts"
+import { ask, canAsk, switchOf, yesFlag } from "../../terminal/questions.ts"
 import { table } from "../../terminal/table.ts"
 
 const REPAIR = operation(`mutation ($action: ID!, $matches: [ID!], $dryRun: Boolean, $byHand: Boolean) {
@@ -36,9 +36,6 @@ const describe = (report: Report, isDone: boolean): string => {
     ...report.warnings.map((text) => `warning: ${text}`),
   ].join("\n")
 }
-
-const switchOf = (name: string, description: string) =>
-  Flag.Boolean(name).pipe(Flag.withDescription(description), Flag.withDefault(false))
 
 export const repair = Command.make(
   "repair",

@@ -45,10 +45,10 @@ const atSink = ({ deliveries, retracted }: Item, sink: string, backlogSince: num
   return delivery?.deadLetter ? { state: "dead_letter", id: delivery.deadLetter } : { state: "cancelled" }
 }
 
-const atAction = (item: Item, action: string, backlogSince: number | null): Delivery => {
+const atAction = (item: Item, names: ReadonlyArray<string>, backlogSince: number | null): Delivery => {
   const run = item.deliveries
     .flatMap(({ actions }) => actions ?? [])
-    .findLast((one) => one.action === action && one.kind === (item.retracted ? "RETRACTED" : "MATCH"))
+    .findLast((one) => names.includes(one.action) && one.kind === (item.retracted ? "RETRACTED" : "MATCH"))
   switch (run?.state) {
     case "WAITING":
     case "RUNNING": {
@@ -64,7 +64,7 @@ const atAction = (item: Item, action: string, backlogSince: number | null): Deli
     case "CANCELLED":
       return { state: "cancelled" }
     case undefined: {
-      const earlier = [recipientOfAction(action), OUTBOX_SINK].map((sink) => atSink(item, sink, backlogSince))
+      const earlier = [...names.map(recipientOfAction), OUTBOX_SINK].map((sink) => atSink(item, sink, backlogSince))
       return earlier.find(({ state }) => state === "waiting" || state === "dead_letter") ?? { state: "none" }
     }
   }
@@ -83,19 +83,20 @@ export const readProgress = Effect.fnUntraced(function* ({ server, network: id }
 })
 
 export const readStored = Effect.fnUntraced(function* (
-  { server, network, ledger }: Setting,
+  { server, network, ledger, names }: Setting,
   all: ReadonlyArray<number | null>,
 ) {
   if (all.length === 0) return []
   const { sinks } = yield* ask(server, BACKLOGS, {})
   const oldest = sinks.find(({ id }) => id === (ledger.kind === "sink" ? ledger.name : OUTBOX_SINK))?.oldestWaitingAt
+  const backlogSince = oldest ? Date.parse(oldest) : null
   return yield* Stream.fromIterable(Arr.chunksOf(new Set(all.filter((block) => block !== null)), 1000)).pipe(
     Stream.flatMap((blocks) => follow(server, STORED, { network, blocks })),
     Stream.map(({ storedMatches: item }): Stored => ({
       ...factsOf(JSON.parse(item.payload) as Match),
       block: Number(item.block),
       retracted: item.retracted,
-      delivery: (ledger.kind === "sink" ? atSink : atAction)(item, ledger.name, oldest ? Date.parse(oldest) : null),
+      delivery: ledger.kind === "sink" ? atSink(item, ledger.name, backlogSince) : atAction(item, names, backlogSince),
     })),
     Stream.runCollect,
   )

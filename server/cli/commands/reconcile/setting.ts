@@ -7,7 +7,7 @@ import { operation } from "../../client/operation.ts"
 import type { Request } from "./report.ts"
 
 const NAMES = operation(
-  `{ networks { id config monitors { id } } sinks { id } lists { id count } actions { name declared subscriptions { monitor } } }`,
+  `{ networks { id config monitors { id } } sinks { id } lists { id count } actions { name otherNames declared subscriptions { monitor } } }`,
 )
 const MONITORS = operation(`query ($network: ID!) {
   monitors(network: $network) { id enabled selector gate { type } effectiveSinks { id } }
@@ -15,6 +15,8 @@ const MONITORS = operation(`query ($network: ID!) {
 
 export interface Setting extends Request {
   readonly server: Address
+  /** The names that the ledger's deliveries are stored under. A renamed action has several. */
+  readonly names: ReadonlyArray<string>
   readonly monitors: ReadonlyArray<string>
   readonly disabled: ReadonlySet<string>
   /** The monitors whose selectors include `payment`. */
@@ -58,12 +60,13 @@ export const readSetting = Effect.fnUntraced(function* (
       "only its receiver knows what a sink's ledger holds; export its rows, and pass them with --rows",
     )
   const { networks, sinks, lists, actions } = yield* ask(server, NAMES, {})
-  const declared = actions.filter((action) => action.declared).map((action) => action.name)
+  const declared = actions.filter((one) => one.declared).map((one) => one.name)
   if (kind === "sink" && name === OUTBOX_SINK && declared.length > 0)
     return yield* failed(`each action keeps its own ledger; give --action with one of ${declared.join(", ")}`)
   yield* requireAmong("network", network, namesOf(networks))
   yield* requireAmong(kind, name, kind === "sink" ? namesOf(sinks) : declared)
-  const subscribed = actions.find((action) => action.name === name)?.subscriptions.map(({ monitor }) => monitor)
+  const action = actions.find((one) => one.name === name)
+  const subscribed = action?.subscriptions.map(({ monitor }) => monitor)
   const feeding = (yield* ask(server, MONITORS, { network })).monitors.filter(({ id, effectiveSinks }) =>
     kind === "sink" ? namesOf(effectiveSinks).includes(name) : subscribed!.includes(id),
   )
@@ -75,6 +78,7 @@ export const readSetting = Effect.fnUntraced(function* (
   return {
     ...request,
     server,
+    names: kind === "sink" ? [name] : [name, ...action!.otherNames],
     monitors: namesOf(plain),
     disabled: new Set(namesOf(plain.filter(({ enabled }) => !enabled))),
     withPayments: new Set(namesOf(plain.filter(includesPayment))),

@@ -366,3 +366,18 @@ it.live("does not let the debit of an older ledger stand for a credit that has f
     assert.match((yield* check("action")).remedies[0]!.advice, /debit/)
   }),
 )
+
+it.live("counts a delivery that waits under an action's former name as in flight", () =>
+  Effect.gen(function* () {
+    const { deploy, pay } = yield* makeEvmService
+    yield* (yield* deploy({ on })).close
+    pay([20])
+    const old = yield* deploy({ on, isIdle: true })
+    yield* waitFor("it waits", old.actions.count({ action: "credit", state: "waiting" }), (count) => count === 1)
+    yield* old.close
+    const { check } = yield* deploy({ on, name: "book", formerly: ["credit"], isIdle: true })
+    const report = yield* check("action")
+    assert.deepStrictEqual(brief(report), [])
+    assert.deepInclude(report.totals[0], { chain: "21", ledger: "1", inFlight: "20" })
+  }),
+)

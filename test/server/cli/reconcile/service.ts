@@ -63,6 +63,9 @@ export const brief = ({ findings }: Report) => findings.map(({ kind, cause, amou
 export interface Deployment {
   readonly on: ReadonlyArray<TypedMonitor>
   readonly name?: string
+  readonly formerly?: ReadonlyArray<string>
+  /** Whether the process leaves all deliveries waiting. */
+  readonly isIdle?: boolean
   readonly withoutCredit?: boolean
   /** Whether the action is an `Action.make`, which only credits. */
   readonly isPlain?: boolean
@@ -88,6 +91,8 @@ export const makeService = Effect.fnUntraced(function* (
   const start = Effect.fnUntraced(function* ({
     on,
     name = "credit",
+    formerly,
+    isIdle,
     withoutCredit,
     isPlain,
     listed = customers,
@@ -112,6 +117,7 @@ export const makeService = Effect.fnUntraced(function* (
       name,
       on: [on[0]!, ...on.slice(1)],
       ...wait,
+      ...(formerly !== undefined && { formerly }),
       retry: { maxAttempts: 1 },
       apply: async ({ em, event }) => {
         const row = rowOf(event.matchId, event.payload)
@@ -148,7 +154,7 @@ export const makeService = Effect.fnUntraced(function* (
       actions: withoutCredit ? [notify] : [isPlain ? plain : credit, notify],
       eventStore: EventStore.layer(orm).pipe(Layer.orDie),
       prune: true,
-      ...(journalDepth !== undefined && { settings: { journalDepth } }),
+      settings: { ...(journalDepth !== undefined && { journalDepth }), ...(isIdle && { actionConcurrency: 0 }) },
       resources: {
         networks: [{ id: network, module, config: { ...base, ...config } }],
         lists: [{ id: "customers", values: listed }],
@@ -160,6 +166,7 @@ export const makeService = Effect.fnUntraced(function* (
     const settle = Effect.gen(function* () {
       yield* waitForCheckpoint(runtime, network, head())
       yield* waitFor("the sink has no backlog", storage.debts({}), ({ owed }) => owed === 0)
+      if (isIdle) return
       yield* waitFor("the action is done", actions.counts, (all) =>
         all.every(({ action, state }) => ![name, "notify"].includes(action) || !["waiting", "running"].includes(state)),
       )

@@ -10,8 +10,11 @@ const ACTIONS = graphql(`
   query Actions {
     actions {
       name
+      otherNames
       declared
       elsewhere
+      retired
+      retirable
       oldestWaitingSeconds
       eventTypes
       subscriptions {

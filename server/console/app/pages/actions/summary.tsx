@@ -1,8 +1,10 @@
 import { Link } from "wouter"
+import { useHasScope } from "../../shell/caller.tsx"
 import { paths } from "../../shell/paths.ts"
 import { Table } from "../../ui/table.tsx"
 import { formatDuration } from "../../ui/values.tsx"
 import { type Action, countOf } from "./counts.tsx"
+import { RetireButton } from "./retire.tsx"
 import { STATES, TONES } from "./states.ts"
 
 /** An action's deliveries by state, as a bar. Its legend links to the deliveries in each state. */
@@ -48,30 +50,46 @@ const Events = ({ eventTypes }: Action) =>
     )
   })
 
+/** Says who has an action that this server lacks. */
+const whereaboutsOf = ({ elsewhere, retired, retirable }: Action): string => {
+  if (retired) return "Retired"
+  return elsewhere && !retirable ? "In another process" : "No running process has it"
+}
+
 /** The table of actions, each with its events, its deliveries by state and its oldest wait. */
-export const Summary = ({ actions }: { readonly actions: ReadonlyArray<Action> }) => (
-  <Table
-    label="Actions"
-    rows={actions}
-    keyOf={({ name }) => name}
-    columns={[
-      {
-        title: "Action",
-        cell: ({ name, declared, elsewhere }) => (
-          <>
-            <Link href={paths.actions({ action: name })}>{name}</Link>
-            {!declared && <p className="hint">{elsewhere ? "In another process" : "No running process has it"}</p>}
-          </>
-        ),
-      },
-      { title: "Deliveries", isWide: true, cell: (action) => <StateBar action={action} /> },
-      { title: "Events", cell: (action) => <Events {...action} /> },
-      {
-        title: "Oldest wait",
-        kind: "number",
-        cell: ({ oldestWaitingSeconds: seconds }) =>
-          seconds === null ? <span className="muted">none</span> : formatDuration(Math.ceil(seconds) * 1_000, 2),
-      },
-    ]}
-  />
-)
+export const Summary = ({ actions }: { readonly actions: ReadonlyArray<Action> }) => {
+  const isAdmin = useHasScope("ADMIN")
+  return (
+    <Table
+      label="Actions"
+      rows={actions}
+      keyOf={({ name }) => name}
+      columns={[
+        {
+          title: "Action",
+          cell: (action) => (
+            <>
+              <Link href={paths.actions({ action: action.name })}>{action.name}</Link>
+              {action.otherNames.length > 0 && <p className="hint">Also named {action.otherNames.join(", ")}</p>}
+              {!action.declared && <p className="hint">{whereaboutsOf(action)}</p>}
+            </>
+          ),
+        },
+        { title: "Deliveries", isWide: true, cell: (action) => <StateBar action={action} /> },
+        { title: "Events", cell: (action) => <Events {...action} /> },
+        {
+          title: "Oldest wait",
+          kind: "number",
+          cell: ({ oldestWaitingSeconds: seconds }) =>
+            seconds === null ? <span className="muted">none</span> : formatDuration(Math.ceil(seconds) * 1_000, 2),
+        },
+        isAdmin &&
+          actions.some(({ retirable }) => retirable) && {
+            title: "Retire",
+            kind: "actions",
+            cell: ({ name, retirable }) => retirable && <RetireButton action={name} />,
+          },
+      ]}
+    />
+  )
+}
