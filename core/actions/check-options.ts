@@ -36,7 +36,7 @@ const SETTINGS: OptionKeys<ActionSettings> = {
   retentionMs: true,
   unknownTimeoutMs: true,
 }
-const RUN_EMIT: OptionKeys<RunEmitOptions> = { key: true, tenant: true }
+const RUN_EMIT: OptionKeys<RunEmitOptions> = { key: true, samePayload: true, tenant: true }
 const EMIT: OptionKeys<EmitOptions> = { ...RUN_EMIT, em: true, client: true, tx: true, traceparent: true }
 const FILTER: OptionKeys<DeliveriesFilter> = { state: true, action: true, store: true, matchId: true }
 const PAGE: OptionKeys<DeliveriesRequest> = { ...FILTER, states: true, after: true, limit: true, newestFirst: true }

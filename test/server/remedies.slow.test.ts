@@ -1,15 +1,18 @@
 /* Runs each remedy that names a command as it is printed. Its fault then ends, and the ledger equals the chain. */
 import { rmSync } from "node:fs"
 import { assert, describe, it } from "@effect/vitest"
+import { MikroORM } from "@mikro-orm/sqlite"
 import { Effect, Exit, Metric, Schema, Scope, Stream } from "effect"
 import { addLossNotes } from "../../core/actions/store/loss-notes.ts"
 import { NO_ENTITIES } from "../../core/actions/store/no-entities.ts"
 import { sessionsOf } from "../../core/actions/store/session.ts"
-import { Action, Match, Permanent, Provider, SourcePlugin, layerSqlite } from "../../core/index.ts"
+import { Action, EventStore, Match, Permanent, Provider, SourcePlugin, layerSqlite } from "../../core/index.ts"
 import { CAUSES, type FaultCode } from "../../core/model/causes.ts"
 import { endOf, SinkPlugin, type SourceBatch, type SourceOutcome, SourceRefused } from "../../core/plugin/index.ts"
-import { commandsIn, faultsIn, runPrinted, serveRuntime } from "../support/advice.ts"
+import { commandsIn, faultsIn, launchPrinted, runAdvice, runPrinted, serveRuntime } from "../support/advice.ts"
 import { startRelease } from "../core/actions/deploys/fixture.ts"
+import { Withdrawal } from "../core/actions/deploys/release.ts"
+import { start as startActions } from "../core/actions/program.ts"
 import { waitForLetters } from "../support/dead-letters.ts"
 import { graphqlData } from "../support/graphql.ts"
 import { fast, valueOf } from "../support/host-sinks.ts"
@@ -18,7 +21,7 @@ import { startServe, temporaryFolder, writeFiles } from "../support/process.ts"
 import { resourcesOf, startRuntime } from "../support/runtime.ts"
 import { allTransfers, transfer } from "../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
-import { waitFor, waitUntil } from "../support/wait.ts"
+import { wait, waitFor, waitUntil } from "../support/wait.ts"
 import { recoverFromLostRuntime } from "./cli/reconcile/seeded/operator.ts"
 import { makeEvmService, monitorsOf } from "./cli/reconcile/service.ts"
 
@@ -387,6 +390,7 @@ const CASES: Record<WithCommand, ReturnType<typeof remedyAfter>> = {
       }
     }),
   // The remedy names the retry first, and retiring last.
+  // The remedy offers two commands: the first for a worker that was only down, and the second for a dropped action.
   action_missing: (code) =>
     Effect.gen(function* () {
       const [path, feed] = [`${yield* temporaryFolder}/rows.db`, new ScriptedFeed()]
@@ -395,11 +399,41 @@ const CASES: Record<WithCommand, ReturnType<typeof remedyAfter>> = {
       const web = yield* start("mail")
       yield* web.withdraw(1)
       const [retry] = commandsIn((yield* web.faults).find(({ cause }) => cause === code)!.remedy)
-      yield* start("pay")
-      const { code: exitCode, output } = yield* runPrinted(yield* serveRuntime(web.context), retry!)
+      const [worker, url] = [yield* start("pay"), yield* serveRuntime(web.context)]
+      const { code: exitCode, output } = yield* runPrinted(url, retry!)
       assert.strictEqual(exitCode, 0, output)
       yield* web.expectBooked({ mail: 1, pay: 1 })
       assert.isEmpty(yield* web.faults)
+
+      yield* Effect.andThen(worker.stop, web.withdraw(1))
+      for (const [answer, ending] of Object.entries({ n: 1, y: 0 })) {
+        const retire = commandsIn((yield* web.faults).find(({ cause }) => cause === code)!.remedy).at(-1)!
+        const terminal = yield* launchPrinted(url, retire)
+        yield* terminal.waitUntil("it asks", () => terminal.output.stdout.includes("Retire pay?"))
+        assert.include(terminal.output.stdout, "1 delivery to cancel")
+        yield* terminal.type(answer)
+        assert.strictEqual(yield* terminal.ended, ending)
+      }
+      yield* Effect.andThen(web.withdraw(1), web.expectBooked({ mail: 3, pay: 1 }))
+      assert.isEmpty(yield* web.faults)
+    }),
+  action_keys_elsewhere: (code) =>
+    Effect.gen(function* () {
+      const path = `${yield* temporaryFolder}/rows.db`
+      const orm = yield* Effect.acquireRelease(
+        wait(() => MikroORM.init({ dbName: ":memory:", ...NO_ENTITIES })),
+        (opened) => wait(() => opened.close()),
+      )
+      const worker = yield* startRelease(layerSqlite({ path }), new ScriptedFeed(), { payers: ["pay"] })
+      yield* Effect.andThen(worker.withdraw(1), worker.expectBooked({ pay: 1 }))
+      const store = EventStore.layer(orm)
+      const script = yield* startActions({ name: "program", storage: layerSqlite({ path }), store }, [])
+      yield* script.actions.emit(Withdrawal, 1, { key: "request" })
+      const [fault] = yield* waitFor(code, worker.faults, ([first]) => first?.cause === code)
+      assert.strictEqual(fault!.severity, "warning")
+      const { code: exitCode, output } = yield* runAdvice(worker.context, fault!.remedy)
+      assert.strictEqual(exitCode, 0, output)
+      assert.isEmpty(yield* worker.faults)
     }),
   action_blocks_skipped: () => recoverFromLostRuntime,
   action_matches_missed: (code) =>

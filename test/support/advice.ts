@@ -1,10 +1,13 @@
 import { exec } from "node:child_process"
 import { tmpdir } from "node:os"
 import { Context, Effect, Layer } from "effect"
+import { shellWord } from "../../core/base/text.ts"
 import { faults } from "../../core/index.ts"
 import { GraphqlServer } from "../../server/http.ts"
+import { fromBundle } from "./bundle/bundled.ts"
 import { graphqlData } from "./graphql.ts"
-import { BIN } from "./process.ts"
+import { BIN, launchProgram } from "./process.ts"
+import { programPath } from "./programs.ts"
 import type { Runtime } from "./runtime.ts"
 
 export const faultsIn = (runtime: Runtime) => Effect.provideContext(faults, runtime)
@@ -25,6 +28,17 @@ export const runPrinted = (url: string, command: string, env: Record<string, str
       { ...options, signal },
       (error, stdout, stderr) => resume(Effect.succeed({ code: error?.code ?? 0, output: stdout + stderr })),
     )
+  })
+}
+
+/** Starts a command of a remedy in a terminal, against a server. */
+export const launchPrinted = (url: string, command: string) => {
+  const { hostname, port } = new URL(url)
+  const line = command.replace(/^blockwatcher/, [process.execPath, ...fromBundle(), BIN].map(shellWord).join(" "))
+  return launchProgram([programPath("script"), "-qec", `stty cols 200 rows 40; exec ${line}`, "/dev/null"], {
+    cwd: tmpdir(),
+    env: { TERM: "xterm", BLOCKWATCHER_HOST: hostname, BLOCKWATCHER_PORT: port },
+    hasInput: true,
   })
 }
 

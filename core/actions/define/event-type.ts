@@ -18,16 +18,22 @@ export interface EmittedEvent<Name extends string, A> {
   readonly payload: A
 }
 
-/** The option of `emit` that makes it safe to repeat. */
+/** The options of `emit` that make it safe to repeat. */
 export interface EventKey {
   /**
    * The name of the request or payout that the event stands for. Only the first emit of a type, tenant and key stores an
    * event, however late a repeat comes. The repeat's other writes still commit, so debit in the event's action.
    *
    * @example
-   * await app.emit(WithdrawalRequested, withdrawal, { key: `${customer}:${requestId}` })
+   * await app.emit(WithdrawalRequested, withdrawal, { key: `${customer}:${requestId}`, samePayload: true })
    */
   readonly key?: string
+  /**
+   * Whether a repeat of `key` with another payload fails with `EmitRefused`, as long as the first event is stored. By
+   * default, it is dropped with a warning, so a withdrawal of 250 that reuses the key of one of 10 seems to succeed.
+   * An action's events are stored when its run commits, so there the refusal fails the delivery.
+   */
+  readonly samePayload?: boolean
 }
 
 /** Names that are reserved for the events of monitors. */

@@ -10,15 +10,18 @@ import { writerOf } from "../define/payload.ts"
 import { EmitRefused, type InvalidPayload } from "../error.ts"
 import type { Runner } from "../model/runner-handle.ts"
 import { currentRun } from "../staging/contexts.ts"
+import { holdsConnection } from "../store/callers-transaction.ts"
 import type { StoreFailed } from "../store/error.ts"
 import { isKeyHeld } from "../store/event-keys.ts"
 import { storeFailed } from "../store/failure.ts"
+import { RUNTIME } from "../store/name.ts"
 import type { NewEvent } from "../store/outbox.ts"
 import { sessionIn } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
 import type { Kind } from "../store/transactions.ts"
 import { identifyEvent } from "./event-identity.ts"
 import type { EventWriter } from "./event-writer.ts"
+import type { KeysElsewhere } from "./keys-elsewhere.ts"
 import { currentTraceparent, spanOf } from "./trace.ts"
 
 export interface EmitOptions extends EventKey {
@@ -143,10 +146,14 @@ const emitThroughManager = Effect.fnUntraced(function* (
 /** Keys that show a transaction which was passed as the options, or under a wrong name. The event would commit without it. */
 const MISPLACED_TRANSACTION_KEYS = ["transaction", "trx", "query", "$queryRaw", "transactional", "sequelize"]
 
-export const makeEmit = (written: Store, write: EventWriter, runner: Runner): Emit =>
+/** Takes the writer's refusal of an event out of the failure of the write. */
+const asRefusal = (error: InvalidPayload | EmitRefused | StoreFailed) =>
+  error._tag === "StoreFailed" && error.cause instanceof EmitRefused ? error.cause : error
+
+export const makeEmit = (written: Store, write: EventWriter, runner: Runner, keysElsewhere: KeysElsewhere): Emit =>
   Effect.fnUntraced(
     function* (type, payload, options = {}) {
-      const { key, em, client, tx } = options
+      const { em, client, tx } = options
       if (
         client === undefined &&
         em === undefined &&
@@ -157,7 +164,7 @@ export const makeEmit = (written: Store, write: EventWriter, runner: Runner): Em
       const tenantOfRun = run?.store === written ? run.cause.tenant : stagedRunOf(em)?.limit?.tenant
       const tenant = tenantOfRun ?? options.tenant ?? null
       const event: NewEvent = {
-        ...(yield* identifyEvent(written, type.name, tenant, key)),
+        ...(yield* identifyEvent(written, type.name, tenant, options)),
         type: type.name,
         version: type.version,
         payload: yield* Effect.fromResult(writerOf(type)(payload)),
@@ -176,8 +183,11 @@ export const makeEmit = (written: Store, write: EventWriter, runner: Runner): Em
         yield* emitAlone(written, emission)
       }
       yield* client === undefined && em === undefined ? runner.wake : runner.expectCommit
+      // A script may exit right after its emit. But the check cannot end while `em` holds the runtime's only connection.
+      if (event.isKeyed && !(written.name === RUNTIME && holdsConnection(em, written))) yield* keysElsewhere.checked
       return event.id
     },
+    Effect.mapError(asRefusal),
     (emit, _type, _payload, options) =>
       Effect.withSpan(emit, "Actions.emit", { parent: spanOf(options?.traceparent ?? null) }),
   )

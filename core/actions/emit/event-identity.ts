@@ -1,11 +1,21 @@
 import { hash, randomUUID } from "node:crypto"
 import { Effect } from "effect"
+import type { EventKey } from "../define/event-type.ts"
 import { EmitRefused } from "../error.ts"
 import { asUuid } from "../model/keys.ts"
 import type { NewEvent } from "../store/outbox.ts"
 import type { Store } from "../store/store.ts"
 
 const describeKey = (key: unknown): string => (key === "" ? "empty" : key === null ? "null" : `of type ${typeof key}`)
+
+/** What is wrong with the options of a key, if anything. */
+const problemOf = ({ key, samePayload = false }: EventKey): string | undefined => {
+  if (typeof samePayload !== "boolean") return "its option samePayload must be true or false"
+  if (key === undefined)
+    return samePayload ? "its option samePayload needs a key, such as the id of the request" : undefined
+  if (typeof key === "string" && key !== "") return undefined
+  return `its key must be a string that is not empty, such as the id of the request, but it is ${describeKey(key)}`
+}
 
 /**
  * The ids of the events that tests emit, as a pattern of SQL's `like`. So an event says who made it, even if its test was
@@ -24,16 +34,16 @@ export const identifyEvent = (
   { testId = "" }: Store,
   type: string,
   tenant: string | null,
-  key: unknown,
-): Effect.Effect<Pick<NewEvent, "id" | "isKeyed">, EmitRefused> => {
-  if (key === undefined) return Effect.sync(() => ({ id: marked(randomUUID(), testId), isKeyed: false }))
-  if (typeof key !== "string" || key === "") {
-    const reason = `its key must be a string that is not empty, such as the id of the request, but it is ${describeKey(key)}`
-    return Effect.fail(new EmitRefused({ type, reason }))
-  }
+  options: EventKey,
+): Effect.Effect<Pick<NewEvent, "id" | "isKeyed" | "needsSamePayload">, EmitRefused> => {
+  const reason = problemOf(options)
+  if (reason !== undefined) return Effect.fail(new EmitRefused({ type, reason }))
+  const { key, samePayload: needsSamePayload = false } = options
+  if (key === undefined)
+    return Effect.sync(() => ({ id: marked(randomUUID(), testId), isKeyed: false, needsSamePayload }))
   const digits = hash("sha256", JSON.stringify([type, tenant, testId + key]), "hex")
   // Programs may rely on ids being UUIDs of version 4.
-  return Effect.succeed({ id: marked(asUuid(digits), testId), isKeyed: true })
+  return Effect.succeed({ id: marked(asUuid(digits), testId), isKeyed: true, needsSamePayload })
 }
 
 /** Gives a keyed event that reaches nobody another id. It is still stored once, but leaves its key to a repeat that is heard. */

@@ -1,6 +1,7 @@
 /* Stores the events that the program and its actions emit: each key once, and for the subscribers of all processes. */
 import { Effect, Predicate } from "effect"
 import type { Routing } from "../../storage/events.ts"
+import { EmitRefused } from "../error.ts"
 import { readThrough } from "../store/announcements.ts"
 import { findChanged, takeKeys } from "../store/event-keys.ts"
 import { type NewEvent, writeEvents } from "../store/outbox.ts"
@@ -9,16 +10,11 @@ import type { Store } from "../store/store.ts"
 import type { Directory } from "../subscribers/directory.ts"
 import type { Registry } from "../subscribers/registry.ts"
 import { asUnheard } from "./event-identity.ts"
+import { inTime } from "./in-time.ts"
+import type { KeysElsewhere } from "./keys-elsewhere.ts"
 
 /** How long a transaction of the program waits for a connection of the store, before it reads by itself. */
 const POOL_WAIT_MS = 250
-
-/** Waits for a read, or returns undefined after `POOL_WAIT_MS`. That is real time, so a test's clock cannot block the pool. */
-const inTime = (read: Promise<Routing>): Promise<Routing | undefined> => {
-  const { promise, resolve } = Promise.withResolvers<undefined>()
-  const timer = setTimeout(resolve, POOL_WAIT_MS, undefined)
-  return Promise.race([read, promise]).finally(() => clearTimeout(timer))
-}
 
 const MAY_READ = "select 1 as allowed where has_table_privilege('blockwatcher_known_actions', 'select')"
 
@@ -38,7 +34,7 @@ const makeReadRouting = ({ orm, database }: Store, directory: Directory) => {
     if (!sharesPool) return read(ofStore)
     const beside = overdue === 0 ? read(ofStore) : undefined
     if (beside !== undefined) {
-      const routing = await inTime(beside)
+      const routing = await inTime(beside, POOL_WAIT_MS)
       if (routing !== undefined) return routing
       overdue++
       void Promise.allSettled([beside]).then(() => overdue--)
@@ -57,13 +53,27 @@ const changedWarning = ({ id, type }: NewEvent): string =>
   `an event "${type}" repeats the key of event ${id} with another payload, and was dropped; ` +
   "if it is a different request, emit it with a key of its own"
 
+const changedRefusal = ({ id, type }: NewEvent): EmitRefused =>
+  new EmitRefused({
+    type,
+    reason: `it repeats the key of event ${id} with another payload; if it is a different request, emit it with a key of its own`,
+  })
+
 const warn = (event: NewEvent, text: (event: NewEvent) => string): void =>
   void Effect.runForkWith(event.emitter)(Effect.logWarning(text(event)))
 
-/** Writes the events that repeat no key in the transaction of a session, each with its deliveries. */
+/**
+ * Writes the events that repeat no key in the transaction of a session, each with its deliveries. It throws `EmitRefused` if
+ * an event with `needsSamePayload` is a changed repeat. That event has written nothing, but the caller must roll back any others.
+ */
 export type EventWriter = (session: Session, events: ReadonlyArray<NewEvent>, now: number) => Promise<void>
 
-export const makeEventWriter = (store: Store, registry: Registry, directory: Directory): EventWriter => {
+export const makeEventWriter = (
+  store: Store,
+  registry: Registry,
+  directory: Directory,
+  keysElsewhere: KeysElsewhere,
+): EventWriter => {
   const readRouting = makeReadRouting(store, directory)
   const unheardTypes = new Set<string>()
 
@@ -74,11 +84,18 @@ export const makeEventWriter = (store: Store, registry: Registry, directory: Dir
       ...registry.subscribers(type).map((action) => ({ type, action, isParked: false })),
       ...(routing?.recipientsOf(type) ?? []),
     ])
+    for (const event of events.filter(({ isKeyed }) => isKeyed)) {
+      const actions = recipients.filter(({ type }) => type === event.type).map(({ action }) => action)
+      keysElsewhere.check(event, actions, now)
+    }
     const isHeard = ({ type }: NewEvent) => recipients.some((one) => one.type === type)
     const identified = events.map((event) => (isHeard(event) ? event : asUnheard(event)))
     const { firsts, repeats } = await takeKeys(session, identified, now)
     await writeEvents(session, firsts, recipients, now)
-    for (const event of await findChanged(session, repeats)) warn(event, changedWarning)
+    const changed = await findChanged(session, repeats)
+    const refused = changed.find(({ needsSamePayload }) => needsSamePayload)
+    if (refused !== undefined) throw changedRefusal(refused)
+    for (const event of changed) warn(event, changedWarning)
     for (const event of events.filter((one) => !isHeard(one))) {
       if (event.isKeyed || !unheardTypes.has(event.type)) warn(event, unheardWarning)
       unheardTypes.add(event.type)

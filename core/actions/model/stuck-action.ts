@@ -5,6 +5,7 @@ export interface StuckAction {
     | "action_blocks_skipped"
     | "action_matches_missed"
     | "action_failing"
+    | "action_keys_elsewhere"
     | "action_maybe_duplicate"
     | "action_missing"
     | "action_repeat_refused"

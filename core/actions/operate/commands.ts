@@ -159,7 +159,7 @@ export interface Commands extends Queries, BulkCommands {
   readonly cancel: (id: string) => Decision
   /**
    * Ends a fault that an operator has checked: `action_repeat_refused` by a delivery's id, even after its retention, or
-   * by the action's name `action_blocks_skipped`, and `action_writes_lost` if no repair can end it.
+   * by the action's name `action_blocks_skipped`, `action_keys_elsewhere`, and `action_writes_lost` if no repair can end it.
    */
   readonly dismiss: (id: string) => Effect.Effect<void, DeliveryRefused | StoreFailed>
 }

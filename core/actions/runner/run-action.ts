@@ -68,7 +68,7 @@ const emitter =
       // An action cannot emit for another tenant.
       const tenant = claimed.tenant ?? options.tenant ?? null
       emitted.push({
-        ...(yield* Effect.orDie(identifyEvent(written, type.name, tenant, options.key))),
+        ...(yield* Effect.orDie(identifyEvent(written, type.name, tenant, options))),
         type: type.name,
         version: type.version,
         payload: text,

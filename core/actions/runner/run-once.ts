@@ -3,6 +3,7 @@ import { Cause, Clock, Effect, Exit, Option, type Scope } from "effect"
 import { placeOfBug } from "../../plugin/guard/place.ts"
 import type { Action, ActionContext } from "../define/action.ts"
 import { LeftTransaction } from "../define/awaiting-queries.ts"
+import { EmitRefused } from "../error.ts"
 import { causeChain, describeError } from "../model/describe-error.ts"
 import type { RowChange } from "../store/applied.ts"
 import { checkHeld, Lost, succeed, SUCCESS_MARKS } from "../store/deliveries.ts"
@@ -120,5 +121,8 @@ const runAndCommit = Effect.fnUntraced(function* (
   const error = Option.getOrUndefined(Cause.findErrorOption(committed.cause))
   if (error === undefined) return yield* failedAttempt(job, committed.cause)
   if (error.failure !== "refused") return rerun(error, (yield* Clock.currentTimeMillis) - now)
+  // A retry would repeat the changed payload, which would be dropped in silence once the first event is pruned.
+  if (error.cause instanceof EmitRefused)
+    return { kind: "fail", code: "attempts_exhausted", reason: error.cause.message, attempts: job.claimed.attempts + 1 }
   return fencedOff(error) ?? (yield* failedAttempt(job, Cause.die(error.cause)))
 })

@@ -6,6 +6,8 @@ export interface NewEvent {
   readonly id: string
   /** Whether its id follows from a key, and so may have been emitted before. */
   readonly isKeyed: boolean
+  /** Whether it is refused if its key has a stored event with another payload. */
+  readonly needsSamePayload: boolean
   readonly type: string
   readonly version: number
   /** Its payload's JSON. */

@@ -25,9 +25,10 @@ export const keyThroughClient = Effect.fnUntraced(function* (
     on: Noted,
     client: ledger.client,
     run: handlerFor(ledger, async ({ tx, event, emit }) => {
-      await add(ledger, tx, event.payload.text, 1)
+      const samePayload = event.payload.text === "strict"
+      await add(ledger, tx, samePayload ? "a" : event.payload.text, 1)
       await emit(Deposited, PAYOUT, { key: "request" })
-      await emit(Deposited, { ...PAYOUT, id: event.payload.text }, { key: "refund" })
+      await emit(Deposited, { ...PAYOUT, id: event.payload.text }, { key: "refund", samePayload })
       if (++runs === 2) bothRun.resolve()
       await bothRun.promise
     }),
@@ -39,11 +40,20 @@ export const keyThroughClient = Effect.fnUntraced(function* (
   assert.strictEqual(yield* reasonOf(wait(rolledBack)), "no funds")
   yield* wait(() => ledger.transaction((tx) => Effect.andThen(emit(tx), emit(tx))))
   yield* wait(() => ledger.transaction((tx) => Effect.andThen(emit(tx), emit(tx, "another"))))
-  assert.strictEqual(yield* countPayouts(started), 2)
+  const changed = (tx: unknown) =>
+    actions.emit(Deposited, { id: "b", amount: 2n }, { key: "request", samePayload: true, client: ledger.client, tx })
+  const refused = (tx: unknown) =>
+    Effect.map(Effect.flip(changed(tx)), ({ _tag }) => assert.strictEqual(_tag, "EmitRefused"))
+  yield* wait(() => ledger.transaction((tx) => Effect.andThen(refused(tx), emit(tx, "after a refusal"))))
+  assert.strictEqual(yield* countPayouts(started), 3)
 
   for (const text of "ab") yield* actions.emit(Noted, { text })
   yield* until("succeeded", "refund", 2)
   assert.deepStrictEqual(yield* balances, [1, 1])
-  assert.strictEqual(yield* countPayouts(started), 3)
+  assert.strictEqual(yield* countPayouts(started), 4)
   yield* waitFor("the later run has warned", Effect.succeed(lines), ({ length }) => length > 0)
+
+  yield* actions.emit(Noted, { text: "strict" })
+  assert.include((yield* until("failed", "refund")).reason, "another payload")
+  assert.deepStrictEqual(yield* balances, [1, 1])
 })

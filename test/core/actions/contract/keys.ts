@@ -1,7 +1,8 @@
 import { assert } from "@effect/vitest"
-import { Clock, Effect, Latch, Logger } from "effect"
+import { Clock, Effect, Latch, Logger, Result } from "effect"
 import { TestClock } from "effect/testing"
 import { Action } from "../../../../core/actions/define/action.ts"
+import { EmitRefused } from "../../../../core/actions/error.ts"
 import { wait, waitFor } from "../../../support/wait.ts"
 import { Account, SETTINGS, start, type Started } from "../program.ts"
 import { Deposited, Noted, type Test } from "./fixtures.ts"
@@ -103,6 +104,76 @@ export const keys = (test: Test): void => {
         { payload: '{"id":"a","amount":"1"}' },
       ])
       yield* waitFor("each run has warned", Effect.succeed(lines), ({ length }) => length === 4)
+    }))
+
+  test("samePayload refuses each changed repeat among simultaneous emits, and no other emit", (databases) =>
+    Effect.gen(function* () {
+      const started = yield* start(databases, [pay])
+      const request = ([key, amount]: readonly [string, bigint]) =>
+        Effect.result(started.actions.emit(Deposited, { id: "secret", amount }, { key, samePayload: true }))
+      const requests = [
+        ["ann:undefined", 10n],
+        ["bob", 1n],
+        ["ann:undefined", 250n],
+        ["ann:undefined", 10n],
+        ["eve", 1n],
+      ] as const
+      for (const _ of ["in one batch", "after it"]) {
+        const results = yield* Effect.forEach(requests, request, { concurrency: "unbounded" })
+        assert.deepStrictEqual(results.map(Result.isSuccess), [true, true, false, true, true])
+        const refusal = results.find(Result.isFailure)!.failure
+        assert.instanceOf(refusal, EmitRefused)
+        assert.include(refusal.message, "another payload")
+        assert.notMatch(refusal.message, /secret|ann:/)
+        assert.strictEqual(yield* countPayouts(started), 3)
+      }
+    }))
+
+  test("samePayload leaves a manager's transaction usable, and needs a key and a boolean", (databases) =>
+    Effect.gen(function* () {
+      const started = yield* start(databases, [pay])
+      const emit = (amount: bigint, options: object) => started.actions.emit(Deposited, { id: "a", amount }, options)
+      yield* wait(() =>
+        started.orm.em.fork().transactional(async (em) => {
+          const options = { key: "k", samePayload: true, em }
+          const refusal = await Effect.runPromise(Effect.andThen(emit(1n, options), Effect.flip(emit(2n, options))))
+          em.create(Account, { id: refusal._tag, balance: "0" })
+        }),
+      )
+      assert.deepStrictEqual(yield* started.sql("select id from accounts"), [{ id: "EmitRefused" }])
+      assert.include((yield* Effect.flip(emit(3n, { samePayload: true }))).message, "samePayload needs a key")
+      assert.include((yield* Effect.flip(emit(3n, { key: "l", samePayload: "true" }))).message, "true or false")
+      yield* emit(3n, { key: "k", samePayload: false })
+      assert.strictEqual(yield* countPayouts(started), 1)
+    }))
+
+  test("samePayload fails a run with a changed repeat at once, and no run that commits with it", (databases) =>
+    Effect.gen(function* () {
+      const allRun = Promise.withResolvers<void>()
+      let runs = 0
+      const refund = Action.async({
+        name: "refund",
+        on: Noted,
+        run: async ({ event: { payload }, em, emit }): Promise<void> => {
+          em.create(Account, { id: payload.text, balance: "0" })
+          const options = { key: "k", samePayload: true }
+          const changed = { id: "a", amount: 2n }
+          if (payload.text === "service")
+            await Effect.runPromise(started.actions.emit(Deposited, changed, { ...options, em }))
+          else await emit(Deposited, payload.text === "changed" ? changed : PAYOUT, options)
+          if (++runs === 3) allRun.resolve()
+          await allRun.promise
+        },
+      })
+      const started: Started = yield* start(databases, [refund, pay])
+      const { actions, until, sql } = started
+      yield* actions.emit(Deposited, PAYOUT, { key: "k" })
+      for (const text of ["changed", "same", "service"]) yield* actions.emit(Noted, { text })
+      const { reason, attempts } = yield* until("failed", "refund", 2)
+      assert.include(reason, "another payload")
+      assert.strictEqual(attempts, 1)
+      yield* until("succeeded", "refund")
+      assert.deepStrictEqual(yield* sql("select id from accounts"), [{ id: "same" }])
     }))
 
   test("a run and its services take keys for the run's tenant, and a run with a bad key takes none", (databases) =>
