@@ -77,9 +77,12 @@ export const makeChainSteps = (scene: Scene) => {
   return {
     mine,
     fork,
-    /** Mines a block with a payment to each of these customers. */
-    pay: (...customers: ReadonlyArray<number>) =>
-      mine(1, () => customers.map((customer) => ({ customer, amount: ++lastAmount }))),
+    /** Mines a block with a payment to each of these customers, and returns the payments. */
+    pay: (...customers: ReadonlyArray<number>): ReadonlyArray<Transfer> => {
+      const transfers = customers.map((customer) => ({ customer, amount: ++lastAmount }))
+      mine(1, () => transfers)
+      return transfers
+    },
     /** Mines a block with more payments than one commit holds. */
     mineCrowded: () => mine(1, () => newTransfers(170)),
     /** Whether the server may have left blocks that were later on the chain again. */

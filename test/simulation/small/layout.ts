@@ -31,12 +31,12 @@ export class Layout {
   /** Whether networks may be renamed or dropped. Their confirmations then stay, because a leftover would keep its own. */
   readonly retiresNetworks: boolean
 
-  constructor({ selectors }: Chain, random: Random, countsPayments: boolean) {
+  constructor({ selectors }: Chain, random: Random, countsPayments: boolean, mustPrune: boolean) {
     const [network] = this.networks
     this.monitors = Object.entries(selectors).map(([id, selector]) => ({ id, network, selector, isSpare: false }))
     this.plan = countsPayments ? (random.chance(0.2) ? "later" : "always") : "never"
     this.includesPayment = this.plan === "always"
-    this.prunes = random.chance(0.5)
+    this.prunes = random.chance(0.5) || mustPrune
     this.retiresNetworks = this.plan === "always" && random.chance(0.5)
   }
 

@@ -3,8 +3,9 @@
  * invented, doubled or early.
  *
  * Where the ledger counts payments, a transaction can have two equal transfers, and the operator turns the include on, or
- * changes monitors and networks (layout-steps.ts). Every fourth seed rolls a release out and back beside the running one
- * (exchange/deploys.ts): it adds, drops or renames a monitor or action, or splits the actions between processes.
+ * changes monitors and networks (layout-steps.ts). Every fourth seed adds, drops or renames a monitor or action
+ * (exchange/deploys.ts), or runs programs with different actions (exchange/services.ts). Half of these declare what they
+ * intend, and then need no operator for it. In the others, the operator follows the faults (exchange/clean-up.ts).
  * Customers also repeat requests, and the bank may reject repeated calls.
  */
 import { Effect } from "effect"
@@ -35,12 +36,15 @@ const LEDGERS = [startWebhookLedger, startExchange]
 const countsPayments = (seed: number) => seed % 20 >= 10
 
 /**
- * The rolling deploy that a seed plays, if any. Half of the exchange's seeds take them in turn: 3, 7, 11, 15 and 19, and then
- * 21, 25 and so on, which have the other chains with and without payments.
+ * Whether a seed plays a deploy. Half of the exchange's seeds do: 3, 7, 11, 15 and 19, and then 21, 25 and so on, which
+ * have the other chains with and without payments.
  */
+const playsDeploy = (seed: number) => seed % 4 === (seed % 40 < 20 ? 3 : 1)
+
+/** The deploy that a seed plays, if any. Seeds take them in turn. */
 const deployOf = (seed: number, deploys: Steps): string | undefined => {
   const names = Object.keys(deploys)
-  return seed % 4 === (seed % 40 < 20 ? 3 : 1) ? names[Math.floor(seed / 4) % names.length] : undefined
+  return playsDeploy(seed) ? names[Math.floor(seed / 4) % names.length] : undefined
 }
 
 const STEPS = 24
@@ -80,6 +84,7 @@ const settle = async (scene: Scene, server: Server, ledger: Ledger, chain: Chain
     await sleep(STEP_MS * Math.max(1.5, round / 2))
     if (deadline - Date.now() < PATIENCE_MS / 2) await server.ask(backfillUnsent(scene, ledger))
     const unfinished = await server.ask(ledger.review)
+    await ledger.redeploy?.(server)
     const networks = await server.ask(Resources.use((resources) => resources.networks))
     const wrong = [...ledger.differences()]
     if (unfinished !== 0) wrong.push(`${unfinished} deliveries are unfinished`)
@@ -157,10 +162,11 @@ export const playSmall = (
     const randomFor = (stream: string) => new Random(seed, stream)
     const nodes = randomFor("nodes").pick([1, 2, 2, 3])
     const chain = yield* CHAINS[seed % CHAINS.length]!(randomFor("chain"), nodes, countsPayments(seed))
-    const layout = new Layout(chain, randomFor("layout"), countsPayments(seed))
+    const declares = playsDeploy(seed) && randomFor("team").chance(0.5)
+    const layout = new Layout(chain, randomFor("layout"), countsPayments(seed), declares)
     const oracle = new Oracle(chain, countsPayments(seed), report)
     const database = (yield* temporaryDatabase(undefined)).path!
-    const scene: Scene = { chain, layout, oracle, database, faults: [], randomFor, log, reach, report }
+    const scene: Scene = { chain, layout, oracle, declares, database, faults: [], randomFor, log, reach, report }
     const ledger: Ledger = yield* LEDGERS[seed % LEDGERS.length]!(scene)
     yield* Effect.promise(() => play(seed, scene, ledger))
     return violations

@@ -41,7 +41,7 @@ export class Server {
       drainTimeoutMs: random.pick([100, 2000]),
       actionConcurrency: random.pick([2, 16]),
       ...(random.chance(0.3) && { actionRetentionMs: 5000, feedRetention: 5 }),
-      // Announcements then expire within a seed.
+      // Deliveries that no process runs then fail within a seed.
       unknownActionTimeoutMs: random.chance(0.8) ? 15_000 : 90_000,
     }
     scene.log(JSON.stringify({ ...this.networks[0]!.config, ...this.#settings }))
@@ -82,7 +82,7 @@ export class Server {
       ...program,
       storage: layerSqlite({ path: database }),
       plugins: [chain.plugin, ...plugins],
-      settings: this.#settings,
+      settings: { ...this.#settings, ...program.settings },
       prune: layout.prunes,
       // A process without actions lacks their sink, so it leaves the resources to the others.
       ...(program.actions?.length !== 0 && {

@@ -2,18 +2,32 @@ import { assert, it } from "@effect/vitest"
 import { casesOf, isLong } from "../../support/seed.ts"
 import { expectToPass, seedsFrom } from "../command.ts"
 
-/** The first twenty lack the kinds of deploy that 21 and 25 play. */
-const SEEDS = casesOf([...seedsFrom(1, 21), 25], seedsFrom(26, 250))
+/** Each of these plays one of `DEPLOYS`, in that order. Five of them declare. */
+const WITH_DEPLOYS = [145, 7, 11, 123, 19, 21, 25, 139, 179]
 
-const ALWAYS_REACHED = [
+/** With those, these play each ledger on each chain. */
+const WITHOUT_DEPLOYS = [1, 2, 4, 6, 8, 9, 10, 12, 14, 16, 17, 18, 20]
+
+const SEEDS = casesOf([...WITHOUT_DEPLOYS, ...WITH_DEPLOYS], seedsFrom(26, 250))
+
+const DEPLOYS = [
   "roll: add and drop a monitor",
   "roll: add and drop actions",
   "roll: rename a monitor",
   "roll: rename a monitor with its action",
   "roll: rename an action",
-  "roll: split off a process without actions",
-  "roll: split the actions",
+  "services: an owner without actions",
+  "services: split the actions",
+  "services: a sleeping worker",
+  "services: a one-off script",
+]
+
+const ALWAYS_REACHED = [
+  ...DEPLOYS,
+  "a deploy while matches wait for confirmations",
   "a rolling change of overlapping monitors",
+  "a former name that is declared late",
+  "a dropped action that the operator retires",
   "possible duplicates to cancel",
   "possible duplicates to retry",
   "one request in several processes",
@@ -22,9 +36,9 @@ const ALWAYS_REACHED = [
   "a bank that demands UUIDs",
 ]
 
-/** These depend on the product's timing, so only many seeds are sure to reach them. */
+/** Only many seeds are sure to reach these, some of which depend on the product's timing. */
 const RARE = [
-  "a former name that is brought back",
+  ...DEPLOYS.flatMap((name) => [`${name}, declared`, `${name}, undeclared`]),
   "a rejected repeat of a paid call",
   "a rejected repeat of an unpaid call",
   "a returned deposit that is applied again",

@@ -58,23 +58,35 @@ export const RETURN = "return of "
 /** How the name of a renamed action ends. */
 export const RENAMED = "-renamed"
 
-/** Which actions a process has, and what they subscribe to. */
+/** Which actions a process has, what they subscribe to, and what a team that declares would say of them. */
 export interface Lineup {
   /** Further monitors. `credit` subscribes to them, or each has an action of its name, which waits longest. */
   readonly partner: { readonly monitors: ReadonlyArray<string>; readonly hasOwnActions: boolean }
   /** Whether withdrawals have a second action. */
   readonly acknowledges: boolean
+  /** Whether deposits have a second action. */
+  readonly notifies: boolean
   /** The action that has another name. */
   readonly renamed: string | null
   /** Its share of the actions, if they are split between processes. */
   readonly part: { readonly only: ReadonlyArray<string> } | { readonly except: ReadonlyArray<string> } | null
+  /** The former name of each renamed action. */
+  readonly formerly: Readonly<Record<string, string>>
+  readonly service: string
+  readonly retired: ReadonlyArray<string>
+  readonly hasSleepingWorkers: boolean
 }
 
 export const USUAL_LINEUP: Lineup = {
   partner: { monitors: [], hasOwnActions: false },
   acknowledges: false,
+  notifies: false,
   renamed: null,
   part: null,
+  formerly: {},
+  service: "exchange",
+  retired: [],
+  hasSleepingWorkers: false,
 }
 
 export interface ExchangeOptions extends Lineup {
@@ -147,16 +159,27 @@ export const actionsOf = (options: ExchangeOptions) => {
   const { release, partner, part, takesTurns, stumble, onPayoutRun } = options
   const { quote, first, second, strict, closed, wire, sdk } = operationsOf(options)
   const retry = { maxAttempts: options.maxAttempts, initialBackoffMs: 300, maxBackoffMs: 2000 }
-  const named = (name: string) => ({
-    name: name === options.renamed ? name + RENAMED : name,
-    timeoutMs: TIMEOUT_MS,
-    retry,
-  })
+  /** The options that all actions share. */
+  const named = (usualName: string) => {
+    const name = usualName === options.renamed ? usualName + RENAMED : usualName
+    const formerName = options.formerly[name]
+    return { name, ...(formerName !== undefined && { formerly: [formerName] }), timeoutMs: TIMEOUT_MS, retry }
+  }
 
-  const book = (em: EntityManager, { matchId, payload }: MatchEvent<PaymentEvent>, sign: number) =>
+  const paymentsOf = (monitor: string): MatchOf<PaymentEvent> =>
+    release === "other schemas"
+      ? Match.of(monitor, Schema.Struct({ ...Payment.fields, ...MISSING }), { version: 2 })
+      : Match.of(monitor, Payment)
+
+  const enter = (em: EntityManager, book: string, { matchId, payload }: MatchEvent<PaymentEvent>, sign: number) => {
+    const entry = { ...creditOf(matchId, payload), amount: sign * amountOf(payload) }
+    em.create(Entry, { id: randomUUID(), book, ...entry })
+    return entry
+  }
+
+  const book = (em: EntityManager, event: MatchEvent<PaymentEvent>, sign: number) =>
     Effect.tryPromise(async () => {
-      const entry = { ...creditOf(matchId, payload), amount: sign * amountOf(payload) }
-      em.create(Entry, { id: randomUUID(), book: "deposits", ...entry })
+      const entry = enter(em, "deposits", event, sign)
       await addToBalance(em, entry.amount)
       await stumble()
       return entry
@@ -165,11 +188,7 @@ export const actionsOf = (options: ExchangeOptions) => {
   const crediting = (name: string, monitors: ReadonlyArray<string>, ownWait = 0) =>
     Action.whileStanding({
       ...named(name),
-      on: monitors.map((monitor): MatchOf<PaymentEvent> =>
-        release === "other schemas"
-          ? Match.of(monitor, Schema.Struct({ ...Payment.fields, ...MISSING }), { version: 2 })
-          : Match.of(monitor, Payment),
-      ),
+      on: monitors.map(paymentsOf),
       confirmations: Math.max(ownWait, options.confirmations),
       ...(takesTurns && { oneAtATime: ({ payload }: { payload: PaymentEvent }) => accountOf(amountOf(payload)) }),
       apply: ({ em, emit, event }) =>
@@ -188,6 +207,18 @@ export const actionsOf = (options: ExchangeOptions) => {
   const credits = partner.hasOwnActions
     ? [crediting("credit", options.monitors), ...partner.monitors.map((id) => crediting(id, [id], LONGEST_WAIT))]
     : [crediting("credit", [...options.monitors, ...partner.monitors])]
+
+  const notify = Action.whileStanding({
+    ...named("notify"),
+    on: options.monitors.map(paymentsOf),
+    confirmations: options.confirmations,
+    apply: ({ em, event }) =>
+      Effect.sync(() => {
+        options.onCredit(event, 0)
+        enter(em, "notices", event, 1)
+      }),
+    revert: ({ em, event }) => Effect.sync(() => enter(em, "notices", event, -1)),
+  })
 
   const acknowledge = Action.async({
     ...named("acknowledge"),
@@ -312,6 +343,7 @@ export const actionsOf = (options: ExchangeOptions) => {
     mail,
     debit,
     ...(options.acknowledges ? [acknowledge] : []),
+    ...(options.notifies ? [notify] : []),
     payKeyed,
     payStrict,
     payWire,

@@ -59,6 +59,16 @@ export function* acknowledgementDifferences(
   }
 }
 
+/** The deposits of these amounts whose notices differ from their credits. */
+export function* noticeDifferences(due: ReadonlySet<number>, { entries }: Books) {
+  for (const amount of due) {
+    const [credits, notices] = ["deposits", "notices"].map(
+      (book) => sum(entries.filter((entry) => entry.book === book && Math.abs(entry.amount) === amount)) / amount,
+    )
+    if (credits !== notices) yield `the deposit of ${amount} has ${credits} credits, but ${notices} notices`
+  }
+}
+
 /**
  * The unwanted deposits that lack their payout. An amount identifies a transaction, which needs one for each credit that
  * it has held at once. None can have more than its transfers, because the oracle counts the ids of its payments.

@@ -7,7 +7,10 @@ export const Account = defineEntity({
   properties: { id: p.integer().primary(), balance: p.integer(), version: p.integer().version() },
 })
 
-/** A credit, or with a negative amount its reversal. The book `mail` copies the book `deposits`, through events. */
+/**
+ * A credit, or with a negative amount its reversal. The book `mail` copies the book `deposits` through events, and the
+ * book `notices` through the same monitors.
+ */
 export const Entry = defineEntity({
   name: "Entry",
   properties: {

@@ -1,50 +1,57 @@
-/* What an operator does after a rolling deploy. A delivery that could be a duplicate is touched only as a fault says. */
+/* What an operator does after a deploy: what a fault's remedy says for the case that the team intends, and nothing else. */
 import { Effect } from "effect"
-import { Actions, faults } from "../../../../core/index.ts"
+import { Actions, type Fault, faults } from "../../../../core/index.ts"
 import type { Scene } from "../scene.ts"
-import { RENAMED } from "./actions.ts"
-import type { Rollout } from "./deploys.ts"
+import type { Team } from "./team.ts"
 
-const cancelDropped = Effect.fnUntraced(function* ({ dropped }: Rollout) {
-  const { list, cancel } = yield* Actions
-  for (const state of dropped.size === 0 ? [] : (["waiting", "failed"] as const)) {
-    for (const { id, action, type, kind } of (yield* list({ state })).deliveries)
-      if (dropped.has(action) || (dropped.has(type) && kind === "match")) yield* cancel(id)
-  }
+const commandFor = (verb: "retry" | "cancel", action: string, state: "failed" | "parked") =>
+  `blockwatcher actions ${verb} --action ${action} --state ${state}`
+
+const hasDuplicates = ({ remedy }: Fault) => remedy.includes("--code maybe_duplicate")
+
+/** Whether a fault asks who should get an event, which a declaration would have told. */
+export const asksForIntent = (fault: Fault): boolean => fault.cause === "action_missing" || hasDuplicates(fault)
+
+export const describeFault = ({ cause, resource, text }: Fault): string => `the fault ${cause} of ${resource}: ${text}`
+
+/** Reports each fault that asks for what the team has declared. */
+export const checkNoFaultAsks = Effect.fnUntraced(function* ({ report }: Scene) {
+  for (const fault of (yield* faults).filter(asksForIntent)) report(`needless: ${describeFault(fault)}`)
 })
 
-/** Whether a fault tells of work that only a former name of an action or monitor can finish. */
-const missesFormerName = Effect.gen(function* () {
-  const { list } = yield* Actions
-  for (const { cause, resource: action } of yield* faults) {
-    if (cause === "confirmations_unknown") return true
-    if (action === null || (cause !== "action_failed" && cause !== "action_parked")) continue
-    const { deliveries } = yield* list({ action, state: cause === "action_failed" ? "failed" : "parked" })
-    if (
-      deliveries.some(
-        ({ code }) => code === "unknown_action" || (code === "outcome_unknown" && action.endsWith(RENAMED)),
-      )
-    )
-      return true
-  }
-  return false
-})
-
-export const cleanUpAfterDeploys = Effect.fnUntraced(function* ({ log, reach, report }: Scene, rollout: Rollout) {
-  yield* cancelDropped(rollout)
-  if (rollout.formerName === "may be missed" && (yield* missesFormerName)) rollout.formerName = "missed"
+/** Follows the remedy of one fault. */
+export const cleanUpAfterDeploy = Effect.fnUntraced(function* ({ log, reach }: Scene, team: Team, fault: Fault) {
   const actions = yield* Actions
-  const { deliveries } = yield* actions.list({ state: "parked", limit: 1000 })
-  // The commands take all parked deliveries of an action, so those with other causes are decided first.
-  if (deliveries.length === 0 || deliveries.some(({ code }) => code !== "maybe_duplicate")) return
-  const remedies = (yield* faults).map(({ remedy }) => remedy)
-  for (const [action, parked] of Map.groupBy(deliveries, (delivery) => delivery.action)) {
-    const decision = rollout.duplicates.get(action)
-    if (decision === undefined) report(`${parked[0]!.type} is parked for ${action}, although it can double nothing`)
-    const command = `blockwatcher actions ${decision ?? "retry"} --action ${action} --state parked`
-    if (!remedies.some((remedy) => remedy.includes(command))) continue
-    log(`the operator runs ${command}`)
-    reach(`possible duplicates to ${decision}`)
-    yield* actions[decision === "cancel" ? "cancelAll" : "retryAll"]({ action, states: ["parked"] })
+  const { cause, remedy } = fault
+  const action = fault.resource ?? ""
+  const follows = (advice: string, situation: string) => {
+    if (!remedy.includes(advice)) return false
+    log(`the operator follows ${advice}, for ${describeFault(fault)}`)
+    reach(situation)
+    return true
+  }
+
+  if (cause === "action_missing" && team.dropped.has(action)) {
+    if (follows(`blockwatcher actions retire ${action}`, "a dropped action that the operator retires"))
+      yield* actions.retire(action, { force: true })
+  } else if (asksForIntent(fault) && team.isRenamed(action) && !team.declaresLate) {
+    if (!follows("formerly", "a former name that is declared late")) return
+    team.declaresLate = true
+    team.wantedRelease = "with former names"
+  } else if (hasDuplicates(fault)) {
+    const verb = team.matchedTwice.has(action) ? "cancel" : "retry"
+    // The runtime cancels those between the names of one action.
+    if (verb === "retry" && team.isRenamed(action)) return
+    if (follows(commandFor(verb, action, "parked"), `possible duplicates to ${verb}`))
+      yield* actions[`${verb}All`]({ action, states: ["parked"], code: "maybe_duplicate" })
+  } else if (cause === "action_failed") {
+    const { deliveries } = yield* actions.list({ action, state: "failed" })
+    for (const { id, type, kind } of deliveries.filter(({ code }) => code === "unknown_action")) {
+      if (team.dropped.has(type) && kind === "match") yield* actions.cancel(id)
+      else if (follows(commandFor("retry", action, "failed"), "deliveries that have waited too long")) {
+        if (team.matchedTwice.has(action)) team.wantedRelease ??= "with former monitors"
+        yield* actions.retry(id)
+      }
+    }
   }
 })

@@ -1,29 +1,33 @@
 /* A ledger that actions keep, with its customers and its operator. */
 import type { MikroORM } from "@mikro-orm/core"
 import { MikroORM as SqliteOrm } from "@mikro-orm/sqlite"
-import { Effect, Layer } from "effect"
+import { Effect, Layer, Record } from "effect"
 import type { DeliveryView } from "../../../../core/actions/operate/views.ts"
-import { Actions, EventStore } from "../../../../core/index.ts"
+import { Actions, EventStore, type Fault, faults } from "../../../../core/index.ts"
 import { refuseConnections } from "../../world/network.ts"
 import { sleep } from "../../world/scheduler.ts"
 import { LONGEST_WAIT } from "../operator-steps.ts"
 import { nameOf } from "../oracle.ts"
-import { addFault, type Ledger, type Scene, STEP_MS } from "../scene.ts"
+import { addFault, type Ledger, type Scene, type Stage, STEP_MS, type Steps } from "../scene.ts"
 import type { Server } from "../server.ts"
 import { Trigger } from "../trigger.ts"
-import { actionsOf, type ExchangeOptions, RELEASES, TIMEOUT_MS, USUAL_LINEUP } from "./actions.ts"
+import { actionsOf, type ExchangeOptions, RELEASES, TIMEOUT_MS } from "./actions.ts"
 import {
   acknowledgementDifferences,
   depositDifferences,
   faultOfPayment,
   missingReturns,
+  noticeDifferences,
   payoutDifferences,
 } from "./audit.ts"
 import { startBank } from "./bank.ts"
 import { ENTITIES, readBooks, TABLES } from "./books.ts"
-import { cleanUpAfterDeploys } from "./clean-up.ts"
+import { asksForIntent, cleanUpAfterDeploy, describeFault } from "./clean-up.ts"
 import { makeCustomers } from "./customers.ts"
-import { makeDeploys, type Rollout } from "./deploys.ts"
+import { makeDeploys } from "./deploys.ts"
+import { makeRollout } from "./rollout.ts"
+import { makeServiceDeploys } from "./services.ts"
+import { Team } from "./team.ts"
 
 const prepare = async ({ em }: MikroORM) => {
   for (const table of TABLES) await em.getConnection().execute(table)
@@ -49,19 +53,15 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
   const path = sharesDatabase ? scene.database : `${scene.database}.exchange`
   const customers = makeCustomers(scene)
   const { requests } = customers
-  const rollout: Rollout = {
-    lineup: USUAL_LINEUP,
-    toAcknowledge: new Set(),
-    duplicates: new Map(),
-    dropped: new Set(),
-    formerName: "not needed",
-  }
+  const team = new Team(scene.declares)
   /** The payout of each event that has run, as the program's log tells the operator. */
   const payoutOfEvent = new Map<string, string>()
   const runEnds = new Trigger()
   let stumblingShare = 0
   let release: ExchangeOptions["release"] = "usual"
   let wasMistakeDeployed = false
+  /** The faults of the last review that asked what the team intends. */
+  let questions: ReadonlyArray<Fault> = []
 
   const bank: Effect.Success<ReturnType<typeof startBank>> = yield* startBank(scene, demandsUuids, (order) => {
     log(`the bank pays ${order.payout}`)
@@ -142,6 +142,43 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
     return yield* actions.cancel(id)
   })
 
+  /** Handles the deliveries that a fault tells of, if the bank or the program has made them fail. */
+  const followFault = Effect.fnUntraced(function* ({ cause, resource: action }: Fault) {
+    const { list, retryAll } = yield* Actions
+    if (action === null) return
+    if (cause === "action_failed") yield* retryAll({ action, states: ["failed"], code: "attempts_exhausted" })
+    if (cause !== "action_parked") return
+    const { deliveries } = yield* list({ action, state: "parked" })
+    // The bank's answer counts only once it has finished the requests that were on their way.
+    yield* Effect.sleep(10)
+    if (bank.inProgress === 0) yield* Effect.forEach(deliveries, decide)
+  })
+
+  const review = Effect.gen(function* () {
+    const counts = yield* (yield* Actions).counts
+    const unfinished = counts.filter(({ state }) => state !== "succeeded" && state !== "cancelled")
+    // Reading the faults costs much, and without a deploy only unfinished deliveries can need the operator.
+    const shown = team.hasDeployed || unfinished.length > 0 ? yield* faults : []
+    questions = shown.filter(asksForIntent)
+    if (!team.hasLeftOut) for (const fault of questions) report(`needless: ${describeFault(fault)}`)
+    for (const fault of shown) {
+      if (team.hasLeftOut) yield* cleanUpAfterDeploy(scene, team, fault)
+      yield* followFault(fault)
+    }
+    return unfinished.reduce((all, count) => all + count.deliveries, 0)
+  })
+
+  const deploys = (stage: Stage): Steps => {
+    const rollout = makeRollout(scene, stage, customers, team)
+    const steps = { ...makeDeploys(scene, stage, team, rollout), ...makeServiceDeploys(stage, team, rollout) }
+    return Record.map(steps, (step, name) => () => {
+      team.hasDeployed = true
+      reach(`${name}, ${team.declares ? "declared" : "undeclared"}`)
+      if (stage.server.waits.ledger > 0) reach("a deploy while matches wait for confirmations")
+      return step()
+    })
+  }
+
   const noteBackup = () => {
     const entries = readBooks(path).entries.length
     const accepted = new Set(requests.values().filter(({ state }) => state === "accepted"))
@@ -164,9 +201,12 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
       const monitors = [...scene.layout.monitors.map(({ id }) => id), ...scene.layout.formerMonitors]
       // A call that is on its way must keep its key when the format changes.
       const keyFormat = demandsUuids || random.chance(0.3) ? "uuid" : "hex"
+      const { formerly, ...declarations } = team.declarations
       return {
+        ...declarations,
         actions: actionsOf({
-          ...rollout.lineup,
+          ...team.lineup,
+          formerly,
           keyFormat,
           ...policy,
           ...hooks,
@@ -179,7 +219,7 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
       }
     },
     restarts: (server) => ({ "deploy a mistake and roll back": () => deployMistake(server) }),
-    deploys: (stage) => makeDeploys(scene, stage, customers, rollout),
+    deploys,
     keepBusy: withdrawSome,
     steps: (server) => ({
       withdraw: () => withdrawSome(server),
@@ -192,17 +232,13 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
       "repeat requests": () => customers.repeatSome(server.instance),
       "fail runs": failRuns,
     }),
-    review: Effect.gen(function* () {
-      const actions = yield* Actions
-      yield* cleanUpAfterDeploys(scene, rollout)
-      const { deliveries } = yield* actions.list({ state: "parked" })
-      // The bank's answer counts only once it has finished the requests that were on their way.
-      yield* Effect.sleep(10)
-      if (bank.inProgress === 0) yield* Effect.forEach(deliveries, decide)
-      yield* actions.retryAll({ states: ["failed"] })
-      const unfinished = (yield* actions.counts).filter(({ state }) => state !== "succeeded" && state !== "cancelled")
-      return unfinished.reduce((all, count) => all + count.deliveries, 0)
-    }),
+    review,
+    redeploy: async (server) => {
+      if (team.wantedRelease !== "with former names") return
+      team.wantedRelease = null
+      await server.stop()
+      await server.start()
+    },
     noteBackup,
     differences: () => {
       const books = readBooks(path)
@@ -210,7 +246,9 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
         ...depositDifferences(oracle, books),
         ...payoutDifferences(requests, bank.payments, books),
         ...missingReturns(requests, books),
-        ...acknowledgementDifferences(requests, rollout.toAcknowledge, books),
+        ...acknowledgementDifferences(requests, team.toAcknowledge, books),
+        ...noticeDifferences(team.toNotify, books),
+        ...questions.map((fault) => `not mended: ${describeFault(fault)}`),
       ]
     },
   } satisfies Ledger
