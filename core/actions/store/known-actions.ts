@@ -29,8 +29,14 @@ export const readPastSubscribers = async (
   )
 }
 
-/** The type under which a process announces the event store that an action writes to. */
-export const writesTo = (store: string): string => `writes to ${store}`
+/** The start of the column `action` in a row whose `type` names an action's event store. No action's name has a space. */
+const STORE_OF = "store of "
+
+/** The row with which a process announces the event store that an action writes to. */
+export const eventStoreMark = (action: string, store: string): Subscriber => ({
+  action: STORE_OF + action,
+  type: store,
+})
 
 /** The event stores that these actions have written to, and until when a process has announced each. 0.10.0 announces none. */
 export const readEventStores = async (
@@ -38,13 +44,12 @@ export const readEventStores = async (
   actions: ReadonlyArray<string>,
 ): Promise<ReadonlyArray<{ readonly action: string; readonly store: string; readonly knownUntil: number }>> => {
   const rows = await session.all<Subscriber & { readonly known: number | string }>(
-    `select action, type, known_until as known from blockwatcher_known_actions
-      where action ${IN_LIST[session.database]} and type like '${writesTo("%")}'`,
-    [actions],
+    `select action, type, known_until as known from blockwatcher_known_actions where action ${IN_LIST[session.database]}`,
+    [actions.map((action) => STORE_OF + action)],
   )
   return rows.map(({ action, type, known }) => ({
-    action,
-    store: type.slice(writesTo("").length),
+    action: action.slice(STORE_OF.length),
+    store: type,
     knownUntil: Number(known),
   }))
 }

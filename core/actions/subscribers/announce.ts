@@ -132,7 +132,7 @@ export const keepAnnounced = Effect.fnUntraced(function* (
   const renew = Effect.gen(function* () {
     const until = yield* nextExpiry(own)
     yield* store.write(OPERATION, async (session) => {
-      await markKnown(session, registry.known, until)
+      await markKnown(session, [...registry.known, ...registry.storeMarks], until)
       await writeAnnouncement(session, own, until)
     })
     const subscriptions = yield* readSubscriptions(store, directory)

@@ -2,7 +2,7 @@ import { Schema } from "effect"
 import { MAKES_CHANGING_CALLS, matchType, WAITS_FOR_CONFIRMATIONS } from "../../storage/events.ts"
 import type { Action, Subscription } from "../define/action.ts"
 import { type Reader, readerOf } from "../define/payload.ts"
-import { retractionsOf, type Subscriber, writesTo } from "../store/known-actions.ts"
+import { eventStoreMark, retractionsOf, type Subscriber } from "../store/known-actions.ts"
 import type { FormerMonitor } from "./former-monitors.ts"
 
 /** How an action reads events of one type. */
@@ -23,6 +23,8 @@ export interface Registry {
   readonly actions: ReadonlyMap<string, Action>
   /** Each name of each action with each of its types. Sorted, so that processes lock their rows in the same order. */
   readonly known: ReadonlyArray<Subscriber>
+  /** The rows that announce the event store of each name, sorted too. */
+  readonly storeMarks: ReadonlyArray<Subscriber>
   /** The actions that get new events of this type. */
   readonly subscribers: (type: string) => ReadonlyArray<string>
   /** How an action reads events of a type; undefined if it does not get them. */
@@ -77,7 +79,6 @@ export const makeRegistry = (
     ),
     ...(action.confirmations ? [WAITS_FOR_CONFIRMATIONS] : []),
     ...(makesChangingCalls(action) ? [MAKES_CHANGING_CALLS] : []),
-    writesTo(store),
   ]
   const subscribers = Map.groupBy(
     declared.flatMap(({ name, on }) => on.map((subscription) => ({ name, type: typeOf(subscription) }))),
@@ -113,6 +114,9 @@ export const makeRegistry = (
     actions,
     get known() {
       return known
+    },
+    get storeMarks() {
+      return Array.from(new Set(known.map(({ action }) => action)), (action) => eventStoreMark(action, store))
     },
     subscribers: (type) => subscribers.get(type)?.map(({ name }) => name) ?? [],
     subscribed: (action, type) => readers.get(actions.get(action)!)?.get(type),

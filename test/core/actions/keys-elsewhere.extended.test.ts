@@ -26,7 +26,9 @@ const makeDatabases = Effect.map(temporaryFolder, (folder) => {
 /** Starts a process with `pay`, and waits until it has announced its store. */
 const startWorker = Effect.fnUntraced(function* (databases: Databases) {
   const worker = yield* start(databases, [pay])
-  const marks = worker.runtimeSql(`select 1 from blockwatcher_known_actions where type = 'writes to ${databases.name}'`)
+  const marks = worker.runtimeSql(
+    `select 1 from blockwatcher_known_actions where action like 'store of %' and type = '${databases.name}'`,
+  )
   yield* waitFor("the store is announced", marks, ({ length }) => length > 0)
   return worker
 })
