@@ -41,13 +41,11 @@ export type Inferring<Made> = Made extends never ? Made : never
 /** The part of a plugin's definition that builds its sink or source. */
 export interface Builder<Config, Built, R = never, Made = never> {
   /**
-   * Validate and acquire resources here, but change nothing external. An unavailable secret refuses the config. To
+   * Validate and acquire resources here, but change nothing external. Any error refuses the config. To
    * collect all problems of an invalid config, it may be called with the invalid fields left out. That result is never
    * used.
    */
-  readonly make: (
-    config: Config,
-  ) => HookResult<Built, PluginRefused | SecretUnavailable, Services | R> | Inferring<Made>
+  readonly make: (config: Config) => HookResult<Built, unknown, Services | R> | Inferring<Made>
 }
 
 /** The `make` that the runtime calls. It never throws. The hooks stay as they were written, until `makeGuarded`. */

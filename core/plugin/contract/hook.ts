@@ -1,7 +1,10 @@
 /* The types with which authors write hooks. The runtime turns each form into an Effect or a Stream: see guard/. */
 import type { Effect, Stream } from "effect"
 
-/** What a hook returns. A promise fails by rejecting with the error. */
+/**
+ * What a hook returns. A promise fails by rejecting with the error. The hooks of plugins may fail with any error, and one
+ * that the contract does not name counts as a passing failure.
+ */
 export type HookResult<A, E = never, R = never> = Effect.Effect<A, E, R> | PromiseLike<A | Effect.Effect<A, E, R>>
 
 /** A hook without arguments. */
@@ -25,15 +28,15 @@ type AwaitableMember<M> =
 export type WithAwaitables<T> = { readonly [K in keyof T]: AwaitableMember<T[K]> }
 
 type WrittenMember<M, More> =
-  M extends Effect.Effect<infer A, infer E, infer R>
-    ? HookValue<A, E, R | More>
-    : M extends (...args: infer Args) => Effect.Effect<infer A, infer E, infer R>
-      ? (...args: Args) => HookResult<A, E, R | More>
-      : M extends (...args: infer Args) => Stream.Stream<infer A, infer E>
-        ? (...args: Args) => HookStream<A, E, More>
+  M extends Effect.Effect<infer A, unknown, infer R>
+    ? HookValue<A, unknown, R | More>
+    : M extends (...args: infer Args) => Effect.Effect<infer A, unknown, infer R>
+      ? (...args: Args) => HookResult<A, unknown, R | More>
+      : M extends (...args: infer Args) => Stream.Stream<infer A, unknown>
+        ? (...args: Args) => HookStream<A, unknown, More>
         : M
 
-/** `T`, whose hooks may also be `async`, and use the services `R`. */
+/** `T`, whose hooks may also be `async`, fail with any error, and use the services `R`. */
 export type Written<T, R = never> = { readonly [K in keyof T]: WrittenMember<T[K], R> }
 
 /** `T`, or `never` for `any` and `unknown`, so that untyped code requires no service. */

@@ -173,22 +173,21 @@ export interface AwaitableDelivery extends WithAwaitables<Omit<Delivery, "items"
   readonly items?: Awaitable<ReadonlyArray<WithAwaitables<DeliveryItem>>, DeliveryError>
 }
 
-/** The hooks of a `Sink` that send, as their author may write them: with Effects or with promises. */
-export interface SendingHooks<E = DeliveryError, R = never, Event = JsonObject> {
+/** The hooks of a `Sink` that send, as their author may write them: with Effects or with promises. Any error but a `DeliveryError` counts as `Transient`. */
+export interface SendingHooks<E = unknown, R = never, Event = JsonObject> {
   readonly deliver: (event: SinkEvent<Event>, delivery: AwaitableDelivery) => HookResult<unknown, E, R>
   readonly deliverMany?: (
     backlog: ReadonlyArray<{ readonly event: SinkEvent<Event>; readonly delivery: AwaitableDelivery }>,
   ) => HookResult<number, E, R>
-  readonly ready?: HookValue<unknown, never, R>
+  readonly ready?: HookValue<unknown, E, R>
   readonly refresh?: (receipts: ReadonlyArray<Json>) => HookResult<unknown, E, R>
   readonly closeIncident?: (key: string, receipt: Json) => HookResult<unknown, E, R>
   readonly reset?: (event: ResetEvent, delivery: Delivery) => HookResult<unknown, E, R>
 }
 
 /** What a plugin's `make` may return. */
-export interface WrittenSink<R = never>
-  extends SendingHooks<DeliveryError, R>, Omit<Sink, keyof SendingHooks | "check"> {
-  readonly check?: HookValue<SinkCheck, never, R>
+export interface WrittenSink<R = never> extends SendingHooks<unknown, R>, Omit<Sink, keyof SendingHooks | "check"> {
+  readonly check?: HookValue<SinkCheck, unknown, R>
 }
 
 /** A kind of sink. `R` is the services of the program that it uses, in `make` or in any hook. */

@@ -183,18 +183,18 @@ export interface AwaitableRun<Selector> extends WithAwaitables<Omit<SourceRun<Se
 /** The argument of `scan` or `recheck`, whose Effects can also be awaited. */
 type AwaitableRead<Request> = WithAwaitables<Omit<Request, "answers">> & Pick<AwaitableRun<unknown>, "answers">
 
-/** What a plugin's `make` may return. */
+/** What a plugin's `make` may return. Any error but a `SourceError` counts as `SourceUnavailable`. */
 export interface WrittenSource<Selector, R = never> extends Written<
   Omit<Source<Selector>, "run" | "scan" | "recheck" | "locate">,
   R
 > {
   // From the parameter of a method, TypeScript would infer a wider selector than that of the schema.
-  scan(range: NoInfer<AwaitableRead<Parameters<Source<Selector>["scan"]>[0]>>): HookStream<SourceBatch, SourceError, R>
-  recheck?(request: NoInfer<AwaitableRead<RecheckRequest<Selector>>>): HookStream<RecheckedPiece, SourceError, R>
+  scan(range: NoInfer<AwaitableRead<Parameters<Source<Selector>["scan"]>[0]>>): HookStream<SourceBatch, unknown, R>
+  recheck?(request: NoInfer<AwaitableRead<RecheckRequest<Selector>>>): HookStream<RecheckedPiece, unknown, R>
   readonly locate?: (
     ...args: Parameters<NonNullable<Source<Selector>["locate"]>>
-  ) => HookResult<Written<Located, R>, SourceError, R>
-  readonly run: (run: AwaitableRun<Selector>) => HookResult<SourceOutcome, SourceError, Scope.Scope | R>
+  ) => HookResult<Written<Located, R>, unknown, R>
+  readonly run: (run: AwaitableRun<Selector>) => HookResult<SourceOutcome, unknown, Scope.Scope | R>
 }
 
 /** A source that is not resumable, and so needs no `scan`. */

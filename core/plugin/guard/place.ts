@@ -29,8 +29,16 @@ export const placeOfBug = (error: unknown): string | undefined =>
     return places.find((place) => !place.includes("node_modules")) ?? places[0]
   }).pipe(Result.getOrUndefined)
 
+/** What an error without a message says, such as the tagged error `class Away extends Data.TaggedError("Away") {}`. */
+const withoutMessage = (error: unknown): string =>
+  Result.try(() => {
+    if (!(error instanceof Error)) return ""
+    return "reason" in error && typeof error.reason === "string" ? error.reason : error.name
+  }).pipe(Result.getOrElse(() => ""))
+
 /** @internal The message of whatever a plugin threw, and for a bug its file and line. It never throws itself. */
 export const thrownText = (error: unknown): string => {
   const place = placeOfBug(error)
-  return place === undefined ? errorText(error) : `${errorText(error)} (${place})`
+  const text = errorText(error) || withoutMessage(error)
+  return place === undefined ? text : `${text} (${place})`
 }

@@ -12,13 +12,13 @@ import * as start from "./start.ts"
 import type { Dialect } from "./transport.ts"
 
 type Failure = RpcFailure | SourceRefused
-type Ask<Of, A> = (of: Of) => HookResult<A, RpcFailure>
+type Ask<Of, A> = (of: Of) => HookResult<A, unknown>
 
 /**
  * Runs a plugin's read. Any error but an `RpcFailure` or a `SourceRefused` counts as a bad answer, so the next node is
  * asked.
  */
-const reading = <A, E>(hook: string, read: () => HookResult<A, E, unknown>): Effect.Effect<A, E | RpcFailure> =>
+const reading = <A, E>(hook: string, read: () => HookResult<A, unknown, unknown>): Effect.Effect<A, E | RpcFailure> =>
   Effect.mapError(effectOf(hook, read), (error) =>
     error instanceof RpcFailure || error instanceof SourceRefused
       ? (error as E)
@@ -31,8 +31,8 @@ const asking =
     reading<A, RpcFailure>(hook, () => ask(of))
 
 /** The Effect of a read. It runs with the services of its caller, whose type must require them. */
-const valueOf = <A>(hook: string, read: HookValue<A, Failure, unknown>): Effect.Effect<A, Failure> =>
-  typeof read === "function" ? reading<A, Failure>(hook, read) : (read as Effect.Effect<A, Failure>)
+const valueOf = <A>(hook: string, read: HookValue<A, unknown, unknown>): Effect.Effect<A, Failure> =>
+  reading<A, Failure>(hook, typeof read === "function" ? read : () => read)
 
 export interface WrittenChainCheck extends Omit<ChainCheck, "identify" | "head"> {
   readonly identify: Ask<RpcClient, string | number>
@@ -76,7 +76,7 @@ export const connectNodes = (config: NodeConfig, dialect: Dialect, chain: Writte
  * Retries a read, and gives up after a few attempts. It is for a read that somebody waits for, such as a piece of a
  * scan.
  */
-export const retryBriefly = <A, R = never>(read: HookValue<A, Failure, R>): Effect.Effect<A, SourceError, R> =>
+export const retryBriefly = <A, R = never>(read: HookValue<A, unknown, R>): Effect.Effect<A, SourceError, R> =>
   source.retryBriefly(valueOf<A>("a read", read))
 
 /** A source's `run`: repeats `step`, and waits for `intervalMs` when it is idle. A step that fails is reported and tried again. */
@@ -84,7 +84,7 @@ export const pollNodes = <R = never>(
   nodes: Pick<Nodes, "list">,
   run: Pick<SourceRun<unknown>, "trouble">,
   intervalMs: number,
-  step: HookValue<source.Step, Failure, R>,
+  step: HookValue<source.Step, unknown, R>,
   trouble: () => string | null = () => null,
 ): Effect.Effect<SourceOutcome, SourceRefused, R> =>
   source.pollNodes(nodes, run, intervalMs, valueOf<source.Step>("step", step), () => immediate("trouble", trouble()))
@@ -100,9 +100,9 @@ export const findStart = (
   nodes: Pick<Nodes, "verify">,
   setting: Start,
   reads: {
-    readonly earliest: HookValue<number, Failure>
-    readonly latest: HookValue<number, Failure>
-    readonly hashAt: (block: number) => HookResult<string, Failure>
+    readonly earliest: HookValue<number, unknown>
+    readonly latest: HookValue<number, unknown>
+    readonly hashAt: (block: number) => HookResult<string, unknown>
   },
 ) =>
   start.findStart(nodes, setting, {
