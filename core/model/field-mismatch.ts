@@ -8,9 +8,17 @@ export class FieldMismatch extends Error {
   override readonly name = "FieldMismatch"
 
   constructor(path: string, kind: FieldType["kind"] | "form", value: unknown) {
-    super(`event field '${path}' should be ${described[kind]}, but the source gave ${describe(value)}`)
+    super(
+      `event field '${path}' should be ${described[kind]}, but the source gave ${describe(value)}${adviceFor(kind, value)}`,
+    )
   }
 }
+
+/** The end of a message about a fraction in a field that holds whole numbers. It is empty for any other mismatch. */
+export const adviceFor = (kind: string, value: unknown): string =>
+  (kind === "number" || kind === "int") && Number.isFinite(value) && !Number.isInteger(value)
+    ? "; a fraction needs the kind double"
+    : ""
 
 const described: Record<FieldType["kind"] | "form", string> = {
   bool: "a boolean (bool)",

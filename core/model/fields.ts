@@ -3,18 +3,7 @@ import type { ListScope } from "./lists.ts"
 /**
  * The types of the fields that a selector yields. They drive three things: the type check of predicates, the JSON of a
  * match's event, and the walk that derives a match's id.
- *
- * | kind      | value in JavaScript        | JSON                | in a predicate |
- * | --------- | -------------------------- | ------------------- | -------------- |
- * | `bool`    | boolean                    | boolean             | bool           |
- * | `int`     | bigint                     | decimal string      | int, exact     |
- * | `number`  | safe integer               | number              | int            |
- * | `double`  | number                     | number              | double         |
- * | `string`  | string                     | string              | string         |
- * | `bytes`   | lower-case 0x hex string   | the same            | string         |
- * | `address` | canonical string           | formatted by plugin | address        |
- * | `list`    | array                      | array               | list           |
- * | `record`  | object                     | object              | message        |
+ * docs/reference/predicates.md has the table of kinds: `int` is a bigint, `number` a safe integer, and `double` any finite number.
  */
 export type FieldType = (
   | { readonly kind: ScalarKind; readonly optional?: boolean; readonly width?: Width }

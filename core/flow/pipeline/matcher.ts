@@ -296,9 +296,10 @@ export const matchEvents = (
       if (isSample && !isDeparture) monitor.skipped.noteRead(event.cursor.primary)
       if (monitor.findings.failingSince !== null) report.retried.add(monitor)
       if (verdict === null) continue
-      if ("path" in verdict) {
-        report.failures.push({ monitor: monitor.id, cursor: event.cursor, ...verdict })
-        if (isSample) continue
+      const failure = "path" in verdict ? { monitor: monitor.id, cursor: event.cursor, ...verdict } : null
+      if (failure !== null && isSample) {
+        report.failures.push(failure)
+        continue
       }
       const sinks = sinksOf(monitor.id)
       if (sinks === null) continue
@@ -312,7 +313,9 @@ export const matchEvents = (
         continue
       }
       const shown = show(monitor, event, fields, report)
+      // An event that does not decode becomes no dead letter, so its record is all that tells of it.
       if (shown === null) continue
+      if (failure !== null) report.failures.push(failure)
       const gate = "gate" in verdict ? verdict.gate?.gate : undefined
       const name = gate !== undefined && "incident" in gate && isCritical(monitor.id) ? gate.incident : undefined
       const incident = name && incidentKey(network, name, event.cursor.primary)

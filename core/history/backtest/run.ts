@@ -13,8 +13,6 @@ import { thinHistory } from "../../model/value-history.ts"
 import { describeValues } from "../values/describe.ts"
 import { withReadOnlyAnswers } from "../../flow/pipeline/answers.ts"
 import type { NetworkMonitors } from "../../flow/pipeline/monitors.ts"
-import type { SkippedStatus } from "../../flow/pipeline/skipped.ts"
-import { undecodableText } from "../../flow/pipeline/undecodable.ts"
 import type { Answers } from "../../plugin/contract/answers.ts"
 import type { SourceError } from "../../plugin/contract/error.ts"
 import type { Source, SourceBatch, SourcePlugin } from "../../plugin/contract/source.ts"
@@ -60,9 +58,6 @@ export interface Backtest {
 const BUFFER = 256
 
 const MAX_PROBLEMS = 10
-
-const undecodableIn = ({ undecodable }: SkippedStatus): ReadonlyArray<string> =>
-  undecodable.length === 0 ? [] : [undecodableText(undecodable)!]
 
 /**
  * Joins the network's stored answers with the backtest's own. The former stand in for state that nodes have dropped,
@@ -125,9 +120,8 @@ const run = Effect.fnUntraced(function* (
       ...(undecodable === 0
         ? []
         : [`${counted(undecodable, "event did not decode and was", "events did not decode and were")} left out`]),
-      ...compiled.flatMap(({ id, findings, skipped, tolerated = [] }) =>
+      ...compiled.flatMap(({ id, findings, tolerated = [] }) =>
         [
-          ...undecodableIn(skipped),
           ...findings.problems("error"),
           ...findings.problems("warning"),
           ...(tolerated.length === 0 ? [] : [problemsText(tolerated)]),
@@ -219,10 +213,22 @@ const run = Effect.fnUntraced(function* (
       },
     },
   )
+  const undecodable = compiled.flatMap(({ id: monitor, skipped }) =>
+    skipped.undecodable.map(({ from: first, to: last, count, reason }): BacktestSkipped => ({
+      _tag: "BacktestSkipped",
+      scanned: counts.scanned,
+      monitor,
+      from: first,
+      to: last,
+      count,
+      reason: about(monitor, `an event does not decode: ${reason}`),
+    })),
+  )
+  if (undecodable.length > 0) yield* emit(undecodable)
   // A comparison with the network must not take a monitor that is blind for one that has found nothing.
-  for (const { id, findings, skipped } of backtest.followsNetwork ? compiled : []) {
+  for (const { id, findings } of backtest.followsNetwork ? compiled : []) {
     const count = to - from + 1
-    for (const reason of [...undecodableIn(skipped), ...findings.problems("error")])
+    for (const reason of findings.problems("error"))
       yield* emit([
         { _tag: "BacktestSkipped", scanned: count, monitor: id, from, to, count, reason: about(id, reason) },
       ])

@@ -5,7 +5,12 @@ import type { FieldType, RecordType, Width } from "../../model/fields.ts"
  * type of anything already refused, so that one mistake is reported only once.
  */
 export type CelType =
-  | { readonly kind: "bool" | "int" | "double" | "string" | "bytes" | "address" | "unknown"; readonly width?: Width }
+  | {
+      readonly kind: "bool" | "int" | "double" | "string" | "bytes" | "address" | "unknown"
+      readonly width?: Width
+      /** The kind that the source has declared, if that has another name. */
+      readonly declared?: "number"
+    }
   | { readonly kind: "list"; readonly items: CelType }
   | { readonly kind: "record"; readonly fields: RecordType["fields"] }
 
@@ -22,7 +27,7 @@ export const listOf = (items: CelType): CelType => ({ kind: "list", items })
 export const typeOfField = (field: FieldType): CelType => {
   switch (field.kind) {
     case "number":
-      return INT
+      return { kind: "int", declared: "number" }
     case "list":
       return listOf(typeOfField(field.items))
     case "record":

@@ -1,3 +1,4 @@
+import { adviceFor } from "../../model/field-mismatch.ts"
 import { PredicateFailure } from "./failure.ts"
 import type { Int } from "./expression.ts"
 import { type Budget, stepsOfList } from "./limits.ts"
@@ -10,7 +11,9 @@ const mismatch = (value: unknown, type: CelType, what: string): never => {
   if (value === null || value === undefined) {
     throw new PredicateFailure(`${what} is absent in this event; has() tests whether an optional field is present`)
   }
-  throw new PredicateFailure(`${what} is declared as ${nameOf(type)}, but the source gave a ${typeof value}`)
+  const declared = "declared" in type ? type.declared : nameOf(type)
+  const given = typeof value === "number" ? `the number ${value}${adviceFor(declared, value)}` : `a ${typeof value}`
+  throw new PredicateFailure(`${what} is declared as ${declared}, but the source gave ${given}`)
 }
 
 /** Makes the `Reader` for a type. `what` names the value in error messages. */

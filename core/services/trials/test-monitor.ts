@@ -47,15 +47,14 @@ export const testMonitor = Effect.fnUntraced(function* (
     const problems = [{ path: failure.path, message: failure.reason }]
     return yield* new Refused({ resource: `monitor "${monitor.id}"`, problems })
   }
+  const lost = report.undecodable.find((event) => event.monitors.length > 0)
+  if (lost !== undefined) {
+    const problems = [{ path: "selector", message: `an event does not decode: ${lost.reason}` }]
+    return yield* new Refused({ resource: `monitor "${monitor.id}"`, problems })
+  }
   const findings = new Findings()
   for (const { decoding = [], upTo } of batches) for (const one of decoding) findings.noteDecoding(one, upTo.primary)
-  const skips = report.undecodable.flatMap(({ monitors: lost, reason }) =>
-    lost.length > 0 ? `an event does not decode: ${reason}` : [],
-  )
-  const undecoded = [...findings.problems("error"), ...skips.slice(0, 1)].map((message) => ({
-    path: "selector",
-    message,
-  }))
+  const undecoded = findings.problems("error").map((message) => ({ path: "selector", message }))
   if (report.matches.length + hits.length === 0 && undecoded.length > 0) {
     return yield* new Refused({ resource: `monitor "${monitor.id}"`, problems: undecoded })
   }

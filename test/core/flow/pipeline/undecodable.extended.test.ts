@@ -57,6 +57,7 @@ const gauges = (positions: ReadonlyArray<ReadonlyArray<number>>, version: Versio
         yield* run.emit({ ...all, events: all.events.filter((event) => isAfter(event.cursor, cursor)) })
         return yield* Effect.never
       }),
+      head: Effect.succeed({ latest: positions.length, confirmed: positions.length }),
       scan: ({ from, to, interests }) => Stream.succeed(batchOf(from, to, interests)),
     }),
   })
@@ -121,6 +122,22 @@ describe("an event that does not decode", () => {
         assert.isEmpty(yield* (yield* start({ kind: "double" })).faults)
       }),
     )
+
+  it.live("has one fault if a predicate reads the unfit value, and is named by a trial and a backtest", () =>
+    Effect.gen(function* () {
+      const monitor = { ...ALL, predicate: "args.value > 1" }
+      const { resources, faults } = yield* (yield* setUp([[1], [2.5, 3]], [monitor])).start({})
+      const [fault, ...others] = yield* faults
+      assert.match(fault!.text, /\(number\).*2\.5; a fraction needs the kind double$/)
+      assert.isEmpty(others)
+      assert.include((yield* Effect.flip(resources.testMonitor(monitor, 2))).message, "2.5")
+      const items = yield* Stream.runCollect(resources.backtest(monitor, { from: 1, to: 2 }))
+      assert.deepInclude(
+        items.find(({ _tag }) => _tag === "BacktestSkipped"),
+        { from: 2, to: 2 },
+      )
+    }),
+  )
 
   it.live("keeps its record through a recheck that meets it again, while the mended ones go", () =>
     Effect.gen(function* () {

@@ -121,7 +121,10 @@ describe("events", () => {
 
   it("a value that is not of its declared type is a failure, not an answer", () => {
     assert.include(failureOf("args.value > 1", eventWith({ value: "5" })), "args.value is declared as int")
-    assert.include(failureOf("block.number > 1", eventWith({}, { block: { number: 1.5 } })), "block.number")
+    assert.include(
+      failureOf("block.number > 1", eventWith({}, { block: { number: 1.5 } })),
+      "block.number is declared as number, but the source gave the number 1.5; a fraction needs the kind double",
+    )
     assert.include(failureOf("args.ok", eventWith({ ok: 1 })), "declared as bool")
     assert.include(failureOf("args.price > 1.0", eventWith({ price: "1" })), "declared as double")
     assert.include(failureOf("size(args.ids) > 1", eventWith({ ids: 1 })), "declared as list<int>")
