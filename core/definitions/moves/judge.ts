@@ -25,9 +25,10 @@ import { findUnfinal } from "./unfinal.ts"
 
 /**
  * What a move leads to. With `Messages` and `Payments`, matches repeat, but only people read them, or all have the
- * ids of their payments.
+ * ids of their payments. With `Doubles`, a ledger gets them twice. With `UnknownStart`, the new network has not told its
+ * first block, so it may repeat or skip some.
  */
-type Outcome = "Seamless" | "Gap" | "Messages" | "Payments" | "Doubles"
+type Outcome = "Seamless" | "Gap" | "Messages" | "Payments" | "Doubles" | "UnknownStart"
 
 /** Whether a monitor will reach only destinations and the log. Without sinks, a ledger may read it from the feed. */
 const isForPeople = ({ sinks: registry, plugins }: MoveParts, set: CheckedSet, { sinks }: Arrival): boolean =>
@@ -54,7 +55,7 @@ const outcomeOf = (parts: MoveParts, set: CheckedSet, move: Move): Outcome => {
   const continues = leaves.length > 0 || catalog.seeds.moves.held.has(idOf(entry))
   // A network whose first block is unknown may also skip blocks, and no fault could name them.
   const isUnknown = position.after === null && (position.isUnanswered || isHeld)
-  if (isUnknown && continues && !isForPeople(parts, set, move)) return "Doubles"
+  if (isUnknown && continues && !isForPeople(parts, set, move)) return "UnknownStart"
   const after = position.after ?? BEFORE_ALL
   if (!isAfter(past.matchedTo, after)) {
     // A network that begins right after blocks which are not final misses what a reorg puts into them.
@@ -135,12 +136,14 @@ export const judgeMoves = Effect.fnUntraced(function* (
     actionsOf(catalog, id).length === 0
 
   for (const moves of yield* findMoves(parts, set, arrivals, deleted)) {
-    const { Gap = [], Messages, Payments, Doubles } = Object.groupBy(moves, (move) => outcomeOf(parts, set, move))
+    const outcomes = new Map(moves.map((move) => [move, outcomeOf(parts, set, move)]))
+    const { Gap = [], Messages, Payments } = Object.groupBy(moves, (move) => outcomes.get(move)!)
+    const unsafe = moves.filter((move) => outcomes.get(move) === "Doubles" || outcomes.get(move) === "UnknownStart")
     warnings.push(...Gap.map(gapText))
     for (const move of Gap) if (!isForPeople(parts, set, move)) gaps.push(withGap(move))
     if (Messages) warnings.push(repetitionText(Messages))
     if (Payments) warnings.push(`${repetitionText(Payments)}. ${COUNTED_ONCE}`)
-    if (Doubles === undefined) {
+    if (unsafe.length === 0) {
       for (const text of unfinalWarnings(moves)) {
         warnings.push(text)
         for (const id of moves.flatMap(({ unfinalAfter, leaves }) => (unfinalAfter ? leaves : [])))
@@ -149,11 +152,11 @@ export const judgeMoves = Effect.fnUntraced(function* (
       continue
     }
     // The start must also suit the monitors that repeat nothing, or they would miss blocks.
-    const concerned = [...new Set([...Doubles, ...moves.filter(({ leaves }) => leaves.length > 0)])]
-    const text = `${repetitionText(Doubles)}. ${remedyText(concerned)}`
+    const concerned = [...new Set([...unsafe, ...moves.filter(({ leaves }) => leaves.length > 0)])]
+    const text = `${repetitionText(unsafe)}. ${remedyText(concerned)}`
     warnings.push(`network "${moves[0]!.network.id}" is paused: ${text}`)
-    if (!Doubles.every(({ isHeld }) => isHeld)) refusals.push(text + pauseFirstText(Doubles))
-    for (const { entry, network, formerIds, leftRunning, past } of Doubles) {
+    if (!unsafe.every(({ isHeld }) => isHeld)) refusals.push(text + pauseFirstText(unsafe))
+    for (const { entry, network, formerIds, leftRunning, past } of unsafe) {
       const note = {
         network: network.id,
         formerIds,
