@@ -29,6 +29,8 @@ export interface NetworkView extends NetworkDefinition {
   readonly lagSeconds?: number | null
   /** Whether a fault says that events are not seen in time, although there may be no `error`. */
   readonly isLate?: boolean
+  /** False if its positions are not the blocks of a chain. */
+  readonly isChain?: boolean
   /** @internal Set if a sink or an action waits for confirmations. */
   readonly waits?: WaitsView
   readonly inFlightEvents: number

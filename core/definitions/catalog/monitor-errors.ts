@@ -54,24 +54,27 @@ export const ofFindings = (
   return [...waits.map(withCode(waitCode)), ...[...found.slice(0, SEPARATE_FINDINGS), ...rest].map(withCode(code))]
 }
 
-const ofSkipped = ({ ranges, streak }: SkippedStatus, samples: boolean | undefined): ReadonlyArray<MonitorProblem> => {
+const ofSkipped = (
+  { ranges, streak, noun }: SkippedStatus,
+  samples: boolean | undefined,
+): ReadonlyArray<MonitorProblem> => {
   const gaps = ranges.flatMap((range): ReadonlyArray<MonitorProblem> => {
     const { from, to, since = null } = range
     if (streak !== null && mayBeStreak(range) && from >= streak.from) return []
     const code = codeOf(range, samples)
     // Lost events are news each time. A node that loses a sample now and then is one problem.
     const subject = code === "samples_skipped" ? "" : `${since ?? from}`
-    return [{ code, subject, text: skippedText(range), since, blocks: { from, to } }]
+    return [{ code, subject, text: skippedText(range, noun), since, blocks: { from, to } }]
   })
   if (streak === null) return gaps
   const current = ranges.filter(({ to }) => to >= streak.from)
-  const text = joined(current.map(skippedText))
+  const text = joined(current.map((range) => skippedText(range, noun)))
   const code = current.some((range) => range.code === "unserved") ? "blocks_unserved" : "blocks_skipping"
   return text === null ? gaps : [{ code, subject: "", text, since: streak.since }, ...gaps]
 }
 
-const ofUndecodable = ({ undecodable: ranges }: SkippedStatus): ReadonlyArray<MonitorProblem> => {
-  const text = undecodableText(ranges)
+const ofUndecodable = ({ undecodable: ranges, noun }: SkippedStatus): ReadonlyArray<MonitorProblem> => {
+  const text = undecodableText(ranges, noun)
   if (text === null) return []
   const since = Math.min(...ranges.map((range) => range.since ?? 0))
   const blocks = { from: ranges[0]!.from, to: ranges.at(-1)!.to }

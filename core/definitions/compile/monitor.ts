@@ -29,6 +29,7 @@ import {
   sharedShape,
   type WrittenExpressions,
 } from "./shared-shape.ts"
+import { positionNoun, readsBlocks } from "../../model/position-noun.ts"
 
 const without = (json: unknown, [key, ...rest]: ReadonlyArray<string>): unknown => {
   if (!Predicate.isObject(json) || !Object.hasOwn(json, key!)) return json
@@ -150,6 +151,7 @@ export const compileMonitor = (
   }
   const [test, expressions] = [Result.getOrThrow(compiled.predicate), Result.getOrThrow(compiled.gate)]
   const needsOnlyHits = predicate !== null && (gate === null || !observesMisses(gate))
+  const isChain = readsBlocks(plugin, described.fields.fields)
   const usesLists = lists.uses.length > 0
   // Lists are unknown to the source, because they may change between the read of an event and its match.
   const mayHit = predicate === null ? undefined : sharedMayMatch(predicate, shape)
@@ -176,6 +178,7 @@ export const compileMonitor = (
       samples: described.samples,
       hasLookalikes: described.hasLookalikes,
       isResumable: plugin.resumable,
+      isChain,
       ...(described.plotted !== undefined && {
         plotted: plottedIn(
           described.fields,
@@ -187,7 +190,7 @@ export const compileMonitor = (
       render: rendererOf(shape),
       ...ids.success,
       findings: new Findings(),
-      skipped: new SkippedStatus(),
+      skipped: new SkippedStatus(positionNoun(isChain)),
     },
   })
 }

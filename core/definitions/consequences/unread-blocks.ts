@@ -1,12 +1,14 @@
 /* No recheck reads the blocks before a monitor's last edit or enabling. So what it still lacks then needs a backfill. */
 import { Result } from "effect"
-import { automaticRecheckOf, PAST_UNREAD } from "../../flow/pipeline/skipped.ts"
+import { automaticRecheckOf } from "../../flow/pipeline/skipped.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
 import type { SkippedRange } from "../../storage/stored.ts"
 import { type MonitorEntry, trackedOf } from "../catalog/monitor-table.ts"
 
+const UNREAD = { code: "past_unread", reason: "the monitor was edited or disabled before they were read" } as const
+
 const isReported = ({ code }: SkippedRange): boolean =>
-  code === PAST_UNREAD.code || code === "move_unread" || code === "events_undecodable"
+  code === UNREAD.code || code === "move_unread" || code === "events_undecodable"
 
 /** The ranges whose events a monitor still waits for. Samples are left out, because the next one tells more. */
 export const unreadRanges = (entry: MonitorEntry): ReadonlyArray<SkippedRange> =>
@@ -28,5 +30,5 @@ export const keptUnread = (before: MonitorEntry, next: MonitorDefinition): Reado
   if (ranges.length === 0) return []
   const [from, to] = [Math.min(...ranges.map((one) => one.from)), Math.max(...ranges.map((one) => one.to))]
   const count = ranges.reduce((sum, one) => sum + one.count, 0)
-  return [{ from, to, count: Math.min(count, to - from + 1), ...PAST_UNREAD }]
+  return [{ from, to, count: Math.min(count, to - from + 1), ...UNREAD }]
 }

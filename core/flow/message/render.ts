@@ -10,6 +10,7 @@ import type { WordedAmount, WordedEvent } from "../../plugin/contract/wording.ts
 import { consoleLinks } from "./console-links.ts"
 import { wordMatches } from "./gates.ts"
 import { type MatchOrigin, type Words, wordsOf } from "./words.ts"
+import { readsBlocks } from "../../model/position-noun.ts"
 
 export type { MatchOrigin }
 
@@ -59,23 +60,28 @@ const endMark = (alert: Alert, time: number | null, worded: WordedEvent): string
   return worded.isProgress ? `Ended${after}: ` : `No further change beyond the limit, so the alert ends${after}: `
 }
 
-const marksOf = ({ id, alert }: Match, time: number | null, retracted: boolean, worded: WordedEvent): string => {
+/**
+ * The words before a sentence that say what became of its match.
+ * @param removedBy what has retracted the match; null if it stands
+ */
+const marksOf = ({ id, alert }: Match, time: number | null, removedBy: string | null, worded: WordedEvent): string => {
+  const retracted = removedBy !== null
   if (isEscalation({ id, alert })) {
     return retracted
-      ? "Removed by a reorganisation, so this no longer makes the alert critical: "
+      ? `Removed by a ${removedBy}, so this no longer makes the alert critical: `
       : `Now critical, after the alert of ${formatTime(alert!.since * 1000)}: `
   }
   if (alert?.update) {
     return retracted
-      ? "Removed by a reorganisation, which does not by itself end the alert: "
+      ? `Removed by a ${removedBy}, which does not by itself end the alert: `
       : `New since the alert of ${formatTime(alert.since * 1000)}: `
   }
   if (alert?.reminder !== undefined) {
-    const what = retracted ? " was removed by a reorganisation" : `, unresolved since ${formatTime(alert.since * 1000)}`
+    const what = retracted ? ` was removed by a ${removedBy}` : `, unresolved since ${formatTime(alert.since * 1000)}`
     return `Reminder ${alert.reminder}${what}: `
   }
-  if (alert?.status !== "resolved") return retracted ? "Removed by a reorganisation: " : ""
-  return `${retracted ? "Removed by a reorganisation, so this no longer ends the alert: " : ""}${endMark(alert, time, worded)}`
+  if (alert?.status !== "resolved") return retracted ? `Removed by a ${removedBy}: ` : ""
+  return `${retracted ? `Removed by a ${removedBy}, so this no longer ends the alert: ` : ""}${endMark(alert, time, worded)}`
 }
 
 const webUrl = (text: string | null | undefined): string | null => {
@@ -196,12 +202,14 @@ export const renderMessage = (
   const worded = wordMatches(matches, monitor, words)
   const time = typeof worded.time === "number" && Math.abs(worded.time) <= MAX_TIME ? worded.time : null
   const lapsed = lapses(alert, time, worded)
+  const isCorrected = retracted && origin.source !== undefined && !readsBlocks(origin.source, match.event)
+  const removedBy = isCorrected ? "correction" : retracted ? "reorganisation" : null
   const testMark = test ? "Test: " : ""
   const links = linksOf(worded, ownUrlsIn(sentence, origin.monitor))
   return {
     title: testMark + (titleOf(origin, words, worded) || id),
     severity: alert?.severity ?? severityOf(origin.monitor),
-    text: testMark + marksOf(match, time, retracted, worded) + (sentence || words.defang(worded.text, LIMITS.text)),
+    text: testMark + marksOf(match, time, removedBy, worded) + (sentence || words.defang(worded.text, LIMITS.text)),
     fields: fieldsOf(worded, words),
     // The first link stays the message's URL, and some destinations show only three.
     links:
@@ -214,6 +222,7 @@ export const renderMessage = (
     ...(lapsed && { lapsed }),
     ...(alert?.update && worded.isProgress && { isProgress: true }),
     retracted,
+    ...(isCorrected && { removedBy: "correction" as const }),
     test,
     monitor: id,
     network,

@@ -1,22 +1,27 @@
 import { Clock, Effect } from "effect"
 import { counted } from "../../base/format.ts"
+import { nextOf } from "../../model/cursor.ts"
 import type { Skipped } from "../../plugin/contract/source.ts"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
 import { type CompiledMonitor, failureText, type MatchReport, type UndecodableEvent } from "./matcher.ts"
 import { NetworkMonitors } from "./monitors.ts"
-import { makeSkippedReporter, PAST_UNREAD } from "./skipped.ts"
+import { makeSkippedReporter } from "./skipped.ts"
 import { isUndecodable } from "./undecodable.ts"
 
-/** The range that a monitor stores for an event that did not decode. */
+/**
+ * The range that a monitor stores for an event that did not decode.
+ * @param needsBackfill whether the event is older than the monitor's definition, so that no recheck reads it
+ */
 const rangeOf = (
   { primary, reason, isSample }: UndecodableEvent,
   monitor: CompiledMonitor,
-  isEdited: boolean,
+  needsBackfill: boolean,
 ): Skipped => {
   const range = { interest: monitor.id, from: primary, to: primary, count: 1, reason }
   if (isSample) return { ...range, code: "samples_skipped" }
   if (!monitor.isResumable) return { ...range, code: "events_lost" }
-  return isEdited ? { ...range, ...PAST_UNREAD } : { ...range, code: "events_undecodable" }
+  if (needsBackfill) return { ...range, code: "past_unread", reason: `an event did not decode: ${reason}` }
+  return { ...range, code: "events_undecodable" }
 }
 
 /**
@@ -25,7 +30,7 @@ const rangeOf = (
  */
 export const makeUndecodableReporter = Effect.gen(function* () {
   const { metrics } = yield* OwnedNetwork
-  const { currentOf } = yield* NetworkMonitors
+  const { currentOf, effectiveFrom } = yield* NetworkMonitors
   const skipped = yield* makeSkippedReporter
 
   return Effect.fnUntraced(function* (report: MatchReport) {
@@ -42,7 +47,9 @@ export const makeUndecodableReporter = Effect.gen(function* () {
       event.monitors.map((monitor) => {
         const current = currentOf(monitor.id) ?? monitor
         tracked.set(monitor.id, current)
-        return rangeOf(event, monitor, current.matchRevision !== monitor.matchRevision)
+        const from = effectiveFrom(current)
+        const isBefore = from !== null && event.primary < nextOf(from)
+        return rangeOf(event, monitor, isBefore || current.matchRevision !== monitor.matchRevision)
       }),
     )
     yield* skipped.note(tracked, ranges)

@@ -31,6 +31,8 @@ export interface CompiledMonitor {
   readonly hasLookalikes?: boolean | undefined
   /** Whether its source can read an event again. */
   readonly isResumable: boolean
+  /** Whether texts call its primaries blocks. */
+  readonly isChain: boolean
   /** The numbers of its samples that are plotted. Undefined if it has none. */
   readonly plotted?: Plotted | undefined
   /** The lists that it uses. Undefined if it uses none. */

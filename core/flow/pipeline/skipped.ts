@@ -9,6 +9,7 @@ import { type Cursor, nextOf } from "../../model/cursor.ts"
 import type { Skipped } from "../../plugin/contract/source.ts"
 import { Storage } from "../../storage/storage.ts"
 import type { SkippedRange } from "../../storage/stored.ts"
+import type { PositionNoun } from "../../model/position-noun.ts"
 
 /**
  * The most ranges that a monitor keeps apart. It bounds the error's length if a source words its reason differently
@@ -37,12 +38,6 @@ export const REASONS = {
     "backtest, then disable and enable the monitor to clear this error",
 } satisfies Partial<Record<SkipCode, string>>
 
-/** What a range becomes if its monitor starts afresh before it was read. */
-export const PAST_UNREAD = {
-  code: "past_unread",
-  reason: "the monitor was edited or disabled before they were read",
-} as const
-
 const withCode = (range: SkippedRange): SkippedRange => {
   const code = range.code ?? Record.keys(REASONS).find((one) => REASONS[one] === range.reason)
   return code === undefined ? range : { ...range, code }
@@ -68,10 +63,10 @@ const isGap = ({ code }: SkippedRange): boolean => code === "gap"
 
 const isUnsampled = ({ code }: SkippedRange): boolean => code === "gap_unsampled"
 
-export const skippedText = ({ from, to, count, reason, code }: SkippedRange): string =>
+export const skippedText = ({ from, to, count, reason, code }: SkippedRange, noun: PositionNoun): string =>
   code === "edit_reorged"
     ? reason
-    : `${from === to ? `block ${from} was` : `${count} blocks from ${from} to ${to} were`} skipped: ${reason}`
+    : `${from === to ? `${noun} ${from} was` : `${count} ${noun}s from ${from} to ${to} were`} skipped: ${reason}`
 
 const isAlike = (a: SkippedRange, b: SkippedRange): boolean => a.reason === b.reason && a.code === b.code
 
@@ -123,6 +118,12 @@ export class SkippedStatus {
   #read = -1
   /** Called when the ranges may have changed. */
   onChange: (() => void) | undefined
+  /** What its texts call a primary. */
+  readonly noun: PositionNoun
+
+  constructor(noun: PositionNoun = "block") {
+    this.noun = noun
+  }
 
   /** The ranges that were skipped for this monitor alone. */
   get ranges(): ReadonlyArray<SkippedRange> {
@@ -210,7 +211,7 @@ export class SkippedStatus {
     this.#ranges = ranges.length > KEPT_RANGES ? fewer(ranges) : ranges
     this.onChange?.()
     if (mayBeStreak(range)) this.#extendStreak(range)
-    return Math.clz32(total.count) < Math.clz32(before?.count ?? 0) ? skippedText(total) : null
+    return Math.clz32(total.count) < Math.clz32(before?.count ?? 0) ? skippedText(total, this.noun) : null
   }
 
   #extendStreak({ from, to, since, at }: Streak): void {
@@ -248,8 +249,8 @@ export class SkippedStatus {
   get error(): string | null {
     return (
       this.ranges
-        .map(skippedText)
-        .concat(undecodableText(this.#undecodable) ?? [])
+        .map((range) => skippedText(range, this.noun))
+        .concat(undecodableText(this.#undecodable, this.noun) ?? [])
         .join("; ") || null
     )
   }

@@ -4,6 +4,7 @@
  */
 import { inWords } from "../../base/text.ts"
 import type { SkippedRange } from "../../storage/stored.ts"
+import type { PositionNoun } from "../../model/position-noun.ts"
 
 /** The most ranges of undecodable events that a monitor keeps apart. Beyond that, the closest two are joined. */
 const KEPT_RANGES = 12
@@ -40,13 +41,13 @@ export const withUndecodable = (
 /**
  * Describes a monitor's ranges of undecodable events, with the reason of the first. Null if there are none.
  *
- * @example "events at positions 3 and 7 to 9 did not decode and were skipped, the first because …"
+ * @example "events at positions 3 and 7 to 9 did not decode and were skipped, one of them because …"
  */
-export const undecodableText = (ranges: ReadonlyArray<SkippedRange>): string | null => {
+export const undecodableText = (ranges: ReadonlyArray<SkippedRange>, noun: PositionNoun): string | null => {
   const [first] = ranges
   if (first === undefined) return null
   if (first.from === ranges.at(-1)!.to)
-    return `an event at position ${first.from} did not decode and was skipped: ${first.reason}`
+    return `an event at ${noun} ${first.from} did not decode and was skipped: ${first.reason}`
   const places = inWords(ranges.map(({ from, to }) => (from === to ? `${from}` : `${from} to ${to}`)))
-  return `events at positions ${places} did not decode and were skipped, one of them because ${first.reason}`
+  return `events at ${noun}s ${places} did not decode and were skipped, one of them because ${first.reason}`
 }

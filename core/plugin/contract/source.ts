@@ -157,6 +157,11 @@ export interface SourcePlugin<Config = any, Selector = any, R = never>
    * differ between runs, and rewinds, backfills, backtests and `explain` are refused. `testMonitor` needs only `scan`.
    */
   readonly resumable: boolean
+  /**
+   * Whether its primaries are the blocks of a chain. If not, texts speak of positions and corrections instead of blocks and
+   * reorganisations. By default, it is a chain if its events have a field `block`.
+   */
+  readonly isChain?: boolean
   /** Validates a decoded selector and describes its events. Must be pure. */
   readonly describe: (selector: Selector) => SelectorDescription | { readonly problems: ReadonlyArray<Problem> }
   /**
@@ -214,8 +219,10 @@ const withScan = <Selector>(name: string, source: LiveSource<Selector>): Source<
 }
 
 /**
- * Defines a source plugin. Make the result the file's default export. If TypeScript takes the selector in your hooks for
- * `unknown`, give your `make` a parameter without a type, as in `(_config) =>`. Type arguments rule out services.
+ * Defines a source plugin. Make the result the file's default export. Declare its schemas as constants, as in
+ * `const Selector = Schema.Struct({ … })`, and pass `selector: Selector`. From a schema that is written in place,
+ * TypeScript infers the selector only if `make` is a plain function with a parameter, as in `(_config) =>`, and not with
+ * `Effect.fn`. Type arguments rule out services.
  *
  * These features of a source are optional:
  * - To keep state across restarts, use a batch's `records`, which a reorganisation undoes.
@@ -253,6 +260,7 @@ export const SourcePlugin = {
           | "deferralKey"
           | "deferredIn"
           | "resumable"
+          | "isChain"
           | "forNetwork"
           | "warnings"
           | "overlapOf"

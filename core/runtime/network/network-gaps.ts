@@ -46,7 +46,14 @@ export const gapsOf = (catalog: Catalog, network: string, now: number): Readonly
     const { reason } = all.at(-1)!
     const shown = id !== null && all.length <= MOST_SHOWN ? all : [{ from, to, count, reason }]
     const recent = all.filter(({ at }) => now - at! < RECENT_MS).length
-    return { id, from, to, text: shown.map(skippedText).join("; "), since: all[0]!.at!, recent }
+    return {
+      id,
+      from,
+      to,
+      text: shown.map((range) => skippedText(range, "block")).join("; "),
+      since: all[0]!.at!,
+      recent,
+    }
   })
   // The fault of an unread gap tells of its samples too.
   const read = statuses.flatMap(({ unsampled }) => unsampled).filter(({ at }) => !gaps.some((gap) => gap.at === at))

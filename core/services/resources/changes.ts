@@ -87,7 +87,7 @@ export const makeWatchChanges = Effect.fnUntraced(function* (
   states: States,
 ): Effect.fn.Return<WatchChanges, never, Engine | Scope.Scope> {
   const engine = yield* Engine
-  const { catalog, plugins } = engine
+  const { catalog } = engine
   const {
     monitorsWithProblems,
     networks: completeNetworks = Effect.succeed,
@@ -121,7 +121,7 @@ export const makeWatchChanges = Effect.fnUntraced(function* (
     const [networks, sinks, monitors] = yield* Effect.all(
       [
         completeNetworks(
-          Array.from(catalog.networks, ([id, stored]) => networkView(plugins, stored, engine.activity(id), 0)),
+          Array.from(catalog.networks, ([id, stored]) => networkView(engine, stored, engine.activity(id), 0)),
         ),
         completeSinks(engine.sinks.all().map((stored) => sinkView(engine, stored))),
         monitorsWithProblems,

@@ -63,7 +63,7 @@ const make = Effect.gen(function* () {
     if (Result.isSuccess(counted)) deadLetterCounts = new Map(counted.success.map((one) => [one.network, one.letters]))
     return all.map((stored) => {
       const { id } = stored.definition
-      return networkView(plugins, stored, engine.activity(id), deadLetterCounts.get(id) ?? 0)
+      return networkView(engine, stored, engine.activity(id), deadLetterCounts.get(id) ?? 0)
     })
   })
   const networkOf = (stored: Stored<NetworkDefinition>) => Effect.map(networksOf([stored]), ([view]) => view!)

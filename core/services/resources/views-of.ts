@@ -4,7 +4,6 @@ import { UNSAMPLED } from "../../model/network-gap.ts"
 import type { NetworkDefinition, SinkDefinition } from "../../model/resource.ts"
 import { unshared } from "../../model/shared-json.ts"
 import { shownConfig } from "../../plugin/secrets/mask.ts"
-import type { Plugins } from "../../plugin/registry.ts"
 import type { Stored } from "../../storage/stored.ts"
 import { confirmationsWarnings } from "../../definitions/warnings/confirmations.ts"
 import type { Catalog, MonitorEntry } from "../../definitions/catalog/catalog.ts"
@@ -16,6 +15,7 @@ import type { SinkHandle } from "../../flow/sinks/sink-handle.ts"
 import type { NetworkActivity } from "../../runtime/network/network-condition.ts"
 import { lagInBlocks } from "../../runtime/network/lag/view.ts"
 import type { MonitorView, NetworkView, RuleStatus, SinkView } from "../../definitions/views.ts"
+import { isChain } from "../../definitions/catalog/is-chain.ts"
 
 export const notStarted: NetworkActivity = {
   state: "STARTING",
@@ -52,7 +52,7 @@ export const activityView = (activity: NetworkActivity) => {
 }
 
 export const networkView = (
-  plugins: Plugins["Service"],
+  { plugins, catalog }: Pick<Surroundings, "plugins" | "catalog">,
   { definition, revision }: Stored<NetworkDefinition>,
   activity: NetworkActivity = notStarted,
   deadLetterCount: number,
@@ -61,6 +61,7 @@ export const networkView = (
   config: shownConfig(definition.config, plugins.source(definition.module)),
   revision,
   ...activityView(activity),
+  ...(!isChain(catalog, definition.id) && { isChain: false }),
   deadLetterCount,
 })
 

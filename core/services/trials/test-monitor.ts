@@ -33,7 +33,10 @@ export const testMonitor = Effect.fnUntraced(function* (
   const batches = yield* scanPrimary(source, network.id, primary, interestOf(active), { sampleEnd: true, ...begun })
   const skipped = batches.flatMap((batch) => batch.skipped ?? [])
   if (skipped.length > 0) {
-    const problems = skipped.map((one) => ({ path: "selector", message: skippedText(one) }))
+    const problems = skipped.map((one) => ({
+      path: "selector",
+      message: skippedText(one, active.compiled.skipped.noun),
+    }))
     return yield* new Refused({ resource: `monitor "${monitor.id}"`, problems })
   }
   const events = batches.flatMap((batch) => batch.events)

@@ -31,7 +31,10 @@ export const groupsOf = (items: ReadonlyArray<DeliveryItem>): ReadonlyArray<Grou
   return groups
 }
 
-const FIRING_AGAIN = "Firing again, because a reorganisation removed the resolution"
+/** What has retracted the match of an item. */
+const removerOf = ({ message }: DeliveryItem): string => `a ${message.removedBy ?? "reorganisation"}`
+
+const firingAgain = (end: DeliveryItem): string => `Firing again, because ${removerOf(end)} removed the resolution`
 
 /** Whether an item retracts the resolution of an alert that does not fire again. The alert's own retraction says more. */
 const retractsOnlyResolution = ({ message, reopens }: DeliveryItem): boolean =>
@@ -59,7 +62,7 @@ export const cardOfGroup = (group: Group): Card => {
   const [first] = group
   const end = endOf(group)
   const { message, reopens } = end
-  if (reopens !== undefined) return { ...cardOf(reopens), text: `${FIRING_AGAIN}: ${reopens.text}` }
+  if (reopens !== undefined) return { ...cardOf(reopens), text: `${firingAgain(end)}: ${reopens.text}` }
   const card = { ...cardOf(message), text: textOf(end) }
   if (first.hasEnded === true) return { ...card, text: `Replayed, and has ended since: ${card.text}` }
   // Nobody has seen this alert fire, and a resolution need not say what it was about.
@@ -80,8 +83,8 @@ export const isNews = (group: Group): boolean => {
 export const corrected = (original: Card, group: Group): Card | null => {
   const end = endOf(group)
   if (retractsOnlyResolution(end)) return null
-  if (end.reopens !== undefined) return { ...original, state: "active", note: FIRING_AGAIN }
-  if (end.message.retracted) return { ...original, state: "retracted", note: "Removed by a reorganisation" }
+  if (end.reopens !== undefined) return { ...original, state: "active", note: firingAgain(end) }
+  if (end.message.retracted) return { ...original, state: "retracted", note: `Removed by ${removerOf(end)}` }
   return { ...original, state: leavesOpen(end) ? "active" : stateOf(end.message), note: textOf(end) }
 }
 
@@ -132,9 +135,11 @@ const tally = (entries: ReadonlyArray<Entry>): string =>
   STATES.flatMap((state) => {
     const count = entries.reduce((sum, entry) => sum + (entry.card.state === state ? entry.matches : 0), 0)
     const matches = count === 1 ? "match" : "matches"
+    const removed = entries.filter(({ card }) => card.state === "retracted")
+    const removers = new Set(removed.map(({ group }) => removerOf(endOf(group))))
     const words = {
       active: matches,
-      retracted: `${matches} removed by a reorganisation`,
+      retracted: `${matches} removed by ${[...removers].join(" or ")}`,
       ended: "ended",
       resolved: "resolved",
     }

@@ -16,6 +16,7 @@ export type BitcoinRpcSelector = Input<typeof Selector.Encoded>
 /** Watches payments and blocks of Bitcoin, Litecoin or Dogecoin. What reads them is loaded when a network uses it. */
 export default SourcePlugin.make({
   name: "bitcoin-rpc",
+  isChain: true,
   config: Config,
   selector: Selector,
   sensitive: NODE_SECRETS,

@@ -73,6 +73,7 @@ export type EvmRpcSelector = Input<typeof Selector.Encoded>
 /** Watches events, calls, transactions and blocks of an EVM chain over the JSON-RPC of its nodes. */
 export default SourcePlugin.make({
   name: "evm-rpc",
+  isChain: true,
   config: Config,
   selector: Selector,
   sensitive: ["url", "urls.*", "ws_url", "abi_services.*", "safe_service.*"],

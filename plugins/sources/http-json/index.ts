@@ -20,6 +20,7 @@ export default SourcePlugin.make({
   masksSecrets: true,
   address: evmAddress,
   resumable: false,
+  isChain: false,
   blockTimes: true,
   describe: describeSelector,
   wording,

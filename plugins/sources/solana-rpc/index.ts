@@ -16,6 +16,7 @@ export type SolanaRpcSelector = Input<typeof Selector.Encoded>
 /** Watches balances of SOL and tokens in the finalized blocks of Solana. What reads the chain is loaded on first use. */
 export default SourcePlugin.make({
   name: "solana-rpc",
+  isChain: true,
   config: Config,
   selector: Selector,
   sensitive: NODE_SECRETS,

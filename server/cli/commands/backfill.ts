@@ -8,6 +8,8 @@ import { withHelp } from "../terminal/help.ts"
 import { oneLine, table } from "../terminal/table.ts"
 import { boundVariables, readRange } from "./backtest/bound.ts"
 import { makeProgressLine } from "./backtest/progress.ts"
+import type { PositionNoun } from "../../../core/model/position-noun.ts"
+import { askPositionNoun } from "../client/position-noun.ts"
 
 const FIELDS = `network { state }
   backfill { state sinks from to fromTime toTime next matches again retractions waitingFor error skipped { from to reason } problems
@@ -42,10 +44,10 @@ const unknownOf = ({ unknown, unknownCount }: Backfill): ReadonlyArray<string> =
   ]
 }
 
-const summaryOf = (job: Backfill): string => {
+const summaryOf = (job: Backfill, noun: PositionNoun): string => {
   const { state, sinks, from, to, next, matches, skipped } = job
   const remarks = [...job.problems, ...job.notes]
-  const reach = state === "DONE" ? `blocks ${from} to ${to}` : `${state.toLowerCase()} before block ${next}`
+  const reach = state === "DONE" ? `${noun}s ${from} to ${to}` : `${state.toLowerCase()} before ${noun} ${next}`
   const rows = skipped.map((range) => [`${range.from} to ${range.to}`, range.reason])
   const sent = job.again
     ? ` and ${counted(job.retractions, "retraction", "retractions")} for ${sinks.join(", ")}`
@@ -70,7 +72,7 @@ const failureOf = ({ error, state, problems }: Backfill): string | null => {
 }
 
 /** Shows the progress of a backfill, and returns it when it has ended. */
-const follow = Effect.fnUntraced(function* (url: Option.Option<string>, id: string, first: Answer) {
+const follow = Effect.fnUntraced(function* (url: Option.Option<string>, id: string, first: Answer, noun: PositionNoun) {
   const line = yield* makeProgressLine
   for (let { monitor } = first; ; { monitor } = yield* Effect.delay(send(url, SHOW, { id: Option.some(id) }), POLL)) {
     if (monitor === null) return yield* new CommandFailed({ reason: `monitor "${id}" does not exist` })
@@ -81,7 +83,13 @@ const follow = Effect.fnUntraced(function* (url: Option.Option<string>, id: stri
     const isStopped = network.state === "PAUSED" || network.state === "FAILED"
     const waitingFor = isStopped ? `the network is ${network.state}` : backfill.waitingFor
     if (backfill.to === null && waitingFor === null) continue
-    yield* line.show({ scanned: next - from, total: Math.max(1, to - from + 1), matches: backfill.matches, waitingFor })
+    yield* line.show({
+      scanned: next - from,
+      total: Math.max(1, to - from + 1),
+      matches: backfill.matches,
+      waitingFor,
+      noun,
+    })
   }
 }, Effect.scoped)
 
@@ -156,11 +164,12 @@ export const backfill = Command.make(
           sendMatches: Option.some(sendMatches),
         })
       : send(url, cancel ? CANCEL : SHOW, { id: Option.some(id) })
+    const noun = yield* askPositionNoun(url, { monitor: id })
     // A backfill can take hours, and its summary names the blocks only at the end.
     if (range !== null && range.from === undefined && first.monitor?.backfill)
       yield* Console.error(periodOf(first.monitor.backfill))
-    const ended = yield* follow(url, id, first)
-    yield* print(json, ended, summaryOf(ended))
+    const ended = yield* follow(url, id, first, noun)
+    yield* print(json, ended, summaryOf(ended, noun))
     const reason = failureOf(ended)
     if (reason !== null && !cancel) return yield* new CommandFailed({ reason })
   }),

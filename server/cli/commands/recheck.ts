@@ -8,6 +8,9 @@ import { withHelp } from "../terminal/help.ts"
 import { table } from "../terminal/table.ts"
 import { boundVariables, readRange } from "./backtest/bound.ts"
 import { makeProgressLine } from "./backtest/progress.ts"
+import type { PositionNoun } from "../../../core/model/position-noun.ts"
+import { askPositionNoun } from "../client/position-noun.ts"
+import { countChecked } from "../../../core/runtime/network/rereads/recheck/report.ts"
 
 const RECHECK =
   operation(`mutation ($id: ID!, $last: String, $from: BigInt, $to: BigInt, $since: DateTime, $until: DateTime) {
@@ -25,22 +28,31 @@ const SHOW = operation(`query ($id: ID!) { network(id: $id) { recheck { ${JOB} }
 const LISTS = operation(`{ lists { id } }`)
 
 /** Shows the progress of the running recheck until it is interrupted. The mutation reports what goes wrong. */
-const showProgress = Effect.fnUntraced(function* (url: Option.Option<string>, id: Option.Option<string>) {
+const showProgress = Effect.fnUntraced(function* (
+  url: Option.Option<string>,
+  id: Option.Option<string>,
+  noun: PositionNoun,
+) {
   const line = yield* makeProgressLine
   const show = Effect.flatMap(send(url, SHOW, { id }), ({ network }) => {
     const job = network?.recheck
     if (job?.state !== "RUNNING") return Effect.void
     const from = Number(job.from)
-    return line.show({ ...job, scanned: Number(job.next) - from, total: Number(job.to) - from + 1 })
+    return line.show({ ...job, noun, scanned: Number(job.next) - from, total: Number(job.to) - from + 1 })
   })
   return yield* show.pipe(Effect.ignore, Effect.delay("500 millis"), Effect.forever)
 }, Effect.scoped)
 
-const BEFORE_EFFECT =
-  "These monitors are not checked in blocks from before they were created or last changed. To match those blocks, backfill them."
+const inNumbers = ({ from, to }: { readonly from: string; readonly to: string }) => ({
+  from: Number(from),
+  to: Number(to),
+})
 
-const BEFORE_JOINING =
-  "Lists counted as they were at each block. To find what an address got before it joined its list, backfill its monitor."
+const beforeEffect = (noun: PositionNoun): string =>
+  `These monitors are not checked in ${noun}s from before they were created or last changed. To match those ${noun}s, backfill them.`
+
+const beforeJoining = (noun: PositionNoun): string =>
+  `Lists counted as they were at each ${noun}. To find what an address got before it joined its list, backfill its monitor.`
 
 const optional = (flag: Flag.Flag<string>, description: string) =>
   flag.pipe(Flag.withDescription(description), Flag.optional)
@@ -57,17 +69,20 @@ export const recheck = Command.make(
   },
   Effect.fnUntraced(function* ({ url, json, network, cancel, ...blocks }) {
     const id = Option.some(network)
+    const noun = yield* askPositionNoun(url, { network })
     if (cancel) {
       if (Object.values(blocks).some(Option.isSome)) {
         return yield* new CommandFailed({ reason: "give either blocks or --cancel" })
       }
       const { cancelRecheck: job } = yield* send(url, CANCEL, { id })
-      const text = `${job.state.toLowerCase()} before block ${job.next}: ${counted(job.matches, "missed match", "missed matches")} found`
+      const text = `${job.state.toLowerCase()} before ${noun} ${job.next}: ${counted(job.matches, "missed match", "missed matches")} found`
       return yield* print(json, job, job.error === null ? text : `${text}\n${job.error}`)
     }
     const recheckRange = send(url, RECHECK, { id, last: blocks.last, ...boundVariables(yield* readRange(blocks)) })
-    const { recheckNetwork: report } = yield* Effect.raceFirst(recheckRange, showProgress(url, id))
-    const summary = `blocks ${report.from} to ${report.to}: ${report.checked} checked, ${counted(report.found, "missed match", "missed matches")} found${report.found > 0 ? " and queued for delivery" : ""}`
+    const { recheckNetwork: report } = yield* Effect.raceFirst(recheckRange, showProgress(url, id, noun))
+    // The field `checked` ends at 2^31, and a server of release 0.10.0 has no `checkedCount`.
+    const checked = countChecked(inNumbers(report), report.unchecked.map(inNumbers))
+    const summary = `${noun}s ${report.from} to ${report.to}: ${checked} checked, ${counted(report.found, "missed match", "missed matches")} found${report.found > 0 ? " and queued for delivery" : ""}`
     const later = report.monitors
       .filter(({ checkedFrom }) => checkedFrom !== report.from)
       .map(({ id, checkedFrom }) => [id, checkedFrom ?? "not checked"])
@@ -79,12 +94,12 @@ export const recheck = Command.make(
     })
     const parts = [
       summary,
-      ...(later.length === 0 ? [] : [table(["MONITOR", "CHECKED FROM"], later), BEFORE_EFFECT]),
+      ...(later.length === 0 ? [] : [table(["MONITOR", "CHECKED FROM"], later), beforeEffect(noun)]),
       ...(rows.length === 0 ? [] : [table(["UNCHECKED", "MONITOR", "REASON"], rows)]),
-      ...(mayHaveLists ? [BEFORE_JOINING] : []),
+      ...(mayHaveLists ? [beforeJoining(noun)] : []),
     ]
-    yield* print(json, report, parts.join("\n\n"))
-    if (rows.length > 0) return yield* new CommandFailed({ reason: "some blocks could not be checked completely" })
+    yield* print(json, { ...report, checked }, parts.join("\n\n"))
+    if (rows.length > 0) return yield* new CommandFailed({ reason: `some ${noun}s could not be checked completely` })
   }),
 ).pipe(
   withHelp({

@@ -8,6 +8,8 @@ import { operation, type ResultOf } from "../client/operation.ts"
 import { withHelp } from "../terminal/help.ts"
 import { PROGRAM } from "../terminal/hints.ts"
 import { ask, canAsk, yesFlag } from "../terminal/questions.ts"
+import type { PositionNoun } from "../../../core/model/position-noun.ts"
+import { askPositionNoun } from "../client/position-noun.ts"
 
 const REWIND = operation(`mutation ($id: ID!, $to: BigInt!, $moveStart: Boolean) {
     rewindNetwork(id: $id, to: { primary: $to }, moveStart: $moveStart) { id state }
@@ -20,9 +22,13 @@ const PREVIEW = operation(`query ($id: ID!, $to: BigInt!, $moveStart: Boolean) {
     }
   }`)
 
-const describe = ({ retracted, warnings }: ResultOf<typeof PREVIEW>["previewRewind"], to: number): string =>
+const describe = (
+  { retracted, warnings }: ResultOf<typeof PREVIEW>["previewRewind"],
+  to: number,
+  noun: PositionNoun,
+): string =>
   [
-    `this rewind retracts ${counted(retracted, "match", "matches")} after block ${to}, and reads those blocks again`,
+    `this rewind retracts ${counted(retracted, "match", "matches")} after ${noun} ${to}, and reads those ${noun}s again`,
     ...warnings.map(({ text }) => `warning: ${text}`),
     `to send a sink only what it lacks, and retract nothing, run \`${PROGRAM} backfill MONITOR --from ${to + 1} --sink SINK\` instead`,
   ].join("\n")
@@ -45,13 +51,14 @@ export const rewind = Command.make(
   },
   Effect.fnUntraced(function* ({ url, json, network, to, moveStart, dryRun, yes }) {
     const variables = { id: Option.some(network), to: Option.some(to), moveStart }
+    const noun = yield* askPositionNoun(url, { network })
     const readPreview = Effect.map(send(url, PREVIEW, variables), ({ previewRewind }) => previewRewind)
     if (dryRun) {
       const preview = yield* readPreview
-      return yield* print(json, preview, `${describe(preview, to)}\nnothing was changed`)
+      return yield* print(json, preview, `${describe(preview, to, noun)}\nnothing was changed`)
     }
     const warning = yield* readPreview.pipe(
-      Effect.map((preview) => (preview.warnings.length === 0 ? null : describe(preview, to))),
+      Effect.map((preview) => (preview.warnings.length === 0 ? null : describe(preview, to, noun))),
       Effect.catchIf(
         (error) => error instanceof CommandFailed && error.code === "GRAPHQL_VALIDATION_FAILED",
         () => Effect.succeed("warning: the server is of an earlier release, and cannot say what the rewind will do"),
@@ -64,7 +71,7 @@ export const rewind = Command.make(
       }
     }
     const { rewindNetwork } = yield* send(url, REWIND, variables)
-    const text = `network ${network} retracts its matches after block ${to}; the next block to read is ${to + 1}`
+    const text = `network ${network} retracts its matches after ${noun} ${to}; the next ${noun} to read is ${to + 1}`
     yield* print(json, rewindNetwork, text)
   }),
 ).pipe(

@@ -1,3 +1,4 @@
+import { GRAPHQL_MAX_INT } from "graphql"
 import { Effect } from "effect"
 import type {
   BacktestItem,
@@ -41,7 +42,10 @@ builder.objectRef<BacktestSkipped>("BacktestSkipped").implement({
   fields: (t) => ({
     from: t.expose("from", { type: "BigInt", description: "The first of these blocks." }),
     to: t.expose("to", { type: "BigInt", description: "The last of these blocks." }),
-    count: t.exposeInt("count", { description: "How many of the blocks `from` to `to` it concerns." }),
+    count: t.int({
+      description: "How many of the blocks `from` to `to` it concerns, but at most 2,147,483,647.",
+      resolve: ({ count }) => Math.min(count, GRAPHQL_MAX_INT),
+    }),
     reason: t.exposeString("reason", { description: "Why." }),
   }),
 })

@@ -96,6 +96,10 @@ NetworkType.implement({
       description: "The chain's time by which the checkpoint trails the chain. Null while that is unknown.",
       resolve: (network) => network.lagSeconds ?? null,
     }),
+    isChain: t.boolean({
+      description: "Whether its positions are the blocks of a chain. It is true until it has a monitor.",
+      resolve: (network) => network.isChain ?? true,
+    }),
     isLate: t.boolean({
       description: "Whether events are not seen in time, although there may be no `error`. `faults` says why.",
       resolve: (network) => network.isLate ?? false,

@@ -1,3 +1,4 @@
+import { GRAPHQL_MAX_INT } from "graphql"
 import type {
   RecheckedMonitor,
   RecheckReport,
@@ -38,8 +39,14 @@ const RecheckReportType = builder.objectRef<RecheckReport>("RecheckReport").impl
   fields: (t) => ({
     from: t.expose("from", { type: "BigInt", description: "The first block, not before the network's start." }),
     to: t.expose("to", { type: "BigInt", description: "The last block, not after the last one that was read." }),
-    checked: t.exposeInt("checked", {
-      description: "How many blocks were checked completely, for all monitors that were in effect there.",
+    checked: t.int({
+      description: "The same as `checkedCount`, but at most 2,147,483,647.",
+      resolve: ({ checked }) => Math.min(checked, GRAPHQL_MAX_INT),
+    }),
+    checkedCount: t.expose("checked", {
+      type: "BigInt",
+      description:
+        "How many positions, such as blocks, were checked completely, for all monitors that were in effect there.",
     }),
     found: t.exposeInt("found", {
       description: "Matches that had been missed. They are stored, and delivered like any others.",

@@ -4,6 +4,7 @@ import { Finality, finalOf } from "./finality.ts"
 import { HeadAge } from "./head-age.ts"
 import { ReadingPace } from "./reading-pace.ts"
 import type { SourceReports } from "./reports.ts"
+import type { PositionNoun } from "../../../model/position-noun.ts"
 
 /** Why a network does not see events in time. */
 export interface Lateness {
@@ -45,7 +46,7 @@ export class LagJudge {
    *
    * @param read the last primary that is stored completely
    */
-  judge(reports: SourceReports, read: number, now: number): Lateness | null {
+  judge(reports: SourceReports, read: number, now: number, noun: PositionNoun = "block"): Lateness | null {
     if (now - this.#judgedAt >= EXCUSED_FROM_MS) this.#excusedAt = now
     const isPreparing = reports.preparedAt !== null && now - reports.preparedAt < SILENCE_MS
     if (isPreparing) this.#pace.excuse(now)
@@ -57,7 +58,7 @@ export class LagJudge {
       this.#ofSilence(reports, now),
       this.#ofHead(reports, now),
       this.#ofFinality(reports, now),
-      this.#ofPace(reports, read, now),
+      this.#ofPace(reports, read, now, noun),
     ].filter((one) => one !== null)
     // One incident keeps one cause.
     const chosen = found.find(({ cause }) => cause === this.#verdict?.cause) ?? found[0]
@@ -93,13 +94,13 @@ export class LagJudge {
     return { cause: "finality_stalled", detail }
   }
 
-  #ofPace(reports: SourceReports, read: number, now: number): Lateness | null {
+  #ofPace(reports: SourceReports, read: number, now: number, noun: PositionNoun): Lateness | null {
     const { head, confirmed } = reports
     const since = this.#pace.judge({ at: now, head, confirmed, read })
     if (since === null) return null
     const ms = reports.msBehind(read)
-    const lag = `it is ${counted(head - read, "block")}${ms === null ? "" : ` (${duration(ms)})`} behind the head`
-    const pace = `it has read ${formatCount(read - since.read)}, and the chain has made ${formatCount(head - since.head)}`
+    const lag = `it is ${counted(head - read, noun)}${ms === null ? "" : ` (${duration(ms)})`} behind the head`
+    const pace = `it has read ${formatCount(read - since.read)}, and the ${noun === "block" ? "chain" : "stream"} has made ${formatCount(head - since.head)}`
     return {
       cause: "network_behind",
       detail: since.at === now ? lag : `${lag}; in ${duration(now - since.at)} ${pace}`,

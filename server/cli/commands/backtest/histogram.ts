@@ -2,6 +2,7 @@ import type { BacktestProgress } from "../../../../core/history/backtest/items.t
 import { formatCount } from "../../../../core/base/format.ts"
 import { durationMs } from "../../../../core/model/duration.ts"
 import type { ShownMatch } from "./items.ts"
+import type { PositionNoun } from "../../../../core/model/position-noun.ts"
 
 const ROWS = 14
 const BAR = 40
@@ -20,14 +21,14 @@ interface Axis {
   readonly label: (place: number) => string
 }
 
-const axisOf = ({ from, to, fromTime, toTime }: BacktestProgress): Axis => {
+const axisOf = ({ from, to, fromTime, toTime }: BacktestProgress, noun: PositionNoun): Axis => {
   const period =
     fromTime === null || toTime === null || toTime < fromTime
       ? undefined
       : PERIODS.find((one) => toTime - fromTime < durationMs(one) * ROWS)
   if (period === undefined) {
     const step = 10 ** Math.max(0, Math.ceil(Math.log10((to - from + 1) / ROWS)))
-    const heading = step === 1 ? "Matches per block" : `Matches per ${formatCount(step)} blocks`
+    const heading = step === 1 ? `Matches per ${noun}` : `Matches per ${formatCount(step)} ${noun}s`
     return { heading, first: from, last: to, step, placeOf: ({ block }) => block, label: String }
   }
   const length = period.endsWith("d") ? 10 : period.endsWith("s") ? 19 : 16
@@ -46,8 +47,8 @@ export class Histogram {
   readonly #axis: Axis
   readonly #counts: Array<number>
 
-  constructor(range: BacktestProgress) {
-    this.#axis = axisOf(range)
+  constructor(range: BacktestProgress, noun: PositionNoun) {
+    this.#axis = axisOf(range, noun)
     this.#counts = Array.from({ length: this.#rowOf(this.#axis.last) + 1 }, () => 0)
   }
 

@@ -2,6 +2,7 @@ import type { Effect, Stream } from "effect"
 import type { BacktestProgress, BacktestSkipped } from "../../../../core/history/backtest/items.ts"
 import type { Seed } from "../../../../core/definitions/seeds/read.ts"
 import type { CommandFailed } from "../../client/command-failed.ts"
+import type { PositionNoun } from "../../../../core/model/position-noun.ts"
 
 export interface ShownMatch {
   readonly _tag: "BacktestMatch"
@@ -23,5 +24,6 @@ export type Named = Seed | string
 
 export interface Run {
   readonly id: string
+  readonly noun: PositionNoun
   readonly items: Stream.Stream<Item, CommandFailed>
 }

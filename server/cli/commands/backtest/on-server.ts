@@ -9,6 +9,7 @@ import { follow } from "../../client/ask.ts"
 import { operation, type ResultOf } from "../../client/operation.ts"
 import type { Item, Named, Run } from "./items.ts"
 import { refusedSeed } from "./monitor-file.ts"
+import { askPositionNoun } from "../../client/position-noun.ts"
 
 const VARIABLES = "$input: MonitorInput, $monitor: ID, $from: BigInt, $to: BigInt, $last: String, $json: Boolean!"
 const ARGUMENTS = "input: $input, monitor: $monitor, from: $from, to: $to, last: $last"
@@ -77,7 +78,12 @@ export const onServer = Effect.fnUntraced(function* (
         saveTest || (since ?? until) !== undefined
           ? follow(address, EXTENDED, { ...named, ...range, json, saveTest, since: isoOf(since), until: isoOf(until) })
           : follow(address, BACKTEST, { ...named, ...range, json })
-      return { id: "input" in named ? named.input.id : named.monitor, items: Stream.map(results, itemOf) } satisfies Run
+      const noun = yield* askPositionNoun(url, "input" in named ? { network: named.input.network } : named)
+      return {
+        noun,
+        id: "input" in named ? named.input.id : named.monitor,
+        items: Stream.map(results, itemOf),
+      } satisfies Run
     }),
   )
 })

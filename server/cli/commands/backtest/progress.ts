@@ -3,8 +3,11 @@ import { backgroundJob } from "../../../../core/plugin/background-job.ts"
 import type { BacktestProgress } from "../../../../core/history/backtest/items.ts"
 import { counted, formatCount } from "../../../../core/base/format.ts"
 import { oneLine } from "../../terminal/table.ts"
+import type { PositionNoun } from "../../../../core/model/position-noun.ts"
 
-type Progress = Pick<BacktestProgress, "scanned" | "total" | "matches" | "waitingFor">
+type Progress = Pick<BacktestProgress, "scanned" | "total" | "matches" | "waitingFor"> & {
+  readonly noun?: PositionNoun
+}
 
 const CLEAR_LINE = "\r\u001B[K"
 
@@ -27,12 +30,16 @@ const durationText = (ms: number): string => {
  * The line that shows a scan's progress.
  * @param before the blocks that were scanned when the time began
  */
-const progressText = ({ scanned, total, matches, waitingFor }: Progress, elapsedMs: number, before = 0): string => {
+const progressText = (
+  { scanned, total, matches, waitingFor, noun = "block" }: Progress,
+  elapsedMs: number,
+  before = 0,
+): string => {
   const share = `${Math.floor((100 * scanned) / total)}%`
   if (waitingFor !== null) return `${share}, waiting: ${oneLine(waitingFor)}`
   const isKnown = scanned > before && elapsedMs >= ESTIMATE_AFTER_MS
   const left = isKnown ? `, ${durationText((elapsedMs * (total - scanned)) / (scanned - before))} left` : ""
-  return `${share}, ${formatCount(scanned)} of ${counted(total, "block")}, ${counted(matches, "match", "matches")}${left}`
+  return `${share}, ${formatCount(scanned)} of ${counted(total, noun)}, ${counted(matches, "match", "matches")}${left}`
 }
 
 /**

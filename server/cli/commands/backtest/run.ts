@@ -17,7 +17,7 @@ const write = (text: string) =>
   })
 
 /** Follows a backtest and prints its result. Returns why matches may be missing, or null. */
-const show = Effect.fnUntraced(function* ({ id, items }: Run, summary: Summary, json: boolean) {
+const show = Effect.fnUntraced(function* ({ id, noun, items }: Run, summary: Summary, json: boolean) {
   const follow = Effect.gen(function* () {
     const line = yield* makeProgressLine
     yield* Stream.runForEachArray(
@@ -27,7 +27,7 @@ const show = Effect.fnUntraced(function* ({ id, items }: Run, summary: Summary, 
         const lines = json ? chunk.flatMap((item) => (item._tag === "BacktestMatch" ? `${item.payload}\n` : [])) : []
         if (lines.length > 0)
           yield* Effect.andThen(process.stdout.isTTY ? line.hide : Effect.void, write(lines.join("")))
-        if (summary.progress !== null) yield* line.show(summary.progress)
+        if (summary.progress !== null) yield* line.show({ ...summary.progress, noun })
       }),
     )
   })
@@ -39,14 +39,14 @@ const show = Effect.fnUntraced(function* ({ id, items }: Run, summary: Summary, 
   const printPart = Effect.suspend(() => {
     if (summary.progress === null || json) return Effect.void
     const next = summary.progress.from + summary.progress.scanned
-    return Effect.andThen(print, Console.log(`\nStopped before block ${next}: this is not the whole result.`))
+    return Effect.andThen(print, Console.log(`\nStopped before ${noun} ${next}: this is not the whole result.`))
   })
   yield* Effect.onInterrupt(Effect.scoped(follow), () => printPart)
   if (summary.progress === null || summary.progress.scanned < summary.progress.total) {
     return yield* new CommandFailed({ reason: "the server ended the backtest early; it may be shutting down" })
   }
   yield* print
-  if (summary.hasUnread) return "some blocks could not be read"
+  if (summary.hasUnread) return `some ${noun}s could not be read`
   return summary.progress.failures > 0 ? "the monitor failed on some events" : null
 })
 
@@ -74,7 +74,7 @@ export const runCommand = Effect.fnUntraced(function* (options: {
   const saved = new Map<string, SavedTest>()
   for (const run of runs) {
     if (run !== runs[0] && !json) yield* Console.log("")
-    const summary = new Summary()
+    const summary = new Summary(run.noun)
     const gap = yield* show(run, summary, json)
     for (const test of summary.progress?.tests ?? []) saved.set(run.id, test)
     if (gap !== null) gaps.add(gap)

@@ -1,9 +1,11 @@
 import { Effect } from "effect"
+import { capitalize } from "effect/String"
 import type { BacktestProgress } from "../../../../core/history/backtest/items.ts"
 import { counted, formatCount } from "../../../../core/base/format.ts"
 import { oneLine } from "../../terminal/table.ts"
 import { Histogram, timeText } from "./histogram.ts"
 import type { Item, ShownMatch, Skipped } from "./items.ts"
+import type { PositionNoun } from "../../../../core/model/position-noun.ts"
 
 const NEWEST = 5
 
@@ -25,11 +27,16 @@ export class Summary {
   readonly #newest: Array<ShownMatch> = []
   #digests = 0
   readonly #unread = new Map<string, Unread>()
+  readonly #noun: PositionNoun
+
+  constructor(noun: PositionNoun) {
+    this.#noun = noun
+  }
 
   add(item: Item): void {
     if (item._tag === "BacktestProgress") {
       this.progress = item
-      this.#histogram ??= new Histogram(item)
+      this.#histogram ??= new Histogram(item, this.#noun)
     } else if (item._tag === "BacktestMatch") {
       this.#histogram?.add(item)
       if (item.emission !== null && item.emission !== this.#newest.at(-1)?.emission) this.#digests++
@@ -60,7 +67,7 @@ export class Summary {
     const problems = (this.progress?.problems ?? []).map((problem) => `  ${oneLine(problem)}`)
     return [
       ["Problems", ...problems],
-      ["Blocks that could not be read", ...unread],
+      [`${capitalize(this.#noun)}s that could not be read`, ...unread],
     ].flatMap((lines) => (lines.length > 1 ? [lines.join("\n")] : []))
   }
 
@@ -71,7 +78,7 @@ export class Summary {
     const messages = yield* Effect.forEach(this.#newest, ({ block, time, text }) =>
       Effect.map(
         text,
-        (sentence) => `  ${time === null ? "" : `${timeText(time)}  `}block ${block}  ${oneLine(sentence)}`,
+        (sentence) => `  ${time === null ? "" : `${timeText(time)}  `}${this.#noun} ${block}  ${oneLine(sentence)}`,
       ),
     )
     const totals = [
@@ -81,6 +88,9 @@ export class Summary {
       ...(failures === 0 ? [] : [`${counted(failures, "event")} on which the monitor failed`]),
     ]
     const details = [this.#histogram!.lines, ["Newest messages", ...messages]].map((lines) => lines.join("\n"))
-    return [`${id}: blocks ${from} to ${to}${times}\n${totals.join(", ")}`, ...(messages.length === 0 ? [] : details)]
+    return [
+      `${id}: ${this.#noun}s ${from} to ${to}${times}\n${totals.join(", ")}`,
+      ...(messages.length === 0 ? [] : details),
+    ]
   })
 }

@@ -5,6 +5,7 @@ import { CommandFailed } from "../../client/command-failed.ts"
 import { idOf, openSeeds, resourcesWith } from "../../runtime/offline.ts"
 import type { Item, Named, Run } from "./items.ts"
 import { refusedSeed } from "./monitor-file.ts"
+import { positionNoun } from "../../../../core/model/position-noun.ts"
 
 /** The backtests of an engine in memory that never starts. */
 export const withSeeds = Effect.fnUntraced(
@@ -22,8 +23,10 @@ export const withSeeds = Effect.fnUntraced(
       const text = Effect.map(resources.message(match), (message) => message.text)
       return { _tag, payload, emission, block: match.cursor.primary, time: match.time, text }
     }
+    const views = yield* resources.networks
     return monitors.map((seed): Run => ({
       id: idOf(seed),
+      noun: positionNoun(views.find(({ id }) => id === seed.input["network"])?.isChain ?? true),
       items: resources.backtest(seed.input, range, { saveTest }).pipe(
         Stream.map(itemOf),
         Stream.mapError((cause) =>

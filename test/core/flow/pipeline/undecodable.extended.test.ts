@@ -3,6 +3,8 @@ import { Effect, Schema, Stream } from "effect"
 import type { Storage } from "../../../../core/index.ts"
 import { endOf, type InterestSet, isAfter, SourcePlugin, startOf } from "../../../../core/plugin/index.ts"
 import type { Owner } from "../../../../core/storage/storage.ts"
+import { BlocksPlugin } from "../../../../plugins/shared/blocks/api.ts"
+import { ledgerNode } from "../../../plugins/shared/json-rpc/ledger-node.ts"
 import { commandsIn, faultsIn } from "../../../support/advice.ts"
 import { receiver, waitForWords } from "../../../support/host-sinks.ts"
 import { waitForEnd } from "../../../support/network.ts"
@@ -229,6 +231,38 @@ describe("an event that does not decode", () => {
       yield* resources.putMonitor({ ...ALL, enabled: false })
       yield* resources.putMonitor(ALL)
       assert.isEmpty(yield* faults)
+    }),
+  )
+
+  it.live("is recovered from a chain of the kit for blocks", () =>
+    Effect.gen(function* () {
+      const node = yield* ledgerNode({ height: 3 })
+      const path = yield* databaseFile
+      const ledger = receiver("ledger")
+      const start = (kind: "number" | "double") => {
+        const coins = BlocksPlugin.make({
+          name: "coins",
+          blockMs: 1000,
+          confirmations: 0,
+          fields: { args: { kind: "record", fields: { value: { kind } } } },
+          ping: "getHeight",
+          identify: (call) => call("getChain"),
+          latest: (call) => call("getHeight"),
+          block: async (_, number) => {
+            const events = (number === 2 ? [2, 2.5] : [number]).map((value) => ({ args: { value } }))
+            return { number, hash: `h${number}`, parent: `h${number - 1}`, time: number * 1000, events }
+          },
+        })
+        const networks = [{ id: "test", module: "coins", config: { chain: "main", url: node.url, start: 1 } }]
+        return startProcess(path, { plugins: [coins], resources: { networks, monitors: [ALL], sinks: [ledger.sink] } })
+      }
+      const broken = yield* start("number")
+      yield* Effect.andThen(waitForEnd(broken.runtime, 3), broken.close)
+      const { resources } = yield* start("double")
+      assert.include((yield* resources.monitors)[0]!.error, "an event at block 2 did not decode")
+      yield* resources.recheckNetwork("test", { from: 2, to: 2 })
+      yield* waitForWords(ledger, ["+1", "+2", "+3", "+2.5"])
+      assert.isNull((yield* resources.monitors)[0]!.error)
     }),
   )
 

@@ -39,6 +39,20 @@ describe.each(CHATS)("$name", (service) => {
   const replyTo = (id: number) => (service.replies ? id : null)
 
   layer(pluginServices())((it) => {
+    it.effect("speaks of no reorganisation for a source that is no chain", () =>
+      Effect.gen(function* () {
+        const { chat, send } = yield* start(service)
+        const all = Array.from({ length: 20 }, (_, i): Said => ({ ...match, key: `${i}` }))
+        const correctionOf = ({ key, message }: Said): Said => ({
+          key,
+          message: { ...message, retracted: true, removedBy: "correction", text: "Removed by a correction" },
+        })
+        for (const said of [[match], [correctionOf(match)], all, all.map(correctionOf)]) yield* send(...said)
+        assert.include(chat.messages.at(-1)!.text, "20 matches removed by a correction")
+        assert.notInclude(chat.messages.map(({ text }) => text).join(), "reorganisation")
+      }),
+    )
+
     it.effect("posts a match, and corrects it after a reorganisation", () =>
       Effect.gen(function* () {
         const { chat, send, receipts } = yield* start(service)

@@ -17,6 +17,8 @@ import { recheckByScan } from "./by-scan.ts"
 import { lastPrunedOf, reachOf, watchedFromOf } from "./reach.ts"
 import { RecheckProgress, SPARE_CALLS } from "./report.ts"
 import { awaitSource, lastRead, type Observed, whyStopped } from "./source.ts"
+import { positionNoun } from "../../../../model/position-noun.ts"
+import { isChain } from "../../../../definitions/catalog/is-chain.ts"
 
 const SPENT = `not read: the budget of ${formatCount(SPARE_CALLS)} calls is spent`
 
@@ -227,10 +229,11 @@ const forgetSkipped = Effect.fnUntraced(function* ({ monitors }: RecheckPlan, pr
 
 /** Continues a recheck from what is stored. */
 export const attemptRecheck = Effect.fnUntraced(function* (job: Recheck) {
-  const { condition } = yield* SupervisedNetwork
+  const { network, catalog, condition } = yield* SupervisedNetwork
+  const noun = positionNoun(isChain(catalog, network))
   const progress = new RecheckProgress(job)
   const plan = progress.plan ?? (yield* makePlan(progress))
-  yield* Effect.logInfo(`rechecking blocks ${progress.next} to ${progress.to}`)
+  yield* Effect.logInfo(`rechecking ${noun}s ${progress.next} to ${progress.to}`)
   // A source reads its records when its run starts. It must learn of them even if the recheck is cancelled.
   const applyNewRecords = Effect.suspend(() => (progress.hasNewRecords && condition.source?.restart) || Effect.void)
   yield* Effect.ensuring(readAll(progress), applyNewRecords)
@@ -239,6 +242,6 @@ export const attemptRecheck = Effect.fnUntraced(function* (job: Recheck) {
   yield* store(progress, "done")
   const { found, checked, from, to } = progress.report
   yield* Effect.logInfo(
-    `the recheck found ${counted(found, "missed match", "missed matches")}; ${formatCount(checked)} of ${counted(to - from + 1, "block was", "blocks were")} checked completely`,
+    `the recheck found ${counted(found, "missed match", "missed matches")}; ${formatCount(checked)} of ${counted(to - from + 1, `${noun} was`, `${noun}s were`)} checked completely`,
   )
 })

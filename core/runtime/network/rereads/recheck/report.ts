@@ -1,5 +1,6 @@
 import { asUnread } from "../../../../flow/pipeline/watch-start.ts"
 import type { Skipped } from "../../../../plugin/contract/source.ts"
+import type { PrimaryRange } from "../../../../storage/operations/pruned-ranges.ts"
 import type { SpareRecheck } from "../../../../storage/operations/rereads.ts"
 import type { Recheck, RecheckPlan, UnreadRange } from "../../../../storage/storage.ts"
 import type { SkippedRange } from "../../../../storage/stored.ts"
@@ -40,6 +41,17 @@ export const SPARE_CALLS = 5000
 const MAX_UNCHECKED = 100
 
 const withoutNumbers = (reason: string): string => reason.replaceAll(/0x[0-9a-f]+|\d+/gi, "")
+
+/** How many primaries of a range are in none of the unchecked ranges, which are ordered by their start. */
+export const countChecked = ({ from, to }: PrimaryRange, unchecked: ReadonlyArray<PrimaryRange>): number => {
+  let checked = 0
+  let at = from
+  for (const range of [...unchecked, { from: to + 1, to }]) {
+    checked += Math.max(0, Math.min(range.from, to + 1) - at)
+    at = Math.max(at, range.to + 1)
+  }
+  return checked
+}
 
 /** The progress of one recheck. */
 export class RecheckProgress {
@@ -170,12 +182,7 @@ export class RecheckProgress {
     const unchecked = this.#unchecked
       .map(({ monitor = null, ...range }) => ({ ...range, monitor }))
       .toSorted((a, b) => a.from - b.from)
-    let checked = 0
-    let at = from
-    for (const range of [...unchecked, { from: to + 1, to }]) {
-      checked += Math.max(0, Math.min(range.from, to + 1) - at)
-      at = Math.max(at, range.to + 1)
-    }
+    const checked = countChecked(this, unchecked)
     return { from, to, checked, found, unchecked, monitors: this.plan?.monitors ?? [] }
   }
 }

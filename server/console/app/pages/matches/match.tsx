@@ -147,7 +147,7 @@ const Details = ({ match }: { readonly match: DetailedMatch }) => (
   <>
     {match.retracted && (
       <Notice tone="warning" title="This match is retracted">
-        A reorganisation or a rewind removed its block, so it no longer holds.
+        It no longer holds, after a reorganisation, a correction by its source, or a rewind.
       </Notice>
     )}
     <Failures match={match} />

@@ -33,6 +33,7 @@ const NETWORK = graphql(
         isLate
         lag
         lagSeconds
+        isChain
         waitingFor
         monitorCount
         deadLetterCount
@@ -90,7 +91,17 @@ const DELETE = graphql(`
 
 type Network = NonNullable<ResultOf<typeof NETWORK>["network"]>
 
-const Reading = ({ id, head, checkpoint, lag, lagSeconds, waitingFor, monitorCount, deadLetterCount }: Network) => (
+const Reading = ({
+  id,
+  head,
+  checkpoint,
+  lag,
+  lagSeconds,
+  isChain,
+  waitingFor,
+  monitorCount,
+  deadLetterCount,
+}: Network) => (
   <Facts
     items={[
       ["Head", <Blocks key="head" value={head?.primary} />],
@@ -106,7 +117,7 @@ const Reading = ({ id, head, checkpoint, lag, lagSeconds, waitingFor, monitorCou
           )}
         </>,
       ],
-      ["Lag", lagText({ lag, lagSeconds })],
+      ["Lag", lagText({ lag, lagSeconds, isChain })],
       ["Waits for", waitingFor && sentence(waitingFor)],
       [
         "Monitors",

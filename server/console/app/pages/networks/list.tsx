@@ -24,6 +24,7 @@ const NETWORKS = graphql(`
       isLate
       lag
       lagSeconds
+      isChain
       monitorCount
       deadLetterCount
       head {

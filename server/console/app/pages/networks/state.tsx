@@ -31,10 +31,12 @@ export const networkState = ({
 export const lagText = ({
   lag,
   lagSeconds,
+  isChain,
 }: {
   readonly lag: string | null
   readonly lagSeconds: number | null
-}): string => formatLag(lag && counted(Number(lag), "block"), lagSeconds) ?? "unknown"
+  readonly isChain: boolean
+}): string => formatLag(lag && counted(Number(lag), isChain ? "block" : "position"), lagSeconds) ?? "unknown"
 
 export const Blocks = ({ value }: { readonly value: string | null | undefined }) =>
   value == null ? <span className="muted">unknown</span> : formatInteger(value)

@@ -16,6 +16,7 @@ export const NETWORKS = graphql(`
       isLate
       lag
       lagSeconds
+      isChain
       monitorCount
     }
   }

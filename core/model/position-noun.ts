@@ -1,0 +1,14 @@
+/* Texts speak of blocks and reorganisations for a chain, and of positions and corrections for any other source. */
+
+export type PositionNoun = "block" | "position"
+
+export const positionNoun = (isChain: boolean): PositionNoun => (isChain ? "block" : "position")
+
+/**
+ * Whether a source reads a chain. A plugin of release 0.10.0 or earlier cannot say, and keeps the words of a chain if its
+ * events have a field `block`.
+ *
+ * @param fields an event, or the types of its fields
+ */
+export const readsBlocks = ({ isChain }: { readonly isChain?: boolean }, fields: object): boolean =>
+  isChain ?? Object.hasOwn(fields, "block")
