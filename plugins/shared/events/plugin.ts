@@ -111,6 +111,7 @@ export const EventsPlugin = {
       config: config as never,
       address,
       blockTimes: corrections === "forks",
+      isChain: corrections === "forks",
       ...(typeof corrections === "number" && corrections > JOURNAL_DEPTH && { journalDepth: corrections }),
       networkWait: ({ confirmations }) => confirmations,
       selector,

@@ -101,3 +101,13 @@ describe("the check of corrections", () => {
     Effect.map(Effect.flip(checkWith(corrections, changes)), ({ reason }) => assert.match(reason, message)),
   )
 })
+
+it("only a stream with forks is worded as a chain", () => {
+  const plugins = ([3, "forks"] as const).map((corrections) =>
+    EventsPlugin.make({ name: "mine", event: Reading, corrections, make }),
+  )
+  assert.deepStrictEqual(
+    plugins.map(({ isChain }) => isChain),
+    [false, true],
+  )
+})

@@ -77,7 +77,7 @@ class ChangingStream extends MemoryStream {
 
 /** Whether a fault's text, such as "events at positions 3 and 7 to 9 did not decode", names a position. */
 const names = (text: string, position: number): boolean =>
-  [.../positions? (.*?) did not decode/.exec(text)![1]!.matchAll(/(\d+)(?: to (\d+))?/g)].some(
+  [.../(?:position|block)s? (.*?) did not decode/.exec(text)![1]!.matchAll(/(\d+)(?: to (\d+))?/g)].some(
     ([, from, to = from]) => Number(from) <= position && position <= Number(to),
   )
 
