@@ -1,11 +1,11 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Data, Effect, Schema, Stream } from "effect"
+import { Data, Effect, Redacted, Schema, Stream } from "effect"
 import { SourceRefused } from "../../../../core/plugin/index.ts"
-import { Address } from "../../../../plugins/shared/events/api.ts"
+import { Address, EventsPlugin } from "../../../../plugins/shared/events/api.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { networkNow } from "../../../support/runtime.ts"
 import { waitFor, waitUntil } from "../../../support/wait.ts"
-import { ALL, MemoryStream, MendedReading, pageAt, setUp } from "./harness.ts"
+import { ALL, MemoryStream, MendedReading, pageAt, Reading, setUp } from "./harness.ts"
 
 const upTo = (count: number) => Array.from({ length: count }, (_, i) => i + 1)
 
@@ -108,6 +108,30 @@ describe("a stream that only grows", () => {
   )
 })
 
+it.live.each([undefined, 100])("a backfill and a changed list retract nothing, with corrections: %s", (corrections) =>
+  Effect.gen(function* () {
+    const of = (position: number, kind: string) => ({ ...pageAt(position), hash: 1, events: [{ kind, cm: position }] })
+    const stream = new MemoryStream(of(3, "tide"), of(7, "tide"), of(20, "tide"), of(21, "wave"))
+    const monitors = [{ ...ALL, selector: { kind: { list: "kinds" } } }]
+    const { ledger, start } = yield* setUp({
+      config: { start: 10 },
+      monitors,
+      lists: [{ id: "kinds", values: ["tide"] }],
+    })
+    const event = Schema.Struct({ kind: Schema.String, cm: Schema.Int })
+    const { runtime, resources } = yield* start(stream.plugin({ event, corrections }))
+    yield* waitForCheckpoint(runtime, "test", 21)
+    yield* resources.backfillMonitor("all", { from: 5, sinks: ["ledger"] })
+    yield* ledger.holds([7, 20])
+    yield* resources.changeList("kinds", { add: ["wave"] })
+    stream.pages.push(of(30, "wave"))
+    const restarted = yield* start(stream.plugin({ event, corrections }))
+    yield* waitForCheckpoint(restarted.runtime, "test", 30)
+    assert.notInclude(ledger.told.join(), "-")
+    assert.includeMembers([...ledger.readings()], [7, 20, 30])
+  }),
+)
+
 describe.concurrent("a mistake or a failure stops the network with its cause, and loses nothing:", () => {
   class Down extends Data.TaggedError("Down") {}
   const page = { ...pageAt(1, 1), hash: "a", parent: "z" }
@@ -145,6 +169,21 @@ describe.concurrent("a mistake or a failure stops the network with its cause, an
     }),
   )
 
+  it.live("an error that quotes a secret", () =>
+    Effect.gen(function* () {
+      const config = Schema.Struct({ key: Schema.RedactedFromValue(Schema.String) })
+      const plugin = EventsPlugin.make({
+        name: "gauges",
+        event: Reading,
+        config,
+        make: async ({ key }) => ({ after: () => Promise.reject(new Error(`unknown key ${Redacted.value(key)}`)) }),
+      })
+      const { start } = yield* setUp({ config: { key: "tell-no-one-this" } })
+      const { error } = yield* (yield* start(plugin)).fails(/unknown key/)
+      assert.notInclude(error, "tell-no-one-this")
+    }),
+  )
+
   it.live("a refusal", () =>
     Effect.gen(function* () {
       const make = async () => ({ after: () => Promise.reject(new SourceRefused({ reason: "another river" })) })
@@ -174,6 +213,18 @@ describe("an event that does not fit the Schema", () => {
       yield* ledger.holds([1, 2, 2.5, 3, 4])
       assert.lengthOf(ledger.told, 5)
       assert.isEmpty(yield* mended.faults)
+    }),
+  )
+
+  it.live("leaves its neighbours their ids, whatever the Schema becomes", () =>
+    Effect.gen(function* () {
+      const stream = new MemoryStream(pageAt(1, 1.5, 2))
+      const idWith = Effect.fnUntraced(function* (event: Schema.Top) {
+        const { ledger, start } = yield* setUp()
+        yield* waitForCheckpoint((yield* start(stream.plugin({ event }))).runtime, "test", 1)
+        return [...ledger.standing].find(([, { cm }]) => cm === 2)![0]
+      })
+      assert.strictEqual(yield* idWith(MendedReading), yield* idWith(Reading))
     }),
   )
 
