@@ -112,7 +112,7 @@ describe("blockwatcher plugin new", () => {
         yield* run("new", kind, `my-${kind}`, "--dir", join(cwd, "all"))
       const tests = yield* launchNode([BIN, "plugin", "test", "all"], { cwd, env: {} })
       yield* tests.ended
-      assert.match(tests.output.stdout, /pass 22\n.*fail 0/, tests.output.stdout + tests.output.stderr)
+      assert.match(tests.output.stdout, /pass 23\n.*fail 0/, tests.output.stdout + tests.output.stderr)
     }),
   )
 
