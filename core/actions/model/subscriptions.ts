@@ -91,6 +91,15 @@ export const processRunning = (subscriptions: Subscriptions, name: string): Anno
 export const areTwoServices = ({ service: a }: Declaration, { service: b }: Declaration): boolean =>
   a !== undefined && b !== undefined && a !== b
 
+/** Whether a name is known to be no former name of an action: it is retired, or has run beside it or in another service. */
+export const isOtherAction = ({ announcements, retired }: Subscriptions, name: string, action: string): boolean => {
+  const processesOf = (wanted: string) => announcements.filter((one) => declaredBy(one).includes(wanted))
+  const own = processesOf(action)
+  return (
+    retired.has(name) || processesOf(name).some((one) => own.some((each) => each === one || areTwoServices(each, one)))
+  )
+}
+
 /** Whether an announcement can be deleted, because newer ones say something of each of its names, and of its renames. */
 export const isObsolete = (one: Announcement, all: ReadonlyArray<Announcement>): boolean =>
   one.state !== "running" &&

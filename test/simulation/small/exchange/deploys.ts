@@ -90,8 +90,7 @@ export const makeDeploys = (scene: Scene, { server, check }: Stage, team: Team, 
     needDeclaration()
     work.way = random.pick(WAYS)
     const ofEvents = random.pick(["debit", "mail", `pay.${work.way}`, `pay.${work.way}`])
-    // Without `formerly`, a payment that a reorg mines again is credited under the new name before the old one reverts it.
-    const renamed = random.chance(0.4) && (team.declares || scene.chain.isFinal) ? "credit" : ofEvents
+    const renamed = random.chance(0.4) ? "credit" : ofEvents
     const fate = random.pick(["stays", "is rolled back", "is withdrawn as a canary"] as const)
     scene.log(`the new name of ${renamed} ${fate}`)
     scene.reach(`a new name that ${fate}`)
