@@ -41,6 +41,8 @@ export interface Announcement extends Declaration {
   readonly until: number
   /** A replaced process is a stopped one whose actions 0.10.0 has dropped. */
   readonly state: "running" | "stopped" | "replaced"
+  /** When it has stopped in order, in ms since 1970. It is 0 if it was killed, or is of 0.10.0. */
+  readonly stoppedAt?: number
 }
 
 /** The time between two renewals of an announcement, in ms: 30 s by default, and 15 s if deliveries wait for a minute. */
@@ -50,9 +52,23 @@ export const renewalMs = ({ timeoutMs }: Pick<Declaration, "timeoutMs">): number
 /** When the process was to renew its announcement, in ms since 1970. */
 export const renewalDue = ({ until, timeoutMs }: Pick<Announcement, "until" | "timeoutMs">): number => until - timeoutMs
 
+/** When a process has last renewed its announcement, in ms since 1970. */
+export const lastRenewal = (one: Announcement): number => Math.max(one.startedAt, renewalDue(one) - renewalMs(one))
+
 /** The last time at which a process was certainly alive, in ms since 1970. For a running one, it is later than any other. */
 export const lastSeen = (one: Announcement): number =>
-  one.state === "running" ? Number.MAX_SAFE_INTEGER : Math.max(one.startedAt, renewalDue(one) - renewalMs(one))
+  one.state === "running" ? Number.MAX_SAFE_INTEGER : Math.max(lastRenewal(one), (one.stoppedAt ?? 0) - 1)
+
+/** Whether two processes have certainly run at the same time. */
+export const haveOverlapped = (a: Announcement, b: Announcement): boolean =>
+  lastSeen(a) >= b.startedAt && lastSeen(b) >= a.startedAt
+
+const subscriptionsText = ({ actions }: Declaration): string =>
+  JSON.stringify(actions.map(({ name, types }) => [name, types]))
+
+/** Whether two processes have the same service, actions and event types, as after a restart. */
+export const areAlike = (a: Declaration, b: Declaration): boolean =>
+  a === b || (a.service === b.service && subscriptionsText(a) === subscriptionsText(b))
 
 /** Whether a process runs, or has stopped so recently that it may be restarting. */
 export const isCurrent = ({ state, until }: Announcement, now: number): boolean =>

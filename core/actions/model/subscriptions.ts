@@ -3,7 +3,16 @@
  * An action outlasts its process. Only a later announcement that names it changes or ends it: a nightly job without `pay`
  * writes the same rows as a release that drops `pay`, so a missing name says nothing.
  */
-import { type AnnouncedAction, type Announcement, type Declaration, lastSeen, renewalDue } from "./announcement.ts"
+import {
+  type AnnouncedAction,
+  type Announcement,
+  areAlike,
+  type Declaration,
+  haveOverlapped,
+  isCurrent,
+  lastRenewal,
+  renewalDue,
+} from "./announcement.ts"
 
 /** An action that gets events, as one process has declared it. */
 export interface ActionInForce extends AnnouncedAction {
@@ -21,13 +30,13 @@ export interface Subscriptions {
 }
 
 /**
- * Whether one announcement is a newer word than that of a stopped process. The later start decides, unless the earlier
+ * Whether an announcement supersedes that of a stopped process. The later start decides, unless the earlier
  * process has outlasted it: a canary that ran from 10:00 to 10:05 says nothing about the worker that ran from 9:00 to 12:00.
  */
 const supersedes = (later: Announcement, one: Announcement): boolean =>
   later.startedAt > one.startedAt &&
   one.state !== "running" &&
-  (later.state === "running" || lastSeen(one) <= Math.max(later.startedAt, renewalDue(later)))
+  (later.state === "running" || lastRenewal(one) <= Math.max(later.startedAt, renewalDue(later)))
 
 const declaredBy = ({ actions }: Declaration): ReadonlyArray<string> => actions.map(({ name }) => name)
 
@@ -43,8 +52,8 @@ const saidSince = (one: Announcement, all: ReadonlyArray<Announcement>, read: ty
   new Set(all.filter((later) => supersedes(later, one)).flatMap(read))
 
 /**
- * The actions of an announcement whose `formerly` still holds, because no newer word declares the same name. A ledger's rows
- * stay under its former names, so those hold until something newer is said of them too.
+ * The actions of an announcement whose `formerly` still holds, because no later announcement declares the same name. A
+ * ledger's rows stay under its former names, so those hold until a later announcement names them too.
  */
 const renamedIn = (one: Announcement, all: ReadonlyArray<Announcement>): ReadonlyArray<AnnouncedAction> =>
   one.actions.filter(
@@ -64,14 +73,31 @@ const linkNames = (all: ReadonlyArray<Announcement>): Subscriptions["namesOf"] =
   return namesOf
 }
 
+/** Whether two processes are of two named services. */
+export const areTwoServices = ({ service: a }: Declaration, { service: b }: Declaration): boolean =>
+  a !== undefined && b !== undefined && a !== b
+
+/** The actions of a stopped process that no other announcement has ended or taken over. */
+const actionsLeftBy = (one: Announcement, all: ReadonlyArray<Announcement>, namesOf: Subscriptions["namesOf"]) => {
+  const later = all.filter((other) => supersedes(other, one))
+  // An old pod that restarts during a rolling deploy starts last, but must not undo what the running release says.
+  const running = all.filter((other) => other.state === "running" && !areTwoServices(other, one))
+  const ended = new Set([...later, ...running].flatMap(endedBy))
+  const isReplaced = later.some((other) => !areTwoServices(other, one))
+  return one.actions.flatMap((action): ReadonlyArray<AnnouncedAction> => {
+    const successors = later.flatMap((other) => other.actions.filter(({ name }) => namesOf(name).includes(action.name)))
+    if (ended.has(action.name) || (isReplaced && successors.length > 0)) return []
+    // Another service is no release of this one. If a nightly job's `mail` has one type, a worker's `mail` keeps its others.
+    const types = action.types.filter((type) => !successors.some((successor) => successor.types.includes(type)))
+    return types.length === 0 ? [] : [{ ...action, types }]
+  })
+}
+
 export const subscriptionsOf = (all: ReadonlyArray<Announcement>): Subscriptions => {
   const namesOf = linkNames(all)
-  // An old pod that restarts during a rolling deploy starts last, but must not undo what the running release says.
-  const endedNow = new Set(all.filter(({ state }) => state === "running").flatMap(endedBy))
   const inForce = (process: Announcement): ReadonlyArray<AnnouncedAction> => {
-    if (process.state !== "stopped") return process.state === "running" ? process.actions : []
-    const ended = saidSince(process, all, (later) => [...declaredBy(later).flatMap(namesOf), ...endedBy(later)])
-    return process.actions.filter(({ name }) => !ended.has(name) && !endedNow.has(name))
+    if (process.state === "stopped") return actionsLeftBy(process, all, namesOf)
+    return process.state === "running" ? process.actions : []
   }
   const actions = all.flatMap((process) => inForce(process).map((action) => ({ ...action, process })))
   const listed = all.flatMap((one) => one.retired?.filter((name) => !saidSince(one, all, namedBy).has(name)) ?? [])
@@ -87,10 +113,6 @@ export const actionsNamed = ({ actions, namesOf }: Subscriptions, name: string):
 export const processRunning = (subscriptions: Subscriptions, name: string): Announcement | undefined =>
   actionsNamed(subscriptions, name).find(({ process }) => process.state === "running")?.process
 
-/** Whether two processes are of two named services. */
-export const areTwoServices = ({ service: a }: Declaration, { service: b }: Declaration): boolean =>
-  a !== undefined && b !== undefined && a !== b
-
 /** Whether a name is known to be no former name of an action: it is retired, or has run beside it or in another service. */
 export const isOtherAction = ({ announcements, retired }: Subscriptions, name: string, action: string): boolean => {
   const processesOf = (wanted: string) => announcements.filter((one) => declaredBy(one).includes(wanted))
@@ -100,8 +122,19 @@ export const isOtherAction = ({ announcements, retired }: Subscriptions, name: s
   )
 }
 
-/** Whether an announcement can be deleted, because newer ones say something of each of its names, and of its renames. */
-export const isObsolete = (one: Announcement, all: ReadonlyArray<Announcement>): boolean =>
+/**
+ * Whether a stopped process shows that its successor is only a restart beside a different process. If a web process and a
+ * worker restart together, that keeps the web process from passing for a release that has dropped the worker's actions.
+ */
+const showsRestart = (one: Announcement, all: ReadonlyArray<Announcement>, now: number): boolean =>
+  isCurrent(one, now) &&
+  all.some((other) => haveOverlapped(other, one) && !areAlike(other, one)) &&
+  !all.some((other) => other.state !== "running" && other.startedAt > one.startedAt && areAlike(other, one))
+
+/** Whether an announcement can be deleted, because later ones name all that it does, and nothing else needs it. */
+export const isObsolete = (one: Announcement, { announcements: all, actions }: Subscriptions, now: number): boolean =>
   one.state !== "running" &&
   saidSince(one, all, namedBy).isSupersetOf(new Set(namedBy(one))) &&
-  renamedIn(one, all).length === 0
+  !actions.some(({ process }) => process === one) &&
+  renamedIn(one, all).length === 0 &&
+  !showsRestart(one, all, now)

@@ -54,8 +54,9 @@ const findObstacle = Effect.fnUntraced(function* (
   if (registry.actions.has(action)) return "this process has it; deploy a release without it first"
   const process = processRunning(subscriptions, action)
   if (process !== undefined) return `${describeHolder(process.holder)} has it; deploy a release without it first`
-  const successor = actionsNamed(subscriptions, action).find(({ name }) => name !== action)
-  if (successor !== undefined) return `it is another name of the action "${successor.name}", which runs its deliveries`
+  const [latest] = actionsNamed(subscriptions, action)
+  if (latest !== undefined && latest.name !== action)
+    return `it is another name of the action "${latest.name}", which runs its deliveries`
   const isAnnounced = subscriptions.announcements.some(({ actions }) => actions.some(({ name }) => name === action))
   const knownUntil = yield* store.read("read known actions", (session) => readKnownUntil(session, action))
   // 0.9.0 announces only until when it knows a name.
@@ -66,11 +67,15 @@ const findObstacle = Effect.fnUntraced(function* (
   return `it records its calls in the event store "${other}", but this process has "${written.name}"; retire it at a process with that eventStore`
 })
 
-/** Stores the announcement that retires a name. It is newer than all others, even if another host's clock is ahead. */
-const announceRetired = Effect.fnUntraced(function* (action: string, store: Store, { announcements }: Subscriptions) {
+/** Stores the announcement that retires the names of an action. It is newer than all others, even if another host's clock is ahead. */
+const announceRetired = Effect.fnUntraced(function* (
+  retired: ReadonlyArray<string>,
+  store: Store,
+  { announcements }: Subscriptions,
+) {
   const times = announcements.flatMap((one) => (one.state === "running" ? [] : lastSeen(one) + 1))
   const startedAt = Math.ceil(Math.max(yield* Clock.currentTimeMillis, ...times))
-  const declaration: Declaration = { holder: makeHolder(), startedAt, timeoutMs: 0, actions: [], retired: [action] }
+  const declaration: Declaration = { holder: makeHolder(), startedAt, timeoutMs: 0, actions: [], retired }
   yield* store.write("retire an action", async (session) => {
     await writeAnnouncement(session, declaration, startedAt)
     await markStopped(session, declaration.holder)
@@ -107,7 +112,7 @@ export const makeRetire = (parts: ProcessParts & ChangeListener): Retire =>
     const warning = warningOf(hasApplied, total("retractions"))
     if (!dryRun) {
       if (warning !== null && !force) return yield* refuse(`${warning}. To retire it all the same, add --force`)
-      for (const [i, store] of stores.entries()) yield* announceRetired(action, store, subscriptions[i]!)
+      for (const [i, store] of stores.entries()) yield* announceRetired(names, store, subscriptions[i]!)
       total = yield* endAll({ dryRun })
     }
     return {

@@ -40,11 +40,11 @@ const DELETE = "delete from blockwatcher_known_actions where"
 export const writeAnnouncement = (session: Session, declaration: Declaration, until: number): Promise<void> =>
   markKnown(session, [{ action: PROCESS_ROWS.lease, type: declaration.holder }, ...rowsOf(declaration)], until)
 
-/** Marks a process as stopped, unless its announcement is deleted. */
-export const markStopped = (session: Session, holder: string): Promise<number> =>
+/** Marks a process as stopped, unless its announcement is deleted. `at` is 0 if the time is unknown. */
+export const markStopped = (session: Session, holder: string, at = 0): Promise<number> =>
   session.run(
     `insert into blockwatcher_known_actions (action, type, known_until)
-      select '${PROCESS_ROWS.stopped}', type, 0 from blockwatcher_known_actions where action = ? and type = ?
+      select '${PROCESS_ROWS.stopped}', type, ${String(Math.floor(at))} from blockwatcher_known_actions where action = ? and type = ?
       on conflict do nothing`,
     [PROCESS_ROWS.lease, holder],
   )

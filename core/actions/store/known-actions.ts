@@ -54,6 +54,14 @@ export const readEventStores = async (
   }))
 }
 
+/** The event stores that any action has written to. */
+export const readAllEventStores = async (session: Session): Promise<ReadonlyArray<string>> => {
+  const rows = await session.all<Pick<Subscriber, "type">>(
+    `select distinct type from blockwatcher_known_actions where action like '${STORE_OF}%'`,
+  )
+  return rows.map(({ type }) => type)
+}
+
 /** Until when the deliveries of an action wait for a process, in ms since 1970. It is 0 if none has ever had the action. */
 export const readKnownUntil = async (session: Session, action: string): Promise<number> => {
   const [row] = await session.all<{ readonly known: number | string | null }>(

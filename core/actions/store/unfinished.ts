@@ -29,7 +29,7 @@ export const readUnfinished = async (
 }
 
 /**
- * Cancels deliveries of a retired action that are still in a state, and returns their `pk`. Their code keeps a bulk cancel
+ * Cancels deliveries of a retired action that are still in a state, and returns their codes by `pk`. The code keeps a bulk cancel
  * from taking a possible duplicate of the same event too. A possible duplicate keeps its own, so that no bulk retry runs it.
  */
 export const cancelAsRetired = async (

@@ -4,7 +4,7 @@ import { backgroundJob } from "../../plugin/background-job.ts"
 import { isGone, makeHolder } from "../../storage/holder.ts"
 import { Storage } from "../../storage/storage.ts"
 import type { Action } from "../define/action.ts"
-import { type Announcement, type Declaration, type DeployOptions, renewalMs } from "../model/announcement.ts"
+import { type Declaration, type DeployOptions, renewalMs } from "../model/announcement.ts"
 import { isObsolete, type Subscriptions } from "../model/subscriptions.ts"
 import { deleteAnnouncement, markStopped, readThrough, writeAnnouncement } from "../store/announcements.ts"
 import type { StoreFailed } from "../store/error.ts"
@@ -61,29 +61,23 @@ export const makeDirectory = Effect.fnUntraced(function* (
 /** Whether a process has something to announce. */
 export const hasNames = ({ actions, retired = [] }: Declaration): boolean => actions.length + retired.length > 0
 
-/** Reads the announcements of other processes, and marks those that have exited on this machine as stopped. */
-const readOthers = Effect.fnUntraced(function* (store: Transactions, directory: Directory) {
-  const others: Array<Announcement> = []
-  for (const one of yield* store.read(OPERATION, (session) => readThrough(session, directory.announcements()))) {
-    const hasExited = one.state === "running" && isGone(one.holder)
-    if (hasExited) yield* store.write(OPERATION, (session) => markStopped(session, one.holder))
-    others.push(hasExited ? { ...one, state: "stopped" } : one)
-  }
-  return others
-})
-
-/** Reads the subscriptions in a store, in which no process counts as running that has exited on this machine. */
+/** Reads the subscriptions in a store. It first marks the processes that have exited on this machine as stopped. */
 export const readSubscriptions = Effect.fnUntraced(function* (store: Transactions, directory: Directory) {
   const read = store.read(OPERATION, (session) => readThrough(session, directory.subscriptions()))
   const found = yield* read
-  if (!found.announcements.some(({ state, holder }) => state === "running" && isGone(holder))) return found
-  return yield* Effect.andThen(readOthers(store, directory), read)
+  const exited = found.announcements.filter(({ state, holder }) => state === "running" && isGone(holder))
+  for (const { holder } of exited) yield* store.write(OPERATION, (session) => markStopped(session, holder))
+  return exited.length === 0 ? found : yield* read
 })
 
 /** Announces a starting process, unless its renames are refused. */
 export const announceStart = Effect.fnUntraced(function* (store: Transactions, directory: Directory) {
   const { own } = directory
-  yield* checkRenames(own, yield* Effect.mapError(readOthers(store, directory), startFailed))
+  const { announcements } = yield* Effect.mapError(readSubscriptions(store, directory), startFailed)
+  yield* checkRenames(
+    own,
+    announcements.filter(({ holder }) => holder !== own.holder),
+  )
   const until = yield* nextExpiry(own)
   yield* Effect.mapError(
     store.write(OPERATION, (session) => writeAnnouncement(session, own, until)),
@@ -93,7 +87,8 @@ export const announceStart = Effect.fnUntraced(function* (store: Transactions, d
 
 /** Marks this process as stopped. It bypasses the store's writer, for which a stop would wait without a limit. */
 const announceStop = ({ orm, database }: Pick<Store, "orm" | "database">, { holder }: Declaration) =>
-  Effect.tryPromise(() => markStopped(sessionsOf(orm, database).any, holder)).pipe(
+  Clock.currentTimeMillis.pipe(
+    Effect.flatMap((now) => Effect.tryPromise(() => markStopped(sessionsOf(orm, database).any, holder, now))),
     Effect.interruptible,
     Effect.timeout(STOP_WAIT),
     Effect.ignore,
@@ -136,8 +131,10 @@ export const keepAnnounced = Effect.fnUntraced(function* (
       await writeAnnouncement(session, own, until)
     })
     const subscriptions = yield* readSubscriptions(store, directory)
-    const { announcements } = subscriptions
-    for (const { holder, until: renewed } of announcements.filter((one) => isObsolete(one, announcements)))
+    const now = yield* Clock.currentTimeMillis
+    for (const { holder, until: renewed } of subscriptions.announcements.filter((one) =>
+      isObsolete(one, subscriptions, now),
+    ))
       yield* store.write(OPERATION, (session) => deleteAnnouncement(session, holder, renewed))
     yield* follow(subscriptions)
   })

@@ -47,12 +47,13 @@ export class Directory implements OtherProcesses {
       rows = yield* all<AnnouncementRow>(announcementSql.announcedDeclarations)
       this.#declarations = declarationsIn(rows).set(this.own.holder, this.own)
     }
-    const marked = (mark: string) => new Set(rows.flatMap(([kind, holder]) => (kind === mark ? holder : [])))
+    const marked = (mark: string) =>
+      new Map(rows.filter(([kind]) => kind === mark).map(([, holder, time]) => [holder, Number(time)]))
     const [stopped, replaced] = [marked(PROCESS_ROWS.stopped), marked(PROCESS_ROWS.replaced)]
     return rows.flatMap(([kind, holder, until]): ReadonlyArray<Announcement> => {
       const declaration = this.#declarations.get(holder)
       if (kind !== PROCESS_ROWS.lease || declaration === undefined || declaration === this.own) return []
-      const one = { ...declaration, until: Number(until) }
+      const one = { ...declaration, until: Number(until), stoppedAt: stopped.get(holder) ?? 0 }
       // What 0.10.0 has dropped stays dropped, but its mark is a guess, which ends no action of a later release.
       if (replaced.has(holder) && one.retired === undefined) return [{ ...one, state: "replaced" }]
       const hasStopped = stopped.has(holder) || renewalDue(one) + SILENCE_MS < this.#now()

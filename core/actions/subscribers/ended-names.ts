@@ -6,7 +6,7 @@ import type { Subscriptions } from "../model/subscriptions.ts"
 import { readCalls } from "../store/calls.ts"
 import type { Code } from "../store/deliveries.ts"
 import type { StoreFailed } from "../store/error.ts"
-import { readEventStores } from "../store/known-actions.ts"
+import { readAllEventStores, readEventStores } from "../store/known-actions.ts"
 import { RUNTIME } from "../store/name.ts"
 import type { Store } from "../store/store.ts"
 import {
@@ -44,11 +44,17 @@ const inSteps = Effect.fnUntraced(function* (write: Effect.Effect<number, StoreF
   }
 })
 
-/** The event store in which an action has last recorded its calls, unless that is the one of this process, or unknown. */
+/**
+ * The event store in which an action has last recorded its calls, unless that is the one of this process. 0.10.0 has not
+ * announced it, so a process without an `eventStore` then suspects that of any other action.
+ */
 export const otherStoreOf = Effect.fnUntraced(function* (store: Store, { name }: Store, action: string) {
-  const marks = yield* store.read("read known actions", (session) => readEventStores(session, [action]))
-  const last = marks.toSorted((a, b) => a.knownUntil - b.knownUntil).at(-1)?.store
-  return last === name ? undefined : last
+  const candidates = yield* store.read("read known actions", async (session) => {
+    const last = (await readEventStores(session, [action])).toSorted((a, b) => a.knownUntil - b.knownUntil).at(-1)
+    if (last !== undefined) return [last.store]
+    return name === RUNTIME ? readAllEventStores(session) : []
+  })
+  return candidates.find((other) => other !== name)
 })
 
 /**

@@ -1,6 +1,12 @@
 /* Decides which actions of other processes get an event that this process stores, and how long actions wait. */
 import { type ActionRelease, monitorOfType, type Recipient, type Routing } from "../../storage/events.ts"
-import { type AnnouncedAction, type Announcement, type Declaration, lastSeen } from "../model/announcement.ts"
+import {
+  type AnnouncedAction,
+  type Announcement,
+  areAlike,
+  type Declaration,
+  haveOverlapped,
+} from "../model/announcement.ts"
 import { type ActionInForce, areTwoServices, type Subscriptions } from "../model/subscriptions.ts"
 
 /** An action with one of its types. */
@@ -15,13 +21,16 @@ const monitorsOf = ({ types }: AnnouncedAction) => types.flatMap((type) => monit
 
 /**
  * Whether two subscribers of one event are known to do different work: they are of two services, or one process has had both.
- * That process proves nothing if a release that lacks one of them has followed it in the same service, or in none. If `pay`
- * and `fee` ran until Monday, and only `pay` since, then `pay` may now charge the fee too.
+ * Within one service, or without any, that process must have run beside the releases that have them now. If `pay` and `fee`
+ * stopped on Monday, and a release with only `pay` has started since, then `pay` may now charge the fee too.
  */
 const doDifferentWork = (a: Subscriber, b: Subscriber, { announcements, namesOf }: Subscriptions): boolean => {
   if (areTwoServices(a.process, b.process) && !namesOf(a.name).includes(b.name)) return true
-  const since = a.process.service === b.process.service ? Math.max(a.process.startedAt, b.process.startedAt) : 0
-  return announcements.some((one) => lastSeen(one) >= since && has(one, a) && has(one, b))
+  const hasRunBeside = (one: Announcement, { process }: Subscriber) =>
+    announcements.some((other) => haveOverlapped(one, other) && areAlike(other, process))
+  return announcements
+    .filter((one) => has(one, a) && has(one, b))
+    .some((one) => a.process.service !== b.process.service || (hasRunBeside(one, a) && hasRunBeside(one, b)))
 }
 
 /**

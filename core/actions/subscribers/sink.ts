@@ -1,4 +1,4 @@
-import { Effect, Layer, Schema, type Types } from "effect"
+import { Effect, Layer, Schema } from "effect"
 import { confirmationsOn } from "../../model/confirmations.ts"
 import { defaultRetry } from "../../model/policy.ts"
 import type { Problem } from "../../model/problem.ts"
@@ -116,16 +116,17 @@ const termsOn = (network: string, actions: ReadonlyArray<Subscriber>): EventTerm
 
 /** Makes the stand-in of a process without actions. */
 const makeStandIn = (storage: Storage["Service"], plugins: Plugins["Service"], others: OtherProcesses): StandIn => {
-  const standIn: Types.Mutable<StandIn> = {
+  let monitors: ReadonlySet<string> = new Set()
+  return {
     serves: ({ id, module }) => id === OUTBOX_SINK && module === OUTBOX_SINK && plugins.sink(module) === undefined,
     refresh: Effect.map(storage.routing(others), (routing) => {
-      standIn.monitors = new Set(routing.monitors())
+      monitors = new Set(routing.monitors())
     }),
-    monitors: new Set(),
+    // A retired action may leave its monitor behind. A team that retires one has upgraded every process.
+    mayPass: (monitor) => monitors.has(monitor) || others.retired.size > 0,
     obstacle: null,
     isActive: () => false,
   }
-  return standIn
 }
 
 /**

@@ -8,6 +8,7 @@ import { firstFew } from "../../base/text.ts"
 import { OUTBOX_SINK } from "../../storage/events.ts"
 import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import type { SinkRegistry } from "../../definitions/sinks/sink-registry.ts"
+import type { StandIn } from "../../storage/operations/outbox.ts"
 import type { Storage } from "../../storage/storage.ts"
 import type { StoredSink } from "../../storage/stored.ts"
 import type { Supervisors } from "../network/supervisors.ts"
@@ -35,12 +36,12 @@ export const connectStandIn = (parts: Parts): void => {
 }
 
 /** Why the process cannot stand in, by the announcements that it has read last, or null if it can. */
-const findObstacle = ({ catalog }: Parts, subscribed: ReadonlySet<string>): string | null => {
+const findObstacle = ({ catalog }: Parts, { mayPass }: StandIn): string | null => {
   const unheard = catalog
     .networksOfSink(OUTBOX_SINK)
     .flatMap((network) => catalog.enabledMonitorsOf(network))
     .map(({ stored }) => stored.definition)
-    .filter((monitor) => !subscribed.has(monitor.id) && catalog.effectiveSinks(monitor).includes(OUTBOX_SINK))
+    .filter((monitor) => !mayPass(monitor.id) && catalog.effectiveSinks(monitor).includes(OUTBOX_SINK))
   if (unheard.length === 0) return null
   const monitors = firstFew(
     unheard.map(({ id }) => `monitor ${id}`),
@@ -61,7 +62,7 @@ export const readSubscribers = (parts: Parts, newSinks: ReadonlyArray<StoredSink
 export const endStandIn = Effect.fnUntraced(function* (parts: Parts) {
   const found = standInOf(parts)
   if (found === undefined || found.standIn.obstacle !== null) return []
-  found.standIn.obstacle = findObstacle(parts, found.standIn.monitors)
+  found.standIn.obstacle = findObstacle(parts, found.standIn)
   if (found.standIn.obstacle === null) return []
   yield* Effect.flatten(parts.sinks.build(found.stored))
   return parts.catalog.networksOfSink(OUTBOX_SINK)
@@ -74,7 +75,7 @@ export const reviewStandIn = Effect.fnUntraced(function* (parts: Parts) {
   if (found === undefined) return
   const { standIn, stored } = found
   if (standIn.obstacle === null) return yield* supervisors.refresh(yield* endStandIn(parts))
-  if (findObstacle(parts, standIn.monitors) !== null) return
+  if (findObstacle(parts, standIn) !== null) return
   // A pipeline that opens first turns the deliveries that have waited into events.
   const resume = Effect.suspend(() => {
     standIn.obstacle = null

@@ -30,10 +30,10 @@ import { addEvents } from "./unconfirmed.ts"
 export interface StandIn {
   /** Whether a sink is the built-in one, and not a user's own with the same id. */
   readonly serves: (sink: SinkDefinition) => boolean
-  /** Reads the announcements, and updates `monitors`. */
+  /** Reads the announcements, from which `mayPass` answers. */
   readonly refresh: Read<void>
-  /** The monitors that an announced action subscribes to. */
-  readonly monitors: ReadonlySet<string>
+  /** Whether the announcements tell who gets a monitor's matches. */
+  readonly mayPass: (monitor: string) => boolean
   /** Why the sink is FAILED, or null while each of its monitors has a subscriber. */
   obstacle: string | null
   /** Whether it stores matches now: the sink is the built-in one, and neither FAILED nor paused. The engine sets this. */
@@ -51,7 +51,7 @@ export interface Outbox {
   readonly actions: ReadonlyMap<string, ActionRelease>
   /** @internal The actions of other processes. */
   readonly others?: OtherProcesses
-  /** @internal Set in a process that declares neither actions nor a service. */
+  /** @internal Set in a process that has no `actions`, `service` or `retired`. */
   readonly standIn?: StandIn
   /**
    * Adds a monitor that an action once subscribed to, under the name that the action had then. The action still gets that

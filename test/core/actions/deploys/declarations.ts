@@ -154,11 +154,46 @@ export const declarations = (newStorage: NewStorage): void => {
     const web = yield* start({})
     const worker = yield* start({ payers: ["pay", "mail"], ...PROMPT })
     yield* (yield* start({ payers: ["pay"], retired: ["mail"], ...PROMPT })).stop
-    const leases = web.sql(`select known_until as until from blockwatcher_known_actions where action = 'process lease'
-      order by type in (select type from blockwatcher_known_actions where action = 'process stopped')`)
-    yield* waitFor("the worker has outlasted it", leases, ([running, stopped]) => running.until - stopped.until > 500)
+    yield* worker.untilOutlasted
     yield* Effect.andThen(worker.stop, web.withdraw(1))
     assert.sameMembers(yield* web.deliveries, ["pay waiting", "mail waiting"])
+  })
+
+  test("a web process and a worker that declare nothing restart together, and park nothing", function* (start) {
+    const [web, worker] = [{ payers: ["mail"] }, { payers: ["pay", "mail"] }]
+    const running = [yield* start(web), yield* start(worker)]
+    yield* running[0]!.withdraw(1)
+    yield* running[0]!.expectBooked({ pay: 1, mail: 1 })
+    for (const { stop } of running) yield* stop
+    const restarted = yield* start(web)
+    yield* Effect.andThen(restarted.withdraw(1), start(worker))
+    yield* restarted.expectBooked({ pay: 2, mail: 2 })
+  })
+
+  test("another service ends no monitor of an action with the same name, and not one that starts after its drop", function* (start) {
+    const other = yield* start({ service: "other", ledgers: { credit: ["dai"] }, retired: ["mail"] })
+    yield* (yield* start({ service: "eth", ledgers: { credit: ["usdc"] }, payers: ["mail"] })).stop
+    yield* start({ service: "nightly", ledgers: { credit: ["dai"] } })
+    yield* Effect.all([other.untilWatching, other.mine("usdc"), other.withdraw(1)])
+    assert.deepStrictEqual(yield* other.deliveries, ["credit waiting", "mail waiting"])
+  })
+
+  test("an action is retired under all its names, by the one that ran last", function* (start) {
+    const web = yield* start({})
+    const old = yield* start({ payers: ["pay"], ...PROMPT })
+    yield* (yield* start({ payers: ["payout"], formerly: { payout: ["pay"] }, ...PROMPT })).stop
+    yield* Effect.andThen(old.untilOutlasted, old.stop)
+    assert.include(yield* messageOf(web.actions.retire("payout")), 'another name of the action "pay"')
+    yield* Effect.andThen(web.actions.retire("pay"), web.withdraw(1))
+    assert.isEmpty(yield* web.deliveries)
+  })
+
+  test("the monitor of a retired action does not stop a process that declares nothing", function* (start) {
+    const web = yield* start({})
+    yield* (yield* start({ ledgers: { credit: ["usdc"], show: ["dai"] } })).stop
+    yield* start({ ledgers: { credit: ["usdc"] }, retired: ["show"] })
+    yield* Effect.all([web.untilWatching, web.mine("usdc", "dai"), web.expectBooked({ credit: 1 })])
+    assert.isEmpty((yield* web.allFaults).filter(({ kind }) => kind === "sink"))
   })
 
   test("a program that is split by a stop and start misses nothing", function* (start) {

@@ -40,6 +40,13 @@ export const startRelease = Effect.fnUntraced(function* (
       sql(`update blockwatcher_known_actions set known_until = known_until - 3600000
         where action not like 'process %' or type in (select type from blockwatcher_known_actions where action = 'process stopped')`),
     ),
+    /** Waits until the one running process has renewed its announcement well after the one that has stopped. */
+    untilOutlasted: waitFor(
+      "the running process has outlasted the other",
+      sql(`select known_until as until from blockwatcher_known_actions where action = 'process lease'
+        order by type in (select type from blockwatcher_known_actions where action = 'process stopped')`),
+      ([running, stopped]) => running.until - stopped.until > 500,
+    ),
     /** Mines empty blocks until the network's owner has every stored monitor. */
     untilWatching: waitFor(
       "the monitors have taken effect",
