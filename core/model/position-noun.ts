@@ -2,6 +2,11 @@
 
 export type PositionNoun = "block" | "position"
 
+/**
+ * What texts call a primary of a source.
+ *
+ * @internal
+ */
 export const positionNoun = (isChain: boolean): PositionNoun => (isChain ? "block" : "position")
 
 /**

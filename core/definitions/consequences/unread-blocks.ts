@@ -8,13 +8,16 @@ import { type MonitorEntry, trackedOf } from "../catalog/monitor-table.ts"
 const UNREAD = { code: "past_unread", reason: "the monitor was edited or disabled before they were read" } as const
 
 const isReported = ({ code }: SkippedRange): boolean =>
-  code === UNREAD.code || code === "move_unread" || code === "events_undecodable"
+  code === UNREAD.code || code === "move_unread" || code === "events_undecodable" || code === "events_mismatched"
 
-/** The ranges whose events a monitor still waits for. Samples are left out, because the next one tells more. */
+/**
+ * The ranges whose events a monitor still waits for. Samples are left out, because the next one tells more. A monitor that
+ * no longer fits its plugin has only its stored ranges.
+ */
 export const unreadRanges = (entry: MonitorEntry): ReadonlyArray<SkippedRange> =>
   Result.getOrUndefined(entry.active)?.compiled.samples === true
     ? []
-    : (trackedOf(entry)?.skipped.all ?? []).filter(
+    : (trackedOf(entry)?.skipped.all ?? entry.stored.skipped ?? []).filter(
         (range) => isReported(range) || automaticRecheckOf(range) === "spare",
       )
 

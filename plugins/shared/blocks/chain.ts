@@ -36,7 +36,7 @@ export interface ChainHead extends Omit<SourcePoll, "intervalMs"> {
 
 /** A chain that is read block by block. Primaries without a block, such as skipped slots, may lie between blocks. */
 export interface BlockChain<Selector> {
-  /** Set for a stream of events. Its primaries are called positions, and may lie millions apart. */
+  /** Set for a stream of events without forks. Its primaries are called positions, and may lie millions apart. */
   readonly isStream?: boolean
   readonly head: Effect.Effect<ChainHead, SourceError>
   /**
@@ -84,9 +84,6 @@ export interface BlockChain<Selector> {
     head: ChainHead,
   ) => Effect.Effect<number | null, SourceError>
 }
-
-/** What messages call a primary of this chain. */
-export const unitOf = ({ isStream }: { readonly isStream?: boolean }): string => (isStream ? "position" : "block")
 
 /** Takes the failed call out of an error, so that a retry waits as long as its node asks. */
 export const failureOf = (error: SourceError): RpcFailure | SourceRefused => {

@@ -1,10 +1,10 @@
 import { Effect } from "effect"
 import { bisectEffect } from "../../../core/base/bisect.ts"
 import type { Anchor, Cursor, InterestSet, SourceError, SourceOutcome } from "../../../core/plugin/index.ts"
-import { endOf, nextOf, type SourceRefused, type SourceRun } from "../../../core/plugin/index.ts"
+import { endOf, nextOf, positionNoun, type SourceRefused, type SourceRun } from "../../../core/plugin/index.ts"
 import { isUsable, type Nodes, orUnavailable, pollNodes, type Step } from "../json-rpc/index.ts"
 import type { BlockChain, ChainHead } from "./chain.ts"
-import { anchorOf, batchOf, checkLinks, failureOf, lateBatchOf, unitOf } from "./chain.ts"
+import { anchorOf, batchOf, checkLinks, failureOf, lateBatchOf } from "./chain.ts"
 
 type FollowedNodes = Pick<Nodes, "list" | "confirmChain">
 
@@ -154,7 +154,7 @@ class Follower<Selector> {
    */
   readonly #lowerHead = Effect.fnUntraced(function* (this: Follower<Selector>, { latest }: ChainHead, next: number) {
     const { isStream } = this.#chain
-    const unit = unitOf(this.#chain)
+    const unit = positionNoun(!isStream)
     const fact = `${isStream ? "the stream ends at" : "no node is beyond"} ${unit} ${latest}; waiting for ${unit} ${next}, the next one to read`
     const { offerRewind } = this.#run
     if (offerRewind === undefined || this.#anchors.length === 0) return fact
@@ -165,7 +165,7 @@ class Follower<Selector> {
 
 const unconfirmed = <S>({ latest, confirmed }: ChainHead, next: number, chain: BlockChain<S>): string | null => {
   if (next <= confirmed || next > latest) return null
-  const [unit, whole] = [unitOf(chain), chain.isStream ? "stream" : "chain"]
+  const [unit, whole] = [positionNoun(!chain.isStream), chain.isStream ? "stream" : "chain"]
   return `${unit} ${next} is read when the ${whole} reaches ${unit} ${next + latest - confirmed}`
 }
 

@@ -64,7 +64,7 @@ const blockOf = ({ select }: EventStream, position: Position, interests: Interes
 }
 
 /** The newest position. Without the plugin's `latest`, the whole stream is read for it, and a retry goes on where that failed. */
-export const newestOf = ({ after, latest }: Reads): Effect.Effect<number, SourceError> => {
+const newestOf = ({ after, latest }: Reads): Effect.Effect<number, SourceError> => {
   let known = -1
   return (
     latest ??
@@ -93,7 +93,7 @@ export const chainOf = (stream: EventStream, confirmations: number): BlockChain<
       return { primary, hash, time }
     })
   return {
-    isStream: true,
+    isStream: corrections !== "forks",
     head: Effect.map(newestOf(reads), (latest) => headAt(latest, confirmations)),
     read: Effect.fnUntraced(function* (from, to, interests) {
       const blocks = (yield* between(stream, from, to)).map((position) => blockOf(stream, position, interests))
@@ -113,7 +113,7 @@ export const chainOf = (stream: EventStream, confirmations: number): BlockChain<
 
 /**
  * Finds the head of a stream without `latest`, by reading one answer further with each poll. The poll's own read then
- * gets that answer, so a backlog is read once.
+ * gets that answer, so a backlog is read once, unless `confirmations` keep that read behind the head.
  */
 const lookingAhead = (reads: Reads, cursor: number, confirmations: number) => {
   let known = cursor

@@ -1,4 +1,5 @@
 /* Checks the pages that a plugin returns, and joins them into whole positions. */
+import { isDeepStrictEqual } from "node:util"
 import { Option, Result, Schema } from "effect"
 import { type HookResult, type HookValue, MAX_SECONDARY } from "../../../core/plugin/index.ts"
 
@@ -113,6 +114,8 @@ const checkPage = (page: Page, corrections: Corrections): Result.Result<CheckedP
   if (!Array.isArray(events)) return wrong("needs `events`, an array")
   const time = timeOf(page.time)
   if (time === null) return wrong("needs a `time`: a Date, ms since 1970, or an ISO 8601 text with its time zone")
+  if (time >= 1e9 && time < 1e10)
+    return wrong(`has the \`time\` ${time}, which looks like seconds; multiply it by 1000`)
   const hash = corrections === undefined ? `${number}` : hashOf(page.hash)
   if (hash === null)
     return wrong("needs a `hash` that changes with its events, such as a revision, because the plugin sets corrections")
@@ -149,6 +152,21 @@ const linkProblem = ({ number, parent }: CheckedPage, last: number): string | nu
     : null
 }
 
+/** A text that equal pages share, so that a page is compared with few others. */
+const textOf = (page: Page): string =>
+  Result.try(() => JSON.stringify(page, (_, value) => (typeof value === "bigint" ? `${value}` : value))).pipe(
+    Result.getOrElse(() => ""),
+  )
+
+/** Whether two pages with events are equal, as when the requests of a paginated read overlap. */
+const hasRepeat = (pages: ReadonlyArray<Page>): boolean =>
+  pages.length > 1 &&
+  Map.groupBy(pages, textOf)
+    .values()
+    .some((alike) =>
+      alike.some((page, i) => page.events.length > 0 && alike.slice(0, i).some((one) => isDeepStrictEqual(one, page))),
+    )
+
 /**
  * Joins the pages of one answer into positions, or says what is wrong with them.
  *
@@ -178,5 +196,12 @@ export const positionsOf = (
       events.push({ raw, time, ...(index === null ? { secondary: events.length, index: 0 } : placeOf(index, nth)) })
     before = page
   }
+  // Only an `index` tells a repeated page from an equal one.
+  const unindexed = (answer as ReadonlyArray<Page>).filter(({ index }) => index == null)
+  for (const [number, pages] of Map.groupBy(unindexed, ({ position }) => wholeOf(position)))
+    if (hasRepeat(pages))
+      return Result.fail(
+        `position ${number} has the same page twice; return it once, or give each page an \`index\` if both are real`,
+      )
   return Result.succeed(positions)
 }

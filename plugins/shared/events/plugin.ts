@@ -26,7 +26,8 @@ export interface EventsDefinition<
   readonly config?: Schema.Struct<Config>
   /**
    * Set this if pages can be replaced, whose matches are then retracted. With `"forks"`, each page names its `parent`, and
-   * the longest fork wins. With 300, any of the newest 300 positions can change, and each poll reads them all.
+   * the longest fork wins. With 300, a page can change until the newest position is 300 higher than its own, and each poll
+   * reads all such pages. That is a distance, and no count of pages: 0.3 s if positions are milliseconds.
    */
   readonly corrections?: Corrections
   /** The first position that the stream can have. `after` is asked for none below `first - 1`. Default: 0. */

@@ -25,10 +25,18 @@ export type Following = Schema.Struct<typeof followingFields>["Type"]
 /** A plugin's own client has no nodes to check. */
 const NO_NODES = { list: [], confirmChain: () => Effect.void, verify: Effect.void }
 
-/** Recognises an event whose id has changed, because an earlier event of its position was deleted or is now left out. */
-const fingerprint = (event: JsonObject) => JSON.stringify(event)
+/**
+ * Recognises an event whose id has changed, because an earlier event of its position was deleted or is now left out, or
+ * because its page was corrected too late for a retraction. So it leaves out the page's hash.
+ */
+const fingerprint = ({ block, ...own }: JsonObject) =>
+  JSON.stringify([(block as JsonObject | undefined)?.["number"], own])
 
-/** @param first the first position that the stream can have */
+/**
+ * The source that follows, scans and rechecks a stream for one network.
+ *
+ * @param first the first position that the stream can have
+ */
 export const sourceOf = (stream: EventStream, config: Following, first: number): Source<Selector> => {
   const chain = chainOf(stream, config.confirmations)
   return {

@@ -43,7 +43,11 @@ const namedIn = (selector: Selector) =>
 /** The values of an event's keys, in their canonical form. A null is absent, and an undefined value is unknown. */
 export type KeyValues = { readonly [key: string]: string | null | undefined }
 
-/** @param formats the fields that are keys of the selector, and how the values of each are written */
+/**
+ * Derives a selector from an event's fields, and the functions that describe it and find the interests in an event.
+ *
+ * @param formats the fields that are keys of the selector, and how the values of each are written
+ */
 export const selectionOf = (own: RecordType["fields"], formats: Readonly<Record<string, AddressFormat>>) => {
   const keyed = Record.filter(own, (_, key) => Object.hasOwn(formats, key))
   const keys = Object.keys(keyed)

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { sourceConformance } from "../../../../core/plugin/index.ts"
+import { endOf, sourceConformance } from "../../../../core/plugin/index.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { waitUntil } from "../../../support/wait.ts"
 import { MemoryStream, pageAt, setUp } from "./harness.ts"
@@ -74,6 +74,36 @@ describe("a stream with corrections", () => {
       stream.pages.push(revised(2, 2), revised(3, 3))
       yield* ledger.holds([1, 2, 3])
       assert.lengthOf(ledger.told, 3)
+    }),
+  )
+
+  it.live("delivers no neighbour twice if the page of an unfit event is corrected after it has left the journal", () =>
+    Effect.gen(function* () {
+      const stream = new MemoryStream(revised(1, 1, 2.5), revised(50, 3), revised(100, 4))
+      const { ledger, start } = yield* setUp({ journalDepth: 5 })
+      const { runtime, repair, faults, storage, prune } = yield* start(stream.plugin({ corrections: 3 }))
+      yield* waitForCheckpoint(runtime, "test", 100)
+      yield* prune(5)
+      stream.pages[0] = { ...pageAt(1, 1, 2), hash: "mended" }
+      yield* repair
+      assert.isEmpty(yield* faults)
+      assert.lengthOf(yield* storage.payloads("test", 1, 1), 2)
+      yield* ledger.holds([1, 2, 3, 4])
+    }),
+  )
+
+  it.live("advises a rewind if such a page is still in the journal, and that delivers it", () =>
+    Effect.gen(function* () {
+      const stream = new MemoryStream(revised(1, 9), revised(2, 1, 2.5), revised(50, 3))
+      const { ledger, start } = yield* setUp()
+      const { runtime, resources, faults } = yield* start(stream.plugin({ corrections: 3 }))
+      yield* waitForCheckpoint(runtime, "test", 50)
+      stream.pages[1] = { ...pageAt(2, 1, 2), hash: "mended" }
+      const { unchecked } = yield* resources.recheckNetwork("test", { from: 2, to: 2 })
+      assert.include(unchecked[0]!.reason, "rewind it to position 1")
+      yield* resources.rewindNetwork("test", endOf(1))
+      yield* ledger.holds([9, 1, 2, 3])
+      assert.isEmpty(yield* faults)
     }),
   )
 

@@ -3,6 +3,7 @@ import { copyFileSync, existsSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { Effect, Schema } from "effect"
 import type { AnyPlugin, HostSink } from "../../../../core/index.ts"
+import type { Owner } from "../../../../core/storage/storage.ts"
 import { type EventsDefinition, EventsPlugin, type Page } from "../../../../plugins/shared/events/api.ts"
 import { commandsIn, faultsIn } from "../../../support/advice.ts"
 import { databaseFile, networkNow, startProcess } from "../../../support/runtime.ts"
@@ -80,6 +81,8 @@ export class Ledger {
 
 export const ALL = { id: "all", network: "test", selector: {}, sinks: ["ledger"] }
 
+const KEEPS_FEED = { feedRetention: 1e6, actionRetention: 1e6, keepFrom: Infinity, limit: 500 }
+
 interface Setting {
   readonly config?: object
   readonly journalDepth?: number
@@ -99,7 +102,10 @@ export const setUp = Effect.fnUntraced(function* ({ config, monitors = [ALL], li
     const own = { start: "earliest", poll_interval_ms: 10, ...config }
     const networks = [{ id: "test", module: plugin.name, config: own, ...network }]
     const resources = { networks, monitors, lists, sinks: [ledger.sink(() => isAlive)] }
-    const started = yield* startProcess(path, { plugins: [plugin], resources })
+    let owner: Owner
+    const started = yield* startProcess(path, { plugins: [plugin], resources }, ({ mint }) => ({
+      mint: (minter, input) => mint((owner = minter), input),
+    }))
     stop = started.close
     const faults = Effect.map(faultsIn(started.runtime), (all) => all.filter(({ kind }) => kind === "monitor"))
     return {
@@ -117,6 +123,9 @@ export const setUp = Effect.fnUntraced(function* ({ config, monitors = [ALL], li
           yield* started.resources.recheckNetwork("test", { from: Number(from), to: Number(to) })
         }
       }),
+      /** Prunes the journal to this depth, and keeps the feed. */
+      prune: (journalDepth: number) =>
+        Effect.repeat(started.storage.prune(owner, { ...KEEPS_FEED, journalDepth }), { while: (more) => more }),
       /** The next start gets the database as it is at this instant, and the ledger hears nothing more from this one. */
       kill: Effect.map(databaseFile, (copy) => {
         isAlive = false

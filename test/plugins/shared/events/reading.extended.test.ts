@@ -28,6 +28,15 @@ describe("a stream that only grows", () => {
     }),
   )
 
+  it.live("may have equal events in one page, and equal pages that have an index", () =>
+    Effect.gen(function* () {
+      const stream = new MemoryStream(pageAt(1, 1, 1), ...[1, 2].map((index) => ({ ...pageAt(2, 2), index })))
+      const { ledger, start } = yield* setUp()
+      yield* start(stream.plugin())
+      yield* ledger.holds([1, 1, 2, 2])
+    }),
+  )
+
   it.live("has its backlog read once", () =>
     Effect.gen(function* () {
       const stream = Object.assign(new MemoryStream(...upTo(30).map((cm) => pageAt(cm, cm))), { cap: 11 })
@@ -141,6 +150,12 @@ describe.concurrent("a mistake or a failure stops the network with its cause, an
     ["a position above 2^53", give([{ ...page, position: 2n ** 60n }]), /whole number below 2\^53/],
     ["no array", give({ pages: [] }), /must return an array/],
     ["a time without a zone", give([{ ...page, time: "2027-01-01 10:00" }]), /position 1 needs a `time`/],
+    ["a time in seconds", give([{ ...page, time: 1_700_000_000 }]), /position 1 .* multiply it by 1000/],
+    [
+      "a repeated page",
+      give([pageAt(1, 1), pageAt(1, 2), pageAt(1, 1)]),
+      /position 1 has the same page twice.*`index`/,
+    ],
     ["one event for the events", give([{ ...page, events: {} }]), /position 1 needs `events`/],
     ["the newest first", give([pageAt(2), page]), /position 1 follows position 2/],
     ["a position that was not asked for", give([pageAt(-1)]), /after position -1, but returned position -1/],
@@ -213,6 +228,22 @@ describe("an event that does not fit the Schema", () => {
       yield* ledger.holds([1, 2, 2.5, 3, 4])
       assert.lengthOf(ledger.told, 5)
       assert.isEmpty(yield* mended.faults)
+    }),
+  )
+
+  it.live("stays recorded if the mended Schema forces an edit of its monitor, and a backfill then delivers it", () =>
+    Effect.gen(function* () {
+      const stream = new MemoryStream(pageAt(1, 2, 2.5))
+      const monitors = [{ ...ALL, selector: { station: "koeln" } as object }]
+      const { ledger, start } = yield* setUp({ monitors })
+      yield* waitForCheckpoint((yield* start(stream.plugin())).runtime, "test", 1)
+      monitors[0] = ALL
+      const { resources, faults } = yield* start(stream.plugin({ event: Schema.Struct({ cm: Schema.Number }) }))
+      assert.deepInclude((yield* faults)[0], { code: "past_unread" })
+      stream.pages.push(pageAt(2, 3))
+      yield* ledger.holds([2, 3])
+      yield* resources.backfillMonitor("all", { from: 1, sinks: ["ledger"] })
+      yield* ledger.holds([2, 2.5, 3])
     }),
   )
 
