@@ -33,7 +33,6 @@ export const recheckByScan =
         events: events.filter(({ cursor }) => from <= cursor.primary && cursor.primary <= to),
         resume: anchors ?? [],
         interests: interests.version,
-        needsNoHash: anchors === null,
         ...(fingerprint && { fingerprint }),
       }
       return { to: end, batch: late, problem: null, ...(pending && { pending }), ...(skipped && { skipped }) }

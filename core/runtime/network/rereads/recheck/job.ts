@@ -22,6 +22,9 @@ import { isChain } from "../../../../definitions/catalog/is-chain.ts"
 
 const SPENT = `not read: the budget of ${formatCount(SPARE_CALLS)} calls is spent`
 
+/** What texts call a primary of the network. */
+const networkNoun = SupervisedNetwork.useSync(({ catalog, network }) => positionNoun(isChain(catalog, network)))
+
 /** The first primary that may be checked, by monitor. */
 type Bounds = Map<string, number>
 
@@ -69,6 +72,7 @@ const untilReading = Effect.fnUntraced(function* (progress: RecheckProgress) {
 const makePlan = Effect.fnUntraced(function* (progress: RecheckProgress) {
   const { network, owner, storage } = yield* OwnedNetwork
   const { catalog, journalDepth } = yield* SupervisedNetwork
+  const noun = yield* networkNoun
   const { journalFrom } = yield* storage.history(owner, journalDepth())
   const trims = (yield* storage.feedStates(network)).flatMap((state) => state.trims)
   const entries = catalog
@@ -82,7 +86,7 @@ const makePlan = Effect.fnUntraced(function* (progress: RecheckProgress) {
     progress.addUnchecked({ from: Math.max(progress.from, watchedFrom), to, monitor, reason })
   }
   const watchedFrom = Math.min(progress.to + 1, ...reaches.map((reach) => reach.watchedFrom))
-  progress.advance(watchedFrom - 1, "these blocks are before the effectiveFrom of every enabled monitor")
+  progress.advance(watchedFrom - 1, `these ${noun}s are before the effectiveFrom of every enabled monitor`)
   progress.next = Math.max(progress.from, Math.min(progress.to + 1, ...reaches.map(({ from }) => from)))
   const checkedFrom = (from: number) => (from > progress.to ? null : Math.max(from, progress.from))
   const monitors = reaches.map(({ monitor, from }) => ({ id: monitor, checkedFrom: checkedFrom(from) }))
@@ -94,6 +98,7 @@ const makePlan = Effect.fnUntraced(function* (progress: RecheckProgress) {
 /** Stops checking the monitors that no longer match the next block, and reports the rest of the range for them. */
 const dropUnwatched = Effect.fnUntraced(function* (bounds: Bounds, progress: RecheckProgress) {
   const { network, catalog } = yield* SupervisedNetwork
+  const noun = yield* networkNoun
   for (const [monitor, checkedFrom] of bounds) {
     const from = Math.max(checkedFrom, progress.next)
     const entry = catalog.monitors.get(monitor)
@@ -102,7 +107,7 @@ const dropUnwatched = Effect.fnUntraced(function* (bounds: Bounds, progress: Rec
     if (isSame && Result.isSuccess(entry.active)) continue
     const reason = isSame
       ? "the monitor cannot run; correct what its error names, and recheck again"
-      : "the monitor was edited, disabled or deleted during the recheck; a backfill can match these blocks"
+      : `the monitor was edited, disabled or deleted during the recheck; a backfill can match these ${noun}s`
     progress.addUnchecked({ from, to: progress.to, monitor, reason })
     bounds.delete(monitor)
   }
@@ -145,8 +150,8 @@ const readWith = Effect.fnUntraced(function* (running: RunningSource, progress: 
       yield* store(progress)
     }
     if (batch !== null && (batch.events.length > 0 || hasRecords)) {
-      // A stream that cannot fork has no anchors.
-      const needsNoHash = batch.needsNoHash ?? batch.resume.length + recorded.anchors.length === 0
+      // A scan need not tell hashes, and a stream that cannot fork has no anchors.
+      const needsNoHash = batch.resume.length === 0 && (source.recheck === undefined || recorded.anchors.length === 0)
       yield* pipeline.late({ ...within(bounds, batch), needsNoHash, ofRecheck }, (matches) => {
         progress.found += matches
       })
@@ -180,7 +185,8 @@ const readWith = Effect.fnUntraced(function* (running: RunningSource, progress: 
       ),
     )
   }
-  progress.advance(progress.to, "retracted during the recheck; the network reads these blocks again by itself")
+  const noun = yield* networkNoun
+  progress.advance(progress.to, `retracted during the recheck; the network reads these ${noun}s again by itself`)
 }, Effect.scoped)
 
 /**
@@ -229,8 +235,8 @@ const forgetSkipped = Effect.fnUntraced(function* ({ monitors }: RecheckPlan, pr
 
 /** Continues a recheck from what is stored. */
 export const attemptRecheck = Effect.fnUntraced(function* (job: Recheck) {
-  const { network, catalog, condition } = yield* SupervisedNetwork
-  const noun = positionNoun(isChain(catalog, network))
+  const { condition } = yield* SupervisedNetwork
+  const noun = yield* networkNoun
   const progress = new RecheckProgress(job)
   const plan = progress.plan ?? (yield* makePlan(progress))
   yield* Effect.logInfo(`rechecking ${noun}s ${progress.next} to ${progress.to}`)

@@ -4,6 +4,7 @@ import { trackedOf } from "../../../../definitions/catalog/monitor-table.ts"
 import { OwnedNetwork } from "../../../../flow/ownership/owned-network.ts"
 import { wasNeverRead } from "../../../../flow/pipeline/gaps.ts"
 import { nextOf } from "../../../../model/cursor.ts"
+import type { PositionNoun } from "../../../../model/position-noun.ts"
 import type { FeedState } from "../../../../storage/feed-item.ts"
 import type { PrimaryRange } from "../../../../storage/operations/pruned-ranges.ts"
 
@@ -18,8 +19,8 @@ export interface Reach {
   readonly reason: string
 }
 
-const PRUNED =
-  "the stored matches of these blocks may have been pruned, so a missed match cannot be told from a delivered one; a larger journal depth keeps them longer"
+const prunedText = (noun: PositionNoun): string =>
+  `the stored matches of these ${noun}s may have been pruned, so a missed match cannot be told from a delivered one; a larger journal depth keeps them longer`
 
 const PRUNED_WINDOWS =
   "earlier windows of its max_once gate may have been pruned, so a missed match cannot be told from one that the gate discarded"
@@ -57,10 +58,10 @@ export const reachOf = (
   const watchedFrom = watchedFromOf(entry)
   const isInFeed = gate == null && !trims.some((trim) => trim.monitor === monitor && trim.kind === "match")
   const tracked = trackedOf(entry)
+  const reason = prunedText(tracked?.skipped.noun ?? "block")
   const isUnread = tracked !== undefined && wasNeverRead(tracked, range.from, range.to)
-  if (isInFeed || isUnread || watchedFrom >= journalFrom)
-    return { monitor, watchedFrom, from: watchedFrom, reason: PRUNED }
+  if (isInFeed || isUnread || watchedFrom >= journalFrom) return { monitor, watchedFrom, from: watchedFrom, reason }
   return gate?.type !== "max_once"
-    ? { monitor, watchedFrom, from: journalFrom, reason: PRUNED }
+    ? { monitor, watchedFrom, from: journalFrom, reason }
     : { monitor, watchedFrom, from: Infinity, reason: PRUNED_WINDOWS }
 }
