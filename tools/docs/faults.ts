@@ -8,6 +8,7 @@ type CodeWithoutText = { [Code in FaultCode]: (typeof CAUSES)[Code] extends { te
 const MEANINGS: Readonly<Record<string, string>> = {
   events_skipped: "it may have missed the events of some blocks",
   events_undecodable: "it skipped events that did not decode",
+  events_mismatched: "it skipped events that its selector does not describe",
   events_lost: "it skipped events that did not decode, and cannot be read again",
   samples_skipped: "it has not seen the values in some blocks",
   plugin_missing: "it skipped blocks while its plugin was missing",

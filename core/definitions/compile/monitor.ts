@@ -177,6 +177,7 @@ export const compileMonitor = (
       ],
       samples: described.samples,
       hasLookalikes: described.hasLookalikes,
+      isDecodedBySelector: described.isDecodedBySelector,
       isResumable: plugin.resumable,
       isChain,
       ...(described.plotted !== undefined && {

@@ -20,6 +20,8 @@ const rangeOf = (
   const range = { interest: monitor.id, from: primary, to: primary, count: 1, reason }
   if (isSample) return { ...range, code: "samples_skipped" }
   if (!monitor.isResumable) return { ...range, code: "events_lost" }
+  if (monitor.isDecodedBySelector === true)
+    return { ...range, code: "events_mismatched", reason: `an event does not fit the selector: ${reason}` }
   if (needsBackfill) return { ...range, code: "past_unread", reason: `an event did not decode: ${reason}` }
   return { ...range, code: "events_undecodable" }
 }
@@ -37,9 +39,9 @@ export const makeUndecodableReporter = Effect.gen(function* () {
     const events = report.undecodable.splice(0)
     if (events.length === 0) return []
     metrics.count("undecodable", events.length)
-    const { primary, reason } = events[0]!
+    const { primary, reason, noun } = events[0]!
     yield* Effect.logWarning(
-      `skipped ${counted(events.length, "event")} that did not decode, beginning at position ${primary}: ${reason}`,
+      `skipped ${counted(events.length, "event")} that did not decode, beginning at ${noun} ${primary}: ${reason}`,
     )
     // A monitor may have been edited, or its plugin reloaded, since the batch was read.
     const tracked = new Map<string, CompiledMonitor>()

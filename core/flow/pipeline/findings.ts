@@ -35,7 +35,7 @@ export const shownTexts = (found: ReadonlyArray<StandingFinding>): ReadonlyArray
 export class Findings {
   readonly #problems = new Map<string, Known & Pick<StandingFinding, "since">>()
   readonly #decoded = new Set<string>()
-  #undecodable: ReadonlyArray<SkippedRange> = []
+  #decodingErrors: ReadonlyArray<SkippedRange> = []
   #firstRepetition: SkippedRange | null = null
   /** Since when its predicate, gate or reads have failed without judging a later event, in ms. */
   failingSince: number | null = null
@@ -62,13 +62,13 @@ export class Findings {
   }
 
   /** The errors of decoding, which are stored: a source finds the others again, but the next such event may take months. */
-  get undecodable(): ReadonlyArray<SkippedRange> {
-    return this.#undecodable
+  get decodingErrors(): ReadonlyArray<SkippedRange> {
+    return this.#decodingErrors
   }
 
   /** The findings that outlast a restart. */
   get stored(): ReadonlyArray<SkippedRange> {
-    return this.#firstRepetition === null ? this.#undecodable : [...this.#undecodable, this.#firstRepetition]
+    return this.#firstRepetition === null ? this.#decodingErrors : [...this.#decodingErrors, this.#firstRepetition]
   }
 
   /** Restores the findings that `stored` has listed: the errors of decoding, and the first repetition. */
@@ -77,10 +77,10 @@ export class Findings {
     if (repetition !== this.#firstRepetition) this.onChange?.()
     this.#firstRepetition = repetition
     const stored = all.filter((one) => one !== repetition)
-    for (const { subject } of this.#undecodable) this.#problems.delete(`decoding ${subject}`)
+    for (const { subject } of this.#decodingErrors) this.#problems.delete(`decoding ${subject}`)
     for (const { subject, reason } of stored) this.note(`decoding ${subject}`, { level: "error", problem: reason })
-    if (this.#undecodable.length > 0) this.onChange?.()
-    this.#undecodable = stored
+    if (this.#decodingErrors.length > 0) this.onChange?.()
+    this.#decodingErrors = stored
   }
 
   /**
@@ -106,13 +106,13 @@ export class Findings {
   noteDecoding(decoding: Decoding, primary: number, now: number | null = null): Known | null {
     const { subject, problem, ifDerived } = decoding
     if (problem === null && this.#decoded.size < KEPT_SUBJECTS) this.#decoded.add(subject)
-    const at = this.#undecodable.findIndex((one) => one.subject === subject)
+    const at = this.#decodingErrors.findIndex((one) => one.subject === subject)
     const level = this.#decoded.has(subject) || (decoding.level === "warning" && at === -1) ? "warning" : "error"
     if (problem === null) {
-      if (at !== -1) this.#undecodable = this.#undecodable.toSpliced(at, 1)
-    } else if (level === "error" && at === -1 && this.#undecodable.length < STORED_SUBJECTS) {
+      if (at !== -1) this.#decodingErrors = this.#decodingErrors.toSpliced(at, 1)
+    } else if (level === "error" && at === -1 && this.#decodingErrors.length < STORED_SUBJECTS) {
       const reason = this.#textOf({ problem, ifDerived })
-      this.#undecodable = [...this.#undecodable, { subject, reason, from: primary, to: primary, count: 1 }]
+      this.#decodingErrors = [...this.#decodingErrors, { subject, reason, from: primary, to: primary, count: 1 }]
     }
     return this.note(`decoding ${subject}`, { level, problem, ifDerived }, now)
   }
@@ -167,9 +167,9 @@ export const noteDecoding = Effect.fnUntraced(function* <M extends Monitor>(
   for (const one of decoding) {
     const monitor = monitors.get(one.interest)
     if (monitor === undefined) continue
-    const { undecodable } = monitor.findings
+    const { decodingErrors } = monitor.findings
     const found = monitor.findings.noteDecoding(one, primary, now)
-    if (monitor.findings.undecodable !== undecodable) changed.add(monitor)
+    if (monitor.findings.decodingErrors !== decodingErrors) changed.add(monitor)
     if (found !== null) yield* log(one.interest, found)
   }
   return [...changed]

@@ -1,4 +1,5 @@
 import { shortened } from "../../base/text.ts"
+import type { PositionNoun } from "../../model/position-noun.ts"
 import { thrownText } from "../../plugin/guard/place.ts"
 import type { CompiledGate, Observation } from "../../rules/gates/observation.ts"
 import type { MonitorLists } from "../lists/monitor-lists.ts"
@@ -29,6 +30,8 @@ export interface CompiledMonitor {
   readonly samples?: boolean | undefined
   /** Whether an event whose `fields` throws only looks like one of its own. */
   readonly hasLookalikes?: boolean | undefined
+  /** Whether its selector, and not its plugin, says how events are decoded. */
+  readonly isDecodedBySelector?: boolean | undefined
   /** Whether its source can read an event again. */
   readonly isResumable: boolean
   /** Whether texts call its primaries blocks. */
@@ -65,6 +68,8 @@ export interface Sighting {
 /** An event that did not decode. */
 export interface UndecodableEvent {
   readonly primary: number
+  /** What texts call that primary. */
+  readonly noun: PositionNoun
   readonly reason: string
   /** The monitors that may have lost a match with it. */
   readonly monitors: ReadonlyArray<CompiledMonitor>
@@ -142,7 +147,7 @@ const skip = (
   for (const monitor of selecting)
     if (isSample || (failed === "fields" && monitor.hasLookalikes === true))
       monitor.findings.note(`fields ${level}`, { level, problem: `an event was skipped: ${reason}` })
-  return { primary: event.cursor.primary, reason, monitors, isSample }
+  return { primary: event.cursor.primary, noun: selecting[0]!.skipped.noun, reason, monitors, isSample }
 }
 
 const show = (monitor: CompiledMonitor, event: SourceEvent, fields: Fields, report: MatchReport) => {

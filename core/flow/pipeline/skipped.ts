@@ -68,7 +68,9 @@ export const skippedText = ({ from, to, count, reason, code }: SkippedRange, nou
     ? reason
     : `${from === to ? `${noun} ${from} was` : `${count} ${noun}s from ${from} to ${to} were`} skipped: ${reason}`
 
-const isAlike = (a: SkippedRange, b: SkippedRange): boolean => a.reason === b.reason && a.code === b.code
+/** Whether two ranges have one cause. Mismatched events always do, although their reasons quote their data. */
+const isAlike = (a: SkippedRange, b: SkippedRange): boolean =>
+  a.code === b.code && (a.reason === b.reason || a.code === "events_mismatched")
 
 /**
  * Joins two ranges into one that covers both.
@@ -230,10 +232,14 @@ export class SkippedStatus {
 
   /**
    * Forgets the primaries that are read again after a cursor. Returns whether there were any. If the cursor is inside a
-   * primary, the undecodable events there stay, because they may be before it. The count of a cut range is an estimate.
+   * primary, the undecodable events there stay, because they may be before it. Lost events always stay, because nothing
+   * reads them again. The count of a cut range is an estimate.
    */
   cut(cursor: Cursor): boolean {
-    const lastKept = (range: SkippedRange) => (isUndecodable(range) ? cursor.primary : nextOf(cursor) - 1)
+    const lastKept = (range: SkippedRange) => {
+      if (range.code === "events_lost") return Infinity
+      return isUndecodable(range) ? cursor.primary : nextOf(cursor) - 1
+    }
     this.#read = Math.min(this.#read, nextOf(cursor) - 1)
     if (this.all.every((range) => range.to <= lastKept(range))) return false
     this.#streak = null

@@ -112,6 +112,11 @@ export interface SelectorDescription {
    * only shares its topic. An event whose `fields` throws then counts as such a lookalike, and leaves no lasting fault.
    */
   readonly hasLookalikes?: boolean
+  /**
+   * Set this if the selector says how events are decoded, as with an ABI. An event that does not decode then leaves a
+   * lasting warning to correct the selector, in place of a critical fault to correct the plugin.
+   */
+  readonly isDecodedBySelector?: boolean
   /** The field of a sample whose numbers are kept for plots, such as `reads`, or its path. The field `key` tells members apart. */
   readonly plotted?: string | ReadonlyArray<string>
   /** The paths of its keys that only affect messages, such as `reads.assets.unit`. Editing those ends no alert. */

@@ -221,6 +221,7 @@ export const description = orRefusal(
     identity: texts,
     paymentId: optional(text),
     hasLookalikes: optional(boolean),
+    isDecodedBySelector: optional(boolean),
     wordingKeys: optional(texts),
     plotted: optional((value) => (Array.isArray(value) ? texts : text)(value)),
     hints: optional(recordOf(optional(text))),

@@ -46,6 +46,36 @@ const setUp = Effect.gen(function* () {
 
 describe("a monitor that cannot see", () => {
   it.live(
+    "gets a warning for a named contract's log of another form, and no fault for a factory's child",
+    () =>
+      Effect.gen(function* () {
+        const { node, ask, put, read } = yield* setUp
+        const [factory, child] = yield* Effect.promise(async () => [
+          await node.deployEmitter(),
+          await node.deployEmitter(),
+        ])
+        const [created, event] = ["event Created(address child)", "event Noted(uint256 a, uint256 b)"]
+        yield* put("named", { kind: "event", address: child, event })
+        yield* put("children", {
+          kind: "event",
+          address: { factory: { address: factory, event: created, param: "child" } },
+          event,
+        })
+        yield* read(() => node.emit(factory!, [{ topics: [toEventSelector(created)], data: pad(child!) }]))
+        const topics = [toEventSelector(event)]
+        yield* read(() => node.emit(child!, [{ topics, data: pad("0x01", { size: 64 }) }]))
+        yield* read(() => node.emit(child!, [{ topics, data: pad("0x01") }]))
+        const faults = Effect.map(ask("{ faults { resource code severity } }"), (data) =>
+          data.faults.filter(({ code }: { code: string }) => code !== "monitor_warning"),
+        )
+        assert.deepStrictEqual(yield* faults, [{ resource: "named", code: "events_mismatched", severity: "WARNING" }])
+        yield* put("named", { kind: "event", address: child, event: "*" })
+        assert.deepInclude((yield* faults)[0], { resource: "named", code: "past_unread" })
+      }),
+    { tags: ["integration"] },
+  )
+
+  it.live(
     "says so for each address, in its error, the log, health and metrics, and in a recheck afterwards",
     () =>
       Effect.gen(function* () {

@@ -116,6 +116,7 @@ export const describeCalls = (watched: WatchedCalls): SelectorDescription => ({
     },
   },
   identity: ["block.number", "block.hash", "transaction.index", "to", "signature", "args"],
+  isDecodedBySelector: true,
   // Anyone can send a function's selector with other data.
   hasLookalikes: true,
 })

@@ -114,7 +114,7 @@ export const readEvents = (selector: EventSelector): WatchedEvents | { readonly 
 }
 
 /** The fields of a log that matches the selector, and those that identify it. */
-export const describeEvents = ({ events, addresses, lists = [] }: WatchedEvents): SelectorDescription => ({
+export const describeEvents = ({ events, addresses, factory, lists = [] }: WatchedEvents): SelectorDescription => ({
   fields: {
     kind: "record",
     fields: {
@@ -129,6 +129,7 @@ export const describeEvents = ({ events, addresses, lists = [] }: WatchedEvents)
     },
   },
   identity: ["block.number", "block.hash", "log.index", "address", "signature", "args"],
-  // Any contract can log this topic with other data.
-  ...(addresses === null && !lists.some(({ field }) => field?.[0] === "address") && { hasLookalikes: true }),
+  isDecodedBySelector: true,
+  // Any contract can log this topic with other data, and strangers create a factory's children.
+  hasLookalikes: factory !== null || (addresses === null && !lists.some(({ field }) => field?.[0] === "address")),
 })

@@ -65,6 +65,8 @@ const gauges = (positions: ReadonlyArray<ReadonlyArray<number>>, version: Versio
   })
 }
 
+const EVERYTHING = { journalDepth: 0, feedRetention: 0, actionRetention: 0, keepFrom: Infinity, limit: 500 }
+
 const ALL = { id: "all", network: "test", selector: {}, sinks: ["ledger"] }
 
 /** Returns a function that starts a version of the plugin over one database. Each start ends the one before. */
@@ -214,12 +216,47 @@ describe("an event that does not decode", () => {
         mint: (owner, input) => (owners.push(owner), mint(owner, input)),
       }))
       yield* waitForEnd(runtime, positions.length)
-      const everything = { journalDepth: 0, feedRetention: 0, actionRetention: 0, keepFrom: Infinity, limit: 500 }
-      yield* Effect.repeat(storage.prune(owners[0]!, everything), { while: (more) => more })
+      yield* Effect.repeat(storage.prune(owners[0]!, EVERYTHING), { while: (more) => more })
       const mended = yield* start({ kind: "double" })
       assert.isEmpty(yield* mended.storage.payloads("test", 1, 6))
       assert.deepInclude(yield* mended.repair, { found: 1, unchecked: [] })
       yield* waitForWords(ledger, ["+1", "+2", "+2.5"])
+    }),
+  )
+
+  it.live("is recovered by a backfill after later matches were pruned", () =>
+    Effect.gen(function* () {
+      const positions = [[1], [2.5], [3], [], [], []]
+      const { ledger, launch, start } = yield* setUp(positions)
+      const owners: Array<Owner> = []
+      const { runtime, storage } = yield* launch({}, ({ mint }) => ({
+        mint: (owner, input) => (owners.push(owner), mint(owner, input)),
+      }))
+      yield* waitForEnd(runtime, positions.length)
+      yield* Effect.repeat(storage.prune(owners[0]!, EVERYTHING), { while: (more) => more })
+      const { resources, repair, faults } = yield* start({ kind: "double" })
+      assert.strictEqual((yield* repair).found, 0)
+      yield* resources.backfillMonitor("all", { from: 2, to: 2, sinks: ["ledger"] })
+      yield* waitForWords(ledger, ["+1", "+3", "+2.5"])
+      yield* waitFor("the fault ends", faults, (all) => all.length === 0)
+    }),
+  )
+
+  it.live("is recovered by a backfill if its monitor has a gate and the recheck does not reach it", () =>
+    Effect.gen(function* () {
+      const positions = [[1], [2.5], ...Array.from({ length: 1_100 }, () => [])]
+      const gated = { ...ALL, gate: { type: "max_once", windowMs: 1 } }
+      const { ledger, start } = yield* setUp(positions, [gated])
+      yield* start({})
+      const { resources, faults, repair } = yield* start({ kind: "double" })
+      assert.strictEqual((yield* repair).found, 0)
+      assert.include((yield* faults)[0]!.remedy, "before the backfill if it has a gate, disable and enable")
+      yield* resources.putMonitor({ ...gated, enabled: false })
+      yield* resources.putMonitor(gated)
+      positions.push([])
+      const enabled = yield* start({ kind: "double" })
+      yield* enabled.resources.backfillMonitor("all", { from: 2, to: 2, sinks: ["ledger"] })
+      yield* waitForWords(ledger, ["+1", "+2.5"])
     }),
   )
 
@@ -274,6 +311,26 @@ describe("an event that does not decode", () => {
       assert.deepInclude(fault, { code: "events_lost" })
       assert.include(fault!.text, "position 2 ")
       assert.isEmpty(commandsIn(fault!.remedy))
+    }),
+  )
+
+  it.live("stays lost if a crash has kept its batch from being committed", () =>
+    Effect.gen(function* () {
+      const positions = [[1]]
+      const { launch, start } = yield* setUp(positions)
+      yield* start({ resumable: false })
+      positions.push([2.5, 3])
+      const { runtime } = yield* launch({ resumable: false }, ({ mint }) => ({
+        mint: (owner, input) => {
+          if (positions.length > 2) return mint(owner, input)
+          // The source has gone on when the network restarts.
+          positions.splice(1, 1, [], [4])
+          return Effect.die("crash")
+        },
+      }))
+      yield* waitForEnd(runtime, 3)
+      const [fault] = yield* (yield* start({ resumable: false })).faults
+      assert.deepInclude(fault, { code: "events_lost" })
     }),
   )
 })

@@ -21,11 +21,11 @@ describe("selectors with a factory", () => {
     return "problems" in described ? described.problems : []
   }
 
-  it("yield what those with addresses yield", () => {
-    assert.deepStrictEqual(
-      evmRpc.describe(ofChildren()),
-      evmRpc.describe({ kind: "event", event: TRANSFER, address: FACTORY }),
-    )
+  it("yield what those with addresses yield, and may have lookalikes", () => {
+    assert.deepStrictEqual(evmRpc.describe(ofChildren()), {
+      ...evmRpc.describe({ kind: "event", event: TRANSFER, address: FACTORY }),
+      hasLookalikes: true,
+    })
     assert.deepStrictEqual(problems(ofChildren({ args: { token: addressOf(1) }, start: 5 })), [])
   })
 
