@@ -44,26 +44,25 @@ const paymentIdIn = ({ payload }: Pick<Claimed, "payload">): string | undefined 
 export const countedPaymentId = (claimed: Claimed, registry: Registry): string | undefined =>
   isStanding(claimed, registry) ? paymentIdIn(claimed) : undefined
 
-const ownRowId = ({ action, matchId }: Claimed): RowId => ({ action, key: matchId! })
-
-/** The rows with a key under each name of an action, those of the name `first` first. */
-const underAllNames = (first: string, key: string, registry: Registry): ReadonlyArray<RowId> =>
-  [first, ...registry.namesOf(first).filter((name) => name !== first)].map((action) => ({ action, key }))
-
 /**
- * Where a payment's record may be. A new record takes the first place, under the action's oldest name. So if `credit` and
- * its successor `book` get two matches of one payment at once, they insert the same row, and only one commits.
+ * Where the row with a key may be: under each name of the delivery's action. A new row takes the first place, under the
+ * oldest name. So if `credit` and its successor `book` get one match or payment at once, they insert the same row, and only
+ * one commits. And after a return to a release that knows only `credit`, that still finds what `book` has applied.
  */
-const recordIds = ({ action }: Claimed, payment: string, registry: Registry): ReadonlyArray<RowId> => {
+const rowIds = ({ action }: Claimed, key: string, registry: Registry): ReadonlyArray<RowId> => {
   const { name, formerly } = registry.actions.get(action)!
-  return underAllNames(formerly?.[0] ?? name, paymentKey(payment), registry)
+  const names = new Set([formerly?.[0] ?? name, ...registry.namesOf(action)])
+  return Array.from(names, (one) => ({ action: one, key }))
 }
+
+/** Where a new row of the delivery's match goes. */
+const ownRowId = (claimed: Claimed, registry: Registry): RowId => rowIds(claimed, claimed.matchId!, registry)[0]!
 
 /** The rows that decide nearly every step, which a claim reads for all its deliveries at once. */
 export const rowsToRead = (claimed: Claimed, payment: string | undefined, registry: Registry): ReadonlyArray<RowId> => {
   if (!isStanding(claimed, registry)) return []
-  const ofMatch = underAllNames(claimed.action, claimed.matchId!, registry)
-  return [...ofMatch, ...(payment === undefined ? [] : recordIds(claimed, payment, registry))]
+  const keys = [claimed.matchId!, ...(payment === undefined ? [] : [paymentKey(payment)])]
+  return keys.flatMap((key) => rowIds(claimed, key, registry))
 }
 
 /**
@@ -93,10 +92,14 @@ const revert = (claimed: Claimed, row: AppliedRow, ...changes: ReadonlyArray<Row
 }
 
 /** The step of a canonical match or a retraction that counts by itself. */
-const stepWithoutPayment = (claimed: Claimed, own: AppliedRow | undefined): Step => {
+const stepWithoutPayment = (claimed: Claimed, own: AppliedRow | undefined, { registry }: StepSources): Step => {
   if (claimed.kind === "retracted") return own === undefined || isLater(own, claimed) ? SKIP : revert(claimed, own)
   if (own === undefined)
-    return { kind: "run", source: claimed, changes: [{ kind: "insert", row: rowOf(claimed, ownRowId(claimed)) }] }
+    return {
+      kind: "run",
+      source: claimed,
+      changes: [{ kind: "insert", row: rowOf(claimed, ownRowId(claimed, registry)) }],
+    }
   // An earlier life is still applied, and this change makes its retraction obsolete.
   return { kind: "record", changes: [updateOf(own, claimed, own.payload)] }
 }
@@ -130,7 +133,7 @@ const readPayment = Effect.fnUntraced(function* (
 ): Effect.fn.Return<KnownPayment, Error> {
   const read = (ids: ReadonlyArray<RowId>) => written.read("read a payment", (session) => readApplied(session, ids))
   const { claimed } = job
-  const ids = recordIds(claimed, id, registry)
+  const ids = rowIds(claimed, paymentKey(id), registry)
   const rows = id === job.payment ? job.applied : yield* read(ids)
   const [record] = ids.flatMap((one) => rows.filter((row) => isSameRow(row, one)))
   const stored = record && (JSON.parse(record.payload!) as PaymentRecord)
@@ -139,8 +142,8 @@ const readPayment = Effect.fnUntraced(function* (
   const known = { id, record, recordId: ids[0]!, standing: stored?.standing ?? {}, applied }
   // A match can report another payment in its next life, as when a node had omitted the first of two equal logs.
   return ofMatch !== undefined && (paymentIdIn(ofMatch) ?? id) !== id
-    ? { ...known, own: undefined, ownId: { action: claimed.action, key: `${ofMatch.key} ${ids[0]!.key}` } }
-    : { ...known, own: ofMatch, ownId: ofMatch ?? ownRowId(claimed) }
+    ? { ...known, own: undefined, ownId: { ...ids[0]!, key: `${ofMatch.key} ${ids[0]!.key}` } }
+    : { ...known, own: ofMatch, ownId: ofMatch ?? ownRowId(claimed, registry) }
 })
 
 /** The change that gives a payment this record. */
@@ -202,7 +205,7 @@ const paymentRetractionStep = Effect.fnUntraced(function* (
   running: StepSources,
 ): Effect.fn.Return<Step, Error> {
   const { record, applied, own, standing } = payment
-  if (record === undefined || applied === undefined) return stepWithoutPayment(claimed, own)
+  if (record === undefined || applied === undefined) return stepWithoutPayment(claimed, own, running)
   // If a later life without a payment counts by itself, this life must still leave the payment.
   if (own !== undefined && !isSameRow(own, applied) && !isLater(own, claimed)) return revert(claimed, own)
   if (isLater(standing[claimed.matchId!], claimed)) return SKIP
@@ -226,7 +229,7 @@ export const stepOf = Effect.fnUntraced(function* (
   const own = job.applied.find(({ key }) => key === claimed.matchId)
   // The lives of a match differ if its selector has gained or lost the payment between them.
   const id = job.payment ?? (own && paymentIdIn(own))
-  if (id === undefined) return stepWithoutPayment(claimed, own)
+  if (id === undefined) return stepWithoutPayment(claimed, own, running)
   const payment = yield* readPayment(job, id, own, running)
   if (claimed.kind === "retracted") return yield* paymentRetractionStep(claimed, payment, running)
   return paymentMatchStep(claimed, payment, running.databaseId, yield* Clock.currentTimeMillis)
