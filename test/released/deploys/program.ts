@@ -13,6 +13,8 @@ export interface Lineup {
   readonly actions: ReadonlyArray<keyof typeof ACTIONS>
   /** Whether the monitors include `payment`. With `overlapping`, a further one reports each payment again. Default: `on`. */
   readonly payments?: "off" | "on" | "overlapping"
+  /** Options of the runtime that 0.10.0 does not know. */
+  readonly declared?: { readonly service?: string; readonly retired?: ReadonlyArray<string> }
 }
 
 /** What the variable `SETTINGS` holds as JSON. */
@@ -27,9 +29,10 @@ export interface Settings extends Lineup {
 
 const settings: Settings = JSON.parse(process.env["SETTINGS"]!)
 const { urls, confirmations, payments = "on" } = settings
+let { clockOffsetMs } = settings
 
 const realNow = Date.now
-Date.now = () => realNow() + settings.clockOffsetMs
+Date.now = () => realNow() + clockOffsetMs
 
 const Entry = defineEntity({
   name: "Entry",
@@ -52,11 +55,13 @@ const tokens = evmEvent({
 })
 const monitors = payments === "overlapping" ? [tokens, { ...tokens, id: "tokens-again" }] : [tokens]
 
-const retry = { maxAttempts: 100, initialBackoffMs: 200, maxBackoffMs: 1_000 }
+const retry = { maxAttempts: 1_000, initialBackoffMs: 200, maxBackoffMs: 1_000 }
 
-const paying = (name: string) =>
+type Names = { readonly name: string; readonly formerly?: ReadonlyArray<string> }
+
+const paying = (names: Names) =>
   Action.async({
-    name,
+    ...names,
     on: EVENTS.withdrawal,
     retry,
     calls: { payOut: Provider.post({ name: "bank.payout", url: urls.bank, input: Amount }) },
@@ -66,16 +71,16 @@ const paying = (name: string) =>
     },
   })
 
-const noting = (on: EventName, ledger: string) => (name: string) =>
+const noting = (names: Names, on: EventName, ledger: string) =>
   Action.async({
-    name,
+    ...names,
     on: EVENTS[on],
     run: async ({ em, event }) => void em.create(Entry, { ledger, item: event.payload.value, change: 1 }),
   })
 
-const booking = (on: typeof monitors, ledger: string) => (name: string) =>
+const booking = (names: Names, on: typeof monitors, ledger: string) =>
   Action.whileStanding({
-    name,
+    ...names,
     on,
     confirmations,
     retry,
@@ -84,11 +89,14 @@ const booking = (on: typeof monitors, ledger: string) => (name: string) =>
   })
 
 const ACTIONS = {
-  pay: paying,
-  mail: noting("withdrawal", "mailed"),
-  greet: noting("signup", "greeted"),
-  credit: booking(monitors, "credited"),
-  tally: booking([tokens], "tallied"),
+  pay: () => paying({ name: "pay" }),
+  payout: () => paying({ name: "payout", formerly: ["pay"] }),
+  mail: () => noting({ name: "mail" }, "withdrawal", "mailed"),
+  greet: () => noting({ name: "greet" }, "signup", "greeted"),
+  credit: () => booking({ name: "credit" }, monitors, "credited"),
+  book: () => booking({ name: "book", formerly: ["credit"] }, monitors, "credited"),
+  tally: () => booking({ name: "tally" }, [tokens], "tallied"),
+  audit: () => Action.async({ name: "audit", on: [EVENTS.signup, tokens], confirmations, run: async () => {} }),
 }
 
 const node = { chain_id: 31_337, urls: ["env:NODE_URL"], start: 1, confirmations: 0, poll_interval_ms: 200 }
@@ -96,19 +104,21 @@ const runtime = await Blockwatcher.start({
   storage: layerPostgres({ url: urls.runtime }),
   eventStore: EventStore.postgres(urls.store, [Entry]),
   plugins: [evmRpc],
-  actions: settings.actions.map((name) => ACTIONS[name](name)),
+  actions: settings.actions.map((name) => ACTIONS[name]()),
+  ...settings.declared,
   resources: { networks: [{ id: "eth", module: "evm-rpc", config: node }] },
   settings: { drainTimeoutMs: 1_000 },
 })
 
-/** Answers a path such as `/withdrawal/100` by emitting that event, with its value as its key. */
-const emit = (path: string) => {
+/** `/withdrawal/100` emits that event, with its value as its key. `/skip/60000` moves the clock by a minute. */
+const route = async (path: string) => {
   const [, name, value] = path.split("/")
-  return runtime.actions.emit(EVENTS[name as EventName], { value: Number(value) }, { key: value! })
+  if (name === "skip") clockOffsetMs += Number(value)
+  else await runtime.actions.emit(EVENTS[name as EventName], { value: Number(value) }, { key: value! })
 }
 
 createServer((request, response) =>
-  emit(request.url!).then(
+  route(request.url!).then(
     () => response.end(),
     (error) => response.writeHead(500).end(String(error)),
   ),

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict"
 import { join } from "node:path"
 import { isDeepStrictEqual } from "node:util"
-import { Effect } from "effect"
+import { Duration, Effect } from "effect"
 import { freePort } from "../../support/free-port.ts"
 import { graphqlData } from "../../support/graphql.ts"
 import { nameIn, type PostgresClient } from "../../support/postgres.ts"
@@ -15,7 +15,7 @@ import type { EventName, Lineup, Settings } from "./program.ts"
 export const PROGRAM = join(import.meta.dirname, "program.ts")
 const CONFIRMATIONS = 1
 
-type Ledger = "paid" | "mailed" | "greeted" | "credited" | "tallied"
+export type Ledger = "paid" | "mailed" | "greeted" | "credited" | "tallied"
 
 interface Options {
   readonly server: PostgresClient
@@ -31,8 +31,11 @@ const UNFINISHED = `{ ${["WAITING", "RUNNING", "FAILED", "PARKED"]
 export const startTeam = Effect.fnUntraced(function* ({ server, urls, chain, date }: Options) {
   const node = yield* startNode(chain)
   const bank = yield* startReceiver()
-  bank.always(respond(200, { body: "{}" }))
-  const clockOffsetMs = Date.parse(date) - Date.now()
+  /** A bank that loses its answers still gets each request. */
+  const setBank = (state: "answering" | "losing answers") =>
+    bank.always(state === "answering" ? respond(200, { body: "{}" }) : { kind: "reset" })
+  setBank("answering")
+  let clockOffsetMs = Date.parse(date) - Date.now()
 
   const sql = (text: string) => wait(() => server.execute(nameIn(urls.store), text))
   /** Every entry of a ledger, sorted by its item. A revert of 5 is -5. */
@@ -72,12 +75,16 @@ export const startTeam = Effect.fnUntraced(function* ({ server, urls, chain, dat
     // On a busy machine, a server can close an idle connection just as a request reuses it.
     const headers = { connection: "close" }
     const ask = (query: string) => wait(() => graphqlData(url()!, query, {}, headers))
-    /** Emits an event whose key is its value. */
-    const emit = (name: EventName, value: number) =>
+    const post = (path: string) =>
       wait(async () => {
-        const response = await fetch(`http://127.0.0.1:${settings.port}/${name}/${value}`, { method: "POST", headers })
+        const response = await fetch(`http://127.0.0.1:${settings.port}/${path}`, { method: "POST", headers })
         assert.ok(response.ok, await response.text())
       })
+    /** Emits an event whose key is its value. */
+    const emit = (name: EventName, value: number) => post(`${name}/${value}`)
+    /** Moves the clock of this process and of those that start later, so no other may run. */
+    const skip = (time: Duration.Input) =>
+      Effect.map(post(`skip/${Duration.toMillis(time)}`), () => void (clockOffsetMs += Duration.toMillis(time)))
     /** The deliveries that have neither succeeded nor been cancelled, as in `pay WAITING` or `mail FAILED unknown_action`. */
     const unfinished = Effect.map(ask(UNFINISHED), (byState) =>
       Object.values<any>(byState)
@@ -91,6 +98,10 @@ export const startTeam = Effect.fnUntraced(function* ({ server, urls, chain, dat
         .map(({ code, resource, severity }) => `${code} ${resource} ${severity}`),
     )
     const untilFinished = waitFor("every delivery has finished", unfinished, (all) => all.length === 0)
+    /** Waits until every delivery has finished, and checks that no action has a fault. */
+    const assertQuiet = Effect.map(Effect.andThen(untilFinished, faults), (all) => assert.deepEqual(all, []))
+    const retry = (action: string, state: "FAILED" | "PARKED") =>
+      ask(`mutation { retryActionDeliveries(action: "${action}", state: ${state}) { changed } }`)
 
     /** Gives the node a chain, and waits until the network has read it. Its last block must have a new number. */
     const read = Effect.fnUntraced(function* (labels: ReadonlyArray<number>) {
@@ -102,9 +113,25 @@ export const startTeam = Effect.fnUntraced(function* ({ server, urls, chain, dat
       )
     })
 
+    const rewind = (block: number) => ask(`mutation { rewindNetwork(id: "eth", to: { primary: "${block}" }) { id } }`)
     const stop = Effect.map(launched.stop, (code) => assert.equal(code, 0))
-    return { ask, emit, unfinished, faults, untilFinished, read, stop, kill }
+    return {
+      url: url()!,
+      output,
+      ask,
+      emit,
+      skip,
+      unfinished,
+      faults,
+      untilFinished,
+      assertQuiet,
+      retry,
+      read,
+      rewind,
+      stop,
+      kill,
+    }
   })
 
-  return { entriesIn, untilEntries, keysOf, start }
+  return { sql, entriesIn, untilEntries, keysOf, setBank, start }
 })
