@@ -144,3 +144,6 @@ export const batchOf = (blocks: ReadonlyArray<ReadBlock>, after: Cursor, interes
   skipped: blocks.flatMap(({ skipped }) => skipped ?? []),
   interests,
 })
+
+/** What to do about a stream that numbers its pages anew. A rewind would give its events the ids of the old ones. */
+export const RENUMBERED_ADVICE = "read it with a network of a new id, and start: earliest"

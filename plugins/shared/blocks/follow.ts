@@ -4,7 +4,7 @@ import type { Anchor, Cursor, InterestSet, SourceError, SourceOutcome } from "..
 import { endOf, nextOf, positionNoun, type SourceRefused, type SourceRun } from "../../../core/plugin/index.ts"
 import { isUsable, type Nodes, orUnavailable, pollNodes, type Step } from "../json-rpc/index.ts"
 import type { BlockChain, ChainHead } from "./chain.ts"
-import { anchorOf, batchOf, checkLinks, failureOf, lateBatchOf } from "./chain.ts"
+import { anchorOf, batchOf, checkLinks, failureOf, lateBatchOf, RENUMBERED_ADVICE } from "./chain.ts"
 
 type FollowedNodes = Pick<Nodes, "list" | "confirmChain">
 
@@ -159,7 +159,10 @@ class Follower<Selector> {
     const { offerRewind } = this.#run
     if (offerRewind === undefined || this.#anchors.length === 0) return fact
     const command = yield* offerRewind(endOf(latest))
-    return `${fact}. If ${isStream ? "its server is catching up" : "a node is syncing"}, wait. If the later ${unit}s are gone for good, this retracts their matches: ${command}`
+    const first = isStream
+      ? `If its server is catching up, wait. If it has begun again with new events, ${RENUMBERED_ADVICE}`
+      : "If a node is syncing, wait"
+    return `${fact}. ${first}. If the later ${unit}s are gone for good, this retracts their matches: ${command}`
   })
 }
 

@@ -7,6 +7,7 @@ import type { Selector } from "../blocks/written/selection.ts"
 import type { SelectEvents } from "./event.ts"
 import type { Corrections, Position } from "./pages.ts"
 import type { Reads } from "./reads.ts"
+import { refusingRenumbered } from "./renumbering.ts"
 
 export interface EventStream {
   readonly reads: Reads
@@ -132,7 +133,8 @@ const lookingAhead = (reads: Reads, cursor: number, confirmations: number) => {
 
 /** The chain that one run follows. */
 export const followedChain = (stream: EventStream, confirmations: number, resume: Resume): BlockChain<Selector> => {
-  const { reads, corrections } = stream
+  const { corrections } = stream
+  const reads = corrections === undefined ? refusingRenumbered(stream.reads) : stream.reads
   const ahead = reads.latest === undefined ? lookingAhead(reads, nextOf(resume.cursor) - 1, confirmations) : undefined
   const plain = chainOf({ ...stream, reads: ahead?.reads ?? reads }, confirmations)
   const chain = { ...plain, head: ahead?.head ?? plain.head }
