@@ -20,7 +20,6 @@ import { failedAttempt, fencedOff, type Rerun, runOnce, type Task } from "./run-
 import type { InRunner, Running } from "./running.ts"
 import { stepOf } from "./standing.ts"
 import { CRASH_LIMIT } from "./suspects.ts"
-import { awaitRevertByOthers } from "./unreverted.ts"
 
 /** The depth in a chain of events at which an event is no longer run. */
 const CHAIN_LIMIT = 16
@@ -41,15 +40,6 @@ const mayRepeatCalls = ({ store, claimed }: Job, { registry, hasChangingCalls }:
   return registry.declared.some(makesChangingCalls) ? Effect.succeed(true) : hasChangingCalls
 }
 
-/** Decides what a delivery does. */
-const decide = Effect.fnUntraced(function* (job: Job, running: Running) {
-  if (isCorrection(job.claimed)) return yield* correctionStepOf(job.claimed, running)
-  const step = yield* stepOf(job, running)
-  const isCredit = step.kind === "run" && step.source.kind === "match" && step.changes.length > 0
-  if (isCredit) yield* awaitRevertByOthers(job.claimed, job.payment, running)
-  return step
-})
-
 /** Works on a delivery. The caller must be uninterruptible, so that an interrupt becomes a result too. */
 export const execute = Effect.fnUntraced(function* (
   job: Job,
@@ -69,7 +59,7 @@ export const execute = Effect.fnUntraced(function* (
     return { kind: "fail", code: "event_chain_limit", reason, attempts: claimed.attempts }
   }
   const action = registry.actions.get(claimed.action)!
-  const decided = yield* Effect.exit(decide(job, running))
+  const decided = yield* Effect.exit(isCorrection(claimed) ? correctionStepOf(claimed, running) : stepOf(job, running))
   if (Exit.isFailure(decided)) return yield* failedAttempt(job, decided.cause)
   const step = decided.value
   if (step.kind === "skip") return { kind: "skipped" }

@@ -1,8 +1,8 @@
 import { Schema } from "effect"
-import { MAKES_CHANGING_CALLS, matchType, monitorOfType, WAITS_FOR_CONFIRMATIONS } from "../../storage/events.ts"
+import { MAKES_CHANGING_CALLS, matchType, WAITS_FOR_CONFIRMATIONS } from "../../storage/events.ts"
 import type { Action, Subscription } from "../define/action.ts"
 import { type Reader, readerOf } from "../define/payload.ts"
-import { isOtherAction, type Subscriptions, subscriptionsOf } from "../model/subscriptions.ts"
+import { type Subscriptions, subscriptionsOf } from "../model/subscriptions.ts"
 import { eventStoreMark, retractionsOf, type Subscriber } from "../store/known-actions.ts"
 import type { FormerMonitor } from "./former-monitors.ts"
 
@@ -31,8 +31,6 @@ export interface Registry {
   readonly namesOf: (action: string) => ReadonlyArray<string>
   /** Takes the names that other processes have given to the actions. So `pay` finishes the work of a withdrawn `payout`. */
   readonly learnNames: (subscriptions: Subscriptions) => void
-  /** The announced names of actions on matches that may be former names of an action, although no `formerly` says so. */
-  readonly suspectedNamesOf: (action: string) => ReadonlyArray<string>
 }
 
 /** The event type that a subscription receives. */
@@ -87,7 +85,6 @@ export const makeRegistry = (
   // A name that an action has lost stays here, because one of its deliveries may be running.
   const actions = new Map<string, Action>()
   let names: ReadonlyMap<Action, ReadonlyArray<string>>
-  let suspected: ReadonlyMap<Action, ReadonlyArray<string>>
   let known: ReadonlyArray<Subscriber>
 
   const learnNames = (subscriptions: Subscriptions): void => {
@@ -102,13 +99,6 @@ export const makeRegistry = (
       for (const action of declared) for (const name of namesIn(action)) if (!owners.has(name)) owners.set(name, action)
     for (const [name, action] of owners) actions.set(name, action)
     names = Map.groupBy(owners.keys(), (name) => owners.get(name)!)
-    const onMatches = subscriptions.announcements
-      .flatMap((one) => one.actions)
-      .filter(({ name, types }) => !owners.has(name) && types.some((type) => monitorOfType(type) !== null))
-    const others = [...new Set(onMatches.map(({ name }) => name))]
-    suspected = new Map(
-      declared.map((action) => [action, others.filter((name) => !isOtherAction(subscriptions, name, action.name))]),
-    )
     known = [...owners.keys()].toSorted().flatMap((action) =>
       typesOf(owners.get(action)!)
         .toSorted()
@@ -130,6 +120,5 @@ export const makeRegistry = (
     subscribed: (action, type) => readers.get(actions.get(action)!)?.get(type),
     namesOf: (action) => names.get(actions.get(action)!)!,
     learnNames,
-    suspectedNamesOf: (action) => suspected.get(actions.get(action)!)!,
   }
 }

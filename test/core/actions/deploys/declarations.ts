@@ -82,21 +82,6 @@ export const declarations = (newStorage: NewStorage): void => {
     )
   })
 
-  test("a ledger that is renamed without saying so credits nothing again that its old name has not reverted", function* (start) {
-    const old = yield* start(OLD)
-    yield* Effect.all([old.mine(), old.mine("usdc"), old.expectBooked({ credit: 1 }), old.stop])
-    const undeclared = yield* start({ ledgers: { book: ["usdc"] } })
-    yield* Context.get(undeclared.context, Resources).rewindNetwork("test", endOf(1))
-    const tried = Effect.map(undeclared.actions.list({ action: "book" }), ({ deliveries }) => deliveries[0])
-    const delivery = yield* waitFor("it has tried", tried, (one) => one?.state === "succeeded" || Boolean(one?.reason))
-    assert.include(delivery!.reason, '"credit" has credited this before a reorganisation')
-    yield* undeclared.stop
-    const declared = yield* start(RENAMED)
-    yield* declared.untilCount("succeeded", 3)
-    const [row] = yield* declared.sql("select sum(cast(amount as integer)) as sum from credits")
-    assert.strictEqual(Number(row.sum), 1)
-  })
-
   test("a ledger that no longer lists its former name still reverts what it has applied", function* (start, feed) {
     const renamed = yield* start(RENAMED)
     yield* Effect.all([renamed.mine(), renamed.mine("usdc"), renamed.expectBooked({ book: 1 }), renamed.stop])

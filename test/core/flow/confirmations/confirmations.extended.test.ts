@@ -156,8 +156,7 @@ describe("confirmations", () => {
       const renamed = yield* startWith("book")
       yield* renamed.resources.putMonitor({ ...deposits, sinks: ["seen", "ledger", "actions"], enabled: false })
       yield* Effect.andThen(mine(node, 3), ledger.has("+1"))
-      const detail = "matches wait for action credit, which this program does not have"
-      yield* waitFor("there is a trouble", renamed.troubles, (all) => all.some((one) => one.detail === detail))
+      yield* waitFor("it is confirmed for the old name", renamed.unconfirmed, (all) => all.length === 0)
       yield* renamed.stop
       assert.isEmpty(credit.words)
 
