@@ -57,12 +57,13 @@ const PROGRAMS = ALL_PROGRAMS.filter((program) => !ON_DRIZZLE.includes(program) 
 const forTestChain = (code: string) =>
   code.replaceAll(/(?<=\b(port|confirmations)"?: )\d+/g, "0").replace(/(?<=chain_id"?: )1,/, "31337,")
 
-/** The embedding guide's `tsconfig.json`, or the same for a bundler. Node's types are those of the checkout. */
+/** The embedding guide's `tsconfig.json`, or the same for a bundler. The types of Node and pg are those of the checkout. */
 const tsconfigOf = (include: ReadonlyArray<string>, moduleResolution = "nodenext") => {
   const compilerOptions = {
     ...JSON.parse(printed("docs/guides/embedding.md", "json", "compilerOptions")).compilerOptions,
     ...(moduleResolution === "bundler" && { module: "preserve", moduleResolution }),
     typeRoots: [join(root, "node_modules/@types")],
+    paths: { pg: [join(root, "node_modules/@types/pg/index.d.mts")] },
   }
   return JSON.stringify({ compilerOptions, include })
 }
