@@ -83,10 +83,16 @@ const actionsLeftBy = (one: Announcement, all: ReadonlyArray<Announcement>, name
   // An old pod that restarts during a rolling deploy starts last, but must not undo what the running release says.
   const running = all.filter((other) => other.state === "running" && !areTwoServices(other, one))
   const ended = new Set([...later, ...running].flatMap(endedBy))
-  const isReplaced = later.some((other) => !areTwoServices(other, one))
+  const hasLaterRelease = later.some(({ service }) => service === one.service)
   return one.actions.flatMap((action): ReadonlyArray<AnnouncedAction> => {
-    const successors = later.flatMap((other) => other.actions.filter(({ name }) => namesOf(name).includes(action.name)))
-    if (ended.has(action.name) || (isReplaced && successors.length > 0)) return []
+    const successors = later.flatMap((process) =>
+      process.actions
+        .filter(({ name }) => namesOf(name).includes(action.name))
+        .map(({ types }) => ({ process, types })),
+    )
+    // An action has moved to another service only once its own service has started without it.
+    const isTakenOver = successors.some(({ process }) => hasLaterRelease || !areTwoServices(process, one))
+    if (ended.has(action.name) || isTakenOver) return []
     // Another service is no release of this one. If a nightly job's `mail` has one type, a worker's `mail` keeps its others.
     const types = action.types.filter((type) => !successors.some((successor) => successor.types.includes(type)))
     return types.length === 0 ? [] : [{ ...action, types }]

@@ -163,6 +163,17 @@ export const declarations = (newStorage: NewStorage): void => {
     assert.deepStrictEqual(yield* other.deliveries, ["credit waiting", "mail waiting"])
   })
 
+  test("a sleeping worker keeps the monitors that another service lacks, whatever else starts or is retired", function* (start) {
+    const web = yield* start({ service: "web" })
+    yield* (yield* start({ service: "script", payers: ["audit"] })).stop
+    yield* (yield* start({ service: "worker", ledgers: { credit: ["usdc", "dai"] } })).stop
+    yield* (yield* start({ service: "nightly", ledgers: { credit: ["dai"] } })).stop
+    yield* Effect.all([web.actions.retire("audit"), web.untilWatching, web.mine("usdc")])
+    assert.deepStrictEqual(yield* web.deliveries, ["credit waiting"])
+    yield* Effect.andThen(start({ payers: ["mail"] }), web.mine("usdc"))
+    assert.deepStrictEqual(yield* web.deliveries, ["credit waiting", "credit waiting"])
+  })
+
   test("an action is retired under all its names, by the one that ran last", function* (start) {
     const web = yield* start({})
     const old = yield* start({ payers: ["pay"], ...PROMPT })
