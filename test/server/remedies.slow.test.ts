@@ -3,7 +3,7 @@ import { rmSync } from "node:fs"
 import { assert, describe, it } from "@effect/vitest"
 import { MikroORM } from "@mikro-orm/sqlite"
 import { Effect, Exit, Metric, Schema, Scope, Stream } from "effect"
-import { addLossNotes } from "../../core/actions/store/loss-notes.ts"
+import { lossNotes } from "../../core/actions/store/loss-notes.ts"
 import { NO_ENTITIES } from "../../core/actions/store/no-entities.ts"
 import { sessionsOf } from "../../core/actions/store/session.ts"
 import { Action, EventStore, Match, Permanent, Provider, SourcePlugin, layerSqlite } from "../../core/index.ts"
@@ -455,7 +455,7 @@ const CASES: Record<WithCommand, ReturnType<typeof remedyAfter>> = {
         to: 2,
       } as const
       const orm = yield* owner.storage.orm(NO_ENTITIES)
-      yield* Effect.promise(() => addLossNotes(sessionsOf(orm, "sqlite").any, [note]))
+      yield* Effect.promise(() => lossNotes.add(sessionsOf(orm, "sqlite").any, [note]))
       const { runtime, url, assertMends } = yield* deploy({ on })
       const faults = Effect.map(faultsIn(runtime), (all) => all.filter((fault) => fault.code === code))
       const [compare, dismiss] = commandsIn((yield* faults)[0]!.remedy)

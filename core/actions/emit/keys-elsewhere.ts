@@ -9,7 +9,7 @@ import type { StuckAction } from "../model/stuck-action.ts"
 import { readThrough } from "../store/announcements.ts"
 import { callWithin } from "../store/async-context.ts"
 import type { StoreFailed } from "../store/error.ts"
-import { addKeyNotes, type KeyNote, readKeyNotes, removeKeyNotes } from "../store/key-notes.ts"
+import { type KeyNote, keyNotes } from "../store/key-notes.ts"
 import { readEventStores } from "../store/known-actions.ts"
 import { RUNTIME } from "../store/name.ts"
 import type { NewEvent } from "../store/outbox.ts"
@@ -96,7 +96,7 @@ export const watchKeysElsewhere = Effect.fnUntraced(function* (
         logged.add(line)
       }
       if (notes.length > 0)
-        yield* ofRuntime.write("note keys in another store", (session) => addKeyNotes(session, notes))
+        yield* ofRuntime.write("note keys in another store", (session) => keyNotes.add(session, notes))
     },
     Effect.catch(({ message }) => Effect.logWarning(`cannot check the event stores of actions: ${message}`)),
   )
@@ -119,7 +119,7 @@ export const watchKeysElsewhere = Effect.fnUntraced(function* (
   )
   yield* Effect.addFinalizer(() => Effect.promise(() => inTime(Promise.all(pending.keys()), WAIT_MS.stop)))
 
-  const readNotes = Effect.andThen(checked, ofRuntime.read("read the notes of keys", readKeyNotes)).pipe(
+  const readNotes = Effect.andThen(checked, ofRuntime.read("read the notes of keys", keyNotes.read)).pipe(
     Effect.map((notes) => Map.groupBy(notes, ({ action }) => action)),
   )
   return {
@@ -128,7 +128,7 @@ export const watchKeysElsewhere = Effect.fnUntraced(function* (
     faults: Effect.map(readNotes, (all) => Array.from(all, ([action, notes]) => faultOf(action, notes))),
     dismiss: Effect.fnUntraced(function* (action) {
       const notes = (yield* readNotes).get(action)
-      if (notes !== undefined) yield* ofRuntime.write("dismiss a fault", (session) => removeKeyNotes(session, notes))
+      if (notes !== undefined) yield* ofRuntime.write("dismiss a fault", (session) => keyNotes.remove(session, notes))
       return notes !== undefined
     }),
   }

@@ -15,15 +15,7 @@ import type { StuckAction } from "../model/stuck-action.ts"
 import { whenConnectionIsFree } from "../store/callers-transaction.ts"
 import type { StoreFailed } from "../store/error.ts"
 import { readPastSubscribers } from "../store/known-actions.ts"
-import {
-  addLossNotes,
-  type AppliedNote,
-  type LossNote,
-  readAppliedBlocks,
-  readLossNotes,
-  removeLossNotes,
-  type SkippedNote,
-} from "../store/loss-notes.ts"
+import { type AppliedNote, type LossNote, readAppliedBlocks, lossNotes, type SkippedNote } from "../store/loss-notes.ts"
 import type { Store } from "../store/store.ts"
 
 type NetworkOf = (monitor: string) => string | undefined
@@ -90,7 +82,7 @@ export const watchForLostRuntime = Effect.fnUntraced(function* (
   const actions = all.filter(({ standing }) => standing)
   if (networkOf === null || written === ofRuntime || actions.length === 0)
     return { faults: Effect.succeed([]), dismiss: () => Effect.succeed(false) }
-  const readNotes = written.read("read the notes of a lost database", readLossNotes)
+  const readNotes = written.read("read the notes of a lost database", lossNotes.read)
 
   const noteApplied = Effect.fnUntraced(function* (action: string) {
     const applied = yield* written.read("read the applied blocks", (session) => readAppliedBlocks(session, action))
@@ -100,7 +92,7 @@ export const watchForLostRuntime = Effect.fnUntraced(function* (
       database: storage.databaseId,
       ...blocks,
     }))
-    if (notes.length > 0) yield* written.write("note the applied blocks", (session) => addLossNotes(session, notes))
+    if (notes.length > 0) yield* written.write("note the applied blocks", (session) => lossNotes.add(session, notes))
   })
 
   /** Compares notes with their network's start. Returns false if they must still wait for it. */
@@ -111,14 +103,14 @@ export const watchForLostRuntime = Effect.fnUntraced(function* (
       if (used.includes(undefined)) return false
       // Another runtime that writes to the same database may have this network.
       const own = notes.filter(({ database }) => database === storage.databaseId)
-      yield* written.write("forget applied blocks", (session) => removeLossNotes(session, own))
+      yield* written.write("forget applied blocks", (session) => lossNotes.remove(session, own))
       return true
     }
     const start = (yield* storage.pipeline(network))?.start
     if (start == null) return false
     const skipped = skippedBefore(nextOf(start), network, notes)
     yield* written.write("note skipped blocks", async (session) => {
-      if (await removeLossNotes(session, notes)) await addLossNotes(session, skipped)
+      if (await lossNotes.remove(session, notes)) await lossNotes.add(session, skipped)
     })
     if (skipped.length > 0) {
       const { text, remedy } = faultOf(action, skipped, networkOf)
@@ -172,7 +164,7 @@ export const watchForLostRuntime = Effect.fnUntraced(function* (
     ),
     dismiss: (action) =>
       Effect.flatMap(skippedNotes, (notes) =>
-        written.write("dismiss skipped blocks", (session) => removeLossNotes(session, notes.get(action) ?? [])),
+        written.write("dismiss skipped blocks", (session) => lossNotes.remove(session, notes.get(action) ?? [])),
       ),
   }
 })

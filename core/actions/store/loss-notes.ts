@@ -1,9 +1,9 @@
 /*
  * What a program's database remembers of the loss of the runtime's. The notes are kept there because a container without
- * a volume loses the runtime's database at every start. Each is a row of `blockwatcher_runs` under a subject that no run
- * has, so no sweep takes it and 0.9.0 ignores it. A note never changes, so processes need no lock to write the same one.
+ * a volume loses the runtime's database at every start.
  */
 import type { Match } from "../../model/sink-event.ts"
+import { notesUnder } from "./notes.ts"
 import type { Session } from "./session.ts"
 
 /** The first and last block in which an action has applied a monitor's matches. */
@@ -39,30 +39,7 @@ export interface MissedNote extends Omit<SkippedNote, "kind"> {
 
 export type LossNote = AppliedNote | SkippedNote | MissedNote
 
-const PREFIX = "lost runtime "
-
-const subjectOf = (note: LossNote): string => PREFIX + JSON.stringify(note)
-
-export const readLossNotes = async (session: Session): Promise<ReadonlyArray<LossNote>> => {
-  const rows = await session.all<{ readonly subject: string }>(
-    "select subject from blockwatcher_runs where subject > ? and subject < ? order by subject",
-    [`${PREFIX}{`, `${PREFIX}|`],
-  )
-  return rows.map(({ subject }) => JSON.parse(subject.slice(PREFIX.length)))
-}
-
-export const addLossNotes = async (session: Session, notes: ReadonlyArray<LossNote>): Promise<void> => {
-  for (const subject of notes.map(subjectOf).toSorted())
-    await session.run("insert into blockwatcher_runs (subject, number) values (?, 0) on conflict do nothing", [subject])
-}
-
-/** Removes notes, and returns whether any of them was still there. */
-export const removeLossNotes = async (session: Session, notes: ReadonlyArray<LossNote>): Promise<boolean> => {
-  let removed = 0
-  for (const note of notes)
-    removed += await session.run("delete from blockwatcher_runs where subject = ?", [subjectOf(note)])
-  return removed > 0
-}
+export const lossNotes = notesUnder<LossNote>("lost runtime ")
 
 const PAGE = 1_000
 

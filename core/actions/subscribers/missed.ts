@@ -2,7 +2,7 @@
 import { Effect } from "effect"
 import { CAUSES } from "../../model/causes.ts"
 import type { StuckAction } from "../model/stuck-action.ts"
-import { type MissedNote, readLossNotes, removeLossNotes } from "../store/loss-notes.ts"
+import { lossNotes, type MissedNote } from "../store/loss-notes.ts"
 import type { Store } from "../store/store.ts"
 
 const faultOf = (action: string, ranges: ReadonlyArray<MissedNote>): StuckAction => ({
@@ -15,7 +15,7 @@ const faultOf = (action: string, ranges: ReadonlyArray<MissedNote>): StuckAction
 
 /** The faults of missed matches, and the function that ends an action's. That returns false if the action has none. */
 export const missedMatches = (ofRuntime: Store) => {
-  const byAction = Effect.map(ofRuntime.read("read the missed blocks", readLossNotes), (notes) =>
+  const byAction = Effect.map(ofRuntime.read("read the missed blocks", lossNotes.read), (notes) =>
     Map.groupBy(
       notes.filter((note) => note.kind === "missed"),
       ({ action }) => action,
@@ -25,7 +25,7 @@ export const missedMatches = (ofRuntime: Store) => {
     faults: Effect.map(byAction, (all) => Array.from(all, ([action, notes]) => faultOf(action, notes))),
     dismiss: (action: string) =>
       Effect.flatMap(byAction, (all) =>
-        ofRuntime.write("dismiss missed blocks", (session) => removeLossNotes(session, all.get(action) ?? [])),
+        ofRuntime.write("dismiss missed blocks", (session) => lossNotes.remove(session, all.get(action) ?? [])),
       ),
   }
 }
