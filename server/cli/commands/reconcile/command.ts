@@ -32,9 +32,13 @@ export const reconcile = Command.make(
       Flag.withDescription("Reads every block as a recheck does, and so finds the logs that a node still omits."),
       Flag.withDefault(false),
     ),
+    strict: Flag.Boolean("strict").pipe(
+      Flag.withDescription("Also fails if something was not compared, such as a row's address, asset or amount."),
+      Flag.withDefault(false),
+    ),
     ...common,
   },
-  Effect.fnUntraced(function* ({ url, json, network, action, sink, rows, grace, receipts, ...blocks }) {
+  Effect.fnUntraced(function* ({ url, json, network, action, sink, rows, grace, receipts, strict, ...blocks }) {
     const [ledger, other] = [
       ...Option.toArray(action).map((name) => ({ kind: "action" as const, name })),
       ...Option.toArray(sink).map((name) => ({ kind: "sink" as const, name })),
@@ -51,6 +55,7 @@ export const reconcile = Command.make(
       range: yield* readRange(blocks),
       graceMs,
       receipts,
+      strict,
     }
     const server = yield* readAddress(url)
     // Loaded lazily to keep --help fast.
@@ -65,7 +70,7 @@ export const reconcile = Command.make(
     details: "It changes nothing. It exits with 0 only if it has read the whole range and found no difference.",
     examples: [
       "reconcile --network eth --action credit --last 2d",
-      "reconcile --network eth --sink ledger --rows deposits.csv --from 21000000",
+      "reconcile --network eth --sink ledger --rows deposits.csv --strict --from 21000000",
     ],
   }),
 )

@@ -9,6 +9,8 @@ export interface Request {
   readonly range: BacktestRange
   readonly graceMs: number
   readonly receipts: boolean
+  /** Whether a report is clean only if everything was compared. */
+  readonly strict?: boolean
   /** Whether the printed commands need `--url`. */
   readonly namesServer?: boolean
 }
@@ -63,13 +65,15 @@ export interface Remedy {
 }
 
 /** The sums of one asset, in its smallest unit. In a sound ledger, `chain` is `ledger` plus `inFlight`. */
-export interface Total extends Readonly<Record<"chain" | "ledger" | "inFlight", string>> {
+export interface Total extends Readonly<Record<"chain" | "inFlight", string>> {
   readonly asset: string | null
+  /** The ledger's sum, or null if a row of this asset has no amount. */
+  readonly ledger: string | null
 }
 
 export interface Report extends Blocks {
   readonly network: string
-  /** Whether the whole range was read, and nothing differs or is undecided. */
+  /** Whether the whole range was read, and nothing differs or is undecided. Under `--strict`, all was compared too. */
   readonly clean: boolean
   /** How many payments the chain has in the range. */
   readonly payments: number

@@ -7,7 +7,7 @@ import { operation } from "../../client/operation.ts"
 import type { Request } from "./report.ts"
 
 const NAMES = operation(
-  `{ networks { id config monitors { id } } sinks { id } lists { id count } actions { name otherNames declared subscriptions { monitor } } }`,
+  `{ networks { id module config monitors { id } } sinks { id } lists { id count } actions { name otherNames declared subscriptions { monitor } } }`,
 )
 const MONITORS = operation(`query ($network: ID!) {
   monitors(network: $network) { id enabled selector gate { type } effectiveSinks { id } }
@@ -29,6 +29,8 @@ export interface Setting extends Request {
   readonly networks: ReadonlySet<string>
   /** The chain's CAIP-2 id, if the network's config shows it. */
   readonly chain: string | null
+  /** Whether the chain may have other assets than its coin. */
+  readonly hasTokens: boolean
 }
 
 export const gateProblem = (monitor: string): string =>
@@ -74,7 +76,7 @@ export const readSetting = Effect.fnUntraced(function* (
     return yield* failed(`no monitor of network "${network}" sends to ${kind} "${name}"; check --network and --${kind}`)
   const { plain = [], gated = [] } = Object.groupBy(feeding, ({ gate }) => (gate === null ? "plain" : "gated"))
   if (plain.length === 0) return yield* failed(gateProblem(gated[0]!.id))
-  const { config } = networks.find(({ id }) => id === network)!
+  const { module, config } = networks.find(({ id }) => id === network)!
   return {
     ...request,
     server,
@@ -91,5 +93,6 @@ export const readSetting = Effect.fnUntraced(function* (
       ...namesOf(networks.filter(({ monitors }) => monitors.some(({ id }) => subscribed?.includes(id)))),
     ]),
     chain: Predicate.hasProperty(config, "chain_id") ? `eip155:${config.chain_id}` : null,
+    hasTokens: module !== "bitcoin-rpc",
   }
 })

@@ -7,6 +7,7 @@ import { normal } from "./pairing.ts"
 import { prescribe } from "./remedies.ts"
 import type { Finding, Report, Total } from "./report.ts"
 import { gateProblem, type Setting } from "./setting.ts"
+import { lacks, uncomparedOf } from "./uncompared.ts"
 import type { Difference, Judged } from "./verdict.ts"
 
 const UNKNOWN_ASSET = "unknown"
@@ -20,6 +21,8 @@ const bookedOf = ({ payment, entry, verdict }: Judged): Partial<Transfer> => ({
   ...(payment ?? entry?.facts)?.transfer,
   ...(verdict.kind !== "right" && entry),
 })
+
+const assetOf = ({ asset = UNKNOWN_ASSET }: Partial<Transfer>) => asset
 
 const totalsOf = (judged: ReadonlyArray<Judged>): ReadonlyArray<Total> => {
   const totals = new Map<string | null, { asset: string | null; chain: bigint; ledger: bigint; inFlight: bigint }>()
@@ -38,10 +41,11 @@ const totalsOf = (judged: ReadonlyArray<Judged>): ReadonlyArray<Total> => {
     if (one.entry !== undefined) add("ledger", bookedOf(one))
     if (one.verdict.kind === "in_flight") add("inFlight", bookedOf(one), one.entry === undefined ? 1n : -1n)
   }
+  const unsummed = new Set(judged.filter((one) => lacks(one, "amount")).map((one) => normal(assetOf(bookedOf(one)))))
   return Array.from(totals.values(), ({ asset, chain, ledger, inFlight }) => ({
     asset,
     chain: `${chain}`,
-    ledger: `${ledger}`,
+    ledger: unsummed.has(normal(asset)) ? null : `${ledger}`,
     inFlight: `${inFlight}`,
   })).toSorted((a, b) => (a.asset ?? "").localeCompare(b.asset ?? ""))
 }
@@ -74,11 +78,6 @@ function* notesOf(setting: Setting, { to, problems, unread }: Scan, { judged, ch
   for (const monitor of setting.disabled) yield `Monitor "${monitor}" is disabled, but its payments count.`
   if (checkpoint < to) yield `The network has not finished block ${checkpoint + 1} yet.`
   const right = judged.filter(({ verdict }) => verdict.kind === "right")
-  const bare = right.filter(({ entry }) => entry?.line !== undefined && entry.amount === undefined).length
-  if (bare > 0) yield `${counted(bare, "row has", "rows have")} no \`amount\`, so the totals take it from the chain.`
-  const unaddressed = judged.filter(({ entry }) => entry?.line !== undefined && entry.address === undefined).length
-  if (unaddressed > 0)
-    yield `${counted(unaddressed, "row has", "rows have")} no \`address\`, so a credit to the wrong customer is not found.`
   const earlier = right.filter(({ payment }) => payment === undefined).length
   if (earlier > 0)
     yield `${counted(earlier, "credit stands", "credits stand")} on the chain, but would not be matched today. If a list has lost addresses, put them back, because their missing payments are not found.`
@@ -99,17 +98,18 @@ export const summarise = (setting: Setting, first: Scan, comparison: Comparison)
     ),
   ]
   const unread = [...first.unread, ...blindSpots.map((reason) => ({ from, to, reason }))]
+  const uncompared = [...uncomparedOf(setting, comparison)]
   return {
     network: setting.network,
     from,
     to,
-    clean: differences.length === 0 && unread.length === 0,
+    clean: differences.length === 0 && unread.length === 0 && !(setting.strict && uncompared.length > 0),
     payments: judged.filter(({ payment, verdict }) => payment !== undefined || verdict.kind === "right").length,
     inFlight: judged.filter(({ verdict }) => verdict.kind === "in_flight").length,
     totals: totalsOf(judged),
     findings: differences.map((one) => findingOf(setting, one)),
     remedies,
     unread,
-    notes: [...notesOf(setting, first, comparison)],
+    notes: [...notesOf(setting, first, comparison), ...uncompared],
   }
 }

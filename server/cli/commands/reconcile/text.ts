@@ -46,7 +46,12 @@ export const reportText = ({
   notes,
   ...report
 }: Report): string => {
-  const sums = totals.map(({ asset, chain, ledger, inFlight }) => [asset ?? "coin", chain, ledger, inFlight])
+  const sums = totals.map(({ asset, chain, ledger, inFlight }) => [
+    asset ?? "coin",
+    chain,
+    ledger ?? "not read",
+    inFlight,
+  ])
   const gaps = unread.map((gap) => [`${gap.from} to ${gap.to}`, gap.reason])
   return [
     `${network}, blocks ${from} to ${to}: ${counted(report.payments, "payment")}, ${formatCount(report.inFlight)} in flight`,
@@ -61,12 +66,13 @@ export const reportText = ({
 }
 
 /** Why a report is not clean. */
-export const failureOf = ({ findings }: Report): string => {
+export const failureOf = ({ findings, unread }: Report): string => {
   const counts = Array.from(
     Map.groupBy(findings, ({ kind }) => kind),
     ([kind, { length }]) => `${formatCount(length)} ${kind}`,
   )
-  if (counts.length === 0) return "not everything was read, so the ledger may differ from the chain"
+  if (counts.length === 0)
+    return `not everything was ${unread.length > 0 ? "read" : "compared"}, so the ledger may differ from the chain`
   const isSure = findings.some(({ kind }) => kind !== "undecided")
   return `the ledger ${isSure ? "differs" : "may differ"} from the chain: ${counts.join(", ")}`
 }

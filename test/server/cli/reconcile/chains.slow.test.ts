@@ -31,6 +31,7 @@ it.live.each([true, false])("mends a ledger of Bitcoin after a lost database; pa
     const { check, assertMends } = yield* deploy({ on, database: "new", config: { start: head } })
     assert.deepStrictEqual(brief(yield* check("sink")), ["orphaned orphaned_row 20", "missing not_sent 300"])
     yield* assertMends("action", ["orphaned not_reverted 20", "missing not_sent 300"], [1, 1, 300])
+    assert.isTrue((yield* check("table", { strict: true })).clean, "a chain without tokens needs no asset")
   }),
 )
 

@@ -218,7 +218,7 @@ export const makeService = Effect.fnUntraced(function* (
       for (const one of what === "sink" ? [what] : [what, "table" as const]) {
         const { clean, findings, unread, totals } = yield* check(one, more)
         assert.deepStrictEqual({ clean, findings, unread }, { clean: true, findings: [], unread: [] }, one)
-        for (const { chain, ledger, inFlight } of totals) assert.strictEqual(+chain, +ledger + +inFlight, one)
+        for (const { chain, ledger, inFlight } of totals) assert.strictEqual(+chain, +ledger! + +inFlight, one)
       }
     })
 
