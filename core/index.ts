@@ -57,7 +57,12 @@ export {
   type Repeat,
 } from "./actions/define/provider.ts"
 export { Match, type MatchEvent, type MatchOf } from "./actions/define/match.ts"
-export { type AsyncActionContext, type StandingContext, MatchStateUnavailable } from "./actions/define/context.ts"
+export {
+  type AsyncActionContext,
+  type InBatch,
+  type StandingContext,
+  MatchStateUnavailable,
+} from "./actions/define/context.ts"
 export type { MatchState } from "./storage/events.ts"
 export { Redacted, Schema } from "effect"
 

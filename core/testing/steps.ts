@@ -32,7 +32,8 @@ interface Steps<A> {
 export interface TestChain<Style extends keyof Steps<unknown> = "promise"> {
   /**
    * Mines one block with these events of a monitor, or with one event if none is given. What they leave out is made up so
-   * that the monitor selects them. Each also reaches the other monitors of its network that select it.
+   * that the monitor selects them. Each also reaches the other monitors of its network that select it. An action
+   * with `batch` gets their matches in one run.
    */
   readonly emit: <A = Record<string, unknown>>(
     monitor: TypedMonitor<A> | string,

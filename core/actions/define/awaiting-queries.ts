@@ -16,6 +16,9 @@ export class LeftTransaction extends Error {
   }
 }
 
+export const endedItsTransaction = (): LeftTransaction =>
+  new LeftTransaction("ended its transaction itself", "remove its commit or rollback")
+
 const refuseUnexecuted = (value: unknown): unknown => {
   if (!Predicate.hasProperty(value, "toOperationNode")) return value
   throw new Error("the action returned a query of Kysely without running it; add .execute()")

@@ -17,7 +17,7 @@ import {
 import { mayBeRefusal, mayBeRejection } from "../provider/uncertain.ts"
 import { outsideCaller } from "../staging/contexts.ts"
 import { recordCall, type RecordedCall } from "../store/calls.ts"
-import { holdNumber, Overtaken, type RunId } from "../store/records.ts"
+import { holdRuns, Overtaken, type RunId } from "../store/records.ts"
 import { recordRefusedRepeat, type RefusedRepeat } from "../store/refused-repeats.ts"
 import type { Store } from "../store/store.ts"
 import { hasKeyExpired, isSameCall, keyAfter, nextStep, type Request, trustsAction } from "./call-rules.ts"
@@ -165,7 +165,7 @@ export class RunCalls {
     if (calls.length === 0 && refusedRepeat === undefined) return Effect.void
     return this.#store
       .write("record a call", async (session) => {
-        await holdNumber(session, this.#run)
+        await holdRuns(session, [this.#run])
         for (const call of calls) await recordCall(session, this.#run.key, call)
         if (refusedRepeat) await recordRefusedRepeat(session, { ...refusedRepeat, ...this.#delivery })
       })

@@ -56,17 +56,21 @@ export class Suspects {
   }
 
   /** Narrows what a claim has chosen to what may start now: everything, one suspect alone, or nothing. */
-  admit<A extends { readonly delivery: Due }>(
+  admit<A>(
     store: Store,
     chosen: ReadonlyArray<A>,
+    suspectIn: (batch: A) => Due | undefined,
     now: number,
   ): { readonly admitted: ReadonlyArray<A>; readonly isAlone: boolean } {
     const nothing = { admitted: [], isAlone: false }
     if (this.#hold !== null && this.#hold.store !== store && now < this.#hold.until) return nothing
-    const suspects = chosen.filter(({ delivery }) => delivery.crashes !== null)
+    const suspects = chosen.flatMap((batch) => {
+      const delivery = suspectIn(batch)
+      return delivery === undefined ? [] : [{ batch, delivery }]
+    })
     // A delivery becomes due when it is released, so a later one is of another crash.
     if (this.#hold === null && suspects.some(({ delivery }) => delivery.due > this.#since)) this.#since = now
-    const untilOf = ({ delivery }: A) => this.#since + holdMs(delivery.crashes!)
+    const untilOf = ({ delivery }: { readonly delivery: Due }) => this.#since + holdMs(delivery.crashes!)
     // One that has died alone goes first, so that it is not blamed again for what an earlier run has left behind.
     const [next] = suspects
       .filter((suspect) => now < untilOf(suspect))
@@ -79,9 +83,9 @@ export class Suspects {
     }
     if (this.#alone === null) this.#hold = { store, until: untilOf(next) }
     // The suspect's own earlier run may never end, if its lease has expired.
-    if (this.#running.values().some((job) => job.store !== store || job.held.pk !== next.delivery.pk)) return nothing
+    if (this.#running.values().some((job) => job.store !== store || job.claimed.pk !== next.delivery.pk)) return nothing
     this.#idleSince ??= now
-    return now - this.#idleSince < AFTERMATH_MS ? nothing : { admitted: [next], isAlone: true }
+    return now - this.#idleSince < AFTERMATH_MS ? nothing : { admitted: [next.batch], isAlone: true }
   }
 
   /** Lets other deliveries run beside the running suspect, if its time is up. */
@@ -96,7 +100,9 @@ export class Suspects {
   readonly endAlone: Effect.Effect<void, StoreFailed> = Effect.suspend(() => {
     const job = this.#alone
     if (job === null) return Effect.void
-    const write = job.store.write("stop running a delivery alone", (session) => setAlone(session, job.held, false))
+    const write = job.store.write("stop running a delivery alone", (session) =>
+      setAlone(session, job.claimed.pk, job.holder, false),
+    )
     return Effect.map(write, () => void (this.#alone = null))
   })
 }

@@ -3,7 +3,6 @@
  * in the column `reader`, which 0.9.0 reads only for an unreadable payload. For example, -121 means
  * one crash among other deliveries, two alone, and that the latest run is alone too.
  */
-import type { Held } from "./deliveries.ts"
 import type { Session } from "./session.ts"
 
 export interface Crashes {
@@ -25,7 +24,7 @@ export const crashesOf = (reader: number | null): Crashes | null =>
 export const COUNT_CRASH = "reader = case when reader % 10 = -1 then reader + 1 - 10 else coalesce(reader, 0) - 100 end"
 
 /** Records whether the run of a delivery that was cut off is alone. It does nothing if that is no longer held. */
-export const setAlone = async (session: Session, { pk, holder }: Held, isAlone: boolean): Promise<void> => {
+export const setAlone = async (session: Session, pk: number, holder: string, isAlone: boolean): Promise<void> => {
   await session.run(
     `update blockwatcher_action_deliveries set reader = reader - reader % 10 - ${isAlone ? 1 : 0}
       where pk = ? and holder = ?`,

@@ -4,20 +4,16 @@ import { codeOf, hasCode, isLock, SQLITE_TRANSIENT, StorageError } from "../../s
 import { type Failure, StoreFailed } from "./error.ts"
 import { RUNTIME } from "./name.ts"
 
-// Serialization failures, deadlocks, lock timeouts and unique violations.
-const conflicts = new Set([
-  "40001",
-  "40P01",
-  "55P03",
-  "23505",
-  "SQLITE_CONSTRAINT_UNIQUE",
-  "SQLITE_CONSTRAINT_PRIMARYKEY",
-])
+const duplicateKeys = new Set(["23505", "SQLITE_CONSTRAINT_UNIQUE", "SQLITE_CONSTRAINT_PRIMARYKEY"])
+// The numbers stand for serialization failures, deadlocks and lock timeouts.
+const conflicts = new Set(["40001", "40P01", "55P03", ...duplicateKeys])
 // The numbers are those of a PostgreSQL server that is unavailable, shutting down or out of connections.
 const transient = [...SQLITE_TRANSIENT, "53", "57", "58"]
 const lost = ["08", "25P03", "25P04", "ECONN", "EPIPE", "ETIMEDOUT", "EHOSTUNREACH", "ENETUNREACH", "ENOTFOUND", "EAI_"]
 // The driver has no codes for these.
 const lostMessage = /^(Connection terminated|Client (has encountered|was closed)|timeout expired|Cannot use a pool)/
+
+export const isDuplicateKey = (cause: unknown): boolean => duplicateKeys.has(codeOf(cause))
 
 const failureOf = (cause: unknown): Failure => {
   if (cause instanceof OptimisticLockError) return "conflict"

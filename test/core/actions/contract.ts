@@ -1,5 +1,6 @@
 import { describe } from "@effect/vitest"
 import type { Effect, Scope } from "effect"
+import { batches } from "./contract/batches.ts"
 import { calls } from "./contract/calls.ts"
 import { keys } from "./contract/keys.ts"
 import { managers } from "./contract/managers.ts"
@@ -32,6 +33,7 @@ const parts = {
   standing,
   payments,
   keys,
+  batches,
 }
 
 /**

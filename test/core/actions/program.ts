@@ -82,7 +82,11 @@ export const start = <A extends Action = never>(
     const storage = Layer.effect(
       Storage,
       Effect.map(Storage, (present) =>
-        Storage.of({ ...present, matchState: (id) => Effect.succeed(options.states?.get(id) ?? null) }),
+        Storage.of({
+          ...present,
+          matchState: (id) => Effect.succeed(options.states?.get(id) ?? null),
+          matchStates: () => Effect.succeed(new Map(options.states)),
+        }),
       ),
     ).pipe(Layer.provide(databases.storage))
     const layer = Actions.layer<A>({ actions, settings: { ...SETTINGS, ...options.settings } }).pipe(

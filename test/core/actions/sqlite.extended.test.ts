@@ -43,7 +43,7 @@ const another = Effect.gen(function* () {
 
 describe("actions that write the runtime's own SQLite database", () => actionsContract(own))
 describe("actions that write another SQLite database", () =>
-  actionsContract(another, ["running", "calls", "runners", "sharing", "standing"]))
+  actionsContract(another, ["running", "calls", "runners", "sharing", "standing", "batches"]))
 
 lostCommits(testOn(another))
 

@@ -1,12 +1,14 @@
 /* What an action can rely on with every client. */
+import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Cause, Clock, Effect, Fiber, Latch, Metric } from "effect"
 import { TestClock } from "effect/testing"
 import { Action, EventStore, layerSqlite } from "../../../../core/index.ts"
 import { currentTroubles } from "../../../../core/plugin/trouble.ts"
 import { nameIn } from "../../../support/postgres.ts"
+import { temporaryFolder } from "../../../support/process.ts"
 import { wait, waitFor } from "../../../support/wait.ts"
-import { AT_ONCE, Noted } from "../contract/fixtures.ts"
+import { AT_ONCE, Noted, storeBacklog, Transfers, writeMatch } from "../contract/fixtures.ts"
 import { type Databases, start } from "../program.ts"
 import { CUT_WRITERS, type Ledgers } from "./fixture.ts"
 import { add, handlerFor, type Ledger, type Library } from "./libraries.ts"
@@ -62,6 +64,53 @@ export const clientContract = ({ connect, open, postgres }: Ledgers, library: Li
       const { reason } = yield* until("failed", "credit")
       assert.strictEqual(reason, 'new row for relation "accounts" violates check constraint "frozen"')
       assert.deepStrictEqual(yield* balances, [8, 0])
+    }),
+  )
+
+  it.live("commits batches of events and of payments, apart from the one event that fails", () =>
+    Effect.gen(function* () {
+      const { ledger, url, sql, balances } = yield* open(library)
+      yield* sql("alter table accounts add constraint frozen check (id = 'a' or balance = 0)")
+      const sizes: Array<number> = []
+      const adding = (amount: number) =>
+        handlerFor(ledger, async ({ tx, events }) => {
+          sizes.push(events.length)
+          for (const { payload } of events) await add(ledger, tx, payload.text ?? payload.value, amount)
+        })
+      const shared = { client: ledger.client, batch: 8, retry: { maxAttempts: 1 } }
+      const credit = Action.make({ ...shared, name: "credit", on: Noted, run: adding(1) })
+      const databases = { ...storeAt(url), storage: layerSqlite({ path: join(yield* temporaryFolder, "runtime.db") }) }
+      const host = yield* storeBacklog(databases, credit, "aaaaaaab")
+      yield* Effect.scoped(Effect.andThen(start(databases, [credit]), host.until("failed", "credit")))
+      assert.deepStrictEqual(
+        [sizes.splice(0), yield* balances],
+        [
+          [8, 4, 4, 2, 2, 1, 1],
+          [7, 0],
+        ],
+      )
+
+      const book = Action.whileStanding({
+        ...shared,
+        name: "book",
+        on: Transfers,
+        apply: adding(10),
+        revert: adding(-10),
+      })
+      const states = new Map([..."uvw"].map((id) => [id, { canonical: true, life: 1 }]))
+      for (const [kind, count, balance] of [
+        ["match", 3, 37],
+        ["retracted", 6, 7],
+      ] as const) {
+        for (const id of "uvw") yield* writeMatch(host, ["book"], { id, kind, payment: id, value: "a" })
+        yield* Effect.scoped(
+          Effect.andThen(
+            start(databases, [credit, book], { states, settings: { retentionMs: Date.now() } }),
+            host.until("succeeded", "book", count),
+          ),
+        )
+        assert.deepStrictEqual([sizes.splice(0), yield* balances], [[3], [balance, 0]])
+      }
     }),
   )
 

@@ -1,8 +1,9 @@
 import { it } from "@effect/vitest"
 import { Effect, Schema, type Scope } from "effect"
+import type { Action } from "../../../../core/actions/define/action.ts"
 import { EventType } from "../../../../core/actions/define/event-type.ts"
 import { Match } from "../../../../core/actions/define/match.ts"
-import type { Started, Databases } from "../program.ts"
+import { type Databases, start, type Started } from "../program.ts"
 
 /** Declares a test on databases of its own. */
 export type Test = (name: string, body: (databases: Databases) => Effect.Effect<unknown, unknown, Scope.Scope>) => void
@@ -62,6 +63,12 @@ export const writeMatch = Effect.fnUntraced(function* (
       select seq, '${action}', match_id, 'waiting', 0, 0, 0 from blockwatcher_events where id = '${event}'`)
   }
 })
+
+/** Stores an event for each text while nothing runs, so that the first claim of a later start finds them all. */
+export const storeBacklog = (databases: Databases, action: Action<unknown, never>, texts: Iterable<string>) =>
+  Effect.tap(start(databases, [action], { settings: { concurrency: 0 } }), ({ actions }) =>
+    Effect.forEach(texts, (text) => actions.emit(Noted, { text })),
+  )
 
 /** Attempts that follow each other at once. */
 export const AT_ONCE = { maxAttempts: 3, initialBackoffMs: 1, maxBackoffMs: 1 }

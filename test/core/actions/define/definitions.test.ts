@@ -10,7 +10,7 @@ import {
   Provider,
   type Repeat,
 } from "../../../../core/index.ts"
-import { Deposited, Noted } from "../contract/fixtures.ts"
+import { Deposited, Noted, Transfers } from "../contract/fixtures.ts"
 
 /** The problems that a definition is refused for, as `path: message`. */
 const refused = (define: () => unknown): ReadonlyArray<string> => {
@@ -89,4 +89,29 @@ describe("a definition that is not valid", () => {
       assert.include(error.message, "acts: is the name of two actions; each action needs a unique name")
     }),
   )
+})
+
+describe("the option batch", () => {
+  it.each([0, -1, 1.5, 1001, Number.NaN, "10", true, null])("is refused as %j", (batch: any) => {
+    const expected = ["batch: must be an integer between 1 and 1000"]
+    const shared = { name: "books", batch }
+    assert.deepStrictEqual(
+      refused(() => Action.make({ ...shared, on: Noted, run })),
+      expected,
+    )
+    assert.deepStrictEqual(
+      refused(() => Action.async({ ...shared, on: Noted, run: async () => {} })),
+      expected,
+    )
+    assert.deepStrictEqual(
+      refused(() => Action.whileStanding({ ...shared, on: Transfers, apply: run, revert: run })),
+      expected,
+    )
+  })
+
+  it("is refused beside calls to providers", () => {
+    const calls = { look: operation("look", "safe") }
+    const [problem] = refused(() => Action.make({ name: "books", on: Noted, batch: 2, calls, run }))
+    assert.match(problem!, /^calls: are recorded for one event, so a batch cannot make them; emit an event/)
+  })
 })

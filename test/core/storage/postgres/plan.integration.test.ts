@@ -202,6 +202,7 @@ describe.each(states)("hot statements on tables that are %s", (tables) => {
     ["actionOutcomes", "blockwatcher_events_match", "match_id = u.id) AND (life = u.life)"],
     ["actionOutcomes", "blockwatcher_action_deliveries_event", "event_seq = "],
     ["matchState", "blockwatcher_events_match", "match_id = $1)"],
+    ["matchStates", "blockwatcher_events_match", "match_id = u.id)"],
     ["retractEvents", "matches_pkey", "pk = u.pk)"],
     ["retractEvents", "blockwatcher_events_match", "match_id = m.id) AND (life = m.life)"],
     ["retractEvents", "blockwatcher_events_match", "match_id = a.match_id) AND (life = a.life)"],

@@ -1,0 +1,88 @@
+/* Decides what each delivery of a batch needs: a run, a change of its records, or nothing. */
+import { Effect, Exit, Result } from "effect"
+import { matchType } from "../../storage/events.ts"
+import { restoredAt } from "../../storage/generation.ts"
+import type { ActionContext } from "../define/action.ts"
+import { restoredKey } from "../model/keys.ts"
+import type { RowChange } from "../store/applied.ts"
+import type { StoreFailed } from "../store/error.ts"
+import { RUNTIME } from "../store/name.ts"
+import { readHandled } from "../store/records.ts"
+import { makesChangingCalls, subscribedToFormer } from "../subscribers/registry.ts"
+import { correctionStepOf, isCorrection } from "./correction.ts"
+import type { Batch, Job } from "./job.ts"
+import type { JobResult } from "./result.ts"
+import { eventOf } from "./run-action.ts"
+import { failedRun } from "./run-once.ts"
+import type { Running } from "./running.ts"
+import { isStanding, stepOf } from "./standing.ts"
+import { CRASH_LIMIT } from "./suspects.ts"
+
+/** The depth in a chain of events at which an event is no longer run. */
+const CHAIN_LIMIT = 16
+
+/** What a delivery has to do before it has a result. */
+export interface Work {
+  readonly kind: "work"
+  readonly job: Job
+  /** The event for the action. It is null if only the records change. */
+  readonly event: ActionContext["event"] | null
+  readonly changes: ReadonlyArray<RowChange>
+}
+
+/** Whether a run could repeat a call whose record was lost. The actions of all processes count, because a run can emit events for others. */
+const mayRepeatCalls = ({ store, claimed }: Job, { registry, hasChangingCalls }: Running, generation: number) => {
+  if (generation === 0 || store.name !== RUNTIME || claimed.occurredAt > restoredAt(generation))
+    return Effect.succeed(false)
+  return registry.declared.some(makesChangingCalls) ? Effect.succeed(true) : hasChangingCalls
+}
+
+/** Decides what a delivery has to do, or gives its result if that is nothing. */
+export const decide = Effect.fnUntraced(function* (
+  job: Job,
+  running: Running,
+): Effect.fn.Return<Work | JobResult, StoreFailed> {
+  const { claimed } = job
+  const { registry } = running
+  if (job.handled) return { kind: "repeated" }
+  if (claimed.crashes !== null && claimed.crashes.alone >= CRASH_LIMIT) {
+    const reason =
+      `its process ended or froze ${claimed.crashes.alone} times while it ran no other delivery; look in the program's output ` +
+      "for the cause, such as a rejected promise that nobody awaits or a lack of memory, then fix it and retry"
+    return { kind: "park", code: "crashed", reason, reader: null }
+  }
+  if (claimed.depth >= CHAIN_LIMIT) {
+    const reason = `the event is ${claimed.depth} deep in a chain of events that lead to each other; ${CHAIN_LIMIT} is the limit`
+    return { kind: "fail", code: "event_chain_limit", reason, usesAttempt: false }
+  }
+  const action = registry.actions.get(claimed.action)!
+  const decided = yield* Effect.exit(isCorrection(claimed) ? correctionStepOf(claimed, running) : stepOf(job, running))
+  if (Exit.isFailure(decided)) return yield* failedRun([job], decided.cause)
+  const step = decided.value
+  if (step.kind === "skip") return { kind: "skipped" }
+  if (step.kind === "record") return { kind: "work", job, event: null, changes: step.changes }
+
+  const { source, changes } = step
+  // A payment's applied match may be of a monitor that only an earlier database of the runtime knew.
+  const { read, subscription } =
+    registry.subscribed(action.name, source.type) ?? subscribedToFormer(action, source.type.slice(matchType("").length))
+  const payload = read({ version: source.version, encoding: source.encoding, text: source.payload })
+  if (Result.isFailure(payload)) return { kind: "park", code: "payload_unreadable", ...payload.failure }
+  const generation = running.generation()
+  if (yield* mayRepeatCalls(job, running, generation)) {
+    const key = restoredKey(job.run.key, generation)
+    const parkedBefore = yield* job.store.read("read delivery records", (session) => readHandled(session, [key]))
+    if (parkedBefore.size === 0) return { kind: "restored", key }
+  }
+  return { kind: "work", job, event: eventOf(subscription, source, payload.success), changes }
+})
+
+/** Reads the states of a batch's matches at once, and gives the dependencies that answer from them. */
+export const withMatchStates = (batch: Batch, running: Running): Effect.Effect<Running, Error> => {
+  if (batch.length === 1 || !isStanding(batch[0].claimed, running.registry)) return Effect.succeed(running)
+  const ids = new Set(batch.flatMap(({ claimed }) => (claimed.kind === "retracted" ? [] : claimed.matchId!)))
+  return Effect.map(running.matchStates([...ids]), (states): Running => ({
+    ...running,
+    matches: { state: (id) => (ids.has(id) ? Effect.succeed(states.get(id) ?? null) : running.matches.state(id)) },
+  }))
+}

@@ -1,0 +1,50 @@
+import { Clock, Effect } from "effect"
+import { LEASE_MARGIN_MS } from "../store/claim.ts"
+import { extend } from "../store/deliveries.ts"
+import type { StoreFailed } from "../store/error.ts"
+import type { Batch, Job } from "./job.ts"
+
+/** How much of the lease margin earlier runs may use up before the next one extends the lease, in ms. */
+const EXTEND_AFTER_MS = 5_000
+
+/** The lease on a claimed batch, which covers one run. It is extended for all deliveries that have no result yet. */
+export class Lease {
+  readonly #first: Job
+  readonly #timeoutMs: number
+  readonly #open: Set<number>
+  #since: number
+
+  constructor(batch: Batch, timeoutMs: number, now: number) {
+    this.#first = batch[0]
+    this.#timeoutMs = timeoutMs
+    this.#open = new Set(batch.map(({ claimed }) => claimed.pk))
+    this.#since = now
+  }
+
+  /** Whether the lease still covers a run that begins now. */
+  isFresh(now: number): boolean {
+    return now - this.#since < EXTEND_AFTER_MS
+  }
+
+  /** Notes that deliveries have their result. */
+  end(batch: Batch): void {
+    for (const { claimed } of batch) this.#open.delete(claimed.pk)
+  }
+
+  /** Extends the lease, and returns whether all of these deliveries are still held. */
+  extendFor(batch: Batch): Effect.Effect<boolean, StoreFailed> {
+    const { store, holder } = this.#first
+    return Effect.flatMap(Clock.currentTimeMillis, (now) =>
+      store
+        .write("extend a lease", (session) =>
+          extend(session, { pks: [...this.#open], holder }, now + this.#timeoutMs + LEASE_MARGIN_MS),
+        )
+        .pipe(
+          Effect.map((held) => {
+            this.#since = now
+            return batch.every(({ claimed }) => held.has(claimed.pk))
+          }),
+        ),
+    )
+  }
+}
