@@ -32,6 +32,12 @@ const word = (digits: string): string => digits.padStart(64, "0")
 const hashOf = (what: string): string => `0x${createHash("sha256").update(what).digest("hex")}`
 const blockHash = (number: number): string => hashOf(`block ${number}`)
 
+const valueOf = (nth: number): bigint => (nth % RARE.every === RARE.every / 2 ? RARE.value : 10n ** 18n + BigInt(nth))
+
+/** The sum of a chain's first `count` transfers. */
+export const sumOfTransfers = (count: number): bigint =>
+  Array.from({ length: count }, (_, nth) => valueOf(nth)).reduce((sum, value) => sum + value, 0n)
+
 /** Returns a function that computes a block's bloom, caching the bits of each value. */
 const makeBlooms = () => {
   const known = new Map<string, ReadonlyArray<number>>()
@@ -68,7 +74,7 @@ export const makeChain = ({ blocks, logsPerBlock }: ChainSize): GeneratedChain =
     for (let index = 0; index < count; index++) {
       const nth = (number - 1) * logsPerBlock + index
       const topics = [TRANSFER, accounts[nth % ACCOUNTS]!, accounts[(nth * 7 + 1) % ACCOUNTS]!]
-      const value = nth % RARE.every === RARE.every / 2 ? RARE.value : 10n ** 18n + BigInt(nth)
+      const value = valueOf(nth)
       for (const value of [TOKEN, ...topics]) seen.add(value)
       const log = {
         address: TOKEN,

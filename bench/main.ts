@@ -86,6 +86,7 @@ const WORKLOADS = [
   "block-requests",
   "actions",
   "deposits",
+  "batches",
   "reorganisation",
   "following",
   "solana",
@@ -306,7 +307,9 @@ try {
     console.error(`dead letters: ${LETTERS.join(" and ")}`)
     console.log(reportLetters((await letters()).times, LETTERS))
   }
-  for (const script of ["queries", "action-queries", "search", "cost", "ledger"].filter((name) => isChosen(name))) {
+  for (const script of ["queries", "action-queries", "search", "cost", "ledger", "batches"].filter((name) =>
+    isChosen(name),
+  )) {
     execFileSync(process.execPath, [join(import.meta.dirname, `${script}.ts`)], { stdio: "inherit" })
   }
   for (const source of ["bitcoin", "solana"].filter((name) => isChosen(name))) {
