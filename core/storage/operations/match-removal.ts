@@ -26,14 +26,15 @@ const PLACE = rowOf({
   acknowledgedAlert: computed<string>(
     `CASE WHEN m.acknowledgement IS NOT NULL AND m.ended = 0 AND ${HAS_ALERT} THEN m.payload ELSE '' END`,
   ).map((payload) => gateFieldsOf(payload).alert),
-  // A feed item, a note that it is spared, or an event that refers to it.
-  reference: computed<number | null>(`coalesce(m.position, m.ended_position,
-    (SELECT s.position FROM spared_matches s WHERE s.match_pk = m.pk),
-    (SELECT e.seq FROM blockwatcher_events e WHERE e.match_id = m.id AND e.life = m.life LIMIT 1))`),
 })
 
+/** A feed item, a note that it is spared, or an event that refers to the match `m`. */
+const REFERENCE = `coalesce(m.position, m.ended_position,
+  (SELECT s.position FROM spared_matches s WHERE s.match_pk = m.pk),
+  (SELECT e.seq FROM blockwatcher_events e WHERE e.match_id = m.id AND e.life = m.life LIMIT 1))`
+
 export const matchRemovalSql = {
-  placesOfMatches: sql`SELECT ${PLACE} FROM matches m WHERE m.pk ${anyOf("$1")}`,
+  unreferencedMatches: sql`SELECT ${PLACE} FROM matches m WHERE m.pk ${anyOf("$1")} AND ${REFERENCE} IS NULL`,
   deleteDeliveries: sql`DELETE FROM deliveries WHERE seq ${anyOf("$1")}`,
   deleteMatches: sql`DELETE FROM matches WHERE pk ${anyOf("$1")}`,
 }
@@ -70,10 +71,10 @@ export class MatchRemoval {
     if (pks.length === 0) return new Set()
     const { id } = this.#network
     const needed = yield* neededByBackfills(this.#jobs)
-    const places = yield* PLACE.all(matchRemovalSql.placesOfMatches, pks)
-    const expired = places.filter(({ monitor, primary, keptAt, reference }) => {
+    const places = yield* PLACE.all(matchRemovalSql.unreferencedMatches, pks)
+    const expired = places.filter(({ monitor, primary, keptAt }) => {
       const range = needed.get(monitor)
-      if (reference !== null || keptAt >= this.#bound) return false
+      if (keptAt >= this.#bound) return false
       return range === undefined || keptAt < range.from || primary > range.to
     })
     const recipients = yield* recipientsOf(id, expired)

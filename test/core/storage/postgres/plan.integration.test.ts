@@ -198,7 +198,7 @@ describe.each(states)("hot statements on tables that are %s", (tables) => {
     ["survivors", "gate_hits_kept", "network = $1) AND (ROW(kept_primary, kept_secondary) > ROW($2, $3))"],
     ["sweep", "matches_unlisted", "network = $1) AND (pk > $3))"],
     ["deleteMatches", "matches_pkey", "pk = ANY ($1))"],
-    ["placesOfMatches", "blockwatcher_events_match", "match_id = m.id) AND (life = m.life)"],
+    ["unreferencedMatches", "blockwatcher_events_match", "match_id = m.id) AND (life = m.life)"],
     ["actionOutcomes", "blockwatcher_events_match", "match_id = u.id) AND (life = u.life)"],
     ["actionOutcomes", "blockwatcher_action_deliveries_event", "event_seq = "],
     ["matchState", "blockwatcher_events_match", "match_id = $1)"],

@@ -204,7 +204,7 @@ describe("hot statements", () => {
     ["matchState", "blockwatcher_events_match (match_id=?)"],
     ["matchStates", "blockwatcher_events_match (match_id=?)"],
     ["eventOf", "blockwatcher_events_match (match_id=? AND life=?)"],
-    ["placesOfMatches", "blockwatcher_events_match (match_id=? AND life=?)"],
+    ["unreferencedMatches", "blockwatcher_events_match (match_id=? AND life=?)"],
     ["retractTo", "blockwatcher_action_deliveries_event (event_seq=?)"],
     ["undeliveredToActions", "deliveries_owed (network=? AND sink=?)"],
     ["letterToActions", "INTEGER PRIMARY KEY (rowid=?)"],
