@@ -80,14 +80,14 @@ groups:
       - alert: BlockwatcherNetworkBehind
         expr: blockwatcher_lag_seconds and on (job, instance, network) blockwatcher_trouble_start_time_seconds{cause="network_behind"}
         for: 1m
-        labels: { severity: critical }
+        labels: { severity: critical, cause: network_behind }
         annotations:
           summary: "Network {{ $labels.network }} does not keep up. Its lag is {{ $value | humanizeDuration }}."
           description: "Raise the network's requests_per_second, add a faster node, or disable monitors that read every block. Give a slow sink a DURABLE buffer. Events come late. Without head_first, none is lost."
 
       - alert: BlockwatcherNetworkSkipping
         expr: blockwatcher_recent_gaps >= 3
-        labels: { severity: critical }
+        labels: { severity: critical, cause: network_skipping }
         annotations:
           summary: "Network {{ $labels.network }} keeps skipping blocks to stay at the head."
           description: "Add a faster node to the network's urls, or disable monitors that read every block. State is still compared, but events are missed."
@@ -105,7 +105,7 @@ groups:
       - alert: BlockwatcherMonitorError
         expr: blockwatcher_monitor_error == 1 unless blockwatcher_monitor_gap
         for: 2m
-        labels: { severity: critical }
+        labels: { severity: critical, cause: monitor_error }
         annotations:
           summary: "Monitor {{ $labels.monitor }} of {{ $labels.network }} misses events."
           description: "The monitor's error in the API says why, and what to do."
@@ -113,7 +113,7 @@ groups:
       - alert: BlockwatcherMonitorGap
         expr: blockwatcher_monitor_gap == 1
         for: 2m
-        labels: { severity: warning }
+        labels: { severity: warning, cause: monitor_error }
         annotations:
           summary: "Monitor {{ $labels.monitor }} of {{ $labels.network }} works, but may have missed events."
           description: "`blockwatcher status` says which, and what to do."
@@ -158,7 +158,7 @@ groups:
       - alert: BlockwatcherSinkPaused
         expr: blockwatcher_sink_state{state="PAUSED"}
         for: 5m
-        labels: { severity: warning }
+        labels: { severity: warning, cause: sink_paused }
         annotations:
           summary: "Sink {{ $labels.sink }} is paused."
           description: "Call resumeSink. Without a DURABLE buffer, its deliveries become dead letters until then."
@@ -166,7 +166,7 @@ groups:
       - alert: BlockwatcherSinkFailed
         expr: blockwatcher_sink_state{state="FAILED"}
         for: 2m
-        labels: { severity: critical }
+        labels: { severity: critical, cause: sink_failed }
         annotations:
           summary: "Sink {{ $labels.sink }} cannot start."
           description: "The sink's error in the API says why."
@@ -180,6 +180,17 @@ groups:
         annotations:
           summary: "{{ $labels.instance }} cannot be scraped."
           description: "Check that the process runs, and that Prometheus sends the API token."
+
+      # It counts targets, because a pod that is replaced has a new address. A count must have lasted ten minutes.
+      - alert: BlockwatcherTargetGone
+        expr: |
+          max_over_time(min_over_time(count by (job) (up{job="blockwatcher"})[10m:1m])[1d:1m])
+          > scalar(count(up{job="blockwatcher"}) or vector(0))
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "Prometheus has had {{ $value }} targets in the job {{ $labels.job }}, and now has fewer."
+          description: "Check that the servers run, and that service discovery finds them. If you have removed one, silence this alert. It ends a day after the loss."
 
       - alert: BlockwatcherDatabaseLocked
         expr: blockwatcher_trouble_start_time_seconds{cause="database_locked"}
@@ -195,7 +206,7 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "The database of {{ $labels.instance }} is unavailable."
-          description: "Check the database server or the disk. Networks wait. Those without head_first lose nothing."
+          description: "Check the database server or the disk, and whether the pool of a pooler such as PgBouncer is full. Networks wait. Those without head_first lose nothing."
 
       - alert: BlockwatcherCommitsLost
         expr: blockwatcher_trouble_start_time_seconds{cause="commits_lost"}
@@ -318,7 +329,7 @@ groups:
       - alert: BlockwatcherNetworkFailed
         expr: blockwatcher_network_state{state="FAILED"}
         for: 2m
-        labels: { severity: critical }
+        labels: { severity: critical, cause: network_failed }
         annotations:
           summary: "Network {{ $labels.network }} has stopped."
           description: "The network's error in the API says why."
@@ -333,7 +344,7 @@ groups:
             and on (job, instance, sink) ALERTS{alertstate="firing", alertname=~"BlockwatcherSink.*"}
           )
         for: 10m
-        labels: { severity: critical }
+        labels: { severity: critical, cause: network_error }
         annotations:
           summary: "Network {{ $labels.network }} has an error that no other alert explains."
           description: "The network's error in the API says why."
@@ -344,7 +355,7 @@ groups:
           unless on (job, instance, sink) ALERTS{alertstate="firing", alertname=~"BlockwatcherSink.*"}
           unless on (job, instance) ALERTS{alertstate="firing", alertname=~"Blockwatcher(Database.*|Log.*)"}
         for: 10m
-        labels: { severity: warning }
+        labels: { severity: warning, cause: backlog_old }
         annotations:
           summary: "Deliveries to {{ $labels.sink }} have waited for over an hour."
           description: "Check the sink's throttle and concurrency, and whether the network is paused."
@@ -354,7 +365,7 @@ groups:
           blockwatcher_dead_letters > 0
           unless on (job, instance) ALERTS{alertstate="firing", alertname=~"Blockwatcher(Sink.*|Log.*)"}
         for: 10m
-        labels: { severity: warning }
+        labels: { severity: warning, cause: dead_letters }
         annotations:
           summary: "Network {{ $labels.network }} has {{ $value }} dead letters."
           description: "Replay or discard them with blockwatcher dead-letters."
@@ -365,14 +376,42 @@ groups:
           unless on (job, instance, sink) ALERTS{alertstate="firing", alertname=~"BlockwatcherSink.*"}
           unless on (job, instance) ALERTS{alertstate="firing", alertname=~"Blockwatcher(Database.*|Log.*)"}
         for: 10m
-        labels: { severity: critical }
+        labels: { severity: critical, cause: orphaned_matches }
         annotations:
           summary: "The receiver of {{ $labels.sink }} may hold matches that are not canonical."
           description: "Call offerRetractions."
 
       - alert: BlockwatcherJournalGap
         expr: increase(blockwatcher_journal_gap_total[1h]) > 0
-        labels: { severity: critical }
+        labels: { severity: critical, cause: journal_gap }
         annotations:
           summary: "A rollback of {{ $labels.network }} went deeper than the journal."
           description: "Some matches may not be retracted. The log names the blocks to check with the command reconcile."
+
+  # These report every fault that no other fault explains, unless an alert with its label "cause" is pending or firing.
+  # They look back two minutes, so that a scrape which could not read a fault does not start the wait again.
+  - name: blockwatcher-other-faults
+    rules:
+      - alert: BlockwatcherCriticalFault
+        expr: |
+          max_over_time(blockwatcher_faults{severity="critical", root="true"}[2m])
+          unless on (job, instance, cause, monitor) ALERTS{alertname=~"Blockwatcher.+", alertname!~"Blockwatcher(Critical|Warning)Fault"}
+          unless (
+            max_over_time(blockwatcher_faults{cause=~"network_.*"}[2m])
+            and on (job, instance, network) ALERTS{alertname="BlockwatcherNetworkError"}
+          )
+        for: 5m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} has the fault {{ $labels.code }}."
+          description: "`blockwatcher status` says what is wrong, and what to do."
+
+      - alert: BlockwatcherWarningFault
+        expr: |
+          max_over_time(blockwatcher_faults{severity="warning", root="true"}[2m])
+          unless on (job, instance, cause, monitor) ALERTS{alertname=~"Blockwatcher.+", alertname!~"Blockwatcher(Critical|Warning)Fault"}
+        for: 10m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} has the fault {{ $labels.code }}."
+          description: "`blockwatcher status` says what is wrong, and what to do."

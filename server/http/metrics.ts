@@ -4,6 +4,7 @@ import { Actions } from "../../core/actions/actions.ts"
 import { Blockwatcher } from "../../core/services/blockwatcher.ts"
 import { ThisProcessOnly } from "../../core/services/health/health.ts"
 import { Resources } from "../../core/services/resources.ts"
+import { readRootFaults, setFaultGauges, UNREAD_FAULTS } from "./fault-metrics.ts"
 import { ofProcess } from "./process-metrics.ts"
 
 /** The text format of Prometheus, version 0.0.4. */
@@ -79,7 +80,7 @@ const actionOldest = (store: string, action: string) =>
 /**
  * Formats the metrics that `update` sets. It uses a new registry per scrape, so that deleted resources leave no series.
  */
-const formatted = <E, R>(update: Effect.Effect<void, E, R>): Effect.Effect<string, E, R> =>
+export const formatted = <E, R>(update: Effect.Effect<void, E, R>): Effect.Effect<string, E, R> =>
   Effect.andThen(update, PrometheusMetrics.format()).pipe(
     Effect.provideServiceEffect(
       Metric.MetricRegistry,
@@ -127,13 +128,13 @@ const ofActions = Effect.gen(function* () {
 /** How long a scrape waits for a database. It is well within Prometheus's default timeout of 10 s. */
 const DATABASE_WAIT = "4 seconds"
 
-/** Formats gauges that are read from a database, or omits them if that fails or hangs. */
-const fromDatabase = <E, R>(update: Effect.Effect<void, E, R>): Effect.Effect<string, never, R> =>
+/** Reads from a database, or gives `otherwise` if that fails or hangs. */
+const inTime = <A, E, R>(read: Effect.Effect<A, E, R>, otherwise: A): Effect.Effect<A, never, R> =>
   // Detached, because a timeout would wait for a transaction that cannot be interrupted.
-  Effect.flatMap(Effect.forkDetach(formatted(update)), (fiber) =>
+  Effect.flatMap(Effect.forkDetach(read), (fiber) =>
     Fiber.join(fiber).pipe(
       Effect.timeout(DATABASE_WAIT),
-      Effect.orElseSucceed(() => ""),
+      Effect.orElseSucceed(() => otherwise),
       Effect.ensuring(Effect.sync(() => fiber.interruptUnsafe())),
     ),
   )
@@ -145,8 +146,9 @@ export const metricsBody = Effect.map(
       PrometheusMetrics.format(),
       formatted(ofProcess),
       formatted(ofHealth),
-      fromDatabase(ofDeadLetters),
-      fromDatabase(ofActions),
+      inTime(formatted(ofDeadLetters), ""),
+      inTime(formatted(ofActions), ""),
+      Effect.flatMap(inTime(readRootFaults, UNREAD_FAULTS), (roots) => formatted(setFaultGauges(roots))),
     ],
     { concurrency: "unbounded" },
   ),

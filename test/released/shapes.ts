@@ -8,7 +8,8 @@ export const keysOf = (value: unknown, path: string): Array<string> => {
 }
 
 /** Whether these have a sample at a given moment depends on timing. */
-const PASSING = /^blockwatcher_(owed_|buffer_|action_oldest_seconds|orphaned_matches|rpc_nodes_left_aside|trouble_)/
+const PASSING =
+  /^blockwatcher_(owed_|buffer_|action_oldest_seconds|faults|orphaned_matches|rpc_nodes_left_aside|trouble_)/
 
 export const isLasting = (metric: string): boolean => !PASSING.test(metric)
 

@@ -1,4 +1,4 @@
-import { Effect } from "effect"
+import { type Duration, Effect } from "effect"
 import { isIdle } from "../../../runtime/network/network-condition.ts"
 import type { AllConditions } from "../conditions.ts"
 import { faultsFrom } from "../faults/all-faults.ts"
@@ -9,8 +9,8 @@ import type { Sighting } from "./timeline.ts"
  * Lists the root faults as they are now, with a function that gives the `Sighting` of any fault. A fault that is
  * missing from the list has not always ended.
  */
-export const lookAt = Effect.fnUntraced(function* (conditions: AllConditions) {
-  const { faults, isComplete } = yield* faultsFrom(conditions)
+export const lookAt = Effect.fnUntraced(function* (conditions: AllConditions, usualWait?: Duration.Input & string) {
+  const { faults, isComplete } = yield* faultsFrom(conditions, usualWait)
   const logSinks = conditions.troubles.flatMap(({ labels }) => (labels["module"] === "log" && labels["sink"]) || [])
   const roots = rootFaults(faults, logSinks)
   const present = new Set(roots.map(({ ref }) => idOf(ref)))

@@ -1,4 +1,4 @@
-import { Clock, Effect } from "effect"
+import { Clock, type Duration, Effect } from "effect"
 import { Actions } from "../../../actions/actions.ts"
 import type { StuckAction } from "../../../actions/model/stuck-action.ts"
 import { COUNTED } from "../../../actions/store/views.ts"
@@ -134,6 +134,14 @@ const ofBlindActions = (troubles: ReadonlyArray<Trouble>): ReadonlyArray<Fault> 
   )
 }
 
+/** The fault of a list of faults that lacks a part. */
+export const incompleteFault = (reason: string): Fault =>
+  faultOf("status_incomplete", {
+    kind: "server",
+    resource: null,
+    text: `a part of the state could not be read, so faults may be missing: ${reason}`,
+  })
+
 export type FaultSources = Resources | DeadLetters | Activity | Actions
 
 export interface FaultList {
@@ -143,12 +151,16 @@ export interface FaultList {
   readonly isComplete: boolean
 }
 
-/** The faults that these conditions and the stored state amount to. */
+/**
+ * The faults that these conditions and the stored state amount to.
+ * @param usualWait how long to wait for each stored part, unless the database is known to fail
+ */
 export const faultsFrom = Effect.fnUntraced(function* (
   conditions: AllConditions,
+  usualWait: Duration.Input & string = "5 seconds",
 ): Effect.fn.Return<FaultList, never, FaultSources> {
   const { sinks, networks, troubles } = conditions
-  const wait = conditions.storage === null ? "5 seconds" : "1 second"
+  const wait = conditions.storage === null ? usualWait : "1 second"
   const resources = yield* Resources
   const unread = new Set<string>()
   const read = <A, E extends { readonly message: string }, R>(part: Effect.Effect<ReadonlyArray<A>, E, R>) =>
@@ -178,13 +190,7 @@ export const faultsFrom = Effect.fnUntraced(function* (
   const ofSinks = sinks.flatMap((sink, i) => sinkFault(sink, parts.sinks[i], troubles, now) ?? [])
   const ofServers = serverFaults(conditions)
   const isDatabaseFaulty = ofServers.some(isOfDatabase)
-  const incomplete = [...(isDatabaseFaulty ? [] : unread)].map((reason) =>
-    faultOf("status_incomplete", {
-      kind: "server",
-      resource: null,
-      text: `a part of the state could not be read, so faults may be missing: ${reason}`,
-    }),
-  )
+  const incomplete = [...(isDatabaseFaulty ? [] : unread)].map(incompleteFault)
   const found = [
     ...ofServers,
     ...parts.servers.filter(({ reachable }) => !reachable).map(ofServer),
