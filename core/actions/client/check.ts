@@ -5,6 +5,7 @@ import { EventStoreUnusable } from "../store/error.ts"
 import type { Store } from "../store/store.ts"
 import { databaseErrorIn } from "./database-error.ts"
 import { clientFailed } from "./failure.ts"
+import { findDeniedByPolicies } from "./row-security.ts"
 import { findReach, ON_SQLITE } from "./session.ts"
 import { ClientTransaction } from "./transaction.ts"
 
@@ -98,6 +99,10 @@ export const checkClient = (
         advice: `Run: grant usage on schema ${schema} to ${role}; grant select, insert, update, delete on ${tables.join(", ")} to ${role};`,
       })
     }
+    const denied = yield* attempt(() => findDeniedByPolicies(client, tx, { schema, role, rights: NEEDED }))
+    if (denied?.stopsEveryRun) return yield* unusable({ problem: denied.problem, advice: denied.advice })
+    // Release 0.10.0 accepted such a client, and its actions may never use those tables.
+    if (denied) yield* Effect.logWarning(`the client of action "${action}" ${denied.problem}. ${denied.advice}`)
     if (client.schemaTool !== undefined && home === schema) {
       yield* Effect.logWarning(
         `event store ${store.name} shares the schema ${schema} with the program, where ${client.schemaTool} drops its tables; ` +
