@@ -44,7 +44,9 @@ const advise = (url: string, failed: QueryFailed): string => {
   if (isTlsFailure(failed)) return "Check that sslmode, sslcert and sslkey match the server's TLS settings."
   if (code === "08P01")
     return "A connection pooler such as PgBouncer has probably refused the login: check its users, databases and limits, and read its log."
-  return "Check that the server runs at this address and can be reached from here."
+  const check = "Check that the server runs at this address and can be reached from here."
+  // A full pooler accepts the login, and then leaves the first statement waiting. The driver's timeouts have no code.
+  return code === "" ? `${check} Behind a pooler such as PgBouncer, check whether its pool is full.` : check
 }
 
 /** Says why a database cannot be opened, and what to do. */
