@@ -4,8 +4,7 @@ kind: Deployment
 metadata:
   name: blockwatcher
 spec:
-  # Further replicas are standbys.
-  replicas: 1
+  # It names no replicas, so it starts with one, and applying it again keeps their number. Further replicas are standbys.
   # An older version must not run on a database that a newer one has migrated.
   strategy: { type: Recreate }
   selector:

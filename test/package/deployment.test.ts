@@ -24,3 +24,9 @@ it("the pod's seeds are one required ConfigMap, because Kubernetes updates each 
   const configMaps = volumes.flatMap(({ configMap }: { configMap?: object }) => configMap ?? [])
   assert.deepEqual(configMaps, [{ name: "blockwatcher-seeds" }])
 })
+
+it("applying the manifest again keeps a cluster's replicas, and an upgrade still stops every old pod first", () => {
+  const { spec } = parseAllDocuments(read("deploy/kubernetes.yaml"))[0]!.toJS()
+  assert.notProperty(spec, "replicas")
+  assert.deepEqual(spec.strategy, { type: "Recreate" })
+})
