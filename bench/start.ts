@@ -1,10 +1,14 @@
-/* The CPU time that a new process takes to import the runtime, until `serve` is up, or until the demo's first line. */
+/*
+ * The CPU time that a new process takes to import the runtime, until `serve` is up, until the demo's first line, or to
+ * run `status`.
+ */
 import { execFileSync, spawn } from "node:child_process"
 import { once } from "node:events"
-import { cpSync, mkdtempSync, symlinkSync } from "node:fs"
+import { cpSync, mkdtempSync, readFileSync, symlinkSync } from "node:fs"
 import { dirname, join, resolve } from "node:path"
 import { createInterface } from "node:readline"
 import { pathToFileURL } from "node:url"
+import { freePort } from "../test/support/free-port.ts"
 
 /** Makes a process answer each message with the CPU time of all its threads. */
 const REPORTER = "data:text/javascript,process.on('message', () => process.send(process.cpuUsage()))"
@@ -56,6 +60,41 @@ const untilFirstLine = async (root: string, database: string): Promise<number> =
   return (user + system) / 1000
 }
 
+/** The CPU time of all threads of the children that have ended. Linux counts it in hundredths of a second. */
+const cpuMsOfChildren = (): number => {
+  const [user, system] = readFileSync("/proc/self/stat", "utf8").split(" ").slice(15, 17)
+  return 10 * (Number(user) + Number(system))
+}
+
+/** The second run of `status`, until it has exited, against a server of the same root without networks. */
+const status = async (root: string, database: string): Promise<number> => {
+  const bin = resolve(root, "bin/blockwatcher.js")
+  const cwd = dirname(database)
+  const env = { BLOCKWATCHER_PORT: String(await freePort()), NODE_COMPILE_CACHE: join(cwd, "compile-cache") }
+  const server = spawn(process.execPath, [bin, "serve"], {
+    cwd,
+    env: { ...env, BLOCKWATCHER_DATABASE_URL: `sqlite:${database}` },
+    stdio: ["ignore", "pipe", "inherit"],
+  })
+  const exited = once(server, "exit")
+  const run = () => {
+    const before = cpuMsOfChildren()
+    execFileSync(process.execPath, [bin, "status"], { cwd, env, timeout: 60_000 })
+    return cpuMsOfChildren() - before
+  }
+  try {
+    for await (const line of createInterface(server.stdout)) {
+      if (!line.includes("is up")) continue
+      run()
+      return run()
+    }
+    throw new Error(`${bin} serve ended before it was up`)
+  } finally {
+    server.kill()
+    await exited
+  }
+}
+
 const oncePerRoot = <A>(prepare: (root: string, folder: string) => A) => {
   const prepared = new Map<string, A>()
   return (root: string, database: string): A => {
@@ -97,4 +136,6 @@ export const startWorkloads: Record<string, (checkout: string, database: string)
   "start-compiled": (checkout, database) => restarting(compiled(checkout, database), database),
   "first-line": untilFirstLine,
   "first-line-compiled": (checkout, database) => untilFirstLine(compiled(checkout, database), database),
+  status,
+  "status-compiled": (checkout, database) => status(compiled(checkout, database), database),
 }

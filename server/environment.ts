@@ -1,5 +1,4 @@
-import { Config, ConfigProvider, Effect, FileSystem, Option, type Redacted, Result, Schema } from "effect"
-import { replaceMessage } from "../core/base/replace-message.ts"
+import { Config, ConfigProvider, Effect, FileSystem, Option, type Redacted, Result } from "effect"
 import type { ClusterOptions } from "../core/runtime/cluster/options.ts"
 import { parsePublicUrl } from "../core/flow/message/console-links.ts"
 import { readProxySettings, unusableProxy } from "../core/plugin/egress/proxy/settings.ts"
@@ -8,6 +7,7 @@ import { readTokens } from "./access/tokens-file.ts"
 import { readCluster } from "./environment/cluster.ts"
 import { formerDatabase } from "./environment/former-database.ts"
 import { readVariable, type Variable } from "./environment/reader.ts"
+import { EnvironmentRefused } from "./environment/refused.ts"
 import { readSecret } from "./environment/secret-file.ts"
 import { isServiceLink } from "./environment/service-links.ts"
 import { parseTokenSetting } from "./environment/token-file.ts"
@@ -64,18 +64,6 @@ export interface Environment {
   readonly cluster?: ClusterOptions | undefined
   /** The variables that are set but not obeyed, each with its message; absent if there is none. */
   readonly ignored?: ReadonlyMap<string, string>
-}
-
-/** Lists all invalid variables, without secrets. */
-export class EnvironmentRefused extends Schema.TaggedError<EnvironmentRefused>()("EnvironmentRefused", {
-  problems: Schema.Array(Schema.String),
-}) {
-  override get message() {
-    return ["the environment was refused:", ...this.problems.map((problem) => `  ${problem}`)].join("\n")
-  }
-  override set message(text: string) {
-    replaceMessage(this, text)
-  }
 }
 
 /** The defaults that differ between commands. */

@@ -2,6 +2,7 @@ import { readFile } from "node:fs/promises"
 import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
+import { listen } from "../support/listen.ts"
 import { BIN, launchProgram, temporaryFolder, writeFiles } from "../support/process.ts"
 
 /** Records the modules that are loaded, and looks for the one that `LOST` names where it is not. */
@@ -52,6 +53,17 @@ it.live("a simple command loads neither the runtime nor another command", () =>
     assert.strictEqual(yield* command.ended, 0, command.output.stderr)
     const parts = ["/cli/commands/token.ts", "/cli/commands/serve/command.ts", ...RUNTIME, ...POSTGRES]
     assert.deepStrictEqual(yield* command.loadedOf(parts), ["/cli/commands/token.ts"])
+  }),
+)
+
+it.live("a command that asks a server loads only the parts of its libraries that it uses", () =>
+  Effect.gen(function* () {
+    const url = yield* listen((_, response) => response.end(JSON.stringify({ errors: [{ message: "not now" }] })))
+    const command = yield* observed([BIN, "status", "--url", `${url}/graphql`])
+    assert.strictEqual(yield* command.ended, 1)
+    assert.include(command.output.stderr, "not now")
+    const unused = ["/graphql/index.js", "/http/index.js", "/encoding/index.js", "/server/environment.ts", ...RUNTIME]
+    assert.deepStrictEqual(yield* command.loadedOf(["/client/ask.ts", ...unused]), ["/client/ask.ts"])
   }),
 )
 

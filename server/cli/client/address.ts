@@ -1,7 +1,7 @@
 import { isIPv6 } from "node:net"
 import { Config, Console, Effect, Option, type Redacted, Result } from "effect"
 import { displayed, parseHost, parseInteger } from "../../environment/values.ts"
-import { EnvironmentRefused } from "../../environment.ts"
+import { EnvironmentRefused } from "../../environment/refused.ts"
 import { currentToken, parseTokenSetting } from "../../environment/token-file.ts"
 import { readSecret } from "../../environment/secret-file.ts"
 import { ignoredServiceLink, isServiceLink } from "../../environment/service-links.ts"

@@ -1,13 +1,14 @@
-import * as NodeHttpClient from "@effect/platform-node/NodeHttpClient"
 import { Effect, Predicate, Redacted, Schema, Stream } from "effect"
-import { Sse } from "effect/encoding"
-import { HttpClient, HttpClientRequest } from "effect/http"
-import { getOperationAST, Kind, parse } from "graphql"
+import * as Sse from "effect/encoding/Sse"
+import { Kind } from "graphql/language/kinds.js"
+import { parse } from "graphql/language/parser.js"
+import { getOperationAST } from "graphql/utilities/getOperationAST.js"
 import { rootCause } from "../../../core/base/error-text.ts"
 import { Problem } from "../../../core/model/problem.ts"
 import { PROGRAM } from "../terminal/hints.ts"
 import { CommandFailed, unexpectedData } from "./command-failed.ts"
 import { type Operation, textOf } from "./operation.ts"
+import { post } from "./post.ts"
 
 /** The URL and API token of a running server. */
 export interface Address {
@@ -48,11 +49,26 @@ const isResultOf = <A, V>(operation: Operation<A, V>) => {
   return (data: unknown): data is A => keys.every((key) => Predicate.hasProperty(data, key))
 }
 
-const requestOf = ({ url, token }: Address, query: string, variables: unknown) =>
-  HttpClientRequest.post(url).pipe(
-    HttpClientRequest.bodyJsonUnsafe({ query, variables }),
-    token === null ? (same) => same : HttpClientRequest.bearerToken(Redacted.value(token)),
+const postTo = (
+  { url, token }: Address,
+  query: string,
+  variables: unknown,
+  headers: Readonly<Record<string, string>>,
+) =>
+  Effect.flatMap(
+    Effect.try(() => new URL(url)),
+    (parsed) =>
+      post(parsed, {
+        headers: {
+          "content-type": "application/json",
+          ...(token !== null && { authorization: `Bearer ${Redacted.value(token)}` }),
+          ...headers,
+        },
+        body: JSON.stringify({ query, variables }),
+      }),
   )
+
+const readText = <E>(body: Stream.Stream<Uint8Array, E>) => Stream.mkString(Stream.decodeText(body))
 
 const noAnswer = (url: string) => (cause: unknown) =>
   new CommandFailed({
@@ -113,9 +129,9 @@ export const ask = <A, V>(
   variables: NoInfer<Variables<V>>,
   headers: Readonly<Record<string, string>> = {},
 ): Effect.Effect<A, CommandFailed> =>
-  HttpClient.execute(HttpClientRequest.setHeaders(requestOf(address, textOf(operation), variables), headers)).pipe(
-    Effect.flatMap(({ status, text }) => Effect.map(text, (body) => ({ status, body }))),
-    Effect.provide(NodeHttpClient.layerUndici),
+  postTo(address, textOf(operation), variables, headers).pipe(
+    Effect.flatMap(({ status, body }) => Effect.map(readText(body), (text) => ({ status, body: text }))),
+    Effect.scoped,
     Effect.mapError(noAnswer(address.url)),
     Effect.flatMap((response) => readResult(address, response, isResultOf(operation))),
   )
@@ -129,16 +145,16 @@ export const follow = <A, V>(
   variables: NoInfer<Variables<V>>,
 ): Stream.Stream<A, CommandFailed> =>
   Effect.gen(function* () {
-    const request = HttpClientRequest.accept(requestOf(address, textOf(operation), variables), "text/event-stream")
-    const response = yield* Effect.mapError(HttpClient.execute(request), noAnswer(address.url))
-    const bodies = response.headers["content-type"]?.startsWith("text/event-stream")
-      ? response.stream.pipe(
+    const sent = postTo(address, textOf(operation), variables, { accept: "text/event-stream" })
+    const response = yield* Effect.mapError(sent, noAnswer(address.url))
+    const bodies = response.contentType.startsWith("text/event-stream")
+      ? response.body.pipe(
           Stream.decodeText,
           Stream.pipeThroughChannel(Sse.decode()),
           Stream.filter(({ event }) => event === "next"),
           Stream.map(({ data }) => data),
         )
-      : Stream.fromEffect(response.text)
+      : Stream.fromEffect(readText(response.body))
     const isResult = isResultOf(operation)
     return bodies.pipe(
       Stream.mapError(
@@ -147,4 +163,4 @@ export const follow = <A, V>(
       ),
       Stream.mapEffect((body) => readResult(address, { status: response.status, body }, isResult)),
     )
-  }).pipe(Stream.unwrap, Stream.provide(NodeHttpClient.layerUndici))
+  }).pipe(Stream.unwrap)
