@@ -98,7 +98,7 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint, dia
   const parse = ({ buffer, byteOffset, byteLength }: Uint8Array): Effect.Effect<unknown> => {
     const body = Buffer.from(buffer, byteOffset, byteLength)
     if (dialect.parseInSteps !== undefined) return dialect.parseInSteps(body)
-    return Effect.succeed(dialect.parse === undefined ? parseJson(body.toString("utf8")) : dialect.parse(body))
+    return Effect.sync(() => (dialect.parse === undefined ? parseJson(body.toString("utf8")) : dialect.parse(body)))
   }
 
   const clean = (text: string): string =>
@@ -247,8 +247,7 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint, dia
     const sent = yield* Effect.result(post(items.length === 1 ? items[0] : items, calls[0]?.timeoutMs))
     return Effect.gen(function* () {
       const response = yield* Effect.fromResult(sent)
-      yield* giveWay(response.body.length)
-      const body = yield* parse(response.body)
+      const body = yield* giveWay(parse(response.body), response.body.length)
       return yield* Effect.fromResult(readBatch(calls, first, response, body, yield* Clock.currentTimeMillis))
     })
   })

@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { makePause } from "../../../core/base/pause.ts"
 import type { Anchor, BlockTime, InterestSet, SourceError, SourceRun } from "../../../core/plugin/index.ts"
 import { noAnswers, oncePerObject, SourceRefused } from "../../../core/plugin/index.ts"
 import type { BlockChain, ReadBlock } from "../../shared/blocks/chain.ts"
@@ -93,7 +94,7 @@ export const makeChains = (nodes: Nodes, followed: () => string, mayUseSignature
     Effect.fnUntraced(function* (client, slot) {
       const packed = recent.get(slot)
       if (packed === "skipped") return yield* noBlock(client, slot)
-      const kept = packed && (yield* Effect.map(giveWay(), () => unpack(packed)))
+      const kept = packed && (yield* giveWay(Effect.sync(() => unpack(packed))))
       if (kept !== undefined && routing.unknownIn(kept) === undefined) return kept
       const block = yield* getBlock(client, slot)
       const unknown = routing.unknownIn(block)
@@ -134,6 +135,7 @@ export const makeChains = (nodes: Nodes, followed: () => string, mayUseSignature
 
   const readerFor = (routing: Routing, keeps: boolean): EventReader => {
     const { fewAddresses: few, wallets } = routing
+    const pause = makePause()
     const fetch = fetchFor(routing)
     const history = historyOf(nodes, fetch)
     // The blocks that show a wallet's accounts are soon read again for their events.
@@ -150,7 +152,7 @@ export const makeChains = (nodes: Nodes, followed: () => string, mayUseSignature
         return [...named.map((address) => ({ address })), ...owned]
       }),
       route: Effect.fnUntraced(function* (read) {
-        yield* Effect.yieldNow
+        yield* pause
         const { block, spots } = yield* withCredits({ changes: [], unknown: {}, ...read }, routing, history)
         const [events, steps] = [routing.eventsOf(block, followed()), routing.funds.stepsOf(block.changes)]
         // The links were checked with each node's answer, so that another node can take over.
@@ -162,7 +164,7 @@ export const makeChains = (nodes: Nodes, followed: () => string, mayUseSignature
         const read = chosen ?? { blocks: yield* wholeBlocks(range, fetch) }
         for (const block of keeps && routing.usesLists ? read.blocks : [])
           if ("changes" in block && range.to - block.slot < RECENT_SLOTS)
-            yield* Effect.map(giveWay(), () => recent.add(block))
+            yield* giveWay(Effect.sync(() => recent.add(block)))
         return read
       }),
       wholeBlocks: (range) => wholeBlocks(range, fetch),

@@ -1,4 +1,6 @@
+import { hash } from "node:crypto"
 import { assert, describe, it } from "@effect/vitest"
+import { base58 } from "@scure/base"
 import * as token from "@solana-program/token"
 import type { Address } from "@solana/kit"
 import { Effect } from "effect"
@@ -208,5 +210,18 @@ describe("balances", () => {
       assert.isTrue(isAssociated(account, addressOf(`owner ${i}`), mint.address))
       assert.isFalse(isAssociated(account, alice, mint.address))
     }
+  })
+
+  it("takes only one of the addresses that an owner's seeds give for the standard account", () => {
+    const mint = addressOf("mint")
+    const seeds = [alice, TOKEN, mint].map((address) => base58.decode(address))
+    const suffix = [base58.decode(token.ASSOCIATED_TOKEN_PROGRAM_ADDRESS), Buffer.from("ProgramDerivedAddress")]
+    const candidates = Array.from({ length: 16 }, (_, i) =>
+      base58.encode(hash("sha256", Buffer.concat([...seeds, Uint8Array.of(255 - i), ...suffix]), "buffer")),
+    )
+    assert.lengthOf(
+      candidates.filter((account) => isAssociated(account, alice, mint)),
+      1,
+    )
   })
 })

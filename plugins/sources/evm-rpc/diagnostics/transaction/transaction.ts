@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { makePause } from "../../../../../core/base/pause.ts"
 import type {
   Asset,
   DecodedCall,
@@ -103,8 +104,9 @@ const movementsOf = Effect.fnUntraced(function* (reading: Reading, mined: Mined,
     logged.transfers.map(({ token }) => token),
   )
   const movements = coin.transfers.flatMap((one) => bothSides(one, reading.coin))
+  const pause = makePause()
   for (const [i, one] of withoutRepeats(logged.transfers, coin, tokenOf, chainId).entries()) {
-    if (i % 200 === 0) yield* Effect.yieldNow
+    if (i % 200 === 0) yield* pause
     const { token, id } = one
     const { symbol, decimals } = tokenOf(token)
     const address = evmAddress.format(token)

@@ -1,5 +1,6 @@
 import { crc32 } from "node:zlib"
 import { Effect } from "effect"
+import { makePause } from "../../../../../core/base/pause.ts"
 import type { Cursor, Skipped, SourceBatch, SourceEvent, SourceRefused } from "../../../../../core/plugin/index.ts"
 import { compareCursors, isAfter } from "../../../../../core/plugin/index.ts"
 import { timeOf } from "../../routing/log-events.ts"
@@ -203,6 +204,7 @@ export const withTransfersAndInnerCalls = Effect.fnUntraced(function* (
   const matched = traces && read && (yield* matchedTransactions(chain, traces, blocks, read.traces, after))
   const added: Array<ReadonlyArray<SourceEvent>> = []
   const skipped = [batch.skipped ?? [], read?.skipped ?? []]
+  const pause = makePause()
   for (const block of blocks.filter(({ header }) => isBlock(header))) {
     const { header } = block
     const wanted = matched?.get(header.hash) ?? []
@@ -222,7 +224,7 @@ export const withTransfersAndInnerCalls = Effect.fnUntraced(function* (
     const isNew = ({ interest }: Skipped) =>
       ![...untraced, ...(read?.skipped ?? [])].some((one) => one.interest === interest && one.from === header.number)
     skipped.push(untraced, unproven.filter(isNew))
-    yield* Effect.yieldNow
+    yield* pause
   }
   return {
     ...batch,
