@@ -49,6 +49,9 @@ const COIN_LOGS = new Map<string, { readonly chains?: ReadonlyArray<number>; rea
   ["0xf194afdf50b03e69bd7d057c1aa9e10c9954e4c9", { chains: [44_787], read: asCoin }],
 ])
 
+/** Whether the transfers of the token with this lower-case address stand for the coin on some chain. */
+export const logsCoin = (address: string): boolean => COIN_LOGS.has(address)
+
 /** Whether logs with this first topic and this number of topics can pay. The `Transfer` of an NFT has one or four. */
 export const canPay = (topic0: string | null | undefined, topics: number): boolean =>
   topics === 3 ? topic0 === TRANSFER_TOPIC || topic0 === BRIDGED_TOPIC : topics === 2 && topic0 === SAFE_RECEIVED_TOPIC

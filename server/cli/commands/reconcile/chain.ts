@@ -9,6 +9,7 @@ import { ask, follow } from "../../client/ask.ts"
 import { type CommandFailed, failed } from "../../client/command-failed.ts"
 import { operation, type ResultOf } from "../../client/operation.ts"
 import type { Blocks, Unread } from "./report.ts"
+import { namesAsset } from "./rows/assets.ts"
 import type { Setting } from "./setting.ts"
 
 const SCAN = operation(`subscription (
@@ -36,6 +37,8 @@ export interface Found extends MatchFacts {
   readonly block: number
   /** The token that its event names, which may stand for the coin, as wrapped SOL does. */
   readonly token: string | null
+  /** Whether its event certainly names the asset that it pays. */
+  readonly namesAsset: boolean
   /** Whether its sender is also its receiver. */
   readonly isToSelf: boolean
 }
@@ -84,6 +87,7 @@ export const scan = Effect.fnUntraced(
           ...factsOf(match),
           block: Number(item.match.cursor.primary),
           token,
+          namesAsset: namesAsset(match.event),
           isToSelf: isToSelf(match.event),
         })
       }

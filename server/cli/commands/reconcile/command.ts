@@ -6,7 +6,8 @@ import { failed } from "../../client/command-failed.ts"
 import { common, print } from "../../client/command.ts"
 import { withHelp } from "../../terminal/help.ts"
 import { readRange } from "../backtest/bound.ts"
-import { ROWS_HELP } from "./rows.ts"
+import { readNamedColumns } from "./rows/columns.ts"
+import { ROWS_HELP } from "./rows/limits.ts"
 import { failureOf, reportText } from "./text.ts"
 
 const optional = (name: string, description: string) =>
@@ -21,6 +22,10 @@ export const reconcile = Command.make(
     action: optional("action", "The action that keeps the ledger. Without --rows, what it has applied is compared."),
     sink: optional("sink", "Instead of --action: the sink that sends to the ledger. It needs --rows."),
     rows: optional("rows", ROWS_HELP),
+    columns: Flag.String("columns").pipe(
+      Flag.withDescription("The columns of --rows that have other headings, as in amount=value,address=to_address."),
+      Flag.atLeast(0),
+    ),
     last: optional("last", "The newest confirmed blocks: a time (1w, 3d, 12h, 30m) or a number (5000)."),
     from: optional("from", "Instead of --last: the first block, day (2026-01-31) or time, in UTC."),
     to: optional("to", "With --from: the last block, day or time. By default the newest confirmed block."),
@@ -38,12 +43,26 @@ export const reconcile = Command.make(
     ),
     ...common,
   },
-  Effect.fnUntraced(function* ({ url, json, network, action, sink, rows, grace, receipts, strict, ...blocks }) {
+  Effect.fnUntraced(function* ({
+    url,
+    json,
+    network,
+    action,
+    sink,
+    rows,
+    columns,
+    grace,
+    receipts,
+    strict,
+    ...blocks
+  }) {
     const [ledger, other] = [
       ...Option.toArray(action).map((name) => ({ kind: "action" as const, name })),
       ...Option.toArray(sink).map((name) => ({ kind: "sink" as const, name })),
     ]
     if (ledger === undefined || other !== undefined) return yield* failed("give either --action, or --sink with --rows")
+    if (columns.length > 0 && Option.isNone(rows))
+      return yield* failed("--columns needs --rows, whose headings it names")
     const seconds = Option.getOrElse(grace, () => "60")
     const graceMs = /^\d+(\.\d+)?s?$/.test(seconds) ? 1000 * Number.parseFloat(seconds) : periodMs(seconds)
     if (!(graceMs >= 0 && graceMs <= MAX_GRACE_MS))
@@ -52,6 +71,7 @@ export const reconcile = Command.make(
       network,
       ledger,
       rows: Option.getOrNull(rows),
+      columns: yield* Effect.mapError(Effect.fromResult(readNamedColumns(columns)), (problem) => failed(problem)),
       range: yield* readRange(blocks),
       graceMs,
       receipts,

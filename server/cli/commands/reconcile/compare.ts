@@ -17,6 +17,7 @@ import {
 import type { Entry, Snapshot } from "./ledger.ts"
 import { contentOf, idsOf, indexBy, normal, pair, type Pairing, type Payment, paymentsOf } from "./pairing.ts"
 import type { Blocks } from "./report.ts"
+import { isId } from "./rows/values.ts"
 import type { Setting } from "./setting.ts"
 import { IN_FLIGHT, type Judged, undecided, type Verdict } from "./verdict.ts"
 
@@ -135,7 +136,11 @@ const makeLookalikes = (surplus: ReadonlyArray<Judged>) => {
   const unknown = surplus.flatMap(({ entry, verdict }) =>
     verdict.kind === "undecided" && !entry!.facts?.paymentId ? [entry!] : [],
   )
-  const index = indexBy(unknown, (entry) => [contentOf(entry), `${entry.block} ${normal(entry.address ?? null)}`])
+  const index = indexBy(unknown, (entry) => [
+    contentOf(entry),
+    // A row whose id is a serial may be any payment of its block, booked to a wrong address.
+    `${entry.block} ${isId(entry.id) ? normal(entry.address ?? null) : null}`,
+  ])
   return ({ block, transfer }: Payment): Entry | undefined => {
     const keys = [
       transfer && contentOf(transfer),

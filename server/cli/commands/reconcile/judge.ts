@@ -31,13 +31,14 @@ const isSymbol = (asset: string | null | undefined): boolean => /^[a-z][\w.]{1,9
 /** Compares the columns of an entry with what was paid. */
 export const judgeColumns = (entry: Entry, transfer: Transfer | null, matches?: ReadonlyArray<Found>): Verdict => {
   if (transfer === null) {
-    const hasColumns = (entry.address ?? entry.asset ?? entry.amount) !== undefined
+    const hasColumns =
+      (entry.address ?? (entry.isAssetInferred ? undefined : entry.asset) ?? entry.amount) !== undefined
     return hasColumns ? undecided("the amount of its event is unknown; export only id, block and hash") : RIGHT
   }
   const wrong = wrongColumns(entry, transfer, matches)
   if (wrong.length === 0) return entry.lacksAmount ? undecided("it has no amount, unlike other rows") : RIGHT
   if (wrong.every((column) => column === "asset") && isSymbol(entry.asset) && !isSymbol(transfer.asset))
-    return undecided("its asset is a symbol; export the token's address, and nothing for the coin")
+    return undecided(`its asset "${entry.asset}" is a symbol; export the token's address, and nothing for the coin`)
   const corrections = wrong.map((column) => `${column} ${transfer[column] ?? "coin"}`)
   const rounding = roundingOf(entry.amount ?? transfer.amount, transfer.amount)
   return {

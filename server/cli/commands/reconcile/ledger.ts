@@ -18,6 +18,10 @@ const APPLIED = operation(`subscription ($action: ID!) {
 export interface Entry extends Partial<Transfer>, Pick<MatchFacts, "block" | "hash"> {
   /** The id of a match or of a payment. */
   readonly id: string
+  /** The values in a row's further columns of ids. */
+  readonly otherIds?: ReadonlyArray<string>
+  /** Whether its asset was read from a column `token`, which nobody has declared to be the asset. */
+  readonly isAssetInferred?: boolean
   /** Its line in the file, if it is a row. */
   readonly line?: number
   /** Whether it is a row without an amount, in a file that has amounts. */
@@ -42,11 +46,12 @@ const writtenAt = (path: string): number | null => {
 
 export const readRows = Effect.fnUntraced(function* ({
   rows: path,
+  columns,
   graceMs,
 }: Setting): Effect.fn.Return<Snapshot | null, CommandFailed> {
   if (path === null) return null
   const asOf = (writtenAt(path) ?? (yield* Clock.currentTimeMillis)) - graceMs
-  const rows = yield* readLedgerRows(path)
+  const rows = yield* readLedgerRows(path, columns)
   const hasAmounts = rows.some(({ amount }) => amount !== undefined)
   const entries = rows.map(({ amount, hash = null, ...row }) => ({
     ...row,
@@ -55,6 +60,17 @@ export const readRows = Effect.fnUntraced(function* ({
   }))
   return { entries, asOf }
 })
+
+/** Gives a row with several columns of ids the id that one of these matches has, since its own may have the same shape. */
+export const withKnownIds = (rows: Snapshot | null, matches: ReadonlyArray<MatchFacts>): Snapshot | null => {
+  if (!rows?.entries.some(({ otherIds }) => otherIds !== undefined)) return rows
+  const known = new Set(matches.flatMap(({ match, paymentId }) => [match, paymentId]))
+  const entries = rows.entries.map((entry) => ({
+    ...entry,
+    id: [entry.id, ...(entry.otherIds ?? [])].find((id) => known.has(id)) ?? entry.id,
+  }))
+  return { ...rows, entries }
+}
 
 /** Reads what the action has applied on all networks. Returns null for a ledger of which the runtime keeps no such record. */
 export const readApplied = Effect.fnUntraced(function* ({

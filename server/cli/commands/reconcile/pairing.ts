@@ -2,6 +2,7 @@
 import type { MatchFacts, Transfer } from "../../../../core/model/match-facts.ts"
 import type { Found } from "./chain.ts"
 import type { Entry } from "./ledger.ts"
+import { meansCoin } from "./rows/assets.ts"
 
 /** A payment on the chain, with the matches that report it. A match without a payment's id counts by itself. */
 export interface Payment extends Pick<Found, "block" | "hash" | "transfer"> {
@@ -49,12 +50,20 @@ export const idsOf = ({ match, paymentId }: MatchFacts) => [match, paymentId]
 export const contentOf = ({ address, amount }: Partial<Transfer>): string | null =>
   address === undefined || amount === undefined ? null : `${normal(address)} ${amount}`
 
-/** The columns in which an entry differs from a transfer. An older ledger may book the coin as the token that logs it. */
+/** Whether an entry has an asset to compare. One from a column `token` counts only if the event names its asset too. */
+export const hasAsset = ({ asset, isAssetInferred, facts }: Entry, matches: ReadonlyArray<Found> = []): boolean =>
+  asset !== undefined && (!isAssetInferred || Boolean(facts?.chain) || matches.some(({ namesAsset }) => namesAsset))
+
+/** The columns in which an entry differs from a transfer. The coin equals a token that logs it. */
 export const wrongColumns = (entry: Entry, transfer: Transfer, matches: ReadonlyArray<Found> = []) =>
   (["address", "asset", "amount"] as const).filter((column) => {
     const booked = entry[column]
     if (booked === undefined || normal(booked) === normal(transfer[column])) return false
-    return column !== "asset" || !matches.some(({ token }) => normal(token) === normal(booked))
+    if (column !== "asset") return true
+    if (!hasAsset(entry, matches)) return false
+    return booked === null
+      ? !meansCoin(transfer.asset!)
+      : !matches.some(({ token }) => normal(token) === normal(booked))
   })
 
 /** A way to recognise the payment of an entry. */

@@ -1,11 +1,14 @@
 /* The request and the result of `reconcile`. `--json` prints the `Report`. */
 import type { BacktestRange } from "../../../../core/history/backtest/range.ts"
+import type { NamedColumns } from "./rows/columns.ts"
 
 export interface Request {
   readonly network: string
   readonly ledger: { readonly kind: "action" | "sink"; readonly name: string }
   /** The file with the ledger's rows. Without one, the matches that the action has applied are compared. */
   readonly rows: string | null
+  /** The headings of that file which are not the usual ones. */
+  readonly columns?: NamedColumns
   readonly range: BacktestRange
   readonly graceMs: number
   readonly receipts: boolean

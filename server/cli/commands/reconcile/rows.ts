@@ -1,12 +1,15 @@
 /* Reads the rows of a ledger, as databases and spreadsheets export them. */
 import { Effect, Result } from "effect"
+import { oneLine } from "../../../../core/base/defang.ts"
 import { formatCount } from "../../../../core/base/format.ts"
 import { failed } from "../../client/command-failed.ts"
 import { readInput } from "../../files/read-input.ts"
-import type { Cells } from "./rows/columns.ts"
+import { isAddress, meansCoin } from "./rows/assets.ts"
+import type { Cells, Heading, NamedColumns } from "./rows/columns.ts"
 import { isJsonRows, jsonRows } from "./rows/json.ts"
+import { MAX_MEBIBYTES, MAX_ROWS } from "./rows/limits.ts"
 import { tableRows } from "./rows/table.ts"
-import { isNull, readBlock, readInteger, readText } from "./rows/values.ts"
+import { isId, isNull, readBlock, readInteger, readText } from "./rows/values.ts"
 
 /** One credit of a ledger. A value that the file does not give is absent. */
 export interface LedgerRow {
@@ -14,71 +17,130 @@ export interface LedgerRow {
   readonly line: number
   /** The id of a payment or of a match. */
   readonly id: string
+  /** The values in its further columns of ids. */
+  readonly otherIds?: ReadonlyArray<string>
   readonly block: number
   /** The block's hash. Like an address, it may have or lack the `0x` of its chain. */
   readonly hash?: string
   readonly address?: string
   /** The token's address, or null for the chain's coin. */
   readonly asset?: string | null
+  /** Whether the asset was read from the column `token`. */
+  readonly isAssetInferred?: boolean
   /** The amount in the asset's smallest unit. */
   readonly amount?: bigint
 }
 
-const MAX_ROWS = 1_000_000
-const MAX_MEBIBYTES = 256
-
 /** The number of problems at which reading stops, because a wrong column has one in each row. */
 const MAX_PROBLEMS = 10
 
-export const ROWS_HELP = `A CSV or JSON file with the ledger's rows of this network: id and block, and optionally hash, address, asset and amount. At most ${formatCount(MAX_ROWS)} rows and ${MAX_MEBIBYTES} MiB.`
+/** The most characters of a line that a refusal quotes. */
+const MAX_QUOTED = 160
 
 /** The label of a spreadsheet's last row, whose sum of blocks would pass for a block. */
 const TOTAL = /^(?:grand |sub)?(?:totals?|sum)\b/i
 
+const lacking = (column: string) => `has a row without its ${column}; export only the credits that came from the chain`
+
+/** Reads a row's ids. The first has the shape of an id if any has, so a serial `id` gives way to `payment_id`. */
+const idsOf = ({ id = "", otherIds = [] }: Cells): Result.Result<Pick<LedgerRow, "id" | "otherIds">, string> => {
+  const read = [id, ...otherIds].filter((cell) => !isNull(cell)).map((cell) => readText("id", cell))
+  const ids = read.flatMap((one) => (Result.isSuccess(one) ? [one.success] : []))
+  if (ids.length === 0) return Result.map(read[0] ?? Result.fail(lacking("id")), (only) => ({ id: only }))
+  const chosen = ids.find(isId) ?? ids[0]!
+  return Result.succeed({ id: chosen, ...(ids.length > 1 && { otherIds: ids.filter((one) => one !== chosen) }) })
+}
+
+const readAsset = (cell: string): Result.Result<string | null, string> =>
+  isNull(cell)
+    ? Result.succeed(null)
+    : Result.map(readText("asset", cell), (asset) => (meansCoin(asset) ? null : asset))
+
 const rowOf = (line: number, cells: Cells): Result.Result<LedgerRow, string> =>
   Result.gen(function* () {
     const { id = "", block = "", hash = "", address = "", asset, amount = "" } = cells
-    if (isNull(id) || isNull(block))
-      return yield* Result.fail(
-        `has a row without its ${isNull(id) ? "id" : "block"}; export only the credits that came from the chain`,
-      )
-    if (TOTAL.test(id)) return yield* Result.fail("has a row of totals; delete it")
+    if (TOTAL.test(id) && !isNull(block)) return yield* Result.fail("has a row of totals; delete it")
+    const ids = yield* idsOf(cells)
+    if (isNull(block)) return yield* Result.fail(lacking("block"))
     return {
       line,
-      id: yield* readText("id", id),
+      ...ids,
       block: yield* readBlock(block),
       ...(!isNull(hash) && { hash: yield* readText("hash", hash) }),
       ...(!isNull(address) && { address: yield* readText("address", address) }),
-      ...(asset !== undefined && { asset: isNull(asset) ? null : yield* readText("asset", asset) }),
+      ...(asset !== undefined && { asset: yield* readAsset(asset) }),
       ...(!isNull(amount) && { amount: yield* readInteger("amount", amount) }),
     }
   })
 
+const holdsAddress = (cell = "") => cell !== "" && isAddress(Result.getOrElse(readText("asset", cell), () => ""))
+
+/**
+ * Takes the cells under `token` for the assets of their rows, if some cell is an address. Nobody has declared that
+ * column, so a cell such as `ETH` refuses nothing, and only leaves its row without an asset.
+ */
+const withTokens = (rows: ReadonlyArray<LedgerRow>, tokens: ReadonlyArray<string | undefined>) => {
+  if (!tokens.some(holdsAddress)) return rows
+  return rows.map((row, i): LedgerRow => {
+    const asset = tokens[i] === undefined ? undefined : Result.getOrUndefined(readAsset(tokens[i]))
+    return asset === null || (asset !== undefined && isAddress(asset)) ? { ...row, asset, isAssetInferred: true } : row
+  })
+}
+
+/** The problems of the columns that `--columns` names, but that are under none of a file's headings. */
+const absentIn = (headings: ReadonlyArray<Heading>, named: NamedColumns): ReadonlyArray<string> =>
+  Object.entries(headings.length === 0 ? {} : named)
+    .filter(([column]) => !headings.some(({ columns }) => columns.some(([one]) => one === column)))
+    .map(
+      ([column, name]) =>
+        `has no column "${oneLine(name, 80)}", which --columns names for ${column}; it has ${oneLine(headings[0]!.names.join(", "), 300)}`,
+    )
+
+const lineAt = (text: string, line: number): string => text.split(/\r{0,2}\n|\r/, line).at(-1)!
+
 /** The rows of a text, or its problems. One bad row refuses all, because a skipped row would look like a missing credit. */
-const parseRows = (text: string): Result.Result<ReadonlyArray<LedgerRow>, ReadonlyArray<string>> => {
+const parseRows = (
+  text: string,
+  named: NamedColumns,
+): Result.Result<ReadonlyArray<LedgerRow>, ReadonlyArray<string>> => {
   if (text.trim() === "")
     return Result.fail(["is empty, as after an export that failed; if the ledger has no rows, write [] into it"])
   if (text.slice(0, 20).includes("\0"))
     return Result.fail(["is not text; export the rows of a workbook or database as CSV, in UTF-8"])
   const rows: Array<LedgerRow> = []
+  const tokens: Array<string | undefined> = []
+  const headings = new Set<Heading>()
   const problems: Array<string> = []
-  for (const written of isJsonRows(text) ? jsonRows(text) : tableRows(text)) {
+  for (const written of isJsonRows(text) ? jsonRows(text, named) : tableRows(text, named)) {
     if (rows.length === MAX_ROWS)
       return Result.fail([
         `has more than ${formatCount(MAX_ROWS)} rows, which is the limit; export and compare fewer blocks at a time`,
       ])
     const row = written.kind === "row" ? rowOf(written.line, written.cells) : Result.fail(written.message)
-    if (Result.isSuccess(row)) rows.push(row.success)
-    else problems.push(`${row.failure} (line ${written.line})`)
+    if (Result.isFailure(row)) {
+      const quoted = oneLine((written.text ?? lineAt(text, written.line)).slice(0, 1_000).trim(), MAX_QUOTED)
+      problems.push(`"${quoted}": ${row.failure} (line ${written.line})`)
+    } else if (written.kind === "row") {
+      rows.push(row.success)
+      tokens.push(written.cells.token)
+      headings.add(written.heading)
+    }
     if (problems.length === MAX_PROBLEMS) return Result.fail([...problems, "later rows were not read"])
   }
-  return problems.length > 0 ? Result.fail(problems) : Result.succeed(rows)
+  problems.push(...absentIn([...headings], named))
+  return problems.length > 0 ? Result.fail(problems) : Result.succeed(withTokens(rows, tokens))
 }
 
+const fileOf = (path: string): string => (path === "-" ? "/dev/stdin" : path)
+
+/** The failure for a file of rows with these problems. It shows only the first of them. */
+export const refusalOf = (path: string, problems: ReadonlyArray<string>) =>
+  failed(
+    [`${fileOf(path)} was refused, and nothing was compared:`, ...problems.slice(0, MAX_PROBLEMS + 1)].join("\n  "),
+  )
+
 /** Reads the rows in a file or pipe, or in standard input for `-`. Rows with the same id are all kept. */
-export const readLedgerRows = Effect.fnUntraced(function* (path: string) {
-  const file = path === "-" ? "/dev/stdin" : path
-  const rows = parseRows(yield* readInput(file, undefined, MAX_MEBIBYTES * 2 ** 20))
-  if (Result.isSuccess(rows)) return rows.success
-  return yield* failed([`${file} was refused, and nothing was compared:`, ...rows.failure].join("\n  "))
+export const readLedgerRows = Effect.fnUntraced(function* (path: string, named: NamedColumns = {}) {
+  const rows = parseRows(yield* readInput(fileOf(path), undefined, MAX_MEBIBYTES * 2 ** 20), named)
+  return Result.isSuccess(rows) ? rows.success : yield* refusalOf(path, rows.failure)
 })

@@ -8,7 +8,8 @@ import type { Address } from "../../client/ask.ts"
 import type { CommandFailed } from "../../client/command-failed.ts"
 import { scan } from "./chain.ts"
 import { compare } from "./compare.ts"
-import { readApplied, readRows } from "./ledger.ts"
+import { readApplied, readRows, withKnownIds } from "./ledger.ts"
+import { refuseMisreadRows } from "./misread.ts"
 import type { Payment } from "./pairing.ts"
 import type { Report, Request } from "./report.ts"
 import { confirmMissing, readAgain } from "./second-reading.ts"
@@ -36,9 +37,10 @@ export const reconcileLedger = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Report, CommandFailed> {
   const { range, receipts, graceMs } = request
   const setting = yield* readSetting(server, request)
-  const rows = yield* readRows(setting)
+  const written = yield* readRows(setting)
   const applied = yield* readApplied(setting)
   const first = yield* scan(setting, range, "EVER", receipts)
+  const rows = withKnownIds(written, [...first.found, ...(applied?.entries ?? []).map(({ facts }) => facts!)])
   // The ledger was read first. So an entry after the head shows that a node lags, or that the chain has become shorter.
   const open = (range.to ?? range.until) === undefined ? (rows ?? applied)!.entries : []
   const to = open.reduce(
@@ -63,5 +65,6 @@ export const reconcileLedger = Effect.fnUntraced(function* (
   const chain = yield* readAgain(setting, first, differences)
   const after = yield* compare(setting, { ...sides, chain, applied: yield* readApplied(setting) })
   const settled = withoutNewDifferences(before.judged, after.judged)
+  yield* refuseMisreadRows(setting, rows, settled)
   return summarise(setting, first, { ...after, judged: yield* confirmMissing(setting, settled) })
 })

@@ -2,6 +2,7 @@
 import { counted } from "../../../../core/base/format.ts"
 import type { Transfer } from "../../../../core/model/match-facts.ts"
 import type { Comparison } from "./compare.ts"
+import { hasAsset } from "./pairing.ts"
 import type { Setting } from "./setting.ts"
 import type { Judged } from "./verdict.ts"
 
@@ -12,14 +13,14 @@ const MISTAKES = [
   ["amount", "a wrong amount"],
 ] as const
 
-/** Whether the entry is a row of a file, and has no value in this column. */
-export const lacks = ({ entry }: Judged, column: keyof Transfer): boolean =>
-  entry?.line !== undefined && entry[column] === undefined
+/** Whether the entry is a row of a file, and has no value in this column that can be compared. */
+export const lacks = ({ entry, payment }: Judged, column: keyof Transfer): boolean =>
+  entry?.line !== undefined && (column === "asset" ? !hasAsset(entry, payment?.matches) : entry[column] === undefined)
 
 export function* uncomparedOf({ hasTokens }: Setting, { judged }: Comparison): Generator<string> {
   for (const [column, mistake] of MISTAKES) {
     const { length } = judged.filter((one) => lacks(one, column))
     if (length > 0 && (column !== "asset" || hasTokens))
-      yield `${counted(length, "row has", "rows have")} no \`${column}\`, so ${mistake} is not found.`
+      yield `${counted(length, "row has", "rows have")} no \`${column}\`, so ${mistake} is not found. If the file has it under another heading, add --columns ${column}=HEADING.`
   }
 }

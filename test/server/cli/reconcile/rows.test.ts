@@ -40,6 +40,9 @@ const EXPORTS = {
   "a JSON array": `[${FIRST},\n${SECOND}]`,
   row_to_json: `${FIRST}\n${SECOND}\n`,
   "json_agg in psql's table": `   json_agg   \n--------------\n [${FIRST},   +\n  ${SECOND}]\n(1 row)\n\n`,
+  "DBeaver's list under its query": `{\n"select id, \\"block\\"\\nfrom deposits where x = '{['": [\n\t${FIRST},\n\t${SECOND}\n]}\n`,
+  "objects that begin with a list": `{"tags":[],${FIRST.slice(1)}\n{"tags":[{}],${SECOND.slice(1)}`,
+  "a table with a serial and a column token": `id,match_id,block,amount,token\n1,${A},7,${LARGE}\n2,${B},21000000,2500000,\\x${TOKEN}\n`,
   "json_agg through \\copy": `[${FIRST}, \\n ${SECOND}]\n`,
 }
 
@@ -62,7 +65,13 @@ const REFUSALS: ReadonlyArray<readonly [string, string, RegExp]> = [
   ["a quote over two rows", `id,block,note\n${A},7,"a\n${B},8,b"\n`, /encloses further rows/],
   ["a table that is cut off", `id,block,amount\n${A},7`, /fewer cells/],
   ["an array that is cut off", `[${FIRST},`, /not a complete array/],
-  ["rows within an object", `{"rows":[${FIRST}]}`, /without the keys id and block/],
+  ["rows deep within an object", `{"data":{"rows":[${FIRST}]}}`, /without the keys id and block/],
+  ["a wrapped list that is cut off", `{"rows":[${FIRST}]`, /not a complete array/],
+  ["one page of a wrapped list", `{"rows":[${FIRST}],"next":2}`, /not a complete array/],
+  ["psql's timing", `Timing is on.\n${table(",")}Time: 0.412 ms\n`, /"Time: 0.412 ms".*psql -X.*\(line 5\)/],
+  ["psql's timing with a comma", "id,block\r\nZeit: 0,412 ms\r\n", /"Zeit: 0,412 ms".*\(line 2\)/],
+  ["psql's timing above JSON", `Timing is on.\n[${FIRST}]\n`, /"Timing is on.".*psql -X/],
+  ["psql's timing below JSON", `[${FIRST}]\nTime: 0.412 ms\n`, /"Time: 0.412 ms".*psql -X.*\(line 2\)/],
   ["the output of a failed export", "\n", /is empty/],
   ["a workbook", "PK\u0003\u0004\u0014\0\0", /workbook or database as CSV/],
 ]
@@ -72,7 +81,7 @@ describe("the rows of a ledger", () => {
     it.effect(`are read exactly from ${name}`, () =>
       Effect.gen(function* () {
         assert.deepStrictEqual(
-          (yield* read(content)).map((row) => Struct.omit(row, ["line"])),
+          (yield* read(content)).map((row) => Struct.pick(row, ["id", "block", "asset", "amount"])),
           [
             { id: A, block: 7, asset: null, amount: LARGE },
             { id: B, block: 21000000, asset: `0x${TOKEN}`, amount: 2500000n },
@@ -114,7 +123,8 @@ describe("the rows of a ledger", () => {
 
   it.effect("may be none", () =>
     Effect.gen(function* () {
-      for (const text of ["[]", " id | block \n----+-------\n(0 rows)\n"]) assert.isEmpty(yield* read(text))
+      for (const text of ["[]", '{\n"deposits": [\n\n]}', " id | block \n----+-------\n(0 rows)\n"])
+        assert.isEmpty(yield* read(text))
     }),
   )
 

@@ -1,6 +1,6 @@
 /* Reads the rows of CSV, and of the tables that psql and sqlite3 draw. */
 import { rowsOf } from "../../../../../core/base/list-text/table.ts"
-import { cellsOf, headingOf, problemAt, type WrittenRow } from "./columns.ts"
+import { cellsOf, headingOf, type NamedColumns, problemAt, requiredOf, type WrittenRow } from "./columns.ts"
 
 const SEPARATORS = [",", ";", "\t", "|", "│"]
 
@@ -10,14 +10,14 @@ const TOP = { rows: 100, characters: 2 ** 20 }
 /** An empty cell, the line of a drawn table, or psql's footer in any language, such as `(3 rows)`. */
 const DECORATION = /^(?:[-+=:\u2500-\u257F]*|\(\d+ ?[\p{L} ]+\))$/u
 
-const NO_HEADING =
-  "has no heading with the columns id and block; export it with `psql --csv`, `\\copy … csv header` or `sqlite3 -csv -header`, and name the columns with `as`"
+const noHeading = (named: NamedColumns) =>
+  `has no heading with the columns ${requiredOf(named)}; export it with \`psql -X --csv\`, \`\\copy … csv header\` or \`sqlite3 -csv -header\`, and name other headings with --columns`
 
-const findHeading = (text: string) => {
+const findHeading = (text: string, named: NamedColumns) => {
   for (const separator of SEPARATORS) {
     for (const { line, cells } of rowsOf(text.slice(0, TOP.characters), separator).take(TOP.rows)) {
-      const heading = headingOf(cells)
-      if (heading !== null) return { ...heading, separator, line, names: cells }
+      const heading = headingOf(cells, named)
+      if (heading !== null) return { ...heading, separator, line }
     }
   }
   return null
@@ -25,9 +25,9 @@ const findHeading = (text: string) => {
 
 const hasId = (cell: string): boolean => /[\da-f]{64}/i.test(cell)
 
-export function* tableRows(text: string): Generator<WrittenRow> {
-  const heading = findHeading(text)
-  if (heading === null) return yield problemAt(1, NO_HEADING)
+export function* tableRows(text: string, named: NamedColumns): Generator<WrittenRow> {
+  const heading = findHeading(text, named)
+  if (heading === null) return yield problemAt(1, noHeading(named))
   const { separator, names, columns, repeated } = heading
   if (repeated) return yield problemAt(heading.line, `has the column ${repeated} twice; keep one`)
   // Some programs leave out the empty cells at the end of a row, which the coin's asset is.
@@ -45,10 +45,10 @@ export function* tableRows(text: string): Generator<WrittenRow> {
     } else if (cells.length < width) {
       yield problemAt(
         line,
-        "has fewer cells than the heading; export the file again, or delete the line if it is no row",
+        "has fewer cells than the heading; delete the line if it is no row, or export the file again, with `psql -X` if a .psqlrc adds lines",
       )
     } else if (cells.slice(names.length).some(Boolean)) {
       yield problemAt(line, "has more cells than the heading; put a cell that holds the separator in double quotes")
-    } else yield { kind: "row", line, cells: cellsOf(heading, (index) => cells[index] ?? "") }
+    } else yield { kind: "row", line, heading, cells: cellsOf(heading, (index) => cells[index] ?? "") }
   }
 }

@@ -45,6 +45,9 @@ const refuse = (column: Column, cell: string, problem: string) =>
 
 export const isNull = (cell: string): boolean => NULL.test(cell)
 
+/** Whether a text that `readText` has read has the shape of the id of a match or payment. */
+export const isId = (text: string): boolean => /^[\da-f]{64}$/.test(text)
+
 /** Why a cell no longer holds the value that the ledger has, or null. */
 const damageOf = (cell: string): string | null => {
   if (cell.length > MAX_CELL_LENGTH) return "is too long; check that the column is the right one"
