@@ -2,7 +2,7 @@
 import { Schema } from "effect"
 import type { Inspection, MonitorDraft, Preset, PresetParameter } from "../../core/plugin/index.ts"
 import { ListReference } from "../../core/plugin/index.ts"
-import { type DepositChain, depositRules, type Deposits } from "./deposits.ts"
+import { type DepositChain, depositRules, type Deposits, narrowingProblems } from "./deposits.ts"
 import { draftsFrom, type Values } from "./preset-values.ts"
 
 const PAYMENTS: PresetParameter = {
@@ -10,6 +10,16 @@ const PAYMENTS: PresetParameter = {
   description: "true writes the monitors for a new ledger of the deposits to list, which give each payment one id",
   type: "text",
 }
+
+/** The parameters that need `payments` on every chain. */
+const NARROWING: ReadonlyArray<PresetParameter> = [
+  { name: "predicate", description: "with payments, a further condition that each deposit must meet", type: "text" },
+  {
+    name: "include",
+    description: "with payments, what the monitors include besides payment, separated by commas",
+    type: "text",
+  },
+]
 
 /** The further parameters of a chain with tokens and senders. */
 const OF_ACCOUNTS: ReadonlyArray<PresetParameter> = [
@@ -51,8 +61,16 @@ const readDeposits = (values: Values, tokens: ReadonlyArray<string>): Deposits =
     values.refuse("own", "is not the ids of lists, separated by commas")
   if (!coin && tokens.length === 0) values.refuse("coin", "leaves nothing to watch; name tokens in assets")
   if (values.text("amount") !== undefined)
-    values.refuse("amount", "cannot be combined with payments; test payment.amount in a monitor's predicate")
-  return { list, tokens, own, coin }
+    values.refuse("amount", "cannot be combined with payments; test payment.amount in the parameter predicate")
+  const [predicate, include = ""] = [values.text("predicate"), values.text("include")]
+  return {
+    list,
+    tokens,
+    own,
+    coin,
+    include: include.match(/[^\s,;"'[\]]+/g) ?? [],
+    ...(predicate !== undefined && { predicate }),
+  }
 }
 
 const paymentDrafts = <Facts>(
@@ -67,6 +85,7 @@ const paymentDrafts = <Facts>(
   }
   const tokens = [subject, ...Object.values(inspected)].filter(chain.isToken).map(({ address }) => address)
   const deposits = readDeposits(values, tokens)
+  values.problems.push(...narrowingProblems(chain, deposits))
   const caution = `${subject.address} is taken for a deposit address, and is watched only if the list ${deposits.list} holds it`
   return depositRules(chain, deposits).map(({ part, ...rule }) => ({
     ...rule,
@@ -87,12 +106,13 @@ const paymentDrafts = <Facts>(
 /** Gives a chain's preset `deposits` the parameter `payments`. Without that, it writes what it does alone. */
 export const withPayments = <Facts>(plain: Preset<Facts>, chain: PresetChain<Facts>): Preset<Facts> => ({
   ...plain,
-  parameters: [...plain.parameters, PAYMENTS, ...(chain.tokenFormat === null ? [] : OF_ACCOUNTS)],
+  parameters: [...plain.parameters, PAYMENTS, ...(chain.tokenFormat === null ? [] : OF_ACCOUNTS), ...NARROWING],
   misfit: (subject, written) => (written["payments"] === "true" ? null : plain.misfit(subject, written)),
   generate: (subject, written, inspected) =>
     draftsFrom(written, (values) => {
       if (flagOf(values, "payments", false)) return paymentDrafts(chain, subject, values, inspected)
-      for (const { name } of OF_ACCOUNTS) if (name in written) values.refuse(name, "needs payments=true")
+      for (const { name } of [...OF_ACCOUNTS, ...NARROWING])
+        if (name in written) values.refuse(name, "needs payments=true")
       const drafts = plain.generate(subject, written, inspected)
       if (!("problems" in drafts)) return drafts
       values.problems.push(...drafts.problems)

@@ -1,18 +1,27 @@
 /* Declares the deposits of a list at once. The functions of programs and the preset `deposits` both build on this. */
 import { Result, Schema } from "effect"
 import type { AddressFormat, JsonObject, MonitorTyping, Problem, TypedMonitor } from "../../core/plugin/index.ts"
-import { decodeConfig, ListReference, typedMonitor } from "../../core/plugin/index.ts"
+import { decodeConfig, ListReference, oneLine, predicateSyntaxProblem, typedMonitor } from "../../core/plugin/index.ts"
 import type { Payment } from "./payment.ts"
 
-export interface DepositOptions {
+export interface DepositOptions<Include extends ReadonlyArray<string> = ReadonlyArray<string>> {
   /** The id of the network. */
   readonly network: string
   /** The id of the list of deposit addresses. The program's `resources` or seeds must hold it. */
   readonly list: string
+  /**
+   * A further condition that each deposit must meet, such as `payment.amount >= 1000`. The monitors of the coin and of
+   * tokens both get it, so it may use only the fields that they share.
+   */
+  readonly predicate?: string
+  /** What the monitors include besides `payment`, such as the fields that `predicate` needs. */
+  readonly include?: Include
 }
 
 /** The options of a chain that has tokens, and whose payments name their senders. */
-export interface AccountDepositOptions extends DepositOptions {
+export interface AccountDepositOptions<
+  Include extends ReadonlyArray<string> = ReadonlyArray<string>,
+> extends DepositOptions<Include> {
   /** The addresses of the tokens to credit. By default there are none, because anyone can make a token. */
   readonly tokens?: ReadonlyArray<string>
   /**
@@ -30,13 +39,14 @@ export type DepositMonitors<Event> = readonly [DepositMonitor<Event>, ...Array<D
 type DepositMonitor<Event> = TypedMonitor<Event & { readonly payment: Payment }>
 
 /** What is to be credited. */
-export type Deposits = Required<Omit<AccountDepositOptions, "network">>
+export type Deposits = Required<Omit<AccountDepositOptions, "network" | "predicate">> & { readonly predicate?: string }
 
 /** What one monitor of deposits matches. */
 export interface DepositRule {
   /** The end of the monitor's id. It names no token and no sender, so that a change of those only edits the monitor. */
   readonly part: "coin" | "tokens"
-  readonly selector: JsonObject & { readonly kind: string }
+  readonly selector: JsonObject & { readonly kind: string; readonly include: ReadonlyArray<string> }
+  /** A condition whose outermost operator is not `||` or `?:`, so that `&&` can add to it. */
   readonly predicate: string
 }
 
@@ -44,12 +54,32 @@ export interface DepositRule {
 export interface DepositChain {
   /** The format of a token's address, or null if the chain has neither tokens nor senders. */
   readonly tokenFormat: AddressFormat | null
+  /** The values of `include` that all its monitors of deposits take. */
+  readonly includes: ReadonlyArray<string>
   readonly rulesOf: (deposits: Deposits) => ReadonlyArray<DepositRule>
 }
 
 /** Returns the condition that a field holds one of the service's own addresses. */
 export const isOwn = (field: string, { list, own }: Deposits): string =>
   `(${[...new Set([list, ...own])].map((id) => `${field} in list('${id}')`).join(" || ")})`
+
+/** Adds a user's `predicate` and `include` to a rule. A line break ends a comment, which would hide the parenthesis. */
+const narrowed = (rule: DepositRule, { predicate, include }: Deposits): DepositRule => ({
+  ...rule,
+  selector: { ...rule.selector, include: [...new Set([...rule.selector.include, ...include.toSorted()])] },
+  ...(predicate !== undefined && {
+    predicate: `${rule.predicate} && (${predicate.trim()}${predicate.includes("//") ? "\n" : ""})`,
+  }),
+})
+
+/** The problems of a user's `predicate` and `include`. The runtime checks the predicate's types with each monitor. */
+export function* narrowingProblems({ includes }: DepositChain, { predicate, include }: Deposits): Iterable<Problem> {
+  const message = predicate === undefined ? null : predicateSyntaxProblem(predicate)
+  if (message !== null) yield { path: "predicate", message }
+  const unknown = include.find((name) => !includes.includes(name))
+  if (unknown !== undefined)
+    yield { path: "include", message: `has "${oneLine(unknown, 60)}"; expected any of ${includes.join(", ")}` }
+}
 
 /**
  * Returns the rules for some deposits, each with its monitor's id after the network's. The order and spelling of the
@@ -58,7 +88,7 @@ export const isOwn = (field: string, { list, own }: Deposits): string =>
 export const depositRules = ({ tokenFormat, rulesOf }: DepositChain, deposits: Deposits) => {
   const tokens = [...new Set(deposits.tokens.map((token) => tokenFormat!.format(tokenFormat!.parse(token)!)))]
   return rulesOf({ ...deposits, tokens: tokens.toSorted(), own: deposits.own.toSorted() }).map((rule) => ({
-    ...rule,
+    ...narrowed(rule, deposits),
     id: `${deposits.list}-${rule.part}`,
   }))
 }
@@ -72,6 +102,8 @@ const Options = Schema.Struct({
   tokens: Schema.optionalKey(Schema.Array(Schema.String)),
   own: Schema.optionalKey(Schema.Array(ResourceId)),
   coin: Schema.optionalKey(Schema.Boolean),
+  predicate: Schema.optionalKey(Schema.String),
+  include: Schema.optionalKey(Schema.Array(Schema.String)),
 })
 
 /** The most characters of a network's and a list's ids together, so that `NETWORK-LIST-tokens` is a monitor's id. */
@@ -128,8 +160,8 @@ export const depositMonitors = <Selector>(
     return new TypeError([`the argument of ${name} is not valid:`, ...lines].join("\n  "))
   }
   const { network, ...given } = Result.getOrThrowWith(decodeConfig(Options, options), invalid)
-  const deposits = { tokens: [], own: [], coin: true, ...given }
-  const problems = [...problemsOf(chain, network, deposits)]
+  const deposits = { tokens: [], own: [], coin: true, include: [], ...given }
+  const problems = [...problemsOf(chain, network, deposits), ...narrowingProblems(chain, deposits)]
   if (problems.length > 0) throw invalid(problems)
   const [first, ...others] = depositRules(chain, deposits).map(({ id, selector, predicate }) =>
     typedMonitor(typing, selector.kind, { id: `${network}-${id}`, network, predicate, ...selector }),

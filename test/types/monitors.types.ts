@@ -121,6 +121,14 @@ export const declaredDeposits = () => {
     revert: ({ event: match }) => void expectTypeOf(match.payload.block.number).toEqualTypeOf<number>(),
   })
   expectTypeOf(payload(bitcoinOutput({ ...base, include: ["payment"] })).payment).toEqualTypeOf<Payment | null>()
+  const [withSender] = evmDeposits({ ...listed, predicate: "true", include: ["transaction"] })
+  expectTypeOf(payload(withSender).transaction!.from).toEqualTypeOf<Hex | null>()
+  expectTypeOf(payload(solanaDeposits({ ...listed, include: ["signers"] })[0]).transaction.signers[0]!).toBeString()
+  expectTypeOf(payload(bitcoinDeposits({ ...listed, include: ["op_return"] })[0]).transaction).toHaveProperty(
+    "op_return",
+  )
+  // @ts-expect-error only Solana has signers
+  evmDeposits({ ...listed, include: ["signers"] })
   // @ts-expect-error an output has no sender
   bitcoinDeposits({ ...listed, own: ["wallets"] })
 }

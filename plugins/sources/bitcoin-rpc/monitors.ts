@@ -11,7 +11,7 @@ import type { WithPayment } from "../../shared/payment.ts"
 import { anyAddress } from "./address.ts"
 import { BITCOIN_DEPOSITS } from "./deposits.ts"
 import type { OpReturn } from "./op-return.ts"
-import { describeWith, Selector } from "./selector.ts"
+import { describeWith, type Included, Selector } from "./selector.ts"
 
 type Block = {
   readonly number: number
@@ -107,5 +107,7 @@ export const bitcoinBlock = <const Options extends object>(
  * @example
  * const on = bitcoinDeposits({ network: "btc", list: "btc-customers" })
  */
-export const bitcoinDeposits = (options: DepositOptions): DepositMonitors<BitcoinOutput<string>> =>
+export const bitcoinDeposits = <const Include extends ReadonlyArray<typeof Included.Type> = readonly []>(
+  options: DepositOptions<Include>,
+): DepositMonitors<BitcoinOutput<string, IncludedBy<{ readonly include: Include }>>> =>
   depositMonitors("bitcoinDeposits", BITCOIN_DEPOSITS, typing, options)

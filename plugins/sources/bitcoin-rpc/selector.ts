@@ -4,6 +4,8 @@ import { addressListFormat, isListReference } from "../../../core/plugin/index.t
 import { Addresses, addressProblems } from "../../shared/blocks/addresses.ts"
 import { PAYMENT, PAYMENT_ID } from "../../shared/payment.ts"
 
+export const Included = Schema.Literals(["op_return", "OP_RETURN", "payment"])
+
 const expectedAmount = { message: "expected a whole number of the smallest unit, such as 100000000 for one coin" }
 
 const OutputSelector = Schema.Struct({
@@ -20,7 +22,7 @@ const OutputSelector = Schema.Struct({
   coinbase: Schema.optionalKey(Schema.Boolean).annotateKey({
     description: "Also selects newly mined coins, which cannot be spent at first and vanish in a fork.",
   }),
-  include: Schema.optionalKey(Schema.Array(Schema.Literals(["op_return", "OP_RETURN", "payment"]))).annotateKey({
+  include: Schema.optionalKey(Schema.Array(Included)).annotateKey({
     description:
       "With op_return, in either spelling, the event has the data of its transaction's OP_RETURN outputs. With payment, it has the payment and its id.",
   }),

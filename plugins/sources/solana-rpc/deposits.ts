@@ -1,6 +1,8 @@
+import type { JsonObject } from "../../../core/plugin/index.ts"
 import { type DepositChain, type DepositRule, type Deposits, isOwn } from "../../shared/deposits.ts"
 import { solanaAddress } from "./address.ts"
 import { WRAPPED_SOL } from "./funds/tokens.ts"
+import { Included } from "./selector.ts"
 
 /** The balances of the payment's asset that fall in its transaction. */
 const FALLS =
@@ -18,9 +20,10 @@ const isDeposit = (deposits: Deposits): string => {
 /** How deposits are found on Solana. Wrapped SOL is the coin, but arrives as a token. */
 export const SOLANA_DEPOSITS: DepositChain = {
   tokenFormat: solanaAddress,
+  includes: Included.literals,
   rulesOf: (deposits) => {
     const { list, tokens, coin } = deposits
-    const rule = (part: DepositRule["part"], selector: DepositRule["selector"]): DepositRule => ({
+    const rule = (part: DepositRule["part"], selector: JsonObject & { readonly kind: string }): DepositRule => ({
       part,
       selector: { ...selector, direction: "in", include: ["changes", "payment"] },
       predicate: isDeposit(deposits),

@@ -3,7 +3,7 @@ import { type AccountDepositOptions, type DepositMonitors, depositMonitors } fro
 import type { Including } from "../../shared/including.ts"
 import type { WithPayment } from "../../shared/payment.ts"
 import { SOLANA_DEPOSITS } from "./deposits.ts"
-import { describeSelector, Selector } from "./selector.ts"
+import { describeSelector, type Included as IncludedName, Selector } from "./selector.ts"
 
 type Transaction = {
   readonly hash: string
@@ -119,7 +119,9 @@ type WithChanges = { readonly include: readonly ["changes"] }
  * @example
  * const on = solanaDeposits({ network: "solana", list: "sol-customers", tokens: [USDC], own: ["sol-wallets"] })
  */
-export const solanaDeposits = (
-  options: AccountDepositOptions,
-): DepositMonitors<(SolanaNativeBalance | (SolanaTokenBalance & PaidIn<WithChanges>)) & Included<WithChanges>> =>
-  depositMonitors("solanaDeposits", SOLANA_DEPOSITS, typing, options)
+export const solanaDeposits = <const Include extends ReadonlyArray<IncludedName> = readonly []>(
+  options: AccountDepositOptions<Include>,
+): DepositMonitors<
+  (SolanaNativeBalance | (SolanaTokenBalance & PaidIn<WithChanges>)) &
+    Included<{ readonly include: readonly ["changes", ...Include] }>
+> => depositMonitors("solanaDeposits", SOLANA_DEPOSITS, typing, options)

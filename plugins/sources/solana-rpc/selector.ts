@@ -8,7 +8,7 @@ import { solanaAddress } from "./address.ts"
 const addresses = (what: string) =>
   Schema.optionalKey(Addresses).annotateKey({ description: `${what}: one address, several or a list.` })
 
-const Included = Schema.Literals(["signers", "changes", "payment"])
+export const Included = Schema.Literals(["signers", "changes", "payment"])
 export type Included = typeof Included.Type
 
 const change = (unit: string) => ({

@@ -16,6 +16,7 @@ it.live("the preset deposits writes with payments the monitors that a program de
       const inspection = yield* resources.inspectAddress(network, address)
       return yield* resources.generateMonitors(inspection, "deposits", { payments: "true", list: network, ...values })
     })
+    const predicate = "payment.amount >= 1000 // dust"
     const [evm, solana] = [
       { network: "evm", list: "evm" },
       { network: "solana", list: "solana" },
@@ -25,6 +26,17 @@ it.live("the preset deposits writes with payments the monitors that a program de
       [token, { coin: "false" }, evmDeposits({ ...evm, tokens: [token], coin: false })],
       [ACCOUNT, {}, evmDeposits(evm)],
       [BITCOIN_ADDRESS, {}, bitcoinDeposits({ network: "bitcoin", list: "bitcoin" })],
+      [
+        ACCOUNT,
+        { predicate, include: "transaction, gas" },
+        evmDeposits({ ...evm, predicate, include: ["gas", "transaction"] }),
+      ],
+      [
+        BITCOIN_ADDRESS,
+        { predicate, include: "op_return" },
+        bitcoinDeposits({ network: "bitcoin", list: "bitcoin", predicate, include: ["op_return"] }),
+      ],
+      [SOLANA_ADDRESS, { predicate }, solanaDeposits({ ...solana, predicate })],
       [mint, { own: "hot" }, solanaDeposits({ ...solana, tokens: [mint], own: ["hot"] })],
       [SOLANA_ADDRESS, { assets: mint }, solanaDeposits({ ...solana, tokens: [mint] })],
     ] as const) {
@@ -42,6 +54,9 @@ it.live("the preset deposits writes with payments the monitors that a program de
       [{ list: "" }, "list: is missing"],
       [{ payments: "yes" }, "is neither true nor false"],
       [{ payments: "", own: "hot" }, "needs payments=true"],
+      [{ payments: "", predicate }, "needs payments=true"],
+      [{ predicate: "false) || (true" }, "predicate: line 1, column 6"],
+      [{ include: "signers" }, 'include: has "signers"'],
       [{ own: "it's" }, "is not the ids of lists"],
       [{ coin: "false" }, "leaves nothing to watch"],
       [{ amount: "5" }, "cannot be combined with payments"],

@@ -104,11 +104,68 @@ describe("declared deposits", () => {
     )
   })
 
+  it.each(["payment.amount >= 5 || payment.amount == 1", "payment.amount >= 5 || payment.amount == 1 // (no dust"])(
+    "credit only what also passes the predicate %s",
+    async (predicate) => {
+      const on = evmDeposits({ ...listed, own: ["hot"], predicate })
+      await using app = await start(
+        on,
+        "evm-rpc",
+        { chain_id: 10, confirmations: 0 },
+        { customers: [ALICE], hot: [HOT] },
+      )
+      for (const value of [1n, 4n, 5n]) await app.chain.emit(on[0], { to: ALICE, value })
+      await app.chain.emit(on[0], { from: HOT, to: ALICE, value: 1n })
+      assert.deepStrictEqual(
+        app.credited().map((payment) => payment[3]),
+        [1n, 5n],
+      )
+    },
+  )
+
+  it("keep their ids and own includes beside further ones, and stay as they were without any", () => {
+    const predicate = "payment.amount > 9"
+    for (const [plain, more, include] of [
+      [
+        evmDeposits({ ...listed, tokens: [USD] }),
+        evmDeposits({ ...listed, tokens: [USD], predicate, include: ["transaction", "payment", "gas", "gas"] }),
+        ["payment", "gas", "transaction"],
+      ],
+      [
+        bitcoinDeposits(listed),
+        bitcoinDeposits({ ...listed, predicate, include: ["op_return"] }),
+        ["payment", "op_return"],
+      ],
+      [
+        solanaDeposits(listed),
+        solanaDeposits({ ...listed, predicate, include: ["signers"] }),
+        ["changes", "payment", "signers"],
+      ],
+    ] as const)
+      assert.deepStrictEqual<unknown>(
+        more,
+        plain.map((one) => ({
+          ...one,
+          predicate: `${one.predicate} && (${predicate})`,
+          selector: { ...one.selector, include },
+        })),
+      )
+    assert.strictEqual(
+      JSON.stringify(evmDeposits({ ...listed, include: [] })),
+      `[{"id":"main-customers-coin","network":"main","predicate":"has(payment) && !(has(payment.from) && (payment.from in list('customers')))","selector":{"kind":"native_transfer","depth":"any","to":{"list":"customers"},"include":["payment"]}}]`,
+    )
+  })
+
   it.each<readonly [RegExp, (options: typeof listed) => unknown, object]>([
     [/token: is not a known key; did you mean "tokens"/, evmDeposits, { token: [USD] }],
     [/tokens.1: must be a string/, evmDeposits, { tokens: [USD, undefined] }],
     [/own: must be a list/, evmDeposits, { own: undefined }],
     [/own.0: must be 1 to 128 letters/, evmDeposits, { own: ["hot') || ('"] }],
+    [/predicate: line 1, column 6: the syntax is wrong/, evmDeposits, { predicate: "false) || (true" }],
+    [/predicate: line 2, column 1: the syntax is wrong/, bitcoinDeposits, { predicate: "false // (\n) || (true" }],
+    [/predicate: the predicate is empty/, solanaDeposits, { predicate: " " }],
+    [/predicate: must be a string/, evmDeposits, { predicate: undefined }],
+    [/include: has "signers".*transaction, gas/, evmDeposits, { include: ["signers"] }],
     [/nothing would be watched/, evmDeposits, { coin: false }],
     [/list: is too long/, evmDeposits, { list: "c".repeat(117) }],
     [/solanaDeposits is not valid:\s+tokens.0/, solanaDeposits, { tokens: [USD] }],

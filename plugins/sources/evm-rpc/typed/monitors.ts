@@ -1,6 +1,6 @@
 import { type Exactly, type MonitorOf, typedMonitor } from "../../../../core/plugin/index.ts"
 import { type AccountDepositOptions, type DepositMonitors, depositMonitors } from "../../../shared/deposits.ts"
-import { EVM_DEPOSITS, type TOKEN_TRANSFER } from "../selectors/deposits.ts"
+import { type DEPOSIT_INCLUDES, EVM_DEPOSITS, type TOKEN_TRANSFER } from "../selectors/deposits.ts"
 import { describeSelector, Selector } from "../selectors/selector.ts"
 import type { CallOptions, EventOptions, OptionsOf } from "./options.ts"
 import type { EvmBlock, EvmCall, EvmEvent, EvmNativeTransfer, EvmState, EvmTransaction } from "./payloads.ts"
@@ -60,8 +60,9 @@ export const evmState = <const Options extends object>(
  * @example
  * const on = evmDeposits({ network: "eth", list: "customers", tokens: [USDC], own: ["wallets"] })
  */
-export const evmDeposits = (
-  options: AccountDepositOptions,
+export const evmDeposits = <const Include extends ReadonlyArray<(typeof DEPOSIT_INCLUDES)[number]> = readonly []>(
+  options: AccountDepositOptions<Include>,
 ): DepositMonitors<
-  EvmNativeTransfer<{ readonly depth: "any" }> | EvmEvent<{ readonly event: typeof TOKEN_TRANSFER }>
+  | EvmNativeTransfer<{ readonly depth: "any"; readonly include: Include }>
+  | EvmEvent<{ readonly event: typeof TOKEN_TRANSFER; readonly include: Include }>
 > => depositMonitors("evmDeposits", EVM_DEPOSITS, typing, options)

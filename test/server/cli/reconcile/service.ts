@@ -70,6 +70,8 @@ export interface Deployment {
   /** Whether the action is an `Action.make`, which only credits. */
   readonly isPlain?: boolean
   readonly listed?: ReadonlyArray<string>
+  /** The lists besides that of the customers. */
+  readonly lists?: ReadonlyArray<{ readonly id: string; readonly values: ReadonlyArray<string> }>
   readonly database?: string
   readonly config?: object
   readonly confirmations?: number
@@ -96,6 +98,7 @@ export const makeService = Effect.fnUntraced(function* (
     withoutCredit,
     isPlain,
     listed = customers,
+    lists = [],
     database = "runtime",
     config,
     confirmations,
@@ -157,7 +160,7 @@ export const makeService = Effect.fnUntraced(function* (
       settings: { ...(journalDepth !== undefined && { journalDepth }), ...(isIdle && { actionConcurrency: 0 }) },
       resources: {
         networks: [{ id: network, module, config: { ...base, ...config } }],
-        lists: [{ id: "customers", values: listed }],
+        lists: [{ id: "customers", values: listed }, ...lists],
         sinks: [sink],
       },
     })

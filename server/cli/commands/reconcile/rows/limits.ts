@@ -5,4 +5,3 @@ export const MAX_ROWS = 1_000_000
 export const MAX_MEBIBYTES = 256
 
 export const ROWS_HELP = `A CSV or JSON file with the ledger's rows of this network: id and block, and optionally hash, address, asset and amount. At most ${formatCount(MAX_ROWS)} rows and ${MAX_MEBIBYTES} MiB.`
-
