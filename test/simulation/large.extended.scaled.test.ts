@@ -8,7 +8,7 @@ import { kindsOf, lineupOf, nameOf } from "./lineup.ts"
 type Case = readonly [promise: string, flags: Array<string>, seeds: Array<number>, inSoak: Array<number>]
 
 const CASES = casesOf<Case>(
-  // Seed 13 has one node and an action, and seed 4 has several nodes.
+  // Seed 13 has one node and an action, and seed 4 has several nodes and an action with batches.
   [["keeps its promises whatever happens", [], [13, 4], []]],
   [
     // Seed 11 has rules and several nodes, and seed 58 reads only finalized blocks. Seeds 28 and 133 set `trust_logs` and

@@ -1,6 +1,6 @@
 import { defineEntity, type MikroORM, p } from "@mikro-orm/core"
 import { Effect, Schema } from "effect"
-import { Action, Actions, EventStore, Match } from "../../core/index.ts"
+import { Actions, EventStore, Match } from "../../core/index.ts"
 import { keyOf } from "./oracle.ts"
 import type { MonitorSetup } from "./setup.ts"
 import type { Simulation } from "./simulation.ts"
@@ -48,7 +48,7 @@ const TIMEOUT_MS = 20_000
 
 /** The action of the guide to deposits. It fails if a match is applied or reverted twice. */
 export const creditLedger = (simulation: Simulation) =>
-  Action.whileStanding({
+  simulation.constructors.whileStanding({
     name: "credit",
     on: keptMatches(simulation),
     timeoutMs: TIMEOUT_MS,
@@ -61,7 +61,7 @@ export const creditLedger = (simulation: Simulation) =>
 
 /** Updates the table to the match's current state. */
 export const keepLedger = (simulation: Simulation) =>
-  Action.make({
+  simulation.constructors.make({
     name: "keep",
     on: keptMatches(simulation),
     timeoutMs: TIMEOUT_MS,

@@ -16,6 +16,8 @@ import { calm, type Moods } from "./moods.ts"
 import type { Mutant } from "./mutants.ts"
 import { Points } from "./points.ts"
 import { Random } from "../../server/devnet/simulated/random.ts"
+import type { ActionConstructors } from "../support/batches.ts"
+import { constructorsOf } from "./batches.ts"
 import { lineupOf } from "./lineup.ts"
 import { Providers } from "./providers.ts"
 import { type Member, type LogPlace, Receiver } from "./receivers.ts"
@@ -66,6 +68,8 @@ export class Simulation {
   readonly waiting: WaitingRecipients | null
   /** Whether an action keeps a table of canonical matches. */
   readonly hasLedger: boolean
+  /** What its actions are made with. */
+  readonly constructors: ActionConstructors
   /** Monitors that have a gate. */
   readonly gated: ReadonlySet<string>
   readonly takenBack: TakenBack
@@ -115,6 +119,7 @@ export class Simulation {
   }) {
     const { seed, database, nodes, chain, routing, mutant, trace } = options
     this.seed = seed
+    this.constructors = constructorsOf(seed, (text) => this.log(text))
     this.database = database
     this.nodes = nodes
     this.chain = chain

@@ -210,7 +210,7 @@ export const startLife = (simulation: Simulation): Effect.Effect<Life> =>
               eventStore: ledgerStore,
             }
           : {}),
-        ...(simulation.waiting && { actions: [simulation.waiting.action] }),
+        ...(simulation.waiting && { actions: [simulation.waiting.makeAction()] }),
         settings: {
           drainTimeoutMs: DRAIN_MS,
           journalDepth: 1024,

@@ -8,7 +8,7 @@
  * No fork counts as deeper than the journal. The checks of every seed apply too, so a canonical match is not retracted, and an emission arrives in one message.
  */
 import { Effect, Schema } from "effect"
-import { Action, Match, type Storage } from "../../../core/index.ts"
+import { Match, type Storage } from "../../../core/index.ts"
 import type { NewMatch } from "../../../core/storage/storage.ts"
 import { Random } from "../../../server/devnet/simulated/random.ts"
 import { dueTo } from "../checks.ts"
@@ -120,22 +120,23 @@ export class WaitingRecipients {
     this.#simulation.violation(`${recipient}: got a retraction from block ${block?.number}, which was never confirmed`)
   }
 
-  /** The action. Its ledger is outside the database, as that of a sink is, so a restore does not set it back. */
-  readonly action = Action.make({
-    name: "credit",
-    on: WAITING_MONITORS.filter(({ sinks }) => sinks.includes(ACTIONS)).map(({ id }) => Match.of(id, Transfer)),
-    confirmations: ACTION_WAIT,
-    timeoutMs: 20_000,
-    run: ({ event: { type, matchId, monitor, payload }, matches }) =>
-      Effect.map(matches.state(matchId), (state) => {
-        this.#simulation.log(`the action gets ${type} ${matchId.slice(0, 8)} of block ${payload.block.number}`)
-        if (type === "match") this.#checkMatch(ACTIONS, payload.block)
-        else this.#checkRetraction(ACTIONS, matchId)
-        if (state?.canonical !== true) this.#credited.delete(matchId)
-        else if (type === "match")
-          this.#credited.set(matchId, { key: keyOf(monitor, payload.block.hash, payload.log.index) })
-      }),
-  })
+  /** Makes the action. Its ledger is outside the database, as that of a sink is, so a restore does not set it back. */
+  readonly makeAction = () =>
+    this.#simulation.constructors.make({
+      name: "credit",
+      on: WAITING_MONITORS.filter(({ sinks }) => sinks.includes(ACTIONS)).map(({ id }) => Match.of(id, Transfer)),
+      confirmations: ACTION_WAIT,
+      timeoutMs: 20_000,
+      run: ({ event: { type, matchId, monitor, payload }, matches }) =>
+        Effect.map(matches.state(matchId), (state) => {
+          this.#simulation.log(`the action gets ${type} ${matchId.slice(0, 8)} of block ${payload.block.number}`)
+          if (type === "match") this.#checkMatch(ACTIONS, payload.block)
+          else this.#checkRetraction(ACTIONS, matchId)
+          if (state?.canonical !== true) this.#credited.delete(matchId)
+          else if (type === "match")
+            this.#credited.set(matchId, { key: keyOf(monitor, payload.block.hash, payload.log.index) })
+        }),
+    })
 
   /** How the recipients differ from the confirmed chain. They may also hold canonical matches that were confirmed earlier. */
   get differences(): ReadonlyArray<string> {

@@ -15,6 +15,7 @@ import { faultsIn } from "../../support/advice.ts"
 import { checkpointOf } from "../../support/network.ts"
 import type { Postgres } from "../../support/postgres.ts"
 import { networkNow, resourcesOf } from "../../support/runtime.ts"
+import { constructorsOf } from "../batches.ts"
 import { fastClock } from "../clock.ts"
 import { temporaryDatabase } from "../database.ts"
 import { Life } from "../life.ts"
@@ -42,7 +43,12 @@ const play = Effect.fnUntraced(function* (seed: number, postgres: Postgres | und
   node.misbehave({ name: "omits-logs", says: "omits the second log of each block", answer })
   const ledgerOf = (name: string) => new Ledger(name, chain, (violation) => violations.push(violation))
   const ledgers = { sink: ledgerOf("the sink"), action: ledgerOf("the action") }
-  const installation = { url: node.url, ledgers, database: yield* temporaryDatabase(postgres) }
+  const installation = {
+    url: node.url,
+    ledgers,
+    constructors: constructorsOf(seed),
+    database: yield* temporaryDatabase(postgres),
+  }
 
   /** Draws definitions that have most or all of the wait at one place. */
   const waitsAt = (place: keyof Waits): Waits => {

@@ -1,8 +1,9 @@
 /* The server that an operator works on: one audited network, whose payments go to a sink and to an action. */
 import { Context, Effect, Layer, Metric, Schema, Scope } from "effect"
-import { Action, Blockwatcher, Match, SinkPlugin, Storage } from "../../../core/index.ts"
+import { Blockwatcher, Match, SinkPlugin, Storage } from "../../../core/index.ts"
 import evmRpc from "../../../plugins/sources/evm-rpc/index.ts"
 import { addressOf, TRANSFER } from "../../../server/devnet/simulated/transfer.ts"
+import type { ActionConstructors } from "../../support/batches.ts"
 import type { Database } from "../database.ts"
 import { type Life, mortalStorage } from "../life.ts"
 import type { Ledger } from "./oracle.ts"
@@ -19,6 +20,7 @@ export interface Waits {
 export interface Installation {
   readonly url: string
   readonly database: Database
+  readonly constructors: ActionConstructors
   readonly ledgers: { readonly sink: Ledger; readonly action: Ledger }
 }
 
@@ -67,7 +69,7 @@ const sinkOf = (ledger: Ledger, life: Life) =>
   })
 
 /** The action gets no reset, and its ledger outlives a restore, so it recognises a repeat by the match. */
-const actionOf = (ledger: Ledger, life: Life, waits: Waits) =>
+const actionOf = (Action: ActionConstructors, ledger: Ledger, life: Life, waits: Waits) =>
   Action.make({
     name: "credit",
     on: Match.of("deposits", Payment),
@@ -82,7 +84,7 @@ const actionOf = (ledger: Ledger, life: Life, waits: Waits) =>
 
 /** Starts a server with the seed files and the action of these waits. */
 export const startServer = Effect.fnUntraced(function* (
-  { url, database, ledgers }: Installation,
+  { url, database, constructors, ledgers }: Installation,
   life: Life,
   waits: Waits,
 ) {
@@ -90,7 +92,7 @@ export const startServer = Effect.fnUntraced(function* (
   const runtime = Blockwatcher.layer({
     storage: Layer.succeed(Storage, mortalStorage(storage, life)),
     plugins: [evmRpc, sinkOf(ledgers.sink, life)],
-    actions: [actionOf(ledgers.action, life, waits)],
+    actions: [actionOf(constructors, ledgers.action, life, waits)],
     seeds: seedsOf(url, waits),
     settings: { journalDepth: JOURNAL_DEPTH },
   })

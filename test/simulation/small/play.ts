@@ -6,7 +6,7 @@
  * changes monitors and networks (layout-steps.ts). Every fourth seed adds, drops or renames a monitor or action
  * (exchange/deploys.ts), or runs programs with different actions (exchange/services.ts). Half of these declare what they
  * intend, and then need no operator for it. In the others, the operator follows the faults (exchange/clean-up.ts).
- * Customers also repeat requests, and the bank may reject repeated calls.
+ * Customers also repeat requests, and the bank may reject repeated calls. Half of the exchanges use batches (../batches.ts).
  */
 import { Effect } from "effect"
 import { Resources } from "../../../core/index.ts"
@@ -166,7 +166,7 @@ export const playSmall = (
     const layout = new Layout(chain, randomFor("layout"), countsPayments(seed), declares)
     const oracle = new Oracle(chain, countsPayments(seed), report)
     const database = (yield* temporaryDatabase(undefined)).path!
-    const scene: Scene = { chain, layout, oracle, declares, database, faults: [], randomFor, log, reach, report }
+    const scene: Scene = { seed, chain, layout, oracle, declares, database, faults: [], randomFor, log, reach, report }
     const ledger: Ledger = yield* LEDGERS[seed % LEDGERS.length]!(scene)
     yield* Effect.promise(() => play(seed, scene, ledger))
     return violations

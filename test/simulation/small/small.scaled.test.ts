@@ -34,6 +34,9 @@ const ALWAYS_REACHED = [
   "a repeat of a request that was accepted",
   "a repeat of a request that was rolled back",
   "a bank that demands UUIDs",
+  "a batch of several events",
+  "an action that starts using batches",
+  "an action that stops using batches",
 ]
 
 /** Only many seeds are sure to reach these, some of which depend on the product's timing. */

@@ -3,7 +3,8 @@ import { randomUUID } from "node:crypto"
 import type { EntityManager } from "@mikro-orm/core"
 import { Effect, Schema } from "effect"
 import type { MatchEvent, MatchOf } from "../../../../core/actions/define/match.ts"
-import { Action, Actions, EventStore, EventType, Match, Provider, ProviderRefused } from "../../../../core/index.ts"
+import { Actions, EventStore, EventType, Match, Provider, ProviderRefused } from "../../../../core/index.ts"
+import type { ActionConstructors } from "../../../support/batches.ts"
 import { LONGEST_WAIT } from "../operator-steps.ts"
 import { amountOf, creditOf, type PaymentEvent } from "../oracle.ts"
 import { KEY_LASTS_MS, KEY_SPENT, type Order } from "./bank.ts"
@@ -155,7 +156,7 @@ const operationsOf = ({ bankUrl, release, keyFormat }: ExchangeOptions) => {
   }
 }
 
-export const actionsOf = (options: ExchangeOptions) => {
+export const actionsOf = (Action: ActionConstructors, options: ExchangeOptions) => {
   const { release, partner, part, takesTurns, stumble, onPayoutRun } = options
   const { quote, first, second, strict, closed, wire, sdk } = operationsOf(options)
   const retry = { maxAttempts: options.maxAttempts, initialBackoffMs: 300, maxBackoffMs: 2000 }

@@ -4,6 +4,7 @@ import { MikroORM as SqliteOrm } from "@mikro-orm/sqlite"
 import { Effect, Layer, Record } from "effect"
 import type { DeliveryView } from "../../../../core/actions/operate/views.ts"
 import { Actions, EventStore, type Fault, faults } from "../../../../core/index.ts"
+import { constructorsOf } from "../../batches.ts"
 import { refuseConnections } from "../../world/network.ts"
 import { sleep } from "../../world/scheduler.ts"
 import { LONGEST_WAIT } from "../operator-steps.ts"
@@ -51,6 +52,7 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
   const demandsUuids = random.chance(0.3)
   log(`an exchange: ${JSON.stringify({ sharesDatabase, demandsUuids, ...policy })}`)
   const path = sharesDatabase ? scene.database : `${scene.database}.exchange`
+  const constructors = constructorsOf(scene.seed, log, reach)
   const customers = makeCustomers(scene)
   const { requests } = customers
   const team = new Team(scene.declares)
@@ -204,7 +206,7 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
       const { formerly, ...declarations } = team.declarations
       return {
         ...declarations,
-        actions: actionsOf({
+        actions: actionsOf(constructors, {
           ...team.lineup,
           formerly,
           keyFormat,
