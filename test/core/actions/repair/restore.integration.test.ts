@@ -1,6 +1,6 @@
 /* The program's PostgreSQL returns to its backup, while the runtime's database stays. */
 import { DatabaseSync } from "node:sqlite"
-import { assert, it } from "@effect/vitest"
+import { assert, describe, it } from "@effect/vitest"
 import { MikroORM } from "@mikro-orm/postgresql"
 import { Context, Effect, Layer, Schema } from "effect"
 import { Pool } from "pg"
@@ -17,6 +17,7 @@ import {
   Storage,
 } from "../../../../core/index.ts"
 import { faultsIn } from "../../../support/advice.ts"
+import { withBatches } from "../../../support/batches.ts"
 import { nameIn } from "../../../support/postgres.ts"
 import { databaseFile, runOver } from "../../../support/runtime.ts"
 import { allTransfers, transfer } from "../../../support/scripted-network.ts"
@@ -26,6 +27,13 @@ import { wait, waitFor } from "../../../support/wait.ts"
 import { payingSource } from "../payments/source.ts"
 
 const Credited = EventType.make({ name: "credited", version: 1, schema: Schema.String })
+
+interface Options {
+  readonly paymentId?: "name" | "block.hash"
+  /** The runtime's PostgreSQL. Without it, the runtime is on SQLite. */
+  readonly runtimeUrl?: string
+  readonly batch?: number | undefined
+}
 
 interface Release {
   readonly monitors?: ReadonlyArray<string>
@@ -38,7 +46,8 @@ interface Release {
 }
 
 /** A ledger with an entry for each run, and no key that would hide a repeat. */
-const setUp = Effect.fnUntraced(function* (paymentId?: "name" | "block.hash", runtimeUrl?: string) {
+const setUp = Effect.fnUntraced(function* ({ paymentId, runtimeUrl, batch }: Options = {}) {
+  const { make, whileStanding } = withBatches(() => batch)
   const [server, path, feed] = [yield* sharedPostgres, yield* databaseFile, new ScriptedFeed()]
   let url = yield* wait(() => server.database("program"))
   yield* wait(() => server.execute(nameIn(url), "create table entries (amount int)"))
@@ -72,9 +81,7 @@ const setUp = Effect.fnUntraced(function* (paymentId?: "name" | "block.hash", ru
       ...(fails && { retry: { maxAttempts: 1 } }),
       client,
     }
-    const credit = isPlain
-      ? Action.make({ ...common, run: book })
-      : Action.whileStanding({ ...common, apply: book, revert: book })
+    const credit = isPlain ? make({ ...common, run: book }) : whileStanding({ ...common, apply: book, revert: book })
     const storage = yield* Layer.build(runtimeUrl ? layerPostgres({ url: runtimeUrl }) : layerSqlite({ path }))
     const runtime = yield* runOver(Context.get(storage, Storage), {
       plugins: [paymentId ? payingSource(feed, paymentId) : scriptedSource(feed)],
@@ -121,158 +128,170 @@ const setUp = Effect.fnUntraced(function* (paymentId?: "name" | "block.hash", ru
 
 const AN_HOUR_PASSES = "update blockwatcher_action_deliveries set due = due - 3600000"
 
-it.live(
-  "five lost credits and a returned orphan are a critical fault until the repair, also after a second restore",
-  () =>
+describe.each([
+  ["single runs", undefined],
+  ["batches", 1_000],
+])("with %s,", (_, batch) => {
+  it.live(
+    "five lost credits and a returned orphan are a critical fault until the repair, also after a second restore",
+    () =>
+      Effect.gen(function* () {
+        const { feed, start, runUntil, backUp, entries, alter } = yield* setUp({ batch })
+        feed.append([transfer(1)], [transfer(2)])
+        yield* runUntil(2)
+        const restore = yield* backUp
+        feed.fork(2, "other", [], [3, 4, 5, 6, 7].map(transfer))
+        yield* runUntil(8)
+        for (let restores = 0; restores < 2; restores++) {
+          yield* alter(AN_HOUR_PASSES)
+          assert.isUndefined(yield* Effect.scoped(Effect.flatMap(start(), ({ fault }) => fault)))
+          yield* restore
+          yield* Effect.gen(function* () {
+            const { actions, fault } = yield* start()
+            assert.deepInclude(yield* fault, { severity: "critical", resource: "credit" })
+            assert.deepInclude(yield* actions.repair("credit", { dryRun: true }), { applied: 5, reverted: 1 })
+            assert.match((yield* fault)!.remedy!, /actions repair credit.*debits/)
+            assert.deepStrictEqual(yield* entries, [1, 2])
+            const reports = yield* Effect.all([actions.repair("credit"), actions.repair("credit")], { concurrency: 2 })
+            assert.sameMembers(
+              reports.map(({ applied, reverted }) => applied + reverted),
+              [6, 0],
+            )
+            assert.match(reports.flatMap(({ warnings }) => warnings).join(), /debits/)
+            yield* waitFor("the fault ends", fault, (found) => found === undefined)
+            assert.deepStrictEqual(yield* entries, [-2, 1, 2, 3, 4, 5, 6, 7])
+          }).pipe(Effect.scoped)
+        }
+      }),
+  )
+
+  it.live("one loss is found behind many later deliveries, and its fault outlasts their retention", () =>
     Effect.gen(function* () {
-      const { feed, start, runUntil, backUp, entries, alter } = yield* setUp()
-      feed.append([transfer(1)], [transfer(2)])
-      yield* runUntil(2)
-      const restore = yield* backUp
-      feed.fork(2, "other", [], [3, 4, 5, 6, 7].map(transfer))
-      yield* runUntil(8)
-      for (let restores = 0; restores < 2; restores++) {
-        yield* alter(AN_HOUR_PASSES)
-        assert.isUndefined(yield* Effect.scoped(Effect.flatMap(start(), ({ fault }) => fault)))
-        yield* restore
-        yield* Effect.gen(function* () {
-          const { actions, fault } = yield* start()
-          assert.deepInclude(yield* fault, { severity: "critical", resource: "credit" })
-          assert.deepInclude(yield* actions.repair("credit", { dryRun: true }), { applied: 5, reverted: 1 })
-          assert.match((yield* fault)!.remedy!, /actions repair credit.*debits/)
-          assert.deepStrictEqual(yield* entries, [1, 2])
-          const reports = yield* Effect.all([actions.repair("credit"), actions.repair("credit")], { concurrency: 2 })
-          assert.sameMembers(
-            reports.map(({ applied, reverted }) => applied + reverted),
-            [6, 0],
-          )
-          assert.match(reports.flatMap(({ warnings }) => warnings).join(), /debits/)
-          yield* waitFor("the fault ends", fault, (found) => found === undefined)
-          assert.deepStrictEqual(yield* entries, [-2, 1, 2, 3, 4, 5, 6, 7])
-        }).pipe(Effect.scoped)
-      }
-    }),
-)
-
-it.live("one loss is found behind many later deliveries, and its fault outlasts their retention", () =>
-  Effect.gen(function* () {
-    const { feed, start, runUntil, backUp, alter } = yield* setUp()
-    const restore = yield* backUp
-    feed.append([transfer(1)])
-    yield* runUntil(1)
-    yield* restore
-    feed.append(Array.from({ length: 510 }, () => transfer(2)))
-    yield* runUntil(511)
-    assert.isDefined(yield* Effect.scoped(Effect.flatMap(start(), ({ fault }) => fault)))
-    yield* alter("delete from blockwatcher_action_deliveries")
-    const { actions, fault } = yield* start()
-    assert.isDefined(yield* fault)
-    assert.match((yield* actions.repair("credit")).warnings.join(), /reconcile/)
-    assert.isDefined(yield* fault)
-    yield* actions.dismiss("credit")
-    assert.isUndefined(yield* fault)
-  }),
-)
-
-it.live("a payment that was mined again is only recorded, and its later reorg still reverts it", () =>
-  Effect.gen(function* () {
-    const { feed, start, runUntil, backUp, entries } = yield* setUp("name")
-    feed.append([transfer(1)])
-    yield* runUntil(1)
-    const restore = yield* backUp
-    feed.fork(1, "again", [], [transfer(1)])
-    yield* runUntil(3)
-    yield* restore
-    const { actions, fault } = yield* start()
-    assert.deepInclude(yield* actions.repair("credit", { dryRun: true }), { applied: 0, reverted: 0, recorded: 2 })
-    yield* actions.repair("credit")
-    yield* waitFor("the fault ends", fault, (found) => found === undefined)
-    assert.deepStrictEqual(yield* entries, [1])
-    feed.fork(1, "gone", [], [], [])
-    yield* waitFor("it is reverted", entries, (all) => `${all}` === "-1,1")
-  }),
-)
-
-it.live.each([false, true])(
-  "a payment of two monitors is applied once, and its payout is parked (by a service: %s)",
-  (emitsAsService) =>
-    Effect.gen(function* () {
-      const { feed, start, runUntil, backUp, entries } = yield* setUp("block.hash", yield* newDatabase)
-      let payouts = 0
-      const pay = Provider.operation({
-        name: "pay",
-        repeat: "never",
-        input: Schema.String,
-        output: Schema.Number,
-        call: async () => ++payouts,
-      })
-      const payOut = Action.make({ name: "pay", on: Credited, calls: { pay }, run: ({ calls }) => calls.pay("all") })
-      const release = { monitors: ["a", "b"], others: [payOut], emitsAsService }
+      const { feed, start, runUntil, backUp, alter } = yield* setUp({ batch })
       const restore = yield* backUp
       feed.append([transfer(1)])
-      yield* runUntil(3, release)
-      assert.isUndefined(yield* Effect.scoped(Effect.flatMap(start(release), ({ fault }) => fault)))
+      yield* runUntil(1)
       yield* restore
-      // The process that is asked need not be the one that pays.
-      const elsewhere = Action.make({ name: "pay", on: Credited, run: async () => void payouts++ })
-      const { actions, fault } = yield* start({ ...release, others: [elsewhere] })
-      assert.deepInclude(yield* actions.repair("credit"), { applied: 1, recorded: 1 })
-      yield* waitFor("the fault ends", fault, (found) => found === undefined)
-      const { deliveries } = yield* actions.list({ action: "pay" })
-      assert.deepStrictEqual(
-        deliveries.map(({ state, code }) => [state, code]),
-        [["parked", "restored"]],
-      )
-      assert.deepStrictEqual([yield* entries, payouts], [[1], 1])
+      feed.append(Array.from({ length: 510 }, () => transfer(2)))
+      yield* runUntil(511)
+      assert.isDefined(yield* Effect.scoped(Effect.flatMap(start(), ({ fault }) => fault)))
+      yield* alter("delete from blockwatcher_action_deliveries")
+      const { actions, fault } = yield* start()
+      assert.isDefined(yield* fault)
+      assert.match((yield* actions.repair("credit")).warnings.join(), /reconcile/)
+      assert.isDefined(yield* fault)
+      yield* actions.dismiss("credit")
+      assert.isUndefined(yield* fault)
     }),
-)
+  )
 
-it.live("what an Action.make has credited is not credited again, but the lost runs of 0.9.0 are", () =>
-  Effect.gen(function* () {
-    const { feed, start, runUntil, backUp, entries, alter } = yield* setUp()
-    feed.append([transfer(1)])
-    yield* runUntil(1, { isPlain: true })
-    feed.append([transfer(2)])
-    yield* runUntil(2)
-    const restore = yield* backUp
-    feed.append([transfer(3)])
-    yield* runUntil(3)
-    yield* restore
-    yield* alter("update blockwatcher_action_deliveries set reader = null")
-    const { actions, fault } = yield* start()
-    const matches = [(yield* actions.list({})).deliveries[0]!.matchId!]
-    assert.match((yield* Effect.flip(actions.repair("credit", { matches }))).message, /Action\.make/)
-    assert.deepInclude(yield* actions.repair("credit"), { applied: 1 })
-    yield* actions.repair("credit", { matches, byHand: true })
-    yield* waitFor("the fault ends", fault, (found) => found === undefined)
-    assert.deepStrictEqual(yield* entries, [1, 2, 3])
-    feed.fork(1, "gone", [], [], [], [])
-    yield* waitFor("all are reverted", entries, (all) => `${all}` === "-3,-2,-1,1,2,3")
-  }),
-)
+  it.live("a payment that was mined again is only recorded, and its later reorg still reverts it", () =>
+    Effect.gen(function* () {
+      const { feed, start, runUntil, backUp, entries } = yield* setUp({ batch, paymentId: "name" })
+      feed.append([transfer(1)])
+      yield* runUntil(1)
+      const restore = yield* backUp
+      feed.fork(1, "again", [], [transfer(1)])
+      yield* runUntil(3)
+      yield* restore
+      const { actions, fault } = yield* start()
+      assert.deepInclude(yield* actions.repair("credit", { dryRun: true }), { applied: 0, reverted: 0, recorded: 2 })
+      yield* actions.repair("credit")
+      yield* waitFor("the fault ends", fault, (found) => found === undefined)
+      assert.deepStrictEqual(yield* entries, [1])
+      feed.fork(1, "gone", [], [], [])
+      yield* waitFor("it is reverted", entries, (all) => `${all}` === "-1,1")
+    }),
+  )
 
-it.live("a credit that was lost under a former name is applied, and reverted after a reorg", () =>
-  Effect.gen(function* () {
-    const { feed, start, runUntil, backUp, entries } = yield* setUp()
-    const restore = yield* backUp
-    feed.append([transfer(1)])
-    yield* runUntil(1, { name: "old", monitors: ["old"] })
-    const renamed = { name: "new", monitors: ["new"] }
-    yield* runUntil(1, renamed)
-    yield* restore
-    const { actions, fault } = yield* start(renamed)
-    assert.deepInclude(yield* fault, { resource: "new" })
-    yield* actions.repair("new")
-    yield* waitFor("the fault ends", fault, (found) => found === undefined)
-    assert.deepStrictEqual(yield* entries, [1])
-    feed.fork(1, "gone", [], [])
-    yield* waitFor("it is reverted", entries, (all) => `${all}` === "-1,1")
-  }),
-)
+  it.live.each([false, true])(
+    "a payment of two monitors is applied once, and its payout is parked (by a service: %s)",
+    (emitsAsService) =>
+      Effect.gen(function* () {
+        const { feed, start, runUntil, backUp, entries } = yield* setUp({
+          batch,
+          paymentId: "block.hash",
+          runtimeUrl: yield* newDatabase,
+        })
+        let payouts = 0
+        const pay = Provider.operation({
+          name: "pay",
+          repeat: "never",
+          input: Schema.String,
+          output: Schema.Number,
+          call: async () => ++payouts,
+        })
+        const payOut = Action.make({ name: "pay", on: Credited, calls: { pay }, run: ({ calls }) => calls.pay("all") })
+        const release = { monitors: ["a", "b"], others: [payOut], emitsAsService }
+        const restore = yield* backUp
+        feed.append([transfer(1)])
+        yield* runUntil(3, release)
+        assert.isUndefined(yield* Effect.scoped(Effect.flatMap(start(release), ({ fault }) => fault)))
+        yield* restore
+        // The process that is asked need not be the one that pays.
+        const elsewhere = Action.make({ name: "pay", on: Credited, run: async () => void payouts++ })
+        const { actions, fault } = yield* start({ ...release, others: [elsewhere] })
+        assert.deepInclude(yield* actions.repair("credit"), { applied: 1, recorded: 1 })
+        yield* waitFor("the fault ends", fault, (found) => found === undefined)
+        const { deliveries } = yield* actions.list({ action: "pay" })
+        assert.deepStrictEqual(
+          deliveries.map(({ state, code }) => [state, code]),
+          [["parked", "restored"]],
+        )
+        assert.deepStrictEqual([yield* entries, payouts], [[1], 1])
+      }),
+  )
+
+  it.live("what an Action.make has credited is not credited again, but the lost runs of 0.9.0 are", () =>
+    Effect.gen(function* () {
+      const { feed, start, runUntil, backUp, entries, alter } = yield* setUp({ batch })
+      feed.append([transfer(1)])
+      yield* runUntil(1, { isPlain: true })
+      feed.append([transfer(2)])
+      yield* runUntil(2)
+      const restore = yield* backUp
+      feed.append([transfer(3)])
+      yield* runUntil(3)
+      yield* restore
+      yield* alter("update blockwatcher_action_deliveries set reader = null")
+      const { actions, fault } = yield* start()
+      const matches = [(yield* actions.list({})).deliveries[0]!.matchId!]
+      assert.match((yield* Effect.flip(actions.repair("credit", { matches }))).message, /Action\.make/)
+      assert.deepInclude(yield* actions.repair("credit"), { applied: 1 })
+      yield* actions.repair("credit", { matches, byHand: true })
+      yield* waitFor("the fault ends", fault, (found) => found === undefined)
+      assert.deepStrictEqual(yield* entries, [1, 2, 3])
+      feed.fork(1, "gone", [], [], [], [])
+      yield* waitFor("all are reverted", entries, (all) => `${all}` === "-3,-2,-1,1,2,3")
+    }),
+  )
+
+  it.live("a credit that was lost under a former name is applied, and reverted after a reorg", () =>
+    Effect.gen(function* () {
+      const { feed, start, runUntil, backUp, entries } = yield* setUp({ batch })
+      const restore = yield* backUp
+      feed.append([transfer(1)])
+      yield* runUntil(1, { name: "old", monitors: ["old"] })
+      const renamed = { name: "new", monitors: ["new"] }
+      yield* runUntil(1, renamed)
+      yield* restore
+      const { actions, fault } = yield* start(renamed)
+      assert.deepInclude(yield* fault, { resource: "new" })
+      yield* actions.repair("new")
+      yield* waitFor("the fault ends", fault, (found) => found === undefined)
+      assert.deepStrictEqual(yield* entries, [1])
+      feed.fork(1, "gone", [], [])
+      yield* waitFor("it is reverted", entries, (all) => `${all}` === "-1,1")
+    }),
+  )
+})
 
 it.live("with the runtime on PostgreSQL, a named match goes to an action that never had it", () =>
   Effect.gen(function* () {
-    const { feed, start, runUntil, backUp, entries } = yield* setUp("name", yield* newDatabase)
+    const { feed, start, runUntil, backUp, entries } = yield* setUp({
+      paymentId: "name",
+      runtimeUrl: yield* newDatabase,
+    })
     const restore = yield* backUp
     feed.append([transfer(1)])
     yield* runUntil(1, { name: "other" })
