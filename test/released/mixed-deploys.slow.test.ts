@@ -106,6 +106,56 @@ describe.skipIf(!isInHistory("0.10.0"))("beside 0.10.0,", () =>
         }),
       )
 
+      it.effect("actions that switch to batches and back work off each backlog once, even that of a killed batch", () =>
+        Effect.gen(function* () {
+          const { start, startReleased, withdraw, mine, fork, trade, settle } = yield* startHistory
+          const lineup = { actions: ["mail", "credit"] } as const
+          const ledgers = ["mailed", "credited"] as const
+          const owner = yield* startReleased({ ...lineup, runs: "none" })
+          const withdrawFour = Effect.replicateEffect(withdraw(owner), 4)
+
+          yield* Effect.all([withdrawFour, mine(owner), mine(owner)])
+          const batched = yield* start({ ...lineup, batch: 3 })
+          yield* settle(...ledgers)
+          for (const ledger of ledgers) assert.strictEqual(Math.max(...batched.batchesOf(ledger)), 3)
+          const released = yield* startReleased(lineup)
+          yield* trade(ledgers, batched, released)
+          yield* Effect.all([released.assertQuiet, released.stop, mine(owner), settle(...ledgers)])
+          yield* Effect.all([batched.assertQuiet, batched.stop])
+
+          yield* Effect.all([withdrawFour, fork(owner), mine(owner)])
+          const killed = yield* start({ ...lineup, batch: 3, runs: "endless" })
+          yield* waitUntil("batches run", () => ledgers.every((ledger) => killed.batchesOf(ledger).length > 0))
+          yield* Effect.all([killed.kill, owner.stop])
+          const returned = yield* startReleased(lineup)
+          yield* Effect.all([returned.skip("10 minutes"), settle(...ledgers), returned.assertQuiet])
+        }),
+      )
+
+      it.effect("credit, which becomes book with batches and then without, credits each payment once", () =>
+        Effect.gen(function* () {
+          const { start, startReleased, mine, fork, settle } = yield* startHistory
+          const payments = "overlapping"
+          const credited = settle("credited")
+          /** Leaves the retractions of two credited payments, and later payments, to the next process. */
+          const leaveBacklog = (idle: Parameters<typeof mine>[0]) => Effect.all([fork(idle), mine(idle), idle.stop])
+
+          const released = yield* startReleased({ actions: ["credit"], payments })
+          yield* Effect.all([mine(released), credited, released.untilFinished, released.stop])
+          yield* leaveBacklog(yield* startReleased({ actions: ["credit"], payments, runs: "none" }))
+
+          const batched = yield* start({ actions: ["book"], payments, batch: 1_000 })
+          yield* Effect.all([batched.untilFinished, credited])
+          assert.isAbove(Math.max(...batched.batchesOf("credited")), 1)
+          assert.isBelow(Math.min(...batched.batchesOf("credited")), 0)
+          yield* Effect.all([mine(batched), credited, batched.assertQuiet, batched.stop])
+          yield* leaveBacklog(yield* start({ actions: ["book"], payments, batch: 1_000, runs: "none" }))
+
+          const single = yield* start({ actions: ["book"], payments })
+          yield* Effect.all([single.untilFinished, credited, single.assertQuiet])
+        }),
+      )
+
       it.effect("mail, which is retired, gets each event while a process has it, and none in between", () =>
         Effect.gen(function* () {
           const { start, startReleased, withdraw, settle, untilHolds } = yield* startHistory

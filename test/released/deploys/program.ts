@@ -3,7 +3,7 @@
  * Actions only add entries, so that nothing hides repeated work. It imports no other file, because tests copy it into a release.
  */
 import { createServer } from "node:http"
-import { defineEntity, p } from "@mikro-orm/core"
+import { defineEntity, type EntityManager, p } from "@mikro-orm/core"
 import { Action, Blockwatcher, EventStore, EventType, layerPostgres, Provider, Schema } from "blockwatcher"
 import evmRpc, { evmEvent } from "blockwatcher/plugins/evm-rpc"
 import { GraphqlServer } from "blockwatcher/server"
@@ -13,6 +13,10 @@ export interface Lineup {
   readonly actions: ReadonlyArray<keyof typeof ACTIONS>
   /** Whether the monitors include `payment`. With `overlapping`, a further one reports each payment again. Default: `on`. */
   readonly payments?: "off" | "on" | "overlapping"
+  /** The `batch` of each action that calls no provider. 0.10.0 does not know it. */
+  readonly batch?: number
+  /** With `none`, the process only stores deliveries. With `endless`, its batches make their changes and never end. */
+  readonly runs?: "none" | "endless"
   /** Options of the runtime that 0.10.0 does not know. */
   readonly declared?: { readonly service?: string; readonly retired?: ReadonlyArray<string> }
 }
@@ -28,7 +32,7 @@ export interface Settings extends Lineup {
 }
 
 const settings: Settings = JSON.parse(process.env["SETTINGS"]!)
-const { urls, confirmations, payments = "on" } = settings
+const { urls, confirmations, batch, runs, payments = "on" } = settings
 let { clockOffsetMs } = settings
 
 const realNow = Date.now
@@ -71,21 +75,29 @@ const paying = (names: Names) =>
     },
   })
 
+/** Makes a function that adds an entry for its event, or for each of its batch. It prints the size of a batch. */
+const entering =
+  (ledger: string, change: number, itemOf: (payload: any) => number) =>
+  async ({ em, event, events = [event] }: { readonly em: EntityManager; event?: any; events?: ReadonlyArray<any> }) => {
+    for (const { payload } of events) em.create(Entry, { ledger, item: itemOf(payload), change })
+    if (batch !== undefined) console.log(`${ledger} ${change * events.length}`)
+    if (runs === "endless") await new Promise(() => {})
+  }
+
+const batching = batch === undefined ? {} : { batch }
+
 const noting = (names: Names, on: EventName, ledger: string) =>
-  Action.async({
-    ...names,
-    on: EVENTS[on],
-    run: async ({ em, event }) => void em.create(Entry, { ledger, item: event.payload.value, change: 1 }),
-  })
+  Action.async({ ...names, ...batching, on: EVENTS[on], run: entering(ledger, 1, ({ value }) => value) })
 
 const booking = (names: Names, on: typeof monitors, ledger: string) =>
   Action.whileStanding({
     ...names,
+    ...batching,
     on,
     confirmations,
     retry,
-    apply: ({ em, event }) => em.create(Entry, { ledger, item: Number(event.payload.args.value), change: 1 }),
-    revert: ({ em, event }) => em.create(Entry, { ledger, item: Number(event.payload.args.value), change: -1 }),
+    apply: entering(ledger, 1, ({ args }) => Number(args.value)),
+    revert: entering(ledger, -1, ({ args }) => Number(args.value)),
   })
 
 const ACTIONS = {
@@ -107,7 +119,7 @@ const runtime = await Blockwatcher.start({
   actions: settings.actions.map((name) => ACTIONS[name]()),
   ...settings.declared,
   resources: { networks: [{ id: "eth", module: "evm-rpc", config: node }] },
-  settings: { drainTimeoutMs: 1_000 },
+  settings: { drainTimeoutMs: 1_000, ...(runs === "none" && { actionConcurrency: 0 }) },
 })
 
 /** `/withdrawal/100` emits that event, with its value as its key. `/skip/60000` moves the clock by a minute. */

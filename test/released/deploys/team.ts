@@ -113,6 +113,10 @@ export const startTeam = Effect.fnUntraced(function* ({ server, urls, chain, dat
       )
     })
 
+    /** The number of events in each batch that has added to a ledger. That of a batch of reverts is negative. */
+    const batchesOf = (ledger: Ledger) =>
+      Array.from(output.stdout.matchAll(new RegExp(`^${ledger} (-?\\d+)$`, "gm")), ([, size]) => Number(size))
+
     const rewind = (block: number) => ask(`mutation { rewindNetwork(id: "eth", to: { primary: "${block}" }) { id } }`)
     const stop = Effect.map(launched.stop, (code) => assert.equal(code, 0))
     return {
@@ -127,6 +131,7 @@ export const startTeam = Effect.fnUntraced(function* ({ server, urls, chain, dat
       assertQuiet,
       retry,
       read,
+      batchesOf,
       rewind,
       stop,
       kill,
