@@ -33,6 +33,16 @@ export interface BatchesTask extends JobTask {
 const EVENT = "event Transfer(address indexed from, address indexed to, uint256 value)"
 const UNFINISHED = "select from blockwatcher_action_deliveries where state = 'running'"
 
+/** Stores the newest event and its delivery again for each payload. Emitting them all would take longer than handling them. */
+const COPY_NEWEST = `with copies as (
+    insert into blockwatcher_events (id, payload, type, version, encoding, traceparent, depth, created_at)
+    select e.id || '-' || u.place, u.payload, e.type, e.version, e.encoding, e.traceparent, e.depth, e.created_at
+    from (select * from blockwatcher_events order by seq desc limit 1) e, unnest($1::text[]) with ordinality u (payload, place)
+    returning seq)
+  insert into blockwatcher_action_deliveries (event_seq, action, state, attempts, due, created_at)
+  select seq, d.action, d.state, d.attempts, d.due, d.created_at
+  from (select * from blockwatcher_action_deliveries order by pk desc limit 1) d, copies order by seq`
+
 const payloadOf = ({ payload }: { readonly payload: Credit }) => payload
 
 const creditOf = ({ payload }: { readonly payload: { readonly args: { to: string; value: bigint } } }): Credit => ({
@@ -83,8 +93,11 @@ await contend(async ({ checkout, work, url, chainUrl, serverPid, events, batch }
   const fill = Effect.gen(function* () {
     const layer = Blockwatcher.layer({ storage, actions: [rowsAction()], settings: { actionConcurrency: 0 } })
     const { emit } = Context.get(yield* Layer.build(layer), Actions)
-    for (const credits of creditsOf(events))
-      yield* Effect.forEach(credits, (credit) => emit(Deposited, credit), { concurrency: "unbounded", discard: true })
+    for (const credits of creditsOf(events)) {
+      const [first, ...others] = credits
+      yield* emit(Deposited, first!)
+      yield* Effect.promise(() => pool.query(COPY_NEWEST, [others.map((credit) => JSON.stringify(credit))]))
+    }
     return {}
   })
 
