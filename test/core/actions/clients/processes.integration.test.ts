@@ -7,6 +7,7 @@ const fixture = ledgers()
 describe("balances and events equal the chain after kills, a freeze, a timeout, a lost connection, contention and a fork", () => {
   it.live.each([
     { library: "pg", isolation: "read committed" },
+    { library: "pg", batch: 100 },
     { library: "Drizzle" },
     { library: "Prisma" },
     { library: "MikroORM", isolation: "read committed", isStore: true },

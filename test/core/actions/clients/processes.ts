@@ -13,7 +13,7 @@ import { actionsOf, type Point, storeOf, type Task, WAIT } from "./runner.ts"
 /** Checks that balances and events equal the chain after kills, a freeze, a timeout, a lost connection, contention and a fork. */
 export const surviveFaults = Effect.fnUntraced(function* (
   { open, postgres }: Ledgers,
-  variant: Pick<Task, "library" | "isolation" | "isStore">,
+  variant: Pick<Task, "library" | "isolation" | "isStore" | "batch">,
 ) {
   const { ledger, sql, balances, ...opening } = yield* open(variant.library, 10, variant.isolation)
   const task: Task = { ...opening, ...variant, storageUrl: yield* postgres.database, points: yield* temporaryFolder }
@@ -23,7 +23,7 @@ export const surviveFaults = Effect.fnUntraced(function* (
     storage: layerPostgres({ url: task.storageUrl }),
     eventStore: storeOf(task, ledger),
     plugins: [scriptedSource(feed)],
-    actions: actionsOf(ledger),
+    actions: actionsOf(ledger, task),
     settings: { actionConcurrency: 0 },
     resources: {
       networks: [{ id: "test", module: "scripted", config: {} }],
@@ -39,8 +39,11 @@ export const surviveFaults = Effect.fnUntraced(function* (
     writeFileSync(join(task.points, "next"), signal)
     renameSync(join(task.points, "next"), join(task.points, point))
   }
+  // With `batch`, the first block has further transfers of nothing, so that the kills cut off several in one run.
+  const extra = variant.batch === undefined ? 0 : 3
   /** Waits until so many matches and retractions are handled, each with its event. */
-  const expectAfter = Effect.fnUntraced(function* (changes: number, sum: number) {
+  const expectAfter = Effect.fnUntraced(function* (least: number, sum: number) {
+    const changes = least + extra
     yield* waitFor("all are handled", actions.count({ state: "succeeded" }), (count) => count >= 2 * changes)
     assert.deepStrictEqual(yield* balances, [sum, sum])
     assert.lengthOf(
@@ -49,7 +52,7 @@ export const surviveFaults = Effect.fnUntraced(function* (
     )
   })
 
-  feed.append([transfer(1)])
+  feed.append([transfer(1), ...Array.from({ length: extra }, () => transfer(0))])
   for (const [point, balance] of [
     ["after-write", 0],
     ["before-commit", 0],

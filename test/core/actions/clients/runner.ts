@@ -3,6 +3,7 @@ import { once } from "node:events"
 import { readFileSync, unlinkSync } from "node:fs"
 import { join } from "node:path"
 import { Effect, Layer, Result, Schema } from "effect"
+import { eventsOf } from "../../../../core/actions/define/context.ts"
 import {
   Action,
   Actions,
@@ -18,6 +19,7 @@ export interface Task extends Opening {
   readonly library: Library
   /** Set if the library's MikroORM is also the event store. */
   readonly isStore?: true
+  readonly batch?: number
   readonly storageUrl: string
   /** The folder of the files that name points. */
   readonly points: string
@@ -34,7 +36,7 @@ const Credited = EventType.make({ name: "credited", version: 1, schema: Schema.S
 export const WAIT = "wait"
 
 /** One action adds each transfer to the account a, and emits an event by which the other adds it to b. */
-export const actionsOf = (ledger: Ledger, reach: (point: Point) => Promise<void> = async () => {}) => {
+export const actionsOf = (ledger: Ledger, { batch }: Task, reach: (point: Point) => Promise<void> = async () => {}) => {
   let hasWritten = false
   const client: DatabaseClient = {
     ...ledger.client,
@@ -44,15 +46,17 @@ export const actionsOf = (ledger: Ledger, reach: (point: Point) => Promise<void>
     },
   }
   const change = (sign: number) => async (context: any) => {
-    const amount = sign * Number(context.event.payload.args.value)
-    await add(ledger, context.tx, "a", 2 * amount)
-    await reach("between-writes")
-    await add(ledger, context.tx, "a", -amount)
-    await context.emit(Credited, { amount })
+    for (const { payload } of eventsOf(context) as ReadonlyArray<any>) {
+      const amount = sign * Number(payload.args.value)
+      await add(ledger, context.tx, "a", 2 * amount)
+      await reach("between-writes")
+      await add(ledger, context.tx, "a", -amount)
+      await context.emit(Credited, { amount })
+    }
     hasWritten = true
     await reach("after-write")
   }
-  const policy = { timeoutMs: 2_000, retry: { initialBackoffMs: 10, maxBackoffMs: 100 } }
+  const policy = { batch, timeoutMs: 2_000, retry: { initialBackoffMs: 10, maxBackoffMs: 100 } }
   const on = Match.of("all", Schema.Struct({ args: Schema.Struct({ value: Schema.String }) }))
   return [
     Action.whileStanding({
@@ -68,7 +72,10 @@ export const actionsOf = (ledger: Ledger, reach: (point: Point) => Promise<void>
       on: Credited,
       client: ledger.client,
       ...policy,
-      run: handlerFor(ledger, ({ tx, event }) => add(ledger, tx, "b", event.payload.amount)),
+      run: handlerFor(ledger, async (context) => {
+        for (const { payload } of eventsOf(context) as ReadonlyArray<any>)
+          await add(ledger, context.tx, "b", payload.amount)
+      }),
     }),
   ]
 }
@@ -85,7 +92,7 @@ if (import.meta.main) {
     else if (order !== undefined) process.kill(process.pid, order)
   }
   const ledger = await LIBRARIES[task.library](task)
-  const actions = actionsOf(ledger, reach)
+  const actions = actionsOf(ledger, task, reach)
   await Actions.layer({ actions, settings: { concurrency: 16, drainTimeoutMs: 5_000, retentionMs: 3_600_000 } }).pipe(
     Layer.provide([storeOf(task, ledger), layerPostgres({ url: task.storageUrl })]),
     Layer.tap(() => Effect.sync(() => console.log("started"))),
