@@ -3,7 +3,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Isolation } from "../../../../core/actions/define/database-client.ts"
 import { Action, EventStore, layerPostgres } from "../../../../core/index.ts"
-import { waitUntil } from "../../../support/wait.ts"
+import { waitFor, waitUntil } from "../../../support/wait.ts"
 import { Noted, Transfers, writeMatch } from "../contract/fixtures.ts"
 import { type Databases, start } from "../program.ts"
 import { CUT_WRITERS, ledgers } from "./fixture.ts"
@@ -136,10 +136,7 @@ it.live("the batches of two processes take turns under any name of their action,
     yield* Effect.addFinalizer(() => Effect.sync(mayEnd.resolve))
     yield* store("wxyz")
     yield* work(() => mayEnd.promise)
-    yield* waitUntil(
-      "the first runs",
-      Effect.map(outcome, ([sizes]) => String(sizes) === "4"),
-    )
+    yield* waitFor("the first runs", outcome, ([sizes]) => String(sizes) === "4")
     yield* work(async () => {}, { name: "book", formerly: ["credit"] })
     const waiting = () =>
       sql(`select from pg_locks where locktype = 'advisory' and not granted

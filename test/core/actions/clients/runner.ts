@@ -56,7 +56,7 @@ export const actionsOf = (ledger: Ledger, { batch }: Task, reach: (point: Point)
     hasWritten = true
     await reach("after-write")
   }
-  const policy = { batch, timeoutMs: 2_000, retry: { initialBackoffMs: 10, maxBackoffMs: 100 } }
+  const policy = { ...(batch && { batch }), timeoutMs: 2_000, retry: { initialBackoffMs: 10, maxBackoffMs: 100 } }
   const on = Match.of("all", Schema.Struct({ args: Schema.Struct({ value: Schema.String }) }))
   return [
     Action.whileStanding({

@@ -1,5 +1,5 @@
 import { assert } from "@effect/vitest"
-import { Clock, Effect, Latch, Logger, Metric, Stream } from "effect"
+import { Clock, Effect, Latch, Logger, Metric, Option, Stream } from "effect"
 import { TestClock } from "effect/testing"
 import { Action, type InBatch, type StandingContext } from "../../../../core/actions/define/action.ts"
 import type { MatchState } from "../../../../core/storage/events.ts"
@@ -194,6 +194,21 @@ export const batches = (test: Test): void => {
       const host = yield* storeBacklog(databases, action, "aAbcC")
       yield* Effect.andThen(start(databases, [action]), host.until("succeeded", "book", 5))
       assert.deepStrictEqual(runs, ["abc", "AC"])
+    }))
+
+  test("the one cause of a batch is the parent of its span, and several are links", (databases) =>
+    Effect.gen(function* () {
+      const places: Array<unknown> = []
+      const notePlace = Effect.map(Effect.currentSpan, ({ parent, links }) =>
+        places.push([Option.getOrNull(parent)?.spanId[0], ...links.map(({ span }) => span.spanId[0])]),
+      )
+      const { action } = booking(() => notePlace, { batch: 2 })
+      const host = yield* storeBacklog(databases, action, "aabc")
+      for (const text of "abc")
+        yield* host.sql(`update blockwatcher_events set traceparent = '00-${text.repeat(32)}-${text.repeat(16)}-01'
+          where payload like '%"${text}"%'`)
+      yield* Effect.andThen(start(databases, [action]), host.until("succeeded", "book", 4))
+      assert.deepStrictEqual(places, [["a"], [undefined, "b", "c"]])
     }))
 
   test("a reader of changes misses none of the largest batch", (databases) =>
