@@ -1,0 +1,60 @@
+/* The examples of `batch` in the guide to actions, on the test kit. */
+import { compileFunction } from "node:vm"
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { Pool } from "pg"
+import { Action, fromPg } from "blockwatcher"
+import evmRpc, { evmDeposits } from "blockwatcher/plugins/evm-rpc"
+import { startTest } from "blockwatcher/testing"
+import { codeBlocks } from "../../../support/code-blocks.ts"
+import { newDatabase } from "../../../support/shared-postgres.ts"
+import { wait } from "../../../support/wait.ts"
+
+const TOKEN = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
+const ALICE = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
+
+const printed = (language: string, text: string): string =>
+  codeBlocks(language).find(({ place, code }) => place.startsWith("docs/guides/actions.md") && code.includes(text))!
+    .code
+
+const LOOP = printed("javascript", "batch: 1000")
+const ONE_STATEMENT = printed("javascript", "group by") + LOOP.slice(LOOP.indexOf("const credit"))
+const WRONG_UPDATE = ONE_STATEMENT.replace(/`[^`]+`/, () => `\`${printed("sql", "update accounts")}\``)
+
+/** Runs the action of an example. Returns Alice's balance after she gets 3 and 5 in one block, and after its reorg. */
+const balancesWith = async (example: string, database: string) => {
+  const pool = new Pool({ connectionString: database })
+  await using _ = { [Symbol.asyncDispose]: () => pool.end() }
+  await pool.query("create table accounts (id text primary key, balance numeric not null)")
+  await pool.query("insert into accounts values ($1, 0)", [ALICE])
+  const balance = async () => Number((await pool.query("select sum(balance) from accounts")).rows[0].sum)
+
+  const scope = { Action, evmDeposits, TOKEN, client: fromPg(pool, { isolation: "read committed" }) }
+  const credit = compileFunction(`${example}\nreturn credit`, Object.keys(scope))(...Object.values(scope))
+  const resources = {
+    networks: [{ id: "eth", module: "evm-rpc", config: { chain_id: 1, urls: ["env:RPC_URL"], confirmations: 0 } }],
+    lists: [{ id: "customers", values: [ALICE] }],
+  }
+  await using app = await startTest(
+    { plugins: [evmRpc], actions: [credit], resources },
+    { database, crash: ["before-commit"] },
+  )
+  const [tokens] = evmDeposits({ network: "eth", list: "customers", tokens: [TOKEN], coin: false })
+  await app.chain.emit(tokens, { args: { to: ALICE, value: 3n } }, { args: { to: ALICE, value: 5n } })
+  const credited = await balance()
+  await app.chain.reorganise(1)
+  return [credited, await balance()]
+}
+
+const run = (example: string) => Effect.flatMap(newDatabase, (url) => wait(() => balancesWith(example, url)))
+
+it.live.each([
+  ["loop", LOOP],
+  ["single statement", ONE_STATEMENT],
+])("the guide's %s credits two payments to one account, and reverts both", ([, example]) =>
+  Effect.map(run(example!), (balances) => assert.deepStrictEqual(balances, [8, 0])),
+)
+
+it.live("the test kit shows that the guide's wrong update loses one of the two", () =>
+  Effect.map(run(WRONG_UPDATE), ([credited]) => assert.oneOf(credited, [3, 5])),
+)
