@@ -1,8 +1,15 @@
 import { AsyncLocalStorage } from "node:async_hooks"
 import { COMMITTED, type DatabaseClient, type Isolation } from "../define/database-client.ts"
+import type { Session } from "../store/session.ts"
 
 /** A setting that is `on` only within the transaction of a run. */
-export const IN_RUN = "blockwatcher.in_run"
+const IN_RUN = "blockwatcher.in_run"
+
+/** The condition that a statement is still within the transaction of its run. */
+export const IS_OPEN = `current_setting('${IN_RUN}', true) = 'on'`
+
+export const isStillOpen = async (session: Session): Promise<boolean> =>
+  (await session.all(`select 1 as open where ${IS_OPEN}`)).length > 0
 
 /** How much later than the runner the database gives a run up, in ms. It does so only if the process is frozen or cut off. */
 const GRACE_MS = 2_000

@@ -1,11 +1,13 @@
 /* Makes the batches of an action take turns in all processes. Two at once would deadlock on the rows that they share. */
 import { crc32 } from "node:zlib"
-import { Effect, Exit, Scope } from "effect"
+import { Effect, Exit, Random, Scope } from "effect"
+import { retryDelayMs } from "../../model/policy.ts"
 import type { Action } from "../define/action.ts"
 import type { Session } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
 import { type Begin, NoConnection, type RunTransaction } from "./connections.ts"
 import { clientFailed } from "./failure.ts"
+import { isStillOpen } from "./transaction.ts"
 
 /** An arbitrary advisory lock key that other programs are unlikely to use. */
 const TURN_LOCKS = 704_265_196
@@ -13,12 +15,21 @@ const TURN_LOCKS = 704_265_196
 /** How long a batch waits for its turn before it is released, in ms. That is well within the margin of its lease. */
 const TURN_WAIT_MS = 20_000
 
+/**
+ * The pauses between a batch's tries. It does not queue for the lock, because above `read committed` a transaction that has
+ * waited conflicts with the batch before it.
+ */
+const PAUSES = { initialBackoffMs: 10, maxBackoffMs: 200 }
+
+/** How long the connection of a failed run may take to answer, in ms. A statement of the action may still occupy it. */
+const ANSWER_MS = 1_000
+
 const tooLong = () => new NoConnection({ reason: "another batch of the action has not ended yet" })
 
 /** The transaction of a batch that has its turn. */
 export interface Turn extends RunTransaction {
-  /** Abandons the transaction, and tells whether it had committed before, as far as the database can be asked. */
-  readonly hasCommitted: Effect.Effect<boolean>
+  /** Tells whether the action has ended the transaction itself, as far as the database can be asked. */
+  readonly hasEnded: Effect.Effect<boolean>
 }
 
 /**
@@ -33,9 +44,6 @@ export const makeBeginInTurn = (
   const locks = [name, ...formerly].toSorted().map((one) => `(${TURN_LOCKS}, cast(${crc32(one) >>> 1} as integer))`)
   const takeSql = `select cast(txid_current() as text) as id
     where ${locks.map((lock) => `pg_try_advisory_xact_lock${lock}`).join(" and ")}`
-  // The wait is short, because nothing can interrupt it.
-  const waitSql = `select concat(${locks.map((lock) => `pg_advisory_xact_lock${lock}`).join(", ")}) as waited
-    from set_config('lock_timeout', '1s', true)`
 
   const take = (session: Session) =>
     Effect.tryPromise({
@@ -50,16 +58,21 @@ export const makeBeginInTurn = (
         return session.all("select 1 as committed where txid_status(cast(? as bigint)) = 'committed'", [id])
       })
       .pipe(Effect.match({ onSuccess: (rows) => rows.length > 0, onFailure: () => false }))
+  // After a rollback, each further statement commits by itself. After a failed statement, only the store can tell.
+  const hasEnded = (open: RunTransaction, id: string) =>
+    Effect.tryPromise(() => isStillOpen(open.session)).pipe(
+      Effect.timeout(ANSWER_MS),
+      Effect.matchEffect({ onSuccess: (isOpen) => Effect.succeed(!isOpen), onFailure: () => hasCommitted(open, id) }),
+    )
 
   const beginInTurn = Effect.fnUntraced(function* (tenant: string | null) {
-    while (true) {
+    for (let tries = 1; ; tries++) {
       const scope = yield* Scope.fork(yield* Effect.scope)
       const open = yield* Scope.provide(begin(tenant), scope)
       const id = yield* take(open.session)
-      if (id !== undefined) return { ...open, hasCommitted: hasCommitted(open, id) }
-      // A transaction that has waited begins again. Above `read committed`, it would conflict with the batch before it.
-      yield* Effect.ignore(Effect.tryPromise(() => open.session.all(waitSql)))
+      if (id !== undefined) return { ...open, hasEnded: hasEnded(open, id) }
       yield* Scope.close(scope, Exit.void)
+      yield* Effect.sleep(retryDelayMs(PAUSES, tries, yield* Random.next, null))
     }
   })
   return (tenant) => Effect.timeoutOrElse(beginInTurn(tenant), { duration: TURN_WAIT_MS, orElse: tooLong })

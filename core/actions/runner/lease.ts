@@ -11,19 +11,28 @@ const EXTEND_AFTER_MS = 5_000
 export class Lease {
   readonly #first: Job
   readonly #timeoutMs: number
-  readonly #open: Set<number>
+  readonly #open: Map<number, Job>
   #since: number
 
   constructor(batch: Batch, timeoutMs: number, now: number) {
     this.#first = batch[0]
     this.#timeoutMs = timeoutMs
-    this.#open = new Set(batch.map(({ claimed }) => claimed.pk))
+    this.#open = new Map(batch.map((job) => [job.claimed.pk, job]))
     this.#since = now
   }
 
   /** Whether the lease still covers a run that begins now. */
   isFresh(now: number): boolean {
     return now - this.#since < EXTEND_AFTER_MS
+  }
+
+  /** The deliveries that have no result yet, and are not known to be lost. */
+  get open(): ReadonlyArray<Job> {
+    return [...this.#open.values()]
+  }
+
+  isOpen({ claimed }: Job): boolean {
+    return this.#open.has(claimed.pk)
   }
 
   /** Notes that deliveries have their result. */
@@ -37,12 +46,13 @@ export class Lease {
     return Effect.flatMap(Clock.currentTimeMillis, (now) =>
       store
         .write("extend a lease", (session) =>
-          extend(session, { pks: [...this.#open], holder }, now + this.#timeoutMs + LEASE_MARGIN_MS),
+          extend(session, { pks: [...this.#open.keys()], holder }, now + this.#timeoutMs + LEASE_MARGIN_MS),
         )
         .pipe(
           Effect.map((held) => {
             this.#since = now
-            return batch.every(({ claimed }) => held.has(claimed.pk))
+            for (const pk of this.#open.keys()) if (!held.has(pk)) this.#open.delete(pk)
+            return batch.every((job) => this.isOpen(job))
           }),
         ),
     )

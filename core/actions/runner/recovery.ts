@@ -16,9 +16,7 @@ export const releaseAbandoned = Effect.fnUntraced(function* (store: Store): Effe
     return gone.length === 0 ? expired : expired + (await releaseHeldBy(session, gone, now))
   })
   if (given > 0)
-    yield* Effect.logInfo(
-      `deliveries were cut off by a crash, a kill or an expired lease (${given}); they run again one at a time`,
-    )
+    yield* Effect.logInfo(`deliveries were cut off by a crash, a kill or an expired lease (${given}); they run again`)
   return given > 0
 })
 

@@ -17,6 +17,12 @@ import type { InRunner, Running } from "./running.ts"
 const RERUN_MS = { least: 5, most: 500 }
 
 /**
+ * How often a batch may lose its connection, although its database answers, before it is halved. One event can cause such an
+ * error, as with a NUL in a text.
+ */
+const LOSSES = 3
+
+/**
  * Runs a task once. A failure does not count if another process has meanwhile handled another match of the same payment,
  * because that explains a duplicate key in `apply`, or a missing row in `revert`.
  */
@@ -60,7 +66,12 @@ export const runUntilOver = Effect.fnUntraced(function* (
 ): Effect.fn.Return<JobResult> {
   const makesCalls = Object.keys(task.action.calls).length > 0
   // Other parts of the batch may have run before. If the lease cannot be extended, the commit still checks it.
-  if (!lease.isFresh(yield* Clock.currentTimeMillis)) yield* Effect.ignore(lease.extendFor(batch))
+  if (
+    !lease.isFresh(yield* Clock.currentTimeMillis) &&
+    !(yield* Effect.orElseSucceed(lease.extendFor(batch), () => true))
+  )
+    return { kind: "lost" }
+  let losses = 0
   let result = yield* runUnlessOvertaken(batch, task, running)
   for (let reruns = 0; result.kind === "rerun"; reruns++) {
     const last = lastResult(batch, result, reruns)
@@ -77,6 +88,8 @@ export const runUntilOver = Effect.fnUntraced(function* (
     if (Result.isFailure(next)) continue
     if (next.success === null) return { kind: "lost" }
     if (next.success.some(({ handled }) => handled)) return { kind: "repeated" }
+    if (batch.length > 1 && result.error.failure !== "conflict" && ++losses === LOSSES)
+      return { kind: "retry", reason: result.error.reason }
     const again: Batch = Arr.map(next.success, (job) => ({ ...job, isRerun: true }))
     result = yield* runUnlessOvertaken(again, task, running)
   }

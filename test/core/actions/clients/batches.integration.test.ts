@@ -29,13 +29,21 @@ const setUp = Effect.fnUntraced(function* (source: (typeof SOURCES)[number], iso
           store: EventStore.layerRuntime({ entities: [], discovery: { warnWhenNoEntities: false } }),
         }
   const sizes: Array<number> = []
+  let transactions = 0
+  const client: typeof ledger.client = {
+    ...ledger.client,
+    transaction: (work) => {
+      transactions++
+      return ledger.client.transaction(work)
+    },
+  }
   const actionWith = (afterwards: Afterwards, naming = {}) => {
     const run = async ({ tx, events }: any) => {
       const number = sizes.push(events.length)
       await tx.query(ADD, [events.length])
       await afterwards(tx, number)
     }
-    const shared = { name: "credit", client: ledger.client, batch: 4, ...naming }
+    const shared = { name: "credit", client, batch: 4, ...naming }
     return source === "emitted events"
       ? Action.make({ ...shared, on: Noted, run })
       : Action.whileStanding({ ...shared, on: Transfers, apply: run, revert: run })
@@ -54,6 +62,7 @@ const setUp = Effect.fnUntraced(function* (source: (typeof SOURCES)[number], iso
   return {
     host,
     store,
+    transactions: () => transactions,
     sql: (statement: string) => Effect.runPromise(sql(statement)),
     work: (afterwards: Afterwards, naming = {}) =>
       start(databases, [actionWith(afterwards, naming)], { states, settings }),
@@ -84,10 +93,18 @@ describe.each(SOURCES)("a batch of %s", (source) => {
   )
 })
 
-it.live("a batch is not halved if it has committed by itself and then fails", () =>
+it.live.each([
+  { how: "committed", statements: ["commit; begin; select 1 / 0"] },
+  {
+    how: "rolled back",
+    statements: ["select 1; rollback", "update accounts set balance = 4 where id = 'a'", "select 1 / 0"],
+  },
+])("a batch is not halved if it has $how by itself and then fails", ({ statements }) =>
   Effect.gen(function* () {
     const { host, work, outcome } = yield* setUp("emitted events")
-    yield* work((tx) => tx.query("commit; begin; select 1 / 0"))
+    yield* work(async (tx) => {
+      for (const statement of statements) await tx.query(statement)
+    })
     assert.include((yield* host.until("failed", "credit", 4)).reason, "ended its transaction itself")
     assert.deepStrictEqual(yield* outcome, [[4], 4, "1111"])
   }),
@@ -131,25 +148,35 @@ it.live(
 
 it.live("the batches of two processes take turns under any name of their action, and the second sees the first", () =>
   Effect.gen(function* () {
-    const { host, sql, store, work, outcome } = yield* setUp("payments in another database", "repeatable read")
+    const { host, store, transactions, work, outcome } = yield* setUp("payments in another database", "repeatable read")
     const mayEnd = Promise.withResolvers<void>()
     yield* Effect.addFinalizer(() => Effect.sync(mayEnd.resolve))
     yield* store("wxyz")
     yield* work(() => mayEnd.promise)
     yield* waitFor("the first runs", outcome, ([sizes]) => String(sizes) === "4")
     yield* work(async () => {}, { name: "book", formerly: ["credit"] })
-    const waiting = () =>
-      sql(`select from pg_locks where locktype = 'advisory' and not granted
-      and database = (select oid from pg_database where datname = current_database())`)
-    yield* waitUntil(
-      "the second waits",
-      Effect.map(Effect.promise(waiting), (rows) => rows.length > 0),
-    )
+    const before = transactions()
+    yield* waitUntil("the second has tried again", () => transactions() > before + 2)
     mayEnd.resolve()
     yield* host.until("succeeded", "credit", 8)
     const [sizes, ...rest] = yield* outcome
     // The second may still take its snapshot just before the first commits, and then runs once more.
     assert.match(String(sizes), /^4,4(,4)?$/)
     assert.deepStrictEqual(rest, [8, "00000000"])
+  }),
+)
+
+it.live("many batches that wait for their turn all get it", () =>
+  Effect.gen(function* () {
+    const { host, store, work, outcome } = yield* setUp("emitted events")
+    yield* store("abcdefghijklmnopqr".repeat(2))
+    yield* Effect.replicateEffect(
+      work(async () => {}, { batch: 2 }),
+      6,
+      { concurrency: "unbounded" },
+    )
+    yield* host.until("succeeded", "credit", 40)
+    assert.deepStrictEqual((yield* outcome).slice(1), [40, "0".repeat(40)])
+    assert.isEmpty(yield* host.runtimeSql("select from blockwatcher_action_deliveries where reason is not null"))
   }),
 )

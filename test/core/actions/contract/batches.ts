@@ -108,6 +108,42 @@ export const batches = (test: Test): void => {
       assert.deepStrictEqual(runs.slice(0, 5), ["abcd", "ab", "cd", "c", "d"])
     }))
 
+  test("an event whose commit looks like a lost connection halves its batch", (databases) =>
+    Effect.gen(function* () {
+      // PostgreSQL answers a NUL in a statement with an error of the connection's class.
+      const { action } = booking()
+      const host = yield* storeBacklog(databases, action, "abc\0")
+      yield* start(databases, [action], { settings: { drainTimeoutMs: 0 } })
+      yield* waitFor("the others are credited", credited(host), (texts) => texts.endsWith("abc"))
+    }))
+
+  test("a stop gives back the parts of a batch that have not run, without starting them", (databases) =>
+    Effect.gen(function* () {
+      const { runs, action } = booking(() => Effect.never)
+      const host = yield* storeBacklog(databases, action, "")
+      for (const text of "abc") yield* host.actions.emit(Noted, { text }, { tenant: text })
+      const started = start(databases, [action], { settings: { drainTimeoutMs: 0 } })
+      yield* Effect.scoped(Effect.andThen(started, () => waitUntil("a part runs", () => runs.length === 1)))
+      const left = yield* host.sql("select distinct state, due from blockwatcher_action_deliveries")
+      assert.deepStrictEqual([runs, left.map(({ state }) => state)], [["a"], ["waiting"]])
+    }))
+
+  test("the parts of a batch whose lease is lost do not run", (databases) =>
+    Effect.gen(function* () {
+      const mayEnd = yield* Latch.make()
+      const { runs, action } = booking(() => mayEnd.await)
+      const clock = yield* TestClock.make()
+      const timed = Effect.provideService(Clock.Clock, clock)
+      const host = yield* timed(storeBacklog(databases, action, ""))
+      for (const text of "abcd") yield* timed(host.actions.emit(Noted, { text }, { tenant: text }))
+      yield* timed(start(databases, [action]))
+      yield* waitUntil("a part runs", () => runs.length === 1)
+      yield* host.sql(`update blockwatcher_action_deliveries set state = 'cancelled', holder = null
+        where pk - (select min(pk) from blockwatcher_action_deliveries) in (1, 2)`)
+      yield* Effect.all([clock.adjust("10 seconds"), mayEnd.open, host.until("succeeded", "book", 2)])
+      assert.deepStrictEqual(runs, ["a", "d"])
+    }))
+
   test("a batch that fails only as a whole is logged", (databases) =>
     Effect.gen(function* () {
       const log: Array<string> = []
