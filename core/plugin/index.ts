@@ -53,6 +53,8 @@ export {
   type InterestSet,
   type LateBatch,
   type Overlap,
+  type PaymentCheck,
+  type PaymentClaim,
   type RecheckedPiece,
   type RecheckRequest,
   type RecordId,

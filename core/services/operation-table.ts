@@ -178,6 +178,7 @@ const OPERATIONS = {
     known: local,
     stuck: local,
     applied: { ...local, effectOnly: true },
+    credits: { ...local, effectOnly: true },
     emit: { ...local, keepsBigints: true },
     changes: { ...gathered, endless: true },
     retry: { ...local, audit: ["retryActionDelivery", byId] },

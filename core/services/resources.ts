@@ -32,7 +32,7 @@ import type { Descriptions } from "./resources/descriptions.ts"
 import type { Engine } from "../runtime/engine/engine.ts"
 import type { JournalGap } from "../storage/operations/journal-gaps.ts"
 import type { StrandedIncidents } from "./health/stranded-incidents.ts"
-import type { BlockFates } from "./trials/block-fates.ts"
+import type { BlockFates } from "./trials/evidence.ts"
 import type { Explain } from "./trials/explain.ts"
 import type { Transactions } from "./trials/transactions.ts"
 import type { ListCommands } from "./resources/lists.ts"
@@ -129,7 +129,7 @@ export class Resources extends Context.Service<
         range: BacktestRange,
         options?: BacktestOptions,
       ) => Stream.Stream<BacktestItem, BacktestError | NotFound>
-      /** Asks a network's nodes whether each of these blocks is still on the chain. */
+      /** Asks a network's nodes whether each of these blocks is still on the chain, and what the chain says of its credit. */
       readonly blockFates: BlockFates
       /** Why a stored monitor did or did not fire for one transaction or block; nothing is stored or sent. */
       readonly explain: Explain

@@ -1,6 +1,7 @@
 import { Clock, Effect, type Stream } from "effect"
 import { makeViewsOf, type ViewsOf } from "./delivery-view.ts"
 import { ActionNotFound, DeliveryNotFound, InvalidCursor } from "../error.ts"
+import { type Credits, readCredits } from "../repair/credits.ts"
 import { type AppliedMatch, appliedMatches } from "./applied-matches.ts"
 import { callKey, deliveryKey } from "../model/keys.ts"
 import type { StuckAction } from "../model/stuck-action.ts"
@@ -71,6 +72,8 @@ export interface Queries {
   readonly stuck: Effect.Effect<ReadonlyArray<StuckAction>, StoreFailed>
   /** The matches that an action has applied and not reverted, and then those under names that it may have had before. */
   readonly applied: (action: string) => Stream.Stream<AppliedMatch, ActionNotFound | StoreFailed>
+  /** What an action has applied for these ids of matches or payments, as `blockFates` takes it. */
+  readonly credits: (action: string, ids: ReadonlyArray<string>) => Effect.Effect<Credits, StoreFailed>
 }
 
 /** A delivery and the store that holds it. */
@@ -306,6 +309,7 @@ export const makeQueries = (sources: ProcessParts): InternalQueries => {
     }),
     stuck: Effect.flatMap(actionNames, (names) => findStuck(names, sources)),
     applied: (action) => appliedMatches(written, registry, action),
+    credits: (action, ids) => readCredits(written, registry, action, ids),
     overview: Effect.fn("Actions.overview")(function* (states = deliveryStates) {
       const names = yield* actionNames
       const counts = Map.groupBy(yield* countsOf(stores, states, names), ({ action }) => action)

@@ -17,6 +17,7 @@ import type { DuePosition } from "../store/known-actions.ts"
 import { readHandled } from "../store/records.ts"
 import { IN_LIST, numberOf, type Session } from "../store/session.ts"
 import type { RepairParts } from "./parts.ts"
+import { readReversals } from "./reversals.ts"
 
 const PAGE = 500
 
@@ -113,7 +114,10 @@ export const makeComparison = Effect.fnUntraced(function* (action: string, parts
       const step = yield* currentStepOf(delivery, parts)
       if (step.kind !== "skip") lost.push({ delivery, step })
     }
-    return lost
+    if (lost.length === 0) return lost
+    // After a restore of the runtime's database, a credit that was reversed by hand looks like a lost one.
+    const reversed = yield* readReversals(names, parts)
+    return lost.filter(({ delivery }) => delivery.kind !== "match" || !reversed.has(delivery.matchId!))
   })
 
   return Effect.fnUntraced(function* (after: DuePosition): Effect.fn.Return<ComparedPage, Error> {

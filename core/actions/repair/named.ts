@@ -13,9 +13,11 @@ import { digestOf } from "../runner/correction.ts"
 import { type AppliedRow, isSameRow, paymentKey, type PaymentRecord, readApplied } from "../store/applied.ts"
 import { SUCCESS_MARKS } from "../store/deliveries.ts"
 import { readHandled } from "../store/records.ts"
+import { findStoredMatches, readRecords } from "./credits.ts"
 import { readUndeclaredNames, type UndeclaredNames } from "./former-names.ts"
-import type { ChainInquiry, RepairParts } from "./parts.ts"
+import type { ChainInquiry, MatchFate, RepairParts } from "./parts.ts"
 import type { Correction, Planned } from "./queue.ts"
+import { readReversals } from "./reversals.ts"
 import {
   BY_HAND_FIELD,
   type KnownDelivery,
@@ -38,6 +40,8 @@ interface Background {
   readonly strangers: ReadonlyArray<{ readonly name: string; readonly applied: Survey }>
   /** The first block that each monitor has watched as it is now. */
   readonly watchedFrom: ReadonlyMap<string, number>
+  /** The ids of the matches and payments that were reversed by hand, because the chain had disproved them. */
+  readonly reversed: ReadonlySet<string>
 }
 
 /** What is stored about a named match. */
@@ -60,10 +64,16 @@ const refuse = (reason: string): Decision => ({ step: "refuse", reason })
 
 const BY_HAND = "check your tables, correct them if needed, and repeat this with --by-hand"
 
+const UNDO = "undo the credit yourself, and repeat this with --by-hand"
+
+const REVERSED = "you have reversed it by hand, because the chain had disproved it"
+
+/** Reads what is stored about a match. `rowKey` is the key of its row, which a payment's record may give. */
 const readKnown = Effect.fnUntraced(function* (
   id: string,
   undeclared: UndeclaredNames,
   { action, registry, runtime, written, storage }: Request,
+  rowKey = id,
 ) {
   const read = (actions: ReadonlyArray<string>, key: string) =>
     written.read("read applied matches", (session) =>
@@ -74,8 +84,8 @@ const readKnown = Effect.fnUntraced(function* (
     )
   const names = registry.namesOf(action.name)
   const deliveries = yield* runtime.read("read deliveries", (session) => readKnownDeliveries(session, [id], names))
-  const [applied] = yield* read(names, id)
-  const [foreign] = applied || deliveries.length > 0 ? [] : yield* read(undeclared.all, id)
+  const [applied] = yield* read(names, rowKey)
+  const [foreign] = applied || deliveries.length > 0 ? [] : yield* read(undeclared.all, rowKey)
   const stored = yield* storage.matchById(id)
   const payload = (applied ?? foreign ?? stored)?.payload
   if (payload == null) return { id, deliveries, match: undefined }
@@ -92,49 +102,139 @@ const readKnown = Effect.fnUntraced(function* (
   return { id, match, stored, deliveries, own, record, foreign }
 })
 
-const fateOf = (match: Match, survey: Survey, { inquiry, action }: Request) =>
-  inquiry.fateOf(
-    match,
-    survey.oldestOf(match.network).map((one) => one.match),
-    action.confirmations,
+/** Reads the matches that these ids name. A payment's id names its applied match, or else its stored ones. */
+const readNamed = Effect.fnUntraced(function* (
+  ids: ReadonlyArray<string>,
+  undeclared: UndeclaredNames,
+  request: Request,
+) {
+  const { action, registry, runtime, written } = request
+  const asMatches = yield* Effect.forEach(new Set(ids), (id) => readKnown(id, undeclared, request))
+  const others = asMatches.flatMap(({ id, match, deliveries }) => (match || deliveries.length > 0 ? [] : [id]))
+  const records = yield* readRecords(written, [...registry.namesOf(action.name), ...undeclared.former], others)
+  const stored = Map.groupBy(
+    (yield* findStoredMatches(runtime, new Set(others.filter((id) => !records.has(id))))).filter(
+      ({ monitor }) => registry.subscribed(action.name, matchType(monitor)) !== undefined,
+    ),
+    ({ payment_id }) => payment_id,
   )
+  const named = new Map<string, (typeof asMatches)[number]>()
+  for (const known of asMatches) {
+    const applied = records.get(known.id)?.applied.key
+    const keys = applied === undefined ? stored.get(known.id)?.map(({ id }) => id) : [applied]
+    if (keys === undefined) named.set(known.id, known)
+    for (const key of keys ?? []) named.set(key, yield* readKnown(key.split(" ")[0]!, undeclared, request, key))
+  }
+  return [...named.values()]
+})
+
+const otherMatchesOf = ({ match, record }: Pick<Known, "match" | "record">) =>
+  Object.keys(record?.standing ?? {}).filter((id) => id !== match.id)
+
+const fateOf = (known: Pick<Known, "match" | "record">, survey: Survey, { inquiry, action }: Request) => {
+  const { match } = known
+  const neighbours = Effect.succeed(survey.oldestOf(match.network).map((one) => one.match))
+  const credit = { match, equalBefore: survey.equalsOf(match), otherMatches: otherMatchesOf(known), neighbours }
+  return inquiry.fateOf(credit, action.confirmations)
+}
+
+const retractionOf = ({ id: matchId, network, monitor }: Match, own: AppliedRow, action: string) => ({
+  kind: "retracted" as const,
+  matchId,
+  payload: own.payload!,
+  network,
+  terms: { as: { action, type: matchType(monitor), life: own.life, network, emission: null } },
+})
+
+/** Decides about an applied match whose source cannot look for its transaction, so that only the runtime can retract it. */
+const decideByRuntime = (known: Known, own: AppliedRow, fate: MatchFate, { registry }: Request): Decision => {
+  const { match, stored, deliveries } = known
+  const orByHand = fate.kind === "replaced" ? `; if its payment stands in no other block, ${UNDO}` : ""
+  const canRevert = stored?.isRetracted === true && registry.actions.has(own.action)
+  if (!canRevert && fate.kind === "stands") return leave("it is applied, and its block is on the chain")
+  if (stored?.isRetracted === false) return leave(`it is applied, and the runtime has not retracted it${orByHand}`)
+  if (!canRevert) return refuse(`its source cannot tell whether it has left the chain${orByHand}`)
+  if (otherMatchesOf(known).length > 0) return leave(`another match reports its payment${orByHand}`)
+  const correction = { ...retractionOf(match, own, own.action), replaces: deliveries.map(({ pk }) => pk) }
+  return { step: "revert", reason: "the runtime has retracted it", correction }
+}
+
+/** Plans the end of an applied match, with all other matches of its payment. */
+const reverse = Effect.fnUntraced(function* (
+  { match, record }: Known,
+  own: AppliedRow,
+  fate: Extract<MatchFate, { network: string }>,
+  { action, runtime, registry }: Request,
+): Effect.fn.Return<Decision, Error> {
+  const hasRecord = record !== undefined && isSameRow(record.applied, own)
+  const rows = hasRecord ? [record.row, own] : [own]
+  const ended = [match.id, ...Object.keys(hasRecord ? record.standing : {})]
+  const replaced = yield* runtime.read("read deliveries", (session) =>
+    readKnownDeliveries(session, ended, registry.namesOf(action.name)),
+  )
+  const orphan = { rows: rows.map((row) => ({ action: row.action, key: row.key })), digest: digestOf(rows) }
+  const retraction = retractionOf(match, own, action.name)
+  const correction = {
+    ...retraction,
+    network: fate.network,
+    terms: { ...retraction.terms, orphan },
+    replaces: replaced.map(({ pk }) => pk),
+  }
+  const appliedBy = own.action === action.name ? "" : `; it was applied under the name "${own.action}"`
+  if (!("payment" in fate) || fate.payment.kind !== "disproved")
+    return { step: "revert", reason: `its block has left the chain${appliedBy}`, correction }
+  const disproved = match.payment_id === undefined ? ended : [...ended, match.payment_id]
+  return { step: "revert", reason: fate.payment.reason + appliedBy, correction, disproved }
+})
 
 /** Decides about a match that the action has applied. */
 const decideApplied = Effect.fnUntraced(function* (
-  { match, stored, record, deliveries }: Known,
+  known: Known,
   own: AppliedRow,
   survey: Survey,
   request: Request,
 ): Effect.fn.Return<Decision, Error> {
-  const { action, byHand, runtime, registry } = request
-  const { id: matchId, network } = match
-  const as = { action: action.name, type: matchType(match.monitor), life: own.life, network, emission: null }
-  const retraction = { kind: "retracted", matchId, payload: own.payload! } as const
-  const fate = yield* fateOf(match, survey, request)
+  const { byHand } = request
+  const fate = yield* fateOf(known, survey, request)
   switch (fate.kind) {
     case "unsure":
       return refuse(fate.reason)
+    case "unsupported":
+      return decideByRuntime(known, own, fate, request)
+    case "replaced":
+      if (!byHand) return decideByRuntime(known, own, fate, request)
+      break
     case "stands":
-      return leave("it is applied, and its block is on the chain")
-    case "unsupported": {
-      if (stored?.isRetracted === false) return leave("it is applied, and the runtime has not retracted it")
-      if (stored === null || !registry.actions.has(own.action))
-        return refuse("its source cannot tell whether it has left the chain")
-      if (Object.keys(record?.standing ?? {}).some((id) => id !== matchId))
-        return leave("another match reports its payment")
-      const terms = { as: { ...as, action: own.action } }
-      const correction = { ...retraction, network, terms, replaces: deliveries.map(({ pk }) => pk) }
-      return { step: "revert", reason: "the runtime has retracted it", correction }
-    }
     case "mined_again": {
-      const twins = yield* Effect.forEach(survey.twinsOf(match), (twin) => fateOf(twin, survey, request))
-      if (twins.some(({ kind }) => kind === "stands")) {
+      const { payment } = fate
+      if (payment.kind === "disproved") {
+        if (!byHand) return leave(`it is applied, but ${payment.reason}; ${UNDO}`)
+        break
+      }
+      if (fate.kind === "stands") {
+        if (byHand && payment.kind !== "paid" && known.stored?.isRetracted !== true)
+          return leave(`it is applied, its block is on the chain, and nothing disproves it: ${payment.reason}`)
+        return fate.isByHash
+          ? decideByRuntime(known, own, fate, request)
+          : leave("it is applied, and its block is on the chain")
+      }
+      const twins = yield* Effect.forEach(survey.twinsOf(known.match), (match) =>
+        Effect.map(fateOf({ match, record: undefined }, survey, request), ({ kind }) => ({
+          kind,
+          monitor: match.monitor,
+        })),
+      )
+      if (
+        twins.some(
+          ({ kind, monitor }) => kind === "stands" || (kind === "mined_again" && monitor === known.match.monitor),
+        )
+      ) {
         if (!byHand) return refuse(`its transaction was mined again, and applied there too; ${BY_HAND}`)
-      } else if (Object.keys(record?.standing ?? {}).some((id) => id !== matchId)) {
+      } else if (payment.kind === "paid" || otherMatchesOf(known).length > 0) {
         return leave("it is applied, and its payment was mined again")
       } else if (!byHand) {
         return leave(
-          "it is applied, and its transaction was mined again; if that no longer makes this payment, undo the credit yourself, and repeat this with --by-hand",
+          `it is applied, and its transaction was mined again; if that no longer makes this payment, ${UNDO}`,
         )
       }
       break
@@ -142,21 +242,8 @@ const decideApplied = Effect.fnUntraced(function* (
     case "orphaned":
       break
   }
-  const hasRecord = record !== undefined && isSameRow(record.applied, own)
-  const rows = hasRecord ? [record.row, own] : [own]
-  const ended = [matchId, ...Object.keys(hasRecord ? record.standing : {})]
-  const replaced = yield* runtime.read("read deliveries", (session) =>
-    readKnownDeliveries(session, ended, registry.namesOf(action.name)),
-  )
-  const orphan = { rows: rows.map((row) => ({ action: row.action, key: row.key })), digest: digestOf(rows) }
-  const correction = {
-    ...retraction,
-    network: fate.network,
-    terms: { as, orphan },
-    replaces: replaced.map(({ pk }) => pk),
-  }
-  const appliedBy = own.action === action.name ? "" : `; it was applied under the name "${own.action}"`
-  return { step: "revert", reason: `its block has left the chain${appliedBy}`, correction }
+  survey.remove(known.match)
+  return yield* reverse(known, own, fate, request)
 })
 
 /** Whether the action may have credited a match while it was an `Action.make`, which leaves no row. */
@@ -197,7 +284,7 @@ const decideUnapplied = Effect.fnUntraced(function* (
   request: Request,
 ): Effect.fn.Return<Decision, Error> {
   const { action, byHand, runtime, registry, inquiry } = request
-  const { survey, strangers } = background
+  const { survey, strangers, reversed } = background
   const { id: matchId, network, monitor } = match
   if (foreign !== undefined && (!byHand || stored?.isRetracted !== false)) {
     return refuse(
@@ -223,10 +310,17 @@ const decideUnapplied = Effect.fnUntraced(function* (
   if (!isInFeed && !hasEvent && atSink !== "delivered")
     return refuse("its monitor may not have matched it; backfill its block")
 
-  const fate = yield* fateOf(match, survey, request)
+  const fate = yield* fateOf({ match, record: undefined }, survey, request)
   if (fate.kind === "unsure") return refuse(fate.reason)
   if (fate.kind === "orphaned" || fate.kind === "mined_again")
     return leave("its block has left the chain, and it is not applied")
+  const payment = fate.kind === "stands" ? fate.payment : undefined
+  if (reversed.has(matchId) || reversed.has(match.payment_id ?? "")) {
+    if (payment?.kind !== "paid") return leave(REVERSED)
+    if (!byHand) return refuse(`${REVERSED}, but now a node shows its payment; ${BY_HAND}`)
+  }
+  if (payment?.kind === "disproved") return leave(`it is not applied, and ${payment.reason}`)
+  if (payment?.kind === "doubted" && !byHand) return refuse(`${payment.reason}; if it was paid, ${BY_HAND}`)
   const delivery = deliveries.find(({ kind, life }) => kind === "match" && life === stored.life)
   const wanted = confirmationsOn(action.confirmations, network)
   const isDeep =
@@ -275,7 +369,7 @@ const unlessCorrected = (decision: Decision, deliveries: ReadonlyArray<KnownDeli
 }
 
 const UNKNOWN =
-  "the action has not applied it, and the runtime does not hold it; check that this is the id of a match, or backfill its block"
+  "the action has not applied it, and the runtime does not hold it; check that this is the id of a match or payment, or backfill its block"
 
 /** Plans the repair of these matches, and changes nothing. */
 export const planNamed = Effect.fnUntraced(function* (
@@ -284,7 +378,7 @@ export const planNamed = Effect.fnUntraced(function* (
 ): Effect.fn.Return<ReadonlyArray<Planned>, Error> {
   const { action, byHand, written, registry, storage } = request
   const undeclared = yield* readUndeclaredNames(written, registry, action.name)
-  const all = yield* Effect.forEach(new Set(ids), (id) => readKnown(id, undeclared, request))
+  const all = yield* readNamed(ids, undeclared, request)
   const names = [...registry.namesOf(action.name), ...undeclared.former]
   const named = all.flatMap(({ match }) => match ?? [])
   const survey = yield* surveyApplied(written, names, named)
@@ -298,6 +392,7 @@ export const planNamed = Effect.fnUntraced(function* (
       effectiveFrom === null ? Infinity : nextOf(effectiveFrom),
     ]),
   )
+  const reversed = yield* readReversals(names, request)
   // A delivery that keeps failing is a reason to correct by hand.
   const isUnderWay = ({ state, attempts }: KnownDelivery) =>
     state === "running" || (state === "waiting" && !(byHand && attempts > 0))
@@ -309,11 +404,13 @@ export const planNamed = Effect.fnUntraced(function* (
           : leave("a delivery of it is under way"),
       )
     }
-    if (known.match === undefined)
+    if (known.match === undefined) {
+      if (reversed.has(known.id)) return Effect.succeed(leave(REVERSED))
       return Effect.succeed(known.deliveries.length > 0 ? leave("it is not applied") : refuse(UNKNOWN))
+    }
     return known.own
       ? decideApplied(known, known.own, survey, request)
-      : decideUnapplied(known, { survey, strangers, watchedFrom }, request)
+      : decideUnapplied(known, { survey, strangers, watchedFrom, reversed }, request)
   }
 
   const planned: Array<Planned> = []

@@ -25,6 +25,8 @@ export interface Correction {
 /** A step of a repair, with the correction that carries it out. */
 export interface Planned extends RepairedMatch {
   readonly correction?: Correction
+  /** The ids of the matches and of the payment that it reverses, if the chain has disproved them. */
+  readonly disproved?: ReadonlyArray<string>
 }
 
 const ADD_EVENT = `insert into blockwatcher_events

@@ -12,6 +12,7 @@ import { changeNote, readNotes, REPAIRING } from "./comparison-notes.ts"
 import { OpenInquiry, type RepairParts } from "./parts.ts"
 import { countUnfinished, type Planned, queueCorrection } from "./queue.ts"
 import type { RepairedMatch, RepairOptions, RepairReport } from "./report.ts"
+import { noteReversals } from "./reversals.ts"
 
 /** The most matches that one repair takes by their ids, or lists in its report. */
 const MAX_MATCHES = 1_000
@@ -42,8 +43,8 @@ const problemOf = ({ standing }: Action, { matches = [], byHand, dryRun, ...othe
   )
     return "its options are matches, which is a list of ids, and the booleans dryRun and byHand"
   if (matches.length > MAX_MATCHES) return `it takes at most ${MAX_MATCHES} matches at a time`
-  if (!matches.every((id) => /^[\w-]{1,100}$/.test(id)))
-    return "one of the ids is not that of a match, which has 64 hex digits"
+  if (!matches.every((id) => typeof id === "string" && /^\P{C}{1,500}$/u.test(id)))
+    return "one of the ids is not that of a match or payment, as reconcile prints them"
   return byHand && matches.length === 0 ? "name the matches that you have corrected by hand" : null
 }
 
@@ -79,7 +80,13 @@ export const startRepairs = Effect.fnUntraced(function* (
         counts[step]++
         if (matches.length < MAX_MATCHES) matches.push({ match, step, reason })
       }
-      const corrections = dryRun ? [] : planned.flatMap(({ correction }) => correction ?? [])
+      if (dryRun) return
+      yield* noteReversals(
+        action.name,
+        planned.flatMap(({ disproved = [] }) => disproved),
+        parts,
+      )
+      const corrections = planned.flatMap(({ correction }) => correction ?? [])
       for (const some of Iterable.chunksOf(corrections, CORRECTIONS_PER_TRANSACTION)) {
         const now = yield* Clock.currentTimeMillis
         yield* runtime.write("queue corrections", async (session) => {

@@ -1,9 +1,12 @@
 export interface RepairOptions {
-  /** The ids of the matches to repair. Without any, it repairs what a restore of the program's database has undone. */
+  /** The ids of the matches or payments to repair. Without any, it repairs what a restore of the program's database has undone. */
   readonly matches?: ReadonlyArray<string>
   /** Only reports what the repair would do. */
   readonly dryRun?: boolean
-  /** Says that you have corrected your own tables for these matches. The repair records that, and runs nothing. */
+  /**
+   * Says that you have corrected your own tables for these matches. The repair records that, and runs nothing. It reverses
+   * a match whose block stands only if the chain disproves its payment.
+   */
   readonly byHand?: boolean
 }
 

@@ -72,6 +72,14 @@ const areTwins = (a: Match, b: Match): boolean =>
   (a.network !== b.network || a.monitor !== b.monitor || placeOf(a.event)?.hash !== placeOf(b.event)?.hash) &&
   factsOf(a).fingerprint === factsOf(b).fingerprint
 
+/** Whether one monitor has reported two equal events in one block, so that their transaction must have both. */
+const areEqual = (a: Match, b: Match): boolean =>
+  a.id !== b.id &&
+  a.network === b.network &&
+  a.monitor === b.monitor &&
+  placeOf(a.event)?.hash === placeOf(b.event)?.hash &&
+  factsOf(a).fingerprint === factsOf(b).fingerprint
+
 /** Whether one match is certainly from an earlier block than another. Only times can be compared across chains. */
 const precedes = (a: Match, b: Match): boolean => {
   const [first, second] = [placeOf(a.event), placeOf(b.event)]
@@ -116,14 +124,21 @@ export const surveyApplied = Effect.fnUntraced(function* (
         earliestRun.set(network, match)
     }),
   )
+  const removed = new Set<string>()
+  const besides = ({ event }: Match) =>
+    (ofTransactions.get(placeOf(event)?.transaction) ?? []).filter(({ id }) => !removed.has(id))
   return {
     /** Whether `apply` has run for an earlier block, so that the action was no `Action.make` at this match's time. */
     hasAppliedBefore: (match: Match) => earliestRun.values().some((earliest) => precedes(earliest, match)),
     /** The matches of a network that were applied first. */
     oldestOf: (network: string) => oldest.get(network) ?? [],
     hasPaymentOf: ({ payment_id }: Match) => payment_id !== undefined && !unappliedPayments.has(payment_id),
-    twinsOf: (match: Match) =>
-      (ofTransactions.get(placeOf(match.event)?.transaction) ?? []).filter((other) => areTwins(match, other)),
+    twinsOf: (match: Match) => besides(match).filter((other) => areTwins(match, other)),
+    /** How many other applied matches are equal to this one. */
+    equalsOf: (match: Match) =>
+      new Set(besides(match).flatMap((other) => (areEqual(match, other) ? [other.id] : []))).size,
+    /** No longer counts a match that the repair is going to revert. */
+    remove: ({ id }: Match) => void removed.add(id),
     /** Counts a match that the repair is going to apply. */
     add,
   }

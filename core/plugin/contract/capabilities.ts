@@ -3,6 +3,7 @@ import { Context, Effect, type Stream } from "effect"
 import type { BlockTime } from "../../model/block-time.ts"
 import type { Confirmations } from "../../model/confirmations.ts"
 import type { Cursor } from "../../model/cursor.ts"
+import type { JsonObject } from "../../model/fields.ts"
 import type { Problem } from "../../model/problem.ts"
 import type { Answers } from "./answers.ts"
 import type { SourceRecord } from "./batch.ts"
@@ -81,7 +82,26 @@ export interface NodeAnswer {
   readonly hasEnd: boolean
   /** Whether the transaction has succeeded in another block. */
   readonly hasTransaction: boolean
+  /** That block, if the node serves it. */
+  readonly minedIn?: Anchor | undefined
 }
+
+/** A payment that a ledger has credited, or is about to. */
+export interface PaymentClaim {
+  /** The block to read. It differs from the event's if the transaction was mined again. */
+  readonly block: Anchor
+  /** The event as it was matched, in JSON. Its monitor may have changed since. */
+  readonly event: JsonObject
+  readonly paymentId: string | null
+  /** Without a payment's id: how many equal events of the transaction are credited already. The chain must have one more. */
+  readonly equalBefore: number
+}
+
+/**
+ * What the nodes say of a claim. It is `unpaid` only if a complete answer lacks the payment, because a customer then loses
+ * the credit. It is `doubted` if an answer lacks the payment, but may be incomplete.
+ */
+export type PaymentCheck = "paid" | "unpaid" | "doubted"
 
 /** Capability: the head and the times of the chain. */
 export interface ChainClock {
@@ -104,6 +124,15 @@ export interface ChainClock {
     readonly chain: string | null
     readonly end: Anchor
   }) => Effect.Effect<ReadonlyArray<NodeAnswer> | null, SourceError>
+  /**
+   * For `reconcile` and repairs: checks a payment by the chain alone, whatever the monitors select. It fails if no node
+   * can tell. It needs `blockAt`, and `block.number` and `block.hash` in the events.
+   *
+   * @example
+   * checkPayment: async ({ block, paymentId }) =>
+   *   (await transfersIn(block.hash)).some(({ id }) => id === paymentId) ? "paid" : "unpaid"
+   */
+  readonly checkPayment?: (claim: PaymentClaim) => Effect.Effect<PaymentCheck, SourceError>
   /** Whether the chain is one for development, whose times are made up. Asked only before they would cause a fault. */
   readonly isLocal?: Effect.Effect<boolean, SourceError>
   /**

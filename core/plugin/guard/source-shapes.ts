@@ -296,3 +296,5 @@ export const overlap = optional(
 )
 
 export const nodeAnswers = optional(listOf(struct({ hash: optional(text), hasEnd: boolean, hasTransaction: boolean })))
+
+export const paymentCheck = oneOf("paid", "unpaid", "doubted")

@@ -60,6 +60,9 @@ export const guardSource = (
     ...(source.askNodes && {
       askNodes: (question) => ask("askNodes", shapes.nodeAnswers, () => source.askNodes!(question)),
     }),
+    ...(source.checkPayment && {
+      checkPayment: (claim) => ask("checkPayment", shapes.paymentCheck, () => source.checkPayment!(claim)),
+    }),
     ...(source.isLocal && { isLocal: ask("isLocal", shapes.boolean, memberOf(source, "isLocal")) }),
     ...(source.blockAt && {
       blockAt: (primary, end) => ask("blockAt", shapes.blockTime, () => source.blockAt!(primary, end)),

@@ -15,7 +15,7 @@ import type { Stored } from "../../storage/stored.ts"
 import { makeBackfillCommands } from "./backfills.ts"
 import { makeContractQueries } from "../contracts/contracts.ts"
 import { makeBacktests } from "../trials/backtests.ts"
-import { makeBlockFates } from "../trials/block-fates.ts"
+import { makeBlockFates } from "../trials/evidence.ts"
 import { makeWatchChanges } from "./changes.ts"
 import { makeDeleteCommands } from "./delete-commands.ts"
 import { makeDescriptions } from "./descriptions.ts"
@@ -161,7 +161,7 @@ const make = Effect.gen(function* () {
       yield* checkRewind((yield* known(id)).definition, to, options)
       return yield* previewRewind(id, to)
     }),
-    blockFates: yield* makeBlockFates(),
+    blockFates: yield* makeBlockFates,
     backtest: (monitor, range, options) =>
       Stream.mapArray(backtests.request(monitor, range, undefined, options), (items) => {
         for (const item of items) if (item._tag === "BacktestMatch") tested.set(item.match, item.definition)

@@ -8,7 +8,9 @@ import type { SourceError } from "../../plugin/contract/error.ts"
 import type { Anchor, Source } from "../../plugin/contract/source.ts"
 
 export type Fate =
-  | { readonly kind: "stands" | "orphaned" | "mined_again" | "other_chain" }
+  /** `block` has the transaction now. It is null if no node serves that block yet. */
+  | { readonly kind: "stands" | "mined_again"; readonly block: Anchor | null }
+  | { readonly kind: "orphaned" | "other_chain" }
   | { readonly kind: "unsure"; readonly reason: string }
 
 export const unsure = (reason: string) => ({ kind: "unsure", reason }) as const
@@ -38,8 +40,9 @@ export const fateOn = Effect.fnUntraced(
       return unsure(
         `no node has the block ${end.primary} that the network has read, so they lag or serve another fork; try again once the network runs and has caught up`,
       )
-    if (hashes.has(hash)) return { kind: "stands" }
-    if (answers.some(({ hasTransaction }) => hasTransaction)) return { kind: "mined_again" }
+    if (hashes.has(hash)) return { kind: "stands", block }
+    if (answers.some(({ hasTransaction }) => hasTransaction))
+      return { kind: "mined_again", block: answers.find(({ hasEnd, minedIn }) => hasEnd && minedIn)?.minedIn ?? null }
     if (end === undefined || end.primary < primary)
       return unsure(`the network has read no block from ${primary} on; try again when it has`)
     const { latest, staleness } = yield* source.head
@@ -52,4 +55,30 @@ export const fateOn = Effect.fnUntraced(
   Effect.catch(({ reason }) =>
     Effect.succeed(unsure(`every node must answer, so mend or remove the one that fails: ${reason}`)),
   ),
+)
+
+/** A hash without what a ledger's database may have changed in it. */
+const bare = (hash: string): string => hash.toLowerCase().replace(/^0x/, "")
+
+/** What one node says of a block. `block` is that block, with its hash as the chain spells it. */
+type FateByHash =
+  | { readonly kind: "stands"; readonly block: Anchor }
+  | { readonly kind: "replaced"; readonly block: Anchor }
+  | ReturnType<typeof unsure>
+
+/** Asks one node on the network's fork for the hash of a block. That cannot tell what has become of a replaced block's transactions. */
+export const fateByHash = Effect.fnUntraced(
+  function* (
+    source: Source<unknown>,
+    end: Anchor | undefined,
+    { primary, hash }: Anchor,
+  ): Effect.fn.Return<FateByHash, SourceError> {
+    if (source.blockAt === undefined) return unsure("the source does not tell the hashes of blocks")
+    if (end !== undefined && end.primary < primary) return unsure("the network has not read this block")
+    const standing = (yield* source.blockAt(primary, end)).hash
+    if (bare(standing) === bare(hash)) return { kind: "stands", block: { primary, hash: standing } }
+    const spelled = standing.startsWith("0x") ? `0x${bare(hash)}` : hash.replace(/^0x/, "")
+    return { kind: "replaced", block: { primary, hash: spelled } }
+  },
+  Effect.catch(({ reason }) => Effect.succeed(unsure(reason))),
 )

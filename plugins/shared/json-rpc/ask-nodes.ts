@@ -9,8 +9,11 @@ interface NodeQuestions<Node> {
   readonly isChain: (id: string) => Effect.Effect<boolean, RpcFailure | SourceRefused>
   /** The hash of a block, or null if the node has not reached it. */
   readonly hashAt: (node: Node, primary: number) => Effect.Effect<string | null, RpcFailure>
-  /** Whether a transaction, which another fork had at `primary`, has succeeded. It fails if the node cannot tell. */
-  readonly hasTransaction: (node: Node, hash: string, primary: number) => Effect.Effect<boolean, RpcFailure>
+  /**
+   * The block in which a transaction has succeeded that another fork had at `primary`, or null if it has in none. It fails
+   * if the node cannot tell.
+   */
+  readonly findTransaction: (node: Node, hash: string, primary: number) => Effect.Effect<number | null, RpcFailure>
 }
 
 /** Makes a source's `askNodes`. */
@@ -26,10 +29,11 @@ export const askingNodes = <Node extends RpcNode>(
         const hasEnd = yield* isAtEnd
         const hash = yield* questions.hashAt(node, block.primary)
         if (hash === null || hash === block.hash) return { hash, hasEnd, hasTransaction: false }
-        const hasTransaction =
-          transaction !== null && (yield* questions.hasTransaction(node, transaction, block.primary))
+        const primary = transaction === null ? null : yield* questions.findTransaction(node, transaction, block.primary)
+        const found = primary === null ? null : yield* questions.hashAt(node, primary)
+        const minedIn = found === null ? undefined : { primary: primary!, hash: found }
         // The node may have changed its fork between the answers.
-        return { hash, hasEnd: hasEnd && (yield* isAtEnd), hasTransaction }
+        return { hash, hasEnd: hasEnd && (yield* isAtEnd), hasTransaction: primary !== null, minedIn }
       })
       return yield* Effect.forEach(nodes.list, (node) => nodes.on(node, ask), { concurrency: "unbounded" })
     },

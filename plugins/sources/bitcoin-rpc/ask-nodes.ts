@@ -19,15 +19,15 @@ export const askNodesOf = ({ nodes, chain }: ChainReader) => {
     isChain: (id) => Effect.succeed(id === chainIdOf(chain)),
     hashAt: ({ client }, height) => client.get(Schema.NullOr(Hash), orNull(hashAt(height))),
     // A node without `txindex` finds a transaction only if it is told the block.
-    hasTransaction: Effect.fnUntraced(function* (node, txid, primary) {
+    findTransaction: Effect.fnUntraced(function* (node, txid, primary) {
       const { blocks } = yield* node.client.get(ChainInfo, CHAIN_INFO)
       for (let height = Math.max(1, primary - EARLIER); height <= blocks; height++) {
         const block = yield* node.client.get(Hash, hashAt(height))
         const [answer] = yield* node.client.batch([transactionOf(txid, block)])
         // Dogecoin's nodes take no block.
-        if (answer?._tag === "Success" ? answer.success !== null : yield* isInBody(node, txid, block)) return true
+        if (answer?._tag === "Success" ? answer.success !== null : yield* isInBody(node, txid, block)) return height
       }
-      return false
+      return null
     }),
   })
 }

@@ -24,6 +24,7 @@ import { nodeHeadOf } from "./tips.ts"
 import { ANSWERS } from "./stored.ts"
 import { describeTransaction } from "./transaction.ts"
 import { askNodesOf } from "./ask-nodes.ts"
+import { checkPayment } from "./check-payment.ts"
 
 const DAY = 86_400_000
 
@@ -61,6 +62,7 @@ export const makeSource = Effect.fn("bitcoin-rpc.make")(function* (
       Effect.map(reader.head, ({ mined, confirmed, staleness }) => ({ latest: mined, confirmed, staleness })),
     ),
     askNodes: askNodesOf(reader),
+    checkPayment: (claim) => checkPayment(source.scan, claim),
     blockAt: reader.blockAt,
     locate: (subject, interest) => locate(reader, subject, interest),
     transaction: (hash) => describeTransaction(reader, hash),

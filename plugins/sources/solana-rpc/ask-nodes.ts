@@ -13,6 +13,6 @@ export const askNodesOf = (nodes: Nodes) =>
     hashAt: Effect.fnUntraced(function* ({ client }, slot) {
       return slot > (yield* getSlot(client)) ? null : (yield* headerUpTo(client, slot)).hash
     }),
-    hasTransaction: ({ client }, signature) =>
-      Effect.map(getStatus(client, signature), (status) => status?.error === null),
+    findTransaction: ({ client }, signature) =>
+      Effect.map(getStatus(client, signature), (status) => (status?.error === null ? status.slot : null)),
   })

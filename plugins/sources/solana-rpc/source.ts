@@ -29,6 +29,7 @@ import type { Selector } from "./selector.ts"
 import { ANSWERS } from "./stored.ts"
 import { describeTransaction } from "./transaction.ts"
 import { askNodesOf } from "./ask-nodes.ts"
+import { checkPayment } from "./check-payment.ts"
 
 const EXPERIMENTAL =
   "solana-rpc is experimental: it was tested against LiteSVM behind a mock node and against one recorded mainnet block, but not against a Solana node"
@@ -91,6 +92,7 @@ export const makeSource = Effect.fn("solana-rpc.make")(function* (config: Config
       .use(({ client }) => Effect.map(getChain(client), (name) => !GENESIS_HASHES.has(name)))
       .pipe(orUnavailable),
     askNodes: askNodesOf(nodes),
+    checkPayment: (claim) => checkPayment(source.scan, claim),
     blockAt: once.blockAt,
     forecast: (interests) => Effect.map(measureSlotMs, (slotMs) => forecast(config, interests, slotMs)),
     spareRequests: spareRequestsOf(nodes),

@@ -48,7 +48,7 @@ mutation("repairAction", {
     matches: arg.idList({
       required: false,
       description:
-        "Up to 1000 ids of matches. Without any, it repairs what a restore of the program's database has undone.",
+        "Up to 1000 ids of matches or payments. Without any, it repairs what a restore of the program's database has undone.",
     }),
     dryRun: arg.boolean({ required: false, description: "Whether it only reports what it would do." }),
     byHand: arg.boolean({

@@ -1,15 +1,16 @@
 /* What `blockwatcher reconcile` reads besides backtests. The listings are subscriptions, so that they can be of any length. */
-import { Effect, Stream } from "effect"
+import { Effect, Option, Schema, Stream } from "effect"
 import { Actions } from "../../../core/actions/actions.ts"
 import type { AppliedMatch } from "../../../core/actions/operate/applied-matches.ts"
 import type { DeliveredMatch } from "../../../core/history/feed/lookups.ts"
 import type { Match } from "../../../core/model/sink-event.ts"
 import { Feed } from "../../../core/services/feed.ts"
 import { Resources } from "../../../core/services/resources.ts"
-import type { BlockFate } from "../../../core/services/trials/block-fates.ts"
+import type { BlockFate, CreditFate } from "../../../core/services/trials/evidence.ts"
 import { hasScope } from "../../access/caller.ts"
 import { factsOf, type MatchFacts, type Transfer } from "../../../core/model/match-facts.ts"
 import { builder } from "../builder.ts"
+import { invalid } from "../errors.ts"
 import { blockNumber, MAX_PAGE, requireCount } from "../input.ts"
 import { run, subscribe } from "../run.ts"
 import { needs } from "../scopes.ts"
@@ -109,11 +110,71 @@ builder.subscriptionField("storedMatches", (t) =>
   }),
 )
 
+const CreditInput = builder.inputType("CreditInput", {
+  description: "A match that a ledger has credited, or lacks.",
+  fields: (t) => ({
+    id: t.id({ description: "The id of its payment, or else its own." }),
+    payload: t.string({ required: false, description: "The match as JSON, unless the action has applied it." }),
+    equalBefore: t.int({
+      required: false,
+      description: "Without a payment's id: how many equal events of its transaction count before it.",
+    }),
+  }),
+})
+
+const CreditedMatch = Schema.fromJsonString(
+  Schema.Struct({
+    id: Schema.String,
+    network: Schema.String,
+    payment_id: Schema.optionalKey(Schema.String),
+    event: Schema.Record(Schema.String, Schema.Json),
+  }),
+)
+
+/** The credit for a payload that the caller has sent. */
+const creditOf = (payload: string) => {
+  const match = Schema.decodeUnknownOption(CreditedMatch)(payload)
+  if (Option.isNone(match))
+    throw invalid([{ path: "blocks", message: "a credit's payload is not the JSON of a match" }])
+  return { match: match.value, otherMatches: [], neighbours: Effect.succeed([]) }
+}
+
+const CreditVerdictType = builder.enumType("CreditVerdict", {
+  description: "What the chain says of a credit.",
+  values: {
+    PAID: { value: "paid", description: "Its transaction has made the payment, in its block or in another." },
+    DISPROVED: { value: "disproved", description: "A complete answer about its transaction lacks the payment." },
+    DOUBTED: { value: "doubted", description: "The answers lack the payment, but may be incomplete." },
+    UNCHECKED: {
+      value: "unchecked",
+      description: "Its transaction is on the chain, but no node tells what that has paid.",
+    },
+    ORPHANED: { value: "orphaned", description: "Its transaction has left the chain." },
+    REPLACED: {
+      value: "replaced",
+      description: "Its block has left the chain, and its source cannot look for its transaction.",
+    },
+  } as const,
+})
+
+const CreditFateType = builder.objectRef<CreditFate>("CreditFate").implement({
+  description: "What the nodes say of a credit.",
+  fields: (t) => ({
+    verdict: t.expose("verdict", { type: CreditVerdictType, description: "Whether it was paid." }),
+    reason: t.exposeString("reason", { nullable: true, description: "Why it is disproved, doubted or unchecked." }),
+  }),
+})
+
 const BlockInput = builder.inputType("BlockInput", {
   description: "A block of one fork.",
   fields: (t) => ({
     number: t.field({ type: "BigInt", description: "Its number." }),
     hash: t.string({ description: "Its hash." }),
+    credit: t.field({
+      type: CreditInput,
+      required: false,
+      description: "A credit from it, whose payment is checked too.",
+    }),
   }),
 })
 
@@ -125,6 +186,11 @@ const BlockFateType = builder.objectRef<BlockFate>("BlockFate").implement({
       description: "Whether it is on the fork that the network follows; null if that is unknown.",
     }),
     reason: t.exposeString("reason", { nullable: true, description: "Why it is unknown." }),
+    credit: t.expose("credit", {
+      type: CreditFateType,
+      nullable: true,
+      description: "Null if `stands` is, or if no match of a credit was given or found.",
+    }),
   }),
 })
 
@@ -132,17 +198,34 @@ builder.queryField("blockFates", (t) =>
   t.field({
     extensions: needs("operate"),
     type: [BlockFateType],
-    description: "Asks a network's nodes whether each of some blocks is still on the chain.",
+    description: "Asks a network's nodes whether each of some blocks is still on the chain, and has paid a credit.",
     args: {
       network: t.arg.id({ description: "The network's id." }),
+      action: t.arg.id({
+        required: false,
+        description: "The action among whose applied matches the credits are found.",
+      }),
       blocks: t.arg({ type: [BlockInput], description: `1 to ${MAX_FATES} blocks.` }),
     },
-    resolve: (_, { network, blocks }, context) => {
+    resolve: (_, { network, action, blocks }, context) => {
       requireCount("blocks", blocks, MAX_FATES)
-      const anchors = blocks.map(({ number, hash }) => ({ primary: blockNumber("blocks", number), hash }))
+      const asked = blocks.map(({ number, hash, credit }) => ({
+        anchor: { primary: blockNumber("blocks", number), hash },
+        id: credit?.id,
+        equalBefore: Math.max(0, credit?.equalBefore ?? 0),
+        sent: credit?.payload == null ? undefined : creditOf(credit.payload),
+      }))
+      const ids = asked.flatMap(({ id }) => id ?? [])
       return run(
         context,
-        Resources.use((resources) => resources.blockFates(network, anchors)),
+        Effect.gen(function* () {
+          const applied = action == null || ids.length === 0 ? undefined : yield* (yield* Actions).credits(action, ids)
+          const anchors = asked.map(({ anchor, id = "", equalBefore, sent }) => {
+            const credit = applied?.get(id) ?? sent
+            return { ...anchor, credit: credit && { ...credit, equalBefore } }
+          })
+          return yield* (yield* Resources).blockFates(network, anchors)
+        }),
       )
     },
   }),

@@ -74,6 +74,7 @@ const SOURCE = {
   isLocal: FAILURES,
   chainOfNodes: FAILURES,
   askNodes: FAILURES,
+  checkPayment: FAILURES,
   blockAt: FAILURES,
   spareRequests: FAILURES,
   locate: FAILURES,

@@ -279,7 +279,7 @@ describe.each([
   ),
   ...each(
     "source",
-    "start run scan recheck head isLocal blockAt locate transaction inspect forecast spareRequests",
+    "start run scan recheck head isLocal blockAt checkPayment locate transaction inspect forecast spareRequests",
     ofSource,
   ),
   ...each("generator", "scan recheck", (hook, body) =>

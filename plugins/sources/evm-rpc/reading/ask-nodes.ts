@@ -25,13 +25,13 @@ const search = Effect.fnUntraced(function* (chain: Chain, node: RpcNode, hash: s
     if (from > primary + SEARCH.most)
       return yield* node.client.failure("missing", `it finds no transactions as old as block ${primary}`)
     const numbers = Array.range(from, Math.min(latest.number, from + SEARCH.step - 1))
-    const hashes = (yield* node.client.getAll(Listed, numbers.map(blockByNumber))).flatMap(
-      ({ transactions }) => transactions,
-    )
-    if (hashes.some((other) => other.toLowerCase() === hash)) return true
+    const blocks = yield* node.client.getAll(Listed, numbers.map(blockByNumber))
+    const at = blocks.findIndex(({ transactions }) => transactions.some((other) => other.toLowerCase() === hash))
+    if (at !== -1) return numbers[at]!
+    const hashes = blocks.flatMap(({ transactions }) => transactions)
     isIndexed ||= hashes.length > 0 && (yield* receiptOf(node, hashes.at(-1)!)) !== null
   }
-  return false
+  return null
 })
 
 export const askNodesOf = (chain: Chain) => {
@@ -40,11 +40,12 @@ export const askNodesOf = (chain: Chain) => {
   return askingNodes(chain.nodes, {
     isChain: (id) => Effect.succeed(id === `eip155:${chain.chainId}`),
     hashAt,
-    hasTransaction: Effect.fnUntraced(function* (node, hash, primary) {
+    findTransaction: Effect.fnUntraced(function* (node, hash, primary) {
       const receipt = yield* receiptOf(node, hash)
       const isCanonical =
         receipt?.blockNumber != null && (yield* hashAt(node, receipt.blockNumber)) === receipt.blockHash
-      return isCanonical ? receipt.status !== "reverted" : yield* search(chain, node, hash, primary)
+      if (!isCanonical) return yield* search(chain, node, hash, primary)
+      return receipt.status === "reverted" ? null : receipt.blockNumber
     }),
   })
 }

@@ -1,13 +1,14 @@
 /* Reads the chain's side of a comparison, through the server's nodes. */
-import { Array as Arr, Clock, Effect, Schedule, Stream } from "effect"
+import { Clock, Effect, Schedule, Stream } from "effect"
 import { counted } from "../../../../core/base/format.ts"
 import type { BacktestRange } from "../../../../core/history/backtest/range.ts"
 import type { Match } from "../../../../core/model/sink-event.ts"
-import { factsOf, isToSelf, type MatchFacts, plainTransferOf } from "../../../../core/model/match-facts.ts"
+import { factsOf, isToSelf, plainTransferOf } from "../../../../core/model/match-facts.ts"
 import { makeProgressLine } from "../backtest/progress.ts"
-import { ask, follow } from "../../client/ask.ts"
+import { follow } from "../../client/ask.ts"
 import { type CommandFailed, failed } from "../../client/command-failed.ts"
 import { operation, type ResultOf } from "../../client/operation.ts"
+import type { Evidenced } from "./fates.ts"
 import type { Blocks, Unread } from "./report.ts"
 import { namesAsset } from "./rows/assets.ts"
 import type { Setting } from "./setting.ts"
@@ -26,14 +27,11 @@ const SCAN = operation(`subscription (
     ... on BacktestProgress { from to scanned total matches failures problems isCut waitingFor }
   }
 }`)
-const FATES = operation(`query ($network: ID!, $blocks: [BlockInput!]!) {
-  blockFates(network: $network, blocks: $blocks) { stands reason }
-}`)
 
 type Progress = Extract<ResultOf<typeof SCAN>["backtest"], { _tag: "BacktestProgress" }>
 
 /** A match that a backtest has found. */
-export interface Found extends MatchFacts {
+export interface Found extends Evidenced {
   readonly block: number
   /** The token that its event names, which may stand for the coin, as wrapped SOL does. */
   readonly token: string | null
@@ -57,9 +55,19 @@ export const isWithin = ({ from, to }: Blocks, block: number | null): boolean =>
 
 const dateOf = (ms: number | undefined) => (ms === undefined ? null : new Date(ms))
 
-/** Backtests all monitors of the ledger in one read. It begins again after a reorganisation, or if the server is busy. */
+/**
+ * Backtests all monitors of the ledger in one read. It begins again after a reorganisation, or if the server is busy.
+ *
+ * @param booked the ids of the matches and payments whose payloads are not kept, to save memory
+ */
 export const scan = Effect.fnUntraced(
-  function* ({ server, monitors }: Setting, range: BacktestRange, lists: "THEN" | "EVER", thorough = false) {
+  function* (
+    { server, monitors }: Setting,
+    range: BacktestRange,
+    lists: "THEN" | "EVER",
+    thorough = false,
+    booked?: ReadonlySet<string>,
+  ) {
     const line = yield* makeProgressLine
     const found: Array<Found> = []
     const unread: Array<Unread> = []
@@ -89,6 +97,7 @@ export const scan = Effect.fnUntraced(
           token,
           namesAsset: namesAsset(match.event),
           isToSelf: isToSelf(match.event),
+          ...(!booked?.has(match.id) && !booked?.has(match.payment_id ?? "") && { payload: item.payload }),
         })
       }
       return Effect.void
@@ -112,22 +121,3 @@ export const scan = Effect.fnUntraced(
     schedule: Schedule.spaced("1 second"),
   }),
 )
-
-export type BlockFate = ResultOf<typeof FATES>["blockFates"][number]
-
-type Place = Pick<MatchFacts, "block" | "hash">
-
-const keyOf = ({ block, hash }: Place): string => `${block} ${hash}`
-
-/** Asks whether these blocks are on the chain, and returns the function that tells it for one of them. */
-export const readFates = Effect.fnUntraced(function* ({ server, network }: Setting, places: ReadonlyArray<Place>) {
-  const known = places.filter(({ block, hash }) => block !== null && hash !== null)
-  const fates = new Map<string, BlockFate>()
-  for (const page of Arr.chunksOf(new Map(known.map((place) => [keyOf(place), place])).values(), 100)) {
-    const blocks = page.map(({ block, hash }) => ({ number: block, hash }))
-    const { blockFates } = yield* ask(server, FATES, { network, blocks })
-    for (const [i, place] of page.entries()) fates.set(keyOf(place), blockFates[i]!)
-  }
-  return (place: Place): BlockFate =>
-    fates.get(keyOf(place)) ?? { stands: null, reason: "the hash of its block is unknown" }
-})

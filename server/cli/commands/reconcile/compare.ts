@@ -1,9 +1,11 @@
 /* Compares one reading of a ledger with one of the chain. Only differences cost further requests. */
 import { Effect } from "effect"
 import type { MatchFacts } from "../../../../core/model/match-facts.ts"
-import { type Found, isWithin, readFates } from "./chain.ts"
+import { type Found, isWithin } from "./chain.ts"
 import { readProgress, readStored, type Stored } from "./deliveries.ts"
+import { type Question, readFates } from "./fates.ts"
 import {
+  disproved,
   doubled,
   isNoPayment,
   judgeColumns,
@@ -59,6 +61,24 @@ const withFacts = (entry: Entry, known: ReadonlyArray<MatchFacts>): Entry => {
 /** The block of an entry. That of its match comes first, so that a wrong column cannot make it an orphan. */
 const creditedBlockOf = (entry: Entry) => (entry.facts?.hash ? entry.facts : entry)
 
+/** Equal for the entries without a payment's id that one monitor has made for equal events of one transaction. */
+const equalKeyOf = ({ facts }: Entry): string | null =>
+  facts?.paymentId === null ? `${facts.network} ${facts.monitor} ${facts.fingerprint}` : null
+
+/** Returns the function that finds the entries which are equal to one. Those that a payment explains count first. */
+const makeEquals = ({ entryOf, surplus }: Evidence) => {
+  const entries = surplus.length === 0 ? [] : [...entryOf.values(), ...surplus.map(({ entry }) => entry)]
+  const index = indexBy(entries, (entry) => [equalKeyOf(entry)])
+  return (entry: Entry) => {
+    const equals = index.get(equalKeyOf(entry)) ?? []
+    const ids = new Set(equals.flatMap(({ facts }) => (facts!.hash === entry.facts!.hash ? [facts!.match] : [])))
+    return {
+      equalBefore: Math.max(0, [...ids].indexOf(entry.facts?.match ?? "")),
+      twin: equals.find(({ facts }) => facts!.hash !== entry.facts!.hash),
+    }
+  }
+}
+
 /** Returns the function that tells whether an entry belongs to this comparison. An action holds the matches of all networks. */
 const makeScope = ({ setting, chain, applied, entryOf }: Evidence) => {
   const paired = new Set(entryOf.values().map(({ facts }) => facts?.network))
@@ -96,7 +116,7 @@ const mayHaveSides = ({ withPayments }: Setting, { matches }: Payment): boolean 
 
 const judgeSurplus = Effect.fnUntraced(function* (evidence: Evidence) {
   const { setting, range, booked, entryOf, stored, appliedById, asOf } = evidence
-  const [scopeOf, doubtOf] = [makeScope(evidence), makeDoubts(evidence)]
+  const [scopeOf, doubtOf, equalsOf] = [makeScope(evidence), makeDoubts(evidence), makeEquals(evidence)]
   const open = evidence.surplus
     .filter(({ entry, repeated }) => {
       if (repeated === undefined)
@@ -108,26 +128,30 @@ const judgeSurplus = Effect.fnUntraced(function* (evidence: Evidence) {
       const retracted = ids.flatMap((id) => stored.get(id) ?? []).filter((one) => one.retracted)
       const twin = repeated && entryOf.get(repeated)!
       const flight = twin?.id === entry.id ? null : judgeFlight(retracted, asOf)
-      return { entry, retracted, verdict: flight ?? (twin === undefined ? null : judgeRepeat(entry, twin)) }
+      const verdict = flight ?? (twin === undefined ? null : judgeRepeat(entry, twin))
+      const { block, hash } = creditedBlockOf(entry)
+      const { equalBefore, twin: elsewhere } = equalsOf(entry)
+      // A repeat of an equal event may be a log that a node has repeated.
+      const isAsked = verdict === null || (verdict.kind === "doubled" && equalBefore > 0)
+      const question: Question | null = isAsked ? { block, hash, credit: entry.facts, equalBefore } : null
+      return { entry, retracted, verdict, question, elsewhere }
     })
   const fateOf = yield* readFates(
     setting,
-    open.flatMap(({ entry, verdict }) => (verdict ? [] : [creditedBlockOf(entry)])),
+    open.flatMap(({ question }) => question ?? []),
   )
   const seen = new Map<string, Entry>()
-  return open.flatMap(({ entry, retracted, verdict }): ReadonlyArray<Judged> => {
-    if (verdict !== null) return [{ entry, verdict }]
-    const [id, fate] = [entry.facts?.paymentId ?? entry.id, fateOf(creditedBlockOf(entry))]
+  return open.flatMap(({ entry, retracted, verdict, question, elsewhere }): ReadonlyArray<Judged> => {
+    if (question === null) return [{ entry, verdict: verdict! }]
+    const [id, fate] = [entry.facts?.paymentId ?? entry.id, fateOf(question)]
+    const { verdict: found, reason } = fate.credit ?? {}
+    if (verdict !== null) return [{ entry, verdict: found === "DISPROVED" ? disproved(reason!) : verdict }]
     if (seen.has(id) && entry.formerName === undefined) return [{ entry, verdict: doubled(seen.get(id)!.id) }]
-    if (seen.has(id) && fate.stands) return []
+    if (seen.has(id) && (fate.stands || found === "PAID" || found === "UNCHECKED")) return []
     seen.set(id, entry)
-    const doubt = doubtOf(entry, scopeOf(entry) === "yes")
-    return [
-      {
-        entry,
-        verdict: judgeUnmatched({ entry, fate, retracted, applied: appliedById.get(entry.id)?.[0]?.match, doubt }),
-      },
-    ]
+    const [doubt, applied] = [doubtOf(entry, scopeOf(entry) === "yes"), appliedById.get(entry.id)?.[0]?.match]
+    const judged = judgeUnmatched({ entry, fate, retracted, applied, doubt, twin: elsewhere })
+    return [{ entry, verdict: judged, isPaid: found === "PAID" && judged.kind !== "doubled" }]
   })
 })
 

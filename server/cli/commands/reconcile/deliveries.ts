@@ -2,9 +2,10 @@
 import { Array as Arr, Clock, Effect, Stream } from "effect"
 import type { Match } from "../../../../core/model/sink-event.ts"
 import { OUTBOX_SINK, recipientOfAction } from "../../../../core/storage/events.ts"
-import { factsOf, type MatchFacts } from "../../../../core/model/match-facts.ts"
+import { factsOf } from "../../../../core/model/match-facts.ts"
 import { ask, follow } from "../../client/ask.ts"
 import { operation, type ResultOf } from "../../client/operation.ts"
+import type { Evidenced } from "./fates.ts"
 import type { Setting } from "./setting.ts"
 
 const PROGRESS = operation(
@@ -26,7 +27,7 @@ export type Delivery =
   | { readonly state: "done"; readonly at: number }
   | { readonly state: "dead_letter" | "failed" | "parked"; readonly id: string }
 
-export interface Stored extends MatchFacts {
+export interface Stored extends Evidenced {
   readonly retracted: boolean
   readonly delivery: Delivery
 }
@@ -95,6 +96,7 @@ export const readStored = Effect.fnUntraced(function* (
     Stream.map(({ storedMatches: item }): Stored => ({
       ...factsOf(JSON.parse(item.payload) as Match),
       block: Number(item.block),
+      payload: item.payload,
       retracted: item.retracted,
       delivery: ledger.kind === "sink" ? atSink(item, ledger.name, backlogSince) : atAction(item, names, backlogSince),
     })),

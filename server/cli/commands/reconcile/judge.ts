@@ -1,13 +1,14 @@
 /* The rules that say whether a payment or an entry is right, in flight, different or undecided. */
 import type { Transfer } from "../../../../core/model/match-facts.ts"
-import type { BlockFate, Found } from "./chain.ts"
+import type { Found } from "./chain.ts"
 import { MAX_AGE_MS, type Stored } from "./deliveries.ts"
+import type { BlockFate } from "./fates.ts"
 import type { Entry } from "./ledger.ts"
 import { type Payment, wrongColumns } from "./pairing.ts"
 import type { Cause } from "./report.ts"
 import { roundingOf } from "./rows/values.ts"
 import type { Setting } from "./setting.ts"
-import { type Difference, IN_FLIGHT, RIGHT, undecided, type Verdict } from "./verdict.ts"
+import { type Difference, IN_FLIGHT, RIGHT, unchecked, undecided, type Verdict } from "./verdict.ts"
 
 /** The verdict on a difference that a delivery on its way explains, or null if none does. */
 export const judgeFlight = (stored: ReadonlyArray<Stored>, asOf: number): Verdict | null => {
@@ -50,6 +51,8 @@ export const judgeColumns = (entry: Entry, transfer: Transfer | null, matches?: 
 
 export const doubled = (id: string): Verdict => ({ kind: "doubled", cause: "doubled", detail: `it repeats ${id}` })
 
+export const disproved = (detail: string): Verdict => ({ kind: "wrong", cause: "disproved", detail })
+
 /**
  * Judges an entry whose payment already has one. If two names of an action have applied one id, a table that is keyed by
  * that id has one row, but a plain sum is doubled.
@@ -85,22 +88,41 @@ interface Unmatched {
   readonly applied: string | undefined
   /** Why it may be right although its block is not on this chain. */
   readonly doubt: string | null
+  /** An entry without a payment's id that reports an equal event of its transaction from another block. */
+  readonly twin: Entry | undefined
+}
+
+/** Judges an entry whose transaction is on the chain, and which an earlier definition or list has matched. */
+const judgeEarlier = (entry: Entry, { credit }: BlockFate): Verdict => {
+  const columns = judgeColumns(entry, entry.facts!.transfer)
+  return columns.kind !== "right" || credit?.verdict === "PAID"
+    ? columns
+    : unchecked(credit?.reason ?? "its match is gone")
 }
 
 /** An entry is an orphan only if its block has left the chain, and its payment stands in no other. */
-export const judgeUnmatched = ({ entry, fate, retracted, applied, doubt }: Unmatched): Verdict => {
-  if (fate.stands === null) return undecided(`no monitor matches it, and ${fate.reason}`)
-  if (fate.stands) {
-    // An earlier definition or list has matched it.
-    if (entry.facts !== undefined) return judgeColumns(entry, entry.facts.transfer)
+export const judgeUnmatched = ({ entry, fate, retracted, applied, doubt, twin }: Unmatched): Verdict => {
+  const { stands, credit } = fate
+  if (stands === null) return undecided(`no monitor matches it, and ${fate.reason}`)
+  if (stands && entry.facts === undefined)
     return undecided("its block stands, but no monitor matches it, and no stored match has its id")
-  }
+  if (stands) return credit?.verdict === "DISPROVED" ? disproved(credit.reason!) : judgeEarlier(entry, fate)
+  const isMinedAgain = credit?.verdict === "PAID" || credit?.verdict === "UNCHECKED"
+  if (isMinedAgain && twin !== undefined) return doubled(twin.id)
+  // Without a payment's id, the new block may have a credit of its own, which only a reading of that block pairs with this one.
+  if (isMinedAgain && (entry.facts!.paymentId !== null || doubt === null)) return judgeEarlier(entry, fate)
   if (doubt !== null) return undecided(`its block is not on the chain, but ${doubt}`)
   const halted = haltedIn(retracted)
   if (halted !== undefined) return { kind: "orphaned", ...halted }
-  if (applied !== undefined) return { kind: "orphaned", cause: "not_reverted", target: applied }
-  const isDead = retracted.some(({ delivery }) => delivery.state === "dead_retraction")
-  return { kind: "orphaned", cause: isDead ? "dead_retraction" : "orphaned_row" }
+  if (retracted.some(({ delivery }) => delivery.state === "dead_retraction"))
+    return { kind: "orphaned", cause: "dead_retraction" }
+  if (credit?.verdict === "DISPROVED") return disproved(`it was mined again, and ${credit.reason}`)
+  if (credit?.verdict === "DOUBTED") return undecided(`it was mined again, and ${credit.reason}`)
+  if (applied === undefined) return { kind: "orphaned", cause: "orphaned_row" }
+  // If the source cannot look for a transaction, a repair reverts only what the runtime has retracted for this action.
+  return credit?.verdict === "REPLACED" && (retracted.length === 0 || entry.formerName !== undefined)
+    ? { kind: "orphaned", cause: "cannot_revert" }
+    : { kind: "orphaned", cause: "not_reverted", target: applied }
 }
 
 /** What is known of a payment that the ledger lacks. */

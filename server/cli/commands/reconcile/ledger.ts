@@ -5,6 +5,7 @@ import type { MatchFacts, Transfer } from "../../../../core/model/match-facts.ts
 import { follow } from "../../client/ask.ts"
 import { type CommandFailed, failed } from "../../client/command-failed.ts"
 import { operation } from "../../client/operation.ts"
+import type { Evidenced } from "./fates.ts"
 import { readLedgerRows } from "./rows.ts"
 import type { Setting } from "./setting.ts"
 
@@ -27,7 +28,7 @@ export interface Entry extends Partial<Transfer>, Pick<MatchFacts, "block" | "ha
   /** Whether it is a row without an amount, in a file that has amounts. */
   readonly lacksAmount?: boolean
   /** The match for which it was made, if that is known. */
-  readonly facts?: MatchFacts
+  readonly facts?: Evidenced
   /** The name under which it was applied, if no action has that name now. */
   readonly formerName?: string
 }

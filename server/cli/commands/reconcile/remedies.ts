@@ -13,8 +13,12 @@ const ADVICE: Readonly<Record<Cause, string>> = {
   dead_retraction:
     "The retractions of these credits were given up. Send them again. If you have discarded one, undo its row yourself.",
   not_reverted: "The action still holds these credits, although they have left the chain.",
+  cannot_revert:
+    "These credits have left the chain, but their source cannot prove that to a repair. Undo them yourself.",
   orphaned_row:
     "The blocks of these rows are not on this chain, and no retraction will come. Unless the rows are of another chain, undo them yourself.",
+  disproved:
+    "The chain has not made these payments. Undo their credits yourself, and replace a node that has reported them.",
   dead_letter: "These payments are dead letters. Remove the cause, and replay them.",
   failed: "The action has failed on these. Remove the cause, and retry them.",
   parked: "These deliveries are parked. The command `actions list --state parked` shows what each one waits for.",
@@ -37,9 +41,12 @@ const ADVICE: Readonly<Record<Cause, string>> = {
 
 const ONLY_STORES = "This backfill only stores matches and runs no action, so it repeats nothing."
 
+const THEN_BY_HAND =
+  "For an Action.whileStanding, then record that with `actions repair ACTION ID --by-hand`, so that it does not revert them again."
+
 /** What is added to the advice for one kind of ledger. */
 const FURTHER_ADVICE: Readonly<Record<Setting["ledger"]["kind"], Partial<Record<Cause, string>>>> = {
-  action: { not_sent: ONLY_STORES, unlisted: ONLY_STORES },
+  action: { cannot_revert: THEN_BY_HAND, disproved: THEN_BY_HAND, not_sent: ONLY_STORES, unlisted: ONLY_STORES },
   sink: { dropped: "A receiver that you have restored needs a backfill with --again instead." },
 }
 
@@ -54,12 +61,13 @@ const MAX_GAP = 100
  * that the sink seems to lack, and after a rename the ledger has some of that under other ids.
  */
 const makeRisks = ({ ledger, withPayments }: Setting, judged: ReadonlyArray<Judged>) => {
-  const risks = indexBy(ledger.kind === "sink" ? judged : [], ({ payment, entry, verdict }) =>
+  const risks = indexBy(ledger.kind === "sink" ? judged : [], ({ payment, entry, verdict, isPaid }) =>
     (payment?.matches ?? []).map(({ match, monitor, block }, _, all) => {
       const countsOnce = all.every((one) => withPayments.has(one.monitor))
       const isSafe = entry
         ? entry.id === match || entry.id === payment!.id || (countsOnce && entry.facts?.paymentId != null)
-        : verdict.kind !== "undecided" &&
+        : isPaid !== false &&
+          verdict.kind !== "undecided" &&
           (countsOnce || all.length === 1 || ("target" in verdict && verdict.target === match))
       return isSafe ? null : `${monitor} ${block}`
     }),

@@ -32,7 +32,9 @@ export interface Unread extends Blocks {
 export type Cause =
   | "dead_retraction"
   | "not_reverted"
+  | "cannot_revert"
   | "orphaned_row"
+  | "disproved"
   | "dead_letter"
   | "failed"
   | "parked"
@@ -60,6 +62,9 @@ export interface Finding {
   readonly detail: string | null
 }
 
+/** A credit that today's monitors do not match, and whose payment the nodes could not check. */
+export type UncheckedCredit = Omit<Finding, "kind" | "cause">
+
 export interface Remedy {
   readonly cause: Cause
   readonly advice: string
@@ -67,7 +72,7 @@ export interface Remedy {
   readonly commands: ReadonlyArray<string>
 }
 
-/** The sums of one asset, in its smallest unit. In a sound ledger, `chain` is `ledger` plus `inFlight`. */
+/** The sums of one asset, in its smallest unit. In a sound ledger without unchecked credits, `chain` is `ledger` plus `inFlight`. */
 export interface Total extends Readonly<Record<"chain" | "inFlight", string>> {
   readonly asset: string | null
   /** The ledger's sum, or null if a row of this asset has no amount. */
@@ -84,6 +89,8 @@ export interface Report extends Blocks {
   readonly inFlight: number
   readonly totals: ReadonlyArray<Total>
   readonly findings: ReadonlyArray<Finding>
+  /** The credits that count in no total of the chain. */
+  readonly unchecked: ReadonlyArray<UncheckedCredit>
   readonly remedies: ReadonlyArray<Remedy>
   readonly unread: ReadonlyArray<Unread>
   readonly notes: ReadonlyArray<string>

@@ -8,11 +8,12 @@ import type { Address } from "../../client/ask.ts"
 import type { CommandFailed } from "../../client/command-failed.ts"
 import { scan } from "./chain.ts"
 import { compare } from "./compare.ts"
+import { confirmPayments } from "./confirm.ts"
 import { readApplied, readRows, withKnownIds } from "./ledger.ts"
 import { refuseMisreadRows } from "./misread.ts"
 import type { Payment } from "./pairing.ts"
 import type { Report, Request } from "./report.ts"
-import { confirmMissing, readAgain } from "./second-reading.ts"
+import { readAgain } from "./second-reading.ts"
 import { readSetting } from "./setting.ts"
 import { summarise } from "./summary.ts"
 import { differs, IN_FLIGHT, type Judged } from "./verdict.ts"
@@ -39,7 +40,8 @@ export const reconcileLedger = Effect.fnUntraced(function* (
   const setting = yield* readSetting(server, request)
   const written = yield* readRows(setting)
   const applied = yield* readApplied(setting)
-  const first = yield* scan(setting, range, "EVER", receipts)
+  const booked = new Set(receipts ? [] : (written ?? applied)!.entries.map(({ id }) => id))
+  const first = yield* scan(setting, range, "EVER", receipts, booked)
   const rows = withKnownIds(written, [...first.found, ...(applied?.entries ?? []).map(({ facts }) => facts!)])
   // The ledger was read first. So an entry after the head shows that a node lags, or that the chain has become shorter.
   const open = (range.to ?? range.until) === undefined ? (rows ?? applied)!.entries : []
@@ -51,10 +53,11 @@ export const reconcileLedger = Effect.fnUntraced(function* (
   const before = yield* compare(setting, {
     ...sides,
     applied,
-    chain: { found: first.found, hidden: new Map(), doubt: null },
+    chain: { found: first.found, hidden: new Map(), doubt: "the blocks beside the range are not read yet" },
   })
   const differences = before.judged.filter(differs)
-  if (differences.length === 0) return summarise(setting, first, before)
+  if (differences.length === 0)
+    return summarise(setting, first, { ...before, judged: yield* confirmPayments(setting, before.judged) })
 
   if (graceMs > 0) {
     yield* Console.error(
@@ -66,5 +69,5 @@ export const reconcileLedger = Effect.fnUntraced(function* (
   const after = yield* compare(setting, { ...sides, chain, applied: yield* readApplied(setting) })
   const settled = withoutNewDifferences(before.judged, after.judged)
   yield* refuseMisreadRows(setting, rows, settled)
-  return summarise(setting, first, { ...after, judged: yield* confirmMissing(setting, settled) })
+  return summarise(setting, first, { ...after, judged: yield* confirmPayments(setting, settled) })
 })

@@ -1,11 +1,12 @@
 /* Reads the blocks that differ again, and searches beside the range for payments that were mined again. */
 import { Effect } from "effect"
 import type { CommandFailed } from "../../client/command-failed.ts"
-import { type Found, isWithin, readFates, scan, type Scan } from "./chain.ts"
+import { type Found, isWithin, scan, type Scan } from "./chain.ts"
 import type { ChainReading } from "./compare.ts"
+import { readFates } from "./fates.ts"
 import type { Blocks } from "./report.ts"
 import type { Setting } from "./setting.ts"
-import { type Judged, undecided } from "./verdict.ts"
+import type { Judged } from "./verdict.ts"
 
 /** Blocks that are at most this far apart are read together, because each backtest costs some calls of its own. */
 const NEARBY = 4
@@ -77,24 +78,4 @@ export const readAgain = Effect.fnUntraced(function* (
     .reduce((least, { entry }) => Math.min(least, entry!.block ?? least), Infinity)
   const beside = earliest === Infinity ? { found: [], doubt: null } : yield* searchBeside(setting, first, earliest)
   return { found: [...found, beside.found].flat(), hidden, doubt: beside.doubt }
-})
-
-const needsProof = ({ payment, verdict }: Judged) =>
-  verdict.kind === "missing" &&
-  (verdict.toFind !== undefined || verdict.cause === "cannot_resend") &&
-  payment!.hash !== null
-
-/** Makes each payment that would be sent or entered anew undecided, unless its block is on the network's fork. */
-export const confirmMissing = Effect.fnUntraced(function* (setting: Setting, judged: ReadonlyArray<Judged>) {
-  const fateOf = yield* readFates(
-    setting,
-    judged.filter(needsProof).map(({ payment }) => payment!),
-  )
-  return judged.map((one): Judged => {
-    if (!needsProof(one)) return one
-    const { stands, reason } = fateOf(one.payment!)
-    return stands
-      ? one
-      : { ...one, verdict: undecided(`the ledger lacks it, but ${reason ?? "its block was replaced meanwhile"}`) }
-  })
 })

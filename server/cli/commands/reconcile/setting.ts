@@ -7,8 +7,9 @@ import { operation } from "../../client/operation.ts"
 import type { Request } from "./report.ts"
 
 const NAMES = operation(
-  `{ networks { id module config monitors { id } } sinks { id } lists { id count } actions { name otherNames declared subscriptions { monitor } } }`,
+  `{ networks { id module config monitors { id } } sinks { id } lists { id count } actions { name declared subscriptions { monitor } } }`,
 )
+const OTHER_NAMES = operation(`{ actions { name otherNames } }`)
 const MONITORS = operation(`query ($network: ID!) {
   monitors(network: $network) { id enabled selector gate { type } effectiveSinks { id } }
 }`)
@@ -51,6 +52,16 @@ const namesList = (value: unknown, list: string): boolean =>
   value !== null &&
   Object.entries(value).some(([key, inner]) => (key === "list" && inner === list) || namesList(inner, list))
 
+/** Reads the further names of an action. A server of 0.10.0 lacks the field, and its actions have only one name. */
+const readOtherNames = (server: Address, action: string) =>
+  ask(server, OTHER_NAMES, {}).pipe(
+    Effect.map(({ actions }) => actions.find(({ name }) => name === action)?.otherNames ?? []),
+    Effect.catchIf(
+      ({ code }) => code === "GRAPHQL_VALIDATION_FAILED",
+      () => Effect.succeed([]),
+    ),
+  )
+
 export const readSetting = Effect.fnUntraced(function* (
   server: Address,
   request: Request,
@@ -80,7 +91,7 @@ export const readSetting = Effect.fnUntraced(function* (
   return {
     ...request,
     server,
-    names: kind === "sink" ? [name] : [name, ...action!.otherNames],
+    names: kind === "sink" ? [name] : [name, ...(yield* readOtherNames(server, name))],
     monitors: namesOf(plain),
     disabled: new Set(namesOf(plain.filter(({ enabled }) => !enabled))),
     withPayments: new Set(namesOf(plain.filter(includesPayment))),

@@ -5,16 +5,16 @@ import type { Scan } from "./chain.ts"
 import type { Comparison } from "./compare.ts"
 import { normal } from "./pairing.ts"
 import { prescribe } from "./remedies.ts"
-import type { Finding, Report, Total } from "./report.ts"
+import type { Finding, Report, Total, UncheckedCredit } from "./report.ts"
 import { gateProblem, type Setting } from "./setting.ts"
 import { lacks, uncomparedOf } from "./uncompared.ts"
-import type { Difference, Judged } from "./verdict.ts"
+import { countsAsPaid, type Difference, isUnchecked, type Judged, type Unchecked } from "./verdict.ts"
 
 const UNKNOWN_ASSET = "unknown"
 
-/** What was paid on the chain. An entry that is right without a payment was matched by an earlier definition. */
-const paidOf = ({ payment, entry, verdict }: Judged): Transfer | null | undefined =>
-  payment?.transfer ?? (verdict.kind === "right" || verdict.kind === "wrong" ? entry?.facts?.transfer : null)
+/** What was paid on the chain. The match of an entry counts only if a check has proved its payment. */
+const paidOf = (one: Judged): Transfer | null | undefined =>
+  countsAsPaid(one) ? (one.payment ?? one.entry?.facts)?.transfer : null
 
 /** What the ledger has booked, or should have. The columns that a row lacks are taken from its match. */
 const bookedOf = ({ payment, entry, verdict }: Judged): Partial<Transfer> => ({
@@ -50,10 +50,10 @@ const totalsOf = (judged: ReadonlyArray<Judged>): ReadonlyArray<Total> => {
   })).toSorted((a, b) => (a.asset ?? "").localeCompare(b.asset ?? ""))
 }
 
-const findingOf = ({ withPayments }: Setting, judged: Judged<Difference>): Finding => {
+const creditOf = ({ withPayments }: Setting, judged: Judged<Difference | Unchecked>): UncheckedCredit => {
   const { payment, entry, verdict } = judged
   const { address = null, asset = UNKNOWN_ASSET, amount = null } = bookedOf(judged)
-  const match = entry?.facts ?? verdict.toFind ?? payment?.matches[0]
+  const match = entry?.facts ?? ("toFind" in verdict ? verdict.toFind : undefined) ?? payment?.matches[0]
   const ofEntry = entry?.line === undefined ? (entry?.facts?.paymentId ?? entry?.id) : entry.id
   const details = [
     entry?.line === undefined ? [] : `line ${entry.line}`,
@@ -61,8 +61,6 @@ const findingOf = ({ withPayments }: Setting, judged: Judged<Difference>): Findi
     verdict.detail ?? [],
   ]
   return {
-    kind: verdict.kind,
-    cause: verdict.cause,
     id: ofEntry ?? (withPayments.has(match!.monitor) ? payment!.id : match!.match),
     match: match?.match ?? null,
     block: (entry ?? payment)!.block,
@@ -73,14 +71,26 @@ const findingOf = ({ withPayments }: Setting, judged: Judged<Difference>): Findi
   }
 }
 
+const findingOf = (setting: Setting, judged: Judged<Difference>): Finding => ({
+  kind: judged.verdict.kind,
+  cause: judged.verdict.cause,
+  ...creditOf(setting, judged),
+})
+
+/** Whether nothing speaks against an entry or a payment. */
+const passes = ({ verdict }: Judged): boolean => verdict.kind === "right" || verdict.kind === "unchecked"
+
 function* notesOf(setting: Setting, { to, problems, unread }: Scan, { judged, checkpoint }: Comparison) {
   yield* problems.filter((problem) => !unread.some(({ reason }) => reason === problem))
   for (const monitor of setting.disabled) yield `Monitor "${monitor}" is disabled, but its payments count.`
   if (checkpoint < to) yield `The network has not finished block ${checkpoint + 1} yet.`
-  const right = judged.filter(({ verdict }) => verdict.kind === "right")
+  const right = judged.filter(passes)
+  const { length: unpaid } = right.filter(({ entry }) => entry === undefined)
+  if (unpaid > 0)
+    yield `A node has reported ${counted(unpaid, "payment")} that the chain has not made, and that the ledger rightly lacks. Replace that node.`
   const earlier = right.filter(({ payment }) => payment === undefined).length
   if (earlier > 0)
-    yield `${counted(earlier, "credit stands", "credits stand")} on the chain, but would not be matched today. If a list has lost addresses, put them back, because their missing payments are not found.`
+    yield `${counted(earlier, "credit")} would not be matched today. If a list has lost addresses, put them back, because their missing payments are not found.`
   for (const name of new Set(right.flatMap(({ entry }) => entry?.formerName ?? [])))
     yield `What "${name}" has applied counts as this action's, as after a rename. To be sure, compare your table with --rows.`
 }
@@ -89,7 +99,7 @@ export const summarise = (setting: Setting, first: Scan, comparison: Comparison)
   const { judged } = comparison
   const { from, to } = first
   const { differences, remedies } = prescribe(setting, judged)
-  const matchesNoCredit = first.found.length === 0 && judged.some(({ verdict }) => verdict.kind === "right")
+  const matchesNoCredit = first.found.length === 0 && judged.some(passes)
   const blindSpots = [
     ...setting.gated.map(gateProblem),
     ...(matchesNoCredit ? setting.emptyLists : []).map(
@@ -104,10 +114,11 @@ export const summarise = (setting: Setting, first: Scan, comparison: Comparison)
     from,
     to,
     clean: differences.length === 0 && unread.length === 0 && !(setting.strict && uncompared.length > 0),
-    payments: judged.filter(({ payment, verdict }) => payment !== undefined || verdict.kind === "right").length,
+    payments: judged.filter(countsAsPaid).length,
     inFlight: judged.filter(({ verdict }) => verdict.kind === "in_flight").length,
     totals: totalsOf(judged),
     findings: differences.map((one) => findingOf(setting, one)),
+    unchecked: judged.filter(isUnchecked).map((one) => creditOf(setting, one)),
     remedies,
     unread,
     notes: [...notesOf(setting, first, comparison), ...uncompared],

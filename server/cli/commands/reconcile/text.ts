@@ -1,12 +1,21 @@
 /* Words a report for a terminal. */
 import { counted, formatCount } from "../../../../core/base/format.ts"
 import { oneLine, table } from "../../terminal/table.ts"
-import type { Finding, Remedy, Report } from "./report.ts"
+import type { Finding, Remedy, Report, UncheckedCredit } from "./report.ts"
 
 /** The most findings that are shown for one remedy. Its commands cover all of them. */
 const MAX_SHOWN = 50
 
-const findingText = ({ kind, id, match, block, address, asset, amount, detail }: Finding): string => {
+const findingText = ({
+  kind,
+  id,
+  match,
+  block,
+  address,
+  asset,
+  amount,
+  detail,
+}: UncheckedCredit & { readonly kind: string }): string => {
   const paid = [
     amount && `${amount} (${asset ?? "coin"})`,
     address && `to ${address}`,
@@ -24,16 +33,22 @@ const findingText = ({ kind, id, match, block, address, asset, amount, detail }:
     .join("\n")
 }
 
-const remedyText = ({ cause, advice, commands }: Remedy, all: ReadonlyArray<Finding>): string => {
-  const findings = all.filter((finding) => finding.cause === cause)
-  const more = findings.length - MAX_SHOWN
+const listText = (all: ReadonlyArray<Parameters<typeof findingText>[0]>): ReadonlyArray<string> => {
+  const more = all.length - MAX_SHOWN
   return [
-    advice,
-    ...commands.map(oneLine),
-    ...findings.slice(0, MAX_SHOWN).map(findingText),
+    ...all.slice(0, MAX_SHOWN).map(findingText),
     ...(more > 0 ? [`  --json lists ${formatCount(more)} more.`] : []),
-  ].join("\n")
+  ]
 }
+
+const remedyText = ({ cause, advice, commands }: Remedy, all: ReadonlyArray<Finding>): string =>
+  [advice, ...commands.map(oneLine), ...listText(all.filter((finding) => finding.cause === cause))].join("\n")
+
+const uncheckedText = (all: ReadonlyArray<UncheckedCredit>): string =>
+  [
+    "These credits could not be checked on the chain.",
+    ...listText(all.map((one) => ({ ...one, kind: "unchecked" }))),
+  ].join("\n")
 
 export const reportText = ({
   network,
@@ -41,6 +56,7 @@ export const reportText = ({
   to,
   totals,
   findings,
+  unchecked,
   remedies,
   unread,
   notes,
@@ -53,13 +69,15 @@ export const reportText = ({
     inFlight,
   ])
   const gaps = unread.map((gap) => [`${gap.from} to ${gap.to}`, gap.reason])
+  const apart = [report.inFlight > 0 && "is in flight", unchecked.length > 0 && "could not be checked"].filter(Boolean)
   return [
     `${network}, blocks ${from} to ${to}: ${counted(report.payments, "payment")}, ${formatCount(report.inFlight)} in flight`,
     sums.length > 0 && table(["ASSET", "CHAIN", "LEDGER", "IN FLIGHT"], sums),
     ...remedies.map((remedy) => remedyText(remedy, findings)),
+    unchecked.length > 0 && uncheckedText(unchecked),
     gaps.length > 0 && table(["NOT READ", "REASON"], gaps),
     notes.map(oneLine).join("\n"),
-    report.clean && `The ledger equals the chain${report.inFlight > 0 ? ", apart from what is in flight" : ""}.`,
+    report.clean && `The ledger equals the chain${apart.length > 0 ? `, apart from what ${apart.join(" or ")}` : ""}.`,
   ]
     .filter(Boolean)
     .join("\n\n")

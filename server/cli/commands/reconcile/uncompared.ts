@@ -4,7 +4,7 @@ import type { Transfer } from "../../../../core/model/match-facts.ts"
 import type { Comparison } from "./compare.ts"
 import { hasAsset } from "./pairing.ts"
 import type { Setting } from "./setting.ts"
-import type { Judged } from "./verdict.ts"
+import { isUnchecked, type Judged } from "./verdict.ts"
 
 /** The columns of a row that are compared with its payment, each with the mistake that only it shows. */
 const MISTAKES = [
@@ -18,6 +18,9 @@ export const lacks = ({ entry, payment }: Judged, column: keyof Transfer): boole
   entry?.line !== undefined && (column === "asset" ? !hasAsset(entry, payment?.matches) : entry[column] === undefined)
 
 export function* uncomparedOf({ hasTokens }: Setting, { judged }: Comparison): Generator<string> {
+  const unchecked = judged.filter(isUnchecked).length
+  if (unchecked > 0)
+    yield `${counted(unchecked, "credit")} could not be checked on the chain, whose totals leave that out.`
   for (const [column, mistake] of MISTAKES) {
     const { length } = judged.filter((one) => lacks(one, column))
     if (length > 0 && (column !== "asset" || hasTokens))

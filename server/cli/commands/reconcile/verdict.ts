@@ -13,18 +13,32 @@ export interface Difference {
   readonly toFind?: Found
 }
 
-export type Verdict = { readonly kind: "right" | "in_flight" } | Difference
+/** The verdict on a credit that nothing proves or disproves. It is no difference, and fails only under `--strict`. */
+export interface Unchecked {
+  readonly kind: "unchecked"
+  readonly detail: string
+}
+
+export type Verdict = { readonly kind: "right" | "in_flight" } | Unchecked | Difference
 
 /** A payment with its entry, or one of the two that lacks the other. */
 export interface Judged<V = Verdict> {
   readonly payment?: Payment
   readonly entry?: Entry
   readonly verdict: V
+  /** Whether the chain has paid it, if a check says so. Otherwise that holds for just what the backtest has found. */
+  readonly isPaid?: boolean
 }
 
 export const RIGHT: Verdict = { kind: "right" }
 export const IN_FLIGHT: Verdict = { kind: "in_flight" }
 
 export const undecided = (detail: string): Difference => ({ kind: "undecided", cause: "undecided", detail })
+
+export const unchecked = (detail: string): Unchecked => ({ kind: "unchecked", detail })
+
+export const countsAsPaid = ({ isPaid, payment }: Judged): boolean => isPaid ?? payment !== undefined
+
+export const isUnchecked = (judged: Judged): judged is Judged<Unchecked> => judged.verdict.kind === "unchecked"
 
 export const differs = (judged: Judged): judged is Judged<Difference> => "cause" in judged.verdict

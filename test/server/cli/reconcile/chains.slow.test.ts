@@ -28,10 +28,21 @@ it.live.each([true, false])("mends a ledger of Bitcoin after a lost database; pa
     yield* (yield* deploy({ on })).close
     state.chain = extended(base, [], paying(300n), [])
     head = 4
-    const { check, assertMends } = yield* deploy({ on, database: "new", config: { start: head } })
+    const { check, assertMends, close } = yield* deploy({ on, database: "new", config: { start: head } })
     assert.deepStrictEqual(brief(yield* check("sink")), ["orphaned orphaned_row 20", "missing not_sent 300"])
     yield* assertMends("action", ["orphaned not_reverted 20", "missing not_sent 300"], [1, 1, 300])
     assert.isTrue((yield* check("table", { strict: true })).clean, "a chain without tokens needs no asset")
+
+    // The payment of 300 is mined again unseen, and the monitor no longer matches any credit.
+    yield* close
+    state.chain = extended(base, [], [], paying(300n), [])
+    head = 5
+    const edited = yield* deploy({
+      on: [{ ...on[0]!, predicate: "false" }],
+      database: "third",
+      config: { start: head },
+    })
+    yield* edited.assertSound("action", [1, 1, 300])
   }),
 )
 
@@ -55,8 +66,13 @@ it.live.each([true, false])("mends a ledger of Solana after a lost database and 
     yield* (yield* deploy({ on: monitorsOn(network), config: { start: range.from } })).close
     pay(20n)
     head = pay(300n)
-    const { assertMends } = yield* deploy({ on: monitorsOn("renamed"), database: "new", config: { start: head } })
+    const renamed = { on: monitorsOn("renamed"), database: "new", config: { start: head } }
+    const { assertMends, close } = yield* deploy(renamed)
     yield* assertMends("sink", ["missing not_sent 20"], [1, 20, 300], { range })
     yield* assertMends("action", ["missing not_applied 20"], [1, 20, 300], { range })
+
+    yield* close
+    const edited = yield* deploy({ ...renamed, on: renamed.on.map((monitor) => ({ ...monitor, predicate: "false" })) })
+    yield* edited.assertSound("action", [1, 20, 300], { range })
   }),
 )

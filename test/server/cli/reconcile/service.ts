@@ -6,8 +6,16 @@ import { defineEntity, p } from "@mikro-orm/core"
 import { MikroORM } from "@mikro-orm/sqlite"
 import { Console, Context, Effect, Exit, Layer, Scope, Struct } from "effect"
 import { Command } from "effect/cli"
-import { Action, Actions, EventStore, functionSink } from "../../../../core/index.ts"
-import { Permanent, type TypedMonitor } from "../../../../core/plugin/index.ts"
+import {
+  Action,
+  Actions,
+  EventStore,
+  functionSink,
+  layerPostgres,
+  layerSqlite,
+  Storage,
+} from "../../../../core/index.ts"
+import { Permanent, type SourcePlugin, type TypedMonitor } from "../../../../core/plugin/index.ts"
 import bitcoinRpc from "../../../../plugins/sources/bitcoin-rpc/index.ts"
 import evmRpc, { evmDeposits, evmEvent } from "../../../../plugins/sources/evm-rpc/index.ts"
 import solanaRpc from "../../../../plugins/sources/solana-rpc/index.ts"
@@ -20,7 +28,7 @@ import { addressOf, TRANSFER, transfer } from "../../../../server/devnet/simulat
 import { serveRuntime } from "../../../support/advice.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { temporaryFolder } from "../../../support/process.ts"
-import { startProcess } from "../../../support/runtime.ts"
+import { resourcesOf, runOver } from "../../../support/runtime.ts"
 import { waitFor } from "../../../support/wait.ts"
 
 const Credit = defineEntity({
@@ -72,10 +80,13 @@ export interface Deployment {
   readonly listed?: ReadonlyArray<string>
   /** The lists besides that of the customers. */
   readonly lists?: ReadonlyArray<{ readonly id: string; readonly values: ReadonlyArray<string> }>
+  /** The name of the runtime's SQLite file, or the URL of its PostgreSQL. */
   readonly database?: string
   readonly config?: object
   readonly confirmations?: number
   readonly journalDepth?: number
+  /** A source that takes the place of the built-in ones. */
+  readonly plugin?: SourcePlugin<any, any>
 }
 
 export const makeService = Effect.fnUntraced(function* (
@@ -103,6 +114,7 @@ export const makeService = Effect.fnUntraced(function* (
     config,
     confirmations,
     journalDepth,
+    plugin,
   }: Deployment) {
     const { network } = on[0]!
     const options = {
@@ -152,8 +164,12 @@ export const makeService = Effect.fnUntraced(function* (
         return Effect.sync(() => void received.set(event.id, row))
       },
     })
-    const { runtime, resources, storage } = yield* startProcess(`${folder}/${database}.db`, {
-      plugins: [evmRpc, bitcoinRpc, solanaRpc],
+    const layer = database.startsWith("postgres")
+      ? layerPostgres({ url: database })
+      : layerSqlite({ path: `${folder}/${database}.db` })
+    const storage = Context.get(yield* Layer.build(layer), Storage)
+    const runtime = yield* runOver(storage, {
+      plugins: plugin === undefined ? [evmRpc, bitcoinRpc, solanaRpc] : [plugin],
       actions: withoutCredit ? [notify] : [isPlain ? plain : credit, notify],
       eventStore: EventStore.layer(orm).pipe(Layer.orDie),
       prune: true,
@@ -165,7 +181,7 @@ export const makeService = Effect.fnUntraced(function* (
       },
     })
     const url = yield* serveRuntime(runtime)
-    const actions = Context.get(runtime, Actions)
+    const [actions, resources] = [Context.get(runtime, Actions), resourcesOf(runtime)]
     const settle = Effect.gen(function* () {
       yield* waitForCheckpoint(runtime, network, head())
       yield* waitFor("the sink has no backlog", storage.debts({}), ({ owed }) => owed === 0)
@@ -206,7 +222,7 @@ export const makeService = Effect.fnUntraced(function* (
       return yield* reconcileLedger({ url, token: null }, request)
     })
 
-    /** Asserts that a ledger is reported as clean, and really holds these amounts. */
+    /** Asserts that a ledger is reported as clean with every credit checked, and really holds these amounts. */
     const assertSound = Effect.fnUntraced(function* (
       what: "action" | "sink",
       amounts: ReadonlyArray<number>,
@@ -219,8 +235,9 @@ export const makeService = Effect.fnUntraced(function* (
         what,
       )
       for (const one of what === "sink" ? [what] : [what, "table" as const]) {
-        const { clean, findings, unread, totals } = yield* check(one, more)
-        assert.deepStrictEqual({ clean, findings, unread }, { clean: true, findings: [], unread: [] }, one)
+        const { clean, findings, unchecked, unread, totals } = yield* check(one, more)
+        const expected = { clean: true, findings: [], unchecked: [], unread: [] }
+        assert.deepStrictEqual({ clean, findings, unchecked, unread }, expected, one)
         for (const { chain, ledger, inFlight } of totals) assert.strictEqual(+chain, +ledger! + +inFlight, one)
       }
     })
@@ -244,8 +261,10 @@ export const makeService = Effect.fnUntraced(function* (
       yield* Effect.andThen(Effect.forEach(commands, runCommand), settle)
       yield* assertSound(what, amounts, more)
     })
+    /** Removes a row from the action's table, as its owner would. */
+    const undo = (id: string) => Effect.promise(() => orm.em.fork().nativeDelete(Credit, { id }))
     yield* settle
-    return { url, runtime, storage, resources, actions, settle, table, check, assertSound, assertMends }
+    return { url, runtime, storage, resources, actions, settle, table, undo, check, assertSound, assertMends }
   })
 
   const deploy = Effect.fnUntraced(function* (deployment: Deployment) {
@@ -260,14 +279,14 @@ export const makeService = Effect.fnUntraced(function* (
 export const [TOKEN, PAYER, ALICE, BOB] = [0x1001, 0x1002, 0x1003, 0x1004]
 
 /** The monitors of a ledger with payments, or of one from before them. */
-export const monitorsOf = (payments: boolean, network = "net"): ReadonlyArray<TypedMonitor> =>
+export const monitorsOf = (payments: boolean, network = "net", token = TOKEN): ReadonlyArray<TypedMonitor> =>
   payments
-    ? evmDeposits({ network, list: "customers", tokens: [addressOf(TOKEN)], coin: false })
+    ? evmDeposits({ network, list: "customers", tokens: [addressOf(token)], coin: false })
     : [
         evmEvent({
           id: `${network}-customers-tokens`,
           network,
-          address: addressOf(TOKEN),
+          address: addressOf(token),
           event: TRANSFER,
           args: { to: { list: "customers" } },
         }),

@@ -61,7 +61,7 @@ const bitsOf = (logs: ReadonlyArray<Log>) =>
   bloomBitsOnce([...new Set(logs.flatMap(({ address, topics }) => [address, ...topics]))])
 
 /** Fails unless the logs of a receipt are complete. Without a bloom of its own, `eth_getLogs` must agree with it. */
-const provenLogs = Effect.fnUntraced(function* (
+export const provenLogs = Effect.fnUntraced(function* (
   node: RpcNode,
   header: Header,
   wanted: WantedLogs,

@@ -29,7 +29,7 @@ const Deposit = defineEntity({
   },
 })
 
-const [TOKENS, PAYER, STRANGER] = [[1, 2], 3, 4]
+const [TOKENS, PAYER, STRANGER, OTHER_TOKEN] = [[1, 2], 3, 4, 5]
 const CUSTOMERS = [10, 11, 12, 13, 14, 15]
 
 /** A transfer. No two have the same amount, so the amount names it. */
@@ -50,35 +50,38 @@ export const makeExchange = Effect.fnUntraced(function* (random: Choices, nodeCo
   const [failing, calls] = [new Set<number>(), [] as Array<number>]
   let [lastAmount, firstBlock] = [0, 1]
 
-  const credit = Action.whileStanding({
-    name: "credit",
-    on: evmDeposits({ network: "eth", list: "customers", tokens: TOKENS.map(addressOf), coin: false }),
-    retry: { maxAttempts: 1 },
-    apply: async ({
-      em,
-      event: {
-        matchId,
-        payload: { payment, block },
+  let accepted = TOKENS
+
+  const credit = () =>
+    Action.whileStanding({
+      name: "credit",
+      on: evmDeposits({ network: "eth", list: "customers", tokens: accepted.map(addressOf), coin: false }),
+      retry: { maxAttempts: 1 },
+      apply: async ({
+        em,
+        event: {
+          matchId,
+          payload: { payment, block },
+        },
+      }) => {
+        const amount = Number(payment.amount)
+        if (failing.has(amount)) throw new Error("the account is locked")
+        calls.push(amount)
+        em.create(Deposit, {
+          match: matchId,
+          payment: payment.id,
+          block: block.number,
+          hash: block.hash,
+          address: payment.to,
+          asset: payment.asset!,
+          amount,
+        })
       },
-    }) => {
-      const amount = Number(payment.amount)
-      if (failing.has(amount)) throw new Error("the account is locked")
-      calls.push(amount)
-      em.create(Deposit, {
-        match: matchId,
-        payment: payment.id,
-        block: block.number,
-        hash: block.hash,
-        address: payment.to,
-        asset: payment.asset!,
-        amount,
-      })
-    },
-    revert: async ({ em, event }) => {
-      calls.push(-Number(event.payload.payment.amount))
-      em.remove(await em.findOneOrFail(Deposit, event.matchId))
-    },
-  })
+      revert: async ({ em, event }) => {
+        calls.push(-Number(event.payload.payment.amount))
+        em.remove(await em.findOneOrFail(Deposit, event.matchId))
+      },
+    })
 
   const open = Effect.gen(function* () {
     const orm = yield* wait(() => MikroORM.init({ dbName: files.program, entities: [Deposit] }))
@@ -90,7 +93,7 @@ export const makeExchange = Effect.fnUntraced(function* (random: Choices, nodeCo
       path: files.runtime,
       eventStore: Layer.orDie(EventStore.layer(orm)),
       plugins: [evmRpc],
-      actions: [credit],
+      actions: [credit()],
       resources: {
         networks: [{ id: "eth", module: "evm-rpc", config }],
         lists: [{ id: "customers", values: [...listed].map(addressOf) }],
@@ -171,6 +174,10 @@ export const makeExchange = Effect.fnUntraced(function* (random: Choices, nodeCo
       Object.assign(server, yield* Scope.provide(open, scope))
       yield* settled
     }),
+    /** Lets the next start accept another token than all that were paid, so that today's reading finds no credit. */
+    editMonitor: () => void (accepted = [OTHER_TOKEN]),
+    /** Removes a credit from the table, as its owner would. */
+    undo: (match: string) => wait(() => server.orm.em.fork().nativeDelete(Deposit, { match })),
     /** Gives the next start a new database, whose network begins at the head. */
     loseRuntime: () => {
       files.runtime += ".new"

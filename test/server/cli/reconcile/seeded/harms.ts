@@ -4,6 +4,7 @@ import { assert } from "@effect/vitest"
 import { Effect } from "effect"
 import { onLogs } from "../../../../../server/devnet/simulated/faults/answers.ts"
 import { addressOf } from "../../../../../server/devnet/simulated/transfer.ts"
+import { alters, invents, type Lie, lies, repeats } from "../lies.ts"
 import type { Exchange, Payment } from "./exchange.ts"
 
 export interface Harm {
@@ -89,3 +90,37 @@ export const HARMS = {
       ),
   },
 } satisfies Record<string, Harm>
+
+/** Plants false credits, and returns the findings that they must cause. */
+export type FalseCredit = (exchange: Exchange, payment: Payment) => Effect.Effect<ReadonlyArray<string>, unknown>
+
+const payWhileLying = Effect.fnUntraced(function* (exchange: Exchange, payment: Payment, lie: Lie) {
+  const mend = exchange.nodes[0]!.misbehave(lies(lie))
+  yield* pay(exchange, payment)
+  mend()
+})
+
+/** More than any payment of a run. */
+const FALSE_AMOUNT = 7_000
+
+/** Ways in which a node's `eth_getLogs` makes a credit that the chain has not paid. */
+export const FALSE_CREDITS = {
+  "an invented log": (exchange, payment) =>
+    Effect.as(payWhileLying(exchange, payment, invents(payment.amount, FALSE_AMOUNT)), [`wrong ${FALSE_AMOUNT}`]),
+  "an altered log": (exchange, payment) =>
+    Effect.as(payWhileLying(exchange, payment, alters(payment.amount, FALSE_AMOUNT)), [
+      `missing ${payment.amount}`,
+      `wrong ${FALSE_AMOUNT}`,
+    ]),
+  "a repeated log": (exchange, payment) =>
+    Effect.as(payWhileLying(exchange, payment, repeats(payment.amount)), [`wrong ${payment.amount}`]),
+} satisfies Record<string, FalseCredit>
+
+/** Mines a payment again while the runtime's database is lost, so that its credit keeps a replaced block. */
+export const mineAgainUnseen = Effect.fnUntraced(function* (exchange: Exchange) {
+  yield* pay(exchange, exchange.paymentTo())
+  yield* exchange.whileStopped(() => {
+    exchange.mine(...exchange.fork(1))
+    exchange.loseRuntime()
+  })
+})

@@ -1,11 +1,15 @@
 /* The runtime has lost its database, so only the nodes can tell a standing payment from an orphan. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { noLogs, shortTransactionIndex } from "../../../../../server/devnet/simulated/faults/missing-logs.ts"
+import {
+  noLogs,
+  prunedLogs,
+  shortTransactionIndex,
+} from "../../../../../server/devnet/simulated/faults/missing-logs.ts"
 import { internalErrors, nullResults } from "../../../../../server/devnet/simulated/faults/transport.ts"
 import { casesOf, choices } from "../../../../support/seed.ts"
 import { type Exchange, makeExchange } from "./exchange.ts"
-import { HARMS } from "./harms.ts"
+import { HARMS, mineAgainUnseen } from "./harms.ts"
 import { reconcile } from "./operator.ts"
 
 const TROUBLES = {
@@ -20,9 +24,18 @@ const TROUBLES = {
   "answers null": ({ nodes }) => nodes[0]!.misbehave(nullResults()),
   "has no logs": ({ nodes }) => nodes[0]!.misbehave(noLogs()),
   "finds no old transaction": ({ nodes }) => nodes[0]!.misbehave(shortTransactionIndex(1)),
+  "has pruned its receipts": ({ nodes }) => nodes[0]!.misbehave(prunedLogs(1)),
 } satisfies Record<string, (exchange: Exchange) => unknown>
 
-const CASES = Object.entries(TROUBLES).flatMap(([name, begin]) => [1, 3].map((count) => ({ name, begin, count })))
+/** After an edit of the monitor, each credit is judged by its receipt. */
+const CASES = Object.entries(TROUBLES).flatMap(([name, begin]) =>
+  [1, 3].map((count) => ({
+    name,
+    begin,
+    count,
+    isEdited: count === 1 || begin === TROUBLES["has pruned its receipts"],
+  })),
+)
 
 describe("no standing payment is reverted if", () => {
   for (const one of casesOf(CASES.slice(3, 4), CASES.toSpliced(3, 1))) {
@@ -31,14 +44,9 @@ describe("no standing payment is reverted if", () => {
         const exchange = yield* makeExchange(choices(CASES.indexOf(one)), one.count)
         const { server, calls } = exchange
         yield* exchange.traffic
-        // This payment stands in another block than its row says.
-        exchange.mine(exchange.paymentTo())
-        yield* exchange.settled
-        yield* exchange.whileStopped(() => {
-          exchange.mine(...exchange.fork(1))
-          exchange.loseRuntime()
-        })
+        yield* mineAgainUnseen(exchange)
         yield* exchange.traffic
+        if (one.isEdited) yield* exchange.whileStopped(exchange.editMonitor)
         // A running network would follow its only node to the other fork.
         yield* server.resources.pauseNetwork("eth")
         one.begin(exchange)

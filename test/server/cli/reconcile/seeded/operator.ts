@@ -17,6 +17,7 @@ export const reconcile = ({ server }: Exchange, rows: string | null = null) =>
       range: { from: 1 },
       graceMs: 0,
       receipts: false,
+      strict: true,
     },
   )
 

@@ -4,7 +4,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Effect, Struct } from "effect"
 import { casesOf, choices } from "../../../../support/seed.ts"
 import { type Exchange, makeExchange } from "./exchange.ts"
-import { type Harm, HARMS } from "./harms.ts"
+import { FALSE_CREDITS, type FalseCredit, type Harm, HARMS, mineAgainUnseen } from "./harms.ts"
 import { mend, reconcile, type Report } from "./operator.ts"
 
 const assertFinds = (report: Report, ...expected: ReadonlyArray<string>) => {
@@ -30,6 +30,38 @@ const inAction = ({ kind, plant }: Harm) =>
     assert.deepStrictEqual([...new Set(exchange.calls)], [kind === "missing" ? payment.amount : -payment.amount])
     yield* exchange.assertRight
   })
+
+/** The operator follows the commands, and then undoes the false credit by hand. */
+const withFalseCredit = (plant: FalseCredit) =>
+  Effect.fnUntraced(function* (exchange: Exchange) {
+    const { server, whileStopped, editMonitor } = exchange
+    const expected = yield* plant(exchange, exchange.paymentTo())
+    const first = yield* reconcile(exchange)
+    assertFinds(first, ...expected)
+    yield* mend(exchange, first)
+    yield* whileStopped(editMonitor)
+    const second = yield* reconcile(exchange)
+    assertFinds(second, expected.at(-1)!)
+    const { id, match } = second.findings[0]!
+    yield* exchange.undo(match!)
+    for (const byHand of [true, false]) yield* server.actions.repair("credit", { matches: [id], byHand })
+    const last = yield* reconcile(exchange)
+    assertFinds(last)
+    assert.deepStrictEqual(
+      last.totals.map(({ chain }) => chain),
+      second.totals.map(({ chain }) => chain),
+    )
+    yield* exchange.assertRight
+  })
+
+const afterForkAndEdit = Effect.fnUntraced(function* (exchange: Exchange) {
+  yield* mineAgainUnseen(exchange)
+  yield* exchange.whileStopped(exchange.editMonitor)
+  const report = yield* reconcile(exchange)
+  assertFinds(report)
+  for (const { chain, ledger } of report.totals) assert.strictEqual(chain, ledger)
+  yield* exchange.assertRight
+})
 
 type Row = Effect.Success<Exchange["rows"]>[number]
 
@@ -63,6 +95,8 @@ const CASES: ReadonlyArray<readonly [string, (exchange: Exchange) => Effect.Effe
   ["a dropped row", inRows("missing", () => [])],
   ["a doubled row", inRows("doubled", (row) => [row, row])],
   ["a wrong amount", inRows("wrong", (row) => [{ ...row, amount: row.amount + 1_000 }])],
+  ...Object.entries(FALSE_CREDITS).map(([name, plant]) => [name, withFalseCredit(plant)] as const),
+  ["nothing after a payment was mined again and its monitor edited", afterForkAndEdit],
 ]
 
 const RUNS = Array.from({ length: 20 }, (_, run) => run)

@@ -1,0 +1,86 @@
+/* Asks the server what the chain says of blocks and credits. A repair gets its answers from the same place. */
+import { Effect } from "effect"
+import type { MatchFacts } from "../../../../core/model/match-facts.ts"
+import { ask } from "../../client/ask.ts"
+import { operation, type ResultOf } from "../../client/operation.ts"
+import type { Setting } from "./setting.ts"
+
+const FATES = operation(`query ($network: ID!, $action: ID, $blocks: [BlockInput!]!) {
+  blockFates(network: $network, action: $action, blocks: $blocks) { stands reason credit { verdict reason } }
+}`)
+
+/** The query for a server of 0.10.0, which knows only blocks. */
+const FATES_OF_BLOCKS = operation(`query ($network: ID!, $blocks: [BlockInput!]!) {
+  blockFates(network: $network, blocks: $blocks) { stands reason }
+}`)
+
+export type BlockFate = ResultOf<typeof FATES>["blockFates"][number]
+
+/** The facts of a match, with its JSON if that was read. The server finds that of an applied match by itself. */
+export interface Evidenced extends MatchFacts {
+  readonly payload?: string
+}
+
+export interface Question extends Pick<MatchFacts, "block" | "hash"> {
+  /** The match whose payment is checked in that block. */
+  readonly credit?: Evidenced | undefined
+  /** How many equal credits without a payment's id count before it. */
+  readonly equalBefore?: number
+}
+
+/** The most questions in one request, and the most characters of their payloads. */
+const PAGE = { questions: 100, characters: 200_000 }
+
+const keyOf = ({ block, hash, credit, equalBefore }: Question): string =>
+  `${block} ${hash} ${credit?.match} ${credit?.paymentId} ${equalBefore}`
+
+function* pagesOf(questions: Iterable<Question>): Generator<ReadonlyArray<Question>> {
+  let [page, characters] = [new Array<Question>(), 0]
+  for (const question of questions) {
+    const length = question.credit?.payload?.length ?? 0
+    if (page.length === PAGE.questions || (page.length > 0 && characters + length > PAGE.characters)) {
+      yield page
+      ;[page, characters] = [[], 0]
+    }
+    page.push(question)
+    characters += length
+  }
+  if (page.length > 0) yield page
+}
+
+const inputOf = ({ block, hash, credit, equalBefore = 0 }: Question) => ({
+  number: block,
+  hash,
+  credit: credit && { id: credit.paymentId ?? credit.match, payload: credit.payload, equalBefore },
+})
+
+const NOT_CHECKED = { verdict: "UNCHECKED", reason: "the server cannot check payments; upgrade it" } as const
+
+const askPage = ({ server, network, ledger }: Setting, page: ReadonlyArray<Question>) =>
+  ask(server, FATES, {
+    network,
+    action: ledger.kind === "action" ? ledger.name : null,
+    blocks: page.map(inputOf),
+  }).pipe(
+    Effect.map(({ blockFates }): ReadonlyArray<BlockFate> => blockFates),
+    Effect.catchIf(
+      ({ code }) => code === "GRAPHQL_VALIDATION_FAILED",
+      () =>
+        Effect.map(
+          ask(server, FATES_OF_BLOCKS, { network, blocks: page.map(({ block, hash }) => ({ number: block, hash })) }),
+          ({ blockFates }) => blockFates.map((fate) => ({ ...fate, credit: fate.stands ? NOT_CHECKED : null })),
+        ),
+    ),
+  )
+
+/** Asks these questions, and returns the function that gives the answer to one of them. */
+export const readFates = Effect.fnUntraced(function* (setting: Setting, questions: ReadonlyArray<Question>) {
+  const known = questions.filter(({ block, hash }) => block !== null && hash !== null)
+  const fates = new Map<string, BlockFate>()
+  for (const page of pagesOf(new Map(known.map((question) => [keyOf(question), question])).values())) {
+    const answers = yield* askPage(setting, page)
+    for (const [i, question] of page.entries()) fates.set(keyOf(question), answers[i]!)
+  }
+  return (question: Question): BlockFate =>
+    fates.get(keyOf(question)) ?? { stands: null, reason: "the hash of its block is unknown", credit: null }
+})
