@@ -50,7 +50,7 @@ const SHRINK_AFTER_CRASH = 32
 export const largestBatchOf = (delivery: Claimed, { batch = 1 }: Action): number => {
   const { crashes } = delivery
   if (isCorrection(delivery) || (crashes !== null && crashes.alone > 0)) return 1
-  return crashes === null ? batch : Math.ceil(batch / SHRINK_AFTER_CRASH ** (crashes.amongOthers - 1))
+  return crashes === null ? batch : Math.max(1, Math.ceil(batch / SHRINK_AFTER_CRASH ** (crashes.amongOthers - 1)))
 }
 
 /**
