@@ -63,3 +63,14 @@ export const factsOf = ({ id, monitor, network, payment_id, event }: Match): Mat
     transfer: transferOf(paid("to"), paid("asset"), paid("amount")) ?? plain,
   }
 }
+
+/** Whether two matches may report one transfer under other names or in other blocks, although no payment's id tells so. */
+export const areTwins = (a: MatchFacts, b: MatchFacts): boolean =>
+  a.fingerprint === b.fingerprint && (a.paymentId === null || b.paymentId === null) && !areOfOneReading(a, b)
+
+/** Whether one monitor has reported two equal events in one block, so that their transaction must have both. */
+export const areEqual = (a: MatchFacts, b: MatchFacts): boolean =>
+  a.fingerprint === b.fingerprint && a.match !== b.match && areOfOneReading(a, b)
+
+const areOfOneReading = (a: MatchFacts, b: MatchFacts): boolean =>
+  a.network === b.network && a.monitor === b.monitor && a.hash === b.hash

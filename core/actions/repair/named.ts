@@ -312,7 +312,7 @@ const decideUnapplied = Effect.fnUntraced(function* (
 
   const fate = yield* fateOf({ match, record: undefined }, survey, request)
   if (fate.kind === "unsure") return refuse(fate.reason)
-  if (fate.kind === "orphaned" || fate.kind === "mined_again")
+  if (fate.kind === "orphaned" || fate.kind === "mined_again" || fate.kind === "replaced")
     return leave("its block has left the chain, and it is not applied")
   const payment = fate.kind === "stands" ? fate.payment : undefined
   if (reversed.has(matchId) || reversed.has(match.payment_id ?? "")) {

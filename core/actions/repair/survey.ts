@@ -1,7 +1,7 @@
 /* Reads what the two databases know about the matches that an operator has named. */
 import { Effect, Stream } from "effect"
 import { placeOf } from "../../model/event-place.ts"
-import { factsOf } from "../../model/match-facts.ts"
+import { areEqual, areTwins, factsOf } from "../../model/match-facts.ts"
 import type { Match } from "../../model/sink-event.ts"
 import type { DeliveryName } from "../model/keys.ts"
 import type { Terms } from "../runner/correction.ts"
@@ -66,20 +66,6 @@ export const readDispatch = async (session: Session, pk: number) => {
   }
 }
 
-/** Whether two matches of one transaction may report one transfer, although no payment's id tells so. */
-const areTwins = (a: Match, b: Match): boolean =>
-  (a.payment_id === undefined || b.payment_id === undefined) &&
-  (a.network !== b.network || a.monitor !== b.monitor || placeOf(a.event)?.hash !== placeOf(b.event)?.hash) &&
-  factsOf(a).fingerprint === factsOf(b).fingerprint
-
-/** Whether one monitor has reported two equal events in one block, so that their transaction must have both. */
-const areEqual = (a: Match, b: Match): boolean =>
-  a.id !== b.id &&
-  a.network === b.network &&
-  a.monitor === b.monitor &&
-  placeOf(a.event)?.hash === placeOf(b.event)?.hash &&
-  factsOf(a).fingerprint === factsOf(b).fingerprint
-
 /** Whether one match is certainly from an earlier block than another. Only times can be compared across chains. */
 const precedes = (a: Match, b: Match): boolean => {
   const [first, second] = [placeOf(a.event), placeOf(b.event)]
@@ -133,10 +119,10 @@ export const surveyApplied = Effect.fnUntraced(function* (
     /** The matches of a network that were applied first. */
     oldestOf: (network: string) => oldest.get(network) ?? [],
     hasPaymentOf: ({ payment_id }: Match) => payment_id !== undefined && !unappliedPayments.has(payment_id),
-    twinsOf: (match: Match) => besides(match).filter((other) => areTwins(match, other)),
+    twinsOf: (match: Match) => besides(match).filter((other) => areTwins(factsOf(match), factsOf(other))),
     /** How many other applied matches are equal to this one. */
     equalsOf: (match: Match) =>
-      new Set(besides(match).flatMap((other) => (areEqual(match, other) ? [other.id] : []))).size,
+      new Set(besides(match).flatMap((other) => (areEqual(factsOf(match), factsOf(other)) ? [other.id] : []))).size,
     /** No longer counts a match that the repair is going to revert. */
     remove: ({ id }: Match) => void removed.add(id),
     /** Counts a match that the repair is going to apply. */

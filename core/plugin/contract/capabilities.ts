@@ -125,12 +125,15 @@ export interface ChainClock {
     readonly end: Anchor
   }) => Effect.Effect<ReadonlyArray<NodeAnswer> | null, SourceError>
   /**
-   * For `reconcile` and repairs: checks a payment by the chain alone, whatever the monitors select. It fails if no node
-   * can tell. It needs `blockAt`, and `block.number` and `block.hash` in the events.
+   * For `reconcile` and repairs: checks a payment by the chain alone, whatever the monitors select. Unless the payment's
+   * id covers its receiver and amount, compare those too. It fails if no node can tell.
+   * It needs `blockAt`, and `block.number` and `block.hash` in the events.
    *
    * @example
-   * checkPayment: async ({ block, paymentId }) =>
-   *   (await transfersIn(block.hash)).some(({ id }) => id === paymentId) ? "paid" : "unpaid"
+   * checkPayment: async ({ block, paymentId, event }) => {
+   *   const found = (await transfersIn(block.hash)).find(({ id }) => id === paymentId)
+   *   return found?.to === event.to && found?.amount === event.amount ? "paid" : "unpaid"
+   * }
    */
   readonly checkPayment?: (claim: PaymentClaim) => Effect.Effect<PaymentCheck, SourceError>
   /** Whether the chain is one for development, whose times are made up. Asked only before they would cause a fault. */

@@ -59,7 +59,8 @@ const deferral = struct({
   next: optional(finite),
   holdsClock: optional(boolean),
 })
-const anchors = listOf(struct({ primary: integer, hash: storable }))
+const anchor = struct({ primary: integer, hash: storable })
+const anchors = listOf(anchor)
 const records = optionalList({ key: storable, value: storable, cursor })
 
 const ofBatch = {
@@ -295,6 +296,8 @@ export const overlap = optional(
   }),
 )
 
-export const nodeAnswers = optional(listOf(struct({ hash: optional(text), hasEnd: boolean, hasTransaction: boolean })))
+export const nodeAnswers = optional(
+  listOf(struct({ hash: optional(text), hasEnd: boolean, hasTransaction: boolean, minedIn: optional(anchor) })),
+)
 
 export const paymentCheck = oneOf("paid", "unpaid", "doubted")

@@ -203,7 +203,7 @@ export const makeBlockFates = Effect.map(makeOpenEvidence, (open): BlockFates =>
         if (first.kind === "unsure") return unknown(first.reason)
         if (first.kind === "stands") return known(true, credit && (yield* checkIn(source, first.block, credit)))
         if (credit === undefined || placeOf(credit.match.event) === null) {
-          if (source.askNodes === undefined) return known(false, credit && first)
+          if (source.askNodes === undefined) return known(false, credit && { kind: "replaced" })
           const fate = yield* fateOn(source, end, { ...first.block, transaction: null, chain: null })
           return fate.kind === "unsure" ? unknown(fate.reason) : known(fate.kind === "stands")
         }

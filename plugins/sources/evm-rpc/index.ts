@@ -157,7 +157,7 @@ export default SourcePlugin.make({
         return outcome
       }),
       askNodes: askNodesOf(chain),
-      checkPayment: (claim) => checkPayment(chain, (range) => scanChain(chain, config, range), claim),
+      checkPayment: (claim) => checkPayment(chain, (through) => (range) => scanChain(through, config, range), claim),
       blockAt: (number, end) => readBlockTime(chain, number, end),
       scan: (range) => rereads.afterDeferrals(range, (part) => scanChain(chainWith(part.answers), config, part)),
       head: urgently(readConfirmedHead(chain, config.confirmations)),

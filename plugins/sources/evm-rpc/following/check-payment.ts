@@ -7,11 +7,14 @@ import { blockByNumber, headerOrNull, lacks, transactionHashes } from "../readin
 import type { Chain } from "../reading/chain.ts"
 import { provenLogs } from "../reading/details/transaction-logs.ts"
 import { admits } from "../reading/logs/bloom-check.ts"
+import { getLogs, readAnswers } from "../reading/logs/get-logs.ts"
 import { receiptsOf } from "../reading/receipts.ts"
+import { Tracer } from "../reading/traces/tracer.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
 import type { Selector } from "../selectors/selector.ts"
 import { Bloom } from "../wire/bloom.ts"
-import { encodedOf, type Log, readLogs } from "../wire/logs.ts"
+import type { Header } from "../wire/header.ts"
+import { encodedOf, type Log, readLogs, transactionOf } from "../wire/logs.ts"
 import { paymentsOfLogs } from "../wire/payments.ts"
 import { TRANSFER_TOPIC, transferIn } from "../wire/token-transfer.ts"
 
@@ -65,6 +68,13 @@ const countOf = Effect.fnUntraced(function* (
 const lists = (node: RpcNode, { block }: PaymentClaim, hash: string) =>
   Effect.map(transactionHashes(node, { number: block.primary, hash: block.hash }), (all) => all.includes(hash))
 
+/** Whether `eth_getLogs` continues a receipt's logs. A receipt that was cut between two equal transfers keeps its bloom. */
+const isCutShort = Effect.fnUntraced(function* (node: RpcNode, header: Header, hash: string, logs: ReadonlyArray<Log>) {
+  const answers = yield* node.client.batch([getLogs({ address: null, topics: [] }, { blockHash: header.hash })])
+  const all = yield* readAnswers(node, answers, header.number, header.number)
+  return all.some((log) => transactionOf(log)?.hash === hash && log.index - 1 === logs.at(-1)?.index)
+})
+
 const checkOnNode = Effect.fnUntraced(function* (
   node: RpcNode,
   claim: PaymentClaim,
@@ -92,7 +102,9 @@ const checkOnNode = Effect.fnUntraced(function* (
   const mayHaveLogs =
     receipt.status !== "reverted" && (header.bloom === null || admits(new Bloom(header.bloom), filter))
   if (logs.length === 0 && mayHaveLogs) return "doubted"
-  return (yield* Effect.isSuccess(provenLogs(node, header, wanted, receipt))) ? "unpaid" : "doubted"
+  if (!(yield* Effect.isSuccess(provenLogs(node, header, wanted, receipt)))) return "doubted"
+  // Some nodes refuse a filter without an address.
+  return (yield* Effect.orElseSucceed(isCutShort(node, header, hash, logs), () => false)) ? "doubted" : "unpaid"
 })
 
 /** Asks one node after the other until a receipt has the payment, so that one node's wrong receipt accuses nobody. */
@@ -109,16 +121,23 @@ const checkLog = Effect.fnUntraced(function* ({ nodes, chainId }: Chain, claim: 
   return checks.has("unpaid") ? "unpaid" : "doubted"
 })
 
-const checkCoin = Effect.fnUntraced(function* ({ nodes }: Chain, scan: Source<Selector>["scan"], claim: PaymentClaim) {
+/** Gives the scan that reads through a chain. */
+type ScanOn = (chain: Chain) => Source<Selector>["scan"]
+
+const checkCoin = Effect.fnUntraced(function* (chain: Chain, scanOn: ScanOn, claim: PaymentClaim) {
+  const { nodes } = chain
   const { kind, via, to, transaction } = yield* readClaim(claim, OfCoin)
-  const shows = (depth: "transaction" | "any") =>
-    scanShows<Selector>(scan, { kind, to, depth, include: ["payment"] }, claim, ["to", "value"])
+  const shows = (depth: "transaction" | "any", tracer = chain.tracer) =>
+    scanShows<Selector>(scanOn({ ...chain, tracer }), { kind, to, depth, include: ["payment"] }, claim, ["to", "value"])
   // The value of a transaction itself, or of a validator's withdrawal, needs no trace.
   if ((via === "transaction" || transaction === null) && (yield* shows("transaction"))) return "paid"
   if (transaction === null) return "doubted"
   if (yield* shows("any")) return "paid"
+  // That trace is of one node, which must not accuse while another shows the payment.
+  for (const node of nodes.list.length > 1 ? nodes.list : [])
+    if (yield* Effect.orElseSucceed(shows("any", new Tracer({ ...nodes, list: [node] })), () => false)) return "paid"
   return (yield* orUnavailable(nodes.use((node) => lists(node, claim, transaction.hash)))) ? "unpaid" : "doubted"
 })
 
-export const checkPayment = (chain: Chain, scan: Source<Selector>["scan"], claim: PaymentClaim) =>
-  claim.event["kind"] === "native_transfer" ? checkCoin(chain, scan, claim) : checkLog(chain, claim)
+export const checkPayment = (chain: Chain, scanOn: ScanOn, claim: PaymentClaim) =>
+  claim.event["kind"] === "native_transfer" ? checkCoin(chain, scanOn, claim) : checkLog(chain, claim)

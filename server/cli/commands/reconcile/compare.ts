@@ -1,6 +1,6 @@
 /* Compares one reading of a ledger with one of the chain. Only differences cost further requests. */
 import { Effect } from "effect"
-import type { MatchFacts } from "../../../../core/model/match-facts.ts"
+import { areEqual, areTwins, type MatchFacts } from "../../../../core/model/match-facts.ts"
 import { type Found, isWithin } from "./chain.ts"
 import { readProgress, readStored, type Stored } from "./deliveries.ts"
 import { type Question, readFates } from "./fates.ts"
@@ -21,7 +21,7 @@ import { contentOf, idsOf, indexBy, normal, pair, type Pairing, type Payment, pa
 import type { Blocks } from "./report.ts"
 import { isId } from "./rows/values.ts"
 import type { Setting } from "./setting.ts"
-import { IN_FLIGHT, type Judged, undecided, type Verdict } from "./verdict.ts"
+import { IN_FLIGHT, type Judged, unchecked, undecided, type Verdict } from "./verdict.ts"
 
 /** What was read of the chain. */
 export interface ChainReading {
@@ -61,20 +61,23 @@ const withFacts = (entry: Entry, known: ReadonlyArray<MatchFacts>): Entry => {
 /** The block of an entry. That of its match comes first, so that a wrong column cannot make it an orphan. */
 const creditedBlockOf = (entry: Entry) => (entry.facts?.hash ? entry.facts : entry)
 
-/** Equal for the entries without a payment's id that one monitor has made for equal events of one transaction. */
-const equalKeyOf = ({ facts }: Entry): string | null =>
-  facts?.paymentId === null ? `${facts.network} ${facts.monitor} ${facts.fingerprint}` : null
-
-/** Returns the function that finds the entries which are equal to one. Those that a payment explains count first. */
-const makeEquals = ({ entryOf, surplus }: Evidence) => {
+/** Returns the function that compares an entry with those that count before it. The ones that a payment explains come first. */
+const makeEarlier = ({ entryOf, surplus }: Evidence) => {
   const entries = surplus.length === 0 ? [] : [...entryOf.values(), ...surplus.map(({ entry }) => entry)]
-  const index = indexBy(entries, (entry) => [equalKeyOf(entry)])
+  const index = indexBy(entries, ({ facts }) => [facts?.fingerprint ?? null])
   return (entry: Entry) => {
-    const equals = index.get(equalKeyOf(entry)) ?? []
-    const ids = new Set(equals.flatMap(({ facts }) => (facts!.hash === entry.facts!.hash ? [facts!.match] : [])))
+    const { facts } = entry
+    if (facts === undefined) return { equalBefore: 0, twin: undefined }
+    const alike = index.get(facts.fingerprint)!
+    const before = alike.slice(0, alike.indexOf(entry))
+    const equals = before.flatMap((one) =>
+      facts.paymentId === null && areEqual(facts, one.facts!) ? one.facts!.match : [],
+    )
+    const isTwin = (one: Entry) => areTwins(facts, one.facts!)
     return {
-      equalBefore: Math.max(0, [...ids].indexOf(entry.facts?.match ?? "")),
-      twin: equals.find(({ facts }) => facts!.hash !== entry.facts!.hash),
+      equalBefore: new Set(equals).size,
+      twin: alike.find((one) => isTwin(one) && one.facts!.hash !== facts.hash),
+      sibling: before.find((one) => isTwin(one) && one.facts!.hash === facts.hash),
     }
   }
 }
@@ -116,7 +119,7 @@ const mayHaveSides = ({ withPayments }: Setting, { matches }: Payment): boolean 
 
 const judgeSurplus = Effect.fnUntraced(function* (evidence: Evidence) {
   const { setting, range, booked, entryOf, stored, appliedById, asOf } = evidence
-  const [scopeOf, doubtOf, equalsOf] = [makeScope(evidence), makeDoubts(evidence), makeEquals(evidence)]
+  const [scopeOf, doubtOf, earlierOf] = [makeScope(evidence), makeDoubts(evidence), makeEarlier(evidence)]
   const open = evidence.surplus
     .filter(({ entry, repeated }) => {
       if (repeated === undefined)
@@ -130,18 +133,18 @@ const judgeSurplus = Effect.fnUntraced(function* (evidence: Evidence) {
       const flight = twin?.id === entry.id ? null : judgeFlight(retracted, asOf)
       const verdict = flight ?? (twin === undefined ? null : judgeRepeat(entry, twin))
       const { block, hash } = creditedBlockOf(entry)
-      const { equalBefore, twin: elsewhere } = equalsOf(entry)
+      const { equalBefore, twin: elsewhere, sibling } = earlierOf(entry)
       // A repeat of an equal event may be a log that a node has repeated.
       const isAsked = verdict === null || (verdict.kind === "doubled" && equalBefore > 0)
       const question: Question | null = isAsked ? { block, hash, credit: entry.facts, equalBefore } : null
-      return { entry, retracted, verdict, question, elsewhere }
+      return { entry, retracted, verdict, question, elsewhere, sibling }
     })
   const fateOf = yield* readFates(
     setting,
     open.flatMap(({ question }) => question ?? []),
   )
   const seen = new Map<string, Entry>()
-  return open.flatMap(({ entry, retracted, verdict, question, elsewhere }): ReadonlyArray<Judged> => {
+  return open.flatMap(({ entry, retracted, verdict, question, elsewhere, sibling }): ReadonlyArray<Judged> => {
     if (question === null) return [{ entry, verdict: verdict! }]
     const [id, fate] = [entry.facts?.paymentId ?? entry.id, fateOf(question)]
     const { verdict: found, reason } = fate.credit ?? {}
@@ -151,6 +154,10 @@ const judgeSurplus = Effect.fnUntraced(function* (evidence: Evidence) {
     seen.set(id, entry)
     const [doubt, applied] = [doubtOf(entry, scopeOf(entry) === "yes"), appliedById.get(entry.id)?.[0]?.match]
     const judged = judgeUnmatched({ entry, fate, retracted, applied, doubt, twin: elsewhere })
+    if (judged.kind === "right" && sibling !== undefined)
+      return [
+        { entry, verdict: unchecked(`${sibling.id} reports the same transfer, as only a debit and its credit may`) },
+      ]
     return [{ entry, verdict: judged, isPaid: found === "PAID" && judged.kind !== "doubled" }]
   })
 })

@@ -42,6 +42,18 @@ const RECEIPT_BLOOMS: NodeFault = {
   ),
 }
 
+const cutsReceipts = (cut: (logs: Array<unknown>) => Array<unknown>): NodeFault => ({
+  name: "cut-receipts",
+  says: "leaves logs out of receipts",
+  answer: onObjects((one) => (Array.isArray(one["logs"]) ? { ...one, logs: cut(one["logs"]) } : one)),
+})
+
+const ALTERED_TRACES: NodeFault = {
+  name: "altered-traces",
+  says: "shows a call of 700 as one of 7,000",
+  answer: onObjects((one) => (one["value"] === "0x2bc" ? { ...one, value: "0x1b58" } : one)),
+}
+
 /** Deposits, and a further transfer, without which the bloom of each receipt would only repeat the block's. */
 const withOtherToken = (...amounts: ReadonlyArray<number>) => [
   ...amounts.map((amount) => transfer(TOKEN, PAYER, ALICE, amount)),
@@ -157,11 +169,6 @@ it.live("only a complete receipt accuses, and what cannot be checked fails only 
     yield* (yield* deploy({ on })).close
     const { url, check, actions, table } = yield* deploy({ on: edited() })
     const matches = (yield* table).map(({ id }) => id)
-    const cutsReceipts = (cut: (logs: Array<unknown>) => Array<unknown>): NodeFault => ({
-      name: "cut-receipts",
-      says: "leaves logs out of receipts",
-      answer: onObjects((one) => (Array.isArray(one["logs"]) ? { ...one, logs: cut(one["logs"]) } : one)),
-    })
     for (const [faults, unchecked] of [
       [[], 0],
       [[shortTransactionIndex(1)], 0],
@@ -214,17 +221,76 @@ it.live("a log that a node invents for reconcile is never credited", () =>
   }),
 )
 
-it.live("--receipts finds the credits of a node that still lies", () =>
+it.live.each([true, false])("--receipts finds the credits of a node that still lies; payments: %s", (payments) =>
   Effect.gen(function* () {
     const { deploy, node, chain } = yield* makeEvmService
     chain.mine(1, withOtherToken(11, 500))
     node.misbehave(RECEIPT_BLOOMS, lies(repeats(500)))
-    const { check, actions } = yield* deploy({ on })
+    const { check, actions } = yield* deploy({ on: monitorsOf(payments) })
     const report = yield* check("action", { receipts: true })
     assert.deepStrictEqual([brief(report), sums(report)], [["wrong disproved 500"], "chain 512, ledger 1012"])
     yield* actions.repair("credit", { matches: [report.findings[0]!.id], byHand: true })
     const after = yield* check("action", { receipts: true })
     assert.deepStrictEqual([after.clean, sums(after)], [true, "chain 512, ledger 512"])
+  }),
+)
+
+it.live("a log that a node repeats for reconcile is not missing from a ledger of matches", () =>
+  Effect.gen(function* () {
+    const { deploy, node, chain } = yield* makeEvmService
+    chain.mine(1, withOtherToken(500))
+    const { check } = yield* deploy({ on: monitorsOf(false) })
+    node.misbehave(RECEIPT_BLOOMS, lies(repeats(500)))
+    for (const what of ["action", "sink"] as const) assert.isEmpty(brief(yield* check(what)), what)
+  }),
+)
+
+it.live("a receipt that is cut at its end accuses nobody, although its bloom fits", () =>
+  Effect.gen(function* () {
+    const { deploy, node, chain } = yield* makeEvmService
+    const logs = withOtherToken(20, 300).map((log, i) => ({ ...log, transaction: i < 2 ? 0 : 1 }))
+    chain.mine(1, logs)
+    yield* (yield* deploy({ on })).close
+    const { check } = yield* deploy({ on: edited() })
+    node.misbehave(
+      cutsReceipts((all) => all.slice(0, 1)),
+      RECEIPT_BLOOMS,
+    )
+    const report = yield* check("action")
+    assert.deepStrictEqual([brief(report), report.unchecked.map(({ amount }) => amount)], [[], ["300"]])
+  }),
+)
+
+it.live("a transfer that two monitors have credited is not paid twice once neither matches it", () =>
+  Effect.gen(function* () {
+    const { deploy, pay } = yield* makeEvmService
+    pay([500])
+    const [monitor] = monitorsOf(false)
+    yield* (yield* deploy({ on: [monitor!, { ...monitor!, id: "again" }] })).close
+    const [other] = edited(false)
+    const { check } = yield* deploy({ on: [other!, { ...other!, id: "again" }] })
+    const report = yield* check("action", { strict: true })
+    assert.deepStrictEqual([report.clean, brief(report), sums(report)], [false, [], "chain 501, ledger 1002"])
+  }),
+)
+
+it.live("one node's false trace accuses nobody while another node shows the payment", () =>
+  Effect.gen(function* () {
+    const { deploy, node, chain } = yield* makeEvmService
+    chain.mine(1, [], [{ to: addressOf(PAYER), calls: [{ to: addressOf(ALICE), value: 700 }] }])
+    const deposits = evmDeposits({ network: "net", list: "customers" })
+    yield* (yield* deploy({ on: deposits })).close
+    const honest = yield* simulatedNode(chain)
+    const { check } = yield* deploy({
+      on: [evmNativeTransfer({ id: deposits[0]!.id, network: "net", to: addressOf(9), depth: "any" })],
+      config: { urls: [node.url, honest.url] },
+    })
+    for (const liar of [node, honest]) {
+      const mend = liar.misbehave(ALTERED_TRACES)
+      const report = yield* check("action")
+      assert.deepStrictEqual([brief(report), sums(report)], [[], "chain 700, ledger 700"])
+      mend()
+    }
   }),
 )
 
@@ -241,11 +307,7 @@ it.live("payments of the coin are counted in traces", () =>
         { to: addressOf(PAYER), calls },
       ],
     )
-    const mend = node.misbehave({
-      name: "altered-traces",
-      says: "shows a call with another value",
-      answer: onObjects((one) => (one["value"] === "0x2bc" ? { ...one, value: "0x1b58" } : one)),
-    })
+    const mend = node.misbehave(ALTERED_TRACES)
     const deposits = evmDeposits({ network: "net", list: "customers" })
     yield* (yield* deploy({ on: deposits })).close
     mend()
