@@ -188,6 +188,9 @@ export class FakeEngine {
       leftovers: Effect.succeed([]),
       rechecks: Effect.succeed([]),
       backfills: Effect.succeed([]),
+      strandedIncidents: Effect.succeed([]),
+      journalGaps: Effect.succeed([]),
+      watches: Effect.succeed([]),
       seedFileOf: () => null,
       message: (one) => Effect.sync(() => renderMessage([one], {})),
       putMonitor: (input) =>
