@@ -2,7 +2,6 @@
 import { Effect, Exit, Result } from "effect"
 import { matchType } from "../../storage/events.ts"
 import { restoredAt } from "../../storage/generation.ts"
-import type { ActionContext } from "../define/action.ts"
 import { restoredKey } from "../model/keys.ts"
 import type { RowChange } from "../store/applied.ts"
 import type { StoreFailed } from "../store/error.ts"
@@ -13,7 +12,7 @@ import { correctionStepOf, isCorrection } from "./correction.ts"
 import type { Batch, Job } from "./job.ts"
 import type { JobResult } from "./result.ts"
 import { eventOf } from "./run-action.ts"
-import { failedRun } from "./run-once.ts"
+import { failedRun, type RunEvent } from "./run-once.ts"
 import type { Running } from "./running.ts"
 import { isStanding, stepOf } from "./standing.ts"
 import { CRASH_LIMIT } from "./suspects.ts"
@@ -26,7 +25,7 @@ export interface Work {
   readonly kind: "work"
   readonly job: Job
   /** The event for the action. It is null if only the records change. */
-  readonly event: ActionContext["event"] | null
+  readonly event: RunEvent | null
   readonly changes: ReadonlyArray<RowChange>
 }
 
@@ -66,7 +65,8 @@ export const decide = Effect.fnUntraced(function* (
   // A payment's applied match may be of a monitor that only an earlier database of the runtime knew.
   const { read, subscription } =
     registry.subscribed(action.name, source.type) ?? subscribedToFormer(action, source.type.slice(matchType("").length))
-  const payload = read({ version: source.version, encoding: source.encoding, text: source.payload })
+  const stored = { version: source.version, encoding: source.encoding, text: source.payload }
+  const payload = read(stored)
   if (Result.isFailure(payload)) return { kind: "park", code: "payload_unreadable", ...payload.failure }
   const generation = running.generation()
   if (yield* mayRepeatCalls(job, running, generation)) {
@@ -74,7 +74,10 @@ export const decide = Effect.fnUntraced(function* (
     const parkedBefore = yield* job.store.read("read delivery records", (session) => readHandled(session, [key]))
     if (parkedBefore.size === 0) return { kind: "restored", key }
   }
-  return { kind: "work", job, event: eventOf(subscription, source, payload.success), changes }
+  const first = eventOf(subscription, source, payload.success)
+  const unused = [first]
+  const take = () => unused.pop() ?? eventOf(subscription, source, Result.getOrThrow(read(stored)))
+  return { kind: "work", job, event: { type: first.type, take }, changes }
 })
 
 /** Reads the states of a batch's matches at once, and gives the dependencies that answer from them. */

@@ -97,6 +97,25 @@ export const batches = (test: Test): void => {
       assert.deepStrictEqual([yield* credited(host), yield* usedAttempts(host)], ["abdefgh", 1])
     }))
 
+  test("no run sees what an earlier run has changed in a payload", (databases) =>
+    Effect.gen(function* () {
+      const action = Action.make({
+        name: "book",
+        on: Noted,
+        batch: 4,
+        retry: { maxAttempts: 1 },
+        run: ({ em, events }) => {
+          for (const { id, payload } of events)
+            em.create(Credit, { id, amount: Object.assign(payload, { text: `${payload.text}!` }).text })
+          return failingWith("d")(events.map(({ payload }) => payload.text).join(""))
+        },
+      })
+      const host = yield* storeBacklog(databases, action, "abcd")
+      yield* start(databases, [action])
+      yield* host.until("succeeded", "book", 3)
+      assert.strictEqual(yield* credited(host), "a!b!c!")
+    }))
+
   test("an event with a duplicate key halves its batch at once", (databases) =>
     Effect.gen(function* () {
       const { runs, action } = booking()
