@@ -1,5 +1,5 @@
 /* Checks a payment without `eth_getLogs`, whose answers nothing proves: a log in its receipt, and the coin in traces. */
-import { Effect, Result, Schema } from "effect"
+import { Effect, Result, Schema, SchemaTransformation } from "effect"
 import { type PaymentCheck, type PaymentClaim, type Source, SourceUnavailable } from "../../../../core/plugin/index.ts"
 import { readClaim, scanShows } from "../../../shared/claims.ts"
 import { inOrderOfHealth, orUnavailable } from "../../../shared/json-rpc/index.ts"
@@ -18,7 +18,10 @@ import { encodedOf, type Log, readLogs, transactionOf } from "../wire/logs.ts"
 import { paymentsOfLogs } from "../wire/payments.ts"
 import { TRANSFER_TOPIC, transferIn } from "../wire/token-transfer.ts"
 
-const Address = Schema.String.check(Schema.isPattern(/^0x[\da-f]{40}$/))
+/** An address of an event, which has a checksum. Logs and selectors have it in lower case. */
+const Address = Schema.String.check(Schema.isPattern(/^0x[\da-fA-F]{40}$/)).pipe(
+  Schema.decode(SchemaTransformation.toLowerCase()),
+)
 const Transaction = Schema.Struct({ hash: Schema.String.check(Schema.isPattern(/^0x[\da-f]{64}$/)) })
 
 const Logged = Schema.Struct({ kind: Schema.Literal("event"), address: Address, transaction: Transaction })

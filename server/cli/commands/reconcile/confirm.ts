@@ -25,7 +25,7 @@ const confirmMissing = (one: Judged, { stands, reason, credit }: BlockFate): Jud
 }
 
 const confirmBooked = (one: Judged, { stands, credit }: BlockFate): Judged => {
-  if (!stands || (credit?.verdict !== "DISPROVED" && credit?.verdict !== "DOUBTED")) return one
+  if (!stands || credit === null || credit.verdict === "PAID") return one
   if (credit.verdict === "DISPROVED") return { ...one, verdict: disproved(credit.reason!), isPaid: false }
   return { ...one, verdict: differs(one) ? one.verdict : unchecked(credit.reason!), isPaid: false }
 }

@@ -63,7 +63,7 @@ it.live("shows no total of a ledger whose amounts it has not read", () =>
   Effect.gen(function* () {
     const { rows, reconcile } = yield* makeLedger
     const unnamed = rows.map(({ amount, ...row }) => ({ ...row, value: `${amount}0` }))
-    assert.match((yield* reconcile(unnamed)).output, /^0x0+1001 +21 +not read +0$/m)
+    assert.match((yield* reconcile(unnamed)).output, /^0x0+ABcDEf01 +21 +not read +0$/m)
     assert.deepInclude(JSON.parse((yield* reconcile(unnamed, "--json")).output).totals[1], {
       chain: "21",
       ledger: null,

@@ -46,7 +46,7 @@ it.live(
         BLOCKWATCHER_API_TOKEN: TOKEN,
       })
       assert.strictEqual(code, 1, output)
-      assert.match(output, /^0x0+1001 +1 +987655 +0$/m)
+      assert.match(output, /^0x0+ABcDEf01 +1 +987655 +0$/m)
       assert.match(
         output,
         /^blockwatcher actions repair credit \w{64} --url \S+\/watcher\/graphql\n  orphaned \w{64}\n +987654 /m,

@@ -186,7 +186,7 @@ it.live("only a complete receipt accuses, and what cannot be checked fails only 
     const command = `blockwatcher reconcile --network net --action credit --from 1 --url ${url}`
     const { output, failure } = yield* runCommand(command)
     assert.isNull(failure)
-    assert.match(output, /^0x0+1001 +0 +341 +0$/m)
+    assert.match(output, /^0x0+ABcDEf01 +0 +341 +0$/m)
     for (const id of matches) assert.include(output, `unchecked ${id}`)
     assert.include((yield* runCommand(`${command} --strict`)).failure, "not everything was compared")
   }),

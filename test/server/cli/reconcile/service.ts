@@ -276,7 +276,8 @@ export const makeService = Effect.fnUntraced(function* (
   return { deploy, copy, folder, refused, notified }
 })
 
-export const [TOKEN, PAYER, ALICE, BOB] = [0x1001, 0x1002, 0x1003, 0x1004]
+/** Their addresses have letters, so that events show them in mixed case, as on a real chain. */
+export const [TOKEN, PAYER, ALICE, BOB] = [0xabcdef01, 0xabcdef02, 0xabcdef11, 0xabcdef04]
 
 /** The monitors of a ledger with payments, or of one from before them. */
 export const monitorsOf = (payments: boolean, network = "net", token = TOKEN): ReadonlyArray<TypedMonitor> =>

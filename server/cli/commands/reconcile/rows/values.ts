@@ -55,7 +55,9 @@ const damageOf = (cell: string): string | null => {
   if (cell.length < 40 && EXPONENT.test(cell))
     return `was rounded by a spreadsheet or a floating-point column; ${ROUNDING_ADVICE}`
   if (ERROR_CELL.test(cell) || /^#+$/.test(cell)) return "is an error in place of a value; export the file again"
-  return /[\uFFFD\p{Cc}]/u.test(cell) ? "is not text; save the file as UTF-8, and export a blob with hex()" : null
+  return /[\uFFFD\p{Cc}]/u.test(cell)
+    ? "is not text, or has a control character; save the file as UTF-8, and export a blob with hex()"
+    : null
 }
 
 /** Reads an id, a hash or an address. Hex becomes lower case, and any prefix of it becomes `0x`. */

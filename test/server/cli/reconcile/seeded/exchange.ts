@@ -29,8 +29,8 @@ const Deposit = defineEntity({
   },
 })
 
-const [TOKENS, PAYER, STRANGER, OTHER_TOKEN] = [[1, 2], 3, 4, 5]
-const CUSTOMERS = [10, 11, 12, 13, 14, 15]
+const [TOKENS, PAYER, STRANGER, OTHER_TOKEN] = [[0xabcdef01, 0xabcdef02], 3, 4, 5]
+const CUSTOMERS = [0, 1, 2, 3, 4, 5].map((i) => 0xabcdef10 + i)
 
 /** A transfer. No two have the same amount, so the amount names it. */
 export interface Payment {
