@@ -1,22 +1,18 @@
 import { defineEntity, p } from "@mikro-orm/core"
 import { Action, Blockwatcher, EventStore, layerSqlite } from "blockwatcher"
-import evmRpc, { evmEvent } from "blockwatcher/plugins/evm-rpc"
+import evmRpc, { evmDeposits } from "blockwatcher/plugins/evm-rpc"
 
 const properties = { id: p.text().primary(), customer: p.text(), amount: p.text() }
 export const Deposit = defineEntity({ name: "Deposit", properties })
-const deposits = evmEvent({
-  id: "deposits",
-  network: "eth",
-  address: process.env["TOKEN"] ?? "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48",
-  event: "event Transfer(address indexed from, address indexed to, uint256 value)",
-  args: { to: { list: "customers" } },
-})
+const token = process.env["TOKEN"] ?? "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
 const credit = Action.whileStanding({
   name: "credit",
-  on: deposits,
-  apply: ({ em, event: { matchId, payload } }) =>
-    em.create(Deposit, { id: matchId, customer: payload.args.to, amount: `${payload.args.value}` }),
-  revert: async ({ em, event }) => em.remove(await em.findOneOrFail(Deposit, event.matchId)),
+  on: evmDeposits({ network: "eth", list: "customers", tokens: [token], coin: false }),
+  apply: ({ em, event }) => {
+    const { id, to, amount } = event.payload.payment
+    em.create(Deposit, { id, customer: to, amount: `${amount}` })
+  },
+  revert: async ({ em, event }) => em.remove(await em.findOneOrFail(Deposit, event.payload.payment.id)),
 })
 
 export const service = await Blockwatcher.start({

@@ -2,6 +2,7 @@ import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Pool } from "pg"
+import type { Change } from "../../client/index.ts"
 import { LEDGER_SECRET, printed, signed } from "../support/guide-receiver.ts"
 import { temporaryFolder, writeFiles } from "../support/process.ts"
 import { newDatabase } from "../support/shared-postgres.ts"
@@ -14,7 +15,16 @@ const match = (id: string, number: number, value = "5") =>
 
 const retraction = (id: string) => signed(`${id}-r`, JSON.stringify({ type: "retracted", match_id: id }))
 
-it.live("the reference's ledger on PostgreSQL keeps simultaneous requests apart, and forgets a failed one", () =>
+const DEPOSITS = "create table deposits (id text primary key, block bigint, amount numeric)"
+
+const carryOut = (change: Change, sql: (text: string, ...values: Array<unknown>) => Promise<unknown>) => {
+  if (change.type === "revert") return sql("delete from deposits where id = $1", change.matchId)
+  if (change.type === "reset") return sql("delete from deposits where block > $1", change.after.primary)
+  const { id, cursor, event } = change.match
+  return sql("insert into deposits values ($1, $2, $3)", id, cursor.primary, event.args.value)
+}
+
+it.live("the guide's store on PostgreSQL keeps simultaneous requests apart, and forgets a failed one", () =>
   Effect.gen(function* () {
     const folder = yield* temporaryFolder
     yield* writeFiles(folder, { "ledger.mjs": printed("postgres-ledger.js") })
@@ -22,9 +32,9 @@ it.live("the reference's ledger on PostgreSQL keeps simultaneous requests apart,
     const pool = new Pool({ connectionString: yield* newDatabase, max: 4 }).on("error", () => {})
     yield* Effect.addFinalizer(() => Effect.promise(() => pool.end()))
     yield* Effect.promise(async () => {
-      const { TABLES, handle } = await import(join(folder, "ledger.mjs"))
-      const send = (request: object): Promise<void> => handle(pool, LEDGER_SECRET, request)
-      await pool.query(TABLES)
+      const { TABLE, handle } = await import(join(folder, "ledger.mjs"))
+      const send = (request: object): Promise<void> => handle(pool, LEDGER_SECRET, request, carryOut)
+      await pool.query(`${TABLE}; ${DEPOSITS}`)
       assert.include(await send(match("kept", 9, "no number")).then(String, String), "numeric")
       const racing = [..."abcdefgh"].flatMap((id) => [match(id, 1), retraction(id), match(id, 1)])
       await Promise.all([...racing, match("kept", 9), match("kept", 9), match("lost", 10)].map(send))

@@ -3,7 +3,6 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { pad, toEventSelector, toHex } from "viem"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
-import { codeBlocks } from "../support/code-blocks.ts"
 import { emitterCall, EMITTER_BYTECODE } from "../support/emitter.ts"
 import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
 
@@ -24,9 +23,8 @@ for (let isAdded = false; ; await setTimeout(100)) {
   console.log("rows: " + rows.map((row) => [row.customer, row.amount]))
 }`
 
-it("examples/deposit-service.ts is in the manual, and has at most 35 lines and no cast", () => {
+it("examples/deposit-service.ts has at most 35 lines and no cast", () => {
   const source = readFileSync(EXAMPLE, "utf8")
-  assert.isTrue(codeBlocks("ts").some(({ code }) => code === source))
   assert.isAtMost(source.trimEnd().split("\n").length, 35)
   assert.notMatch(source, /\b(as|any)\b|\w!/)
 })

@@ -1,11 +1,9 @@
-import { readFileSync } from "node:fs"
 import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Client } from "pg"
 import { type Hex, pad, toEventSelector, toHex } from "viem"
 import { anvil } from "../support/anvil.ts"
-import { codeBlocks } from "../support/code-blocks.ts"
 import { postgresServer } from "../support/postgres-server.ts"
 import { nameIn } from "../support/postgres.ts"
 import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
@@ -61,10 +59,6 @@ const openShop = Effect.gen(function* () {
   yield* (yield* start).stop
   return { node, url, token, bank, query, start, deliveriesWhere, untilSucceeded, expired }
 })
-
-it.each(["unfinishedCredits", "refunded"])("the guide's recipe with %s is part of examples/invoices.ts", (word) =>
-  assert.include(readFileSync(EXAMPLE, "utf8"), codeBlocks("js").find(({ code }) => code.includes(word))!.code),
-)
 
 it.live("no paid invoice expires when two processes restart with a backlog of confirmed blocks", () =>
   Effect.gen(function* () {

@@ -1,8 +1,7 @@
-import { readFileSync } from "node:fs"
+/* One example for each level of test that docs/internals/developing.md describes. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { prunedLogs } from "../../server/devnet/simulated/faults/missing-logs.ts"
-import { codeBlocks } from "../support/code-blocks.ts"
 import { THIEF } from "../support/constants.ts"
 import { receiver, waitForWords } from "../support/host-sinks.ts"
 import { startServe } from "../support/process.ts"
@@ -56,12 +55,3 @@ it.live("a server continues where it was killed", () =>
     assert.isEmpty(faults())
   }),
 )
-
-it("the manual prints these four tests as they are", () => {
-  const source = readFileSync(import.meta.filename, "utf8")
-  const printed = codeBlocks("typescript").filter(
-    ({ place, code }) => place.startsWith("docs/internals/developing.md") && code.startsWith("it.live("),
-  )
-  assert.lengthOf(printed, 4)
-  for (const { code } of printed) assert.include(source, code)
-})

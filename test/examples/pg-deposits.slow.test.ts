@@ -4,7 +4,7 @@ import { Effect } from "effect"
 import { Pool } from "pg"
 import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
-import { addressOf, transfer, TRANSFER } from "../../server/devnet/simulated/transfer.ts"
+import { addressOf, transfer } from "../../server/devnet/simulated/transfer.ts"
 import { printed } from "../support/guide-receiver.ts"
 import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
 import { newDatabase } from "../support/shared-postgres.ts"
@@ -15,7 +15,7 @@ const ROOT = join(import.meta.dirname, "../..")
 /** With `DIES`, it is killed right after its fifth write, before the runtime has heard of it. */
 const MAIN = `import { Pool } from "${import.meta.resolve("pg")}"
 import { Blockwatcher, layerSqlite } from "${ROOT}/core/index.ts"
-import evmRpc, { evmEvent } from "${ROOT}/plugins/sources/evm-rpc/index.ts"
+import evmRpc, { evmDeposits } from "${ROOT}/plugins/sources/evm-rpc/index.ts"
 import { credit, TABLE } from "./pg-deposits.mjs"
 
 const pool = new Pool({ connectionString: process.env.DATABASE_URL })
@@ -25,13 +25,13 @@ const query = async (...statement) => {
   await pool.query(...statement)
   if (++writes === 5 && process.env.DIES) process.kill(process.pid, "SIGKILL")
 }
-const monitor = evmEvent({ id: "deposits", network: "net", address: "${addressOf(1)}", event: "${TRANSFER}" })
+const deposits = evmDeposits({ network: "net", list: "customers", tokens: ["${addressOf(1)}"], coin: false })
 const config = { chain_id: 1, url: process.env.RPC_URL, confirmations: 0, start: 1, poll_interval_ms: 50 }
 await Blockwatcher.start({
   storage: layerSqlite({ path: "runtime.db" }),
   plugins: [evmRpc],
-  actions: [credit({ query }, monitor)],
-  resources: { networks: [{ id: "net", module: "evm-rpc", config }] },
+  actions: [credit({ query }, deposits)],
+  resources: { networks: [{ id: "net", module: "evm-rpc", config }], lists: [{ id: "customers", values: ["${addressOf(3)}"] }] },
 })`
 
 const paying = (amount: number) => (block: number) => [transfer(1, 2, 3, amount + block)]

@@ -33,11 +33,13 @@ const pnpm = new Project("pnpm")
 const IS_TARBALL_ONLY = process.env["BLOCKWATCHER_TEST_TARBALL_ONLY"] === "1"
 
 /** Programs that the manual links to instead of printing them. */
-const LINKED = ["examples/actions.ts", "examples/small-exchange-async.ts"].map((place) => ({
-  place,
-  language: "ts",
-  code: readFileSync(join(root, place), "utf8"),
-}))
+const LINKED = ["examples/actions.ts", "examples/deposit-service.ts", "examples/small-exchange-async.ts"].map(
+  (place) => ({
+    place,
+    language: "ts",
+    code: readFileSync(join(root, place), "utf8"),
+  }),
+)
 
 /** The documented programs. A comment in the first line names a file that others import. */
 const ALL_PROGRAMS = [...codeBlocks("ts", "js"), ...LINKED].map(({ place, language, code }) => ({
@@ -49,9 +51,7 @@ const ALL_PROGRAMS = [...codeBlocks("ts", "js"), ...LINKED].map(({ place, langua
 
 /** These need PostgreSQL, so test/core/actions/clients/guide.integration.test.ts runs them. */
 const ON_DRIZZLE = ALL_PROGRAMS.filter(({ code }) => code.includes('from "drizzle-orm'))
-/** The recipe for deadlines is only a part of a program, which test/examples/invoices.slow.test.ts runs. */
-const isExcerpt = (code: string) => readFileSync(join(root, "examples/invoices.ts"), "utf8").includes(code)
-const PROGRAMS = ALL_PROGRAMS.filter((program) => !ON_DRIZZLE.includes(program) && !isExcerpt(program.code))
+const PROGRAMS = ALL_PROGRAMS.filter((program) => !ON_DRIZZLE.includes(program))
 
 /** Makes documented code use a free port and the local chain, without waiting for confirmations. */
 const forTestChain = (code: string) =>

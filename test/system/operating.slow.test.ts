@@ -29,7 +29,6 @@ const readSteps = () =>
     // container-backups.integration.test.ts runs the steps for containers.
     ...stepsOf("backups.md").filter(([heading]) => !["Compose", "Kubernetes"].includes(heading)),
     ...stepsOf("upgrading.md"),
-    ...stepsOf("../reference/formats.md"),
     ...stepsOf("deployment.md").filter(([heading]) => heading === "Rotate a secret"),
     // The guides give these steps in sentences.
     ["Start", ["blockwatcher check", "systemctl start blockwatcher"]],

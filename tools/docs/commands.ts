@@ -54,7 +54,22 @@ export const commandsBelow = async (path: ReadonlyArray<string>): Promise<Array<
   return [...(path.length > 0 ? [{ path, help, rows }] : []), ...(await Promise.all(below)).flat()]
 }
 
-const sectionOf = ({ path, help, rows }: Described, isShared: (cells: ReadonlyArray<string>) => boolean) => {
+/** Lists options. If an earlier command describes several of them in the same words, those are only named. */
+const optionsOf = (rows: Described["rows"], earlier: ReadonlyArray<Described>): Array<string> => {
+  const repeatedFrom = (other: Described) => rows.filter((cells) => isAmong(other.rows, cells))
+  const first = earlier.find((other) => repeatedFrom(other).length > 1)
+  if (first === undefined) return rows.length > 0 ? [optionList(rows)] : []
+  const link = `[\`${first.path.join(" ")}\`](#${first.path.join("-")})`
+  const sentence = `${LIST.format(repeatedFrom(first).map(([names]) => names!))} are as for ${link}.`
+  const others = rows.filter((cells) => !isAmong(first.rows, cells))
+  return [...optionsOf(others, []), sentence]
+}
+
+const sectionOf = (
+  { path, help, rows }: Described,
+  earlier: ReadonlyArray<Described>,
+  isShared: (cells: ReadonlyArray<string>) => boolean,
+) => {
   const own = rows.filter((cells) => !isShared(cells))
   const shared = rows.filter(isShared).map(([names]) => names!)
   const examples = (help.examples ?? []).map(({ command }) => command)
@@ -64,7 +79,7 @@ const sectionOf = ({ path, help, rows }: Described, isShared: (cells: ReadonlyAr
     escaped(help.description),
     ...(addsToUsage ? [["```sh", ...examples, "```"].join("\n")] : []),
     `\`${help.usage}\`${shared.length > 0 ? `, with ${LIST.format(shared)}` : ""}`,
-    ...(own.length > 0 ? [optionList(own)] : []),
+    ...optionsOf(own, earlier),
   ]
 }
 
@@ -84,10 +99,10 @@ const isAmong = (rows: Described["rows"], cells: ReadonlyArray<string>) =>
 export const commandSections = async (): Promise<string> => {
   const commands = await commandsBelow([])
   const ofAll = sharedRows(commands, SHARED_FROM)
-  const sections = commands.flatMap((command) => {
+  const sections = commands.flatMap((command, index) => {
     const group = commands.filter(({ path }) => path[0] === command.path[0])
     const ofGroup = sharedRows(group, SHARED_IN_GROUP_FROM).filter((cells) => !isAmong(ofAll, cells))
-    const section = sectionOf(command, (cells) => isAmong([...ofAll, ...ofGroup], cells))
+    const section = sectionOf(command, commands.slice(0, index), (cells) => isAmong([...ofAll, ...ofGroup], cells))
     return command.path.length === 1 && ofGroup.length > 0
       ? [...section, "Several subcommands share these flags:", optionList(ofGroup)]
       : section

@@ -2,6 +2,21 @@ import { setImmediate } from "node:timers/promises"
 import { Iterable } from "effect"
 import { numberOf, places, type Session, type Value } from "./session.ts"
 
+/**
+ * The states of a delivery. It begins as `waiting`, or as `parked` if it may be a duplicate.
+ *
+ * - `waiting` becomes `running` when it is claimed with a lease (store/claim.ts), and `failed` when it is overdue and
+ *   no process has its action (runner/unknown-actions.ts).
+ * - `running` becomes `succeeded` when its run commits, or it needs none (store/deliveries.ts).
+ * - `running` becomes `waiting` when an attempt fails or the runner stops (runner/completer.ts), or when its lease
+ *   expires or its process has died (runner/recovery.ts).
+ * - `running` becomes `failed` when its last attempt fails, or no retry can help (runner/completer.ts).
+ * - `running` becomes `parked` when it needs an operator, for example because a call's outcome is unknown, or it keeps
+ *   crashing its process (runner/verdict.ts, runner/decide.ts).
+ * - `parked` becomes `waiting` when a release starts that can read its payload (runner/recovery.ts).
+ * - An operator makes a `failed`, `parked` or `cancelled` delivery wait again by retrying it or resolving its call, and
+ *   can cancel one that is `waiting`, `failed` or `parked` (operate/commands.ts).
+ */
 export const deliveryStates = ["waiting", "running", "succeeded", "failed", "parked", "cancelled"] as const
 export type DeliveryState = (typeof deliveryStates)[number]
 

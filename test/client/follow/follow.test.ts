@@ -198,7 +198,7 @@ describe("follow", () => {
       }
       assert.deepStrictEqual(asked, ["0", "p", "r", "p3", "p3"])
       const ledger = new DatabaseSync(join(cwd, "ledger.db"))
-      const rows = ledger.prepare("select id, amount from deposits order by id").all()
+      const rows = ledger.prepare("select id, event ->> '$.args.value' from matches order by id").all()
       ledger.close()
       assert.deepStrictEqual(rows.flatMap(Object.values), ["m1", "5", "m3", "5"])
     }),

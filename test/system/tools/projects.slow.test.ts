@@ -18,11 +18,10 @@ const NO_TELEMETRY = { NEXT_TELEMETRY_DISABLED: "1" }
 const CUSTOMER = `0x${"22".repeat(20)}` as const
 
 const printed = (text: string): string =>
-  codeBlocks("ts", "javascript", "json").find(
-    ({ place, code }) => place.includes("embedding.md") && code.includes(text),
-  )!.code
+  codeBlocks("javascript", "json").find(({ place, code }) => place.includes("embedding.md") && code.includes(text))!
+    .code
 
-const SERVICE = printed("export const addCustomer")
+const SERVICE = readFileSync(join(root, "examples/deposit-service.ts"), "utf8")
   .replace("chain_id: 1,", "chain_id: 31337,")
   .replace("confirmations: 12", "confirmations: 0")
 
