@@ -1,6 +1,5 @@
 import { createHash, hash } from "node:crypto"
 import { Effect, Predicate } from "effect"
-import { makePause } from "../../base/pause.ts"
 import { forEachYielding } from "../../base/for-each-yielding.ts"
 import { canonicalJson } from "../../model/canonical.ts"
 import { firstProblems, type Problem, under } from "../../model/problem.ts"
@@ -92,9 +91,8 @@ export const readSeedFiles = Effect.fnUntraced(function* (
       ? Effect.succeed(ignored(file, `${generated} has the same name; rename or remove one of them`))
       : readFile(file, isStrict)
   }
-  const pause = makePause()
   // Thousands of files take seconds, in which deliveries and the renewal of leases must go on.
-  const read = yield* Effect.forEach(files, (file) => Effect.tap(readOne(file), pause))
+  const read = yield* Effect.forEach(files, (file) => Effect.tap(readOne(file), Effect.yieldNow))
   const seeds = read.flatMap(({ seeds }) => seeds)
   return {
     seeds,

@@ -1,6 +1,5 @@
 import { randomUUID } from "node:crypto"
 import { Effect, Predicate } from "effect"
-import { makePause } from "../../../core/base/pause.ts"
 import { isTextTooDeep } from "../../../core/plugin/index.ts"
 import { MAX_ANSWER_NESTING, parseJson } from "../../shared/json-rpc/body.ts"
 
@@ -41,8 +40,8 @@ const parseTransaction = (text: string): unknown => {
   }
 }
 
-/** How many transactions are parsed between two pauses. That takes about 5 ms. */
-const TRANSACTIONS_PER_STEP = 100
+/** How many transactions are parsed between two yields. That takes about 5 ms. */
+const TRANSACTIONS_PER_TURN = 100
 
 const LIST = '"transactions":['
 
@@ -60,12 +59,11 @@ const parseByTransaction = Effect.fnUntraced(function* (body: Buffer): Effect.fn
   if (start < LIST.length || opening === undefined) return undefined
   const boundary = Buffer.from(`},${opening}`)
   const transactions: Array<unknown> = []
-  const pause = makePause()
   let from = start
   for (let to: number; (to = body.indexOf(boundary, from) + 1) > 0; from = to + 1) {
     const transaction = parseTransaction(body.toString("latin1", from, to))
     if (transaction === undefined) return undefined
-    if (transactions.push(transaction) % TRANSACTIONS_PER_STEP === 0) yield* pause
+    if (transactions.push(transaction) % TRANSACTIONS_PER_TURN === 0) yield* Effect.yieldNow
   }
   const answer = parseExactly(`${body.toString("latin1", 0, start)}"${PLACEHOLDER}",${body.toString("latin1", from)}`)
   const block = at(answer, "result")

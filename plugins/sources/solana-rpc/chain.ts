@@ -1,5 +1,4 @@
 import { Effect } from "effect"
-import { makePause } from "../../../core/base/pause.ts"
 import type { Anchor, BlockTime, InterestSet, SourceError, SourceRun } from "../../../core/plugin/index.ts"
 import { noAnswers, oncePerObject, SourceRefused } from "../../../core/plugin/index.ts"
 import type { BlockChain, ReadBlock } from "../../shared/blocks/chain.ts"
@@ -135,7 +134,6 @@ export const makeChains = (nodes: Nodes, followed: () => string, mayUseSignature
 
   const readerFor = (routing: Routing, keeps: boolean): EventReader => {
     const { fewAddresses: few, wallets } = routing
-    const pause = makePause()
     const fetch = fetchFor(routing)
     const history = historyOf(nodes, fetch)
     // The blocks that show a wallet's accounts are soon read again for their events.
@@ -152,7 +150,7 @@ export const makeChains = (nodes: Nodes, followed: () => string, mayUseSignature
         return [...named.map((address) => ({ address })), ...owned]
       }),
       route: Effect.fnUntraced(function* (read) {
-        yield* pause
+        yield* Effect.yieldNow
         const { block, spots } = yield* withCredits({ changes: [], unknown: {}, ...read }, routing, history)
         const [events, steps] = [routing.eventsOf(block, followed()), routing.funds.stepsOf(block.changes)]
         // The links were checked with each node's answer, so that another node can take over.

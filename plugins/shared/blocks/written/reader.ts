@@ -1,6 +1,5 @@
 /* A chain without gaps in its numbers, whose longest fork counts. */
 import { Array, Effect } from "effect"
-import { makePause } from "../../../../core/base/pause.ts"
 import { type Nodes, noteHead, orUnavailable, type RpcFailure, type RpcNode } from "../../json-rpc/index.ts"
 import { type BlockChain, checkLinks, type ReadBlock } from "../chain.ts"
 import { highestHead } from "../heads.ts"
@@ -51,9 +50,8 @@ export const chainReader = ({ nodes, reads, select, confirmations, standstillMs 
           const read = yield* Effect.forEach(numbers, (number) => reads.block(client, number), {
             concurrency: "unbounded",
           })
-          const pause = makePause()
           const blocks = yield* Effect.forEach(read, (block) =>
-            Effect.map(pause, (): ReadBlock => ({
+            Effect.map(Effect.yieldNow, (): ReadBlock => ({
               primary: block.number,
               hash: block.hash,
               time: block.time,

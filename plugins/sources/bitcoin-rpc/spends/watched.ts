@@ -1,5 +1,4 @@
 import { Effect } from "effect"
-import { makePause } from "../../../../core/base/pause.ts"
 import { type Interest, type InterestSet, isListReference } from "../../../../core/plugin/index.ts"
 import { writtenAddresses } from "../../../shared/blocks/addresses.ts"
 import { addressFormatOf, scriptOfAddress } from "../address.ts"
@@ -51,12 +50,11 @@ export class Watched {
    */
   learn(values: ReadonlyArray<string>): Effect.Effect<ReadonlyArray<string>> {
     return Effect.gen({ self: this }, function* () {
-      const pause = makePause()
       for (const value of values) {
         const script = this.#scripts.has(value) ? null : scriptOfAddress(this.#chain, value)
         if (script === null) continue
         this.#addresses.set(script, value)
-        if (this.#scripts.set(value, script).size % AT_ONCE === 0) yield* pause
+        if (this.#scripts.set(value, script).size % AT_ONCE === 0) yield* Effect.yieldNow
       }
       return values.filter((value) => this.#scripts.has(value))
     })

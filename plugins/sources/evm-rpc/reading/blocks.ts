@@ -1,5 +1,4 @@
 import { Effect, Result } from "effect"
-import { makePause } from "../../../../core/base/pause.ts"
 import type { TransactionRoutes, TransactionRouting } from "../routing/transaction-routing.ts"
 import type { Answer, Call } from "../rpc/client.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
@@ -83,7 +82,6 @@ const readBlocks = Effect.fnUntraced(function* (
   routing: TransactionRouting,
 ): Effect.fn.Return<ReadonlyArray<BlockWithoutReceipts>, RpcFailure> {
   const blocks: Array<BlockWithoutReceipts> = []
-  const pause = makePause()
   for (let i = 0; i < calls.length; i += AT_ONCE) {
     const some = calls.slice(i, i + AT_ONCE)
     const asked = some.filter(({ known }) => known === undefined)
@@ -91,7 +89,7 @@ const readBlocks = Effect.fnUntraced(function* (
     for (const one of some) {
       const answer = one.known === undefined ? answers[asked.indexOf(one)]! : Result.succeed(one.known)
       blocks.push(yield* readBlock(node, answer, one.number, routing))
-      yield* pause
+      yield* Effect.yieldNow
     }
   }
   return blocks

@@ -1,5 +1,4 @@
 import { Effect } from "effect"
-import { makePause } from "../../../../core/base/pause.ts"
 import {
   type Cursor,
   DEPARTED,
@@ -32,8 +31,8 @@ export const sampleCursor = ({ number }: Pick<SampleBlock, "number">): Cursor =>
   secondary: 2 ** 30,
 })
 
-/** How many members are prepared between two pauses. */
-const MEMBERS_PER_STEP = 250
+/** How many members are prepared in one turn of the event loop. */
+const MEMBERS_PER_TURN = 250
 
 const TOO_MANY = `each has more than ${MAX_MEMBERS} members, and only the first ${MAX_MEMBERS} were read; split the monitor`
 
@@ -94,10 +93,9 @@ export class DueSample {
   readonly #add = Effect.fnUntraced(function* (this: DueSample, rows: ReadonlyArray<Row>) {
     this.#keys = new Set(rows.map(({ key }) => key))
     if (rows.length > MAX_MEMBERS) this.problem = TOO_MANY
-    const pause = makePause()
     for (const [i, row] of rows.slice(0, MAX_MEMBERS).entries()) {
       const { key } = row
-      if ((i + 1) % MEMBERS_PER_STEP === 0) yield* pause
+      if ((i + 1) % MEMBERS_PER_TURN === 0) yield* Effect.yieldNow
       if (this.route.mayMatch?.({ kind: "state", key: this.route.fieldOf(key), block: this.sample.block }) === false)
         continue
       const requests = this.route.requestsOf(row)

@@ -1,7 +1,23 @@
 import { assert, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Clock, Effect } from "effect"
 import { makeGiveWay } from "../../../../plugins/shared/json-rpc/give-way.ts"
-import { turnsBeside } from "../../../support/busy-neighbour.ts"
+
+/** Counts the turns of the event loop that work takes, on a clock which a neighbour advances by `msPerTurn` in each. */
+const turnsBeside = Effect.fnUntraced(function* (msPerTurn: number, work: Effect.Effect<void>) {
+  let turns = 0
+  const now = () => BigInt(turns * msPerTurn * 1e6)
+  const turn = () => {
+    turns++
+    next = setImmediate(turn)
+  }
+  const clock: Clock.Clock = Object.assign(Object.create(yield* Clock.Clock), {
+    monotonicTimeNanos: Effect.sync(now),
+    monotonicTimeNanosUnsafe: now,
+  })
+  let next = setImmediate(turn)
+  yield* Effect.provideService(work, Clock.Clock, clock).pipe(Effect.ensuring(Effect.sync(() => clearImmediate(next))))
+  return turns
+})
 
 it.live.each([
   { bytes: 100_000, neighbourMs: 0, turns: 0 },
@@ -10,7 +26,7 @@ it.live.each([
   { bytes: 7_000_000, neighbourMs: 100, turns: 1 },
 ])("a block of $bytes bytes waits $turns turns beside a neighbour that needs $neighbourMs ms in each", (one) =>
   Effect.gen(function* () {
-    assert.strictEqual(yield* turnsBeside(one.neighbourMs, () => makeGiveWay()(Effect.void, one.bytes)), one.turns)
+    assert.strictEqual(yield* turnsBeside(one.neighbourMs, makeGiveWay()(Effect.void, one.bytes)), one.turns)
   }),
 )
 

@@ -1,5 +1,4 @@
 import { Effect } from "effect"
-import { makePause } from "../../../../../core/base/pause.ts"
 import type {
   Asset,
   DecodedCall,
@@ -104,9 +103,8 @@ const movementsOf = Effect.fnUntraced(function* (reading: Reading, mined: Mined,
     logged.transfers.map(({ token }) => token),
   )
   const movements = coin.transfers.flatMap((one) => bothSides(one, reading.coin))
-  const pause = makePause()
   for (const [i, one] of withoutRepeats(logged.transfers, coin, tokenOf, chainId).entries()) {
-    if (i % 200 === 0) yield* pause
+    if (i % 200 === 0) yield* Effect.yieldNow
     const { token, id } = one
     const { symbol, decimals } = tokenOf(token)
     const address = evmAddress.format(token)

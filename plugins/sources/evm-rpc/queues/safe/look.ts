@@ -1,7 +1,6 @@
 /* One look at a Safe's queue: what the service lists, checked against the newest state of the chain. */
 import { Effect } from "effect"
 import { keccak256 } from "viem/utils"
-import { makePause } from "../../../../../core/base/pause.ts"
 import type { SourceError } from "../../../../../core/plugin/index.ts"
 import { type Question, type Reader, view } from "../../reading/questions.ts"
 import { domainOf, messageHashOf, signedBytesOf } from "../../wire/calls/safe.ts"
@@ -97,7 +96,6 @@ export const lookAt = Effect.fnUntraced(function* (
 
   const questions = new Map<string, Question>()
   const drafts = new Map<string, Omit<Verified, "refundDrains">>()
-  const pause = makePause()
   for (const proposal of listed) {
     if (proposal.nonce < nonce) continue
     const messageHash = messageHashOf(proposal, proposal.nonce)
@@ -108,7 +106,7 @@ export const lookAt = Effect.fnUntraced(function* (
     const signers: Array<string> = []
     for (const [owner, signature] of proposal.claimedSignatures) {
       // Hashing and recovering take milliseconds each, and must leave time for the blocks.
-      yield* pause
+      yield* Effect.yieldNow
       if (!owners.includes(owner)) continue
       const isKnown = known?.signers.includes(owner) === true && known.claimedSignatures.get(owner) === signature
       if (!isByKey(signature))
@@ -117,7 +115,7 @@ export const lookAt = Effect.fnUntraced(function* (
     }
     if (highestRefundOf(proposal) > 0n) questions.set(hash, refundQuestion(safe, proposal))
     drafts.set(hash, { ...proposal, hash, messageHash, signers, approves: hashesApprovedBy([proposal.call], safe) })
-    yield* pause
+    yield* Effect.yieldNow
   }
 
   const answers = questions.size === 0 ? {} : yield* reader.ask(Object.fromEntries(questions.entries().take(MAX_READS)))

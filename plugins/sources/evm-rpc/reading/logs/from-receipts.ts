@@ -1,5 +1,4 @@
 import { Effect, Predicate, Result } from "effect"
-import { makePause } from "../../../../../core/base/pause.ts"
 import type { Answer } from "../../rpc/client.ts"
 import { mayBeUnsupported, RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
@@ -37,10 +36,9 @@ export const logsOfReceipts = Effect.fnUntraced(function* (
     if (header.hash !== hashes.get(end)) return yield* changed(node, `the node has another block ${end}`)
   }
   const logs: Array<Log> = []
-  const pause = makePause()
   for (const [i, number] of numbers.entries()) {
     logs.push(...(yield* blockLogs(node, answers[i]!, number, hashes.get(number))))
-    yield* pause
+    yield* Effect.yieldNow
   }
   yield* checkEmpty(
     node,

@@ -1,6 +1,5 @@
 import { crc32 } from "node:zlib"
 import { Effect } from "effect"
-import { makePause } from "../../../../../core/base/pause.ts"
 import type { Cursor, Skipped, SourceBatch, SourceEvent, SourceRefused } from "../../../../../core/plugin/index.ts"
 import { compareCursors, isAfter } from "../../../../../core/plugin/index.ts"
 import { timeOf } from "../../routing/log-events.ts"
@@ -204,7 +203,6 @@ export const withTransfersAndInnerCalls = Effect.fnUntraced(function* (
   const matched = traces && read && (yield* matchedTransactions(chain, traces, blocks, read.traces, after))
   const added: Array<ReadonlyArray<SourceEvent>> = []
   const skipped = [batch.skipped ?? [], read?.skipped ?? []]
-  const pause = makePause()
   for (const block of blocks.filter(({ header }) => isBlock(header))) {
     const { header } = block
     const wanted = matched?.get(header.hash) ?? []
@@ -224,7 +222,7 @@ export const withTransfersAndInnerCalls = Effect.fnUntraced(function* (
     const isNew = ({ interest }: Skipped) =>
       ![...untraced, ...(read?.skipped ?? [])].some((one) => one.interest === interest && one.from === header.number)
     skipped.push(untraced, unproven.filter(isNew))
-    yield* pause
+    yield* Effect.yieldNow
   }
   return {
     ...batch,
