@@ -1,6 +1,9 @@
 /*
  * Editing, disabling or deleting a monitor ends its series and resolves its alerts. When a take-over undoes that change,
  * a new series continues the old one. A recheck could not do that: a breach may have begun long before the backup.
+ *
+ * No alert fires again if the change was undone before the restore, or if a list of the monitor was deleted and created
+ * again. If the change has left the journal, only the alerts of the backup fire again.
  */
 import { hash } from "node:crypto"
 import { Struct } from "effect"
