@@ -1,5 +1,4 @@
-/* Follows the README's section "Four ways to use it", and the API's example of graphql-ws, as they are printed. */
-import { DatabaseSync } from "node:sqlite"
+/* Follows the README's first program, its section "Four ways to use it", and the API's example of graphql-ws, as they are printed. */
 import { assert, vi } from "vitest"
 import { codeBlocks } from "../support/code-blocks.ts"
 import { graphql } from "../support/graphql.ts"
@@ -23,26 +22,6 @@ export const installAsPrinted = (project: Project, source: string) => {
 }
 
 const PATIENCE = { timeout: 100_000, interval: 250 }
-
-/** Waits until the README's action has credited and reverted, and its table holds exactly the credits that stand. */
-const assertKeepsLedger = async (project: Project, program: ReturnType<Project["start"]>) => {
-  await program.until(/credit (\w+): \d+[^]*revert \1/)
-  const database = new DatabaseSync(project.path("layer.db"), { readOnly: true })
-  try {
-    await vi.waitFor(() => {
-      const standing = new Map<string, object>()
-      for (const [, verb, id, amount] of program.output().matchAll(/(credit|revert) (\w+)(?:: (\d+))?/g)) {
-        if (verb === "credit") standing.set(id!, [id, amount])
-        else standing.delete(id!)
-      }
-      const rows = database.prepare("select id, amount from deposit").all().map(Object.values)
-      assert.isNotEmpty(rows)
-      assert.sameDeepMembers(rows, [...standing.values()])
-    }, PATIENCE)
-  } finally {
-    database.close()
-  }
-}
 
 /** Starts the demo in a project that has the packages, and tries each way on it. Only the ports are changed. */
 export const tryFourWays = async (project: Project, env: NodeJS.ProcessEnv = {}): Promise<void> => {
@@ -72,28 +51,25 @@ export const tryFourWays = async (project: Project, env: NodeJS.ProcessEnv = {})
   }
 
   // It starts first, so that it can see the same reorganisation as the subscriber.
-  const ledger = start("README.md", "layer.ts")
+  const stream = start("README.md", "stream.ts")
 
   assert.include(await (await fetch(url, { headers: { accept: "text/html" } })).text(), "GraphiQL")
   await vi.waitFor(async () => {
     const { matches } = await send("{ matches(last: 3) { nodes { message { text } } } }")
     assert.match(matches.nodes[2]?.message.text ?? "", /DEVD/)
   }, PATIENCE)
-  assert.deepStrictEqual(await send(printed("README.md", "graphql", "updateMonitor")), {
-    putMonitor: { id: "pauses" },
-    updateMonitor: { severity: "CRITICAL" },
-  })
+  assert.deepStrictEqual(await send(printed("README.md", "graphql", "pauses")), { putMonitor: { id: "pauses" } })
 
   await assertPrints("README.md", "live.ts", /"text":"[^"]*DEVD/)
   await assertPrints("docs/reference/api.md", "feed.ts", /MatchEmitted[^]*large-transfers[^]*MatchRetracted/)
-  await assertKeepsLedger(project, ledger)
-  await ledger.stop()
+  await stream.until(/^match (\w+) \d+n$[^]*^retracted \1$/m)
+  await stream.stop()
 
-  save("README.md", "my-plugins/hello.ts")
+  save("README.md", "my-plugins/clock.ts")
   await vi.waitFor(async () => {
-    assert.deepInclude((await send("{ plugins { name error } }")).plugins, { name: "hello", error: null })
+    assert.deepInclude((await send("{ plugins { name error } }")).plugins, { name: "clock", error: null })
   }, PATIENCE)
-  await send(printed("README.md", "graphql", "putSink"))
-  await demo.until(/hello, match/)
+  await send(printed("README.md", "graphql", "putNetwork"))
+  await demo.until(/ticks.*second\D+\d+[05]\b/)
   assert.strictEqual(await demo.stop(), 0)
 }

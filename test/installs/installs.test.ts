@@ -104,7 +104,7 @@ const afterInstalling = (project: Project) => beforeAll(() => installs.get(proje
 // A program starts at the newest block, so transfers go on until the tests end.
 beforeAll(async () => {
   anvil = await Anvil.start()
-  // As the first contract, it gets the address of the demo's token, which the README's action names.
+  // As the first contract, it gets the address of the demo's token, which the examples name.
   emitter = await anvil.deployEmitter()
   const topics = [toEventSelector("Transfer(address,address,uint256)"), pad("0x11"), pad("0x22")]
   let sent: Promise<unknown> = Promise.resolve()

@@ -16,8 +16,7 @@ describe("the README's four ways", () => {
     }
     link("blockwatcher", ".")
     link(".bin/blockwatcher", "bin/blockwatcher.js")
-    for (const name of ["effect", "@effect/platform-node", "@mikro-orm/core", "graphql-ws"])
-      link(name, `node_modules/${name}`)
+    for (const name of ["effect", "@effect/platform-node", "graphql-ws"]) link(name, `node_modules/${name}`)
     await tryFourWays(project, { NODE_OPTIONS: "--conditions=blockwatcher-source" })
   })
 })
