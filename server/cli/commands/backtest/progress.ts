@@ -1,4 +1,4 @@
-import { Clock, Effect } from "effect"
+import { Clock, Console, Effect } from "effect"
 import { backgroundJob } from "../../../../core/plugin/background-job.ts"
 import type { BacktestProgress } from "../../../../core/history/backtest/items.ts"
 import { counted, formatCount } from "../../../../core/base/format.ts"
@@ -62,13 +62,14 @@ export const makeProgressLine = Effect.gen(function* () {
 
   /** When the last progress came. Null after a stall was reported. */
   let heardAt: number | null = yield* Clock.currentTimeMillis
-  const reportStall = Effect.map(Clock.currentTimeMillis, (now) => {
+  const reportStall = Effect.gen(function* () {
+    const now = yield* Clock.currentTimeMillis
     if (heardAt === null || waitingFor !== null || now - heardAt < STALL_MS) return
     // A reader such as a pager holds it up on purpose.
     if (process.stdout.writableLength > 0) return
     heardAt = null
     if (stderr.isTTY) draw(STALLED)
-    else stderr.write(`blockwatcher: ${STALLED}\n`)
+    else yield* Console.error(`blockwatcher: ${STALLED}`)
   })
   yield* Effect.forkScoped(backgroundJob("report a stalled backtest", reportStall, { before: "1 second" }))
 
@@ -79,7 +80,7 @@ export const makeProgressLine = Effect.gen(function* () {
     const isChanged = (progress.waitingFor === null) !== (waitingFor === null)
     ;({ waitingFor } = progress)
     if (!stderr.isTTY) {
-      if (isChanged && waitingFor !== null) stderr.write(`blockwatcher: ${progressText(progress, 0)}\n`)
+      if (isChanged && waitingFor !== null) yield* Console.error(`blockwatcher: ${progressText(progress, 0)}`)
     } else if (isChanged || now - drawnAt >= REDRAW_MS) {
       drawnAt = now
       draw(progressText(progress, now - began.at, began.scanned))

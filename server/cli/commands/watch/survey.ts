@@ -1,4 +1,4 @@
-import { Effect, Result } from "effect"
+import { Console, Effect, Result } from "effect"
 import { counted } from "../../../../core/base/format.ts"
 import type { WatchedAddress } from "../../../../core/model/watch.ts"
 import { makeStallTimeout } from "../../../../core/plugin/progress.ts"
@@ -14,16 +14,16 @@ const LINE_EVERY = 25
 const makeCounter = Effect.fnUntraced(function* (total: number) {
   const { stderr } = process
   let done = 0
-  const show = () => {
+  const show = Effect.gen(function* () {
     const text = `Inspected ${done} of ${counted(total, "address", "addresses")}`
     if (stderr.isTTY) stderr.write(`\r\u001B[K${text}`)
-    else if (done > 0 && done % LINE_EVERY === 0) stderr.write(`${text}\n`)
-  }
-  if (total > 0) show()
+    else if (done > 0 && done % LINE_EVERY === 0) yield* Console.error(text)
+  })
+  if (total > 0) yield* show
   yield* Effect.addFinalizer(() => Effect.sync(() => stderr.isTTY && stderr.write("\r\u001B[K")))
-  return Effect.sync(() => {
+  return Effect.suspend(() => {
     done++
-    show()
+    return show
   })
 })
 
