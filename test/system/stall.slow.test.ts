@@ -39,7 +39,7 @@ const MOST_GROWTH = 40_000_000
 
 const sink = (id: string, url: string) => ({ id, module: "webhook", config: { url } })
 
-// Telling memory from garbage takes a long flood. core/delivery/delivery.test.ts checks the back-pressure quickly.
+// Telling memory from garbage takes a long flood. delivery.extended.test.ts checks the back-pressure quickly.
 describe("a webhook that takes 2 seconds to answer", () => {
   it.live(
     "stalls its network alone, in bounded memory, and loses nothing",
