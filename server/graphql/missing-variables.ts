@@ -1,6 +1,9 @@
 /*
  * Finds the keys of an input whose variable is missing, which means unset or null. A resolver's arguments do not tell a
  * forgotten `address: $token` from an address that was left out to select every contract.
+ *
+ * A put refuses such a variable in a selector's filter, and one that leaves a `match` empty. An unset one still widens a
+ * `match` that has another key, and an update that changes the selector's `kind`.
  */
 import { Record } from "effect"
 import { type GraphQLSchema, Kind, type ValueNode } from "graphql"

@@ -7,6 +7,7 @@ const NO_ROW = { where: { OR: [] } }
 /**
  * Finds a model whose queries an extension runs outside their transaction, as the usual one for row-level security does.
  * It aborts `tx`, after which PostgreSQL refuses every query that stays in it.
+ * It cannot see an extension that applies only to writes, or only within a request.
  */
 export const findLeavingModel = async (prisma: object, tx: any): Promise<string | undefined> => {
   await tx.$queryRawUnsafe("select 1 / 0 as blockwatcher_checks_extensions").catch(() => {})

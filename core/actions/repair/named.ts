@@ -1,4 +1,7 @@
-/* The repair of named matches: decides from the records and the nodes what each needs. Any doubt refuses them all. */
+/*
+ * The repair of named matches: decides from the records and the nodes what each needs. Any doubt refuses them all, as when
+ * a node fails or the nodes disagree. A revert uses the stored payload, so it works after the match's network is gone.
+ */
 import { Effect } from "effect"
 import { confirmationsOn } from "../../model/confirmations.ts"
 import { nextOf } from "../../model/cursor.ts"

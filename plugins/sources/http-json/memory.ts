@@ -10,6 +10,7 @@ const DAY_MS = 86_400_000
  */
 const KEEP_MS = 31 * DAY_MS
 
+/** The most entries of a network. An element that two monitors follow has two. */
 const MAX_ENTRIES = 200_000
 
 /** The length of the numbered parts in which a text is stored, because a record holds up to 1,000 characters. */

@@ -1,6 +1,7 @@
 /*
  * Compares a ledger with the chain. One backtest reads the range with every address that was ever listed. A difference
  * is reported only if no delivery on its way explains it, and a second reading after the grace period confirms it.
+ * That reading uses receipts. Only a list's change with `afterHead` keeps its boundary in the backtest.
  */
 import { Console, Effect } from "effect"
 import { counted } from "../../../../core/base/format.ts"
