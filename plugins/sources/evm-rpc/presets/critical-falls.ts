@@ -87,6 +87,9 @@ export const holdingLevels = (own: Holding, all: ReadonlyArray<Holding>, scope: 
 /**
  * The conditions for a critical loss of a vault's or a market's cash, measured against its total assets. The total is
  * the lowest in the window, with what was withdrawn since. So a thief gains nothing by inflating it first.
+ *
+ * - Within the window: 20 % of the total, or 80 % of the cash if that was at least 2 % of the total.
+ * - Within the long window: half of the total that is left, or 95 % of the cash if that was at least 10 % of the total.
  */
 export const cashLevels = (address: string, { getter }: Pooled, { read }: Holding, scope: Scope): Levels => {
   const name = getter === "totalBorrows" ? "lent" : "total"

@@ -3,6 +3,9 @@
  *
  * A Safe has one monitor for each target, and one for the executions that could do anything. Their ids do not depend on
  * the watched address, so a Safe that controls twenty addresses gives one warning for one call.
+ *
+ * A module's call is known only if it is the only one in a transaction that is sent to the Safe, or if a SafeL2 logs it.
+ * The same functions of one target give at most five warnings a day, except in large batches and indirect delegate calls.
  */
 import { hash } from "node:crypto"
 import { type MonitorDraft, shortHex } from "../../../../../core/plugin/index.ts"

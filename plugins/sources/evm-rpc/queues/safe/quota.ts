@@ -1,6 +1,7 @@
 /*
  * The pace at which Safe's service is asked. Its quota belongs to a key, or without one to the machine, and counts the
- * requests for all chains together. So all Safes and networks of a runtime take turns.
+ * requests for all chains together. So all Safes and networks of a runtime take turns. Each server of a cluster plans with
+ * the whole quota, so a cluster reads less often late in the month.
  */
 import { Clock, Effect, Semaphore } from "effect"
 import { type Egress, type HttpResponse, retryAfterMs } from "../../../../../core/plugin/index.ts"
