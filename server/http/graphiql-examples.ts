@@ -1,7 +1,8 @@
 const OVERVIEW = `# The current state. Press the run button or
-# Ctrl-Enter. The next tabs add a network, a
-# sink and a monitor, and follow its matches.
+# Ctrl-Enter. The next tabs follow matches,
+# and add a network, a sink and a monitor.
 query Overview {
+  faults { severity resource text remedy }
   networks {
     id
     state
@@ -117,19 +118,20 @@ const MATCHES = `# Each match as it is found. To resume a
 # stream, pass the last position: (after: "...").
 subscription Matches {
   matches {
-    position
     match {
+      message { text title severity }
       id
       monitor
-      message { severity title text }
       event
     }
+    position
   }
 }
 `
 
 const RETRACTIONS = `# Each match that is retracted because a
-# reorganisation orphaned its block.
+# reorganisation orphaned its block. The
+# subscription "feed" has both kinds, in order.
 subscription Retractions {
   retractions {
     position
@@ -137,56 +139,6 @@ subscription Retractions {
     matchId
     message { title text }
     cursor { primary }
-  }
-}
-`
-
-const FEED = `# Matches, retractions and checkpoints in one
-# ordered stream. A checkpoint says how far a
-# network has read its chain.
-subscription Feed {
-  feed {
-    __typename
-    position
-    network
-    ... on MatchEmitted {
-      match { id message { title text } }
-    }
-    ... on MatchRetracted { matchId }
-    ... on CheckpointAdvanced {
-      checkpoint { cursor { primary } }
-    }
-  }
-}
-`
-
-const ATTENTION = `# What is wrong and what to do, what is
-# firing now, and what sinks still owe.
-query Attention {
-  faults { severity kind resource text remedy }
-  alerts(first: 20) {
-    nodes { monitor time message { title text } }
-  }
-  sinks {
-    id
-    state
-    backlog
-    oldestWaitingAt
-    lastDeliveredAt
-    lastFailure
-  }
-}
-`
-
-const ACTIVITY = `# What monitors have seen. The text may be
-# part of an id, title, label or address.
-query Activity {
-  searchMonitors(text: "transfer", first: 20) {
-    totalCount
-    nodes {
-      id
-      activity { events hits matches lastMatchAt }
-    }
   }
 }
 `
@@ -282,17 +234,14 @@ mutation CleanUp {
 }
 `
 
-/** The operations in GraphiQL's tabs. */
+/** The operations in GraphiQL's tabs. More would not fit into a window of 1,280 pixels. */
 export const EXAMPLES: ReadonlyArray<string> = [
   OVERVIEW,
+  MATCHES,
+  RETRACTIONS,
   ADD_NETWORK,
   ADD_SINK,
   ADD_MONITOR,
-  MATCHES,
   CHANGE_KEY,
-  RETRACTIONS,
-  FEED,
   THROTTLE,
-  ATTENTION,
-  ACTIVITY,
 ]

@@ -2,8 +2,8 @@ import { it } from "@effect/vitest"
 import { Effect, Redacted } from "effect"
 import type { Page } from "playwright-core"
 import { assert, describe } from "vitest"
+import { startDemo } from "../console/support/demo.ts"
 import { launchBrowser } from "../support/browser.ts"
-import { BIN, launchNode, temporaryFolder } from "../support/process.ts"
 import { PATIENCE_MS, waitUntilAsync } from "../support/wait.ts"
 import { serveFake } from "./serve-fake.ts"
 import { emitted, monitor } from "./fake-engine.ts"
@@ -66,6 +66,31 @@ const showsSchema = async (page: Page) => {
 }
 
 describe("GraphiQL in a browser", () => {
+  it.live("shows every tab in full at 1,280 pixels, and a match's sentence in the second", () =>
+    Effect.gen(function* () {
+      const server = yield* serve()
+      const { context } = yield* launchBrowser
+      yield* Effect.promise(async () => {
+        const page = await context.newPage()
+        await page.goto(server.url)
+        await openTab(page, "Overview")
+        await page.evaluate("document.fonts.ready")
+        const cutOff = await page
+          .locator(".graphiql-tabs, .graphiql-tab-button")
+          .evaluateAll((all: Array<any>) =>
+            all.filter((one) => one.scrollWidth > one.clientWidth).map((one) => one.textContent),
+          )
+        assert.deepEqual(cutOff, [])
+
+        await openTab(page, await page.locator(".graphiql-tab-button").nth(1).innerText())
+        await execute(page)
+        await waitUntilAsync("the subscription runs", () => server.engine.running === 1)
+        server.engine.publish(emitted(1))
+        await shows(page, `"text": "`)
+      })
+    }).pipe(Effect.scoped),
+  )
+
   it.live("queries, subscribes over WebSocket and changes resources, and asks nothing of the internet", () =>
     Effect.gen(function* () {
       const server = yield* serve()
@@ -111,17 +136,12 @@ describe("GraphiQL in a browser", () => {
     "leads from a network to a first match of the demo, changes one key, and offers the steps of a throttle",
     () =>
       Effect.gen(function* () {
-        const demo = yield* launchNode([BIN, "devnet"], {
-          cwd: yield* temporaryFolder,
-          env: { BLOCKWATCHER_PORT: "0" },
-        })
-        const origin = () => /open (http:\/\/[\d.:]+)/i.exec(demo.output.stdout + demo.output.stderr)?.[1]
-        yield* demo.waitUntil("the demo prints its address", () => origin() !== undefined)
+        const origin = yield* startDemo
         const { context } = yield* launchBrowser
         yield* Effect.promise(async () => {
           const page = await context.newPage()
           page.setDefaultTimeout(PATIENCE_MS)
-          await page.goto(`${origin()}/graphql`)
+          await page.goto(`${origin}/graphql`)
           const run = async (tab: string, result: string) => {
             await openTab(page, tab)
             await execute(page)
@@ -131,8 +151,6 @@ describe("GraphiQL in a browser", () => {
           await run("AddSink", `"putSink": {`)
           await run("AddMonitor", `"putMonitor": {`)
           await run("Matches", `"monitor": "example"`)
-          await stop(page)
-          await run("Feed", `"__typename": "CheckpointAdvanced"`)
           await stop(page)
           await run("ChangeKey", `"predicate": "args.value > 1000 * 1000000"`)
           await shows(page, `"severity": "INFO"`)
@@ -183,14 +201,14 @@ describe("GraphiQL in a browser", () => {
         const page = await context.newPage()
         page.setDefaultTimeout(PATIENCE_MS)
         await page.goto(server.url)
-        await openTab(page, "Activity")
+        await openTab(page, "AddSink")
         await enterToken(page, "wrong")
         await openTab(page, "Retractions")
         await enterToken(page, "s3cret")
         await showsSchema(page)
 
         // A tab's own token counts there, and only there.
-        await openTab(page, "Activity")
+        await openTab(page, "AddSink")
         await execute(page)
         await shows(page, "UNAUTHENTICATED")
         await openTab(page, "ChangeKey")
