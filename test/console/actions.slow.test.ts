@@ -1,5 +1,6 @@
 import { Effect, Schema } from "effect"
-import { assert, describe, it, vi } from "vitest"
+import type { Page } from "playwright-core"
+import { assert, beforeAll, describe, it, vi } from "vitest"
 import { Action, Match } from "../../core/index.ts"
 import { allTransfers, transfer } from "../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
@@ -59,12 +60,71 @@ describe("the console's view of actions", () => {
     await page.getByRole("link", { name: id, exact: true }).waitFor()
     await page.getByRole("link", { name: "credit", exact: true }).click()
     await row(/^credit 2 failed Matches of all/).waitFor()
-    await row(/^credit Retraction .* match:all/).waitFor()
+    await row(/^Retraction .*value 1.* credit Failed/).waitFor()
     await assertAccessible(page)
     await assertFitsPhone(page)
 
     const results = await app.open("/matches?since=1970-01-01T00:00:00Z")
     await results.getByText("Retraction failed at actions/credit").waitFor()
+  })
+})
+
+describe("the deliveries of matches on the page Actions", () => {
+  const feed = new ScriptedFeed()
+  const app = useConsole({
+    tokens: true,
+    plugins: [scriptedSource(feed)],
+    actions: [Action.make({ name: "credit", on, run: () => Effect.void })],
+    resources: {
+      networks: [{ id: "test", module: "scripted", config: {} }],
+      monitors: [allTransfers(["actions"], { message: "Got <b>{{ event.args.value }}</b> coins" })],
+    },
+  })
+  const rowsOf = (page: Page) => page.getByRole("table", { name: "Deliveries" }).locator("tbody tr")
+
+  beforeAll(async () => {
+    feed.append(Array.from({ length: 25 }, (_, i) => transfer(4701 + i)))
+    const count = async () => (await app.api("{ actionDeliveries { totalCount } }")).actionDeliveries.totalCount
+    await vi.waitUntil(async () => (await count()) === 25, 60_000)
+  })
+
+  it("are sentences that come with the list, also for a token that gets no payload", async () => {
+    const page = await app.open("/nowhere", "read")
+    const asked = new Set<string>()
+    page.on("request", (request) => request.postData()?.includes("message") && asked.add(request.postData()!))
+    await page.goto(`${app.consoleUrl}#/actions`)
+    await rowsOf(page).getByRole("link", { name: "Got <b>4701</b> coins", exact: true }).waitFor()
+    assert.lengthOf(
+      [...asked].filter((body) => !body.includes("Incidents")),
+      1,
+    )
+    await page.setViewportSize({ width: 390, height: 800 })
+    await rowsOf(page).nth(10).waitFor({ state: "detached" })
+    assert.isBelow((await page.getByRole("table", { name: "Deliveries" }).boundingBox())!.height, 800)
+    await assertAccessible(page)
+
+    await rowsOf(page).getByRole("link").first().click()
+    await page.getByText("Only admins see payloads").waitFor()
+    await page.getByText(/^Got <b>47\d\d<\/b> coins$/).waitFor()
+  })
+
+  it("name the monitor once the match is no longer stored, with values only for an admin", async () => {
+    for (const [scope, name] of [
+      ["admin", "A match of all value 4701"],
+      ["read", "A match of all"],
+    ] as const) {
+      const page = await app.open("/nowhere", scope)
+      // The feed drops a match only after many others, so the server's answer loses it here.
+      await page.route("**/graphql", async (route) => {
+        if (!route.request().postData()!.includes("query ActionDeliveries")) return route.fallback()
+        const json = await (await route.fetch()).json()
+        for (const { event } of json.data.actionDeliveries.nodes) event.match = null
+        return route.fulfill({ json })
+      })
+      await page.goto(`${app.consoleUrl}#/actions`)
+      await rowsOf(page).getByRole("link", { name, exact: true }).first().waitFor()
+      await page.unrouteAll({ behavior: "ignoreErrors" })
+    }
   })
 })
 

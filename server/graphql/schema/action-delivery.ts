@@ -69,7 +69,7 @@ const ProviderCallType = builder.objectRef<CallView>("ProviderCall").implement({
   }),
 })
 
-const ActionEventType = builder.objectRef<DeliveryView>("ActionEvent").implement({
+export const ActionEventType = builder.objectRef<DeliveryView>("ActionEvent").implement({
   description:
     "An event for actions: a monitor's match or retraction, or an event emitted by the program or an action.",
   fields: (t) => ({

@@ -1,3 +1,5 @@
+import { Effect } from "effect"
+import { awaitSlice } from "../../../core/history/feed/time-slices.ts"
 import {
   type AlertPage,
   Feed,
@@ -6,10 +8,13 @@ import {
   type MatchPage,
 } from "../../../core/services/feed.ts"
 import type { MatchDelivery } from "../../../core/storage/storage.ts"
+import { batchedDetail } from "../batches.ts"
 import { builder, type GraphqlContext } from "../builder.ts"
 import { defined, pageSize } from "../input.ts"
 import { pacedList } from "../paced.ts"
+import { NOT_SHARED } from "../projection.ts"
 import { readPage } from "../run.ts"
+import { ActionEventType } from "./action-delivery.ts"
 import { filterArgs, filterOf } from "./match-filter.ts"
 import { type MatchNode, MatchType } from "./match.ts"
 import { NODES, nodesOf, PageInfoType } from "./page-info.ts"
@@ -86,6 +91,23 @@ const MatchHistoryType = builder.objectRef<MatchHistory>("MatchHistory").impleme
     trimmed: t.exposeBoolean("trimmed", { description: "Whether older matches have left the feed." }),
   }),
 })
+
+const matchById = batchedDetail((ids: ReadonlyArray<string>) =>
+  Feed.use((feed) => Effect.forEach(ids, (id) => Effect.andThen(awaitSlice, feed.match(id)))),
+)
+
+builder.objectField(ActionEventType, "match", (t) =>
+  t.field({
+    type: MatchType,
+    nullable: true,
+    description: "The match in its newest life. Null for other events, and if the match is no longer stored.",
+    extensions: NOT_SHARED,
+    resolve: async ({ matchId }, _, context, info) => {
+      const found = matchId === null ? null : await matchById(context, info, matchId)
+      return found && nodeOf(found)
+    },
+  }),
+)
 
 builder.queryFields((t) => {
   const page = {

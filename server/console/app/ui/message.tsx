@@ -55,6 +55,13 @@ const unbroken = (text: string) =>
     ),
   )
 
+/** Shortens each amount of more than 30 digits in a text, as in `≈1.15e71`. The match's page has all digits. */
+export const withShortAmounts = (text: string): string =>
+  text.replaceAll(/(?<![\w,.])(\d{1,3}(?:,\d{3}){10,25})(?:\.\d+)?(?!,?\w)/g, (_, whole: string) => {
+    const digits = whole.replaceAll(",", "")
+    return `≈${digits[0]}.${digits.slice(1, 3)}e${digits.length - 1}`
+  })
+
 /**
  * Shows the text of a message, struck out if its match is retracted. The words that say so would then seem denied, so
  * ask with `retraction: false` and show a badge.

@@ -25,6 +25,11 @@ export const DELIVERY = graphql(`
         tenant
         matchId
         payload
+        match {
+          message(retraction: false) {
+            text
+          }
+        }
       }
       calls {
         place

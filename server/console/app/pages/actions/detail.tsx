@@ -9,6 +9,7 @@ import { ConfirmButton } from "../../ui/dialog.tsx"
 import { Empty } from "../../ui/empty.tsx"
 import { Identifier } from "../../ui/identifiers.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
+import { MessageText } from "../../ui/message.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { Facts, Page, Section } from "../../ui/page.tsx"
 import { Table } from "../../ui/table.tsx"
@@ -151,6 +152,11 @@ export default function DeliveryPage({ id }: { readonly id: string }) {
       title={`Delivery ${id}`}
       parent={{ href: paths.actions(), title: "Actions" }}
       badges={delivery && <Badge {...deliveryState(delivery.state)} />}
+      description={
+        delivery?.event.match && (
+          <MessageText text={delivery.event.match.message.text} isRetracted={delivery.event.kind === "RETRACTED"} />
+        )
+      }
       actions={delivery && <Buttons key={situationOf(delivery)} delivery={delivery} />}
     >
       <Loaded query={query}>

@@ -41,11 +41,14 @@ const listableOf = (event: Listed): ReadonlyMap<string, string> =>
     ? valuesOf(event)
     : new Map([...valuesOf(event)].filter(([path]) => path.split(".").every((key) => HARMLESS.test(key))))
 
+/** The values that a row shows, each with its path. */
+export type Gist = ReadonlyArray<readonly [path: string, text: string]>
+
 /**
  * The values to show for each event. Those that differ among the events of one type are chosen, so two refunds show
  * their invoices even if ten other fields are alike.
  */
-export const gistsOf = (events: ReadonlyArray<Listed>): ReadonlyArray<ReadonlyArray<readonly [string, string]>> => {
+export const gistsOf = (events: ReadonlyArray<Listed>): ReadonlyArray<Gist> => {
   const all = events.map((event) => ({ type: event.type, values: listableOf(event) }))
   return all.map(({ type, values }) => {
     const peers = all.filter((other) => other.type === type)

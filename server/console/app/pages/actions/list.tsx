@@ -1,4 +1,4 @@
-import { useState } from "react"
+import { Fragment, useState } from "react"
 import { Link } from "wouter"
 import { graphql, type ResultOf } from "../../api/graphql.ts"
 import { useApi } from "../../api/queries.ts"
@@ -9,18 +9,20 @@ import { Button } from "../../ui/button.tsx"
 import { Empty } from "../../ui/empty.tsx"
 import { Select } from "../../ui/fields.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
+import { MessageText, withShortAmounts } from "../../ui/message.tsx"
 import { Section } from "../../ui/page.tsx"
 import { nextOf, Pager, usePaging } from "../../ui/pager.tsx"
+import { useIsPhone } from "../../ui/phone.tsx"
 import { Table } from "../../ui/table.tsx"
 import { counted, sentence, Time } from "../../ui/values.tsx"
 import { type Action, countOf } from "./counts.tsx"
-import { gistsOf } from "./gist.ts"
+import { type Gist, gistsOf } from "./gist.ts"
 import { RetryAllButton } from "./retry.tsx"
 import { deliveryState, type State, STATES } from "./states.ts"
 
 const DELIVERIES = graphql(`
-  query ActionDeliveries($action: ID, $state: ActionDeliveryState, $after: String) {
-    actionDeliveries(action: $action, state: $state, newestFirst: true, first: 25, after: $after) {
+  query ActionDeliveries($action: ID, $state: ActionDeliveryState, $first: Int!, $after: String) {
+    actionDeliveries(action: $action, state: $state, newestFirst: true, first: $first, after: $after) {
       pageInfo {
         hasNextPage
         endCursor
@@ -38,6 +40,11 @@ const DELIVERIES = graphql(`
           kind
           matchId
           payload
+          match {
+            message(retraction: false) {
+              text
+            }
+          }
         }
       }
     }
@@ -46,8 +53,39 @@ const DELIVERIES = graphql(`
 
 type Delivery = ResultOf<typeof DELIVERIES>["actionDeliveries"]["nodes"][number]
 
-/** Cuts the middle out of a text that is longer than an address. */
-const clipped = (text: string): string => (text.length > 44 ? `${text.slice(0, 20)}…${text.slice(-20)}` : text)
+/** Shortens an address or a hash as messages do, and cuts the middle out of any other long text. */
+const clipped = (text: string): string => {
+  if (/^0x[\da-f]{40,}$/i.test(text)) return `${text.slice(0, 6)}…${text.slice(-4)}`
+  return text.length > 44 ? `${text.slice(0, 20)}…${text.slice(-20)}` : text
+}
+
+/** What a delivery is about: its match's sentence, or else the kind of its event with a few values. */
+const Subject = ({
+  event: { type, kind, matchId, match },
+  gist,
+}: Pick<Delivery, "event"> & { readonly gist: Gist }) => {
+  const isRetraction = kind === "RETRACTED"
+  return (
+    <span className={match === null ? undefined : "action-sentence"}>
+      {isRetraction && <Badge tone="neutral">Retraction</Badge>}{" "}
+      {match === null ? (
+        <>
+          {matchId === null ? type : `A match of ${type.replace(/^match:/, "")}`}
+          {gist.map(([path, text]) => (
+            <Fragment key={path}>
+              {" "}
+              <span className="action-value">
+                <span className="hint">{clipped(path)}</span> <code>{clipped(text)}</code>
+              </span>
+            </Fragment>
+          ))}
+        </>
+      ) : (
+        <MessageText text={withShortAmounts(match.message.text)} isRetracted={isRetraction} />
+      )}
+    </span>
+  )
+}
 
 const Outcome = ({ state, attempts, due, reason }: Delivery) => (
   <>
@@ -71,34 +109,27 @@ const Rows = ({ deliveries, selected }: { readonly deliveries: ReadonlyArray<Del
     selected.some(({ name, subscriptions }) => name === action && subscriptions.some(({ type }) => type === event.type))
   const gists = gistsOf(deliveries.map((delivery) => ({ ...delivery.event, isMasked: isMasked(delivery) })))
   return (
-    <Table
-      label="Deliveries"
-      rows={deliveries.map((delivery, i) => ({ ...delivery, gist: gists[i]! }))}
-      keyOf={({ id }) => id}
-      columns={[
-        {
-          title: "Delivery",
-          cell: ({ id, action, event, gist }) => (
-            <Link href={paths.delivery(id)} className="action-delivery">
-              <span className="row name">
-                {action} {event.kind === "RETRACTED" && <Badge tone="neutral">Retraction</Badge>}{" "}
-                <span className="hint">{id}</span>
-              </span>
-              <span className="row action-gist">
-                {gist.map(([path, text]) => (
-                  <span key={path}>
-                    <span className="hint">{clipped(path)}</span> <code>{clipped(text)}</code>
-                  </span>
-                ))}
-              </span>
-            </Link>
-          ),
-        },
-        { title: "State", isWide: true, cell: (delivery) => <Outcome {...delivery} /> },
-        { title: "Event", cell: ({ event }) => event.type },
-        { title: "Created", kind: "number", cell: ({ createdAt }) => <Time value={createdAt} /> },
-      ]}
-    />
+    <div className="action-deliveries">
+      <Table
+        label="Deliveries"
+        rows={deliveries.map((delivery, i) => ({ ...delivery, gist: gists[i]! }))}
+        keyOf={({ id }) => id}
+        columns={[
+          {
+            title: "Event",
+            cell: ({ id, event, gist }) => (
+              <Link href={paths.delivery(id)} className="action-delivery">
+                <Subject event={event} gist={gist} />
+              </Link>
+            ),
+          },
+          { title: "Action", cell: ({ action }) => action },
+          { title: "State", cell: (delivery) => <Outcome {...delivery} /> },
+          { title: "Id", isMinor: true, cell: ({ id }) => <span className="hint unbroken">{id}</span> },
+          { title: "Created", kind: "number", cell: ({ createdAt }) => <Time value={createdAt} /> },
+        ]}
+      />
+    </div>
   )
 }
 
@@ -115,7 +146,7 @@ interface Props {
 export const Deliveries = ({ names, selected, action, state }: Props) => {
   const [, setParameters] = useParameters()
   const paging = usePaging({ action, state })
-  const variables = { action, state, after: paging.cursor }
+  const variables = { action, state, first: useIsPhone() ? 10 : 25, after: paging.cursor }
   // A pause ends with its view, because the rows of another view must be read.
   const view = JSON.stringify(variables)
   const [pausedAt, setPausedAt] = useState<string | null>(null)
