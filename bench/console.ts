@@ -25,11 +25,11 @@ interface View {
   readonly effect: string
 }
 
-const MORE = "main section button[aria-expanded]"
+const PAUSE_NEWEST = "section:has(.match-list) button"
 const PAUSE = ".match-bar > :last-child"
 
 const VIEWS = {
-  Overview: { path: "/", loaded: ".overview-networks", control: MORE, keys: ["Enter", "Enter"], effect: MORE },
+  Overview: { path: "/", loaded: ".match-row", control: PAUSE_NEWEST, keys: ["Enter", "Enter"], effect: PAUSE_NEWEST },
   Matches: { path: "/matches", loaded: ".match-row", control: PAUSE, keys: ["Enter", "Enter"], effect: PAUSE },
   Monitors: {
     path: "/monitors",

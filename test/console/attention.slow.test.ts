@@ -15,7 +15,7 @@ const rowsOf = (page: Page) => page.getByRole("region", { name: "Needs attention
 
 /** Waits for a text, beside which all must not be well. */
 const warns = async (page: Page, text: string) => {
-  await page.getByRole("main").getByText(text, { exact: true }).waitFor()
+  await page.getByRole("main").getByText(text, { exact: true }).and(page.locator(":not(.match-row *)")).waitFor()
   assert.strictEqual(await well(page).count(), 0)
 }
 

@@ -34,7 +34,10 @@ describe("a monitor with two levels in the console", () => {
 
     feed.append([transfer(1)], [transfer(50)])
     const overview = await app.open("/")
-    await overview.getByText(/^Now critical/).waitFor()
+    await overview
+      .getByRole("region", { name: "Needs attention" })
+      .getByText(/^Now critical/)
+      .waitFor()
     await overview
       .getByRole("button", { name: /^Acknowledge/ })
       .first()

@@ -45,18 +45,23 @@ export const Page = ({ title, parent, badges, description, actions, children }: 
 
 interface SectionProps {
   readonly title: string
+  /** What stands beside the title, such as a state. */
+  readonly badges?: ReactNode
   readonly description?: ReactNode
   readonly actions?: ReactNode
   readonly children: ReactNode
 }
 
-export const Section = ({ title, description, actions, children }: SectionProps) => {
+export const Section = ({ title, badges, description, actions, children }: SectionProps) => {
   const id = useId()
   return (
     <section className="section" aria-labelledby={id}>
       <div className="row spread">
         <div>
-          <h2 id={id}>{title}</h2>
+          <div className="row name">
+            <h2 id={id}>{title}</h2>
+            {badges}
+          </div>
           {description && <p className="muted">{description}</p>}
         </div>
         {actions && <div className="row">{actions}</div>}

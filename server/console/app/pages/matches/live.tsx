@@ -1,7 +1,10 @@
 import type { ReactNode } from "react"
+import { connection } from "../../api/follow.ts"
+import { useStore } from "../../api/store.ts"
 import { Status } from "../../ui/badge.tsx"
 import { useFaults } from "../../ui/faults.tsx"
-import { counted } from "../../ui/values.tsx"
+import { counted, formatDuration } from "../../ui/values.tsx"
+import { POLL_MS, type Size, type View } from "./live-matches.ts"
 
 /** Warns that matches may be missing, or else shows its children. */
 export const Behind = ({ children }: { readonly children?: ReactNode }) => {
@@ -12,12 +15,39 @@ export const Behind = ({ children }: { readonly children?: ReactNode }) => {
   return <Status tone="bad">{`${counted(size, "network")} not up to date`}</Status>
 }
 
+interface StateProps {
+  readonly view: View
+  readonly size: Size
+  readonly isPaused: boolean
+}
+
 /**
- * The sign "Live" of a list, or a warning in its place. A list that follows the server is live only while the server
- * follows its chains.
+ * The sign "Live" of a list, or why it is not. A list that follows the server is live only while the server follows its
+ * chains.
  */
-export const Live = () => (
-  <Behind>
-    <Status tone="good">Live</Status>
-  </Behind>
-)
+export const LiveState = ({ view: { error, isSampling, isUncounted }, size, isPaused }: StateProps) => {
+  const isLost = useStore(connection) === "lost"
+  if (isLost || error !== null) return <Status tone="bad">Not live</Status>
+  if (isUncounted)
+    return (
+      <>
+        <Status tone="neutral">{isPaused ? "Paused" : "Too fast to follow"}</Status>
+        <span className="muted">The matches below may have been retracted since.</span>
+      </>
+    )
+  if (isPaused) return <Status tone="neutral">Paused</Status>
+  if (isSampling)
+    return (
+      <>
+        <Status tone="neutral">Too fast to follow</Status>
+        <span className="muted">
+          Showing the newest {size.page} every {formatDuration(POLL_MS)}.
+        </span>
+      </>
+    )
+  return (
+    <Behind>
+      <Status tone="good">Live</Status>
+    </Behind>
+  )
+}

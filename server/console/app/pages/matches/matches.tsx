@@ -2,55 +2,24 @@ import { useMutation } from "@tanstack/react-query"
 import { useRef, useState } from "react"
 import { flushSync } from "react-dom"
 import { Link } from "wouter"
-import { connection } from "../../api/follow.ts"
-import { useStore } from "../../api/store.ts"
 import { paths } from "../../shell/paths.ts"
-import { Status } from "../../ui/badge.tsx"
 import { Button } from "../../ui/button.tsx"
 import { Empty } from "../../ui/empty.tsx"
 import { Loaded, Loading } from "../../ui/loaded.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { Page } from "../../ui/page.tsx"
-import { counted, formatDuration } from "../../ui/values.tsx"
+import { counted } from "../../ui/values.tsx"
 import { AcknowledgeAll } from "./acknowledge.tsx"
 import { Download } from "./download.tsx"
 import { Filters } from "./filters.tsx"
 import { History } from "./history.tsx"
-import { Live } from "./live.tsx"
-import { type Filter, POLL_MS, type Size, type View } from "./live-matches.ts"
-import { MatchList, useLiveMatches } from "./match-list.tsx"
+import { LiveState } from "./live.tsx"
+import type { Filter, Size } from "./live-matches.ts"
+import { MatchList, SpokenRetractions, useLiveMatches } from "./match-list.tsx"
 import { Results } from "./results.tsx"
 import { isLive, useSelection } from "./selection.ts"
 
 const SIZE: Size = { page: 50, limit: 200 }
-
-const State = ({
-  view: { error, isSampling, isUncounted },
-  isPaused,
-}: {
-  readonly view: View
-  readonly isPaused: boolean
-}) => {
-  const isLost = useStore(connection) === "lost"
-  if (isLost || error !== null) return <Status tone="bad">Not live</Status>
-  if (isUncounted)
-    return (
-      <>
-        <Status tone="neutral">{isPaused ? "Paused" : "Too fast to follow"}</Status>
-        <span className="muted">The matches below may have been retracted since.</span>
-      </>
-    )
-  if (isPaused) return <Status tone="neutral">Paused</Status>
-  if (!isSampling) return <Live />
-  return (
-    <>
-      <Status tone="neutral">Too fast to follow</Status>
-      <span className="muted">
-        Showing the newest {SIZE.page} every {formatDuration(POLL_MS)}. Narrow the filter to see each one.
-      </span>
-    </>
-  )
-}
 
 const Stream = ({ filter }: { readonly filter: Filter }) => {
   const [isPaused, setPaused] = useState(false)
@@ -98,7 +67,8 @@ const Stream = ({ filter }: { readonly filter: Filter }) => {
       )}
       <div className="match-bar" ref={bar}>
         <p role="status">
-          <State view={view} isPaused={isPaused} />
+          <LiveState view={view} size={SIZE} isPaused={isPaused} />
+          {view.isSampling && !isPaused && <span className="muted">Narrow the filter to see each one.</span>}
         </p>
         {newest && Object.values(filter).some(Boolean) && <AcknowledgeAll filter={filter} upTo={newest.cursor} />}
         {view.waiting > 0 && (
@@ -115,6 +85,7 @@ const Stream = ({ filter }: { readonly filter: Filter }) => {
           {({ rows, hasOlder }) => (
             <>
               <MatchList rows={rows} empty={empty} />
+              <SpokenRetractions rows={rows} />
               {older.error && (
                 <Notice tone="bad" title="The older matches could not be read">
                   {older.error.message}

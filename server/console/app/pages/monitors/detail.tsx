@@ -1,4 +1,3 @@
-import { Link } from "wouter"
 import { useApi } from "../../api/queries.ts"
 import { WithScope } from "../../shell/caller.tsx"
 import { paths } from "../../shell/paths.ts"
@@ -7,9 +6,9 @@ import { LinkButton } from "../../ui/button.tsx"
 import { Empty } from "../../ui/empty.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Notice } from "../../ui/notice.tsx"
-import { Page, Section } from "../../ui/page.tsx"
+import { Page } from "../../ui/page.tsx"
 import { sentence, Time, visible } from "../../ui/values.tsx"
-import { RecentMatches } from "../matches/match-list.tsx"
+import { NewestMatches } from "../matches/newest-matches.tsx"
 import { networkState } from "../networks/state.tsx"
 import { Activity } from "./activity.tsx"
 import { Backfill } from "./backfill.tsx"
@@ -91,12 +90,7 @@ const Content = ({ monitor }: OfMonitor) => (
         <LastSample monitor={monitor} />
       </div>
     </div>
-    <Section
-      title="Recent matches"
-      actions={<Link href={paths.matches({ monitor: monitor.id })}>All its matches</Link>}
-    >
-      <RecentMatches monitor={monitor.id} />
-    </Section>
+    <NewestMatches monitor={monitor.id} />
   </>
 )
 

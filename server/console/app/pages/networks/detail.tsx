@@ -16,7 +16,7 @@ import { CountPlot } from "../../ui/plots.tsx"
 import { DeleteButton, PauseButton } from "../../ui/resource-actions.tsx"
 import { configFacts } from "../../ui/schema-form/config-facts.tsx"
 import { counted, ExternalLink, sentence, Time } from "../../ui/values.tsx"
-import { RecentMatches } from "../matches/match-list.tsx"
+import { NewestMatches } from "../matches/newest-matches.tsx"
 import { NetworkDefinition } from "./definition.ts"
 import { Recheck, RecheckProgress } from "./recheck.tsx"
 import { Rewind } from "./rewind.tsx"
@@ -232,9 +232,9 @@ export default function NetworkPage({ id }: { readonly id: string }) {
                   <Loaded query={settings}>{(read) => read.network && <Settings {...read.network} />}</Loaded>
                 </DefinitionSection>
               </div>
-              <Section title="Matches" actions={<Link href={paths.matches({ network: id })}>All its matches</Link>}>
+              <NewestMatches network={id} />
+              <Section title="Matches over time">
                 <MatchesOverTime id={id} />
-                <RecentMatches network={id} />
               </Section>
               <Recheck id={id} recheck={network.recheck} />
               <Rewind id={id} />

@@ -11,7 +11,7 @@ export const Activity = () => {
   const query = useMatchCounts(period)
   return (
     <Section
-      title="Matches"
+      title="Matches over time"
       actions={
         <Select
           label="Range"

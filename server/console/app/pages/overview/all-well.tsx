@@ -8,7 +8,7 @@ import { useNow } from "../../ui/values.tsx"
 const FRESH_MS = 12_000
 
 /**
- * The panel that says "All is well", but only while the answers that it rests on are current.
+ * The line that says "All is well", but only while the answers that it rests on are current.
  * The overview shows it only if a monitor is enabled.
  */
 export const AllWell = ({ queries }: { readonly queries: ReadonlyArray<UseQueryResult> }) => {
@@ -19,7 +19,7 @@ export const AllWell = ({ queries }: { readonly queries: ReadonlyArray<UseQueryR
       isSuccess && isFetchedAfterMount && now - dataUpdatedAt < FRESH_MS,
   )
   return (
-    <p className="overview-well panel row">
+    <p className="overview-well row name">
       {isConnected && isCurrent ? (
         <>
           <Status tone="good">

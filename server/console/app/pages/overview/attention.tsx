@@ -84,10 +84,12 @@ const silenceItem = ({ id, match, sinks, faults, from, until, comment }: Silence
 interface Props {
   readonly incidents: Incidents | undefined
   readonly faults: ReadonlyArray<Fault> | undefined
+  /** What follows the list, or comes before one that has only plans. */
+  readonly children: ReactNode
 }
 
 /** The one list of what needs a person, the worst first. It shows what is known while other parts cannot be read. */
-export const Attention = ({ incidents, faults = [] }: Props) => {
+export const Attention = ({ incidents, faults = [], children }: Props) => {
   const [isExpanded, setExpanded] = useState(false)
   const hasSilences = Boolean(incidents?.silences.length)
   const silences = useApi(SILENCES, {}, { everyMs: 15_000, enabled: hasSilences })
@@ -99,27 +101,31 @@ export const Attention = ({ incidents, faults = [] }: Props) => {
   const folded = new Set(items.filter(mayBeFolded).slice(FEW))
   const listed = incidents?.firing.groups.reduce((sum, { count }) => sum + count, 0) ?? 0
   const unlisted = (incidents?.firing.totalCount ?? 0) - listed
+  const isUrgent = items.some(({ kind }) => kind !== "planned silence")
+  const list = items.length > 0 && (
+    <Section title={isUrgent ? "Needs attention" : "Coming up"}>
+      <ul className="overview-list panel">{items.map((item) => (isExpanded || !folded.has(item)) && item.row)}</ul>
+      <div className="row overview-rest">
+        {folded.size > 0 && (
+          <Button variant="quiet" aria-expanded={isExpanded} onPress={() => setExpanded(!isExpanded)}>
+            {isExpanded ? "Show fewer" : `Show ${folded.size} more`}
+          </Button>
+        )}
+        {unlisted > 0 && <Link href={paths.monitors()}>Further monitors have open alerts</Link>}
+        {incidents?.unacknowledged.hasMore && (
+          <Link href={paths.matches({ severity: "CRITICAL", acknowledged: "false" })}>
+            Further monitors have unacknowledged matches
+          </Link>
+        )}
+      </div>
+    </Section>
+  )
   return (
     <>
       {hasSilences && <Loaded query={silences}>{() => null}</Loaded>}
-      {items.length > 0 && (
-        <Section title={items.every(({ kind }) => kind === "planned silence") ? "Coming up" : "Needs attention"}>
-          <ul className="overview-list panel">{items.map((item) => (isExpanded || !folded.has(item)) && item.row)}</ul>
-          <div className="row overview-rest">
-            {folded.size > 0 && (
-              <Button variant="quiet" aria-expanded={isExpanded} onPress={() => setExpanded(!isExpanded)}>
-                {isExpanded ? "Show fewer" : `Show ${folded.size} more`}
-              </Button>
-            )}
-            {unlisted > 0 && <Link href={paths.monitors()}>Further monitors have open alerts</Link>}
-            {incidents?.unacknowledged.hasMore && (
-              <Link href={paths.matches({ severity: "CRITICAL", acknowledged: "false" })}>
-                Further monitors have unacknowledged matches
-              </Link>
-            )}
-          </div>
-        </Section>
-      )}
+      {isUrgent && list}
+      {children}
+      {!isUrgent && list}
     </>
   )
 }

@@ -6,6 +6,7 @@ import { useFaults } from "../../ui/faults.tsx"
 import { Loaded } from "../../ui/loaded.tsx"
 import { Notice } from "../../ui/notice.tsx"
 import { Page, Section } from "../../ui/page.tsx"
+import { NewestMatches } from "../matches/newest-matches.tsx"
 import { networkState } from "../networks/state.tsx"
 import { FaultsHint } from "../routes/fault-routing.tsx"
 import { sinkState } from "../sinks/state.tsx"
@@ -39,8 +40,7 @@ export const Overview = () => {
     networks.data?.networks.every((one) => one.errorCode === "network_idle" || networkState(one).tone === "good") &&
     sinks.data?.sinks.every((one) => sinkState(one).tone === "good")
   return (
-    <Page title="Overview">
-      {isQuiet && <AllWell queries={[incidents, faults, networks, sinks]} />}
+    <Page title="Overview" badges={isQuiet && <AllWell queries={[incidents, faults, networks, sinks]} />}>
       <Loaded query={incidents}>
         {({ enabled }) =>
           isWatching &&
@@ -56,7 +56,9 @@ export const Overview = () => {
         }
       </Loaded>
       <Loaded query={faults}>{() => null}</Loaded>
-      <Attention incidents={incidents.data} faults={faults.data?.faults} />
+      <Attention incidents={incidents.data} faults={faults.data?.faults}>
+        {isWatching && <NewestMatches />}
+      </Attention>
       {isWatching && <FaultsHint />}
       <Watched />
       <Loaded query={networks}>
