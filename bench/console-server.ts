@@ -9,7 +9,7 @@ import { ScriptedFeed, scriptedSource } from "../test/support/scripted-source.ts
 
 /** The server of console.ts: 100 networks with 100 monitors and one open alert each, on a SQLite file. */
 
-export type Pace = "500/s" | "flat out"
+export type Pace = "idle" | "500/s" | "flat out"
 
 export interface Reading {
   readonly delivered: number
@@ -20,9 +20,10 @@ export interface Reading {
 const NETWORKS = 100
 const MONITORS_EACH = 100
 const BLOCK_MS = 2_000
-const MATCHES_PER_BLOCK: Record<Pace, number> = { "500/s": 10, "flat out": 100 }
+const MATCHES_PER_BLOCK: Record<Pace, number> = { idle: 0, "500/s": 10, "flat out": 100 }
 
-let pace: Pace = "500/s"
+/** It starts idle, so that an open page sees the flood begin. */
+let pace: Pace = "idle"
 let delivered = 0
 
 const hashOf = (block: number) => `0x${block.toString(16).padStart(64, "0")}`

@@ -10,6 +10,7 @@ import { serveConsole } from "./processes.ts"
  * Runs the console in Chromium against a server with 10,000 monitors and 100 networks, in its own process.
  *
  * - `node bench/console.ts pages [MINUTES]` keeps three pages open at 500 matches a second, and prints their memory and delays.
+ * - `node bench/console.ts overview [MINUTES]` does so for the overview alone, with its live list of matches.
  * - `node bench/console.ts cost [MINUTES]` compares the server's CPU time per delivered match with and without an open page.
  */
 
@@ -127,9 +128,14 @@ const watch = async (context: BrowserContext, server: Server, name: string, view
   }
 }
 
-const pages = async (context: BrowserContext, server: Server, minutes: number): Promise<void> => {
+const pages = async (
+  context: BrowserContext,
+  server: Server,
+  minutes: number,
+  views: Readonly<Record<string, View>> = VIEWS,
+): Promise<void> => {
   const watched = []
-  for (const [name, view] of Object.entries(VIEWS)) watched.push(await watch(context, server, name, view))
+  for (const [name, view] of Object.entries(views)) watched.push(await watch(context, server, name, view))
   const first = await server.run("500/s")
   const start = performance.now()
   row("minute", ["heap, MB", "DOM nodes", "listeners", "CPU, %", "longest task"])
@@ -146,6 +152,9 @@ const pages = async (context: BrowserContext, server: Server, minutes: number): 
   for (const page of watched) page.printDelays()
   console.log(`  ${rate(first, await server.run("500/s")).toFixed()} matches a second were delivered`)
 }
+
+const overview = (context: BrowserContext, server: Server, minutes: number): Promise<void> =>
+  pages(context, server, minutes, { Overview: VIEWS.Overview })
 
 /** The server's CPU µs per delivered match, and its matches a second, while a view is open. */
 const measure = async (context: BrowserContext, server: Server, pace: Pace, view: View | null) => {
@@ -190,8 +199,8 @@ const cost = async (context: BrowserContext, server: Server, minutes: number): P
 }
 
 const [part, minutes = "10"] = process.argv.slice(2)
-if ((part !== "pages" && part !== "cost") || !(Number(minutes) > 0)) {
-  console.error("usage: node bench/console.ts pages|cost [MINUTES]")
+if ((part !== "pages" && part !== "overview" && part !== "cost") || !(Number(minutes) > 0)) {
+  console.error("usage: node bench/console.ts pages|overview|cost [MINUTES]")
   process.exit(1)
 }
 
@@ -199,6 +208,6 @@ await Effect.gen(function* () {
   const server = yield* Effect.acquireRelease(Effect.promise(serveConsole), ({ stop }) => Effect.sync(stop))
   const { context } = yield* launchBrowser
   context.setDefaultTimeout(PATIENCE_MS)
-  yield* Effect.promise(() => ({ pages, cost })[part](context, server, Number(minutes)))
+  yield* Effect.promise(() => ({ pages, overview, cost })[part](context, server, Number(minutes)))
   console.log(`  load average: ${loadavg()[1]!.toFixed(1)}`)
 }).pipe(Effect.scoped, Effect.runPromise)
