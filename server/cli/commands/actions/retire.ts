@@ -81,7 +81,7 @@ export const retire = Command.make(
 ).pipe(
   withHelp({
     summary: "Ends the subscriptions of a dropped action, and cancels its unfinished deliveries.",
-    details: "If the action only has a new name, use formerly instead.",
+    details: "If the action only has a new name, give it the option formerly in your program instead.",
     examples: ["actions retire mail --dry-run", "actions retire mail"],
   }),
 )
