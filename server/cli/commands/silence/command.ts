@@ -18,7 +18,10 @@ export const silence = Command.make(
     ids: Argument.String("MONITOR").pipe(Argument.withDescription("The monitors to silence."), Argument.variadic()),
     duration: optional("for", "For how long, such as 30m, 2h or 1w (default 1h; with --from tomorrow, that day)."),
     until: optional("until", "Instead of --for: a time with its zone, such as 2030-01-31T18:00Z."),
-    from: optional("from", "Starts later: tomorrow (at 0:00 on this machine), a delay such as 2h, or a time with its zone."),
+    from: optional(
+      "from",
+      "Starts later: tomorrow (at 0:00 on this machine), a delay such as 2h, or a time with its zone.",
+    ),
     comment: optional("comment", "Why the silence exists."),
     list: toggle("list", "Lists the silences instead."),
     end: repeated("end", "Ends the silence with this id instead."),
