@@ -31,8 +31,10 @@ export interface Release {
 const FINALITY = 4
 
 const confirmingSource = (feed: ScriptedFeed) =>
-  sourceThatRuns(feed, (script, given) =>
-    script({
+  sourceThatRuns(feed, (script, given) => {
+    // Until a source has asked, the runtime reports that it cannot count confirmations.
+    given.waits!()
+    return script({
       ...given,
       emit: Effect.fnUntraced(function* (batch) {
         const latest = batch.upTo.primary
@@ -40,8 +42,8 @@ const confirmingSource = (feed: ScriptedFeed) =>
         const isFinalityWanted = given.waits!().includes("finalized")
         yield* given.confirm!({ latest, ...(isFinalityWanted && { finalized: latest - FINALITY }) })
       }),
-    }),
-  )
+    })
+  })
 
 /** A run that adds a row with its action as the tenant. The row has no key that could hide a repeat. */
 const book = (action: string, amount: string) => async (context: any) =>
