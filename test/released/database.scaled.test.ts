@@ -1,8 +1,8 @@
 import { casesOf } from "../support/seed.ts"
 import { type Case, databasesOf, describeDatabases } from "./database-checks.ts"
-import { RELEASES, takesTurns } from "./releases.ts"
+import { ALWAYS_OPENED } from "./releases.ts"
 
-const cases = RELEASES.filter((release) => !takesTurns(release)).flatMap(databasesOf)
+const cases = ALWAYS_OPENED.flatMap(databasesOf)
 
 /**
  * `npm test` opens the database of 0.5.0, which needs migrations and has fewer steps than later ones. The suites `slow`
