@@ -1,11 +1,3 @@
-/*
- * Pauses a token after an alarm. blockwatcher holds no private keys, so this asks a relayer, thirdweb's Engine, to send
- * the transaction. Set the four variables below, and adapt the network `mainnet`, the chain id 1 and the 6 decimals.
- *
- * A lost answer, a restart, a reorganisation or a second alarm causes no second transaction until you unpause the token.
- * That also holds if the relayer's transaction fails: no other is requested until the token has been paused and
- * unpaused. So send the alarm to a person too, and keep the relayer funded.
- */
 import { defineEntity, p } from "@mikro-orm/core"
 import { Action, EventStore, EventType, Provider, Schema } from "blockwatcher"
 import { evmEvent } from "blockwatcher/plugins/evm-rpc"
