@@ -1,5 +1,5 @@
 /* Checks a payment without `eth_getLogs`, whose answers nothing proves: a log in its receipt, and the coin in traces. */
-import { Effect, Result, Schema, SchemaTransformation } from "effect"
+import { Effect, Result, Schema, SchemaTransformation, Stream } from "effect"
 import { type PaymentCheck, type PaymentClaim, type Source, SourceUnavailable } from "../../../../core/plugin/index.ts"
 import { readClaim, scanShows } from "../../../shared/claims.ts"
 import { inOrderOfHealth, orUnavailable } from "../../../shared/json-rpc/index.ts"
@@ -7,7 +7,7 @@ import { blockByNumber, headerOrNull, lacks, transactionHashes } from "../readin
 import type { Chain } from "../reading/chain.ts"
 import { provenLogs } from "../reading/details/transaction-logs.ts"
 import { admits } from "../reading/logs/bloom-check.ts"
-import { getLogs, readAnswers } from "../reading/logs/get-logs.ts"
+import { unfilteredLogs } from "../reading/logs/whole-blocks.ts"
 import { receiptsOf } from "../reading/receipts.ts"
 import { Tracer } from "../reading/traces/tracer.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
@@ -71,11 +71,13 @@ const countOf = Effect.fnUntraced(function* (
 const lists = (node: RpcNode, { block }: PaymentClaim, hash: string) =>
   Effect.map(transactionHashes(node, { number: block.primary, hash: block.hash }), (all) => all.includes(hash))
 
-/** Whether `eth_getLogs` continues a receipt's logs. A receipt that was cut between two equal transfers keeps its bloom. */
+/**
+ * Whether `eth_getLogs` continues a receipt's logs, because a receipt that was cut between two equal transfers keeps its
+ * bloom. It is false for a node that refuses a filter without an address, and fails for one that does not answer.
+ */
 const isCutShort = Effect.fnUntraced(function* (node: RpcNode, header: Header, hash: string, logs: ReadonlyArray<Log>) {
-  const answers = yield* node.client.batch([getLogs({ address: null, topics: [] }, { blockHash: header.hash })])
-  const all = yield* readAnswers(node, answers, header.number, header.number)
-  return all.some((log) => transactionOf(log)?.hash === hash && log.index - 1 === logs.at(-1)?.index)
+  const [all] = yield* unfilteredLogs(node, [header])
+  return (all ?? []).some((log) => transactionOf(log)?.hash === hash && log.index - 1 === logs.at(-1)?.index)
 })
 
 const checkOnNode = Effect.fnUntraced(function* (
@@ -106,8 +108,7 @@ const checkOnNode = Effect.fnUntraced(function* (
     receipt.status !== "reverted" && (header.bloom === null || admits(new Bloom(header.bloom), filter))
   if (logs.length === 0 && mayHaveLogs) return "doubted"
   if (!(yield* Effect.isSuccess(provenLogs(node, header, wanted, receipt)))) return "doubted"
-  // Some nodes refuse a filter without an address.
-  return (yield* Effect.orElseSucceed(isCutShort(node, header, hash, logs), () => false)) ? "doubted" : "unpaid"
+  return (yield* isCutShort(node, header, hash, logs)) ? "doubted" : "unpaid"
 })
 
 /** Asks one node after the other until a receipt has the payment, so that one node's wrong receipt accuses nobody. */
@@ -127,18 +128,31 @@ const checkLog = Effect.fnUntraced(function* ({ nodes, chainId }: Chain, claim: 
 /** Gives the scan that reads through a chain. */
 type ScanOn = (chain: Chain) => Source<Selector>["scan"]
 
+/** Gives the scan that takes its traces from one node. A node that will never trace the block shows nothing there. */
+const scanWithTracesOf =
+  (node: RpcNode, chain: Chain, scanOn: ScanOn): Source<Selector>["scan"] =>
+  (range) =>
+    scanOn({ ...chain, tracer: new Tracer({ ...chain.nodes, list: [node] }) })(range).pipe(
+      Stream.map((batch) => ({ ...batch, skipped: [] })),
+    )
+
 const checkCoin = Effect.fnUntraced(function* (chain: Chain, scanOn: ScanOn, claim: PaymentClaim) {
   const { nodes } = chain
   const { kind, via, to, transaction } = yield* readClaim(claim, OfCoin)
-  const shows = (depth: "transaction" | "any", tracer = chain.tracer) =>
-    scanShows<Selector>(scanOn({ ...chain, tracer }), { kind, to, depth, include: ["payment"] }, claim, ["to", "value"])
+  const shows = (depth: "transaction" | "any", scan = scanOn(chain)) =>
+    scanShows<Selector>(scan, { kind, to, depth, include: ["payment"] }, claim, ["to", "value"])
   // The value of a transaction itself, or of a validator's withdrawal, needs no trace.
   if ((via === "transaction" || transaction === null) && (yield* shows("transaction"))) return "paid"
   if (transaction === null) return "doubted"
   if (yield* shows("any")) return "paid"
-  // That trace is of one node, which must not accuse while another shows the payment.
-  for (const node of nodes.list.length > 1 ? nodes.list : [])
-    if (yield* Effect.orElseSucceed(shows("any", new Tracer({ ...nodes, list: [node] })), () => false)) return "paid"
+  // That trace is of one node, which must not accuse while another shows the payment, or has not answered.
+  let isUnanswered = false
+  for (const node of nodes.list.length > 1 ? nodes.list : []) {
+    const shown = yield* Effect.result(shows("any", scanWithTracesOf(node, chain, scanOn)))
+    if (Result.isFailure(shown)) isUnanswered = true
+    else if (shown.success) return "paid"
+  }
+  if (isUnanswered) return "doubted"
   return (yield* orUnavailable(nodes.use((node) => lists(node, claim, transaction.hash)))) ? "unpaid" : "doubted"
 })
 

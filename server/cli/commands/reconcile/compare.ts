@@ -1,8 +1,9 @@
 /* Compares one reading of a ledger with one of the chain. Only differences cost further requests. */
 import { Effect } from "effect"
-import { areEqual, areTwins, type MatchFacts } from "../../../../core/model/match-facts.ts"
+import type { MatchFacts } from "../../../../core/model/match-facts.ts"
 import { type Found, isWithin } from "./chain.ts"
 import { readProgress, readStored, type Stored } from "./deliveries.ts"
+import { makeEqualsOf } from "./equal-entries.ts"
 import { type Question, readFates } from "./fates.ts"
 import {
   disproved,
@@ -61,27 +62,6 @@ const withFacts = (entry: Entry, known: ReadonlyArray<MatchFacts>): Entry => {
 /** The block of an entry. That of its match comes first, so that a wrong column cannot make it an orphan. */
 const creditedBlockOf = (entry: Entry) => (entry.facts?.hash ? entry.facts : entry)
 
-/** Returns the function that compares an entry with those that count before it. The ones that a payment explains come first. */
-const makeEarlier = ({ entryOf, surplus }: Evidence) => {
-  const entries = surplus.length === 0 ? [] : [...entryOf.values(), ...surplus.map(({ entry }) => entry)]
-  const index = indexBy(entries, ({ facts }) => [facts?.fingerprint ?? null])
-  return (entry: Entry) => {
-    const { facts } = entry
-    if (facts === undefined) return { equalBefore: 0, twin: undefined }
-    const alike = index.get(facts.fingerprint)!
-    const before = alike.slice(0, alike.indexOf(entry))
-    const equals = before.flatMap((one) =>
-      facts.paymentId === null && areEqual(facts, one.facts!) ? one.facts!.match : [],
-    )
-    const isTwin = (one: Entry) => areTwins(facts, one.facts!)
-    return {
-      equalBefore: new Set(equals).size,
-      twin: alike.find((one) => isTwin(one) && one.facts!.hash !== facts.hash),
-      sibling: before.find((one) => isTwin(one) && one.facts!.hash === facts.hash),
-    }
-  }
-}
-
 /** Returns the function that tells whether an entry belongs to this comparison. An action holds the matches of all networks. */
 const makeScope = ({ setting, chain, applied, entryOf }: Evidence) => {
   const paired = new Set(entryOf.values().map(({ facts }) => facts?.network))
@@ -119,7 +99,10 @@ const mayHaveSides = ({ withPayments }: Setting, { matches }: Payment): boolean 
 
 const judgeSurplus = Effect.fnUntraced(function* (evidence: Evidence) {
   const { setting, range, booked, entryOf, stored, appliedById, asOf } = evidence
-  const [scopeOf, doubtOf, earlierOf] = [makeScope(evidence), makeDoubts(evidence), makeEarlier(evidence)]
+  if (evidence.surplus.length === 0) return []
+  const [scopeOf, doubtOf] = [makeScope(evidence), makeDoubts(evidence)]
+  // The entries that a payment explains count first.
+  const equalsOf = makeEqualsOf([...entryOf.values(), ...evidence.surplus.map(({ entry }) => entry)])
   const open = evidence.surplus
     .filter(({ entry, repeated }) => {
       if (repeated === undefined)
@@ -133,33 +116,35 @@ const judgeSurplus = Effect.fnUntraced(function* (evidence: Evidence) {
       const flight = twin?.id === entry.id ? null : judgeFlight(retracted, asOf)
       const verdict = flight ?? (twin === undefined ? null : judgeRepeat(entry, twin))
       const { block, hash } = creditedBlockOf(entry)
-      const { equalBefore, twin: elsewhere, sibling } = earlierOf(entry)
+      const { equalBefore, ...equals } = equalsOf(entry)
       // A repeat of an equal event may be a log that a node has repeated.
       const isAsked = verdict === null || (verdict.kind === "doubled" && equalBefore > 0)
       const question: Question | null = isAsked ? { block, hash, credit: entry.facts, equalBefore } : null
-      return { entry, retracted, verdict, question, elsewhere, sibling }
+      return { entry, retracted, verdict, question, ...equals }
     })
   const fateOf = yield* readFates(
     setting,
     open.flatMap(({ question }) => question ?? []),
   )
   const seen = new Map<string, Entry>()
-  return open.flatMap(({ entry, retracted, verdict, question, elsewhere, sibling }): ReadonlyArray<Judged> => {
-    if (question === null) return [{ entry, verdict: verdict! }]
-    const [id, fate] = [entry.facts?.paymentId ?? entry.id, fateOf(question)]
-    const { verdict: found, reason } = fate.credit ?? {}
-    if (verdict !== null) return [{ entry, verdict: found === "DISPROVED" ? disproved(reason!) : verdict }]
-    if (seen.has(id) && entry.formerName === undefined) return [{ entry, verdict: doubled(seen.get(id)!.id) }]
-    if (seen.has(id) && (fate.stands || found === "PAID" || found === "UNCHECKED")) return []
-    seen.set(id, entry)
-    const [doubt, applied] = [doubtOf(entry, scopeOf(entry) === "yes"), appliedById.get(entry.id)?.[0]?.match]
-    const judged = judgeUnmatched({ entry, fate, retracted, applied, doubt, twin: elsewhere })
-    if (judged.kind === "right" && sibling !== undefined)
-      return [
-        { entry, verdict: unchecked(`${sibling.id} reports the same transfer, as only a debit and its credit may`) },
-      ]
-    return [{ entry, verdict: judged, isPaid: found === "PAID" && judged.kind !== "doubled" }]
-  })
+  return open.flatMap(
+    ({ entry, retracted, verdict, question, inOtherBlock, ofOtherMonitor }): ReadonlyArray<Judged> => {
+      if (question === null) return [{ entry, verdict: verdict! }]
+      const [id, fate] = [entry.facts?.paymentId ?? entry.id, fateOf(question)]
+      const { verdict: found, reason } = fate.credit ?? {}
+      if (verdict !== null) return [{ entry, verdict: found === "DISPROVED" ? disproved(reason!) : verdict }]
+      if (seen.has(id) && entry.formerName === undefined) return [{ entry, verdict: doubled(seen.get(id)!.id) }]
+      if (seen.has(id) && (fate.stands || found === "PAID" || found === "UNCHECKED")) return []
+      seen.set(id, entry)
+      const [doubt, applied] = [doubtOf(entry, scopeOf(entry) === "yes"), appliedById.get(entry.id)?.[0]?.match]
+      const judged = judgeUnmatched({ entry, fate, retracted, applied, doubt, inOtherBlock })
+      if (judged.kind === "right" && ofOtherMonitor !== undefined) {
+        const advice = "unless one of them is a debit, it is credited twice, so reverse one by hand"
+        return [{ entry, verdict: unchecked(`${ofOtherMonitor.id} reports the same transfer; ${advice}`) }]
+      }
+      return [{ entry, verdict: judged, isPaid: found === "PAID" && judged.kind !== "doubled" }]
+    },
+  )
 })
 
 /** Returns the function that finds an undecided entry which may be a payment under another id. To send that would credit it twice. */

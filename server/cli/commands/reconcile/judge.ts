@@ -89,7 +89,7 @@ interface Unmatched {
   /** Why it may be right although its block is not on this chain. */
   readonly doubt: string | null
   /** An entry without a payment's id that reports an equal event of its transaction from another block. */
-  readonly twin: Entry | undefined
+  readonly inOtherBlock: Entry | undefined
 }
 
 /** Judges an entry whose transaction is on the chain, and which an earlier definition or list has matched. */
@@ -101,14 +101,14 @@ const judgeEarlier = (entry: Entry, { credit }: BlockFate): Verdict => {
 }
 
 /** An entry is an orphan only if its block has left the chain, and its payment stands in no other. */
-export const judgeUnmatched = ({ entry, fate, retracted, applied, doubt, twin }: Unmatched): Verdict => {
+export const judgeUnmatched = ({ entry, fate, retracted, applied, doubt, inOtherBlock }: Unmatched): Verdict => {
   const { stands, credit } = fate
   if (stands === null) return undecided(`no monitor matches it, and ${fate.reason}`)
   if (stands && entry.facts === undefined)
     return undecided("its block stands, but no monitor matches it, and no stored match has its id")
   if (stands) return credit?.verdict === "DISPROVED" ? disproved(credit.reason!) : judgeEarlier(entry, fate)
   const isMinedAgain = credit?.verdict === "PAID" || credit?.verdict === "UNCHECKED"
-  if (isMinedAgain && twin !== undefined) return doubled(twin.id)
+  if (isMinedAgain && inOtherBlock !== undefined) return doubled(inOtherBlock.id)
   // Without a payment's id, the new block may have a credit of its own, which only a reading of that block pairs with this one.
   if (isMinedAgain && (entry.facts!.paymentId !== null || doubt === null)) return judgeEarlier(entry, fate)
   if (doubt !== null) return undecided(`its block is not on the chain, but ${doubt}`)

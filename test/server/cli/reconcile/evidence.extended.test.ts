@@ -14,9 +14,9 @@ import type { Report } from "../../../../server/cli/commands/reconcile/report.ts
 import { bloomOf } from "../../../../server/devnet/simulated/bloom.ts"
 import type { NodeFault } from "../../../../server/devnet/simulated/fault.ts"
 import { onObjects } from "../../../../server/devnet/simulated/faults/answers.ts"
-import { shortTransactionIndex } from "../../../../server/devnet/simulated/faults/missing-logs.ts"
+import { needsAddress, shortTransactionIndex } from "../../../../server/devnet/simulated/faults/missing-logs.ts"
 import { noTraces } from "../../../../server/devnet/simulated/faults/traces.ts"
-import { lacksMethod } from "../../../../server/devnet/simulated/faults/transport.ts"
+import { badGateway, lacksMethod } from "../../../../server/devnet/simulated/faults/transport.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { newDatabase } from "../../../support/shared-postgres.ts"
@@ -52,6 +52,15 @@ const ALTERED_TRACES: NodeFault = {
   name: "altered-traces",
   says: "shows a call of 700 as one of 7,000",
   answer: onObjects((one) => (one["value"] === "0x2bc" ? { ...one, value: "0x1b58" } : one)),
+}
+
+const BUSY_FOR_WHOLE_BLOCKS: NodeFault = {
+  name: "busy-for-whole-blocks",
+  says: "is too busy for eth_getLogs without an address",
+  answer: ({ method, params }, _, given) =>
+    method === "eth_getLogs" && params[0].address === undefined
+      ? { error: { code: -32000, message: "request timed out" } }
+      : given(),
 }
 
 /** Deposits, and a further transfer, without which the bloom of each receipt would only repeat the block's. */
@@ -258,6 +267,20 @@ it.live("a receipt that is cut at its end accuses nobody, although its bloom fit
     )
     const report = yield* check("action")
     assert.deepStrictEqual([brief(report), report.unchecked.map(({ amount }) => amount)], [[], ["300"]])
+    node.misbehave(BUSY_FOR_WHOLE_BLOCKS)
+    assert.isEmpty(brief(yield* check("action")))
+  }),
+)
+
+it.live("a node that takes no filter without an address still disproves a credit", () =>
+  Effect.gen(function* () {
+    const { deploy, node, chain } = yield* makeEvmService
+    chain.mine(1, withOtherToken(500))
+    const mend = node.misbehave(lies(repeats(500)))
+    const { check } = yield* deploy({ on })
+    mend()
+    node.misbehave(needsAddress())
+    assert.deepStrictEqual(brief(yield* check("action")), ["wrong disproved 500"])
   }),
 )
 
@@ -274,7 +297,7 @@ it.live("a transfer that two monitors have credited is not paid twice once neith
   }),
 )
 
-it.live("one node's false trace accuses nobody while another node shows the payment", () =>
+it.live("one node's trace accuses only if no other node shows the payment, or fails to answer", () =>
   Effect.gen(function* () {
     const { deploy, node, chain } = yield* makeEvmService
     chain.mine(1, [], [{ to: addressOf(PAYER), calls: [{ to: addressOf(ALICE), value: 700 }] }])
@@ -291,6 +314,12 @@ it.live("one node's false trace accuses nobody while another node shows the paym
       assert.deepStrictEqual([brief(report), sums(report)], [[], "chain 700, ledger 700"])
       mend()
     }
+    node.misbehave(ALTERED_TRACES)
+    const mend = honest.misbehave(badGateway())
+    assert.isEmpty(brief(yield* check("action")))
+    mend()
+    honest.misbehave(noTraces())
+    assert.deepStrictEqual(brief(yield* check("action")), ["wrong disproved 700"])
   }),
 )
 
