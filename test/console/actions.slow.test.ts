@@ -61,6 +61,12 @@ describe("the console's view of actions", () => {
     await page.getByRole("link", { name: "credit", exact: true }).click()
     await row(/^credit 2 failed Matches of all/).waitFor()
     await row(/^Retraction .*value 1.* credit Failed/).waitFor()
+    await row(/^Retracted .*value 1.* credit Failed/)
+      .locator("s")
+      .click()
+    await page.getByText("Retracted", { exact: true }).waitFor()
+    await page.locator("main s").waitFor()
+    await page.goBack()
     await assertAccessible(page)
     await assertFitsPhone(page)
 

@@ -26,6 +26,7 @@ export const DELIVERY = graphql(`
         matchId
         payload
         match {
+          retracted
           message(retraction: false) {
             text
           }

@@ -16,6 +16,7 @@ import { Table } from "../../ui/table.tsx"
 import { ExactTime, Json, sentence, visible } from "../../ui/values.tsx"
 import { announce, DELIVERY, type Delivery, type OfDelivery } from "./delivery.ts"
 import { ResolveButton } from "./resolve.tsx"
+import { isRetracted, RetractionBadge } from "./retraction.tsx"
 import { RetryButton } from "./retry.tsx"
 import { deliveryState, TONES } from "./states.ts"
 import "./actions.css"
@@ -154,7 +155,10 @@ export default function DeliveryPage({ id }: { readonly id: string }) {
       badges={delivery && <Badge {...deliveryState(delivery.state)} />}
       description={
         delivery?.event.match && (
-          <MessageText text={delivery.event.match.message.text} isRetracted={delivery.event.kind === "RETRACTED"} />
+          <>
+            <RetractionBadge event={delivery.event} />{" "}
+            <MessageText text={delivery.event.match.message.text} isRetracted={isRetracted(delivery.event)} />
+          </>
         )
       }
       actions={delivery && <Buttons key={situationOf(delivery)} delivery={delivery} />}

@@ -4,7 +4,7 @@ import { graphql, type ResultOf } from "../../api/graphql.ts"
 import { useApi } from "../../api/queries.ts"
 import { useParameters } from "../../shell/location.ts"
 import { paths } from "../../shell/paths.ts"
-import { Badge, capitalised, Status } from "../../ui/badge.tsx"
+import { capitalised, Status } from "../../ui/badge.tsx"
 import { Button } from "../../ui/button.tsx"
 import { Empty } from "../../ui/empty.tsx"
 import { Select } from "../../ui/fields.tsx"
@@ -17,6 +17,7 @@ import { Table } from "../../ui/table.tsx"
 import { counted, sentence, Time } from "../../ui/values.tsx"
 import { type Action, countOf } from "./counts.tsx"
 import { type Gist, gistsOf } from "./gist.ts"
+import { isRetracted, RetractionBadge } from "./retraction.tsx"
 import { RetryAllButton } from "./retry.tsx"
 import { deliveryState, type State, STATES } from "./states.ts"
 
@@ -41,6 +42,7 @@ const DELIVERIES = graphql(`
           matchId
           payload
           match {
+            retracted
             message(retraction: false) {
               text
             }
@@ -53,21 +55,15 @@ const DELIVERIES = graphql(`
 
 type Delivery = ResultOf<typeof DELIVERIES>["actionDeliveries"]["nodes"][number]
 
-/** Shortens an address or a hash as messages do, and cuts the middle out of any other long text. */
-const clipped = (text: string): string => {
-  if (/^0x[\da-f]{40,}$/i.test(text)) return `${text.slice(0, 6)}…${text.slice(-4)}`
-  return text.length > 44 ? `${text.slice(0, 20)}…${text.slice(-20)}` : text
-}
+/** Cuts the middle out of a long text. An address stays whole. */
+const clipped = (text: string): string => (text.length > 44 ? `${text.slice(0, 20)}…${text.slice(-20)}` : text)
 
 /** What a delivery is about: its match's sentence, or else the kind of its event with a few values. */
-const Subject = ({
-  event: { type, kind, matchId, match },
-  gist,
-}: Pick<Delivery, "event"> & { readonly gist: Gist }) => {
-  const isRetraction = kind === "RETRACTED"
+const Subject = ({ event, gist }: Pick<Delivery, "event"> & { readonly gist: Gist }) => {
+  const { type, matchId, match } = event
   return (
     <span className={match === null ? undefined : "action-sentence"}>
-      {isRetraction && <Badge tone="neutral">Retraction</Badge>}{" "}
+      <RetractionBadge event={event} />{" "}
       {match === null ? (
         <>
           {matchId === null ? type : `A match of ${type.replace(/^match:/, "")}`}
@@ -81,7 +77,7 @@ const Subject = ({
           ))}
         </>
       ) : (
-        <MessageText text={withShortAmounts(match.message.text)} isRetracted={isRetraction} />
+        <MessageText text={withShortAmounts(match.message.text)} isRetracted={isRetracted(event)} />
       )}
     </span>
   )
