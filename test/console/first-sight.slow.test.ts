@@ -75,6 +75,22 @@ describe("the overview's newest matches", () => {
     await newest(page).getByText("Live", { exact: true }).waitFor()
   })
 
+  it("skip to the newest when a busy server's feed falls behind", async () => {
+    const page = await app.open("/")
+    await page.routeWebSocket(/graphql/, (route) => {
+      let passed = 0
+      route.connectToServer().onMessage((message) => {
+        if (!message.includes("MatchEmitted") || ++passed <= 3) route.send(message)
+      })
+    })
+    await page.reload()
+    await listed(page).toContain("Sent 30")
+    await newest(page).getByText("Live", { exact: true }).waitFor()
+    feed.append(Array.from({ length: 400 }, (_, i) => transfer(101 + i)))
+    await listed(page).toContain("Sent 500")
+    await newest(page).getByText("Too fast to follow").waitFor()
+  })
+
   it("come after what is broken, and before notices and plans", async () => {
     const [from, until] = [1, 2].map((hours) => new Date(Date.now() + hours * 3_600_000).toISOString())
     const input = { id: "planned", match: {}, from, until }
@@ -84,6 +100,30 @@ describe("the overview's newest matches", () => {
     await assertOrder(newest(page), page.getByRole("region", { name: "Coming up" }), hint)
     await app.api(`mutation { pauseNetwork(id: "test") { id } }`)
     await assertOrder(page.getByRole("region", { name: "Needs attention" }), newest(page), hint)
+  })
+})
+
+describe("the newest matches while one of two networks is paused", () => {
+  const app = useConsole({
+    plugins: [scriptedSource(new ScriptedFeed())],
+    resources: {
+      networks: ["test", "other"].map((id) => ({ id, module: "scripted", config: {} })),
+      monitors: [allTransfers([]), allTransfers([], { id: "others", network: "other" })],
+    },
+  })
+
+  it("are live only on the pages of the running network and its monitor", async () => {
+    await app.api(`mutation { pauseNetwork(id: "other") { id } }`)
+    const page = await app.open("/")
+    for (const [path, state] of [
+      ["/", "1 network not up to date"],
+      ["/networks/test", "Live"],
+      ["/monitors/others", "1 network not up to date"],
+      ["/monitors/all", "Live"],
+    ] as const) {
+      await page.goto(`${app.consoleUrl}#${path}`)
+      await newest(page).getByText(state, { exact: true }).waitFor()
+    }
   })
 })
 

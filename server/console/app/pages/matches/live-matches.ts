@@ -3,7 +3,7 @@ import type { ResultOf, VariablesOf } from "../../api/graphql.ts"
 import { type ApiError, request } from "../../api/request.ts"
 import { Store } from "../../api/store.ts"
 import { MatchBuffer, type Run } from "./match-buffer.ts"
-import { MATCH_FEED, MATCH_PAGE } from "./operations.ts"
+import { MATCH_BACKLOG, MATCH_FEED, MATCH_PAGE } from "./operations.ts"
 
 export type Filter = Omit<VariablesOf<typeof MATCH_FEED>, "after">
 
@@ -51,6 +51,8 @@ export class LiveMatches {
   #isLoaded = false
   /** Where the feed continues; null if a page must be read first. */
   #position: string | null = null
+  /** The position at which the backlog was last read. */
+  #checkedPosition: string | null = null
   #calmPages = 0
   #allowance = READABLE.burst
   /** Set while older matches are read: what the feed says meanwhile about retractions. */
@@ -71,10 +73,13 @@ export class LiveMatches {
       if (this.#buffer.isBehind && this.#retracted === null && !isHeld()) this.#buffer.show()
       this.#paint()
     }, PAINT_MS)
+    const backlogTimer = setInterval(() => void this.#checkBacklog(), POLL_MS)
     document.addEventListener("visibilitychange", this.resume)
     this.resume()
     return () => {
       clearInterval(timer)
+      clearInterval(backlogTimer)
+      this.#position = null
       document.removeEventListener("visibilitychange", this.resume)
       this.#stop()
     }
@@ -127,7 +132,21 @@ export class LiveMatches {
       this.#buffer.retract(item.matchId)
       this.#retracted?.set(item.matchId, true)
     }
-    if (--this.#allowance >= 0) return
+    if (--this.#allowance < 0) this.#startSampling()
+  }
+
+  /** Samples if the feed has fallen behind. A busy server sends matches more slowly than `READABLE`, however many wait. */
+  async #checkBacklog(): Promise<void> {
+    const after = this.#position
+    if (after === null || after === this.#checkedPosition) return
+    this.#checkedPosition = after
+    const variables = { ...this.#filter, first: READABLE.burst, after }
+    // The feed itself reports a server that does not answer.
+    const backlog = await request(MATCH_BACKLOG, variables, AbortSignal.timeout(TIMEOUT_MS)).catch(() => null)
+    if (backlog?.matches.pageInfo.hasNextPage && this.#position !== null) this.#startSampling()
+  }
+
+  #startSampling(): void {
     this.#state = { ...this.#state, isSampling: true }
     this.#position = null
     this.#calmPages = 0
@@ -161,6 +180,7 @@ export class LiveMatches {
       const isSampling = this.#state.isSampling && this.#calmPages < CALM_PAGES
       this.#state = { ...this.#state, isSampling, error: null }
       this.#position = isSampling ? null : (page.end ?? "0")
+      this.#checkedPosition = this.#position
       if (isSampling) this.#resumeLater()
       else this.resume()
     } catch (error) {

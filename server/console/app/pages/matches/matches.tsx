@@ -67,8 +67,13 @@ const Stream = ({ filter }: { readonly filter: Filter }) => {
       )}
       <div className="match-bar" ref={bar}>
         <p role="status">
-          <LiveState view={view} size={SIZE} isPaused={isPaused} />
-          {view.isSampling && !isPaused && <span className="muted">Narrow the filter to see each one.</span>}
+          <LiveState
+            view={view}
+            size={SIZE}
+            isPaused={isPaused}
+            network={filter.network}
+            advice="Narrow the filter to see each one."
+          />
         </p>
         {newest && Object.values(filter).some(Boolean) && <AcknowledgeAll filter={filter} upTo={newest.cursor} />}
         {view.waiting > 0 && (

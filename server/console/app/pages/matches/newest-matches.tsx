@@ -12,17 +12,24 @@ import { MatchList, SpokenRetractions, useLiveMatches } from "./match-list.tsx"
 
 const SIZE: Size = { page: 8, limit: 8 }
 
+interface Props {
+  readonly monitor?: string
+  /** With `monitor`, it is that monitor's network, which does not narrow the list. */
+  readonly network?: string
+}
+
 /** The section with the newest few matches, live: those of a monitor, of a network, or of all. */
-export const NewestMatches = ({ monitor, network }: { readonly monitor?: string; readonly network?: string }) => {
+export const NewestMatches = ({ monitor, network }: Props) => {
+  const filter = monitor === undefined ? { network } : { monitor }
   const [isPaused, setPaused] = useState(false)
-  const { ref, query, view } = useLiveMatches({ monitor, network }, SIZE, isPaused)
+  const { ref, query, view } = useLiveMatches(filter, SIZE, isPaused)
   return (
     <Section
       title="Newest matches"
       badges={
         <>
           <p role="status" className="row name">
-            <LiveState view={view} size={SIZE} isPaused={isPaused} />
+            <LiveState view={view} size={SIZE} isPaused={isPaused} network={network} />
           </p>
           {view.waiting > 0 && !view.isUncounted && (
             <span className="muted">{counted(view.waiting, "new match", "new matches")}</span>
@@ -31,7 +38,7 @@ export const NewestMatches = ({ monitor, network }: { readonly monitor?: string;
       }
       actions={
         <>
-          <Link href={paths.matches({ monitor, network })}>See all</Link>
+          <Link href={paths.matches(filter)}>See all</Link>
           <Button onPress={() => setPaused(!isPaused)}>{isPaused ? "Resume the list" : "Pause the list"}</Button>
         </>
       }

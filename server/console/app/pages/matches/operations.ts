@@ -47,6 +47,24 @@ export const MATCH_PAGE = graphql(
   [ListedMatch],
 )
 
+/** Tells whether more than `first` matches follow a position. It reads no message, so a busy server still answers. */
+export const MATCH_BACKLOG = graphql(`
+  query MatchBacklog($network: ID, $monitor: ID, $severity: [Severity!], $first: Int!, $after: String) {
+    matches(
+      network: $network
+      monitor: $monitor
+      severity: $severity
+      first: $first
+      after: $after
+      includeRetracted: true
+    ) {
+      pageInfo {
+        hasNextPage
+      }
+    }
+  }
+`)
+
 export const MATCH_FEED = graphql(
   `
     subscription MatchFeed($network: ID, $monitor: ID, $severity: [Severity!], $after: String) {

@@ -148,7 +148,7 @@ export const Results = ({ selection }: { readonly selection: Selection }) => {
             <div className="match-bar">
               <p role="status">
                 <span>{summaryOf(found, paging.page, pageInfo.hasPreviousPage)}</span>
-                <Behind />
+                <Behind network={selection.network} />
               </p>
               {mayNeedAcknowledgement && selection.acknowledged !== true && pageInfo.endCursor !== null && (
                 <AcknowledgeAll filter={selection} upTo={pageInfo.endCursor} />

@@ -90,7 +90,7 @@ const Content = ({ monitor }: OfMonitor) => (
         <LastSample monitor={monitor} />
       </div>
     </div>
-    <NewestMatches monitor={monitor.id} />
+    <NewestMatches monitor={monitor.id} network={monitor.network.id} />
   </>
 )
 
