@@ -325,7 +325,7 @@ describe("the documented program", () => {
   afterInstalling(tarball)
 
   // The exchanges need PostgreSQL and a bank, so test/examples/small-exchange.test.ts runs them.
-  // The subscriber needs a server, so test/client/follow/follow.test.ts runs it.
+  // The subscriber needs a server, so test/client/follow/follow.extended.test.ts runs it.
   // The deposit service prints nothing, so test/examples/deposit-service.slow.test.ts runs it.
   // The clients of graphql-ws need the demo, so four-ways.ts runs them.
   const standalone = PROGRAMS.filter(
