@@ -20,7 +20,7 @@ export interface Leftover {
 export const isStillStored = (current: CurrentDefinitions, { kind, id }: SeedRecord): boolean =>
   kind === "list" ? current.catalog.lists.all.has(id) : storedOf(current, kind, id) !== undefined
 
-const wordingOf = ({ path, keptBecause }: LeftRecord): readonly [fact: string, remedy: string] => {
+const wordingOf = ({ kind, path, keptBecause }: LeftRecord): readonly [fact: string, remedy: string] => {
   if (path === MAYBE_IN_PROGRAM) {
     return [
       "it is not in the program's `resources`, and watches the same events as a monitor that is",
@@ -36,7 +36,8 @@ const wordingOf = ({ path, keptBecause }: LeftRecord): readonly [fact: string, r
   }
   const remedy =
     keptBecause === undefined ? "Start the program with `prune: true` to delete it." : "Delete it through the API."
-  return ["it has left the program's `resources`", remedy]
+  const ifShared = "If an action of another program needs it, give each program a `service` instead."
+  return ["it has left the program's `resources`", kind === "monitor" ? `${remedy} ${ifShared}` : remedy]
 }
 
 /** Whether a monitor runs, and a ledger may count its payments a second time under the id that it was renamed to. */

@@ -24,6 +24,7 @@ import type { SeedRecord } from "../../storage/stored.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import { Resources } from "../resources.ts"
 import { type SeedFile, Seeds } from "../seeds.ts"
+import { cutOffWarnings, keepingActionsSink, readOtherActions } from "./other-programs.ts"
 import { forWorker, replacementWarning, subscribersAmong, unlistedMonitors } from "./program-monitors.ts"
 
 interface Program<S> extends DeployOptions {
@@ -112,7 +113,11 @@ const store = Effect.fnUntraced(function* <S>(program: Program<S>) {
   catalog.subscribers = subscribersAmong(actions, sinks)
   const unlisted = yield* unlistedMonitors(catalog.subscribers, listed, seeds)
   const added = resources === undefined ? forWorker(catalog, unlisted, seeds) : unlisted
-  const monitors = [...listed, ...added].map((monitor) => withSubscribedSinks(catalog.subscribers, monitor))
+  const otherActions = resources === undefined ? [] : yield* readOtherActions
+  const shared = new Set(otherActions.flatMap(({ monitor, isOfOtherService }) => (isOfOtherService ? [monitor] : [])))
+  const monitors = [...listed, ...added].map((monitor) =>
+    keepingActionsSink(catalog, shared, withSubscribedSinks(catalog.subscribers, monitor)),
+  )
   const watches = resources?.watches ?? []
   const leftWatches = resources === undefined ? new Set<string>() : watchesLeftBy(catalog, watches)
   const inputs = {
@@ -147,7 +152,7 @@ const store = Effect.fnUntraced(function* <S>(program: Program<S>) {
   )
   const inFiles = missing.length === 0 ? [] : (yield* readSeedFiles(seeds)).seeds
   const isSeeded = recordsOf(inFiles.map((seed) => ({ ...seed, id: idOf(seed) })))
-  const left = missing.filter(({ kind, id }) => !isSeeded(kind, id))
+  const left = missing.filter(({ kind, id }) => !isSeeded(kind, id) && !(kind === "monitor" && shared.has(id)))
   const { reduced, emptied } = handOver(catalog, set.watches, leftWatches)
   const pruned = left.filter(
     ({ kind, id, path }) =>
@@ -165,7 +170,7 @@ const store = Effect.fnUntraced(function* <S>(program: Program<S>) {
       deletedBy((kind) => new Set(pruned.filter((one) => one.kind === kind).map(({ id }) => id))),
     )
     .pipe(Effect.catchTag("NotOwner", (cause) => new Conflict({ reason: cause.message, cause })))
-  for (const text of replaced) yield* Effect.logWarning(text)
+  for (const text of [...replaced, ...cutOffWarnings(catalog, otherActions)]) yield* Effect.logWarning(text)
   for (const { kind, id } of pruned) yield* Effect.logInfo(`${kind} ${id} has left \`resources\` and is deleted`)
   // It may have been paused while no program with actions ran.
   for (const { id } of builtIn) if (engine.sinks.handle(id).paused !== null) yield* engine.pauseSink(id, null)

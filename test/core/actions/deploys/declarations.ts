@@ -1,5 +1,5 @@
 import { assert } from "@effect/vitest"
-import { Context, Effect } from "effect"
+import { Context, Effect, Logger } from "effect"
 import { endOf, Resources } from "../../../../core/index.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { type NewStorage, testsOn } from "./fixture.ts"
@@ -25,6 +25,58 @@ export const declarations = (newStorage: NewStorage): void => {
     yield* Effect.all([a.mine(), a.mine("usdc"), a.withdraw(1), b.withdraw(1)])
     yield* a.expectBooked({ show: 1, credit: 1, mail: 2, pay: 2 })
     assert.isEmpty(yield* a.faults)
+  })
+
+  for (const [how, split] of Object.entries({
+    "leaves out": {},
+    prunes: { prune: true },
+    "lists without sinks": { watched: ["usdc"] },
+  })) {
+    test(`after a split, a watcher that ${how} the monitor of a stopped ledger still feeds it`, function* (start) {
+      const ledgers = { credit: ["usdc"] }
+      const whole = yield* start({ ledgers })
+      yield* Effect.all([whole.mine(), whole.mine("usdc"), whole.expectBooked({ credit: 1 }), whole.stop])
+      const first = yield* start({ service: "watcher", ...split })
+      yield* first.mine("usdc")
+      const worker = yield* start({ service: "worker", ledgers })
+      yield* Effect.all([worker.expectBooked({ credit: 2 }), worker.stop, first.stop])
+
+      const watcher = yield* start({ service: "watcher", ...split })
+      yield* watcher.mine("usdc")
+      const back = yield* start({ service: "worker", ledgers })
+      yield* back.expectBooked({ credit: 3 })
+      assert.isEmpty([...(yield* watcher.allFaults), ...(yield* back.allFaults)])
+    })
+  }
+
+  test("a program without a service says which action it cuts off, and how to keep it", function* (start) {
+    yield* (yield* start({ ledgers: { credit: ["usdc"] } })).stop
+    const left = yield* start({})
+    assert.include((yield* left.allFaults).find(({ cause }) => cause === "resource_left_over")?.remedy, "`service`")
+    yield* left.stop
+    for (const release of [{ watched: ["usdc"] }, { prune: true }]) {
+      yield* (yield* start({ ledgers: { credit: ["usdc"] } })).stop
+      const lines: Array<string> = []
+      const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
+      yield* (yield* Effect.provide(start(release), logger)).stop
+      assert.match(lines.join("\n"), /action credit gets no more matches of monitor usdc.*`service`/)
+    }
+  })
+
+  test("a service prunes the monitor of an action that it has taken over, renamed or retired", function* (start) {
+    yield* (yield* start({ service: "old", ledgers: { credit: ["usdc"], show: ["dai"], mail: ["eth"] } })).stop
+    const next = yield* start({
+      service: "new",
+      ledgers: { credit: ["usdc-2"], list: ["dai-2"] },
+      formerly: { list: ["show"] },
+      retired: ["mail"],
+      prune: true,
+    })
+    const monitors = yield* Context.get(next.context, Resources).monitors
+    assert.sameMembers(
+      monitors.map(({ id }) => id),
+      ["usdc-2", "dai-2"],
+    )
   })
 
   test("a script of its own service parks no payout, and its action is retired after it", function* (start) {

@@ -19,6 +19,8 @@ export interface Release {
   readonly confirmations?: DeclaredConfirmations
   /** The config of a second network, which then has the monitors. */
   readonly secondNetwork?: object
+  /** Monitors that are in `resources` without a ledger, and so without the sink `actions`. */
+  readonly watched?: ReadonlyArray<string>
   readonly prune?: boolean
   readonly service?: string
   readonly retired?: ReadonlyArray<string>
@@ -55,6 +57,7 @@ export const layerOf = (
   {
     ledgers = {},
     payers = [],
+    watched = [],
     prune = false,
     secondNetwork,
     service,
@@ -90,11 +93,11 @@ export const layerOf = (
         { id: "test", module: "scripted", config: {} },
         ...(secondNetwork ? [{ id: "two", module: "scripted", config: { ...secondNetwork } }] : []),
       ],
-      monitors: Array.from(new Set(Object.values(ledgers).flat()), (id) => ({
+      monitors: Array.from(new Set([...Object.values(ledgers).flat(), ...watched]), (id) => ({
         id,
         network: secondNetwork ? "two" : "test",
         selector: { name: id.split("-")[0] },
-        sinks: ["actions"],
+        sinks: watched.includes(id) ? [] : ["actions"],
       })),
     },
   })

@@ -1,0 +1,58 @@
+/* Keeps a program's start from cutting off the actions of the other programs on its database. */
+import { Effect, Predicate } from "effect"
+import { RuntimeDirectory } from "../../actions/subscribers/directory.ts"
+import type { Catalog } from "../../definitions/catalog/catalog.ts"
+import { Engine } from "../../runtime/engine/engine.ts"
+import { monitorOfType, OUTBOX_SINK } from "../../storage/events.ts"
+import { Storage } from "../../storage/storage.ts"
+
+/** An action of another process, which this program neither has, nor renames, nor retires. */
+interface OtherAction {
+  readonly name: string
+  readonly monitor: string
+  /** Whether `service` shows that it is another program's. Otherwise this release may have dropped it. */
+  readonly isOfOtherService: boolean
+}
+
+/** Reads the other actions whose monitors reach them now, once for each of those monitors. */
+export const readOtherActions = Effect.gen(function* () {
+  const [{ catalog, sinks }, directory] = [yield* Engine, yield* RuntimeDirectory]
+  if (directory === undefined || sinks.get(OUTBOX_SINK) === undefined) return []
+  yield* (yield* Storage).routing(directory)
+  const { own, latest } = directory
+  const ownNames = new Set([...own.actions.map(({ name }) => name), ...(own.retired ?? [])].flatMap(latest.namesOf))
+  return latest.actions
+    .filter(({ name }) => !ownNames.has(name))
+    .flatMap(({ name, types, process }) =>
+      types
+        .flatMap((type) => monitorOfType(type) ?? [])
+        .filter((monitor) => reachesActions(catalog, monitor))
+        .map((monitor): OtherAction => ({ name, monitor, isOfOtherService: process.service !== own.service })),
+    )
+})
+
+const reachesActions = (catalog: Catalog, id: string): boolean => {
+  const monitor = catalog.monitors.get(id)?.stored.definition
+  return monitor !== undefined && catalog.effectiveSinks(monitor).includes(OUTBOX_SINK)
+}
+
+/** Gives a monitor's definition the built-in sink, if it is one of `shared` and is stored with that sink. */
+export const keepingActionsSink = ({ monitors }: Catalog, shared: ReadonlySet<string>, input: unknown): unknown => {
+  if (!Predicate.isObject(input)) return input
+  const { id, sinks = [] } = input
+  if (typeof id !== "string" || !shared.has(id) || !Array.isArray(sinks) || sinks.includes(OUTBOX_SINK)) return input
+  const isStored = monitors.get(id)?.stored.definition.sinks?.includes(OUTBOX_SINK)
+  return isStored ? { ...input, sinks: [...sinks, OUTBOX_SINK] } : input
+}
+
+/** What to log for each of these actions that its monitor no longer reaches. */
+export const cutOffWarnings = (catalog: Catalog, others: ReadonlyArray<OtherAction>): ReadonlySet<string> =>
+  new Set(
+    others
+      .filter(({ monitor }) => !reachesActions(catalog, monitor))
+      .map(
+        ({ name, monitor }) =>
+          `action ${name} gets no more matches of monitor ${monitor}, because of this program's \`resources\`; if you have ` +
+          "dropped it, retire it; if it is another program's, give each program a `service`, restart that one, and backfill the monitor",
+      ),
+  )
