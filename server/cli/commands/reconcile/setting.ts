@@ -37,10 +37,11 @@ export interface Setting extends Request {
 export const gateProblem = (monitor: string): string =>
   `monitor "${monitor}" has a gate, whose matches depend on where it began and so cannot be compared; feed a ledger only from monitors without one`
 
-const requireAmong = (kind: string, name: string, known: ReadonlyArray<string>) =>
-  known.includes(name)
-    ? Effect.void
-    : Effect.fail(failed(`${kind} "${name}" does not exist; the server has ${known.join(", ") || "none"}`))
+const requireAmong = (kind: string, name: string, known: ReadonlyArray<string>) => {
+  if (known.includes(name)) return Effect.void
+  const advice = kind === "action" ? "; if another process runs it, give that one's --url" : ""
+  return Effect.fail(failed(`${kind} "${name}" does not exist; the server has ${known.join(", ") || "none"}${advice}`))
+}
 
 const namesOf = (all: ReadonlyArray<{ readonly id: string }>) => all.map(({ id }) => id)
 

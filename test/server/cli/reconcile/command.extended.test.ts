@@ -80,7 +80,7 @@ it.live("refuses what it cannot compare, and passes neither a gate, a failing pr
     for (const [flags, reason] of Object.entries({
       "--sink ledger": "pass them with --rows",
       "--sink ledger --action credit": "give either --action",
-      "--action credits": "the server has credit, notify",
+      "--action credits": "the server has credit, notify; if another process runs it",
       "--action notify": "is no Action.whileStanding",
       "--action credit --grace soon": "expected 0 to 3600 seconds",
       [`--sink ledger --grace 0 --rows ${folder}/old.csv`]: "may differ from the chain: 1 undecided",
