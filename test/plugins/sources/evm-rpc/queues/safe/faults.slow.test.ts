@@ -114,6 +114,8 @@ it.live("a proposal that was first told in an orphaned block is not lost, and ha
     const safe = yield* harness.deploySafe(OWNERS, 2)
     yield* harness.watch([safe])
     const id = yield* wait(() => chain.client.snapshot())
+    // Otherwise a late sample of the snapshot's own block, which stays, could tell the proposal.
+    yield* harness.until("a later block is read", () => Effect.succeed(true))
     const handover = yield* harness.propose(safe, { to: safe, data: addThief })
     yield* harness.told(handover)
     const head = yield* wait(() => chain.client.getBlockNumber())
