@@ -156,7 +156,7 @@ export default function DeliveryPage({ id }: { readonly id: string }) {
       description={
         delivery?.event.match && (
           <>
-            <RetractionBadge event={delivery.event} />{" "}
+            <RetractionBadge event={delivery.event} />
             <MessageText text={delivery.event.match.message.text} isRetracted={isRetracted(delivery.event)} />
           </>
         )

@@ -63,7 +63,7 @@ const Subject = ({ event, gist }: Pick<Delivery, "event"> & { readonly gist: Gis
   const { type, matchId, match } = event
   return (
     <span className={match === null ? undefined : "action-sentence"}>
-      <RetractionBadge event={event} />{" "}
+      <RetractionBadge event={event} />
       {match === null ? (
         <>
           {matchId === null ? type : `A match of ${type.replace(/^match:/, "")}`}
