@@ -10,7 +10,10 @@ import { Storage } from "../../storage/storage.ts"
 interface OtherAction {
   readonly name: string
   readonly monitor: string
-  /** Whether `service` shows that it is another program's. Otherwise this release may have dropped it. */
+  /**
+   * Whether `service` shows that it is another program's. Otherwise this release may have dropped it. One name is enough,
+   * because the program that is split for the first time had none.
+   */
   readonly isOfOtherService: boolean
 }
 
@@ -18,6 +21,7 @@ interface OtherAction {
 export const readOtherActions = Effect.gen(function* () {
   const [{ catalog, sinks }, directory] = [yield* Engine, yield* RuntimeDirectory]
   if (directory === undefined || sinks.get(OUTBOX_SINK) === undefined) return []
+  // This refreshes `directory.latest`.
   yield* (yield* Storage).routing(directory)
   const { own, latest } = directory
   const ownNames = new Set([...own.actions.map(({ name }) => name), ...(own.retired ?? [])].flatMap(latest.namesOf))
