@@ -14,6 +14,7 @@ import { actionsPlugin, hasOutbox, withOutbox } from "../actions/subscribers/sin
 import { explainMissingStore } from "../actions/store/no-entities.ts"
 import { announceEarly, makeDirectory, UNKNOWN_TIMEOUT_MS } from "../actions/subscribers/announce.ts"
 import { RuntimeDirectory } from "../actions/subscribers/directory.ts"
+import { MonitorSinks } from "../actions/subscribers/missed.ts"
 import { closingWithin } from "../base/shutdown.ts"
 import { Placement } from "../runtime/cluster/advice.ts"
 import { Cluster, standalone } from "../runtime/cluster/cluster.ts"
@@ -48,6 +49,7 @@ import { Feed } from "./feed.ts"
 import { layerFeed } from "./feed/layer.ts"
 import { healthOf } from "./health/health.ts"
 import { runHeartbeat } from "./health/heartbeat-schedule.ts"
+import { notingCutOffActions } from "./resources/cut-off-actions.ts"
 import { applyProgram } from "./resources/program-resources.ts"
 import { resendRefusedLetters } from "./dead-letters/refused-letters.ts"
 import { Resources } from "./resources.ts"
@@ -268,11 +270,12 @@ const start = Effect.fnUntraced(function* <S>(
       : yield* Effect.cached(effectOf("startAfter", startAfter, { isEndless: true }))
   const engine = yield* Engine
   const storage = yield* Storage
-  const renamed = yield* applyProgram(options)
-  yield* watchForBlindActions(options.actions ?? [], (id) => {
+  const renamed = yield* notingCutOffActions(applyProgram(options))
+  const sinksOf = (id: string) => {
     const monitor = engine.catalog.monitors.get(id)?.stored.definition
     return monitor && engine.catalog.effectiveSinks(monitor)
-  })
+  }
+  yield* watchForBlindActions(options.actions ?? [], sinksOf)
   const begin = Effect.fnUntraced(function* (services: Context.Context<never>) {
     const startNetworks = Effect.provideContext(engine.exclusively(engine.start), services)
     yield* options.startAfter === undefined
@@ -306,6 +309,7 @@ const start = Effect.fnUntraced(function* <S>(
   }).pipe(
     Context.add(RenamedMonitors, renamed),
     Context.add(MonitorNetworks, isTest ? null : (id) => engine.catalog.monitors.get(id)?.stored.definition.network),
+    Context.add(MonitorSinks, sinksOf),
     Context.add(OpenInquiry, yield* makeOpenInquiry),
     Context.add(PublicUrl, engine.publicUrl),
     Context.add(MayStart, mayStart),

@@ -15,7 +15,14 @@ import type { StuckAction } from "../model/stuck-action.ts"
 import { whenConnectionIsFree } from "../store/callers-transaction.ts"
 import type { StoreFailed } from "../store/error.ts"
 import { readPastSubscribers } from "../store/known-actions.ts"
-import { type AppliedNote, type LossNote, readAppliedBlocks, lossNotes, type SkippedNote } from "../store/loss-notes.ts"
+import {
+  type AppliedNote,
+  type LossNote,
+  readAppliedBlocks,
+  lossNotes,
+  MARGIN,
+  type SkippedNote,
+} from "../store/loss-notes.ts"
 import type { Store } from "../store/store.ts"
 
 type NetworkOf = (monitor: string) => string | undefined
@@ -30,9 +37,6 @@ interface LostRuntime {
   /** Ends an action's fault. Returns false if it has none. */
   readonly dismiss: (action: string) => Effect.Effect<boolean, StoreFailed>
 }
-
-/** How many blocks before the newest applied one are in doubt too: deliveries run out of order, and reorgs go unseen. */
-const MARGIN = 128
 
 const networksOf = ({ on }: Action, networkOf: NetworkOf): ReadonlyArray<string | undefined> =>
   on.flatMap((one) => (one.kind === "match" ? [networkOf(one.monitor)] : []))
@@ -66,7 +70,10 @@ const faultOf = (action: Action, notes: ReadonlyArray<SkippedNote>, networkOf: N
     name: action.name,
     cause: "action_blocks_skipped",
     text: `it may have missed payments, because the runtime lost its database and then started after the newest applied block: ${starts.join(", ")}`,
-    remedy: CAUSES.action_blocks_skipped.remedy({ resource: action.name, ranges }),
+    remedy: CAUSES.action_blocks_skipped.remedy({
+      resource: action.name,
+      ranges: ranges.map(({ network, from }) => ({ network, from })),
+    }),
     since: null,
   }
 }

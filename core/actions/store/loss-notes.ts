@@ -37,7 +37,15 @@ export interface MissedNote extends Omit<SkippedNote, "kind"> {
   readonly kind: "missed"
 }
 
-export type LossNote = AppliedNote | SkippedNote | MissedNote
+/** The block from which a monitor may not have reached an action. The runtime's own database keeps this note too. */
+export interface CutOffNote extends Omit<SkippedNote, "kind" | "to"> {
+  readonly kind: "cut off"
+}
+
+export type LossNote = AppliedNote | SkippedNote | MissedNote | CutOffNote
+
+/** How many blocks before a loss are in doubt too: deliveries run out of order, and reorgs go unseen. */
+export const MARGIN = 128
 
 export const lossNotes = notesUnder<LossNote>("lost runtime ")
 

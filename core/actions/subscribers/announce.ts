@@ -94,19 +94,21 @@ const announceStop = ({ orm, database }: Pick<Store, "orm" | "database">, { hold
     Effect.ignore,
   )
 
+/** Opens the runtime's database until the scope closes, for a start whose event store is not open yet. */
+export const openEarly = Effect.gen(function* () {
+  const { orm: open, database } = yield* Storage
+  const sessions = sessionsOf(yield* open(NO_ENTITIES), database, { hasDurableSessions: true })
+  return yield* makeTransactions(RUNTIME, database, sessions)
+})
+
 /**
  * Announces the process in the runtime's database before it stores its monitors, because a network's owner may match them
- * at once. The event store is not open yet, so this takes a connection for a moment.
+ * at once.
  */
 export const announceEarly = Effect.fnUntraced(function* (directory: Directory) {
   if (!hasNames(directory.own)) return
+  yield* Effect.scoped(Effect.flatMap(openEarly, (store) => announceStart(store, directory)))
   const { orm: open, database } = yield* Storage
-  yield* Effect.scoped(
-    Effect.gen(function* () {
-      const sessions = sessionsOf(yield* open(NO_ENTITIES), database, { hasDurableSessions: true })
-      yield* announceStart(yield* makeTransactions(RUNTIME, database, sessions), directory)
-    }),
-  )
   const endFailedStart = Effect.flatMap(open(NO_ENTITIES), (orm) => announceStop({ orm, database }, directory.own))
   yield* Effect.addFinalizer(() =>
     directory.haveActionsStarted ? Effect.void : Effect.ignore(Effect.scoped(endFailedStart)),

@@ -1,31 +1,73 @@
-/* Shows the notes that 0.10.0 has left of the matches which an action missed while that release took it for dropped. */
-import { Effect } from "effect"
+/*
+ * Shows the notes of the matches which an action may have missed: while another program had cut it off from its monitor, or
+ * while 0.10.0 took it for dropped.
+ */
+import { Context, Effect } from "effect"
+import { firstFew } from "../../base/text.ts"
 import { CAUSES } from "../../model/causes.ts"
+import { OUTBOX_SINK } from "../../storage/events.ts"
+import type { Action } from "../define/action.ts"
 import type { StuckAction } from "../model/stuck-action.ts"
-import { lossNotes, type MissedNote } from "../store/loss-notes.ts"
+import { type CutOffNote, lossNotes, type MissedNote } from "../store/loss-notes.ts"
 import type { Store } from "../store/store.ts"
 
-const faultOf = (action: string, ranges: ReadonlyArray<MissedNote>): StuckAction => ({
-  name: action,
-  cause: "action_matches_missed",
-  text: "it got no deliveries of the matches that another process stored while no process had this action",
-  remedy: CAUSES.action_matches_missed.remedy({ resource: action, ranges }),
-  since: null,
-})
+/** Tells the sinks of a monitor, or undefined if there is no such monitor. */
+export const MonitorSinks = Context.Reference<(monitor: string) => ReadonlyArray<string> | undefined>(
+  "blockwatcher/MonitorSinks",
+  { defaultValue: () => () => undefined },
+)
+
+type Note = MissedNote | CutOffNote
+
+const textOf = (note: Note): string =>
+  note.kind === "missed"
+    ? "it got no deliveries of the matches that another process stored while no process had this action"
+    : `it may have missed matches, because another program or release had cut it off from monitor "${note.monitor}"`
+
+const faultOf = (action: string, notes: ReadonlyArray<Note>): StuckAction => {
+  const cuts = Map.groupBy(
+    notes.filter(({ kind }) => kind === "cut off"),
+    ({ network }) => network,
+  )
+  const ranges = [
+    ...notes.filter(({ kind }) => kind === "missed"),
+    ...Array.from(cuts, ([network, own]) => ({ network, from: Math.min(...own.map(({ from }) => from)) })),
+  ]
+  return {
+    name: action,
+    cause: "action_matches_missed",
+    text: firstFew([...new Set(notes.map(textOf))], 5),
+    remedy: CAUSES.action_matches_missed.remedy({ resource: action, ranges }),
+    since: null,
+  }
+}
 
 /** The faults of missed matches, and the function that ends an action's. That returns false if the action has none. */
-export const missedMatches = (ofRuntime: Store) => {
+export const missedMatches = Effect.fnUntraced(function* (
+  ofRuntime: Store,
+  actions: ReadonlyArray<Action>,
+  namesOf: (action: string) => ReadonlyArray<string>,
+) {
+  const sinksOf = yield* MonitorSinks
+  /** The action that shows a note. One that was dropped on purpose shows none, and one that is still cut off is `action_blind`. */
+  const shownBy = (note: Note): string | undefined => {
+    if (note.kind === "missed") return note.action
+    if (!sinksOf(note.monitor)?.includes(OUTBOX_SINK)) return undefined
+    return actions.find(({ name }) => namesOf(name).includes(note.action))?.name
+  }
   const byAction = Effect.map(ofRuntime.read("read the missed blocks", lossNotes.read), (notes) =>
     Map.groupBy(
-      notes.filter((note) => note.kind === "missed"),
-      ({ action }) => action,
+      notes.filter((note) => note.kind === "missed" || note.kind === "cut off"),
+      shownBy,
     ),
   )
   return {
-    faults: Effect.map(byAction, (all) => Array.from(all, ([action, notes]) => faultOf(action, notes))),
+    faults: Effect.map(byAction, (all) =>
+      [...all].flatMap(([action, notes]) => (action === undefined ? [] : faultOf(action, notes))),
+    ),
     dismiss: (action: string) =>
       Effect.flatMap(byAction, (all) =>
         ofRuntime.write("dismiss missed blocks", (session) => lossNotes.remove(session, all.get(action) ?? [])),
       ),
   }
-}
+})

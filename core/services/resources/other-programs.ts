@@ -35,7 +35,8 @@ export const readOtherActions = Effect.gen(function* () {
     )
 })
 
-const reachesActions = (catalog: Catalog, id: string): boolean => {
+/** Whether a monitor exists, and sends to the built-in sink. */
+export const reachesActions = (catalog: Catalog, id: string): boolean => {
   const monitor = catalog.monitors.get(id)?.stored.definition
   return monitor !== undefined && catalog.effectiveSinks(monitor).includes(OUTBOX_SINK)
 }
@@ -48,15 +49,3 @@ export const keepingActionsSink = ({ monitors }: Catalog, shared: ReadonlySet<st
   const isStored = monitors.get(id)?.stored.definition.sinks?.includes(OUTBOX_SINK)
   return isStored ? { ...input, sinks: [...sinks, OUTBOX_SINK] } : input
 }
-
-/** What to log for each of these actions that its monitor no longer reaches. */
-export const cutOffWarnings = (catalog: Catalog, others: ReadonlyArray<OtherAction>): ReadonlySet<string> =>
-  new Set(
-    others
-      .filter(({ monitor }) => !reachesActions(catalog, monitor))
-      .map(
-        ({ name, monitor }) =>
-          `action ${name} gets no more matches of monitor ${monitor}, because of this program's \`resources\`; if you have ` +
-          "dropped it, retire it; if it is another program's, give each program a `service`, restart that one, and backfill the monitor",
-      ),
-  )

@@ -24,7 +24,7 @@ import type { SeedRecord } from "../../storage/stored.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import { Resources } from "../resources.ts"
 import { type SeedFile, Seeds } from "../seeds.ts"
-import { cutOffWarnings, keepingActionsSink, readOtherActions } from "./other-programs.ts"
+import { keepingActionsSink, readOtherActions } from "./other-programs.ts"
 import { forWorker, replacementWarning, subscribersAmong, unlistedMonitors } from "./program-monitors.ts"
 
 interface Program<S> extends DeployOptions {
@@ -170,7 +170,7 @@ const store = Effect.fnUntraced(function* <S>(program: Program<S>) {
       deletedBy((kind) => new Set(pruned.filter((one) => one.kind === kind).map(({ id }) => id))),
     )
     .pipe(Effect.catchTag("NotOwner", (cause) => new Conflict({ reason: cause.message, cause })))
-  for (const text of [...replaced, ...cutOffWarnings(catalog, otherActions)]) yield* Effect.logWarning(text)
+  for (const text of replaced) yield* Effect.logWarning(text)
   for (const { kind, id } of pruned) yield* Effect.logInfo(`${kind} ${id} has left \`resources\` and is deleted`)
   // It may have been paused while no program with actions ran.
   for (const { id } of builtIn) if (engine.sinks.handle(id).paused !== null) yield* engine.pauseSink(id, null)

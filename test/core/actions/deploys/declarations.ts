@@ -1,6 +1,6 @@
 import { assert } from "@effect/vitest"
 import { Context, Effect, Logger } from "effect"
-import { endOf, Resources } from "../../../../core/index.ts"
+import { endOf, type Fault, Resources } from "../../../../core/index.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { type NewStorage, testsOn } from "./fixture.ts"
 import type { Release } from "./release.ts"
@@ -14,6 +14,9 @@ const RENAMED = { ledgers: { book: ["usdc"] }, payers: ["payout"], formerly: { b
 
 const messageOf = (failing: Effect.Effect<unknown, unknown, any>) =>
   Effect.map(Effect.flip(failing), (error) => (error as Error).message) as Effect.Effect<string, unknown>
+
+const codesOf = (faults: ReadonlyArray<Fault>) =>
+  faults.map(({ resource, code, cause }) => `${resource} ${code ?? cause}`)
 
 /** The tests of `service`, `formerly` and `retired`, and of programs that lack them. */
 export const declarations = (newStorage: NewStorage): void => {
@@ -60,6 +63,71 @@ export const declarations = (newStorage: NewStorage): void => {
       const logger = Logger.layer([Logger.make(({ message }) => lines.push(String(message)))])
       yield* (yield* Effect.provide(start(release), logger)).stop
       assert.match(lines.join("\n"), /action credit gets no more matches of monitor usdc.*`service`/)
+    }
+  })
+
+  for (const [how, cut] of Object.entries({ pruned: { prune: true }, "listed without sinks": { watched: ["usdc"] } })) {
+    test(`a ledger whose monitor another program has ${how} keeps a fault until it is dismissed`, function* (start, feed) {
+      const ledgers = { credit: ["usdc", "dai"] }
+      const whole = yield* start({ ledgers })
+      feed.append(...Array.from({ length: 199 }, () => []))
+      yield* Effect.andThen(whole.mine(), whole.stop)
+      const watcher = yield* start(cut)
+      yield* watcher.mine("usdc")
+      yield* (yield* start({ ledgers })).stop
+
+      const ledger = yield* start({ ledgers })
+      const [fault, ...others] = yield* ledger.faults
+      assert.isEmpty(others)
+      assert.include(fault, { code: "action_matches_missed", resource: "credit", severity: "critical" })
+      assert.include(fault!.text, 'monitor "usdc"')
+      assert.include(fault!.remedy, "run `blockwatcher reconcile --network test --action credit --from 73` once")
+      yield* ledger.actions.dismiss("credit")
+      yield* ledger.stop
+      assert.isEmpty(yield* (yield* start({ ledgers })).faults)
+    })
+  }
+
+  test("a running ledger that is cut off is blind, and has missed matches after its restart, also under a new name", function* (start) {
+    const secondNetwork = {}
+    const whole = yield* start({ ledgers: { credit: ["usdc"] }, secondNetwork })
+    yield* (yield* start({ watched: ["usdc"], secondNetwork })).stop
+    yield* waitFor("it is only blind", whole.faults, (faults) => codesOf(faults).join() === "credit action_blind")
+    yield* whole.stop
+    const renamed = yield* start({ ledgers: { book: ["usdc"] }, formerly: { book: ["credit"] }, secondNetwork })
+    assert.deepEqual(codesOf(yield* renamed.faults), ["book action_matches_missed"])
+  })
+
+  test("a ledger has missed matches if another program has pruned its network too", function* (start) {
+    const release = { ledgers: { credit: ["usdc"] }, secondNetwork: {} }
+    yield* (yield* start(release)).stop
+    yield* (yield* start({ prune: true })).stop
+    assert.deepEqual(codesOf(yield* (yield* start(release)).faults), ["credit action_matches_missed"])
+  })
+
+  test("an action that was dropped with its monitor shows no missed matches while it stays away", function* (start) {
+    yield* (yield* start({ ledgers: { credit: ["usdc"] } })).stop
+    yield* (yield* start({ prune: true })).stop
+    const other = yield* start({ service: "other", ledgers: { show: ["usdc"] } })
+    assert.notInclude(codesOf(yield* other.faults).join(), "action_matches_missed")
+  })
+
+  test("a monitor that is added, or that returns with a rollback or a retired action, has missed nothing", function* (start) {
+    for (const release of [
+      { ledgers: { credit: ["usdc"] } },
+      { ledgers: { credit: ["usdc", "dai"] } },
+      { ledgers: { credit: ["usdc-2"] } },
+      { ledgers: { credit: ["usdc"] } },
+      { retired: ["credit"] },
+      { ledgers: { credit: ["usdc"] } },
+      { ledgers: { usdc: ["usdc"] }, retired: ["credit"] },
+      { ledgers: { "usdc-2": ["usdc-2"] } },
+      { ledgers: { usdc: ["usdc"] } },
+    ]) {
+      const running = yield* start({ ...release, prune: true })
+      yield* running.mine()
+      assert.notInclude(codesOf(yield* running.faults).join(), "action_matches_missed", JSON.stringify(release))
+      yield* running.stop
     }
   })
 

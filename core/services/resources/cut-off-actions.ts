@@ -1,0 +1,52 @@
+/*
+ * Without `service`, a program that shares its database looks like a release that drops an action, so its start may cut that
+ * action off from its monitor. The action's next start would restore the monitor and hide the gap, so the cut leaves a note.
+ */
+import { Effect } from "effect"
+import { startFailed } from "../../actions/store/failure.ts"
+import { type CutOffNote, lossNotes, MARGIN } from "../../actions/store/loss-notes.ts"
+import { openEarly } from "../../actions/subscribers/announce.ts"
+import { nextOf } from "../../model/cursor.ts"
+import { Engine } from "../../runtime/engine/engine.ts"
+import { Storage } from "../../storage/storage.ts"
+import { reachesActions, readOtherActions } from "./other-programs.ts"
+
+/** Reads the note that each other action would need. It comes first, because a start may delete a network with its position. */
+const draftNotes = Effect.gen(function* () {
+  const [{ catalog }, storage] = [yield* Engine, yield* Storage]
+  const notes: Array<CutOffNote> = []
+  for (const { name, monitor } of yield* readOtherActions) {
+    const { network } = catalog.monitors.get(monitor)!.stored.definition
+    const { start, checkpoint } = (yield* storage.pipeline(network)) ?? {}
+    const from = start && checkpoint ? Math.max(nextOf(start), nextOf(checkpoint) - MARGIN) : 0
+    notes.push({ kind: "cut off", action: name, monitor, network, from })
+  }
+  return notes
+})
+
+const warningOf = ({ action, monitor }: CutOffNote): string =>
+  `action ${action} gets no more matches of monitor ${monitor}, because of this program's \`resources\` or seeds; if you have ` +
+  "dropped it, retire it; if it is another program's, give each program a `service`, restart that one, and follow its fault"
+
+const record = Effect.fnUntraced(function* (notes: ReadonlyArray<CutOffNote>) {
+  if (notes.length === 0) return
+  for (const text of new Set(notes.map(warningOf))) yield* Effect.logWarning(text)
+  const write = (yield* openEarly).write("note actions that are cut off", (session) => lossNotes.add(session, notes))
+  yield* Effect.mapError(write, startFailed)
+}, Effect.scoped)
+
+/**
+ * Runs the part of a start that stores definitions, and logs and notes each action that it cuts off, even if it then fails.
+ * @param store returns the old id of each monitor that it has renamed, by the new one
+ */
+export const notingCutOffActions = Effect.fnUntraced(function* <E, R>(
+  store: Effect.Effect<ReadonlyMap<string, string>, E, R>,
+) {
+  const [{ catalog }, drafts] = [yield* Engine, yield* draftNotes]
+  return yield* Effect.onExit(store, (exit) => {
+    const oldIds = new Set(exit._tag === "Success" ? exit.value.values() : [])
+    // An action that is named after its monitor is renamed with it.
+    const isRenamed = ({ action, monitor }: CutOffNote) => action === monitor && oldIds.has(monitor)
+    return record(drafts.filter((note) => !reachesActions(catalog, note.monitor) && !isRenamed(note)))
+  })
+})
