@@ -20,7 +20,7 @@ import {
   type LossNote,
   readAppliedBlocks,
   lossNotes,
-  MARGIN,
+  MARGIN_BLOCKS,
   type SkippedNote,
 } from "../store/loss-notes.ts"
 import type { Store } from "../store/store.ts"
@@ -52,7 +52,7 @@ const skippedBefore = (first: number, network: string, notes: ReadonlyArray<Appl
     const own = all.filter((note) => note.network === network)
     const applied = own.length > 0 ? own : all
     const { action, monitor, newest } = applied.reduce((a, b) => (b.newest > a.newest ? b : a))
-    const from = Math.max(newest - MARGIN, Math.min(...applied.map(({ oldest }) => oldest)))
+    const from = Math.max(newest - MARGIN_BLOCKS, Math.min(...applied.map(({ oldest }) => oldest)))
     return first > newest ? [{ kind: "skipped", action, monitor, network, from, to: first - 1 } as const] : []
   })
 

@@ -1,6 +1,6 @@
 /*
- * What a program's database remembers of the loss of the runtime's. The notes are kept there because a container without
- * a volume loses the runtime's database at every start.
+ * The notes of blocks whose matches an action may lack. Those about a lost database of the runtime are kept in the program's,
+ * because a container without a volume loses the runtime's at every start.
  */
 import type { Match } from "../../model/sink-event.ts"
 import { notesUnder } from "./notes.ts"
@@ -44,8 +44,11 @@ export interface CutOffNote extends Omit<SkippedNote, "kind" | "to"> {
 
 export type LossNote = AppliedNote | SkippedNote | MissedNote | CutOffNote
 
-/** How many blocks before a loss are in doubt too: deliveries run out of order, and reorgs go unseen. */
-export const MARGIN = 128
+/**
+ * How many blocks before a loss are in doubt too, because deliveries run out of order and reorgs go unseen. An action that
+ * is cut off at block 500 is compared from block 372.
+ */
+export const MARGIN_BLOCKS = 128
 
 export const lossNotes = notesUnder<LossNote>("lost runtime ")
 

@@ -49,7 +49,10 @@ export const missedMatches = Effect.fnUntraced(function* (
   namesOf: (action: string) => ReadonlyArray<string>,
 ) {
   const sinksOf = yield* MonitorSinks
-  /** The action that shows a note. One that was dropped on purpose shows none, and one that is still cut off is `action_blind`. */
+  /**
+   * The name of the action whose fault shows a note. A cut shows only in a process that has the action, which a release may
+   * have dropped on purpose, and only once the monitor is back. Until then, the action has the fault `action_blind`.
+   */
   const shownBy = (note: Note): string | undefined => {
     if (note.kind === "missed") return note.action
     if (!sinksOf(note.monitor)?.includes(OUTBOX_SINK)) return undefined

@@ -4,21 +4,24 @@
  */
 import { Effect } from "effect"
 import { startFailed } from "../../actions/store/failure.ts"
-import { type CutOffNote, lossNotes, MARGIN } from "../../actions/store/loss-notes.ts"
+import { type CutOffNote, lossNotes, MARGIN_BLOCKS } from "../../actions/store/loss-notes.ts"
 import { openEarly } from "../../actions/subscribers/announce.ts"
 import { nextOf } from "../../model/cursor.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import { Storage } from "../../storage/storage.ts"
 import { reachesActions, readOtherActions } from "./other-programs.ts"
 
-/** Reads the note that each other action would need. It comes first, because a start may delete a network with its position. */
+/**
+ * Drafts a note for each action of another process, in case this start cuts it off. That must happen before the start stores
+ * anything, because pruning a network also deletes its checkpoint.
+ */
 const draftNotes = Effect.gen(function* () {
   const [{ catalog }, storage] = [yield* Engine, yield* Storage]
   const notes: Array<CutOffNote> = []
   for (const { name, monitor } of yield* readOtherActions) {
     const { network } = catalog.monitors.get(monitor)!.stored.definition
     const { start, checkpoint } = (yield* storage.pipeline(network)) ?? {}
-    const from = start && checkpoint ? Math.max(nextOf(start), nextOf(checkpoint) - MARGIN) : 0
+    const from = start && checkpoint ? Math.max(nextOf(start), nextOf(checkpoint) - MARGIN_BLOCKS) : 0
     notes.push({ kind: "cut off", action: name, monitor, network, from })
   }
   return notes
@@ -28,7 +31,7 @@ const warningOf = ({ action, monitor }: CutOffNote): string =>
   `action ${action} gets no more matches of monitor ${monitor}, because of this program's \`resources\` or seeds; if you have ` +
   "dropped it, retire it; if it is another program's, give each program a `service`, restart that one, and follow its fault"
 
-const record = Effect.fnUntraced(function* (notes: ReadonlyArray<CutOffNote>) {
+const logAndStore = Effect.fnUntraced(function* (notes: ReadonlyArray<CutOffNote>) {
   if (notes.length === 0) return
   for (const text of new Set(notes.map(warningOf))) yield* Effect.logWarning(text)
   const write = (yield* openEarly).write("note actions that are cut off", (session) => lossNotes.add(session, notes))
@@ -47,6 +50,6 @@ export const notingCutOffActions = Effect.fnUntraced(function* <E, R>(
     const oldIds = new Set(exit._tag === "Success" ? exit.value.values() : [])
     // An action that is named after its monitor is renamed with it.
     const isRenamed = ({ action, monitor }: CutOffNote) => action === monitor && oldIds.has(monitor)
-    return record(drafts.filter((note) => !reachesActions(catalog, note.monitor) && !isRenamed(note)))
+    return logAndStore(drafts.filter((note) => !reachesActions(catalog, note.monitor) && !isRenamed(note)))
   })
 })
