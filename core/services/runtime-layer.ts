@@ -270,7 +270,7 @@ const start = Effect.fnUntraced(function* <S>(
       : yield* Effect.cached(effectOf("startAfter", startAfter, { isEndless: true }))
   const engine = yield* Engine
   const storage = yield* Storage
-  const renamed = yield* notingCutOffActions(applyProgram(options))
+  const renamed = yield* notingCutOffActions((draft) => applyProgram(options, draft))
   const sinksOf = (id: string) => {
     const monitor = engine.catalog.monitors.get(id)?.stored.definition
     return monitor && engine.catalog.effectiveSinks(monitor)

@@ -50,13 +50,15 @@ export const missedMatches = Effect.fnUntraced(function* (
 ) {
   const sinksOf = yield* MonitorSinks
   /**
-   * The name of the action whose fault shows a note. A cut shows only in a process that has the action, which a release may
-   * have dropped on purpose, and only once the monitor is back. Until then, the action has the fault `action_blind`.
+   * The name of the action whose fault shows a note. A cut shows only in a process that has the action on that monitor,
+   * because a release may have dropped either on purpose. It shows only once the monitor is back, and until then, the
+   * action has the fault `action_blind`.
    */
   const shownBy = (note: Note): string | undefined => {
     if (note.kind === "missed") return note.action
     if (!sinksOf(note.monitor)?.includes(OUTBOX_SINK)) return undefined
-    return actions.find(({ name }) => namesOf(name).includes(note.action))?.name
+    const action = actions.find(({ name }) => namesOf(name).includes(note.action))
+    return action?.on.some((one) => one.kind === "match" && one.monitor === note.monitor) ? action.name : undefined
   }
   const byAction = Effect.map(ofRuntime.read("read the missed blocks", lossNotes.read), (notes) =>
     Map.groupBy(

@@ -6,8 +6,10 @@ import { Effect } from "effect"
 import { startFailed } from "../../actions/store/failure.ts"
 import { type CutOffNote, lossNotes, MARGIN_BLOCKS } from "../../actions/store/loss-notes.ts"
 import { openEarly } from "../../actions/subscribers/announce.ts"
+import { RuntimeDirectory } from "../../actions/subscribers/directory.ts"
 import { nextOf } from "../../model/cursor.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
+import type { StorageError } from "../../storage/error.ts"
 import { Storage } from "../../storage/storage.ts"
 import { reachesActions, readOtherActions } from "./other-programs.ts"
 
@@ -40,16 +42,22 @@ const logAndStore = Effect.fnUntraced(function* (notes: ReadonlyArray<CutOffNote
 
 /**
  * Runs the part of a start that stores definitions, and logs and notes each action that it cuts off, even if it then fails.
- * @param store returns the old id of each monitor that it has renamed, by the new one
+ * @param store runs `draft` before each attempt, because another program may have stored a monitor since the last one. It
+ * returns the old id of each monitor that it has renamed, by the new one.
  */
 export const notingCutOffActions = Effect.fnUntraced(function* <E, R>(
-  store: Effect.Effect<ReadonlyMap<string, string>, E, R>,
+  store: (
+    draft: Effect.Effect<void, StorageError, Engine | Storage>,
+  ) => Effect.Effect<ReadonlyMap<string, string>, E, R>,
 ) {
-  const [{ catalog }, drafts] = [yield* Engine, yield* draftNotes]
-  return yield* Effect.onExit(store, (exit) => {
-    const oldIds = new Set(exit._tag === "Success" ? exit.value.values() : [])
-    // An action that is named after its monitor is renamed with it.
-    const isRenamed = ({ action, monitor }: CutOffNote) => action === monitor && oldIds.has(monitor)
+  const [{ catalog }, directory] = [yield* Engine, yield* RuntimeDirectory]
+  const drafts: Array<CutOffNote> = []
+  const draft = Effect.map(draftNotes, (notes) => void drafts.push(...notes))
+  return yield* Effect.onExit(store(draft), (exit) => {
+    const oldIdOf = (id: string) => (exit._tag === "Success" ? exit.value.get(id) : undefined)
+    // An action of this program that is named after its monitor is renamed with it.
+    const oldNames = new Set(directory?.own.actions.map(({ name }) => oldIdOf(name)))
+    const isRenamed = ({ action, monitor }: CutOffNote) => action === monitor && oldNames.has(action)
     return logAndStore(drafts.filter((note) => !reachesActions(catalog, note.monitor) && !isRenamed(note)))
   })
 })

@@ -188,12 +188,18 @@ const deleteUnused = Effect.fnUntraced(function* ({ kind, id }: SeedRecord) {
   yield* resources.deleteList(id)
 })
 
-/** Applies `resources`, `seeds` and `prune`. Returns the old id of each renamed monitor by its new one. */
-export const applyProgram = Effect.fnUntraced(function* <S>(program: Program<S>) {
+/**
+ * Applies `resources`, `seeds` and `prune`. Returns the old id of each renamed monitor by its new one.
+ * @param beforeStore runs before each attempt to store `resources`, and sees the same definitions
+ */
+export const applyProgram = Effect.fnUntraced(function* <S, E, R>(
+  program: Program<S>,
+  beforeStore: Effect.Effect<void, E, R>,
+) {
   const engine = yield* Engine
   const { catalog } = engine
   const before = new Map(Array.from(catalog.monitors.values(), (entry) => [monitorId(entry), entry]))
-  const left = yield* engine.exclusively(store(program))
+  const left = yield* engine.exclusively(Effect.andThen(beforeStore, store(program)))
   if (program.seeds !== undefined) yield* (yield* Seeds).apply(program.seeds)
   for (const record of left.filter(({ kind }) => program.prune === true && !UNREFERENCED.has(kind))) {
     if (record.kind === "network" && catalog.unfinalNetworks.has(record.id)) continue

@@ -1,5 +1,5 @@
 import { assert } from "@effect/vitest"
-import { Context, Effect, Logger } from "effect"
+import { Context, Effect, Fiber, Latch, Logger } from "effect"
 import { endOf, type Fault, Resources } from "../../../../core/index.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { type NewStorage, testsOn } from "./fixture.ts"
@@ -103,6 +103,33 @@ export const declarations = (newStorage: NewStorage): void => {
     yield* (yield* start(release)).stop
     yield* (yield* start({ prune: true })).stop
     assert.deepEqual(codesOf(yield* (yield* start(release)).faults), ["credit action_matches_missed"])
+  })
+
+  test("a ledger that is named after its monitor has missed matches if another program has put a like one in its place", function* (start) {
+    const release = { ledgers: { usdc: ["usdc"] } }
+    yield* (yield* start(release)).stop
+    yield* (yield* start({ watched: ["usdc-2"], prune: true })).stop
+    assert.deepEqual(codesOf(yield* (yield* start(release)).faults), ["usdc action_matches_missed"])
+  })
+
+  test("a ledger has missed matches if it has started during the start that prunes its monitor", function* (start) {
+    const release = { ledgers: { credit: ["usdc"] } }
+    const [isStoring, mayStore] = [yield* Latch.make(), yield* Latch.make()]
+    const starting = yield* Effect.forkScoped(
+      start({ watched: ["dai"], prune: true }, Effect.andThen(isStoring.open, mayStore.await)),
+    )
+    yield* isStoring.await
+    yield* (yield* start(release)).stop
+    yield* mayStore.open
+    yield* (yield* Fiber.join(starting)).stop
+    assert.deepEqual(codesOf(yield* (yield* start(release)).faults), ["credit action_matches_missed"])
+  })
+
+  test("an action that has left a pruned monitor has missed nothing when that returns for another", function* (start) {
+    yield* (yield* start({ ledgers: { credit: ["usdc", "dai"] } })).stop
+    yield* (yield* start({ prune: true })).stop
+    const both = yield* start({ ledgers: { credit: ["eth"], show: ["dai"] } })
+    assert.notInclude(codesOf(yield* both.faults).join(), "action_matches_missed")
   })
 
   test("an action that was dropped with its monitor shows no missed matches while it stays away", function* (start) {
@@ -425,7 +452,7 @@ export const declarations = (newStorage: NewStorage): void => {
   for (const [name, running, refused, message] of refusals) {
     test(`${name} is refused before it is announced`, function* (start) {
       const web = yield* start({})
-      yield* Effect.forEach(running, start)
+      yield* Effect.forEach(running, (release) => start(release))
       assert.match(yield* messageOf(start(refused)), message)
       assert.lengthOf(
         yield* web.sql("select 1 from blockwatcher_known_actions where action = 'process lease'"),

@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Context, Effect, Exit, Layer, Scope } from "effect"
 import { Actions, EventStore, faults } from "../../../../core/index.ts"
-import type { Storage } from "../../../../core/storage/storage.ts"
+import { Storage } from "../../../../core/storage/storage.ts"
 import { waitForEnd } from "../../../support/network.ts"
 import { ScriptedFeed } from "../../../support/scripted-source.ts"
 import { wait, waitFor } from "../../../support/wait.ts"
@@ -65,7 +65,16 @@ export const startRelease = Effect.fnUntraced(function* (
   }
 })
 
-type Start = (release: Release) => ReturnType<typeof startRelease>
+/** Starts a release. `beforeChange` runs whenever that is about to store definitions. */
+type Start = (release: Release, beforeChange?: Effect.Effect<unknown>) => ReturnType<typeof startRelease>
+
+const withBeforeChange = (storage: Layer.Layer<Storage, unknown>, before: Effect.Effect<unknown>) =>
+  Layer.effect(
+    Storage,
+    Effect.map(Storage, (real) =>
+      Storage.of({ ...real, change: (changes) => Effect.andThen(before, real.change(changes)) }),
+    ),
+  ).pipe(Layer.provide(storage))
 
 export type NewStorage = Effect.Effect<Layer.Layer<Storage, unknown>, never, Scope.Scope>
 
@@ -76,6 +85,8 @@ export const testsOn =
     it.live(name, () =>
       Effect.gen(function* () {
         const [storage, feed] = [yield* newStorage, new ScriptedFeed()]
-        yield* body((release) => startRelease(storage, feed, release), feed)
+        const start: Start = (release, beforeChange) =>
+          startRelease(beforeChange ? withBeforeChange(storage, beforeChange) : storage, feed, release)
+        yield* body(start, feed)
       }),
     )
