@@ -42,8 +42,8 @@ const logAndStore = Effect.fnUntraced(function* (notes: ReadonlyArray<CutOffNote
 
 /**
  * Runs the part of a start that stores definitions, and logs and notes each action that it cuts off, even if it then fails.
- * @param store runs `draft` before each attempt, because another program may have stored a monitor since the last one. It
- * returns the old id of each monitor that it has renamed, by the new one.
+ * @param store returns the old id of each monitor that it has renamed, by the new one. It must run `draft` before each
+ * attempt to store, because a retry also sees, and may prune, the monitors that another program has stored meanwhile.
  */
 export const notingCutOffActions = Effect.fnUntraced(function* <E, R>(
   store: (
@@ -51,6 +51,7 @@ export const notingCutOffActions = Effect.fnUntraced(function* <E, R>(
   ) => Effect.Effect<ReadonlyMap<string, string>, E, R>,
 ) {
   const [{ catalog }, directory] = [yield* Engine, yield* RuntimeDirectory]
+  // The drafts of all attempts are kept, because one that fails late has already made its cut.
   const drafts: Array<CutOffNote> = []
   const draft = Effect.map(draftNotes, (notes) => void drafts.push(...notes))
   return yield* Effect.onExit(store(draft), (exit) => {

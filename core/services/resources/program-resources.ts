@@ -190,7 +190,7 @@ const deleteUnused = Effect.fnUntraced(function* ({ kind, id }: SeedRecord) {
 
 /**
  * Applies `resources`, `seeds` and `prune`. Returns the old id of each renamed monitor by its new one.
- * @param beforeStore runs before each attempt to store `resources`, and sees the same definitions
+ * @param beforeStore runs before each attempt to store `resources`, with the catalog on which that attempt is based
  */
 export const applyProgram = Effect.fnUntraced(function* <S, E, R>(
   program: Program<S>,

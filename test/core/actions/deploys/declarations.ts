@@ -105,7 +105,7 @@ export const declarations = (newStorage: NewStorage): void => {
     assert.deepEqual(codesOf(yield* (yield* start(release)).faults), ["credit action_matches_missed"])
   })
 
-  test("a ledger that is named after its monitor has missed matches if another program has put a like one in its place", function* (start) {
+  test("a ledger that is named after its monitor has missed matches if another program has pruned that and added one for the same events", function* (start) {
     const release = { ledgers: { usdc: ["usdc"] } }
     yield* (yield* start(release)).stop
     yield* (yield* start({ watched: ["usdc-2"], prune: true })).stop

@@ -65,7 +65,7 @@ export const startRelease = Effect.fnUntraced(function* (
   }
 })
 
-/** Starts a release. `beforeChange` runs whenever that is about to store definitions. */
+/** Starts a release. `beforeChange` runs whenever the release is about to store definitions. */
 type Start = (release: Release, beforeChange?: Effect.Effect<unknown>) => ReturnType<typeof startRelease>
 
 const withBeforeChange = (storage: Layer.Layer<Storage, unknown>, before: Effect.Effect<unknown>) =>
