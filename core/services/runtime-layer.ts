@@ -49,7 +49,7 @@ import { Feed } from "./feed.ts"
 import { layerFeed } from "./feed/layer.ts"
 import { healthOf } from "./health/health.ts"
 import { runHeartbeat } from "./health/heartbeat-schedule.ts"
-import { notingCutOffActions } from "./resources/cut-off-actions.ts"
+import { layerEngineNotingCuts } from "./resources/cut-off-actions.ts"
 import { applyProgram } from "./resources/program-resources.ts"
 import { resendRefusedLetters } from "./dead-letters/refused-letters.ts"
 import { Resources } from "./resources.ts"
@@ -173,7 +173,9 @@ export const layerRuntime = <
     Layer.provideMerge(cluster),
     Layer.provideMerge(foundation),
   )
-  const services = Layer.mergeAll(layerResources, layerSeeds, layerFeed, layerDeadLetters, layerActivity, layerAuditLog)
+  // The start itself gets the plain Engine, because it must tell its renames from cuts.
+  const writers = Layer.provide(Layer.merge(layerResources, layerSeeds), layerEngineNotingCuts)
+  const services = Layer.mergeAll(writers, layerFeed, layerDeadLetters, layerActivity, layerAuditLog)
   const started = Layer.effectContext(start(options, startAfter, isTest)).pipe(
     Layer.provideMerge(services),
     Layer.provide(engine),
@@ -270,7 +272,7 @@ const start = Effect.fnUntraced(function* <S>(
       : yield* Effect.cached(effectOf("startAfter", startAfter, { isEndless: true }))
   const engine = yield* Engine
   const storage = yield* Storage
-  const renamed = yield* notingCutOffActions((draft) => applyProgram(options, draft))
+  const renamed = yield* applyProgram(options)
   const sinksOf = (id: string) => {
     const monitor = engine.catalog.monitors.get(id)?.stored.definition
     return monitor && engine.catalog.effectiveSinks(monitor)

@@ -32,14 +32,14 @@ export const storeFailed = (store: string, operation: string, cause: unknown): S
   return new StoreFailed({ store, operation, failure: failureOf(cause), reason: reason.trim(), cause })
 }
 
+/** The error of an operation of the runtime that has failed in a store. */
+export const storageErrorOf =
+  (operation: string) =>
+  (cause: StoreFailed): StorageError =>
+    new StorageError({ operation, reason: cause.message, retryable: cause.failure !== "refused", cause })
+
 /** The error of a start that has failed in a store. */
-export const startFailed = (cause: StoreFailed): StorageError =>
-  new StorageError({
-    operation: "start the actions",
-    reason: cause.message,
-    retryable: cause.failure !== "refused",
-    cause,
-  })
+export const startFailed = storageErrorOf("start the actions")
 
 /** Turns the failure of a read through `Storage` into one of the runtime's store. */
 export const asStoreFailed = (cause: Error): StoreFailed =>

@@ -1,6 +1,6 @@
 /*
- * Shows the notes of the matches which an action may have missed: while another program had cut it off from its monitor, or
- * while 0.10.0 took it for dropped.
+ * Shows the notes of the matches which an action may have missed: while it was cut off from its monitor, or while 0.10.0
+ * took it for dropped.
  */
 import { Context, Effect } from "effect"
 import { firstFew } from "../../base/text.ts"
@@ -22,7 +22,7 @@ type Note = MissedNote | CutOffNote
 const textOf = (note: Note): string =>
   note.kind === "missed"
     ? "it got no deliveries of the matches that another process stored while no process had this action"
-    : `it may have missed matches, because another program or release had cut it off from monitor "${note.monitor}"`
+    : `it may have missed matches, because it was cut off from monitor "${note.monitor}"`
 
 const faultOf = (action: string, notes: ReadonlyArray<Note>): StuckAction => {
   const cuts = Map.groupBy(

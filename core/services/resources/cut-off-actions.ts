@@ -1,64 +1,84 @@
 /*
- * Without `service`, a program that shares its database looks like a release that drops an action, so its start may cut that
- * action off from its monitor. The action's next start would restore the monitor and hide the gap, so the cut leaves a note.
+ * A change of monitors or routes may cut an action off from its monitor. That action's next start would
+ * restore the monitor and hide the gap, so the cut leaves a note.
  */
-import { Effect } from "effect"
-import { startFailed } from "../../actions/store/failure.ts"
+import { Context, Effect, Exit, flow, Layer } from "effect"
+import { storageErrorOf } from "../../actions/store/failure.ts"
 import { type CutOffNote, lossNotes, MARGIN_BLOCKS } from "../../actions/store/loss-notes.ts"
 import { openEarly } from "../../actions/subscribers/announce.ts"
 import { RuntimeDirectory } from "../../actions/subscribers/directory.ts"
 import { nextOf } from "../../model/cursor.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
-import type { StorageError } from "../../storage/error.ts"
+import { OUTBOX_SINK } from "../../storage/events.ts"
 import { Storage } from "../../storage/storage.ts"
-import { reachesActions, readOtherActions } from "./other-programs.ts"
+import { reachesActions, reachingMonitorsOf, readOtherActions } from "./other-programs.ts"
 
 /**
- * Drafts a note for each action of another process, in case this start cuts it off. That must happen before the start stores
- * anything, because pruning a network also deletes its checkpoint.
+ * Drafts a note for each action of any process, in case a change cuts it off. That must happen before the change,
+ * because deleting a network also deletes its checkpoint.
  */
 const draftNotes = Effect.gen(function* () {
-  const [{ catalog }, storage] = [yield* Engine, yield* Storage]
+  const [{ catalog }, storage, directory] = [yield* Engine, yield* Storage, yield* RuntimeDirectory]
+  const own = (directory?.own.actions ?? []).flatMap(({ name, types }) =>
+    reachingMonitorsOf(catalog, types).map((monitor) => ({ name, monitor })),
+  )
+  const all = [...own, ...(yield* readOtherActions)]
+  const networkOf = (monitor: string) => catalog.monitors.get(monitor)!.stored.definition.network
   const notes: Array<CutOffNote> = []
-  for (const { name, monitor } of yield* readOtherActions) {
-    const { network } = catalog.monitors.get(monitor)!.stored.definition
+  for (const [network, actions] of Map.groupBy(all, ({ monitor }) => networkOf(monitor))) {
     const { start, checkpoint } = (yield* storage.pipeline(network)) ?? {}
     const from = start && checkpoint ? Math.max(nextOf(start), nextOf(checkpoint) - MARGIN_BLOCKS) : 0
-    notes.push({ kind: "cut off", action: name, monitor, network, from })
+    for (const { name, monitor } of actions) notes.push({ kind: "cut off", action: name, monitor, network, from })
   }
   return notes
 })
 
 const warningOf = ({ action, monitor }: CutOffNote): string =>
-  `action ${action} gets no more matches of monitor ${monitor}, because of this program's \`resources\` or seeds; if you have ` +
-  "dropped it, retire it; if it is another program's, give each program a `service`, restart that one, and follow its fault"
+  `action ${action} gets no more matches of monitor ${monitor}, which is now gone or lacks the sink "${OUTBOX_SINK}"; if you have ` +
+  "dropped the action, retire it; otherwise restore the monitor, and run the commands of the fault that the action " +
+  "then has; a `service` in each program keeps a start from making this change"
 
 const logAndStore = Effect.fnUntraced(function* (notes: ReadonlyArray<CutOffNote>) {
   if (notes.length === 0) return
   for (const text of new Set(notes.map(warningOf))) yield* Effect.logWarning(text)
-  const write = (yield* openEarly).write("note actions that are cut off", (session) => lossNotes.add(session, notes))
-  yield* Effect.mapError(write, startFailed)
+  const operation = "note actions that are cut off"
+  const write = (yield* openEarly).write(operation, (session) => lossNotes.add(session, notes))
+  yield* Effect.mapError(write, storageErrorOf(operation))
 }, Effect.scoped)
 
 /**
- * Runs the part of a start that stores definitions, and logs and notes each action that it cuts off, even if it then fails.
- * @param store returns the old id of each monitor that it has renamed, by the new one. It must run `draft` before each
- * attempt to store, because a retry also sees, and may prune, the monitors that another program has stored meanwhile.
+ * Runs a change of definitions, and logs and notes each action that it cuts off, even if it then fails. Call it within
+ * `exclusively`, so that each retry drafts its notes again: it may cut a monitor that another process has stored meanwhile.
+ * @param findRenames returns the old id of each monitor that the change has renamed, by the new one
  */
-export const notingCutOffActions = Effect.fnUntraced(function* <E, R>(
-  store: (
-    draft: Effect.Effect<void, StorageError, Engine | Storage>,
-  ) => Effect.Effect<ReadonlyMap<string, string>, E, R>,
+export const notingCutOffActions = Effect.fnUntraced(function* <A, E, R>(
+  change: Effect.Effect<A, E, R>,
+  findRenames?: () => ReadonlyMap<string, string>,
 ) {
   const [{ catalog }, directory] = [yield* Engine, yield* RuntimeDirectory]
-  // The drafts of all attempts are kept, because one that fails late has already made its cut.
-  const drafts: Array<CutOffNote> = []
-  const draft = Effect.map(draftNotes, (notes) => void drafts.push(...notes))
-  return yield* Effect.onExit(store(draft), (exit) => {
-    const oldIdOf = (id: string) => (exit._tag === "Success" ? exit.value.get(id) : undefined)
+  const drafts = yield* draftNotes
+  return yield* Effect.onExit(change, (exit) => {
+    const renames = Exit.isSuccess(exit) ? findRenames?.() : undefined
     // An action of this program that is named after its monitor is renamed with it.
-    const oldNames = new Set(directory?.own.actions.map(({ name }) => oldIdOf(name)))
+    const oldNames = new Set(directory?.own.actions.map(({ name }) => renames?.get(name)))
     const isRenamed = ({ action, monitor }: CutOffNote) => action === monitor && oldNames.has(action)
     return logAndStore(drafts.filter((note) => !reachesActions(catalog, note.monitor) && !isRenamed(note)))
   })
 })
+
+/** Wraps Engine for the API and for seeds, so that their changes of monitors and routes note the actions that they cut off. */
+export const layerEngineNotingCuts: Layer.Layer<Engine, never, Engine | Storage> = Layer.effect(
+  Engine,
+  Effect.gen(function* () {
+    const engine = yield* Engine
+    const context = Context.pick(Engine, Storage, RuntimeDirectory)(yield* Effect.context<Engine | Storage>())
+    const noting = <E>(change: Effect.Effect<void, E>) => Effect.provideContext(notingCutOffActions(change), context)
+    return Engine.of({
+      ...engine,
+      put: flow(engine.put, noting),
+      putAndDelete: flow(engine.putAndDelete, noting),
+      deleteMonitor: flow(engine.deleteMonitor, noting),
+      deleteRules: flow(engine.deleteRules, noting),
+    })
+  }),
+)

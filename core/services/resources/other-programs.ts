@@ -28,10 +28,11 @@ export const readOtherActions = Effect.gen(function* () {
   return latest.actions
     .filter(({ name }) => !ownNames.has(name))
     .flatMap(({ name, types, process }) =>
-      types
-        .flatMap((type) => monitorOfType(type) ?? [])
-        .filter((monitor) => reachesActions(catalog, monitor))
-        .map((monitor): OtherAction => ({ name, monitor, isOfOtherService: process.service !== own.service })),
+      reachingMonitorsOf(catalog, types).map((monitor): OtherAction => ({
+        name,
+        monitor,
+        isOfOtherService: process.service !== own.service,
+      })),
     )
 })
 
@@ -40,6 +41,10 @@ export const reachesActions = (catalog: Catalog, id: string): boolean => {
   const monitor = catalog.monitors.get(id)?.stored.definition
   return monitor !== undefined && catalog.effectiveSinks(monitor).includes(OUTBOX_SINK)
 }
+
+/** The monitors among an action's types of events that reach it now. */
+export const reachingMonitorsOf = (catalog: Catalog, types: ReadonlyArray<string>): ReadonlyArray<string> =>
+  types.flatMap((type) => monitorOfType(type) ?? []).filter((monitor) => reachesActions(catalog, monitor))
 
 /** Gives a monitor's definition the built-in sink, if it is one of `shared` and is stored with that sink. */
 export const keepingActionsSink = ({ monitors }: Catalog, shared: ReadonlySet<string>, input: unknown): unknown => {

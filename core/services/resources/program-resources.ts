@@ -24,6 +24,7 @@ import type { SeedRecord } from "../../storage/stored.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import { Resources } from "../resources.ts"
 import { type SeedFile, Seeds } from "../seeds.ts"
+import { notingCutOffActions } from "./cut-off-actions.ts"
 import { keepingActionsSink, readOtherActions } from "./other-programs.ts"
 import { forWorker, replacementWarning, subscribersAmong, unlistedMonitors } from "./program-monitors.ts"
 
@@ -188,18 +189,18 @@ const deleteUnused = Effect.fnUntraced(function* ({ kind, id }: SeedRecord) {
   yield* resources.deleteList(id)
 })
 
-/**
- * Applies `resources`, `seeds` and `prune`. Returns the old id of each renamed monitor by its new one.
- * @param beforeStore runs before each attempt to store `resources`, with the catalog on which that attempt is based
- */
-export const applyProgram = Effect.fnUntraced(function* <S, E, R>(
-  program: Program<S>,
-  beforeStore: Effect.Effect<void, E, R>,
-) {
+/** Applies `resources`, `seeds` and `prune`. Returns the old id of each renamed monitor by its new one. */
+export const applyProgram = Effect.fnUntraced(function* <S>(program: Program<S>) {
   const engine = yield* Engine
   const { catalog } = engine
   const before = new Map(Array.from(catalog.monitors.values(), (entry) => [monitorId(entry), entry]))
-  const left = yield* engine.exclusively(Effect.andThen(beforeStore, store(program)))
+  const isGone = (id: string) => !catalog.monitors.has(id) || catalog.seeds.isLeft("monitor", id)
+  const findRenames = () =>
+    renamesAmong(
+      [...before.values()].filter((entry) => isGone(monitorId(entry))),
+      [...catalog.monitors.values()].filter((entry) => !before.has(monitorId(entry))),
+    )
+  const left = yield* engine.exclusively(notingCutOffActions(store(program), findRenames))
   if (program.seeds !== undefined) yield* (yield* Seeds).apply(program.seeds)
   for (const record of left.filter(({ kind }) => program.prune === true && !UNREFERENCED.has(kind))) {
     if (record.kind === "network" && catalog.unfinalNetworks.has(record.id)) continue
@@ -213,9 +214,5 @@ export const applyProgram = Effect.fnUntraced(function* <S, E, R>(
     for (const text of monitor ? subscriberWarnings(engine, monitor) : [])
       yield* Effect.logWarning(`monitor ${id}: ${text}`)
   }
-  const isGone = (id: string) => !catalog.monitors.has(id) || catalog.seeds.isLeft("monitor", id)
-  return renamesAmong(
-    [...before.values()].filter((entry) => isGone(monitorId(entry))),
-    [...catalog.monitors.values()].filter((entry) => !before.has(monitorId(entry))),
-  )
+  return findRenames()
 })

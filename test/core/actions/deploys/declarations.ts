@@ -1,6 +1,6 @@
 import { assert } from "@effect/vitest"
 import { Context, Effect, Fiber, Latch, Logger } from "effect"
-import { endOf, type Fault, Resources } from "../../../../core/index.ts"
+import { endOf, type Fault, Resources, Seeds } from "../../../../core/index.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { type NewStorage, testsOn } from "./fixture.ts"
 import type { Release } from "./release.ts"
@@ -17,6 +17,17 @@ const messageOf = (failing: Effect.Effect<unknown, unknown, any>) =>
 
 const codesOf = (faults: ReadonlyArray<Fault>) =>
   faults.map(({ resource, code, cause }) => `${resource} ${code ?? cause}`)
+
+const USDC = { id: "usdc", network: "test", selector: { name: "usdc" } }
+const SEED_WITHOUT_SINKS = [{ kind: "monitor", path: "monitors/usdc.json", text: JSON.stringify(USDC) }] as const
+
+/** The changes by which a running process can take the monitor `usdc` from its actions. */
+const CUTS: Readonly<Record<string, Effect.Effect<unknown, unknown, Resources | Seeds>>> = {
+  deleteMonitor: Resources.use((resources) => resources.deleteMonitor("usdc")),
+  updateMonitor: Resources.use((resources) => resources.updateMonitor({ id: "usdc", sinks: [] })),
+  applySeeds: Resources.use((resources) => resources.applySeeds(SEED_WITHOUT_SINKS)),
+  "a reload of seeds": Seeds.use((seeds) => seeds.apply(SEED_WITHOUT_SINKS)),
+}
 
 /** The tests of `service`, `formerly` and `retired`, and of programs that lack them. */
 export const declarations = (newStorage: NewStorage): void => {
@@ -87,6 +98,39 @@ export const declarations = (newStorage: NewStorage): void => {
       assert.isEmpty(yield* (yield* start({ ledgers })).faults)
     })
   }
+
+  for (const [how, cut] of Object.entries(CUTS)) {
+    test(`a stopped ledger has missed matches if another process has cut it off with ${how}`, function* (start) {
+      const release = { service: "ledger", ledgers: { credit: ["usdc"] } }
+      yield* (yield* start(release)).stop
+      const watcher = yield* start({ service: "watcher" })
+      yield* Effect.provide(cut, watcher.context)
+      yield* watcher.mine("usdc")
+      assert.deepEqual(codesOf(yield* (yield* start(release)).faults), ["credit action_matches_missed"])
+    })
+  }
+
+  test("a ledger that has deleted its own monitor has missed matches once its restart has restored that", function* (start) {
+    const release = { ledgers: { credit: ["usdc"] } }
+    const ledger = yield* start(release)
+    yield* Context.get(ledger.context, Resources).deleteMonitor("usdc")
+    yield* Effect.andThen(ledger.mine("usdc"), ledger.stop)
+    assert.deepEqual(codesOf(yield* (yield* start(release)).faults), ["credit action_matches_missed"])
+  })
+
+  test("a stopped ledger has missed matches if its route is deleted, but not if that has only replaced its sink", function* (start) {
+    const release = { service: "ledger", ledgers: { credit: ["usdc", "dai"] } }
+    yield* (yield* start(release)).stop
+    const resources = Context.get((yield* start({ service: "watcher" })).context, Resources)
+    for (const id of ["usdc", "dai"]) {
+      yield* resources.putRoute({ id, match: { monitors: [id] }, sinks: ["actions"] })
+      yield* resources.updateMonitor({ id, sinks: [] })
+    }
+    yield* resources.deleteRoute("usdc")
+    const [fault] = yield* (yield* start(release)).faults
+    assert.include(fault?.text, 'monitor "usdc"')
+    assert.notInclude(fault?.text, "dai")
+  })
 
   test("a running ledger that is cut off is blind, and has missed matches after its restart, also under a new name", function* (start) {
     const secondNetwork = {}
