@@ -6,7 +6,7 @@ import { EventStore } from "../../../core/actions/event-store.ts"
 import type { DeliveryState, DeliveryView } from "../../../core/actions/operate/views.ts"
 import type { MatchState } from "../../../core/storage/events.ts"
 import { Storage } from "../../../core/storage/storage.ts"
-import { waitUntil } from "../../support/wait.ts"
+import { waitFor } from "../../support/wait.ts"
 
 /** Somebody's money. */
 export const Account = defineEntity({
@@ -107,14 +107,13 @@ export const start = <A extends Action = never>(
       sql: (statement: string) => execute(orm, statement),
       runtimeSql: (statement: string) => execute(runtime, statement),
       until: (state: DeliveryState, action: string, count = 1) =>
-        Effect.gen(function* () {
-          yield* waitUntil(
-            `${count} deliveries to ${action} are ${state}`,
-            Effect.map(service.list({ state, action }), ({ deliveries }) => deliveries.length >= count).pipe(
-              Effect.orDie,
-            ),
-          )
-          return (yield* service.list({ state, action })).deliveries.at(-1)!
-        }).pipe(Effect.orDie),
+        waitFor(
+          `${count} deliveries to ${action} are ${state}`,
+          service.list({ state, action }),
+          ({ deliveries }) => deliveries.length >= count,
+        ).pipe(
+          Effect.map(({ deliveries }) => deliveries.at(-1)!),
+          Effect.orDie,
+        ),
     }
   }).pipe(Effect.orDie) as never
