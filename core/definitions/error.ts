@@ -45,9 +45,12 @@ export const revisionConflict = (resource: string, stored: string | undefined, i
 export class NotFound extends Schema.TaggedError<NotFound>()("NotFound", {
   resource: Schema.String,
   known: Schema.optional(Schema.Array(Schema.String)),
+  /** What to do about it, where that is not obvious. */
+  advice: Schema.optionalKey(Schema.String),
 }) {
   override get message() {
     const fact = `${this.resource} does not exist`
+    if (this.advice !== undefined) return `${fact}; ${this.advice}`
     if (this.known === undefined) return fact
     if (this.known.length === 0) return `${fact}; there is none`
     return `${fact}; there are ${firstFew(this.known, MAX_NAMES, (name) => `"${name}"`)}`
@@ -81,7 +84,7 @@ export class NotReplayable extends Schema.TaggedError<NotReplayable>()("NotRepla
 
 /** Items that the subscriber has not seen yet were trimmed, or the database was restored. */
 export class StalePosition extends Schema.TaggedError<StalePosition>()("StalePosition", {
-  /** The oldest usable position. */
+  /** The position after the gap. Pass it as `after` to go on without the missing items. */
   oldest: Schema.String,
   /** For a strict subscription: the networks that have a gap. */
   networks: Schema.optionalKey(Schema.Array(Schema.String)),
@@ -94,8 +97,14 @@ export class StalePosition extends Schema.TaggedError<StalePosition>()("StalePos
 }) {
   override get message() {
     if (this.resume !== undefined)
-      return "the database was restored; undo the matches that extensions.resets names, and continue from extensions.resume"
-    return "items after this position are no longer kept, or the database was restored; continue from extensions.oldest, or from null (now)"
+      return (
+        "the database was restored from a backup. For each of `error.resets`, undo your matches of its network whose " +
+        "cursor is after its `after`. Then continue with `after: error.resume`"
+      )
+    return (
+      "the feed no longer keeps some items that you have not read, because they were trimmed or the database was " +
+      "restored. To accept the gap and read the items that are kept, continue with `after: error.oldest`"
+    )
   }
   override set message(text: string) {
     replaceMessage(this, text)

@@ -63,9 +63,17 @@ const extensions = (error: EngineError): Record<string, unknown> => {
   }
 }
 
+/** The message of `StalePosition` names the error's fields, which a client finds in `extensions`. */
+const messageOf = (error: EngineError): string => {
+  if (error._tag !== "StalePosition") return error.message
+  return error.resume === undefined
+    ? "items after this position are no longer kept, or the database was restored; continue from extensions.oldest, or from null (now)"
+    : "the database was restored; undo the matches that extensions.resets names, and continue from extensions.resume"
+}
+
 /** A known error as clients see it: its message, and `extensions.code`. */
 export const toGraphQLError = (error: EngineError): GraphQLError =>
-  new GraphQLError(error.message, { extensions: extensions(error) })
+  new GraphQLError(messageOf(error), { extensions: extensions(error) })
 
 /** Turns a defect into a log entry, and a client error that reveals only a reference to that entry. */
 export const maskDefect = (

@@ -51,7 +51,12 @@ export interface FeedRequest {
   readonly after?: string | null | undefined
   /** Also fails if items were trimmed in a network that the position does not name, such as one created since. */
   readonly strict?: boolean
+  /** @internal Marks the positions as this monitor's, and refuses a position that is marked as another's. */
+  readonly positionsOf?: string
 }
+
+/** The match that a retraction undid. */
+export type RetractedMatch = MatchView & Pick<MatchEmitted, "emissionCursor">
 
 /** Why a subscription gets nothing new: the monitor or network that it names does not exist. */
 export interface FeedWarning {

@@ -1,4 +1,4 @@
-import { Effect, Stream } from "effect"
+import { Effect, Stream, Struct } from "effect"
 import type { StorageError } from "../../storage/error.ts"
 import { generationsOf } from "../../storage/generation.ts"
 import { type MatchReference, Storage } from "../../storage/storage.ts"
@@ -21,6 +21,7 @@ import type {
 } from "./item.ts"
 import { LiveLog } from "./live-log.ts"
 import { deliveriesOf, findMatch, matchesInPrimary, silencesOf } from "./lookups.ts"
+import { markedFor, ofAnotherMonitor } from "./monitor-mark.ts"
 import { alertsPage } from "./open-alerts.ts"
 import {
   aheadOf,
@@ -101,24 +102,27 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, definit
         )
 
   /** Where a subscription begins, or why it cannot. */
-  const startOf = Effect.fnUntraced(function* (after: string | null, filter: ItemFilter) {
+  const startOf = Effect.fnUntraced(function* ({ after = null, positionsOf }: FeedRequest, filter: ItemFilter) {
     const states = yield* storage.feedStates(filter.network)
     for (const { network, position } of states) announcements.shown(network, position)
     if (after === null || after === OLDEST) {
-      const positions = after === null ? newestOf(states) : oldestOf(states, filter)
+      const positions = markedFor(positionsOf, after === null ? newestOf(states) : oldestOf(states, filter))
       return { positions, token: encodePosition(filter, positions) }
     }
     const token = decodePosition(after, filter)
     if (token instanceof InvalidPosition) return yield* token
-    const refusal = stalenessWithResets(token.positions, filter, states) ?? aheadOf(token.positions, states)
+    const positions = markedFor(positionsOf, token.positions)
+    const refusal =
+      ofAnotherMonitor(positionsOf, token.positions) ??
+      stalenessWithResets(positions, filter, states) ??
+      aheadOf(positions, states)
     if (refusal !== null) return yield* refusal
     // Checkpoints repeat the position before them, also one from before 0.4.0.
-    const { positions, database } = token
-    return { positions, token: encodePosition({ ...filter, database }, positions) }
+    return { positions, token: encodePosition({ ...filter, database: token.database }, positions) }
   })
 
   const open = Effect.fn("Feed.open")(function* (request: FeedRequest, listener: FeedListener = {}) {
-    const { kinds: wanted = ["MatchEmitted", "MatchRetracted"], after = null } = request
+    const { kinds: wanted = ["MatchEmitted", "MatchRetracted"] } = request
     yield* syncFor(request)
     const kinds = [
       ...(wanted.includes("MatchEmitted") ? (["match"] as const) : []),
@@ -130,7 +134,7 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, definit
     }
     const accepted: Acceptance = {
       checkpointsAfter: wanted.includes("CheckpointAdvanced") ? announcements.version : null,
-      ...(yield* startOf(after, filter)),
+      ...(yield* startOf(request, filter)),
     }
     listener.onStart?.(accepted.token)
     return Stream.unwrap(
@@ -163,7 +167,10 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, definit
     )
 
   const retractedMatch = (item: MatchRetracted) =>
-    Effect.map(storage.retractedMatch(item), (stored) => stored && matchView(stored))
+    Effect.map(
+      storage.retractedMatch(item),
+      (stored) => stored && { ...matchView(stored), ...Struct.pick(stored, ["emissionCursor"]) },
+    )
 
   return {
     open,

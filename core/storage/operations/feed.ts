@@ -1,6 +1,7 @@
-import { type Stream, Struct } from "effect"
-import { columnsOf, cursorIn, rowOf } from "../columns.ts"
+import { Effect, Request, RequestResolver, type Stream, Struct } from "effect"
+import { columnsOf, computed, cursorIn, rowOf } from "../columns.ts"
 import { FeedTrimEntity, MatchEntity, PipelineEntity, SourceRecordEntity } from "../entities/rows.ts"
+import type { StorageError } from "../error.ts"
 import type { FeedEnd, FeedPage, FeedState, MatchItem, RetractedItem, StoredFeedItem } from "../feed-item.ts"
 import { firstNumber, RESET_RECORD, RESTORED_RECORD } from "../generation.ts"
 import type { Database, Queries, Read } from "../queries.ts"
@@ -8,13 +9,15 @@ import { restoresOf } from "../restores.ts"
 import { indexedBy, sql } from "../sql.ts"
 import { IS_CRITICAL } from "./acknowledgements.ts"
 
+type Retraction = Pick<RetractedItem, "network" | "cursor" | "matchId" | "life">
+
+type RetractedMatch = Pick<MatchItem, "cursor" | "emissionCursor" | "time" | "payload">
+
 export interface FeedOperations {
   /** A page of one network's feed, in position order. */
   readonly feedPage: (page: FeedPage) => Read<ReadonlyArray<StoredFeedItem>>
-  /** The match that a retraction undid; null once it is pruned. */
-  readonly retractedMatch: (
-    item: Pick<RetractedItem, "network" | "cursor" | "matchId" | "life">,
-  ) => Read<Pick<MatchItem, "cursor" | "time" | "payload"> | null>
+  /** The match that a retraction undid; null once it is pruned. Concurrent calls share one query. */
+  readonly retractedMatch: (item: Retraction) => Read<RetractedMatch | null>
   /** Emits the newest position after any process commits feed items. Best effort, and only on PostgreSQL. */
   readonly feedGrowth: Stream.Stream<{ readonly network: string; readonly position: number }>
   /** The newest position of one network or of all, without deleted ones. */
@@ -52,7 +55,9 @@ const RETRACTED = rowOf({
   monitor: m.monitor,
   cursor: cursorIn(m),
 })
-const CONTENT = rowOf({ time: m.eventTime, payload: m.payload })
+const OF_CONTENT = { time: m.eventTime, ...Struct.pick(m, ["payload", "keptPrimary", "keptSecondary"]) }
+/** `index` says which of the retractions that were asked for the row belongs to. */
+const CONTENT = rowOf({ index: computed<number>({ sqlite: "$6", postgres: "u.index" }), ...OF_CONTENT })
 const END = rowOf({ network: p.network, position: p.feedPosition })
 const TRIM = rowOf({ ...t, kind: t.kind.narrow<"match" | "retracted">() })
 const r = columnsOf(SourceRecordEntity)
@@ -77,8 +82,16 @@ export const feedSql = {
     WHERE network = $1 AND ended_position > $2 AND ended_position <= $3 ORDER BY ended_position LIMIT $4`,
   feedRetractedOf: sql`SELECT ${RETRACTED} FROM matches ${indexedBy("matches_monitor_ended")}
     WHERE network = $1 AND monitor = $5 AND ended_position > $2 AND ended_position <= $3 ORDER BY ended_position LIMIT $4`,
-  retractedMatch: sql`SELECT ${CONTENT} FROM matches
-    WHERE network = $1 AND primary_pos = $2 AND secondary_pos = $3 AND id = $4 AND life = $5`,
+  retractedMatches: {
+    sqlite: `SELECT ${CONTENT.sqlite} FROM matches
+      WHERE network = $1 AND primary_pos = $2 AND secondary_pos = $3 AND id = $4 AND life = $5`,
+    postgres: `SELECT ${CONTENT.postgres}
+      FROM unnest($1::text[], $2::bigint[], $3::bigint[], $4::text[], $5::bigint[], $6::bigint[])
+        u(network, p, s, id, life, index)
+      CROSS JOIN LATERAL (SELECT ${rowOf(OF_CONTENT).postgres} FROM matches
+        WHERE network = u.network AND primary_pos = u.p AND secondary_pos = u.s AND id = u.id AND life = u.life
+        OFFSET 0) m`,
+  },
   feedState: sql`SELECT ${END} FROM pipelines WHERE network = $1 AND deleted = 0`,
   feedStates: sql`SELECT ${END} FROM pipelines WHERE deleted = 0 ORDER BY network`,
   restoreRecords: {
@@ -93,6 +106,9 @@ export const feedSql = {
   },
 }
 
+const emissionCursorOf = (primary: number | null, secondary: number | null): Pick<MatchItem, "emissionCursor"> =>
+  primary === null || secondary === null ? {} : { emissionCursor: { primary, secondary } }
+
 function* matchItems(page: FeedPage): Queries<ReadonlyArray<MatchItem>> {
   const { network, monitor, after, upTo = Number.MAX_SAFE_INTEGER, limit } = page
   const values = [network, after, upTo, limit]
@@ -104,7 +120,7 @@ function* matchItems(page: FeedPage): Queries<ReadonlyArray<MatchItem>> {
     kind: "match",
     network,
     ...item,
-    ...(keptPrimary !== null && { emissionCursor: { primary: keptPrimary, secondary: keptSecondary! } }),
+    ...emissionCursorOf(keptPrimary, keptSecondary),
   }))
 }
 
@@ -122,6 +138,42 @@ function* retractedItems(page: FeedPage): Queries<ReadonlyArray<RetractedItem>> 
   }))
 }
 
+/** The match of each retraction, or null if it is pruned. */
+function* retractedMatches(retractions: ReadonlyArray<Retraction>): Queries<ReadonlyArray<RetractedMatch | null>> {
+  const rows = yield* CONTENT.all(
+    feedSql.retractedMatches,
+    retractions.map(({ network }) => network),
+    retractions.map(({ cursor }) => cursor.primary),
+    retractions.map(({ cursor }) => cursor.secondary),
+    retractions.map(({ matchId }) => matchId),
+    retractions.map(({ life }) => life),
+    [...retractions.keys()],
+  )
+  const rowsByIndex = new Map(rows.map((row) => [row.index, row]))
+  return retractions.map(({ cursor }, index) => {
+    const row = rowsByIndex.get(index)
+    if (row === undefined) return null
+    return { cursor, time: row.time, payload: row.payload, ...emissionCursorOf(row.keptPrimary, row.keptSecondary) }
+  })
+}
+
+class FindRetractedMatch extends Request.Class<{ retraction: Retraction }, RetractedMatch | null, StorageError> {}
+
+/** The most retractions in one query, which keeps it to a few ms. */
+const RETRACTIONS_PER_QUERY = 256
+
+/** Collects concurrent lookups into one query, because a rewind can retract thousands of matches at once. */
+const batchedRetractedMatch = (read: Database["read"]): FeedOperations["retractedMatch"] => {
+  const resolver = RequestResolver.make<FindRetractedMatch>(
+    Effect.fnUntraced(function* (entries) {
+      const retractions = entries.map(({ request }) => request.retraction)
+      const matches = yield* read("retractedMatch", () => retractedMatches(retractions))
+      for (const [index, entry] of entries.entries()) yield* Request.succeed(entry, matches[index] ?? null)
+    }),
+  ).pipe(RequestResolver.batchN(RETRACTIONS_PER_QUERY))
+  return (retraction) => Effect.request(new FindRetractedMatch({ retraction }), resolver)
+}
+
 const endsOf = (network: string | undefined): Queries<ReadonlyArray<FeedEnd>> =>
   network === undefined ? END.all(feedSql.feedStates) : END.all(feedSql.feedState, network)
 
@@ -134,12 +186,7 @@ export const feedOperations = ({ read, generation: current }: Database): Omit<Fe
       return [...matches, ...retracted].toSorted((a, b) => a.position - b.position).slice(0, page.limit)
     }),
 
-  retractedMatch: ({ network, cursor, matchId, life }) =>
-    read("retractedMatch", function* () {
-      const values = [network, cursor.primary, cursor.secondary, matchId, life]
-      const [found] = yield* CONTENT.all(feedSql.retractedMatch, ...values)
-      return found === undefined ? null : { cursor, ...found }
-    }),
+  retractedMatch: batchedRetractedMatch(read),
 
   feedEnds: (network) => read("feedEnds", () => endsOf(network)),
 
