@@ -150,3 +150,6 @@ export const ListDefinition = Schema.Struct({
   values: ListValues.annotateKey({ description: "The members of the list, such as addresses." }),
 })
 export type ListDefinition = typeof ListDefinition.Type
+
+/** The `module` of a sink that is a function of the program is this prefix, followed by the sink's id. */
+export const FUNCTION_SINK_PREFIX = "host:"

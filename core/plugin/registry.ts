@@ -18,6 +18,11 @@ export interface PluginOrigins {
   readonly directories: ReadonlyArray<string | URL>
   /** Whether to follow changes in the directories. */
   readonly reload?: boolean
+  /**
+   * Whether the plugins are those of a program, which decides the advice about a missing one. By default they are, unless
+   * there is a built-in directory, which the commands of `blockwatcher` load and a program cannot name.
+   */
+  readonly isEmbedded?: boolean
   /** Adds the services that their hooks may use. */
   readonly services?: AddServices
 }
@@ -41,6 +46,8 @@ export class Plugins extends Context.Service<
     readonly extensionsFor: (source: string) => FindExtension | undefined
     /** What became of each plugin. It is the same array until an update changes something. */
     readonly reports: ReadonlyArray<PluginReport>
+    /** Whether the plugins are those of a program, and not of a command of `blockwatcher`. */
+    readonly isEmbedded: boolean
     /** How many updates have changed something. */
     readonly version: number
     /**
@@ -121,6 +128,7 @@ const make = Effect.fnUntraced(function* (origins: PluginOrigins) {
     get reports() {
       return current.reports
     },
+    isEmbedded: origins.isEmbedded ?? !origins.directories.some(isBuiltIn),
     get version() {
       return version
     },

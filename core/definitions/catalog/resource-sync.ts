@@ -41,7 +41,7 @@ export const monitorEntry = (
   const plugin = network && pluginOfNetwork(plugins, network)
   const active =
     plugin === undefined
-      ? Result.fail([{ path: "network", message: whyMissing(plugins.reports, "source", network?.module ?? "") }])
+      ? Result.fail([{ path: "network", message: whyMissing(plugins, "source", network?.module ?? "") }])
       : compileMonitor(plugin, definition, new MonitorLists(catalog.lists, definition.network))
   const extensions = plugin && active._tag === "Failure" ? extensionsAskedFor(plugin, definition.selector) : []
   const entry: MonitorEntry = {

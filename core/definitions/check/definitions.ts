@@ -111,7 +111,7 @@ type Config = Readonly<Record<string, unknown>>
 
 export const missingPlugin = (plugins: Plugins["Service"], kind: "source" | "sink", name: string): Problem => ({
   path: "module",
-  message: whyMissing(plugins.reports, kind, name),
+  message: whyMissing(plugins, kind, name),
 })
 
 /** The parts of a definition that concern its plugin, if they could be decoded. */

@@ -1,6 +1,6 @@
 import { Effect, Schema, Struct } from "effect"
 import type { Json } from "../../model/fields.ts"
-import type { SinkDefinition } from "../../model/resource.ts"
+import { FUNCTION_SINK_PREFIX, type SinkDefinition } from "../../model/resource.ts"
 import type { ResetEvent, SinkEvent } from "../../model/sink-event.ts"
 import type { DeliveryError } from "../../plugin/contract/error.ts"
 import { memberOf } from "../../plugin/guard/call.ts"
@@ -45,7 +45,7 @@ export interface AsyncHostSink<R = never>
 /** Distinguishes a host sink from the definition of a plugin's sink. */
 export const isHostSink = (sink: object): sink is HostSink => "deliver" in sink && typeof sink.deliver === "function"
 
-const moduleOf = ({ id }: Pick<HostSink, "id">): string => `host:${id}`
+const moduleOf = ({ id }: Pick<HostSink, "id">): string => FUNCTION_SINK_PREFIX + id
 
 export const isHostDefinition = (definition: SinkDefinition): boolean => definition.module === moduleOf(definition)
 

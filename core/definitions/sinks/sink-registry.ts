@@ -55,7 +55,7 @@ const buildRuntime = Effect.fnUntraced(function* (
   const isStandIn = standIn?.serves(definition) === true
   if (isStandIn && standIn.obstacle !== null) return { runtime: null, error: standIn.obstacle }
   const plugin = isStandIn ? actionsPlugin : plugins.sink(definition.module)
-  if (plugin === undefined) return { runtime: null, error: whyMissing(plugins.reports, "sink", definition.module) }
+  if (plugin === undefined) return { runtime: null, error: whyMissing(plugins, "sink", definition.module) }
   const decoded = yield* Effect.result(decodeWithSecrets(plugin, definition.config))
   if (Result.isFailure(decoded)) {
     return { runtime: null, error: problemsText(under("config", decoded.failure)) }

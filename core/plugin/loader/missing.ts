@@ -1,3 +1,4 @@
+import { FUNCTION_SINK_PREFIX } from "../../model/resource.ts"
 import { maskMisplaced } from "../secrets/mask.ts"
 import type { PluginReport } from "./register.ts"
 
@@ -12,9 +13,36 @@ export const withLoadErrors = (reports: ReadonlyArray<PluginReport>, name: strin
   return [unknown, ...broken.slice(0, 3).map(({ source, error }) => `${source} did not load: ${error}`)].join("; ")
 }
 
-/** Says why there is no source or sink plugin of this name. */
-export const whyMissing = (reports: ReadonlyArray<PluginReport>, kind: "source" | "sink", name: string): string => {
+const HOW_TO_ADD_TO_COMMAND =
+  "For a plugin of your own, put its file in the plugins directory (BLOCKWATCHER_PLUGINS_DIR)"
+
+const HOW_TO_RUN_FUNCTION_SINK =
+  "It is a function sink, so only a program that lists it in `resources.sinks` can run it"
+
+const howToAddToProgram = (kind: "source" | "sink"): string => {
+  const define = kind === "source" ? "defineNetwork" : "defineSink"
+  return (
+    `Import the plugin and list it in the option \`plugins\`, even if it is built in. Or give it to ${define} as ` +
+    "`module`, and keep the result in `resources`. That result loses its plugin if you replace its config, as in " +
+    "`{ ...definition, config }`, or if it comes from a second copy of blockwatcher"
+  )
+}
+
+const adviceFor = (kind: "source" | "sink", name: string, isEmbedded: boolean): string => {
+  if (kind === "sink" && name.startsWith(FUNCTION_SINK_PREFIX)) return HOW_TO_RUN_FUNCTION_SINK
+  return isEmbedded ? howToAddToProgram(kind) : HOW_TO_ADD_TO_COMMAND
+}
+
+/** What a runtime knows about its plugins. */
+interface LoadedPlugins {
+  readonly reports: ReadonlyArray<PluginReport>
+  readonly isEmbedded: boolean
+}
+
+/** Says why there is no source or sink plugin of this name, and how to add it. */
+export const whyMissing = ({ reports, isEmbedded }: LoadedPlugins, kind: "source" | "sink", name: string): string => {
   const loaded = new Set(reports.filter((report) => report.kind === kind).map((report) => report.name))
   const others = loaded.size === 0 ? "" : `; there are: ${[...loaded].join(", ")}`
-  return withLoadErrors(reports, name, `no ${kind} plugin is named "${maskMisplaced(name)}"${others}`)
+  const unknown = `no ${kind} plugin is named "${maskMisplaced(name)}"${others}`
+  return withLoadErrors(reports, name, `${unknown}. ${adviceFor(kind, name, isEmbedded)}`)
 }

@@ -42,7 +42,11 @@ const run = Effect.fnUntraced(function* ({ monitor, network, ...rest }: Omit<Mon
 export const runAssertion = ({ plugins = [], ...test }: MonitorAssertion): Promise<ReadonlyArray<TestOutcome>> =>
   run(test).pipe(
     Effect.provide(
-      Plugins.layer({ plugins, directories: plugins.some(({ kind }) => kind === "source") ? [] : [builtInSources] }),
+      Plugins.layer({
+        plugins,
+        directories: plugins.some(({ kind }) => kind === "source") ? [] : [builtInSources],
+        isEmbedded: true,
+      }),
     ),
     Effect.mapError((problems) => new TestFailed({ problems })),
     unobserved,
