@@ -35,6 +35,7 @@ type AsJson<Value> = Value extends bigint
       ? Value
       : { [Key in keyof Value]: AsJson<Value[Key]> }
 
+/** An event that a monitor has matched, as a consumer gets it. `Event` is the type of the monitor's events. */
 export interface Match<Event = AnyEvent> {
   /** The match's id. It is the same whenever the same monitor matches the same event. */
   readonly id: string

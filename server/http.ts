@@ -38,6 +38,7 @@ export class ListenError extends Schema.TaggedError<ListenError>()("ListenError"
   }
 }
 
+/** The options of `GraphqlServer.layer`: where the server listens, and who may call it. */
 export interface GraphqlServerOptions extends AccessOptions {
   /** The address to listen on. Default: 127.0.0.1, which only this machine can reach. */
   readonly host?: string | undefined
@@ -49,7 +50,10 @@ export interface GraphqlServerOptions extends AccessOptions {
   readonly closeTimeoutMs?: number | undefined
 }
 
-/** The GraphQL control plane, listening: HTTP, WebSocket, the console, GraphiQL and health. */
+/**
+ * A server for the GraphQL API of a runtime, over HTTP and WebSocket. It also serves the console, GraphiQL and the
+ * health checks.
+ */
 export class GraphqlServer extends Context.Service<
   GraphqlServer,
   {
@@ -61,10 +65,41 @@ export class GraphqlServer extends Context.Service<
     readonly consoleUrl: string
   }
 >()("blockwatcher/GraphqlServer") {
+  /**
+   * Serves the runtime's API on a port of its own, until the layer closes. Fails with `ListenError`.
+   *
+   * @example
+   * ```ts
+   * import { Config, Effect, Layer } from "effect"
+   * import { Blockwatcher, layerSqlite } from "blockwatcher"
+   * import { GraphqlServer } from "blockwatcher/server"
+   *
+   * const runtime = Blockwatcher.layer({ storage: layerSqlite({ path: "data/watch.db" }) })
+   *
+   * const program = Effect.gen(function* () {
+   *   const token = yield* Config.Redacted("BLOCKWATCHER_API_TOKEN")
+   *   const server = GraphqlServer.layer({ port: 4000, token })
+   *   return yield* Layer.launch(Layer.provide(server, runtime))
+   * })
+   * ```
+   */
   static readonly layer = (options: GraphqlServerOptions): Layer.Layer<GraphqlServer, ListenError, Services> =>
     Layer.effect(GraphqlServer, make(options))
 
-  /** Serves a runtime of `Blockwatcher.start` until that stops. Rejects with `ListenError`. */
+  /**
+   * Serves the API of a runtime from `Blockwatcher.start` on a port of its own, until the runtime stops. Rejects with
+   * `ListenError`, or with a `TypeError` if the token is empty. Pass null to serve without a token.
+   *
+   * @example
+   * ```ts
+   * import { Blockwatcher, layerSqlite } from "blockwatcher"
+   * import { GraphqlServer } from "blockwatcher/server"
+   *
+   * const runtime = await Blockwatcher.start({ storage: layerSqlite({ path: "data/watch.db" }) })
+   * const token = process.env["BLOCKWATCHER_API_TOKEN"]!
+   * const { consoleUrl } = await GraphqlServer.start(runtime, { port: 4000, token })
+   * ```
+   */
   static readonly start = async (
     runtime: Started,
     { token, ...options }: Omit<GraphqlServerOptions, "token"> & { readonly token: string | Redacted.Redacted | null },
@@ -77,23 +112,41 @@ export class GraphqlServer extends Context.Service<
   }
 
   /**
-   * Adds the control plane to the program's `HttpRouter`, which `NodeHttpServer` must serve over HTTP/1.
+   * Adds the API and the console to the program's `HttpRouter`, under a path. `NodeHttpServer` must serve the router
+   * over HTTP/1.
    *
    * @example
-   * const routes = Layer.merge(ownRoutes, GraphqlServer.routes({ path: "/ops/bw", token }))
-   * const app = HttpRouter.serve(routes).pipe(Layer.provide([runtime, NodeHttpServer.layer(createServer, { port })]))
+   * ```ts
+   * import { createServer } from "node:http"
+   * import { NodeHttpServer } from "@effect/platform-node"
+   * import { Layer } from "effect"
+   * import { HttpRouter } from "effect/http"
+   * import { Blockwatcher, layerSqlite } from "blockwatcher"
+   * import { GraphqlServer } from "blockwatcher/server"
+   *
+   * const runtime = Blockwatcher.layer({ storage: layerSqlite({ path: "data/watch.db" }) })
+   * const routes = GraphqlServer.routes({ path: "/ops", token: process.env["BLOCKWATCHER_API_TOKEN"] })
+   * const http = NodeHttpServer.layer(createServer, { port: 3000 })
+   * const app = HttpRouter.serve(routes).pipe(Layer.provide([runtime, http]))
+   * ```
    */
   static readonly routes = (options: MountOptions): Layer.Layer<never, never, Services | HttpRouter.HttpRouter> =>
     Layer.unwrap(Effect.promise(async () => (await import("./http/routes.ts")).layerRoutes(options)))
 
   /**
-   * Returns the control plane as handlers for the program's own Node server. Rejects with a `TypeError` if the path is
-   * invalid, or if there are no credentials.
+   * Returns the API and the console as handlers for the program's own Node server. `handle` also works as a middleware,
+   * as in `app.use(api.handle)`. Rejects with a `TypeError` if the path is invalid, or if there are no credentials.
    *
    * @example
-   * const plane = await GraphqlServer.handlers(runtime, { path: "/ops/bw", token })
-   * app.use(plane.handle)
-   * app.listen(3000).on("upgrade", plane.upgrade)
+   * ```ts
+   * import { createServer } from "node:http"
+   * import { Blockwatcher, layerSqlite } from "blockwatcher"
+   * import { GraphqlServer } from "blockwatcher/server"
+   *
+   * const runtime = await Blockwatcher.start({ storage: layerSqlite({ path: "data/watch.db" }) })
+   * const api = await GraphqlServer.handlers(runtime, { path: "/ops", token: process.env["BLOCKWATCHER_API_TOKEN"] })
+   * createServer(api.handle).on("upgrade", api.upgrade).listen(3000)
+   * ```
    */
   static readonly handlers = (runtime: Started, options: MountOptions): Promise<GraphqlHandlers> =>
     runtime.run(mount(options))

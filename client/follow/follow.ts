@@ -2,6 +2,7 @@ import type { Alert, AnyEvent, Change, Match } from "../change.ts"
 import { followFeed } from "./feed.ts"
 import { endpointOf, type FeedOptions } from "./options.ts"
 
+/** The options of `follow`: the server, the position to continue from, and the matches to follow. */
 export interface FollowOptions extends FeedOptions {
   /** Follows only this network. A position is valid only with the `network` that it came from. */
   readonly network?: string | undefined
@@ -91,8 +92,22 @@ const changesOf = (item: Item, before: string | null): ReadonlyArray<FeedChange>
 }
 
 /**
- * The changes of a server's feed, in order. It connects when the loop starts, and again after a failure, without a gap or
- * a repeat. It throws a `FollowError` if trying again cannot help.
+ * Follows the feed of a blockwatcher server, and yields its changes in order. It connects when the loop starts, and
+ * reconnects after a failure without a gap or a repeat. It throws a `FollowError` if trying again cannot help.
+ *
+ * @example
+ * ```ts
+ * import { type Change, follow } from "blockwatcher-client"
+ *
+ * declare const savedPosition: string | undefined
+ * // Makes the change and saves the position in one transaction of your database.
+ * declare const commit: (change: Change, position: string) => Promise<void>
+ *
+ * const server = { url: "http://127.0.0.1:4000", token: process.env["BLOCKWATCHER_API_TOKEN"] }
+ * for await (const change of follow({ ...server, after: savedPosition ?? "0" })) {
+ *   await commit(change, change.position)
+ * }
+ * ```
  */
 export const follow = <Event = AnyEvent>(
   options: FollowOptions,

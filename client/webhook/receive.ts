@@ -6,6 +6,7 @@ import type { WebhookRequest } from "./request.ts"
 import { type Holds, Records, type Store } from "./store.ts"
 import { type Secrets, verify } from "./verify.ts"
 
+/** The options of `receive`: the secrets that verify a request, and the store that detects repeated ones. */
 export interface ReceiveOptions {
   /** The values of the sink's `signing_secrets`. One that fits is enough. Empty entries are skipped. */
   readonly secrets: Secrets
@@ -22,9 +23,29 @@ export interface ReceiveOptions {
 const turns = new WeakMap<Store, Promise<unknown>>()
 
 /**
- * Verifies a request of the `webhook` sink, and returns what to change, in order. A repeated or outdated request changes
- * nothing. Of the matches with one `payment_id`, you hold exactly one for as long as any of them stands.
+ * Verifies the signature of a request from the `webhook` sink, and returns the changes that you must make, in order. A
+ * repeated or outdated request returns none. If several matches have the same `payment_id`, you hold exactly one of
+ * them until all have been retracted, so a payment counts once.
+ *
  * Rejects with a `ReceiveError`, or with the error of the store or of the connection.
+ *
+ * @example
+ * ```ts
+ * import { createServer } from "node:http"
+ * import { receive, ReceiveError } from "blockwatcher-client"
+ *
+ * // A Map will do only while your own state is in memory too.
+ * const options = { secrets: process.env["SIGNING_SECRET"], store: new Map<string, string>() }
+ *
+ * createServer(async (request, response) => {
+ *   try {
+ *     for (const change of await receive(request, options)) console.log(change)
+ *     response.end()
+ *   } catch (error) {
+ *     response.writeHead(error instanceof ReceiveError ? error.status : 500).end()
+ *   }
+ * }).listen(9000)
+ * ```
  */
 export const receive = async <Event = AnyEvent>(
   request: WebhookRequest,

@@ -32,8 +32,22 @@ export class Actions extends Context.Service<
   Actions,
   Commands & {
     /**
-     * Stores an event, with a delivery for each action that subscribes to its type. Without `em` or `client`, it uses a transaction
-     * of its own.
+     * Stores an event, with a delivery for each action that subscribes to its type. Pass `em`, or `client` and `tx`, to
+     * commit it together with your own writes. Otherwise it uses a transaction of its own.
+     *
+     * @example
+     * ```ts
+     * import { Effect } from "effect"
+     * import { Actions, type EventType } from "blockwatcher"
+     *
+     * declare const OrderPaid: EventType<"order-paid", { order: string }>
+     *
+     * const program = Effect.gen(function* () {
+     *   const actions = yield* Actions
+     *   // The key makes it safe to repeat this call.
+     *   yield* actions.emit(OrderPaid, { order: "1042" }, { key: "order-1042" })
+     * })
+     * ```
      */
     readonly emit: Emit
     /**
@@ -41,7 +55,16 @@ export class Actions extends Context.Service<
      * for those runs. It changes nothing if the records or the nodes leave a doubt about one of the named matches.
      *
      * @example
-     * const { applied, reverted } = await app.actions.repair("credit", { matches: [id], dryRun: true })
+     * ```ts
+     * import { Effect } from "effect"
+     * import { Actions } from "blockwatcher"
+     *
+     * const program = Effect.gen(function* () {
+     *   const actions = yield* Actions
+     *   // After a restore of your database: see what a repair would do, without doing it.
+     *   const { applied, reverted } = yield* actions.repair("credit", { dryRun: true })
+     * })
+     * ```
      */
     readonly repair: (
       action: string,
@@ -52,7 +75,15 @@ export class Actions extends Context.Service<
      * that have called a provider. Its applied matches stay. If its name starts again, it gets the events from then on.
      *
      * @example
-     * const { cancelled } = await app.actions.retire("mail", { dryRun: true })
+     * ```ts
+     * import { Effect } from "effect"
+     * import { Actions } from "blockwatcher"
+     *
+     * const program = Effect.gen(function* () {
+     *   const actions = yield* Actions
+     *   const { cancelled } = yield* actions.retire("mail", { dryRun: true })
+     * })
+     * ```
      */
     readonly retire: Retire
     /** The state changes of deliveries that this process or its cluster makes from now on. A slow reader misses the oldest. */

@@ -34,6 +34,7 @@ export const namesProblems = (names: unknown, path: string): ReadonlyArray<Probl
     ? names.flatMap((name, i) => nameProblems(typeof name === "string" ? name : "", `${path}.${i}`))
     : [{ path, message: 'must be an array of names, such as ["pay"]' }]
 
+/** No delivery to an action has this id. It may have been removed after its retention. */
 export class DeliveryNotFound extends Schema.TaggedError<DeliveryNotFound>()("DeliveryNotFound", {
   id: Schema.String,
 }) {

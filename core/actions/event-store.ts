@@ -16,6 +16,7 @@ import { hidesStoreTables, hideTables, RUNTIME_TABLES, STORE_TABLES } from "./st
 import { RUNTIME } from "./store/name.ts"
 import { awaitedEffectWarning } from "./define/warnings.ts"
 
+/** The options that the layers of `EventStore` share. */
 export interface EventStoreOptions {
   /** Identifies this database among the program's stores, and is part of each delivery's id. Default: `program`. */
   readonly name?: string
@@ -98,6 +99,23 @@ export class EventStore extends Context.Service<
    * Uses the program's own SQLite or PostgreSQL database, and creates or migrates the `blockwatcher_…` tables in it.
    * Open SQLite with `driverOptions: { timeout: 0 }`, so that waiting for a lock does not block the event loop.
    * From this call on, the schema tools of `orm` ignore those tables.
+   *
+   * @example
+   * ```ts
+   * import { defineEntity, p } from "@mikro-orm/core"
+   * import { MikroORM } from "@mikro-orm/postgresql"
+   * import { Blockwatcher, EventStore, layerSqlite } from "blockwatcher"
+   *
+   * const Shipment = defineEntity({ name: "Shipment", properties: { order: p.text().primary() } })
+   * const orm = await MikroORM.init({
+   *   clientUrl: "postgres://localhost/shop",
+   *   entities: [Shipment],
+   *   schemaGenerator: { skipTables: [EventStore.tables] },
+   * })
+   *
+   * const storage = layerSqlite({ path: "data/watch.db" })
+   * const runtime = Blockwatcher.layer({ storage, eventStore: EventStore.layer(orm) })
+   * ```
    */
   static readonly layer = (
     orm: MikroORM<any, any, any>,
@@ -129,6 +147,16 @@ export class EventStore extends Context.Service<
   /**
    * Opens the program's own PostgreSQL database, and closes it with the runtime. Adds the tables, columns, indexes and
    * constraints that the entities need, and never drops, renames or alters one. Actions with a `client` need no entities.
+   *
+   * @example
+   * ```ts
+   * import { Blockwatcher, EventStore, layerSqlite } from "blockwatcher"
+   *
+   * const runtime = Blockwatcher.layer({
+   *   storage: layerSqlite({ path: "data/watch.db" }),
+   *   eventStore: EventStore.postgres("postgres://localhost/shop"),
+   * })
+   * ```
    */
   static readonly postgres = (
     url: string | Redacted.Redacted,
@@ -154,6 +182,22 @@ export class EventStore extends Context.Service<
    * Uses the runtime's database for the program's entities. The program creates its tables in `prepare`, which runs
    * before any action (for example `orm.migrator.up()`). Its migrations are recorded in `program_migrations` unless
    * `migrations.tableName` is set, because the runtime uses the default table.
+   *
+   * @example
+   * ```ts
+   * import { defineEntity, p } from "@mikro-orm/core"
+   * import { Blockwatcher, EventStore, layerSqlite } from "blockwatcher"
+   *
+   * const Shipment = defineEntity({ name: "Shipment", properties: { order: p.text().primary() } })
+   *
+   * const runtime = Blockwatcher.layer({
+   *   storage: layerSqlite({ path: "data/shop.db" }),
+   *   eventStore: EventStore.layerRuntime({
+   *     entities: [Shipment],
+   *     prepare: (orm) => orm.schema.update({ safe: true }),
+   *   }),
+   * })
+   * ```
    */
   static readonly layerRuntime = ({
     tenantProperty = "tenant",

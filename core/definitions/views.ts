@@ -6,7 +6,13 @@ import type { RouteDefinition, SilenceDefinition } from "../model/routing.ts"
 import type { Match } from "../model/sink-event.ts"
 import type { AddressProblem, WatchDefinition, WatchedAddress } from "../model/watch.ts"
 
+/**
+ * What a network is doing. It reads its source only while it is `RUNNING`. `INVALIDATING` means that it is rolling back
+ * after a reorg or a rewind, `DRAINING` that it is finishing what is in flight before it stops, and `STANDBY` that
+ * another process runs it. The network's `error` says why it has `FAILED`.
+ */
 export type NetworkState = "STARTING" | "RUNNING" | "DRAINING" | "INVALIDATING" | "PAUSED" | "FAILED" | "STANDBY"
+/** Whether a sink delivers, has been paused, or could not be built. The sink's `error` says why it has `FAILED`. */
 export type SinkState = "RUNNING" | "PAUSED" | "FAILED"
 
 /** A network with its current state. Sensitive config fields are masked. */
@@ -37,6 +43,7 @@ export interface NetworkView extends NetworkDefinition {
   readonly deadLetterCount: number
 }
 
+/** The stored position of a network. After a restart, the network continues with the events after `cursor`. */
 export interface CheckpointView {
   readonly network: string
   readonly cursor: Cursor
@@ -44,6 +51,7 @@ export interface CheckpointView {
   readonly updatedAt: number
 }
 
+/** A monitor's definition with its current state, as `Resources` returns it. */
 export interface MonitorView extends MonitorDefinition {
   readonly selector: JsonObject
   /** The monitor's own sinks. Empty if its definition has none. */
@@ -65,6 +73,7 @@ export interface MonitorView extends MonitorDefinition {
   readonly watch?: string
 }
 
+/** A sink's definition with its current state, as `Resources` returns it. Sensitive config fields are masked. */
 export interface SinkView extends SinkDefinition {
   readonly config: JsonObject
   readonly revision: string
@@ -81,9 +90,12 @@ export interface RuleStatus {
   readonly warning: string | null
 }
 
+/** A route's definition with its current state, as `Resources` returns it. */
 export interface RouteView extends RouteDefinition, RuleStatus {}
+/** A silence's definition with its current state, as `Resources` returns it. */
 export interface SilenceView extends SilenceDefinition, RuleStatus {}
 
+/** One address of a watch, with what its inspection found and the presets that were chosen for it. */
 export interface WatchedAddressView extends WatchedAddress {
   /** What the address is, in one sentence. Null until it was inspected. */
   readonly summary: string | null
@@ -104,6 +116,7 @@ export interface WatchedAddressView extends WatchedAddress {
   readonly monitors: ReadonlyArray<string>
 }
 
+/** A watch's definition with the current state of each of its addresses, as `Resources` returns it. */
 export interface WatchView extends WatchDefinition {
   readonly addresses: ReadonlyArray<WatchedAddressView>
   readonly revision: string

@@ -22,6 +22,7 @@ export const Cursor = Schema.Struct({
 /** Negative, zero or positive if `a` is before, equal to or after `b`. */
 export const compareCursors = (a: Cursor, b: Cursor): number => a.primary - b.primary || a.secondary - b.secondary
 
+/** Whether the position `a` comes after `b`. */
 export const isAfter = (a: Cursor, b: Cursor): boolean => compareCursors(a, b) > 0
 
 /** @internal */

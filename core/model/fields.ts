@@ -20,6 +20,9 @@ export interface Width {
   readonly signed?: boolean
 }
 
+/**
+ * The type of a field that holds a single value. It decides how predicates compare the value, and how JSON shows it.
+ */
 export type ScalarKind = "bool" | "int" | "number" | "double" | "string" | "bytes" | "address"
 
 /** A record. `positional` records are hashed by position, so renaming an argument keeps the match id. */
@@ -55,6 +58,7 @@ export type FieldValue =
   | ReadonlyArray<FieldValue>
   | { readonly [name: string]: FieldValue }
 
+/** The values of an event by their names, as predicates and templates read them. */
 export type Fields = { readonly [name: string]: FieldValue }
 
 /**
@@ -112,5 +116,7 @@ export interface EventShape {
   readonly samples?: boolean | undefined
 }
 
+/** Any value that JSON can hold. */
 export type Json = null | boolean | number | string | ReadonlyArray<Json> | { readonly [key: string]: Json }
+/** An object whose values are JSON. */
 export type JsonObject = { readonly [key: string]: Json }

@@ -4,8 +4,10 @@ import { Schema } from "effect"
 export const Severity = Schema.Literals(["info", "warning", "critical"])
 export type Severity = typeof Severity.Type
 
+/** Names and values, such as `{ team: "payments" }`, by which routes and silences select matches. */
 export type Labels = Readonly<Record<string, string>>
 
+/** One detail of a message for people, such as the sender of a transfer. */
 export interface MessageField {
   readonly name: string
   readonly value: string
@@ -13,6 +15,7 @@ export interface MessageField {
   readonly url: string | null
 }
 
+/** A link in a message for people, such as to the transaction in the network's explorer. */
 export interface MessageLink {
   readonly name: string
   readonly url: string

@@ -44,9 +44,11 @@ export const EntryKeys = Schema.Struct({
   }),
 })
 
+/** One step of a monitor's test: the fields of an event, with its time (`at`) and what it must cause (`expect`). */
 export const TestEntry = Schema.StructWithRest(EntryKeys, [EventFields])
 export type TestEntry = typeof TestEntry.Type
 
+/** A test of one monitor, as `blockwatcher test` reads it from a file: events in order, and what each must cause. */
 export const MonitorTest = Schema.Struct({
   name: Schema.optionalKey(Schema.String).annotateKey({ description: "What the test shows." }),
   monitor: ResourceId.annotateKey({ description: "The id of the monitor." }),

@@ -9,6 +9,7 @@ import type { LetterSelection } from "../history/replays/selection.ts"
 
 export type { DiscardOptions, LetterFilter, LetterSelection, NoReplay, ReplayCounts, ReplayOptions }
 
+/** A delivery that failed permanently or used up its retries. It is kept until it is replayed or discarded. */
 export interface DeadLetter extends Omit<DeadLetterRow, "cause"> {
   /** The dead letter's id, which is opaque and stable. */
   readonly id: string
@@ -17,6 +18,7 @@ export interface DeadLetter extends Omit<DeadLetterRow, "cause"> {
   readonly whyNot: NoReplay | "CONFLICT" | null
 }
 
+/** A page of dead letters, oldest first, as `DeadLetters.list` returns it. */
 export interface DeadLetterPage {
   readonly items: ReadonlyArray<{ readonly cursor: string; readonly node: DeadLetter }>
   readonly hasNextPage: boolean
@@ -26,11 +28,13 @@ export interface DeadLetterPage {
   readonly totalCount: number
 }
 
+/** The dead letters that have the same sink and the same cause, as `DeadLetters.groups` counts them. */
 export interface DeadLetterGroup extends LetterGroup {
   /** The group's id. Pass it as `group` to select its dead letters. */
   readonly id: string
 }
 
+/** Selects a page of dead letters, for `DeadLetters.list`. */
 export interface DeadLettersRequest extends LetterSelection {
   /** The page size, clamped to 1 to 1000. */
   readonly first: number
@@ -54,6 +58,18 @@ export class DeadLetters extends Context.Service<
     /**
      * Lists dead letters, oldest first. Like the other methods, it fails with `NotFound` for an unknown sink or monitor
      * without dead letters.
+     *
+     * @example
+     * ```ts
+     * import { Effect } from "effect"
+     * import { DeadLetters } from "blockwatcher"
+     *
+     * const program = Effect.gen(function* () {
+     *   const deadLetters = yield* DeadLetters
+     *   const page = yield* deadLetters.list({ sink: "alerts", first: 50, after: null })
+     *   for (const { node } of page.items) yield* Effect.log(node.id, node.reason)
+     * })
+     * ```
      */
     readonly list: (
       request: DeadLettersRequest,
@@ -79,6 +95,18 @@ export class DeadLetters extends Context.Service<
      * cannot be sent now are skipped and do not count towards `first`. If a sink turns out to be down, its remaining
      * ones are skipped too. Without `network`, the networks take turns, and one that cannot replay now is skipped.
      * An event on which a read, the predicate or the gate failed is judged anew, and sent only if it matches.
+     *
+     * @example
+     * ```ts
+     * import { Effect } from "effect"
+     * import { DeadLetters } from "blockwatcher"
+     *
+     * const program = Effect.gen(function* () {
+     *   const deadLetters = yield* DeadLetters
+     *   // The receiver is back, so send it the oldest 1,000 that it missed.
+     *   const counts = yield* deadLetters.replayAll({ sink: "alerts" }, 1000)
+     * })
+     * ```
      */
     readonly replayAll: (
       selection: LetterSelection,

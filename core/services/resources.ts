@@ -53,14 +53,27 @@ export type { PutOptions } from "./resources/put-commands.ts"
 
 type Change<A> = Effect.Effect<A, Conflict | NotFound | NotOwner | StorageError>
 
+/** The options of `Resources.resumeNetwork`. */
 export interface ResumeOptions {
   /** Ends the network's fault `journal_gap` without a rewind. Set it only once the receivers are corrected by hand. */
   readonly endJournalGap?: boolean
 }
 
 /**
- * Reads and changes resources of every kind. Inputs are JSON in camelCase. They are checked when the call runs, and all
- * their problems are reported at once. A call returns once its change is stored and queued; watch `state` to see it take effect.
+ * Reads and changes the networks, monitors, sinks and other resources of a running runtime. Inputs are JSON in
+ * camelCase. They are checked when the call runs, and all their problems are reported at once. A call returns once its
+ * change is stored and queued, so watch the resource's `state` to see it take effect.
+ *
+ * @example
+ * ```ts
+ * import { Effect } from "effect"
+ * import { Resources } from "blockwatcher"
+ *
+ * const program = Effect.gen(function* () {
+ *   const resources = yield* Resources
+ *   for (const { id, state, error } of yield* resources.networks) yield* Effect.log(id, state, error)
+ * })
+ * ```
  */
 export class Resources extends Context.Service<
   Resources,
@@ -99,6 +112,21 @@ export class Resources extends Context.Service<
       readonly checkSink: SinkTrials["checkSink"]
       readonly testSink: SinkTrials["testSink"]
       readonly backfills: BackfillCommands["backfills"]
+      /**
+       * Starts a durable job that reads past blocks for one monitor, and sends its sinks the matches that they provably
+       * lack. It returns once the job is stored, and `backfills` shows its progress.
+       *
+       * @example
+       * ```ts
+       * import { Effect } from "effect"
+       * import { Resources } from "blockwatcher"
+       *
+       * const program = Effect.gen(function* () {
+       *   const resources = yield* Resources
+       *   yield* resources.backfillMonitor("transfers", { last: "7d" })
+       * })
+       * ```
+       */
       readonly backfillMonitor: BackfillCommands["backfillMonitor"]
       readonly cancelBackfill: BackfillCommands["cancelBackfill"]
       /** Pauses a network, also across restarts. It stops reading and delivering, and keeps its backlog. */
@@ -123,6 +151,19 @@ export class Resources extends Context.Service<
       /**
        * Runs a monitor over past blocks, with its gate; nothing is stored or sent. `monitor` is a definition, the id of a
        * stored one, or an array of these, which then share one read of their network.
+       *
+       * @example
+       * ```ts
+       * import { Effect, Stream } from "effect"
+       * import { Resources } from "blockwatcher"
+       *
+       * const program = Effect.gen(function* () {
+       *   const resources = yield* Resources
+       *   const items = resources.backtest("transfers", { from: 21_000_000, to: 21_000_100 })
+       *   const matches = Stream.filter(items, (item) => item._tag === "BacktestMatch")
+       *   yield* Stream.runForEach(matches, ({ match }) => Effect.log(match.event))
+       * })
+       * ```
        */
       readonly backtest: (
         monitor: unknown,

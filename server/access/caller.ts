@@ -1,5 +1,6 @@
 /** The scopes, from the lowest to the highest. Each includes those before it. */
 export const SCOPES = ["read", "operate", "admin"] as const
+/** What a caller of the API may do. `operate` includes `read`, and `admin` includes both. */
 export type Scope = (typeof SCOPES)[number]
 
 /** Who sent a request, and what they may do. */

@@ -27,9 +27,17 @@ export interface GraphqlHandlers {
    * A listener for the server's event `upgrade`. It takes the API's WebSockets, and returns whether it took this one.
    *
    * @example
+   * ```ts
+   * import type { Server } from "node:http"
+   * import type { GraphqlHandlers } from "blockwatcher/server"
+   *
+   * declare const server: Server
+   * declare const api: GraphqlHandlers
+   *
    * // Beside a listener that refuses the paths which it does not know, such as that of NestJS's WsAdapter:
    * const [own] = server.listeners("upgrade")
-   * server.removeAllListeners("upgrade").on("upgrade", (...args) => plane.upgrade(...args) || own(...args))
+   * server.removeAllListeners("upgrade").on("upgrade", (...args) => api.upgrade(...args) || own?.(...args))
+   * ```
    */
   readonly upgrade: (request: IncomingMessage, socket: Duplex, head: Buffer) => boolean
   /**

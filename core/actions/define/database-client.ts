@@ -7,12 +7,19 @@ import type { OptionKeys } from "../../plugin/config/unknown-options.ts"
  * context in which `work` is called, so services that find their transaction there join it.
  *
  * @example
+ * ```ts
+ * import type { Sql, TransactionSql } from "postgres"
+ * import type { DatabaseClient } from "blockwatcher"
+ *
  * // This needs postgres.js 4, because version 3 writes outside the transaction after a lost connection.
- * const client: DatabaseClient<postgres.TransactionSql> = {
+ * declare const sql: Sql
+ *
+ * const client: DatabaseClient<TransactionSql> = {
  *   isolation: "read committed",
  *   transaction: (work) => sql.begin(work),
  *   query: (tx, text, values) => tx.unsafe(text, values),
  * }
+ * ```
  */
 export interface DatabaseClient<Tx = any> extends ClientOptions {
   /** Runs `work` in a new transaction on a connection of its own. It commits if `work` resolves, and rolls back otherwise. */

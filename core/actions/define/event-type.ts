@@ -21,11 +21,20 @@ export interface EmittedEvent<Name extends string, A> {
 /** The options of `emit` that make it safe to repeat. */
 export interface EventKey {
   /**
-   * The name of the request or payout that the event stands for. Only the first emit of a type, tenant and key stores an
-   * event, however late a repeat comes. The repeat's other writes still commit, so debit in the event's action.
+   * An idempotency key: the name of the request or payout that the event stands for. Only the first emit with a type,
+   * tenant and key stores an event, however late a repeat comes. The other writes in a repeat's transaction still
+   * commit, so debit an account in the event's action and not beside `emit`.
    *
    * @example
-   * await app.emit(WithdrawalRequested, withdrawal, { key: `${customer}:${requestId}`, samePayload: true })
+   * ```ts
+   * import type { EventType, Started } from "blockwatcher"
+   *
+   * declare const runtime: Started
+   * declare const Withdrawal: EventType<"withdrawal", { customer: string; cents: number }>
+   *
+   * const withdraw = (customer: string, requestId: string, cents: number) =>
+   *   runtime.emit(Withdrawal, { customer, cents }, { key: `${customer}:${requestId}`, samePayload: true })
+   * ```
    */
   readonly key?: string
   /**
@@ -42,10 +51,19 @@ const OF_MATCHES = new Set(["match", "retracted"])
 /** The constructor of event types. */
 export const EventType = {
   /**
-   * Defines an event type. Throws `DefinitionInvalid` with all problems.
+   * Defines a type of event that your program emits and its actions subscribe to. Throws `DefinitionInvalid` with all
+   * problems.
    *
    * @example
-   * const OrderPaid = EventType.make({ name: "order-paid", version: 1, schema: Schema.Struct({ order: Schema.String }) })
+   * ```ts
+   * import { EventType, Schema } from "blockwatcher"
+   *
+   * const OrderPaid = EventType.make({
+   *   name: "order-paid",
+   *   version: 1,
+   *   schema: Schema.Struct({ order: Schema.String, amount: Schema.BigInt }),
+   * })
+   * ```
    */
   make: <const Name extends string, A, I>(definition: {
     readonly name: Name

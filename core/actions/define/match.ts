@@ -46,11 +46,17 @@ export type Match<Event = MatchBody["event"]> = MatchBody<Event>
 /** The matches of monitors, as events. */
 export const Match = {
   /**
-   * Subscribes to a monitor's matches and retractions. The monitor must list `actions` among its sinks.
-   * @param schema of the match's event
+   * Subscribes an action to the matches and retractions of a monitor that is defined elsewhere, such as in a seed file.
+   * The monitor must list `actions` among its sinks. A typed monitor needs no `Match.of`: pass it as `on` directly.
+   *
+   * @param schema decodes the event of each match
    *
    * @example
-   * const deposits = Match.of("deposits", Schema.Struct({ args: Schema.Struct({ value: Schema.String }) }))
+   * ```ts
+   * import { Match, Schema } from "blockwatcher"
+   *
+   * const deposits = Match.of("deposits", Schema.Struct({ args: Schema.Struct({ value: Schema.BigInt }) }))
+   * ```
    */
   of: <A, I>(monitor: string, schema: Schema.Codec<A, I>, options: { readonly version?: number } = {}): MatchOf<A> => {
     const { version = 1 } = options

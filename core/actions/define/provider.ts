@@ -4,11 +4,21 @@ import { post } from "../provider/post.ts"
 export { NothingDone, ProviderFailed, ProviderRefused } from "../provider/error.ts"
 export type { CallOptions, Operation, Repeat } from "../provider/operation.ts"
 
+/**
+ * Defines the calls that actions make to outside services, such as a bank or a mail server. An action lists them in
+ * `calls`. The runtime records each call's outcome, so that a rerun of the action does not repeat a finished call.
+ */
 export const Provider = {
   /**
-   * Defines an operation. Throws `DefinitionInvalid` with all problems.
+   * Defines a call to an outside service, for the `calls` of an action. `repeat` says whether the call may be sent
+   * again when its outcome is unknown, as after a crash. Throws `DefinitionInvalid` with all problems.
    *
    * @example
+   * ```ts
+   * import { Provider, Schema } from "blockwatcher"
+   *
+   * declare const mailer: { sendReceipt(address: string): Promise<string> }
+   *
    * const sendReceipt = Provider.operation({
    *   name: "mail.receipt",
    *   input: Schema.String,
@@ -16,14 +26,26 @@ export const Provider = {
    *   repeat: "never",
    *   call: (address) => mailer.sendReceipt(address),
    * })
+   * ```
    */
   operation,
   /**
-   * Defines an operation that posts its input as JSON. Throws `DefinitionInvalid` with all problems.
+   * Defines an operation that posts its input as JSON to a URL, for the `calls` of an action. Throws
+   * `DefinitionInvalid` with all problems.
    *
    * @example
-   * // For a day, this bank answers a repeated idempotency key with its first answer.
-   * const payOut = Provider.post({ name: "bank.payout", url: BANK_URL, keyLastsMs: 86_400_000, rejectsRepeats: false })
+   * ```ts
+   * import { Provider, Schema } from "blockwatcher"
+   *
+   * const payOut = Provider.post({
+   *   name: "bank.payout",
+   *   url: "https://bank.example.com/payouts",
+   *   input: Schema.Struct({ account: Schema.String, cents: Schema.Int }),
+   *   // For a day, this bank answers a repeated idempotency key with its first answer.
+   *   keyLastsMs: 86_400_000,
+   *   rejectsRepeats: false,
+   * })
+   * ```
    */
   post,
 }

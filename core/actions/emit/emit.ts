@@ -24,6 +24,7 @@ import type { EventWriter } from "./event-writer.ts"
 import type { KeysElsewhere } from "./keys-elsewhere.ts"
 import { currentTraceparent, spanOf } from "./trace.ts"
 
+/** The options of `Actions.emit`: a key that makes it safe to repeat, and the transaction to store the event in. */
 export interface EmitOptions extends EventKey {
   /** The event's tenant. Actions that receive the event see only that tenant's entities. Default: none. */
   readonly tenant?: string

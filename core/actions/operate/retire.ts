@@ -14,6 +14,7 @@ import { readActions } from "../store/views.ts"
 import { type EndedWork, endWork, otherStoreOf } from "../subscribers/ended-names.ts"
 import type { ChangeListener, ProcessParts } from "../subscribers/parts.ts"
 
+/** The options of `Actions.retire`. */
 export interface RetireOptions {
   /** Only tells what would be cancelled. */
   readonly dryRun?: boolean | undefined

@@ -38,6 +38,7 @@ export interface DeliveriesFilter {
   readonly matchId?: string
 }
 
+/** Selects a page of the deliveries to actions, for `Actions.list`. */
 export interface DeliveriesRequest extends DeliveriesFilter {
   /** In place of `state`: any of these. With `action`, a page cannot miss a delivery that moves between them. */
   readonly states?: ReadonlyArray<DeliveryState>

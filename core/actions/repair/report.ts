@@ -1,3 +1,4 @@
+/** The options of `Actions.repair`. */
 export interface RepairOptions {
   /** The ids of the matches or payments to repair. Without any, it repairs what a restore of the program's database has undone. */
   readonly matches?: ReadonlyArray<string>

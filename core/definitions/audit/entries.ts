@@ -10,6 +10,7 @@ import type { AuditFilter, AuditOutcome, AuditRow } from "../../storage/operatio
 import type { Storage } from "../../storage/storage.ts"
 import { errorOf } from "./outcome.ts"
 
+/** One entry of the audit log: who asked for which operation, when, and what came of it. */
 export interface AuditEntry {
   readonly id: string
   /** Pass it as `before` to read the older entries. */
@@ -27,6 +28,7 @@ export interface AuditEntry {
   readonly error: string | null
 }
 
+/** Selects a page of the audit log, for `AuditLog.entries`. */
 export interface AuditPageRequest {
   /** How many of the newest entries to read. The default is 50. */
   readonly last?: number
@@ -38,6 +40,7 @@ export interface AuditPageRequest {
   readonly changesOnly?: boolean
 }
 
+/** A page of the audit log, as `AuditLog.entries` returns it. */
 export interface AuditPage {
   /** The newest entries that were asked for, oldest first. Fewer than `last` if they are large. */
   readonly entries: ReadonlyArray<AuditEntry>

@@ -10,6 +10,7 @@ import type { SendingHooks } from "../../plugin/contract/sink.ts"
 import type { PayloadOf, TypedMonitor } from "../../plugin/typed-monitor.ts"
 import type { AsyncHostSink, HostSink } from "./host-sink.ts"
 
+/** The options of `functionSink`: its monitors, the functions that deliver, and delivery policies such as `retry`. */
 export interface FunctionSinkOptions<On, R = never>
   extends
     SendingHooks<DeliveryError | Error, R, PayloadOf<On>>,
@@ -56,7 +57,29 @@ const readerOf = <A>(on: ReadonlyArray<MatchOf<A>>) => {
   }
 }
 
-/** Defines a sink for `resources.sinks` that gets the matches of typed monitors. Throws `DefinitionInvalid`. */
+/**
+ * Defines a sink that is a function of your program. List it in `resources.sinks`. `deliver` gets the matches of the
+ * typed monitors in `on`, and their retractions after a reorg. A delivery is retried if it fails, and can arrive more
+ * than once, so make it idempotent, or use an `Action` for writes that must happen exactly once.
+ *
+ * Throws `DefinitionInvalid` if `on` or `deliver` is missing.
+ *
+ * @example
+ * ```ts
+ * import { functionSink } from "blockwatcher"
+ * import { evmEvent } from "blockwatcher/plugins/evm-rpc"
+ *
+ * const event = "event Transfer(address indexed from, address indexed to, uint256 value)"
+ * const printer = functionSink({
+ *   id: "printer",
+ *   on: evmEvent({ id: "transfers", network: "eth", event }),
+ *   deliver: async (item) => {
+ *     if (item.type === "match") console.log("match", item.id, item.event.args.value)
+ *     if (item.type === "retracted") console.log("retracted", item.match_id)
+ *   },
+ * })
+ * ```
+ */
 export const functionSink = <const On extends TypedMonitor | ReadonlyArray<TypedMonitor>, R = never>(
   options: FunctionSinkOptions<On, R>,
 ): AsyncHostSink<R> => {

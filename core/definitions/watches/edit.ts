@@ -14,6 +14,7 @@ const WatchEdit = Schema.Struct({
   /** The addresses to remove. Only `network` and `address` count. */
   remove: Schema.optional(WatchDefinition.fields.addresses),
 })
+/** The addresses that `Resources.changeWatch` adds to a watch and removes from it. */
 export type WatchEdit = typeof WatchEdit.Encoded
 
 /**

@@ -41,7 +41,7 @@ export const withUndecodable = (
 /**
  * Describes a monitor's ranges of undecodable events, with the reason of the first. Null if there are none.
  *
- * @example "events at positions 3 and 7 to 9 did not decode and were skipped, one of them because …"
+ * For example: "events at positions 3 and 7 to 9 did not decode and were skipped, one of them because …"
  */
 export const undecodableText = (ranges: ReadonlyArray<SkippedRange>, noun: PositionNoun): string | null => {
   const [first] = ranges

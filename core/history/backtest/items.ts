@@ -14,6 +14,7 @@ interface Scanned {
   readonly scanned: number
 }
 
+/** A match that a backtest found in past blocks. It is neither stored nor sent to a sink. */
 export interface BacktestMatch extends Scanned {
   readonly _tag: "BacktestMatch"
   readonly match: MatchView
@@ -67,6 +68,7 @@ export interface BacktestProgress extends Scanned {
   readonly tests?: ReadonlyArray<SavedTest>
 }
 
+/** The options of `Resources.backtest`. */
 export interface BacktestOptions {
   /** Also makes a test for `blockwatcher test` of what each monitor has seen. */
   readonly saveTest?: boolean
@@ -82,6 +84,7 @@ export interface BacktestOptions {
   readonly payments?: boolean
 }
 
+/** The test that a backtest with `saveTest` made from the events of one monitor. */
 export interface SavedTest {
   readonly test: MonitorTest | null
   /** Why there is no test, or why the test ends before the last block. */

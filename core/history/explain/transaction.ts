@@ -36,6 +36,7 @@ export interface BalanceChange {
   readonly amount: Amount
 }
 
+/** What a transaction did, as `Resources.transaction` reads it from the network's nodes. */
 export interface TransactionReport {
   readonly hash: string
   readonly status: TransactionStatus

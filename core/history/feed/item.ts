@@ -4,6 +4,7 @@ import type { JsonObject } from "../../model/fields.ts"
 import type { Severity } from "../../model/message.ts"
 import type { CheckpointView, MatchView } from "../../definitions/views.ts"
 
+/** An item of the feed: a match, the retraction of a match, or a network's new checkpoint. `_tag` says which. */
 export type FeedItem<Event = JsonObject> = MatchEmitted<Event> | MatchRetracted | CheckpointAdvanced
 
 export interface MatchEmitted<Event = JsonObject> {
@@ -40,6 +41,7 @@ export interface CheckpointAdvanced {
   readonly checkpoint: CheckpointView
 }
 
+/** Selects the items that `Feed.open` follows, and the position at which it starts. */
 export interface FeedRequest {
   readonly network?: string
   readonly monitor?: string
@@ -90,6 +92,7 @@ export interface MatchFilter {
   readonly acknowledged?: boolean
 }
 
+/** Selects a page of the stored matches, for `Feed.matches`. */
 export interface MatchesRequest extends MatchFilter {
   /** The size of a page of the oldest matches, clamped to 1 to 1000. The default is 50. */
   readonly first?: number
@@ -101,6 +104,7 @@ export interface MatchesRequest extends MatchFilter {
   readonly before?: string | null
 }
 
+/** A stored match, and whether it has been retracted since. */
 export interface FoundMatch<Event = JsonObject> {
   readonly match: MatchView<Event>
   /** The match's life. It is missing if only the open alert is still stored. */
@@ -108,6 +112,7 @@ export interface FoundMatch<Event = JsonObject> {
   readonly retracted: boolean
 }
 
+/** A page of the stored matches, as `Feed.matches` returns it. */
 export interface MatchPage<Event = JsonObject> {
   readonly items: ReadonlyArray<FoundMatch<Event> & { readonly cursor: string }>
   readonly hasNextPage: boolean
@@ -158,6 +163,7 @@ export interface Unacknowledged {
   readonly cursor: string
 }
 
+/** Selects a page of the alerts that are firing now, for `Feed.alerts`. */
 export interface AlertsRequest {
   readonly network?: string
   readonly monitor?: string
@@ -167,6 +173,7 @@ export interface AlertsRequest {
   readonly after?: string | null
 }
 
+/** A page of the alerts that are firing now, as `Feed.alerts` returns it. */
 export interface AlertPage<Event = JsonObject> {
   readonly items: ReadonlyArray<{ readonly cursor: string; readonly match: MatchView<Event> }>
   readonly hasNextPage: boolean

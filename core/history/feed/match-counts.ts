@@ -17,6 +17,7 @@ export interface CountRange {
   readonly step: string
 }
 
+/** Selects the period, and optionally the network or monitor, whose matches `Activity.matchCounts` counts. */
 export interface MatchCountsRequest extends CountRange {
   readonly network?: string | undefined
   readonly monitor?: string | undefined

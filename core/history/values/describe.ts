@@ -2,6 +2,7 @@ import { type MatchOrigin, wordsOf } from "../../flow/message/words.ts"
 import type { Plotted } from "../../flow/pipeline/values/plotted.ts"
 import type { Point, ValueHistory } from "../../model/value-history.ts"
 
+/** One point in the history of a number that a monitor samples. */
 export interface ValuePoint {
   /** The primary at which the value was read, which on a chain is the block. */
   readonly primary: number

@@ -21,6 +21,7 @@ import type { DeliveryError } from "../contract/error.ts"
 import type { Secrets } from "../secrets.ts"
 import { MAX_RECEIPT_BYTES, type PluginServices, type Sink, type SinkPlugin, type Waiting } from "../contract/sink.ts"
 
+/** The options of `sinkConformance`: the plugin, and the configs with which to try it. */
 export interface SinkConformance<R = never, Given = Egress | Secrets> {
   readonly plugin: SinkPlugin<any, R>
   /**
@@ -48,8 +49,26 @@ export interface SinkConformance<R = never, Given = Egress | Secrets> {
 }
 
 /**
- * The contract of sinks, as checks for any test runner. They cover each kind of event, failures, receipts and the
- * optional hooks. A sink must also cope with another plugin's receipt, which it gets if a user changes its `module`.
+ * Returns checks, for any test runner, that a sink plugin keeps the contract of sinks. They cover each kind of event,
+ * failures, receipts and the optional hooks. A sink must also cope with another plugin's receipt, which it gets if a
+ * user changes its `module`.
+ *
+ * @example
+ * ```ts
+ * import { test } from "node:test"
+ * import { Effect } from "effect"
+ * import { sinkConformance, type SinkPlugin } from "blockwatcher/plugin"
+ *
+ * declare const plugin: SinkPlugin<{ url: string }>
+ * declare const receiver: string // The URL of a server that your test has started.
+ *
+ * const checks = sinkConformance({
+ *   plugin,
+ *   config: { url: `${receiver}/accepts` },
+ *   failures: [{ name: "an outage", config: { url: `${receiver}/answers-503` }, expected: "Transient" }],
+ * })
+ * for (const { name, effect } of checks) test(name, () => Effect.runPromise(effect))
+ * ```
  */
 export const sinkConformance = <R = never, Given = never>(
   options: SinkConformance<R, Given>,

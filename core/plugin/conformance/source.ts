@@ -37,6 +37,7 @@ import { makeGuarded } from "../build.ts"
 import { guardSource } from "../guard/source.ts"
 import type { InterestSet, Source, SourcePlugin } from "../contract/source.ts"
 
+/** The options of `sourceConformance`: the plugin, and the config and selectors with which to try it. */
 export interface SourceConformance<R = never, Given = Egress | Secrets> {
   readonly plugin: SourcePlugin<any, any, R>
   /**
@@ -68,12 +69,30 @@ export interface SourceConformance<R = never, Given = Egress | Secrets> {
 }
 
 /**
- * The contract of sources, as checks for any test runner. A source that is not resumable is never asked for the past.
- * Batches must leave no gaps, events must fit `describe` and keep their ids, and `scan` must agree with `run`. A run
- * must resume exactly after its cursor, wait while `emit` waits, and stop promptly.
+ * Returns checks, for any test runner, that a source plugin keeps the contract of sources. Batches must leave no gaps,
+ * events must fit `describe` and keep their ids, and `scan` must agree with `run`. A run must resume exactly after its
+ * cursor, wait while `emit` waits, and stop promptly. A source that is not resumable is never asked for the past.
  *
  * The checks call `run` without the optional members of its argument, so `run` must not need them. They need a real
  * clock, so use `it.live` with `@effect/vitest`.
+ *
+ * @example
+ * ```ts
+ * import { test } from "node:test"
+ * import { Effect } from "effect"
+ * import { sourceConformance, type SourcePlugin } from "blockwatcher/plugin"
+ *
+ * declare const plugin: SourcePlugin<{ url: string }, { station?: string }>
+ * declare const url: string // The URL of a server that your test has started.
+ *
+ * const checks = sourceConformance({
+ *   plugin,
+ *   config: { url },
+ *   selectors: [{}, { station: "north" }],
+ *   range: { from: 1, to: 20 }, // Past positions that have events.
+ * })
+ * for (const { name, effect } of checks) test(name, () => Effect.runPromise(effect))
+ * ```
  */
 export const sourceConformance = <R = never, Given = never>(
   options: SourceConformance<R, Given>,

@@ -130,10 +130,18 @@ export interface ChainClock {
    * It needs `blockAt`, and `block.number` and `block.hash` in the events.
    *
    * @example
-   * checkPayment: async ({ block, paymentId, event }) => {
-   *   const found = (await transfersIn(block.hash)).find(({ id }) => id === paymentId)
-   *   return found?.to === event.to && found?.amount === event.amount ? "paid" : "unpaid"
+   * ```ts
+   * import type { PaymentClaim } from "blockwatcher/plugin"
+   *
+   * // It must return all transfers of the block, or throw: "unpaid" takes a credit back.
+   * declare const transfersIn: (blockHash: string) => Promise<Array<{ id: string; to: string; amount: string }>>
+   *
+   * const checkPayment = async ({ block, paymentId, event }: PaymentClaim) => {
+   *   const transfer = (await transfersIn(block.hash)).find(({ id }) => id === paymentId)
+   *   if (transfer === undefined) return "unpaid"
+   *   return transfer.to === event["to"] && transfer.amount === event["amount"] ? "paid" : "unpaid"
    * }
+   * ```
    */
   readonly checkPayment?: (claim: PaymentClaim) => Effect.Effect<PaymentCheck, SourceError>
   /** Whether the chain is one for development, whose times are made up. Asked only before they would cause a fault. */

@@ -52,6 +52,10 @@ export class SourceRefused extends Schema.TaggedError<SourceRefused>()("SourceRe
   }
 }
 
+/**
+ * The ways in which a source can fail. The runtime tries again after `SourceUnavailable`. After `SourceRefused`, the
+ * network stops until it is changed or resumed.
+ */
 export type SourceError = SourceUnavailable | SourceRefused
 
 /**
@@ -120,4 +124,8 @@ export class TooLarge extends Schema.TaggedError<TooLarge>()("TooLarge", { reaso
   }
 }
 
+/**
+ * The ways in which a delivery can fail. The class decides what happens next: `Transient` and `RateLimited` are
+ * retried, `Permanent` is not, and `TooLarge` splits a digest.
+ */
 export type DeliveryError = Transient | RateLimited | Permanent | TooLarge

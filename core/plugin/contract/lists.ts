@@ -8,6 +8,10 @@ export type { ListUse }
 export const ListReference = Schema.Struct({ list: ResourceId.annotateKey({ description: "The id of a list." }) })
 export type ListReference = typeof ListReference.Type
 
+/**
+ * Whether a value of a selector refers to a list, as `{ list: "customers" }` does, instead of holding the values
+ * itself.
+ */
 export const isListReference = (value: unknown): value is ListReference => Predicate.hasProperty(value, "list")
 
 /** A list as one network sees it. It follows changes, and each change raises the version of the interests. */

@@ -35,4 +35,7 @@ export interface Malformed {
   readonly expected: string
 }
 
+/**
+ * The result of a source's `locate`: where a transaction is on the chain, or why it was not found. `_tag` says which.
+ */
 export type Located = CanonicalSubject | Absent | Malformed

@@ -210,6 +210,7 @@ export interface Upkeep {
   readonly since?: number | undefined
 }
 
+/** A value that a user gives to a preset, such as the amount above which a transfer counts as large. */
 export interface PresetParameter {
   readonly name: string
   readonly description: string

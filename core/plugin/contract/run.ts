@@ -24,6 +24,10 @@ export interface Custody {
   readonly wouldPage: (fields: Fields) => boolean
 }
 
+/**
+ * What one monitor wants from a source. The source reads the events that `selector` selects, and marks each with this
+ * `id`.
+ */
 export interface Interest<Selector> {
   readonly id: string
   readonly selector: Selector

@@ -28,8 +28,25 @@ export interface PluginTools {
 const REQUEST = { method: "GET", headers: {}, timeoutMs: 10_000, maxBytes: 1_000_000, overflow: "fail" } as const
 
 /**
- * Returns the `PluginTools`. Call it in `make`. They are not an argument, because a plugin's `make` may have further
- * parameters of its own.
+ * Returns the `PluginTools`, with which an `async` plugin resolves secrets and makes requests that obey the egress
+ * policy. Call it in `make`, and keep the result. The tools are not an argument of `make`, because a plugin's `make`
+ * may have further parameters of its own.
+ *
+ * @example
+ * ```ts
+ * import { pluginTools } from "blockwatcher/plugin"
+ *
+ * const make = async (config: { url: string }) => {
+ *   const { secret, fetch } = pluginTools()
+ *   const url = await secret(config.url) // It may be a reference such as "env:API_URL".
+ *   const latest = async () => {
+ *     const response = await fetch(`${url}/height`)
+ *     if (!response.ok) throw new Error(`the API returned ${response.status}`)
+ *     return Number(await response.text())
+ *   }
+ *   return { latest }
+ * }
+ * ```
  */
 export const pluginTools = (): PluginTools => {
   const services = HookCall.servicesOf("make") as Context.Context<Scope.Scope | Egress | Secrets> | undefined

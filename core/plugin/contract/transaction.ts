@@ -3,6 +3,7 @@ import type { WordingContext } from "./wording.ts"
 export const TRANSACTION_STATUSES = ["SUCCEEDED", "REVERTED", "PENDING", "ORPHANED", "UNKNOWN"] as const
 export type TransactionStatus = (typeof TRANSACTION_STATUSES)[number]
 
+/** What a source's `transaction` hook gets, so that it can decode calls and name addresses. */
 export interface TransactionContext<Selector> extends Pick<
   WordingContext<unknown, unknown>,
   "nameOf" | "vocabularyOf"
@@ -35,6 +36,7 @@ export interface Movement extends AssetAmount {
   readonly account: string
 }
 
+/** A call of a transaction, decoded for people to read. */
 export interface DecodedCall {
   /** Such as `transfer(address,uint256)`, or what identifies the function if that is unknown. */
   readonly signature: string

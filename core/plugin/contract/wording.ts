@@ -5,6 +5,7 @@ import type { Json, JsonObject } from "../../model/fields.ts"
 
 const maybe = Schema.optional
 
+/** One detail of a `WordedEvent`, such as the sender of a transfer, with an optional link. */
 export const WordedField = Schema.Struct({
   name: Schema.String,
   value: Schema.String,
@@ -36,6 +37,7 @@ export const WordedAmount = Schema.Struct({
 })
 export type WordedAmount = typeof WordedAmount.Type
 
+/** An event in words, as a source's `wording` returns it. The runtime builds messages for people from it. */
 export const WordedEvent = Schema.Struct({
   /** One sentence without a full stop: what happened, where, and how much. */
   text: Schema.String.check(Schema.isPattern(/\S/)),
@@ -75,6 +77,7 @@ export type WordedSelector = typeof WordedSelector.Type
 export const WordedUnit = Schema.Struct({ decimals: maybe(WordedAmount.fields.decimals), unit: maybe(Schema.String) })
 export type WordedUnit = typeof WordedUnit.Type
 
+/** What a source's `wording` gets beside the event, so that it can name addresses and link to an explorer. */
 export interface WordingContext<Config, Selector> {
   /** The selector of the revision that made the match, or else of a later one. Undefined if none is known. */
   readonly selector: Selector | undefined

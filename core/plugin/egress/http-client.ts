@@ -8,10 +8,16 @@ import { fetchThrough } from "./fetch.ts"
  * Effect's `HttpClient`, whose requests obey the egress policy and the proxy. It follows redirects, and a request may take
  * 30 s and return 5 MB. A source made with `EventsPlugin` has this client already.
  *
+ * @example
  * ```ts
- * make: Effect.fn(function* (config) {
- *   const http = yield* HttpClient.HttpClient
- *   // …
+ * import { Effect } from "effect"
+ * import { HttpClient } from "effect/http"
+ * import { layerHttpClient } from "blockwatcher/plugin"
+ *
+ * // The `make` of a sink plugin.
+ * const make = Effect.fn(function* (config: { url: string }) {
+ *   const http = HttpClient.filterStatusOk(yield* HttpClient.HttpClient)
+ *   return { timeoutMs: 10_000, deliver: () => http.post(config.url) }
  * }, Effect.provide(layerHttpClient))
  * ```
  */

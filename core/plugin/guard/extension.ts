@@ -13,12 +13,14 @@ import { asReason } from "./failures.ts"
 import { outsideHooks } from "./hook-call.ts"
 import { ignoreRejection } from "./shape.ts"
 
+/** The time and the web requests that `callExtension` allows for one call. */
 export interface ExtensionLimits {
   readonly timeoutMs: number
   /** How many web requests the call may make, with their redirects. */
   readonly maxRequests: number
 }
 
+/** The result of a successful `callExtension`. */
 export interface ExtensionResult {
   /** What the extension returned. It is not checked, but secrets in its strings are masked. */
   readonly value: unknown

@@ -1,6 +1,7 @@
 import { Redacted, Result } from "effect"
 import { Refused } from "../../definitions/error.ts"
 
+/** How a runtime reaches the other servers of its cluster, which share a PostgreSQL database and its networks. */
 export interface ClusterOptions {
   /** The `host:port` at which the other servers reach this one. */
   readonly address: string

@@ -21,6 +21,7 @@ export interface EngineSettings {
 
 export const AUDIT_RETENTION_MS = 365 * 86_400_000
 
+/** The values that a runtime uses for whatever its option `settings` leaves out. */
 export const defaultSettings: EngineSettings = {
   journalDepth: 1024,
   feedRetention: 100_000,

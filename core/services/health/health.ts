@@ -7,6 +7,7 @@ import type { Orphans } from "../../runtime/network/orphans.ts"
 import type { Conditions, NetworkConditions } from "./conditions.ts"
 import { sinkState } from "../resources/views-of.ts"
 
+/** A quick summary of a runtime's state, for health checks. `faults` has the details and their remedies. */
 export interface Health {
   readonly networks: ReadonlyArray<{
     readonly id: string

@@ -27,11 +27,13 @@ import type { Backtests } from "../trials/backtests.ts"
 
 /* Inspects addresses and generates monitors for them. Nothing is stored. */
 
+/** A preset that a source plugin offers. A preset is a recipe for the monitors of an address. */
 export interface PresetView extends Pick<Preset, "name" | "description" | "parameters" | "wider" | "essential"> {
   /** The source plugin that has it. */
   readonly module: string
 }
 
+/** A monitor that `Resources.generateMonitors` made from a preset. It is not stored until you put it. */
 export interface GeneratedMonitor extends Pick<MonitorDraft, "caution" | "overlaps" | "predicateAlone" | "upkeep"> {
   /** The definition as `putMonitor` takes it. It names no sinks. */
   readonly definition: Omit<
@@ -57,6 +59,7 @@ export interface Suggestion {
   readonly optIn?: string | null
 }
 
+/** What `Resources.inspectAddress` found out about an address, with the presets that fit it. */
 export interface InspectionView extends Inspection {
   readonly network: string
   readonly suggestions: ReadonlyArray<Suggestion>

@@ -12,6 +12,7 @@ import { Engine } from "../../runtime/engine/engine.ts"
 import { blocksOfPeriod } from "./periods.ts"
 import { type RereadView, viewOfReread } from "./reread-view.ts"
 
+/** The past blocks that `Resources.backfillMonitor` reads, and the sinks that get their matches. */
 export interface BackfillOptions {
   /** The first primary (block). It may be before the network's start. */
   readonly from?: number | undefined

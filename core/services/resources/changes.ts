@@ -10,6 +10,7 @@ import { networkView, sinkView } from "./views-of.ts"
  */
 export type ChangeType = "PUT" | "DELETED" | "STATE" | "PROBLEM"
 
+/** Says that a resource has changed. It holds no definition, so read the resource to get its new state. */
 export interface ResourceChange {
   readonly kind: ResourceKind
   readonly id: string

@@ -38,6 +38,7 @@ const ListEdit = Schema.Struct({
   /** A list that the removed values join in the same block. It needs `afterHead`. */
   moveTo: Schema.optional(ResourceId),
 })
+/** The values that `Resources.changeList` adds to a list and removes from it, and from when the change counts. */
 export type ListEdit = typeof ListEdit.Encoded
 
 type PutList = Effect.Effect<ListSummary, Refused | Conflict | StorageError>
@@ -50,7 +51,20 @@ export interface ListCommands {
     (input: PutInputs["list"], options?: { readonly ifRevision?: string }): PutList
     (input: unknown, options?: { readonly ifRevision?: string }): PutList
   }
-  /** Adds and removes values in one transaction. It is safe to repeat. */
+  /**
+   * Adds values to a list and removes others, in one transaction. It is safe to repeat.
+   *
+   * @example
+   * ```ts
+   * import { Effect } from "effect"
+   * import { Resources } from "blockwatcher"
+   *
+   * const program = Effect.gen(function* () {
+   *   const resources = yield* Resources
+   *   yield* resources.changeList("customers", { add: ["0x70997970C51812dc3A010C7d01b50e0d17dc79C8"] })
+   * })
+   * ```
+   */
   readonly changeList: (
     id: string,
     edit: ListEdit,

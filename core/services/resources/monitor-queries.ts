@@ -12,6 +12,7 @@ import type { SilenceMatch } from "../../model/routing.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
 import { monitorView } from "./views-of.ts"
 
+/** The conditions of a search for monitors. A monitor must meet all that are given. */
 export interface MonitorSearch {
   /** Words that must all occur in the id, title, labels or selector, in any case. */
   readonly text?: string
@@ -30,6 +31,7 @@ export interface MonitorSearch {
   readonly after?: string
 }
 
+/** A page of the monitors that fit a `MonitorSearch`. */
 export interface MonitorPage {
   /** The monitors of this page, ordered by id. */
   readonly items: ReadonlyArray<{ readonly cursor: string; readonly node: MonitorView }>

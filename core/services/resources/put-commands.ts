@@ -24,6 +24,7 @@ import { Engine } from "../../runtime/engine/engine.ts"
 import { watchView } from "../watches/views.ts"
 import { monitorView, ruleViews, sinkView } from "./views-of.ts"
 
+/** The options of the methods of `Resources` that put or update a resource, such as `putMonitor`. */
 export interface PutOptions {
   /** Fails with `Conflict` unless the stored resource has this revision. Empty text stands for none: it only creates. */
   readonly ifRevision?: string
@@ -57,6 +58,23 @@ type Update<Input, View> = {
 /** Creates, replaces or changes one resource. */
 export interface PutCommands {
   readonly putNetwork: Put<PutInputs["network"], NetworkView>
+  /**
+   * Creates a monitor, or replaces the one with its id. It does not read past blocks: `backfillMonitor` does that.
+   *
+   * @example
+   * ```ts
+   * import { Effect } from "effect"
+   * import { Resources } from "blockwatcher"
+   * import { evmEvent } from "blockwatcher/plugins/evm-rpc"
+   *
+   * const event = "event Transfer(address indexed from, address indexed to, uint256 value)"
+   *
+   * const program = Effect.gen(function* () {
+   *   const resources = yield* Resources
+   *   yield* resources.putMonitor(evmEvent({ id: "transfers", network: "eth", event, sinks: ["alerts"] }))
+   * })
+   * ```
+   */
   readonly putMonitor: Put<PutInputs["monitor"], MonitorView>
   readonly putSink: Put<PutInputs["sink"], SinkView>
   readonly putRoute: Put<PutInputs["route"], RouteView>
@@ -64,6 +82,20 @@ export interface PutCommands {
   /** Puts a watch. The monitors of new addresses are derived later, and those of removed ones are deleted at once. */
   readonly putWatch: Put<PutInputs["watch"], WatchView>
   readonly updateNetwork: Update<PutInputs["network"], NetworkView>
+  /**
+   * Changes some keys of a monitor, and keeps the others.
+   *
+   * @example
+   * ```ts
+   * import { Effect } from "effect"
+   * import { Resources } from "blockwatcher"
+   *
+   * const program = Effect.gen(function* () {
+   *   const resources = yield* Resources
+   *   yield* resources.updateMonitor({ id: "transfers", predicate: "args.value > 1000000" })
+   * })
+   * ```
+   */
   readonly updateMonitor: Update<PutInputs["monitor"], MonitorView>
   readonly updateSink: Update<PutInputs["sink"], SinkView>
   readonly updateRoute: Update<PutInputs["route"], RouteView>

@@ -9,6 +9,7 @@ import { Engine } from "../../runtime/engine/engine.ts"
 import { Conflict } from "../../definitions/error.ts"
 import { rewindCommand } from "../../runtime/network/rewind-command.ts"
 
+/** The options of `Resources.rewindNetwork` and `Resources.previewRewind`. */
 export interface RewindOptions {
   /** Allows a position before the network's start, which then becomes the start. */
   readonly moveStart?: boolean

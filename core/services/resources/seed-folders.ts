@@ -19,6 +19,7 @@ import { mayBeDerivedBy } from "../watches/adoption.ts"
 
 export type { ExportedSeed, SeedPlan }
 
+/** The options of `Resources.applySeeds`. */
 export interface ApplyOptions extends PruneOptions {
   /** Returns the plan, or fails as applying it would, and stores nothing. */
   readonly dryRun?: boolean

@@ -31,6 +31,22 @@ export class TestFailed extends Schema.TaggedError<TestFailed>()("TestFailed", {
 /**
  * Runs a test of a monitor as `blockwatcher test` does: with no node, secret or database. Rejects with `TestFailed`, or
  * returns what the monitor has sent.
+ *
+ * @example
+ * ```ts
+ * import { assertMonitor } from "blockwatcher"
+ * import { evmEvent } from "blockwatcher/plugins/evm-rpc"
+ *
+ * const event = "event Transfer(address indexed from, address indexed to, uint256 value)"
+ *
+ * await assertMonitor({
+ *   monitor: evmEvent({ id: "large", network: "eth", event, predicate: "args.value > 1000" }),
+ *   events: [
+ *     { args: { value: 1000n }, expect: "none" },
+ *     { args: { value: 1001n }, expect: "match" },
+ *   ],
+ * })
+ * ```
  */
 export const assertMonitor = async (assertion: MonitorAssertion): Promise<ReadonlyArray<TestOutcome>> =>
   (await import("./run-assertion.ts")).runAssertion(assertion)

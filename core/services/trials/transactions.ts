@@ -26,6 +26,7 @@ export interface MonitorVerdict {
   readonly problem: string | null
 }
 
+/** Why each monitor did or did not match a transaction, as `Resources.explainTransaction` returns it. */
 export interface MonitorVerdicts {
   /**
    * The monitors of this page: first those with a stored match of the transaction, and otherwise in the order of their

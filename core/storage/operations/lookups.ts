@@ -35,6 +35,7 @@ export interface CanonicalMatch extends Pick<StoredMatch, "id" | "cursor" | "rev
   readonly keptAt: number
 }
 
+/** What has become of a match's delivery to one sink. `DEAD` means that it is a dead letter. */
 export type DeliveryState = "WAITING" | "DELIVERED" | "DEAD" | "SILENCED" | "RETRACTED"
 
 /** What became of one event at one sink. */

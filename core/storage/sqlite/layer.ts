@@ -4,8 +4,18 @@ import type { OpenError } from "../open-error.ts"
 import type { Storage } from "../storage.ts"
 
 /**
- * Storage in an SQLite file, or in memory with `":memory:"` (lost when the layer closes). Creates the file and its
- * folder, and migrates an older database.
+ * Stores the runtime's state in an SQLite file. Pass it as the option `storage`. It creates the file and its folder,
+ * and migrates an older database. With the path `":memory:"`, everything is lost when the layer closes.
+ *
+ * It fails with `DatabaseUnusable` if the file cannot be opened, and with `DatabaseTooNew` if a newer version of
+ * blockwatcher wrote it.
+ *
+ * @example
+ * ```ts
+ * import { Blockwatcher, layerSqlite } from "blockwatcher"
+ *
+ * const runtime = Blockwatcher.layer({ storage: layerSqlite({ path: "data/watch.db" }) })
+ * ```
  */
 export const layerSqlite = (options: { readonly path: string }): Layer.Layer<Storage, OpenError> =>
   Layer.unwrap(

@@ -47,7 +47,15 @@ const isInCi = (): boolean => !["", "0", "false"].includes(process.env["CI"] ?? 
  * renamed, narrowed or made required under the same `version`. Otherwise it records the shapes, so commit the file.
  *
  * @example
+ * ```ts
+ * import { test } from "node:test"
+ * import { EventType, Schema } from "blockwatcher"
+ * import { assertShapes } from "blockwatcher/testing"
+ *
+ * const Withdrawal = EventType.make({ name: "withdrawal", version: 1, schema: Schema.Struct({ cents: Schema.Int }) })
+ *
  * test("stored events stay readable", () => assertShapes([Withdrawal], new URL("shapes.json", import.meta.url)))
+ * ```
  */
 export const assertShapes = (types: ReadonlyArray<EventType>, file: string | URL): void => {
   if (!Array.isArray(types) || types.some((type) => type?.kind !== "event"))

@@ -2,6 +2,10 @@
 import { Schema } from "effect"
 import { formatCount, formatTime, type Message, Severity } from "../../../core/plugin/index.ts"
 
+/**
+ * A message for people, without any markup. A destination turns it into the format of its service, or into text with
+ * `plainText`.
+ */
 export const Card = Schema.Struct({
   title: Schema.String,
   severity: Severity,

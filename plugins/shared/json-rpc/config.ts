@@ -40,14 +40,17 @@ export const nodeFields = {
   ).annotateKey({ description: "The most calls per second to each node. By default it is learned from refusals." }),
 }
 
+/** The keys of `nodeFields` that can hold secrets. List them in the plugin's `sensitive`, so that they are masked. */
 export const NODE_SECRETS: ReadonlyArray<string> = ["url", "urls.*", "login", "headers.*"]
 
+/** A check for a config with `nodeFields`. It refuses a config that has neither `url` nor `urls`. */
 export const hasNodeUrl = Schema.makeFilter((config: { readonly url?: unknown; readonly urls?: unknown }) =>
   config.url === undefined && config.urls === undefined
     ? { path: ["urls"], issue: "expected at least one URL of a node, in urls (a list) or url" }
     : undefined,
 )
 
+/** The schema of the config key `poll_interval_ms`, with the given default in ms. */
 export const pollIntervalField = (byDefault: number) =>
   between(10, 3_600_000).pipe(orElse(byDefault)).annotateKey({ description: "The time between polls, in ms." })
 
@@ -56,6 +59,10 @@ export interface Checkpoint extends Cursor {
   readonly hash?: string
 }
 
+/**
+ * Where a new network begins to read: a block number, `"latest"`, `"latest-N"`, `"earliest"`, or the last checkpoint of
+ * a deleted network.
+ */
 export type Start = number | string | Checkpoint
 
 const expectedStart = { message: 'expected "latest", "latest-N", "earliest" or a block number' }

@@ -78,6 +78,7 @@ export interface ChainCheck<Id = string | number> {
   readonly caughtUpBlocks?: number
 }
 
+/** Preferences for the order in which a network's nodes are asked. */
 export interface Choice<Node = RpcNode> {
   /** Nodes to ask last, for example because their answer is being checked. */
   readonly avoid?: ReadonlySet<Node>

@@ -22,6 +22,7 @@ import {
 } from "./errors.ts"
 import { makeGiveWay } from "./give-way.ts"
 
+/** One JSON-RPC call to a node. */
 export interface Call {
   readonly method: string
   readonly params: ReadonlyArray<unknown>
@@ -31,6 +32,7 @@ export interface Call {
   readonly timeoutMs?: number
 }
 
+/** The outcome of one JSON-RPC call: its result, or why it failed. */
 export type Answer = Result.Result<unknown, RpcFailure>
 
 /** Received answers, parsed when this effect runs. Fails if the whole request failed. */

@@ -2,6 +2,7 @@ import type { Input } from "../../../core/plugin/index.ts"
 import { brokerPlugin } from "../../shared/broker/plugin.ts"
 import { Config } from "./config.ts"
 
+/** The `config` of a sink whose module is `amqp`, as a program writes it. */
 export type AmqpConfig = Input<typeof Config.Encoded>
 
 /** Publishes to an exchange of RabbitMQ, or of another broker of AMQP 0-9-1 with publisher confirms. */

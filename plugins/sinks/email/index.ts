@@ -2,6 +2,7 @@ import type { Input } from "../../../core/plugin/index.ts"
 import { destinationPlugin } from "../../shared/destination/plugin.ts"
 import { Config } from "./config.ts"
 
+/** The `config` of a sink whose module is `email`, as a program writes it. */
 export type EmailConfig = Input<typeof Config.Encoded>
 
 /** Sends mail over SMTP. A retraction or resolution is a reply in the same thread. */

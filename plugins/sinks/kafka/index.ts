@@ -2,6 +2,7 @@ import type { Input } from "../../../core/plugin/index.ts"
 import { brokerPlugin } from "../../shared/broker/plugin.ts"
 import { Config } from "./config.ts"
 
+/** The `config` of a sink whose module is `kafka`, as a program writes it. */
 export type KafkaConfig = Input<typeof Config.Encoded>
 
 /** Publishes to a Kafka topic. The messages of a network go to one partition. Experimental. */

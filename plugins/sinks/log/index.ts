@@ -22,6 +22,7 @@ const messageLines = ({ items, body }: Delivery) =>
     all.length === 0 ? [body] : all.map(({ message }) => lineOf(message)),
   )
 
+/** The `config` of a sink whose module is `log`, as a program writes it. */
 export type LogConfig = Input<typeof LogConfig.Encoded>
 
 /** Writes each event to the log, as one line of canonical JSON with the delivery's id, or as one line for each message. */

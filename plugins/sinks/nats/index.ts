@@ -2,6 +2,7 @@ import type { Input } from "../../../core/plugin/index.ts"
 import { brokerPlugin } from "../../shared/broker/plugin.ts"
 import { Config } from "./config.ts"
 
+/** The `config` of a sink whose module is `nats`, as a program writes it. */
 export type NatsConfig = Input<typeof Config.Encoded>
 
 /** Publishes to a subject of a NATS JetStream stream. */

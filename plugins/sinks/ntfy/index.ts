@@ -2,6 +2,7 @@ import type { Input } from "../../../core/plugin/index.ts"
 import { destinationPlugin } from "../../shared/destination/plugin.ts"
 import { Config } from "./config.ts"
 
+/** The `config` of a sink whose module is `ntfy`, as a program writes it. */
 export type NtfyConfig = Input<typeof Config.Encoded>
 
 /** Publishes to an ntfy topic. A retraction or resolution replaces its notification. */

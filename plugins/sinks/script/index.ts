@@ -61,6 +61,7 @@ const resolveVariables = Effect.fnUntraced(function* (variables: Settings["env"]
   return { problems, env, hidden: secretsOf({ values: env, secrets }) }
 })
 
+/** The `config` of a sink whose module is `script`, as a program writes it. */
 export type ScriptConfig = Input<typeof Settings.Encoded>
 
 /**

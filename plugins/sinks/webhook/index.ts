@@ -28,6 +28,7 @@ const problemsOf = (result: Result.Result<unknown, PluginRefused>): ReadonlyArra
 const templateOf = ({ body_template, body_secrets = {} }: Config) =>
   body_template === undefined ? Effect.succeed(null) : compileTemplate(body_template, Object.keys(body_secrets))
 
+/** The `config` of a sink whose module is `webhook`, as a program writes it. */
 export type WebhookConfig = Input<typeof Config.Encoded>
 
 /**

@@ -10,7 +10,9 @@ import { wording } from "./wording.ts"
 
 export type { Payment } from "../../shared/payment.ts"
 export * from "./monitors.ts"
+/** The `config` of a network whose module is `bitcoin-rpc`, as a program writes it. */
 export type BitcoinRpcConfig = Input<typeof Config.Encoded>
+/** The `selector` of a monitor on a network whose module is `bitcoin-rpc`, as a program writes it. */
 export type BitcoinRpcSelector = Input<typeof Selector.Encoded>
 
 /** Watches payments and blocks of Bitcoin, Litecoin or Dogecoin. What reads them is loaded when a network uses it. */

@@ -27,7 +27,9 @@ type Config = typeof Config.Type
 const NO_RANGE = 1
 
 export * from "./monitors.ts"
+/** The `config` of a network whose module is `evm-mempool`, as a program writes it. */
 export type EvmMempoolConfig = Input<typeof Config.Encoded>
+/** The `selector` of a monitor on a network whose module is `evm-mempool`, as a program writes it. */
 export type EvmMempoolSelector = Input<typeof Selector.Encoded>
 
 /** Watches transactions and calls of an EVM chain while they wait to be mined. */

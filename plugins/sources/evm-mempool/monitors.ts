@@ -18,12 +18,14 @@ interface Pending {
   }
 }
 
+/** The event of a `mempoolTransaction` monitor: a transaction that is pending, and may never be mined. */
 export interface MempoolTransaction extends Pending {
   readonly kind: "transaction"
   readonly to: Address | null
   readonly input: Hex
 }
 
+/** The event of a `mempoolCall` monitor: a pending call, with `args` typed by the monitor's signature or ABI. */
 export type MempoolCall<Options> = Flat<
   Decoded<Selected<Options, "function">> & Pending & { kind: "call"; to: Address }
 >
@@ -33,12 +35,40 @@ type Mined = "include" | "reads" | "logs" | "depth" | "delegate" | "gate"
 
 const typing = { selector: Selector, describe: describeSelector, variants: variantsOf }
 
-/** A monitor of pending calls. `function` is a signature or several; with `abi`, it is a name or several. */
+/**
+ * Defines a monitor of calls that are pending, and so may never be mined. `function` is a signature, or several. With
+ * `abi`, it is a name or several.
+ *
+ * @example
+ * ```ts
+ * import { mempoolCall } from "blockwatcher/plugins/evm-mempool"
+ *
+ * const pendingUpgrades = mempoolCall({
+ *   id: "pending-upgrades",
+ *   network: "eth-mempool",
+ *   address: "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48",
+ *   function: "function upgradeTo(address implementation)",
+ * })
+ * ```
+ */
 export const mempoolCall = <const Options extends object>(
   options: Exactly<Options, Omit<OptionsOf<"call">, Mined | "function" | "abi"> & Choice<Options, "function">>,
 ): MonitorOf<Options, MempoolCall<Options>> => typedMonitor(typing, "call", withNamedItems("function", options))
 
-/** A monitor of pending transactions. */
+/**
+ * Defines a monitor of transactions that are pending, and so may never be mined.
+ *
+ * @example
+ * ```ts
+ * import { mempoolTransaction } from "blockwatcher/plugins/evm-mempool"
+ *
+ * const pendingPayouts = mempoolTransaction({
+ *   id: "pending-payouts",
+ *   network: "eth-mempool",
+ *   from: "0x70997970C51812dc3A010C7d01b50e0d17dc79C8",
+ * })
+ * ```
+ */
 export const mempoolTransaction = <const Options extends object>(
   options: Exactly<Options, Omit<OptionsOf<"transaction">, Mined>>,
 ): MonitorOf<Options, MempoolTransaction> => typedMonitor(typing, "transaction", options)

@@ -68,7 +68,9 @@ export { type EvmFunction, evmFunction, type EvmFunctionDefinition, type EvmFunc
 export * from "./typed/monitors.ts"
 export type * from "./typed/payloads.ts"
 export * from "./typed/test-function.ts"
+/** The `config` of a network whose module is `evm-rpc`, as a program writes it. */
 export type EvmRpcConfig = Input<typeof Config.Encoded>
+/** The `selector` of a monitor on a network whose module is `evm-rpc`, as a program writes it. */
 export type EvmRpcSelector = Input<typeof Selector.Encoded>
 
 /** Watches events, calls, transactions and blocks of an EVM chain over the JSON-RPC of its nodes. */

@@ -8,7 +8,9 @@ import { AnswerTimes } from "./time.ts"
 import { wording } from "./wording.ts"
 
 export * from "./monitors.ts"
+/** The `config` of a network whose module is `http-json`, as a program writes it. */
 export type HttpJsonConfig = Input<typeof Config.Encoded>
+/** The `selector` of a monitor on a network whose module is `http-json`, as a program writes it. */
 export type HttpJsonSelector = Input<typeof Selector.Encoded>
 
 /** Polls a web service that answers with JSON. Emits each answer as a sample, or the new and changed elements of a list or an object. */

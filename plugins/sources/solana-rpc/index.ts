@@ -10,7 +10,9 @@ import { wording } from "./wording.ts"
 
 export type { Payment } from "../../shared/payment.ts"
 export * from "./monitors.ts"
+/** The `config` of a network whose module is `solana-rpc`, as a program writes it. */
 export type SolanaRpcConfig = Input<typeof Config.Encoded>
+/** The `selector` of a monitor on a network whose module is `solana-rpc`, as a program writes it. */
 export type SolanaRpcSelector = Input<typeof Selector.Encoded>
 
 /** Watches balances of SOL and tokens in the finalized blocks of Solana. What reads the chain is loaded on first use. */

@@ -6,6 +6,10 @@ import { type RpcClient, RpcFailure } from "../../json-rpc/index.ts"
 /** Sends one JSON-RPC call to the chosen node, and returns its result. */
 export type CallNode = (method: string, ...params: ReadonlyArray<unknown>) => Promise<any>
 
+/**
+ * A block as the `block` function of a `BlocksPlugin` returns it. Its `hash` and `parent` let the runtime detect
+ * reorgs.
+ */
 export interface Block {
   /** The block's number as the node gave it, so that another block than the one asked for is noticed. */
   readonly number: number

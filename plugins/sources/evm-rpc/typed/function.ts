@@ -37,6 +37,7 @@ export type ResultOf<One, All = At<One, "outputs">> =
       ? AbiParameterToPrimitiveType<Only, "outputs">
       : Primitives<All> | Returned<One>
 
+/** The options of `evmFunction`: a Solidity signature, and the code that computes its result. */
 export interface EvmFunctionDefinition<Signature extends string, SecretName extends string, Result, R = never> {
   /**
    * The function's signature, such as `function worth(address token) returns (uint256)`. It names the plugin, and types
@@ -59,11 +60,29 @@ export interface EvmFunctionDefinition<Signature extends string, SecretName exte
   ) => Result | PromiseLike<Result> | Effect.Effect<Result, unknown, R>
 }
 
+/** The plugin that `evmFunction` returns. A monitor uses it in its `reads`. */
 export interface EvmFunction<Signature extends string = string, R = never> extends ExtensionPlugin<unknown, R> {
   readonly signature: Signature
 }
 
-/** Defines a plugin that monitors read like a contract's function. Make the result the file's default export. */
+/**
+ * Defines a plugin that computes a value in TypeScript, which monitors use in `reads` as if it were a contract's
+ * function. List it in the option `plugins`, or make it the default export of a file in the plugins directory.
+ *
+ * @example
+ * ```ts
+ * import { erc20Abi } from "viem"
+ * import { evmFunction } from "blockwatcher/plugins/evm-rpc"
+ *
+ * export default evmFunction({
+ *   signature: "function percentOfSupply(address token, uint256 amount) returns (uint256)",
+ *   run: async ([token, amount], { client }) => {
+ *     const supply = await client.readContract({ address: token, abi: erc20Abi, functionName: "totalSupply" })
+ *     return supply === 0n ? 100n : (100n * amount) / supply
+ *   },
+ * })
+ * ```
+ */
 export const evmFunction = <
   const Signature extends string,
   SecretName extends string = never,

@@ -85,6 +85,7 @@ type CallSiteFields<Options> = Options extends { readonly depth: "any" }
     }
   : unknown
 
+/** The event of an `evmEvent` monitor: a log, with `args` decoded and typed by the monitor's signature or ABI. */
 export type EvmEvent<Options> = Flat<
   Decoded<Selected<Options, "event">> & {
     kind: "event"
@@ -96,6 +97,7 @@ export type EvmEvent<Options> = Flat<
     Including<Options, "calls", { calls: ReadonlyArray<AnnouncedCall> | null; unqueued: boolean | null }>
 >
 
+/** The event of an `evmCall` monitor: a call, with `args` decoded and typed by the monitor's signature or ABI. */
 export type EvmCall<Options> = Flat<
   Decoded<Selected<Options, "function">> & {
     kind: "call"
@@ -108,6 +110,7 @@ export type EvmCall<Options> = Flat<
     Details<Options>
 >
 
+/** The event of an `evmTransaction` monitor. `value` is in wei. */
 export type EvmTransaction<Options = {}> = Flat<
   { kind: "transaction"; input: Hex; transaction: Transaction<Options> } & Nullable<{
     from: Address
@@ -120,6 +123,7 @@ export type EvmTransaction<Options = {}> = Flat<
     Details<Options>
 >
 
+/** The event of an `evmNativeTransfer` monitor: a payment in the chain's native token. `value` is in wei. */
 export type EvmNativeTransfer<Options = {}> = Flat<
   {
     kind: "native_transfer"
@@ -133,6 +137,7 @@ export type EvmNativeTransfer<Options = {}> = Flat<
   } & Details<Options>
 >
 
+/** The event of an `evmBlock` monitor. */
 export interface EvmBlock {
   readonly kind: "block"
   readonly block: Flat<
@@ -232,6 +237,7 @@ type Key<Members> = Members extends {
       ? string
       : unknown
 
+/** The event of an `evmState` monitor: one sample of its `reads`, with the sample before it as `previous`. */
 export type EvmState<Options, Written = At<Options, "reads">> = Flat<
   {
     kind: "state"

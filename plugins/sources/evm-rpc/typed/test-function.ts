@@ -26,7 +26,22 @@ const missing = (what: string): never => {
   throw new Error(`the test gives no ${what}; add it to the third argument of testFunction`)
 }
 
-/** Runs a function once, without a node or the web. Rejects if it throws, hangs or returns another type than it declares. */
+/**
+ * Runs an `evmFunction` once in a test, without a node or the web. The third argument stands in for both. Rejects if
+ * the function throws, hangs or returns another type than it declares.
+ *
+ * @example
+ * ```ts
+ * import assert from "node:assert/strict"
+ * import { type EvmFunction, testFunction } from "blockwatcher/plugins/evm-rpc"
+ *
+ * declare const plugin: EvmFunction<"function percentOfSupply(address token, uint256 amount) returns (uint256)">
+ * const USDC = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
+ *
+ * const client = { readContract: async () => 1000n }
+ * assert.equal(await testFunction(plugin, [USDC, 50n], { client }), 5n)
+ * ```
+ */
 export const testFunction = async <Signature extends string>(
   plugin: EvmFunction<Signature, unknown>,
   args: ArgumentsOf<ItemOf<Signature>>,

@@ -21,6 +21,7 @@ export interface RecheckedMonitor {
   readonly checkedFrom: number | null
 }
 
+/** The result of a recheck, which reads past blocks again to find matches that were missed. */
 export interface RecheckReport {
   /** The requested range, limited to what the network has read. Both ends are included. */
   readonly from: number
