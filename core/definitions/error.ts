@@ -102,7 +102,7 @@ export class StalePosition extends Schema.TaggedError<StalePosition>()("StalePos
         "cursor is after its `after`. Then continue with `after: error.resume`"
       )
     return (
-      "the feed no longer keeps some items that you have not read, because they were trimmed or the database was " +
+      "the feed no longer keeps some items that you have not read, because they were pruned or the database was " +
       "restored. To accept the gap and read the items that are kept, continue with `after: error.oldest`"
     )
   }
