@@ -1,6 +1,6 @@
 import { globSync, readFileSync } from "node:fs"
 import { rm } from "node:fs/promises"
-import { delimiter, join } from "node:path"
+import { basename, delimiter, join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -16,6 +16,7 @@ import { assertServesConsole } from "../support/console-files.ts"
 import { programPath } from "../support/programs.ts"
 import { startReceiver } from "../support/receiver.ts"
 import { waitUntil } from "../support/wait.ts"
+import { configMistakes } from "./config-mistakes.ts"
 import { installAsPrinted, printed, tryFourWays } from "./four-ways.ts"
 import { clone, installFromGit, installTarball, installWithPnpm, OLDEST_EFFECT, pack } from "./install.ts"
 import { PATH, Project, root } from "./project.ts"
@@ -216,6 +217,17 @@ describe("the package's declarations", () => {
     const names = Array.from(code.matchAll(expectation), ([, name]) => name!)
     assert.lengthOf(errors, names.length, output())
     for (const [i, name] of names.entries()) assert.include(errors[i], name)
+  })
+
+  it("name the wrong key, wrong value or missing key in the config of any plugin", async () => {
+    const builtIn = globSync("plugins/{sources,sinks}/*", { cwd: root }).map((folder) => basename(folder))
+    const { code, checkErrors } = configMistakes(builtIn)
+    tarball.write("configs/mistakes.ts", code)
+    tarball.copy("test/types/definitions.types.ts", "configs/types.ts")
+    tarball.write("configs.json", tsconfigOf(["configs"]))
+    const { exit, output } = tarball.start([TSC, "-p", "configs.json"])
+    await exit
+    checkErrors(output())
   })
 
   it("give an action's tx the type of its library", async () => {

@@ -1,10 +1,10 @@
 import { isDeepStrictEqual } from "node:util"
 import { Result } from "effect"
-import { revisionOf } from "../../model/canonical.ts"
 import { defaultRetry } from "../../model/policy.ts"
 import type { NetworkDefinition, ResourceKind, SinkDefinition } from "../../model/resource.ts"
 import { decodeConfig } from "../../plugin/config/decode-config.ts"
 import { isSensitive, replaceSecrets, sensitiveIn } from "../../plugin/secrets/mask.ts"
+import { makeVariableNamer } from "../../plugin/secrets/variable-names.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import { isDurableByDefault } from "../../plugin/contract/sink.ts"
 import type { DefinedKind, Definition } from "../catalog/stored-definitions.ts"
@@ -35,15 +35,6 @@ export const withoutDefaults = (definition: Definition, defaults: typeof DEFAULT
     ),
   )
 
-const upperSnake = (text: string): string => text.replaceAll(/[^A-Za-z0-9]+/g, "_").toUpperCase()
-
-/**
- * The start of the names of a resource's variables. Unusual ids get a hash, because `a-b`, `a_b` and `A.b` must not
- * share a variable, or one receiver would get another's secret.
- */
-const prefixOf = (kind: ResourceKind, id: string): string =>
-  upperSnake(/^[a-z0-9]+(-[a-z0-9]+)*$/.test(id) ? `${kind}_${id}` : `${kind}_${id}_${revisionOf(id).slice(0, 8)}`)
-
 export const exportDefinition = (
   plugins: Plugins["Service"],
   kind: DefinedKind,
@@ -53,12 +44,11 @@ export const exportDefinition = (
   if (kind !== "network" && kind !== "sink") return { kind, id, definition: withoutDefaults(definition), variables: [] }
   const { module, config } = definition as NetworkDefinition | SinkDefinition
   const plugin = kind === "sink" ? plugins.sink(module) : plugins.source(module)
-  const variables = new Map<string, SecretVariable>()
+  const variables: Array<SecretVariable> = []
+  const nameVariable = makeVariableNamer(kind, id)
   const referenceFor = (path: ReadonlyArray<string>) => {
-    const stem = `${prefixOf(kind, id)}__${upperSnake(path.join("_"))}`
-    let name = stem
-    for (let n = 2; variables.has(name); n++) name = `${stem}_${n}`
-    variables.set(name, { name, path: ["config", ...path].join(".") })
+    const name = nameVariable(path)
+    variables.push({ name, path: ["config", ...path].join(".") })
     return `env:${name}`
   }
   // A reference is text, so one for each part of an object would turn its numbers into strings.
@@ -83,6 +73,6 @@ export const exportDefinition = (
     kind,
     id,
     definition: { ...withoutDefaults(definition, defaults), config: safe },
-    variables: [...variables.values()],
+    variables,
   }
 }

@@ -2,6 +2,7 @@ import { Clock, Effect, Predicate, Result, String as Strings } from "effect"
 import { joined } from "../../definitions/catalog/monitor-errors.ts"
 import { droppedEvents } from "../../definitions/consequences/waiting-events.ts"
 import { checkConflicts } from "../../definitions/check/conflicts.ts"
+import { unstorableValues } from "../../definitions/check/config.ts"
 import { checkDefinitions, type CheckedSet } from "../../definitions/check/definitions.ts"
 import { checkUpdate } from "../../definitions/check/update.ts"
 import { type Conflict, type NotFound, Refused, revisionConflict } from "../../definitions/error.ts"
@@ -13,10 +14,12 @@ import type { MonitorView, NetworkView, RouteView, SilenceView, SinkView, WatchV
 import { editAddresses, type WatchEdit } from "../../definitions/watches/edit.ts"
 import { requireUnderived } from "../../definitions/watches/guard.ts"
 import type { Patch } from "../../model/input.ts"
+import { under } from "../../model/problem.ts"
 import { type NetworkDefinition, pluralOf, type ResourceKind } from "../../model/resource.ts"
 import type { Egress } from "../../plugin/egress.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import type { Secrets } from "../../plugin/secrets.ts"
+import { pluginOfDefinition } from "../../plugin/typed-resource.ts"
 import type { StorageError } from "../../storage/error.ts"
 import { Storage } from "../../storage/storage.ts"
 import type { Stored } from "../../storage/stored.ts"
@@ -126,7 +129,11 @@ const checkStrictly = (engine: Engine["Service"], kind: ResourceKind, input: unk
 
 /** Validates one definition as a put does. */
 export const checkOne = Effect.fnUntraced(function* (engine: Engine["Service"], kind: ResourceKind, input: unknown) {
-  const checked = yield* checkStrictly(engine, kind, input)
+  // Only the start can keep the secrets of a typed definition. They would be lost at the next one.
+  const plugin = pluginOfDefinition(input)
+  const unstorable = plugin === undefined ? [] : unstorableValues(plugin.kind, (input as NetworkDefinition).config)
+  const checked =
+    unstorable.length > 0 ? Result.fail(under("config", unstorable)) : yield* checkStrictly(engine, kind, input)
   if (Result.isSuccess(checked)) return checked.success
   return yield* new Refused({ resource: labelOf(kind, input), problems: checked.failure })
 })
