@@ -1,4 +1,5 @@
 import { FUNCTION_SINK_PREFIX } from "../../model/resource.ts"
+import { KEEP_LISTED } from "../secrets.ts"
 import { maskMisplaced } from "../secrets/mask.ts"
 import type { PluginReport } from "./register.ts"
 
@@ -21,10 +22,11 @@ const HOW_TO_RUN_FUNCTION_SINK =
 
 const howToAddToProgram = (kind: "source" | "sink"): string => {
   const define = kind === "source" ? "defineNetwork" : "defineSink"
+  const keepListed = KEEP_LISTED[kind === "source" ? "network" : "sink"]
   return (
-    `Import the plugin and list it in the option \`plugins\`, even if it is built in. Or give it to ${define} as ` +
-    "`module`, and keep the result in `resources`. That result loses its plugin if you replace its config, as in " +
-    "`{ ...definition, config }`, or if it comes from a second copy of blockwatcher"
+    `Import the plugin and list it in the option \`plugins\`, even if it is built in. A definition from ${define} ` +
+    "brings its plugin along, unless you replace its config, as in `{ ...definition, config }`, or it comes from a " +
+    `second copy of blockwatcher. Keep that definition ${keepListed}`
   )
 }
 

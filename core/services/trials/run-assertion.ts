@@ -9,6 +9,7 @@ import type { MonitorDefinition } from "../../model/resource.ts"
 import { decodeConfig } from "../../plugin/config/decode-config.ts"
 import { builtInSources } from "../../plugin/loader/builtin.ts"
 import { Plugins } from "../../plugin/registry.ts"
+import { resolveTypedDefinitions } from "../resources/typed-definitions.ts"
 import { type MonitorAssertion, TestFailed } from "./assert-monitor.ts"
 
 const inMonitor = (problems: Problems) => under("monitor", problems)
@@ -29,7 +30,10 @@ const moduleFor = Effect.fnUntraced(function* ({
   return yield* Effect.fail([{ path: "network", message }])
 })
 
-const run = Effect.fnUntraced(function* ({ monitor, network, ...rest }: Omit<MonitorAssertion, "plugins">) {
+const run = Effect.fnUntraced(function* (
+  { monitor, ...rest }: Omit<MonitorAssertion, "plugins" | "network">,
+  network: MonitorAssertion["network"],
+) {
   const definition = yield* Effect.mapError(monitorOf(monitor), inMonitor)
   const test = yield* Effect.fromResult(decodeTest({ ...rest, monitor: definition.id }))
   const input = { ...(network ?? { module: yield* moduleFor(definition) }), id: definition.network }
@@ -39,15 +43,23 @@ const run = Effect.fnUntraced(function* ({ monitor, network, ...rest }: Omit<Mon
   return yield* runTest({ definition, ...source, locate: inMonitor }, test)
 })
 
-export const runAssertion = ({ plugins = [], ...test }: MonitorAssertion): Promise<ReadonlyArray<TestOutcome>> =>
-  run(test).pipe(
-    Effect.provide(
-      Plugins.layer({
-        plugins,
-        directories: plugins.some(({ kind }) => kind === "source") ? [] : [builtInSources],
-        isEmbedded: true,
-      }),
-    ),
+/** Loads the plugins of a test, including the one that a network from `defineNetwork` brings along, and runs it. */
+const runWithPlugins = Effect.fnUntraced(function* ({ plugins: listed = [], network, ...test }: MonitorAssertion) {
+  const program = { plugins: listed, resources: { networks: network === undefined ? [] : [network] } }
+  const { options } = yield* Effect.mapError(
+    resolveTypedDefinitions(program, { isTest: true }),
+    ({ problems }) => problems,
+  )
+  const { plugins, resources } = options
+  const directories = plugins.some(({ kind }) => kind === "source") ? [] : [builtInSources]
+  return yield* Effect.provide(
+    run(test, resources.networks[0]),
+    Plugins.layer({ plugins, directories, isEmbedded: true }),
+  )
+})
+
+export const runAssertion = (assertion: MonitorAssertion): Promise<ReadonlyArray<TestOutcome>> =>
+  runWithPlugins(assertion).pipe(
     Effect.mapError((problems) => new TestFailed({ problems })),
     unobserved,
     Effect.runPromise,

@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Config, Effect, Redacted, Schema } from "effect"
 import { Blockwatcher, defineNetwork, defineSink, functionSink, layerSqlite, Refused } from "../../../../core/index.ts"
+import { assertMonitor } from "../../../../core/index.ts"
 import { pluginTools, SinkPlugin } from "../../../../core/plugin/index.ts"
 import { startTest } from "../../../../core/testing/index.ts"
 import log from "../../../../plugins/sinks/log/index.ts"
@@ -69,6 +70,15 @@ describe("defineNetwork and defineSink", () => {
     await using app = await startTest({ resources: { ...resources, sinks: [shop, collect] } })
     await app.chain.emit(transfers, { args: { value: 5n } })
     assert.deepStrictEqual(values, [5n])
+  })
+
+  it("work in the test of a monitor, which needs no secret either", async () => {
+    const outcomes = await assertMonitor({
+      monitor: transfers,
+      network,
+      events: [{ args: { value: 5n }, expect: "match" }],
+    })
+    assert.lengthOf(outcomes, 1)
   })
 
   it.live("read a Config at any depth, and store its value if that is no secret", () =>

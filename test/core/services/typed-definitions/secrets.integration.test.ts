@@ -79,8 +79,9 @@ describeEachDatabase("a secret from Config or Redacted", (database) => {
         SHOP_URL: `${receiver.origin}/${SECRETS.path}`,
         SIGNING_SECRET: `whsec_${SECRETS.signing}`,
       }
-      const address = database === "SQLite" ? join(folder, "watch.db") : yield* postgres.database
-      const storage = database === "SQLite" ? layerSqlite({ path: address }) : layerPostgres({ url: address })
+      const file = join(folder, "watch.db")
+      const address = database === "SQLite" ? `sqlite:${file}` : yield* postgres.database
+      const storage = database === "SQLite" ? layerSqlite({ path: file }) : layerPostgres({ url: address })
       const options = { resources: { ...resources, sinks: [signed] } }
       const runtime = yield* start({ storage, ...options }, variables)
       const server = GraphqlServer.layer({ host: "127.0.0.1", port: 0, token: null })
@@ -114,7 +115,7 @@ describeEachDatabase("a secret from Config or Redacted", (database) => {
         yield* runCommand(folder, ["backup", "backup.db"], { BLOCKWATCHER_DATABASE_URL: address }),
       )
       const files = globSync(join(folder, "**")).filter((file) => statSync(file).isFile())
-      for (const file of files) assertNoSecret(file, readUnpacked(file))
+      for (const written of files) assertNoSecret(written, readUnpacked(written))
       assert.include(readUnpacked(join(folder, "backup.db")), "env:SINK_SHOP__SIGNING_SECRETS_0")
       assert.include(
         files
