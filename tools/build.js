@@ -1,9 +1,10 @@
 // Compiles the package and its console into dist/, and writes the schemas of seeds. After `npm ci` in a checkout, it
-// only writes the types of the API.
+// only writes the types of the API, and links the entry points to the sources.
 // JavaScript, because it can run before Node 24 is installed.
 import { spawnSync } from "node:child_process"
 import { existsSync, realpathSync, rmSync } from "node:fs"
 import { resolve } from "node:path"
+import { linkSources } from "./link-sources.js"
 
 const TSC = "node_modules/typescript/bin/tsc"
 const VITE = "node_modules/vite/bin/vite.js"
@@ -25,6 +26,7 @@ const writeApiTypes = () => {
 const { npm_lifecycle_event: script, npm_config_local_prefix: project = "." } = process.env
 if (script === "prepare" && existsSync(project) && realpathSync(project) === realpathSync(".")) {
   writeApiTypes()
+  linkSources()
   process.exit(0)
 }
 
