@@ -1,7 +1,7 @@
 import { NodeRuntime } from "@effect/platform-node"
 import { defineEntity, p } from "@mikro-orm/core"
 import { Effect, Layer, Schema } from "effect"
-import { Action, Blockwatcher, EventStore, EventType, layerSqlite, Match, Provider } from "blockwatcher"
+import { Action, Blockwatcher, defineNetwork, EventStore, EventType, layerSqlite, Match, Provider } from "blockwatcher"
 import evmRpc from "blockwatcher/plugins/evm-rpc"
 
 /** A canonical deposit, keyed by its match id. */
@@ -68,11 +68,10 @@ export const eventStore = EventStore.layerRuntime({
 const runtime = (url: string) =>
   Blockwatcher.layer({
     storage: layerSqlite({ path: "data/deposits.db" }),
-    plugins: [evmRpc],
     actions,
     eventStore,
     resources: {
-      networks: [{ id: "devnet", module: "evm-rpc", config: { chain_id: 31337, urls: [url], confirmations: 12 } }],
+      networks: [defineNetwork({ id: "devnet", module: evmRpc, config: { chain_id: 31337, url, confirmations: 12 } })],
       monitors: [
         {
           id: "deposits",

@@ -1,5 +1,5 @@
 import { defineEntity, p } from "@mikro-orm/core"
-import { Action, Blockwatcher, EventStore, layerSqlite } from "blockwatcher"
+import { Action, Blockwatcher, defineNetwork, EventStore, layerSqlite } from "blockwatcher"
 import evmRpc, { evmDeposits } from "blockwatcher/plugins/evm-rpc"
 
 const properties = { id: p.text().primary(), customer: p.text(), amount: p.text() }
@@ -15,13 +15,14 @@ const credit = Action.whileStanding({
   revert: async ({ em, event }) => em.remove(await em.findOneOrFail(Deposit, event.payload.payment.id)),
 })
 
+const eth = defineNetwork({ id: "eth", module: evmRpc, config: { chain_id: 1, url: "env:RPC_URL", confirmations: 12 } })
+
 export const service = await Blockwatcher.start({
   storage: layerSqlite({ path: "data/deposits.db" }),
   eventStore: EventStore.layerRuntime({ entities: [Deposit], prepare: (orm) => orm.schema.update({ safe: true }) }),
-  plugins: [evmRpc],
   actions: [credit],
   resources: {
-    networks: [{ id: "eth", module: "evm-rpc", config: { chain_id: 1, urls: ["env:RPC_URL"], confirmations: 12 } }],
+    networks: [eth],
     lists: [{ id: "customers", values: [] }],
   },
 })

@@ -3,7 +3,7 @@
  * Each invoice has its own address. Insert the invoice, and then add that address to the list `invoices`.
  */
 import { Pool } from "pg"
-import { Action, Blockwatcher, EventType, fromPg, layerPostgres, Provider, Schema } from "blockwatcher"
+import { Action, Blockwatcher, defineNetwork, EventType, fromPg, layerPostgres, Provider, Schema } from "blockwatcher"
 import type { DeliveryPage, DeliveryView } from "blockwatcher"
 import evmRpc, { evmBlock, evmDeposits } from "blockwatcher/plugins/evm-rpc"
 
@@ -79,12 +79,15 @@ const expire = Action.make({
 
 const url = new URL(DATABASE_URL)
 url.searchParams.set("schema", "blockwatcher")
-const config = { chain_id: 31337, urls: ["env:RPC_URL"], start: 0, confirmations: 3 }
+const devnet = defineNetwork({
+  id: "devnet",
+  module: evmRpc,
+  config: { chain_id: 31337, url: "env:RPC_URL", start: 0, confirmations: 3 },
+})
 const starting = Blockwatcher.start({
   storage: layerPostgres({ url: url.href }),
-  plugins: [evmRpc],
   actions: [credit, refund, expire],
-  resources: { networks: [{ id: "devnet", module: "evm-rpc", config }], lists: [{ id: "invoices", values: [] }] },
+  resources: { networks: [devnet], lists: [{ id: "invoices", values: [] }] },
 })
 export const shop = await starting
 process.once("SIGTERM", () => shop.stop().then(() => pool.end()))

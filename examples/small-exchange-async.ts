@@ -1,5 +1,5 @@
 import { defineEntity, type EntityManager, p } from "@mikro-orm/core"
-import { Action, Blockwatcher, EventStore, EventType, layerSqlite } from "blockwatcher"
+import { Action, Blockwatcher, defineNetwork, EventStore, EventType, layerSqlite } from "blockwatcher"
 import { Provider, ProviderRefused, Schema } from "blockwatcher"
 import evmRpc, { evmDeposits } from "blockwatcher/plugins/evm-rpc"
 
@@ -53,13 +53,16 @@ const pay = Action.make({
   },
 })
 
-const config = { chain_id: 31337, urls: [RPC_URL], start: 0, confirmations: 0 }
+const devnet = defineNetwork({
+  id: "devnet",
+  module: evmRpc,
+  config: { chain_id: 31337, url: RPC_URL, start: 0, confirmations: 0 },
+})
 export const exchange = await Blockwatcher.start({
   storage: layerSqlite({ path: `${DATA}/exchange.db` }),
   eventStore: EventStore.postgres(DATABASE_URL, [Account]),
-  plugins: [evmRpc],
   actions: [deposit, debit, pay],
-  resources: { networks: [{ id: "devnet", module: "evm-rpc", config }], lists: [{ id: "wallets", values: [WALLET] }] },
+  resources: { networks: [devnet], lists: [{ id: "wallets", values: [WALLET] }] },
 })
 /** Requests a withdrawal. A double click sends the same `requestId`, and is paid once. */
 export const withdraw = (requestId: string, from: string, value: bigint) =>

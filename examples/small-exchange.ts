@@ -1,7 +1,8 @@
 import { NodeRuntime } from "@effect/platform-node"
 import { defineEntity, type EntityManager, p } from "@mikro-orm/core"
 import { Effect, Layer, Schema } from "effect"
-import { Action, Actions, Blockwatcher, EventStore, EventType, layerSqlite, Provider } from "blockwatcher"
+import { Action, Actions, Blockwatcher, defineNetwork, EventStore } from "blockwatcher"
+import { EventType, layerSqlite, Provider } from "blockwatcher"
 import evmRpc, { evmDeposits } from "blockwatcher/plugins/evm-rpc"
 
 export const Account = defineEntity({
@@ -50,13 +51,16 @@ const pay = Action.make({
     calls.payOut(payload).pipe(Effect.catchTag("ProviderRefused", () => add(em, payload.from, payload.value))),
 })
 
-const config = { chain_id: 31337, urls: [RPC_URL], start: 0, confirmations: 0 }
+const devnet = defineNetwork({
+  id: "devnet",
+  module: evmRpc,
+  config: { chain_id: 31337, url: RPC_URL, start: 0, confirmations: 0 },
+})
 export const exchange = Blockwatcher.layer({
   storage: layerSqlite({ path: `${DATA}/exchange.db` }),
   eventStore: EventStore.postgres(DATABASE_URL, [Account]),
-  plugins: [evmRpc],
   actions: [deposit, debit, pay],
-  resources: { networks: [{ id: "devnet", module: "evm-rpc", config }], lists: [{ id: "wallets", values: [WALLET] }] },
+  resources: { networks: [devnet], lists: [{ id: "wallets", values: [WALLET] }] },
 })
 /** Requests a withdrawal. A double click sends the same `requestId`, and is paid once. */
 export const withdraw = (requestId: string, from: string, value: bigint) =>

@@ -1,6 +1,6 @@
 /* The service's tables, and the action that keeps them equal to the chain. This file starts nothing, so tests can import it. */
 import type { Pool } from "pg"
-import { Action, fromPg } from "blockwatcher"
+import { Action, defineNetwork, fromPg } from "blockwatcher"
 import evmRpc, { evmDeposits } from "blockwatcher/plugins/evm-rpc"
 
 /** The token to credit beside ether. The default is USDC. */
@@ -32,7 +32,6 @@ const REVERSE = `with removed as (delete from deposits where id = $1 returning *
 
 /** The runtime's options, apart from its storage. */
 export const optionsFor = (pool: Pool) => ({
-  plugins: [evmRpc],
   actions: [
     Action.whileStanding({
       name: "credit",
@@ -47,7 +46,9 @@ export const optionsFor = (pool: Pool) => ({
     }),
   ],
   resources: {
-    networks: [{ id: "eth", module: "evm-rpc", config: { chain_id: 1, urls: ["env:RPC_URL"], confirmations: 12 } }],
+    networks: [
+      defineNetwork({ id: "eth", module: evmRpc, config: { chain_id: 1, url: "env:RPC_URL", confirmations: 12 } }),
+    ],
     lists: [
       { id: "customers", values: [] },
       // Add your own senders, such as the wallet that sends gas for a sweep.

@@ -1,5 +1,4 @@
 import { Blockwatcher, EventStore, type Storage } from "blockwatcher"
-import evmRpc from "blockwatcher/plugins/evm-rpc"
 import type { Layer } from "effect"
 import { confirm } from "./actions/confirm.ts"
 import { credit } from "./actions/credit.ts"
@@ -11,7 +10,6 @@ import { tables } from "./tables/tables.ts"
 export const exchange = <E>(storage: Layer.Layer<Storage, E>, watched: Watched) =>
   Blockwatcher.layer({
     storage,
-    plugins: [evmRpc],
     resources: resources(watched),
     actions: [credit, settle, confirm],
     eventStore: EventStore.layerRuntime(tables),

@@ -1,4 +1,5 @@
-import { evmEvent } from "blockwatcher/plugins/evm-rpc"
+import { defineNetwork } from "blockwatcher"
+import evmRpc, { evmEvent } from "blockwatcher/plugins/evm-rpc"
 import { CUSTOMERS } from "./customers.ts"
 
 /** What is watched, and where. */
@@ -14,11 +15,11 @@ export interface Watched {
 /** The network, and the monitor of transfers to the exchange's deposit addresses. Its matches go to the actions. */
 export const resources = ({ nodes, token, start, confirmations }: Watched) => ({
   networks: [
-    {
+    defineNetwork({
       id: "chain",
-      module: "evm-rpc",
+      module: evmRpc,
       config: { chain_id: 31_337, urls: nodes, start, confirmations, poll_interval_ms: 100 },
-    },
+    }),
   ],
   monitors: [
     evmEvent({

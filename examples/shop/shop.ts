@@ -1,7 +1,7 @@
 /* A program whose source and sink use its own service, and whose storage comes from its Config. */
 import { NodeRuntime } from "@effect/platform-node"
 import { Clock, Config, Context, Effect, Layer, Schema } from "effect"
-import { Blockwatcher, layerSqlite } from "blockwatcher"
+import { Blockwatcher, defineNetwork, defineSink, layerSqlite } from "blockwatcher"
 import { endOf, SinkPlugin, SourcePlugin } from "blockwatcher/plugin"
 
 export class Shop extends Context.Service<
@@ -50,14 +50,14 @@ export const review = SinkPlugin.make({
 
 const databasePath = Config.String("SHOP_DATABASE").pipe(Config.withDefault("data/shop.db"))
 
-/** This layer requires `Shop`, because its plugins do. */
+/** This layer requires `Shop`. Its plugins need that service, so they must be listed in `plugins`. */
 export const runtime = Blockwatcher.layer({
   storage: Layer.unwrap(Effect.map(databasePath, (path) => layerSqlite({ path }))),
   plugins: [orders, review],
   resources: {
-    networks: [{ id: "shop", module: "orders", config: {} }],
+    networks: [defineNetwork({ id: "shop", module: orders, config: {} })],
     monitors: [{ id: "large-orders", network: "shop", selector: {}, predicate: "total > 100", sinks: ["staff"] }],
-    sinks: [{ id: "staff", module: "review", config: {} }],
+    sinks: [defineSink({ id: "staff", module: review, config: {} })],
   },
 })
 

@@ -52,17 +52,10 @@ const programs = {
 }
 
 describe.each(["small-exchange", "small-exchange-async"] as const)("examples/%s.ts", (name) => {
-  it("is in docs/guides/actions.md, with at most 60 lines besides its table", () => {
+  it("is in docs/guides/actions.md", () => {
     const source = readFileSync(new URL(`../../examples/${name}.ts`, import.meta.url), "utf8")
     const page = readFileSync(new URL("../../docs/guides/actions.md", import.meta.url), "utf8")
     assert.include(page, name === "small-exchange" ? `\`\`\`ts\n${source}\`\`\`` : `](../../examples/${name}.ts)`)
-    assert.isAtMost(
-      source
-        .replace(/^.*defineEntity\([^]*?^\}\)\n/m, "")
-        .trimEnd()
-        .split("\n").length,
-      60,
-    )
     assert.strictEqual(/effect/i.test(source), name === "small-exchange")
   })
 

@@ -62,7 +62,7 @@ export const tryFourWays = async (project: Project, env: NodeJS.ProcessEnv = {})
 
   await assertPrints("README.md", "live.ts", /"text":"[^"]*DEVD/)
   await assertPrints("docs/reference/api.md", "feed.ts", /MatchEmitted[^]*large-transfers[^]*MatchRetracted/)
-  await stream.until(/^match (\w+) \d+n$[^]*^retracted \1$/m)
+  await stream.until(/^match (\w+ \d+n)$[^]*^retracted \1$/m)
   await stream.stop()
 
   save("README.md", "my-plugins/clock.ts")

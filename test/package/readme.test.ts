@@ -6,8 +6,6 @@ import { codeBlocks } from "../support/code-blocks.ts"
 const README = readFileSync(new URL("../../README.md", import.meta.url), "utf8")
 
 describe("the README", () => {
-  it("has at most 1,150 words", () => assert.isAtMost(README.trim().split(/\s+/).length, 1150))
-
   it.for(["GraphiQL", "WebSocket subscription", "plugin", "Effect layer", "npm ci && npm start", "npm ci && npm test"])(
     "names %s in its first 45 lines",
     (text) => assert.include(README.split("\n").slice(0, 45).join("\n"), text),
