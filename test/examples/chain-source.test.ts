@@ -5,10 +5,15 @@ import { Secrets, sourceConformance } from "../../core/plugin/index.ts"
 import { loadDirectory } from "../../core/plugin/loader.ts"
 import { ledgerNode, result } from "../plugins/shared/json-rpc/ledger-node.ts"
 import { outside, secretsFrom } from "../plugins/sources/evm-rpc/driver.ts"
+import { recorded } from "../released/releases.ts"
 
-it.live("the example source of a chain conforms, also through reorganisations", () =>
+const FOLDERS = [
+  ["today", join(import.meta.dirname, "../../examples/chain-source")],
+  ["0.11.0", recorded("0.11.0", "examples/chain-source")],
+] as const
+
+it.live.each(FOLDERS)("the example source of a chain conforms, also through reorganisations (%s)", ([, folder]) =>
   Effect.gen(function* () {
-    const folder = join(import.meta.dirname, "../../examples/chain-source")
     const { plugin } = (yield* loadDirectory(folder, "60 seconds"))[0]!
     if ("reason" in plugin || plugin.kind !== "source") return assert.fail(JSON.stringify(plugin))
 

@@ -21,12 +21,12 @@ const topics = [toEventSelector("Transfer(address,address,uint256)"), pad(ACCOUN
 /** More than a 64-bit column holds. */
 const UNIT = 10n ** 30n + 1n
 
-/** c8cbbf5 has the same programs as b9a265bb, and 0.5.0 to 0.9.0 the same as 0.4.0. */
+/** c8cbbf5 has the same programs as b9a265bb, and 0.5.0 to 0.9.0 the same as 0.4.0. Those of 0.10.0 only lack `samePayload`. */
 const FOLDERS = {
   today: join(import.meta.dirname, "../../examples"),
   b9a265bb: recorded("b9a265bb", "examples"),
   "0.4.0": recorded("0.4.0", "examples"),
-  "0.10.0": recorded("0.10.0", "examples"),
+  "0.11.0": recorded("0.11.0", "examples"),
 }
 
 const programs = {
@@ -59,7 +59,7 @@ describe.each(["small-exchange", "small-exchange-async"] as const)("examples/%s.
     assert.strictEqual(/effect/i.test(source), name === "small-exchange")
   })
 
-  it.live.each(["today", "b9a265bb", "0.4.0", "0.10.0"] as const)(
+  it.live.each(["today", "b9a265bb", "0.4.0", "0.11.0"] as const)(
     "credits deposits, reverts an orphaned one, pays withdrawals once and refunds a refused one (%s)",
     (version) =>
       Effect.gen(function* () {
@@ -94,7 +94,7 @@ describe.each(["small-exchange", "small-exchange-async"] as const)("examples/%s.
 
         bank.next(respond(503), respond(200), respond(402))
         for (const units of [3n, 2n, 8n]) {
-          const hasKeys = version === "today" || version === "0.10.0"
+          const hasKeys = version === "today" || version === "0.11.0"
           yield* hasKeys ? Effect.replicateEffect(click(units * UNIT), 2) : emit(units * UNIT)
           yield* settlesAt(7n)
         }

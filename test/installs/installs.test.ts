@@ -191,6 +191,7 @@ describe("the package's declarations", () => {
     for (const release of RELEASES)
       for (const folder of ["examples", "exports"])
         tarball.copy(`test/released/recorded/${COMMITS[release]}/${folder}`, `released/${release}/${folder}`)
+    tarball.copy("test/released/plugin-types/program.ts", "released/plugin-types.ts")
     // The test of this example imports a test runner, which the project lacks.
     for (const file of globSync(tarball.path("released/*/examples/shop/shop.test.ts"))) await rm(file)
     // Since 0.9.0, an example needs pg and its types.

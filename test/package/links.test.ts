@@ -76,6 +76,7 @@ const PRINTED: Record<Release, ReadonlyArray<string>> = {
   "0.8.0": ["reference/postgresql.md"],
   "0.9.0": ["guides/testing.md"],
   "0.10.0": [],
+  "0.11.0": [],
 }
 
 it("the pages and headings that a release has printed still exist", () => {

@@ -64,5 +64,5 @@ it.live.skipIf(!isInHistory("0.10.0"))(
       assert.strictEqual(yield* countOf("audit", "failed"), DELIVERIES)
       const logged = (output.stdout + output.stderr).split("\n").filter((line) => /audit|unknown_action/.test(line))
       assert.lengthOf(logged, 2, "one line for the signups, and one for the matches")
-    }).pipe(Effect.provide(ReleasedProgram.layer)),
+    }).pipe(Effect.provide(ReleasedProgram.layerOf("0.10.0"))),
 )

@@ -20,6 +20,7 @@ const loadExchange = (release: Release) =>
   })
 
 // actions.ts runs in database.scaled.test.ts, the plugins in surface.slow.test.ts, and the small exchanges in examples/small-exchange.test.ts.
+// The example sources of 0.11.0 run in examples/chain-source.test.ts and plugins/shared/json-rpc/documented.test.ts.
 describe.each(RELEASES)("%s's example", (release) => {
   it.live("embed.ts logs a transfer", () =>
     Effect.gen(function* () {

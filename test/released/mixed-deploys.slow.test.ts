@@ -7,7 +7,7 @@ import { isInHistory } from "./checkout.ts"
 import { ReleasedProgram, startHistory } from "./deploys/history.ts"
 
 describe.skipIf(!isInHistory("0.10.0"))("beside 0.10.0,", () =>
-  layer(ReleasedProgram.layer, { excludeTestServices: true, timeout: PATIENCE_MS })(
+  layer(ReleasedProgram.layerOf("0.10.0"), { excludeTestServices: true, timeout: PATIENCE_MS })(
     "and after a return to it,",
     (it) => {
       it.effect("an upgrade that declares nothing does all work once, without a fault", () =>

@@ -1,3 +1,3 @@
 import { testLedgerBeside } from "./ledger/mixed.ts"
 
-testLedgerBeside("0.10.0")
+testLedgerBeside("0.11.0")

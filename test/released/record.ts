@@ -1,7 +1,7 @@
 import { execFileSync } from "node:child_process"
 import { cpSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from "node:fs"
 import { registerHooks } from "node:module"
-import { join, resolve } from "node:path"
+import { basename, join, resolve } from "node:path"
 import { fileURLToPath, pathToFileURL } from "node:url"
 import { gzipSync } from "node:zlib"
 import type { Effect as Effects } from "effect"
@@ -35,6 +35,17 @@ for (const [name, source] of Object.entries(COPIED)) {
 // Under its own name, Vitest would load this test, which is written for Node's runner.
 if (isSince(release, "0.9.0"))
   renameSync(join(folder, "examples/deposits/ledger.test.ts"), join(folder, "examples/deposits/ledger.node-test.ts"))
+
+/** Saves the README's code block that begins with a comment such as `// stream.ts`, as one more example. */
+const recordReadmeProgram = (file: string) => {
+  const readme = readFileSync(join(checkout, "README.md"), "utf8")
+  const blocks = Array.from(readme.matchAll(/^```ts\n([^]*?)^```$/gm), ([, code]) => code!)
+  const program = blocks.find((code) => code.startsWith(`// ${file}\n`))
+  if (program === undefined) throw new Error(`the README of ${release} has no program ${file}; update record.ts`)
+  mkdirSync(join(folder, "examples/readme"), { recursive: true })
+  write(`examples/readme/${basename(file)}`, program)
+}
+if (isSince(release, "0.11.0")) for (const file of ["stream.ts", "my-plugins/clock.ts"]) recordReadmeProgram(file)
 
 // A dump loads into newer versions, but not into older ones.
 process.env["BLOCKWATCHER_TEST_POSTGRES_VERSION"] = "15"
@@ -99,6 +110,18 @@ const savePostgres = (name: string, url: string) =>
     write(`${name}.sql.gz`, gzipSync(dump.replaceAll(/^\\(un)?restrict .*$/gm, "")))
   })
 
+/** Saves the database after the first step of gauges/steps.ts, and what the release does in each step. */
+const recordGauges = Effect.fnUntraced(function* (database: string) {
+  const { copyInto } = yield* Effect.promise(() => import("./checkout.ts"))
+  const steps = yield* Effect.promise(() => import("./gauges/steps.ts"))
+  const program = yield* copyInto(checkout, steps.PROGRAM)
+  const skipEvent = yield* steps.skipEvent(program, database)
+  write("gauges.db.gz", gzipSync(readFileSync(database)))
+  const readOn = yield* steps.readOn(program, database)
+  const recheckSkipped = yield* steps.recheckSkipped(program, database)
+  write("gauges.json", JSON.stringify({ skipEvent, readOn, recheckSkipped }))
+}, Effect.scoped)
+
 await Effect.gen(function* () {
   const file = join(yield* temporaryFolder, "rows.db")
   yield* recordDatabase("sqlite", layerSqlite({ path: file }), saveSqlite(file))
@@ -138,6 +161,14 @@ await Effect.gen(function* () {
     const { runtime, store } = yield* fillDeploys(checkout, yield* postgres)
     yield* savePostgres("deploys-runtime", runtime)
     yield* savePostgres("deploys-store", store)
+  }
+  if (release === "0.11.0") {
+    const { fillServices } = yield* Effect.promise(() => import("./deploys/services.ts"))
+    const { runtime, store, unansweredKey } = yield* fillServices(checkout, yield* postgres)
+    yield* savePostgres("services-runtime", runtime)
+    yield* savePostgres("services-store", store)
+    write("services.json", JSON.stringify({ unansweredKey }))
+    yield* recordGauges(`${file}.gauges`)
   }
   if (isSince(release, "0.9.0")) {
     const { assertShapes } = yield* Effect.promise(() => import("blockwatcher/testing"))

@@ -1,10 +1,11 @@
-/* A team that deploys 0.10.0 and today's code to new databases, with an oracle that knows only what its customers have done. */
+/* A team that deploys a release and today's code to new databases, with an oracle that knows only what its customers have done. */
 import assert from "node:assert/strict"
 import { isDeepStrictEqual } from "node:util"
 import { Context, Effect, Layer } from "effect"
 import { newDatabase, sharedPostgres } from "../../support/shared-postgres.ts"
 import { waitFor } from "../../support/wait.ts"
 import { checkOut, copyInto } from "../checkout.ts"
+import type { Release } from "../releases.ts"
 import type { Lineup } from "./program.ts"
 import { type Ledger, PROGRAM, startTeam } from "./team.ts"
 
@@ -20,12 +21,13 @@ const heldAfter = (ledger: Ledger, entries: ReadonlyArray<number>): ReadonlyArra
 
 const ascending = (values: ReadonlyArray<number>) => values.toSorted((a, b) => a - b)
 
-/** The path of the program in a checkout of 0.10.0. A file's tests share it, because Node caches compiled code by its path. */
+/** The path of the program in a checkout of a release. A file's tests share it, because Node caches compiled code by its path. */
 export class ReleasedProgram extends Context.Service<ReleasedProgram, string>()("test/ReleasedProgram") {
-  static readonly layer = Layer.effect(
-    this,
-    Effect.flatMap(checkOut("0.10.0"), (folder) => copyInto(folder, PROGRAM)),
-  )
+  static readonly layerOf = (release: Release) =>
+    Layer.effect(
+      this,
+      Effect.flatMap(checkOut(release), (folder) => copyInto(folder, PROGRAM)),
+    )
 }
 
 export const startHistory = Effect.gen(function* () {

@@ -1,5 +1,5 @@
 /*
- * A team's program, whose settings say which actions a process has. It runs on 0.10.0 or on today's code.
+ * A team's program, whose settings say which actions a process has. It runs on 0.10.0 and later.
  * Actions only add entries, so that nothing hides repeated work. It imports no other file, because tests copy it into a release.
  */
 import { createServer } from "node:http"
@@ -17,6 +17,8 @@ export interface Lineup {
   readonly batch?: number
   /** With `none`, the process only stores deliveries. With `endless`, its batches make their changes and never end. */
   readonly runs?: "none" | "endless"
+  /** How long a delivery may wait for a process that has its action. Default: the runtime's ten minutes. */
+  readonly unknownActionTimeoutMs?: number
   /** Options of the runtime that 0.10.0 does not know. */
   readonly declared?: { readonly service?: string; readonly retired?: ReadonlyArray<string> }
 }
@@ -32,7 +34,7 @@ export interface Settings extends Lineup {
 }
 
 const settings: Settings = JSON.parse(process.env["SETTINGS"]!)
-const { urls, confirmations, batch, runs, payments = "on" } = settings
+const { urls, confirmations, batch, runs, unknownActionTimeoutMs, payments = "on" } = settings
 let { clockOffsetMs } = settings
 
 const realNow = Date.now
@@ -119,7 +121,11 @@ const runtime = await Blockwatcher.start({
   actions: settings.actions.map((name) => ACTIONS[name]()),
   ...settings.declared,
   resources: { networks: [{ id: "eth", module: "evm-rpc", config: node }] },
-  settings: { drainTimeoutMs: 1_000, ...(runs === "none" && { actionConcurrency: 0 }) },
+  settings: {
+    drainTimeoutMs: 1_000,
+    ...(runs === "none" && { actionConcurrency: 0 }),
+    ...(unknownActionTimeoutMs !== undefined && { unknownActionTimeoutMs }),
+  },
 })
 
 /** `/withdrawal/100` emits that event, with its value as its key. `/skip/60000` moves the clock by a minute. */

@@ -3,14 +3,20 @@ import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
 import { Secrets, sourceConformance } from "../../../../core/plugin/index.ts"
 import { loadDirectory } from "../../../../core/plugin/loader.ts"
+import { recorded } from "../../../released/releases.ts"
 import { temporaryFolder, writeFiles } from "../../../support/process.ts"
 import { outside, secretsFrom } from "../../sources/evm-rpc/driver.ts"
 import { ledgerNode, result } from "./ledger-node.ts"
 
-it.live("the documented source loads from a plugins folder, and conforms although most of its nodes are bad", () =>
+const FILES = [
+  ["today", new URL("../../../../examples/json-rpc-source/ledger.ts", import.meta.url)],
+  ["0.11.0", recorded("0.11.0", "examples/json-rpc-source/ledger.ts")],
+] as const
+
+it.live.each(FILES)("the documented source loads, and conforms although most of its nodes are bad (%s)", ([, file]) =>
   Effect.gen(function* () {
     const folder = yield* temporaryFolder
-    const code = readFileSync(new URL("../../../../examples/json-rpc-source/ledger.ts", import.meta.url), "utf8")
+    const code = readFileSync(file, "utf8")
     yield* writeFiles(folder, { "ledger.ts": code })
     const { plugin } = (yield* loadDirectory(folder, "60 seconds"))[0]!
     if ("reason" in plugin || plugin.kind !== "source") return assert.fail(JSON.stringify(plugin))

@@ -1,0 +1,1 @@
+export type { AlertmanagerConfig, default } from "blockwatcher/plugins/alertmanager"

@@ -1,0 +1,1 @@
+export type { AmqpConfig, default } from "blockwatcher/plugins/amqp"

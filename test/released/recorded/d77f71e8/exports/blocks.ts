@@ -1,0 +1,1 @@
+export type { Block, BlocksDefinition, BlocksPlugin, CallNode } from "blockwatcher/plugin/blocks"

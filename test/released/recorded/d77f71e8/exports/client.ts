@@ -1,0 +1,16 @@
+export type {
+  Alert,
+  Change,
+  Cursor,
+  FeedChange,
+  FollowError,
+  FollowOptions,
+  Match,
+  ReceiveError,
+  ReceiveOptions,
+  Store,
+  WebhookRequest,
+  follow,
+  isAfter,
+  receive,
+} from "blockwatcher/client"

@@ -1,0 +1,9 @@
+export type {
+  Card,
+  Destination,
+  DestinationPlugin,
+  DestinationTools,
+  defanged,
+  fitted,
+  plainText,
+} from "blockwatcher/plugin/destination"

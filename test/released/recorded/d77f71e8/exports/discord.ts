@@ -1,0 +1,1 @@
+export type { DiscordConfig, default } from "blockwatcher/plugins/discord"

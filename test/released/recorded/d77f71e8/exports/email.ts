@@ -1,0 +1,1 @@
+export type { EmailConfig, default } from "blockwatcher/plugins/email"

@@ -1,0 +1,1 @@
+export type { Address, EventOf, EventReader, EventsDefinition, EventsPlugin, Page } from "blockwatcher/plugin/events"

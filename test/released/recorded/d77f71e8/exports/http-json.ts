@@ -1,0 +1,7 @@
+export type {
+  HttpJsonConfig,
+  HttpJsonEvent,
+  HttpJsonSelector,
+  default,
+  httpJsonFields,
+} from "blockwatcher/plugins/http-json"

@@ -1,0 +1,1 @@
+export type { KafkaConfig, default } from "blockwatcher/plugins/kafka"

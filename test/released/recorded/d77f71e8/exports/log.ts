@@ -1,0 +1,1 @@
+export type { LogConfig, default } from "blockwatcher/plugins/log"

@@ -1,0 +1,1 @@
+export type { NatsConfig, default } from "blockwatcher/plugins/nats"

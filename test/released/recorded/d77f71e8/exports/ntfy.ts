@@ -1,0 +1,1 @@
+export type { NtfyConfig, default } from "blockwatcher/plugins/ntfy"

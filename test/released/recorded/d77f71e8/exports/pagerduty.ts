@@ -1,0 +1,1 @@
+export type { PagerDutyConfig, default } from "blockwatcher/plugins/pagerduty"

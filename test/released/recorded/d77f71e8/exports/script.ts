@@ -1,0 +1,1 @@
+export type { ScriptConfig, ScriptsDirectory, default } from "blockwatcher/plugins/script"

@@ -1,0 +1,9 @@
+export type {
+  Caller,
+  GraphqlHandlers,
+  GraphqlServer,
+  GraphqlServerOptions,
+  ListenError,
+  MountOptions,
+  Scope,
+} from "blockwatcher/server"

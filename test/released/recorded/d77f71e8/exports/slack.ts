@@ -1,0 +1,1 @@
+export type { SlackConfig, default } from "blockwatcher/plugins/slack"

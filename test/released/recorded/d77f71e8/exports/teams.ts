@@ -1,0 +1,1 @@
+export type { TeamsConfig, default } from "blockwatcher/plugins/teams"

@@ -1,0 +1,1 @@
+export type { TelegramConfig, default } from "blockwatcher/plugins/telegram"

@@ -1,0 +1,9 @@
+export type {
+  CrashPoint,
+  StartedTest,
+  TestChain,
+  TestKit,
+  TestOptions,
+  assertShapes,
+  startTest,
+} from "blockwatcher/testing"

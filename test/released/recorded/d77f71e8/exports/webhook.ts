@@ -1,0 +1,1 @@
+export type { WebhookConfig, default } from "blockwatcher/plugins/webhook"
