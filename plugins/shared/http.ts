@@ -23,6 +23,18 @@ export interface HttpTarget {
 /** Returns the value of a resolved config field, or an empty text if the field has a problem. */
 export const valueOf = (field: ResolvedField): string => ("value" in field ? field.value : "")
 
+/** How to write a password in a URL. */
+export const PASSWORD_ADVICE = "in a password, write / as %2F, ? as %3F and # as %23 (percent-encode it)"
+
+/** Matches a URL in which a `/`, `?` or `#` ends the host before the `@` of its login. */
+const CUT_LOGIN = /^\s*\w+:\/\/[^/?#]*[/?#].*@/s
+
+/**
+ * Returns the advice to append to the error about an invalid URL if its password seems to be the cause, and otherwise
+ * an empty text. Errors never show such a URL, so they must name the likely mistake.
+ */
+export const passwordHint = (url: string): string => (CUT_LOGIN.test(url) ? `; ${PASSWORD_ADVICE}` : "")
+
 /** Resolves a config's URL and headers. `target` is null if there are `problems`. */
 export const resolveTarget = Effect.fnUntraced(function* (
   urlPath: string,
@@ -32,7 +44,8 @@ export const resolveTarget = Effect.fnUntraced(function* (
   const url = yield* resolveField(
     urlPath,
     urlText,
-    (value) => (parseHttpUrl(value) === null ? "it is not an absolute http:// or https:// URL" : null),
+    (value) =>
+      parseHttpUrl(value) === null ? `it is not an absolute http:// or https:// URL${passwordHint(value)}` : null,
     "https://secret.invalid",
   )
   const headers = yield* Effect.forEach(Object.entries(headerTexts), ([name, value]) =>

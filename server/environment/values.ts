@@ -62,11 +62,15 @@ export const parseToken = (text: string): Parsed<Redacted.Redacted> =>
 export const parseTokensPath = (text: string): Parsed<string> =>
   text === "" ? Result.fail("expected the path of a file, or the variable unset") : Result.succeed(text)
 
+/** Returns the advice to append to the error about an invalid URL if it has a login, which the error does not show. */
+export const passwordHint = (url: string): string =>
+  url.includes("@") ? "; percent-encode the password, as in %23 for # and %2F for /" : ""
+
 export const parseSecretUrl = (text: string): Parsed<Redacted.Redacted<URL>> => {
   const url = URL.parse(text)
   return url !== null && /^https?:$/.test(url.protocol)
     ? Result.succeed(Redacted.make(url))
-    : Result.fail("expected an absolute http:// or https:// URL")
+    : Result.fail(`expected an absolute http:// or https:// URL${passwordHint(text)}`)
 }
 
 export const parseDirectoryName = (text: string): Parsed<string> => Result.succeed(text)

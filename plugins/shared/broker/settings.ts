@@ -2,6 +2,7 @@ import { createPrivateKey, X509Certificate } from "node:crypto"
 import { unescape } from "node:querystring"
 import { Effect, Record, Result, type Schema } from "effect"
 import { PluginRefused } from "../../../core/plugin/index.ts"
+import { PASSWORD_ADVICE } from "../http.ts"
 import { type Check, resolveSettings } from "../destination/settings.ts"
 import type { brokerFields } from "./plugin.ts"
 
@@ -57,7 +58,7 @@ const urlCheck =
     }
     const url = parseUrl(value, form)
     if (url === null || url.hostname === "" || url.port === "0" || /@/.test(url.pathname + url.search + url.hash)) {
-      return `it is not of the form ${plain}://HOST:PORT; in a password, write / as %2F, ? as %3F and # as %23`
+      return `it is not of the form ${plain}://HOST:PORT; ${PASSWORD_ADVICE}`
     }
     if (![`${plain}:`, `${secure}:`].includes(url.protocol)) return `it does not start with ${plain}:// or ${secure}://`
     if (url.search !== "" || url.hash !== "") return "it takes no options; remove all from ? or # on"

@@ -7,7 +7,7 @@ import {
   PluginRefused,
   resolveField,
 } from "../../../core/plugin/index.ts"
-import { valueOf } from "../http.ts"
+import { passwordHint, valueOf } from "../http.ts"
 
 /** Returns what is wrong with a value, without quoting it, or null. */
 export type Check = (value: string) => string | null
@@ -45,7 +45,7 @@ export const resolveSettings = Effect.fnUntraced(function* <Key extends string>(
 
 export const httpUrl: Check = (value) => {
   if (/[\s,;]https?:\/\//i.test(value)) return "it holds several URLs, and must be one"
-  return parseHttpUrl(value) === null ? "it is not an absolute http:// or https:// URL" : null
+  return parseHttpUrl(value) === null ? `it is not an absolute http:// or https:// URL${passwordHint(value)}` : null
 }
 
 export const token: Check = (value) =>

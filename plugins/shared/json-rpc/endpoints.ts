@@ -10,7 +10,7 @@ import {
   Secrets,
   secretsOf,
 } from "../../../core/plugin/index.ts"
-import { valueOf } from "../http.ts"
+import { passwordHint, valueOf } from "../http.ts"
 
 export interface UrlKind {
   readonly schemes: ReadonlyArray<string>
@@ -25,19 +25,12 @@ const isUrl = (kind: UrlKind, text: string): boolean => {
   return url !== null && kind.schemes.includes(url.protocol)
 }
 
-/**
- * Returns a hint on escaping if a URL seems to have `/`, `?` or `#` in its password. The URL is never shown, so the
- * likely mistake is named.
- */
-const loginHint = (text: string): string =>
-  /^\w+:\/\/[^@/?#]*[/?#][^@]*@/.test(text) ? "; in a password, write / as %2F, ? as %3F and # as %23" : ""
-
 export const urlOrReference = (kind: UrlKind) =>
   Schema.String.check(
     Schema.makeFilter((text) =>
       isUrl(kind, text) || isSecretReference(text)
         ? undefined
-        : `expected ${kind.words}, or a secret reference to one (env:NAME or file:PATH)${loginHint(text)}`,
+        : `expected ${kind.words}, or a secret reference to one (env:NAME or file:PATH)${passwordHint(text)}`,
     ),
   )
 
@@ -65,7 +58,7 @@ export const resolveEndpoint = Effect.fnUntraced(function* (
   const value = yield* secrets.resolve(text).pipe(Effect.mapError(({ message }) => ({ path, message })))
   const plain = Redacted.value(value).trim()
   if (!isUrl(kind, plain))
-    return yield* Effect.fail({ path, message: `the secret ${text} does not hold ${kind.words}${loginHint(plain)}` })
+    return yield* Effect.fail({ path, message: `the secret ${text} does not hold ${kind.words}${passwordHint(plain)}` })
   const url = new URL(plain)
   return { label: text, url: Redacted.make(url), secrets: secretsOf({ secrets: [url.href] }) }
 })

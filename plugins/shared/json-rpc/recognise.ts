@@ -1,5 +1,6 @@
 import { Effect, Redacted } from "effect"
 import { Egress, isSecretReference, PluginRefused, Secrets, secretsOf } from "../../../core/plugin/index.ts"
+import { passwordHint } from "../http.ts"
 import { makeClients, type RpcClient } from "./client.ts"
 import { hostRemedyFor, type RpcFailure } from "./errors.ts"
 import type { Dialect } from "./transport.ts"
@@ -29,7 +30,7 @@ export const readNodeUrl = Effect.fnUntraced(function* (written: string, usualPo
   const text = isReference ? Redacted.value(yield* resolve(written)).trim() : written
   const url = /[\s\p{Cc}]|%(?![\da-f]{2})/iu.test(text) ? null : URL.parse(withScheme(text))
   if (url === null || !/^(?:http|ws)s?:$/.test(url.protocol)) {
-    const reason = `the node's URL is not valid; write it as https://HOST/PATH or http://127.0.0.1:${usualPort}`
+    const reason = `the node's URL is not valid; write it as https://HOST/PATH or http://127.0.0.1:${usualPort}${passwordHint(withScheme(text))}`
     return yield* new PluginRefused({ reason })
   }
   if (isReference && !/^https?:\/\//i.test(text))

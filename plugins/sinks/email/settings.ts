@@ -5,6 +5,7 @@ import { domainToASCII } from "node:url"
 import { Array, Effect, Record } from "effect"
 import parseAddresses from "nodemailer/lib/addressparser"
 import { secretsOf } from "../../../core/plugin/index.ts"
+import { PASSWORD_ADVICE } from "../../shared/http.ts"
 import { type Check, httpUrl, resolveSettings, token } from "../../shared/destination/settings.ts"
 import type { Config, OAuth2 } from "./config.ts"
 
@@ -16,7 +17,7 @@ const smtpUrl =
     if (!/^smtps?:\/\//i.test(value)) return "it does not start with smtp:// or smtps://"
     const url = URL.parse(value)
     if (url === null || url.hostname === "" || url.pathname.length > 1 || url.hash !== "" || url.search.includes("@")) {
-      return "it is not of the form smtp://USER:PASSWORD@HOST:PORT; in a password, write / as %2F, ? as %3F and # as %23"
+      return `it is not of the form smtp://USER:PASSWORD@HOST:PORT; ${PASSWORD_ADVICE}`
     }
     if (hasOAuth2 && url.password !== "") return "it has a password, which oauth2 replaces; remove the password"
     if (!hasOAuth2 && (url.username === "") !== (url.password === ""))

@@ -10,13 +10,15 @@ import {
   SecretReference,
   secretsOf,
 } from "../../../core/plugin/index.ts"
-import { RateLimit, resolveTarget, valueOf } from "../../shared/http.ts"
+import { passwordHint, RateLimit, resolveTarget, valueOf } from "../../shared/http.ts"
 import { signingKey } from "./signature.ts"
 
 const HttpUrl = Schema.String.check(
   Schema.makeFilter(
     (text) =>
-      parseHttpUrl(text) !== null || isSecretReference(text) || "this is not an absolute http:// or https:// URL",
+      parseHttpUrl(text) !== null ||
+      isSecretReference(text) ||
+      `this is not an absolute http:// or https:// URL${passwordHint(text)}`,
   ),
 )
 

@@ -6,7 +6,7 @@ import {
   parseHttpUrl,
   PluginRefused,
 } from "../../../core/plugin/index.ts"
-import { resolveTarget, type HttpTarget } from "../../shared/http.ts"
+import { type HttpTarget, passwordHint, resolveTarget } from "../../shared/http.ts"
 import { type Body, BodyConfig, resolveBody } from "./body.ts"
 import { DottedPath, Path } from "./path.ts"
 
@@ -15,7 +15,7 @@ const Url = Schema.String.check(
     (text) =>
       isSecretReference(text) ||
       parseHttpUrl(text) !== null ||
-      "expected an http:// or https:// URL, env:NAME or file:PATH",
+      `expected an http:// or https:// URL, env:NAME or file:PATH${passwordHint(text)}`,
   ),
 )
 

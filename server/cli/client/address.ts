@@ -56,7 +56,7 @@ export const readAddress = Effect.fnUntraced(function* (url: Option.Option<strin
   const token = withToken ? yield* readSecret<Redacted.Redacted | null>(problems, ignored, TOKEN) : null
   for (const message of ignored.values()) yield* Console.error(`blockwatcher: ${message}`)
   if (Option.isSome(url)) {
-    const named = take("--url", JSON.stringify(url.value), parseUrl(url.value))
+    const named = take("--url", displayed("PUBLIC_URL", url.value), parseUrl(url.value))
     if (named !== null && problems.length === 0)
       return { url: yield* endpointOf(named, (one) => answers({ url: one, token })), token } satisfies Address
     return yield* new EnvironmentRefused({ problems })

@@ -12,6 +12,7 @@ import {
   secretsOf,
   shortHex,
 } from "../../../../core/plugin/index.ts"
+import { passwordHint } from "../../../shared/http.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { separateCredentials } from "../../../shared/json-rpc/index.ts"
 import { LOCAL_CHAINS } from "../chains/table.ts"
@@ -149,7 +150,9 @@ const servicesOf = Effect.fnUntraced(function* ({ abi_services = {}, chain_id }:
     const written = abi_services[name]
     if (written === undefined) return otherwise
     const field = yield* resolveField(name, written, (value) =>
-      name === "etherscan_key" || parseHttpUrl(value.trim()) !== null ? null : "does not hold an http or https URL",
+      name === "etherscan_key" || parseHttpUrl(value.trim()) !== null
+        ? null
+        : `does not hold an http or https URL${passwordHint(value)}`,
     )
     if (!("problem" in field)) return field.value.trim()
     notes.push(`abi_services.${name} cannot be used: ${field.problem.message}`)

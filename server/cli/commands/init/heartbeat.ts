@@ -1,5 +1,5 @@
 import { Console, Effect, Option, Result } from "effect"
-import { parseSecretUrl } from "../../../environment/values.ts"
+import { parseSecretUrl, passwordHint } from "../../../environment/values.ts"
 import { failed } from "../../client/command-failed.ts"
 import type { Variable } from "../../files/new-files.ts"
 import { askText, askUntilAccepted } from "../../terminal/questions.ts"
@@ -15,7 +15,9 @@ export const hasHeartbeat = (inFile: ReadonlyMap<string, string>): boolean =>
  */
 const checked = Effect.fnUntraced(function* (url: string) {
   if (/[\s\p{Cc}]/u.test(url) || Result.isFailure(parseSecretUrl(url)))
-    return yield* failed("the heartbeat's URL must begin with http:// or https:// and have no spaces; copy it again")
+    return yield* failed(
+      `the heartbeat's URL must begin with http:// or https:// and have no spaces; copy it again${passwordHint(url)}`,
+    )
   const variables: ReadonlyArray<Variable> = [{ name: NAME, value: url }]
   return variables
 })

@@ -11,6 +11,7 @@ import {
   type Secrets,
   secretsOf,
 } from "../../../../../core/plugin/index.ts"
+import { passwordHint } from "../../../../shared/http.ts"
 import { evmAddress } from "../../../../shared/evm-address.ts"
 import { separateCredentials } from "../../../../shared/json-rpc/index.ts"
 import { Page, type Proposal, readPlace, readProposal } from "./answer.ts"
@@ -92,7 +93,12 @@ const refusal = (list: ListName, status: number) => {
 const resolve = Effect.fnUntraced(function* (name: string, written: string | undefined, fits: (v: string) => boolean) {
   if (written === undefined) return undefined
   const field = yield* resolveField(name, written, () => null)
-  const problem = "problem" in field ? field.problem.message : fits(field.value.trim()) ? null : "it is malformed"
+  const problem =
+    "problem" in field
+      ? field.problem.message
+      : fits(field.value.trim())
+        ? null
+        : `it is malformed${passwordHint(field.value)}`
   if ("value" in field && problem === null) return field.value.trim()
   return yield* new QueueUnread({ reason: `safe_service.${name} cannot be used: ${problem}` })
 })
