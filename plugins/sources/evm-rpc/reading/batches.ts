@@ -16,6 +16,7 @@ import type { Block } from "./blocks.ts"
 import type { Chain } from "./chain.ts"
 import { withDetails } from "./details/complete.ts"
 import { followBlocks, followCalls, followRange } from "./factory-reads.ts"
+import { checkIndexes } from "./logs/indexes.ts"
 import type { AnsweredLogs } from "./logs/near-head.ts"
 import type { ReadRange } from "./ranges-ahead.ts"
 import { withTransfersAndInnerCalls } from "./traces/events.ts"
@@ -76,6 +77,7 @@ const buildBatch = Effect.fnUntraced(function* (
   { blocks, logs, timestamps, by, span }: Contents,
   extent: Pick<SourceBatch, "upTo" | "times" | "resume" | "hashOf" | "records">,
 ): Effect.fn.Return<ReadBatch, RpcFailure | SourceRefused> {
+  yield* checkIndexes(chain.nodes, routing.logs, { logs, by })
   const found = yield* withTransfersAndInnerCalls(chain, routing, blocks, after, {
     events: inOrder(
       blockEvents(blocks, routing.blocks, after),

@@ -13,6 +13,7 @@ import { MalformedAnswer } from "../wire/values.ts"
 import { chainChanged } from "./block-reads.ts"
 import { type Block, hashesOfUnknownOutcome } from "./blocks.ts"
 import type { Chain } from "./chain.ts"
+import { checkIndexes } from "./logs/indexes.ts"
 import type { BlockLogs } from "./logs/near-head.ts"
 import { numberAlike } from "./logs/numbering.ts"
 import { checkSameFork, type RangeContents } from "./range-reads.ts"
@@ -24,8 +25,9 @@ interface Followed {
 }
 
 /** Adds the children that the logs announce. Must be called in chain order. */
-const discover = Effect.fnUntraced(function* (routing: LogRouting, logs: ReadonlyArray<Log>) {
+const discover = Effect.fnUntraced(function* (chain: Chain, routing: LogRouting, { logs, by }: BlockLogs) {
   if (routing.creations === null) return []
+  yield* checkIndexes(chain.nodes, routing, { logs, by })
   const { records, undecodable } = routing.creations.discover(logs)
   if (undecodable > 0) {
     yield* Metric.update(undecodableCreations, undecodable)
@@ -61,7 +63,7 @@ export const followRange = Effect.fnUntraced(function* (
   contents: RangeContents,
 ): Effect.fn.Return<Omit<RangeContents, "by"> & Followed, RpcFailure | SourceRefused> {
   const { end, by } = contents
-  const records = yield* discover(routing, contents.logs)
+  const records = yield* discover(chain, routing, contents)
   const { unasked } = routing
   if (unasked === null) return { ...contents, records }
   const range = { from: Math.max(from, routing.firstUnasked), to: end.number }
@@ -90,7 +92,7 @@ export const followBlocks = Effect.fnUntraced(function* (
   headers: ReadonlyArray<Header>,
   { logs, by, isJoined }: BlockLogs,
 ): Effect.fn.Return<BlockLogs & Followed, RpcFailure | SourceRefused> {
-  const records = yield* discover(routing, logs)
+  const records = yield* discover(chain, routing, { logs, by })
   const { unasked } = routing
   if (unasked === null) return { logs, by, records }
   const first = routing.firstUnasked

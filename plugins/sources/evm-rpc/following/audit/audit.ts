@@ -25,6 +25,7 @@ import type { Deferrals } from "../slow-reads/deferrals.ts"
 import type { ReadBatch } from "../../reading/batches.ts"
 import type { Chain } from "../../reading/chain.ts"
 import { logsOfReceipts } from "../../reading/logs/from-receipts.ts"
+import { hasHugeIndex, indexProblem } from "../../reading/logs/indexes.ts"
 import { verifyBlocks } from "../../reading/logs/same-fork.ts"
 import type { Range } from "../../reading/range-reads.ts"
 import { withFactories } from "../../routing/listed-factory.ts"
@@ -323,6 +324,8 @@ export class ReceiptAudit {
         const end = { number: piece.to, hash: piece.hashes.get(piece.to)! }
         const creations = logs.filter((log) => isUnverified(log) && routing.logs.creations?.isCreation(log))
         yield* verifyBlocks(node, creations, end)
+        const problem = indexProblem(routing.logs, unemittedLogs(piece, logs.filter(hasHugeIndex)))
+        if (problem !== null) return yield* node.client.failure("malformed", problem)
         note(logs)
         const wanted = logs.filter((log) => isWanted(log, routing))
         const missed = unemittedLogs(piece, wanted)
