@@ -39,7 +39,7 @@ export const isTrusted = ({ trust_logs }: Config, { need }: Routing, blocks: num
 
 /** Reads the logs of all contracts in the blocks `from` to `to`. Returns null if the node insists on a filter. */
 const readUnfiltered = Effect.fnUntraced(function* (by: RpcNode, from: number, to: number, extra: ReadonlyArray<Call>) {
-  if (by.logs.needsFilter || refusalOf(by, NO_FILTER) !== undefined) return null
+  if (by.logs.needsFilter(from) || refusalOf(by, NO_FILTER) !== undefined) return null
   const read = yield* Effect.result(logsNearHead(by, from, to, null, [NO_FILTER], extra))
   if (Result.isFailure(read)) return isRefusal(read.failure) ? null : yield* read.failure
   const blocks = Map.groupBy(read.success.logs, ({ block }) => block)

@@ -3,6 +3,7 @@
  * a reorganisation makes it forget some of it sooner.
  */
 import { Semaphore } from "effect"
+import { backoff } from "../../../../core/plugin/index.ts"
 import type { Log } from "../wire/logs.ts"
 import type { RpcFailure } from "./errors.ts"
 
@@ -21,13 +22,17 @@ export interface FilterTest {
  */
 const UNPROVEN = { decay: 0.1, readWhole: 1, max: 8 } as const
 
+/**
+ * A block with too many logs for one answer says nothing about the next. But after three refusals in a row, the next 64
+ * blocks are read with filters, and twice as many after each further refusal.
+ */
+const FILTERED = { afterRefusals: 3, blocks: 64, mostBlocks: 16_384 } as const
+
 /** The traits that say what a node's empty answer is worth. */
-type Trust = Pick<LogTraits, "needsFilter" | "wasLate" | "unprovenScore" | "hasBlooms" | "hasFalseBlooms">
+type Trust = Pick<LogTraits, "wasLate" | "unprovenScore" | "hasBlooms" | "hasFalseBlooms">
 
 /** Every change of those traits, by its cause. */
 const TRANSITIONS = {
-  /** The node refused a query without a filter, and then answered one with filters. */
-  refusedUnfiltered: () => ({ needsFilter: true }),
   /** The node answered without logs that another answer had, or had a block's header and bloom but not its receipts. */
   lateLogs: () => ({ wasLate: true }),
   /** A filtered answer near the head left open whether logs are missing, or would have. */
@@ -57,8 +62,11 @@ export class LogTraits {
   /** Lets the requests that fail at the same time share one test of their filter. */
   readonly testingFilter = Semaphore.makeUnsafe(1)
 
-  /** Whether the node refuses a query without a filter. */
-  readonly needsFilter: boolean = false
+  /** The newest block that is asked for only with filters. */
+  #filteredUpTo = -1
+  /** Queries without a filter that the node has refused since it last answered one. */
+  #unfilteredRefusals = 0
+
   /** Whether logs turned up after the node had answered that there were none. */
   readonly wasLate: boolean = false
   /** Rises with each read near the head whose filtered answer may lack logs, and falls with the others. */
@@ -84,9 +92,32 @@ export class LogTraits {
   /** Blocks that were read whole in search of a probe log. */
   searchedBlocks = 0
 
-  /** Whether the node's new blocks are read without a filter from the start. */
-  get readsWhole(): boolean {
-    return this.unprovenScore > UNPROVEN.readWhole && !this.needsFilter
+  /** Whether the node is expected to refuse a query for this block without a filter. */
+  needsFilter(block: number): boolean {
+    return block <= this.#filteredUpTo
+  }
+
+  /** Whether this new block is read without a filter from the start. */
+  readsWhole(block: number): boolean {
+    return this.unprovenScore > UNPROVEN.readWhole && !this.needsFilter(block)
+  }
+
+  /** Notes that the blocks up to this one are read with filters, so that their answers are not taken for whole blocks. */
+  filterUpTo(block: number): void {
+    this.#filteredUpTo = Math.max(this.#filteredUpTo, block)
+  }
+
+  /** Notes that the node refused the blocks up to this one without a filter, and then served them with filters. */
+  refusedUnfiltered(block: number): void {
+    this.#unfilteredRefusals++
+    const { afterRefusals, blocks, mostBlocks } = FILTERED
+    const pauses = this.#unfilteredRefusals - afterRefusals + 1
+    this.filterUpTo(block + (pauses < 1 ? 0 : backoff(blocks, mostBlocks, pauses)))
+  }
+
+  /** Notes that the node has returned logs without a filter. */
+  servedUnfiltered(): void {
+    this.#unfilteredRefusals = 0
   }
 
   learn(cause: keyof typeof TRANSITIONS): void {

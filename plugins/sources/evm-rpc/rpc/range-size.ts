@@ -51,7 +51,7 @@ export interface Retry {
 /** Learns how many blocks one node serves in one `eth_getLogs`. */
 export class RangeLimit {
   #size: RangeSize
-  readonly #limit = new LearnedLimit()
+  #limit = new LearnedLimit()
   readonly #repeated = new RepeatedFailures<number>()
   #served = 0
 
@@ -101,6 +101,8 @@ export class RangeLimit {
 
   /** What to try after a failure; null if the failure is to be reported. */
   failed(from: number, asked: number, failure: RpcFailure, retry: Retry | null): Retry | null {
+    // This block made the longer ranges fail too, so what they seemed to show about the node is forgotten.
+    if (asked === 1 && failure.kind === "too-many") this.#limit = new LearnedLimit()
     if (asked === 1 || failure.kind === "allowance" || failure.kind === "missing" || isStatedQuota(failure)) return null
     const { known } = this.#limit
     const { blocks: smaller, cap } = shrinkRange({ ...this.#size, blocks: asked }, from, asked, failure)

@@ -98,7 +98,7 @@ export const forecast = Effect.fnUntraced(function* (
   const proofs = !keepsInterval ? 0 : config.trust_logs === true ? Math.min(reads, blocks - reads) : reads
   // A trusted read takes its newest blocks in one call without a filter, or else with their headers.
   const newest = trusts && filters.length > 0 ? Math.min(blocks, reads * NEWEST_BLOCKS) : 0
-  const isFilterNeeded = node.logs.needsFilter || refusesAny(node, filters)
+  const isFilterNeeded = node.logs.needsFilter(node.head + 1) || refusesAny(node, filters)
   // A poll brings the last header of each read. A request for older logs asks for it again, and a trusted one for its first.
   const olderReads = newest < blocks ? reads : 0
   const headers = trusts ? reads + olderReads + (isFilterNeeded ? newest : 0) : blocks - reads + proofs

@@ -125,9 +125,19 @@ export const logsOfBlocks = Effect.fnUntraced(function* (
   filters: ReadonlyArray<LogFilter>,
   isTrusted = false,
 ): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
-  const ranges = Math.ceil((blocks.at(-1)!.number - blocks[0]!.number + 1) / rangeLimitOf(node, filters).usual)
+  const limit = rangeLimitOf(node, filters)
+  const first = blocks[0]!.number
+  // A limit of one block makes every read go by hash. Those reads must count towards the trial of a longer range, or a
+  // limit that one large block has lowered would never grow back.
+  const isAtOneBlock = limit.usual === 1 && blocks.length > 1
+  const ranges = Math.ceil((blocks.at(-1)!.number - first + 1) / (isAtOneBlock ? limit.blocks : limit.usual))
   if (!node.logsByHash || ranges < blocks.length) return yield* logsByRange(node, blocks, filters)
   return yield* logsByHash(node, blocks, filters, isTrusted).pipe(
+    Effect.tap((logs) =>
+      Effect.sync(() => {
+        if (isAtOneBlock) limit.answered(first, 1, Math.ceil(logs.length / blocks.length), null)
+      }),
+    ),
     Effect.catchIf(mayBeUnsupported, () =>
       Effect.tap(logsByRange(node, blocks, filters), () => {
         node.logsByHash = false

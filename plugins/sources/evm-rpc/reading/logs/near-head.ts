@@ -60,7 +60,7 @@ export const wantedBy = (filter: LogFilter): WantedLogs => ({
 
 /** The filters with which to ask this node for new blocks. */
 export const filtersAtHead = (node: RpcNode, { filters }: WantedLogs): ReadonlyArray<LogFilter> => {
-  const asked = filters.length > 0 && node.logs.readsWhole ? UNFILTERED : filters
+  const asked = filters.length > 0 && node.logs.readsWhole(node.head + 1) ? UNFILTERED : filters
   // Receipts take a request of their own anyway, and fail for a block that has not come yet.
   return refusesAny(node, asked) ? [] : asked
 }
@@ -80,12 +80,19 @@ const readWhole = Effect.fnUntraced(function* (
   routing: WantedLogs,
   isTrusted = false,
 ): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
-  if (node.logs.needsFilter) return yield* readFiltered(node, blocks, routing)
+  const last = blocks.at(-1)!.number
+  if (node.logs.needsFilter(blocks[0]!.number)) {
+    node.logs.filterUpTo(last)
+    return yield* readFiltered(node, blocks, routing)
+  }
   const whole = yield* Effect.result(logsOfBlocks(node, blocks, UNFILTERED, isTrusted))
-  if (Result.isSuccess(whole)) return [...byBlock(whole.success).values()].flatMap(numberedByBlock)
+  if (Result.isSuccess(whole)) {
+    if (whole.success.length > 0) node.logs.servedUnfiltered()
+    return [...byBlock(whole.success).values()].flatMap(numberedByBlock)
+  }
   if (!isRefusal(whole.failure)) return yield* whole.failure
   const logs = yield* readFiltered(node, blocks, routing)
-  node.logs.learn("refusedUnfiltered")
+  node.logs.refusedUnfiltered(last)
   return logs
 })
 
@@ -106,7 +113,8 @@ const readFirst = (by: RpcNode, blocks: ReadonlyArray<Header>, routing: WantedLo
   // Receipts hold all logs anyway.
   const isWhole =
     routing.filters.some((filter) => refusalOf(by, filter)?.hasReceipts) ||
-    (by.logs.readsWhole && (routing.filters.length > 1 || unprovenBlocks(blocks, { logs: [], by }, routing).length > 0))
+    (by.logs.readsWhole(blocks[0]!.number) &&
+      (routing.filters.length > 1 || unprovenBlocks(blocks, { logs: [], by }, routing).length > 0))
   return Effect.map((isWhole ? readWhole : readFiltered)(by, blocks, routing, isTrusted), (logs) => ({ logs, by }))
 }
 
@@ -161,8 +169,9 @@ const explainEmpty = Effect.fnUntraced(function* (
 ): Effect.fn.Return<ReadonlyArray<Log>, RpcFailure> {
   if (block.isExecutedLater) return yield* readExecuted(node, block, routing)
   const traits = node.logs
+  const needsFilter = traits.needsFilter(block.number)
   let receipts = yield* logsInReceipts(node, block)
-  if (receipts === "unusable" && traits.needsFilter) receipts = yield* readWithKnownLog(node, block, routing)
+  if (receipts === "unusable" && needsFilter) receipts = yield* readWithKnownLog(node, block, routing)
   const isAnnounced = block.bloom !== null
   if (typeof receipts !== "string") {
     if (isAnnounced && receipts.length === 0) traits.learn("bloomWithoutLogs")
@@ -180,7 +189,7 @@ const explainEmpty = Effect.fnUntraced(function* (
     )
   }
   const hasNoTransactions = receipts === "none" && !probablyLacksLogs(block, [], routing)
-  const expectsLogs = isAnnounced && !traits.hasFalseBlooms && !traits.needsFilter && !hasNoTransactions
+  const expectsLogs = isAnnounced && !traits.hasFalseBlooms && !needsFilter && !hasNoTransactions
   const waits = isOld ? [] : expectsLogs || lacksReceipts ? WAITS.long : traits.wasLate ? WAITS.short : []
   for (const ms of waits) {
     yield* Effect.sleep(ms)
@@ -220,7 +229,7 @@ const readAgain = Effect.fnUntraced(function* (
     logs = joinLogs(logs, wanted(again.logs, routing))
     const answered = byBlock(again.logs)
     // A log in a filtered answer says nothing about the calls for the other filters.
-    if (again.by.logs.needsFilter)
+    if (again.by.logs.needsFilter(open[0]!.number))
       for (const { number } of unprovenBlocks(open, again, routing)) answered.delete(number)
     for (const block of open)
       if (answered.has(block.number) && empty.delete(block) && i > 0) first.by.logs.learn("lateLogs")
@@ -229,7 +238,7 @@ const readAgain = Effect.fnUntraced(function* (
   }
   for (const block of empty) {
     const found = yield* nodes.use((node) => explainEmpty(node, block, routing), { from: block.number })
-    if (found.length > 0 && !first.by.logs.needsFilter) first.by.logs.learn("lateLogs")
+    if (found.length > 0 && !first.by.logs.needsFilter(block.number)) first.by.logs.learn("lateLogs")
     logs = joinLogs(logs, wanted(found, routing))
   }
   if (logs.length > count) first.by.logs.learn("lateLogs")
@@ -255,6 +264,8 @@ export const logsOfHeaders = Effect.fnUntraced(function* (
   const { by } = first
   if (blocks.some(({ bloom }) => bloom !== null)) by.logs.learn("bloom")
   const own = wanted(first.logs, routing)
+  // Only an unfiltered answer, such as one that came with the poll, holds a log that passes no filter.
+  if (own.length < first.logs.length) by.logs.servedUnfiltered()
   const unproven = unprovenBlocks(blocks, { logs: own, by }, routing)
   by.logs.learn(unproven.length > 0 ? "unprovenRead" : "provenRead")
   const suspects = unprovenBlocks(unproven, first, routing)
