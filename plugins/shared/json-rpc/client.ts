@@ -1,6 +1,7 @@
 import { Effect, Schema } from "effect"
 import type { Egress, SpareRequests } from "../../../core/plugin/index.ts"
 import { Batcher } from "./batcher.ts"
+import { withDisguisedRefusals } from "./disguised-refusals.ts"
 import type { Endpoint } from "./endpoints.ts"
 import { MalformedAnswer, type RpcFailure } from "./errors.ts"
 import { RateLimit } from "./rate-limit.ts"
@@ -46,7 +47,9 @@ export const makeClients = (
   endpoints.map((endpoint, node) => {
     const { send, failure, malformed } = makeTransport(egress, endpoint, dialect)
     const rate = spare === null ? new RateLimit(perSecond) : RateLimit.within((wanted) => spare(node, wanted))
-    const batcher = new Batcher(send, rate, endpoints.length === 1, dialect)
+    const { refusalCheckOf } = dialect
+    const sendChecked = refusalCheckOf === undefined ? send : withDisguisedRefusals(send, rate, refusalCheckOf)
+    const batcher = new Batcher(sendChecked, rate, endpoints.length === 1, dialect)
 
     const read = <A>(read: () => A): Effect.Effect<A, RpcFailure> =>
       Effect.suspend(() => {

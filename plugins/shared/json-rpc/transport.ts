@@ -38,6 +38,19 @@ export type Answer = Result.Result<unknown, RpcFailure>
 /** Received answers, parsed when this effect runs. Fails if the whole request failed. */
 export type Unread = Effect.Effect<ReadonlyArray<Answer>, RpcFailure>
 
+/** When a method that keeps failing is suspected of being refused, and how that is checked. */
+export interface RefusalCheck {
+  /** How long the method must have failed. */
+  readonly afterMs: number
+  /** How often it must have failed. */
+  readonly afterFailures: number
+  /** Calls of other methods that must work. The first is sent before the trial, and all are sent after it. */
+  readonly witnesses: readonly [Call, ...ReadonlyArray<Call>]
+}
+
+/** Returns the check for a method that has failed, or null if the failure is to be taken at its word. */
+export type RefusalCheckOf = (method: string, failure: RpcFailure, wasServed: boolean) => RefusalCheck | null
+
 /** How the nodes of a family of chains differ from others. */
 export interface Dialect {
   /** A cheap call that every node answers. An error that also hits this call is taken for a rate limit. */
@@ -58,6 +71,8 @@ export interface Dialect {
   readonly maxBatch?: number
   /** Whether a call asks for several blocks, so that its caller can ask for fewer. */
   readonly spansBlocks?: (call: Call) => boolean
+  /** @internal Says which methods a node may refuse for good in the words of a rate limit or an outage. */
+  readonly refusalCheckOf?: RefusalCheckOf
 }
 
 /** JSON-RPC over HTTP to one node. */
@@ -202,6 +217,12 @@ export const makeTransport = (egress: Egress["Service"], endpoint: Endpoint, dia
       )
     if (!hasResult) return Result.fail(failure("malformed", `${method}: the answer has neither a result nor an error`))
     if (response.status < 200 || response.status >= 300) return Result.fail(transportError(response, method, now))
+    // Nethermind closes a streamed result at its limits of size and time, and only this field tells it from a whole one.
+    const streamStatus = item["_streamStatus"] ?? "complete"
+    if (streamStatus !== "complete") {
+      const reason = `${method}: the node has cut its answer short, with the status ${JSON.stringify(streamStatus)}`
+      return Result.fail(failure("too-many", reason))
+    }
     return Result.succeed(item["result"])
   }
 

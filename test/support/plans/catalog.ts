@@ -155,8 +155,9 @@ export const PLANS = {
       },
     },
     range: {
-      max: 10_000,
-      denial: () => ({ status: 400, code: 35, message: "ranges over 10000 blocks are not supported on freetier" }),
+      max: 100,
+      // The message still names the earlier limit.
+      denial: () => ({ status: 400, code: 35, message: "ranges over 10000 blocks are not supported on free plan" }),
     },
     results: { max: 10_000, denial: { code: -32005, message: "query returned more than 10000 results" } },
     lacks: {
@@ -178,11 +179,7 @@ export const PLANS = {
   base: {
     prices: FREE,
     batch: { max: 10, errors: "one", denial: { code: -32014, message: "maximum 10 calls in 1 batch" } },
-    // The size is a guess.
-    range: {
-      max: 2000,
-      denial: () => ({ status: 413, code: -32614, message: "eth_getLogs is limited to a 2,000 range" }),
-    },
+    noLogs: { status: 429, code: -32011, message: "request limit reached" },
     lacks: NO_TRACES,
   },
   arb1: { prices: FREE, state: PRUNED, lacks: NO_TRACES },

@@ -8,6 +8,7 @@ import {
 } from "../../../shared/json-rpc/index.ts"
 import { parseBody } from "./body.ts"
 import { classify } from "./errors.ts"
+import { refusalCheckOf } from "./refusal-checks.ts"
 
 export type { Answer, Call, RpcClient, Unread } from "../../../shared/json-rpc/index.ts"
 
@@ -18,6 +19,7 @@ export const evmDialect: Dialect = {
   // Packing and unpacking would slow down catching up from a node nearby.
   gzip: false,
   spansBlocks: ({ params: [filter] }) => Predicate.isObject(filter) && filter["fromBlock"] !== filter["toBlock"],
+  refusalCheckOf,
 }
 
 /** Makes the clients of EVM nodes. */

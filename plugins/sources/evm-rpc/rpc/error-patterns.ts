@@ -9,9 +9,12 @@ export const ERROR_PATTERNS = {
   /** The node may lack the block or its data. This is enough to ask another node, whatever the call was. */
   missing:
     /unknown block|header not found|block not found|missing trie node|height is not available|(?:history|state|block|data) (?:has been |is )?pruned|pruned (?:history|data|block)|(?:beyond|ahead of|after|greater than) (?:the )?(?:current )?(?:head|last(?: accepted)? block|latest block)|block is out of range|latest block number is|block with such an id doesn't exist|archive requests/i,
+  /** The node has deleted the history of old blocks, in the words of Erigon, reth's storage and Nethermind. */
+  expired:
+    /not available due to pruning|data before txNum=\d+ (?:is )?not available|history (?:has |is )?expired|\breceipts? not available/i,
   /** The state of an old block is gone. */
   pruned:
-    /missing trie node|historical state|prun(?:ed|ing)|archive|too old|no state|state\b.{0,200}\b(?:unavailable|not available|not found|discarded)|insufficient changesets|state recreation/i,
+    /missing trie node|historical state|prun(?:ed|ing)|archive|too old|history (?:has |is )?expired|data before txNum|no state|state\b.{0,200}\b(?:unavailable|not available|not found|discarded)|insufficient changesets|state recreation/i,
   /** The words that mean `pruned` for a read of state, but are too vague to give up a trace. */
   noVersion: /prun|archiv|historical|version does not exist|blockoutofrange/i,
   noHeight: /height is not available/i,
@@ -31,6 +34,8 @@ export const ERROR_PATTERNS = {
   timedOut: /time.?d? ?out/i,
 
   // What it does not accept.
+  /** Base's public node refuses all logs like this. Other nodes mean a real rate limit by the same words. */
+  noLogs: /^request limit reached$/i,
   notSupported:
     /not (?:supported|whitelisted|allowed|permitted|enabled|implemented)|unsupported|only supports|disabled|restricted|unknown (?:method|tracer)|tracer (?:not found|is not defined)|\b(?:plans?|(?:free)?tier|paid)\b/i,
   /** The node does not support the type of one transaction. */

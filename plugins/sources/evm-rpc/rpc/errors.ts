@@ -30,6 +30,9 @@ const HINTS: ReadonlyArray<RegExp> = [
   /range\s+(0x[0-9a-f]+|\d+)\s*-\s*(0x[0-9a-f]+|\d+)/i,
 ]
 
+/** The code that EIP-4444 gives to history that a node has deleted. */
+const HISTORY_EXPIRED = 4444
+
 const BASE_HEIGHT = new RegExp(String.raw`base height:? ${NUMBER}`, "i")
 
 /** Words that distinguish a limit on logs from a quota when both have the same code. */
@@ -83,6 +86,7 @@ const byCode = (error: NodeError): FailureKind => {
 /** Classifies a node's error. The message comes first, because nodes use the same code for different things. */
 export const classify = (error: NodeError): Classified => {
   const { message } = error
+  if (error.code === HISTORY_EXPIRED || ERROR_PATTERNS.expired.test(message)) return { kind: "missing" }
   const hint = suggested(message)
   const limit = rangeLimitIn(message)
   const isFixed = !ALTERNATIVE.test(message)

@@ -33,7 +33,9 @@ const NO_HASH = `0x${"b1".repeat(32)}`
 const OLD_MS = 8 * 3_600_000
 const LEAST_OLD_BLOCKS = 200
 /** The sizes to try while a node refuses a range without naming its limit. */
-const RANGES = [1000, 50, 10, 5]
+const RANGES = [1000, 100, 50, 10, 5]
+/** The sizes that stay within the history of a node that has no old logs. */
+const RECENT_RANGES = RANGES.filter((blocks) => blocks <= 50)
 /** How much of the chain's time the trial of speed reads. The node must serve those blocks in less time. */
 const REHEARSED_MS = 5000
 const MOST_REHEARSED_BLOCKS = 50
@@ -61,10 +63,12 @@ const logsOf = (ask: Ask, to: number, blocks = 1, filter: object = { address: NO
 /** The most blocks in a request for logs; null if no limit was met. */
 const findRange = Effect.fnUntraced(function* (ask: Ask, to: number, hasOldLogs: boolean) {
   let isLimited = false
-  for (const blocks of RANGES.slice(hasOldLogs ? 0 : 1).map((size) => Math.min(size, to))) {
+  for (const blocks of (hasOldLogs ? RANGES : RECENT_RANGES).map((size) => Math.min(size, to))) {
     const answer = yield* Effect.result(retryTransient(logsOf(ask, to, blocks)))
     if (Result.isSuccess(answer) || isUnclear(answer.failure)) return isLimited ? blocks : null
-    if (answer.failure.hint?.blocks !== undefined) return answer.failure.hint.blocks
+    // dRPC names a limit of 10,000 blocks when it refuses 1,000.
+    const named = answer.failure.hint?.blocks
+    if (named !== undefined && named < blocks) return named
     isLimited = true
   }
   return 1

@@ -55,9 +55,9 @@ describe("a new EVM network", () => {
     ["alchemy", [/only 10 blocks/, /no traces/]],
     ["infura", [/no traces/]],
     ["quicknode", [/only 5 blocks/]],
-    ["drpc", [/no traces/]],
+    ["drpc", [/only 100 blocks/, /no traces/]],
     ["publicnode", [/only of named contracts.*receipts/, /no old logs.*missed/, /no old state/, /no traces/]],
-    ["base", [/no traces/]],
+    ["base", [/no logs.*receipts/, /no traces/]],
     ["arb1", [/no old state/, /no traces/]],
     ["bnb", [/no logs.*receipts/, /no old state/, /no traces/]],
   ])("is told what its node rules out, after a few calls: %s", ([plan, expected]) =>

@@ -126,5 +126,5 @@ export const following = Effect.fnUntraced(function* (options: Following) {
       logs: perBlock(made.filter(({ method }) => method === "eth_getLogs").length),
     }
   })
-  return { chain, node, driven, stop, pass, measure }
+  return { chain, node, driven, stop, pass, measure, now: clock.currentTimeMillisUnsafe }
 })
