@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { assertMonitor } from "../../../core/index.ts"
+import { assertMonitor, defineSink } from "../../../core/index.ts"
+import log from "../../../plugins/sinks/log/index.ts"
 import { temporaryFolder, writeFiles } from "../../support/process.ts"
 import { databaseFile, resourcesOf, startRuntime } from "../../support/runtime.ts"
 import { run } from "../../support/setup.ts"
@@ -26,6 +27,16 @@ describe("the error for an unknown module", () => {
       assert.include(message, 'no sink plugin is named "webhook"')
       assert.include(message, "the option `plugins`")
       assert.include(message, "defineSink")
+    }),
+  )
+
+  it.live("explains a typed definition that has lost its plugin, because its config was replaced", () =>
+    Effect.gen(function* () {
+      const printer = defineSink({ id: "printer", module: log, config: {} })
+      const changed = { ...printer, config: { format: "message" } }
+      assert.include(yield* refusalOf({ resources: { sinks: [changed] } }), "unless you replace its config")
+      // The first advice works for such a definition too.
+      yield* startRuntime({ plugins: [log], resources: { sinks: [changed] } })
     }),
   )
 
