@@ -5,7 +5,28 @@ import { Config } from "./config.ts"
 /** The `config` of a sink whose module is `amqp`, as a program writes it. */
 export type AmqpConfig = Input<typeof Config.Encoded>
 
-/** Publishes to an exchange of RabbitMQ, or of another broker of AMQP 0-9-1 with publisher confirms. */
+/**
+ * Publishes to an exchange of RabbitMQ, or of another broker of AMQP 0-9-1 with publisher confirms.
+ *
+ * @example
+ * ```ts
+ * import { Config } from "effect"
+ * import { defineSink } from "blockwatcher"
+ * import amqp from "blockwatcher/plugins/amqp"
+ *
+ * const broker = defineSink({
+ *   id: "broker",
+ *   module: amqp,
+ *   config: {
+ *     urls: ["amqps://rabbit.example.com"],
+ *     exchange: "chain",
+ *     routing_key: "matches",
+ *     username: "blockwatcher",
+ *     password: Config.Redacted("AMQP_PASSWORD"),
+ *   },
+ * })
+ * ```
+ */
 export default brokerPlugin({
   name: "amqp",
   config: Config,

@@ -5,7 +5,22 @@ import { Config } from "./config.ts"
 /** The `config` of a sink whose module is `email`, as a program writes it. */
 export type EmailConfig = Input<typeof Config.Encoded>
 
-/** Sends mail over SMTP. A retraction or resolution is a reply in the same thread. */
+/**
+ * Sends mail over SMTP. A retraction or resolution is a reply in the same thread.
+ *
+ * @example
+ * ```ts
+ * import { Config } from "effect"
+ * import { defineSink } from "blockwatcher"
+ * import email from "blockwatcher/plugins/email"
+ *
+ * const mail = defineSink({
+ *   id: "mail",
+ *   module: email,
+ *   config: { url: Config.Redacted("SMTP_URL"), from: "watcher@example.com", to: ["team@example.com"] },
+ * })
+ * ```
+ */
 export default destinationPlugin({
   name: "email",
   config: Config,

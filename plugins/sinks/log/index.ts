@@ -25,7 +25,21 @@ const messageLines = ({ items, body }: Delivery) =>
 /** The `config` of a sink whose module is `log`, as a program writes it. */
 export type LogConfig = Input<typeof LogConfig.Encoded>
 
-/** Writes each event to the log, as one line of canonical JSON with the delivery's id, or as one line for each message. */
+/**
+ * Writes each event to the log, as one line of canonical JSON with the delivery's id, or as one line for each message.
+ *
+ * @example
+ * ```ts
+ * import { defineSink } from "blockwatcher"
+ * import log from "blockwatcher/plugins/log"
+ *
+ * const printer = defineSink({
+ *   id: "printer",
+ *   module: log,
+ *   config: { format: "message" },
+ * })
+ * ```
+ */
 export default SinkPlugin.make({
   name: "log",
   config: LogConfig,

@@ -5,7 +5,21 @@ import { Config } from "./config.ts"
 /** The `config` of a sink whose module is `nats`, as a program writes it. */
 export type NatsConfig = Input<typeof Config.Encoded>
 
-/** Publishes to a subject of a NATS JetStream stream. */
+/**
+ * Publishes to a subject of a NATS JetStream stream.
+ *
+ * @example
+ * ```ts
+ * import { defineSink } from "blockwatcher"
+ * import nats from "blockwatcher/plugins/nats"
+ *
+ * const broker = defineSink({
+ *   id: "broker",
+ *   module: nats,
+ *   config: { urls: ["nats://nats.example.com:4222"], subject: "chain.matches" },
+ * })
+ * ```
+ */
 export default brokerPlugin({
   name: "nats",
   config: Config,

@@ -34,6 +34,20 @@ export type WebhookConfig = Input<typeof Config.Encoded>
 /**
  * Posts each event to a URL. A receiver deduplicates on `Idempotency-Key` (or `webhook-id`, the same value), verifies
  * `webhook-signature` if signing secrets are set, and answers 2xx once it has the event.
+ *
+ * @example
+ * ```ts
+ * import { Config } from "effect"
+ * import { defineSink } from "blockwatcher"
+ * import webhook from "blockwatcher/plugins/webhook"
+ *
+ * const shop = defineSink({
+ *   id: "shop",
+ *   module: webhook,
+ *   buffer: "DURABLE",
+ *   config: { url: "https://shop.example.com/deposits", signing_secrets: [Config.Redacted("SIGNING_SECRET")] },
+ * })
+ * ```
  */
 export default SinkPlugin.make({
   name: "webhook",

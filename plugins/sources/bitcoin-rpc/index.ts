@@ -15,7 +15,23 @@ export type BitcoinRpcConfig = Input<typeof Config.Encoded>
 /** The `selector` of a monitor on a network whose module is `bitcoin-rpc`, as a program writes it. */
 export type BitcoinRpcSelector = Input<typeof Selector.Encoded>
 
-/** Watches payments and blocks of Bitcoin, Litecoin or Dogecoin. What reads them is loaded when a network uses it. */
+/**
+ * Watches the payments and blocks of Bitcoin, Litecoin or Dogecoin over the JSON-RPC of their nodes. The code that
+ * reads them is loaded when a network first uses it.
+ *
+ * @example
+ * ```ts
+ * import { Config } from "effect"
+ * import { defineNetwork } from "blockwatcher"
+ * import bitcoinRpc from "blockwatcher/plugins/bitcoin-rpc"
+ *
+ * const btc = defineNetwork({
+ *   id: "btc",
+ *   module: bitcoinRpc,
+ *   config: { chain: "bitcoin", url: Config.Redacted("BITCOIN_RPC_URL"), confirmations: 3 },
+ * })
+ * ```
+ */
 export default SourcePlugin.make({
   name: "bitcoin-rpc",
   isChain: true,

@@ -32,7 +32,22 @@ export type EvmMempoolConfig = Input<typeof Config.Encoded>
 /** The `selector` of a monitor on a network whose module is `evm-mempool`, as a program writes it. */
 export type EvmMempoolSelector = Input<typeof Selector.Encoded>
 
-/** Watches transactions and calls of an EVM chain while they wait to be mined. */
+/**
+ * Watches transactions and calls of an EVM chain while they wait to be mined.
+ *
+ * @example
+ * ```ts
+ * import { Config } from "effect"
+ * import { defineNetwork } from "blockwatcher"
+ * import evmMempool from "blockwatcher/plugins/evm-mempool"
+ *
+ * const mempool = defineNetwork({
+ *   id: "mempool",
+ *   module: evmMempool,
+ *   config: { chain_id: 1, url: Config.Redacted("RPC_URL"), ws_url: Config.Redacted("RPC_WS_URL") },
+ * })
+ * ```
+ */
 export default SourcePlugin.make({
   name: "evm-mempool",
   config: Config,

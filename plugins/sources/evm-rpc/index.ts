@@ -73,7 +73,22 @@ export type EvmRpcConfig = Input<typeof Config.Encoded>
 /** The `selector` of a monitor on a network whose module is `evm-rpc`, as a program writes it. */
 export type EvmRpcSelector = Input<typeof Selector.Encoded>
 
-/** Watches events, calls, transactions and blocks of an EVM chain over the JSON-RPC of its nodes. */
+/**
+ * Watches events, calls, transactions and blocks of an EVM chain over the JSON-RPC of its nodes.
+ *
+ * @example
+ * ```ts
+ * import { Config } from "effect"
+ * import { defineNetwork } from "blockwatcher"
+ * import evmRpc from "blockwatcher/plugins/evm-rpc"
+ *
+ * const eth = defineNetwork({
+ *   id: "eth",
+ *   module: evmRpc,
+ *   config: { chain_id: 1, url: Config.Redacted("RPC_URL"), confirmations: 12 },
+ * })
+ * ```
+ */
 export default SourcePlugin.make({
   name: "evm-rpc",
   isChain: true,

@@ -13,7 +13,22 @@ export type HttpJsonConfig = Input<typeof Config.Encoded>
 /** The `selector` of a monitor on a network whose module is `http-json`, as a program writes it. */
 export type HttpJsonSelector = Input<typeof Selector.Encoded>
 
-/** Polls a web service that answers with JSON. Emits each answer as a sample, or the new and changed elements of a list or an object. */
+/**
+ * Polls a web service that answers with JSON. It emits each answer as a sample, or else the new and changed elements of
+ * a list or an object in it.
+ *
+ * @example
+ * ```ts
+ * import { defineNetwork } from "blockwatcher"
+ * import httpJson from "blockwatcher/plugins/http-json"
+ *
+ * const prices = defineNetwork({
+ *   id: "prices",
+ *   module: httpJson,
+ *   config: { url: "https://prices.example.com/?ids=usd-coin" },
+ * })
+ * ```
+ */
 export default SourcePlugin.make({
   name: "http-json",
   config: Config,

@@ -15,7 +15,23 @@ export type SolanaRpcConfig = Input<typeof Config.Encoded>
 /** The `selector` of a monitor on a network whose module is `solana-rpc`, as a program writes it. */
 export type SolanaRpcSelector = Input<typeof Selector.Encoded>
 
-/** Watches balances of SOL and tokens in the finalized blocks of Solana. What reads the chain is loaded on first use. */
+/**
+ * Watches balances of SOL and tokens in the finalized blocks of Solana. The code that reads them is loaded when a
+ * network first uses it.
+ *
+ * @example
+ * ```ts
+ * import { Config } from "effect"
+ * import { defineNetwork } from "blockwatcher"
+ * import solanaRpc from "blockwatcher/plugins/solana-rpc"
+ *
+ * const solana = defineNetwork({
+ *   id: "solana",
+ *   module: solanaRpc,
+ *   config: { chain: "mainnet", url: Config.Redacted("SOLANA_RPC_URL") },
+ * })
+ * ```
+ */
 export default SourcePlugin.make({
   name: "solana-rpc",
   isChain: true,
