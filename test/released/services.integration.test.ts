@@ -40,8 +40,8 @@ it.live("the services of 0.11.0 do their backlog and new work once, under their 
     const payments = [1, 2, -2, 12, 13, 14, 15, 16]
     yield* untilEntries("credited", payments)
     yield* untilEntries("tallied", payments)
-    yield* worker.assertQuiet
-    yield* reporter.assertQuiet
+    yield* worker.untilQuiet
+    yield* reporter.untilQuiet
     assert.deepStrictEqual(yield* entriesIn("greeted"), [1, 2, 3, 4, 5, 6, 7, 8])
     assert.strictEqual(Math.max(...reporter.batchesOf("greeted")), 3)
     assert.deepStrictEqual(yield* entriesIn("paid"), [100, 200, 300, 400])
@@ -55,6 +55,6 @@ it.live("the services of 0.11.0 do their backlog and new work once, under their 
     const afterReorg = [1, -1, 2, -2, 12, -12, 13, -13, 14, -14, 15, -15, 16, -16, 21, 22, 23, 24, 25, 26, 27]
     yield* untilEntries("credited", afterReorg)
     yield* untilEntries("tallied", afterReorg)
-    yield* worker.assertQuiet
+    yield* worker.untilQuiet
   }),
 )

@@ -100,6 +100,11 @@ export const startTeam = Effect.fnUntraced(function* ({ server, urls, chain, dat
     const untilFinished = waitFor("every delivery has finished", unfinished, (all) => all.length === 0)
     /** Waits until every delivery has finished, and checks that no action has a fault. */
     const assertQuiet = Effect.map(Effect.andThen(untilFinished, faults), (all) => assert.deepEqual(all, []))
+    /** Like `assertQuiet`, but lets a fault end, such as `action_missing` for a service that has started later. */
+    const untilQuiet = Effect.andThen(
+      untilFinished,
+      waitFor("no action has a fault", faults, (all) => all.length === 0),
+    )
     const retry = (action: string, state: "FAILED" | "PARKED") =>
       ask(`mutation { retryActionDeliveries(action: "${action}", state: ${state}) { changed } }`)
 
@@ -129,6 +134,7 @@ export const startTeam = Effect.fnUntraced(function* ({ server, urls, chain, dat
       faults,
       untilFinished,
       assertQuiet,
+      untilQuiet,
       retry,
       read,
       batchesOf,
