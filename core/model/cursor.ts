@@ -14,6 +14,10 @@ export interface Cursor {
 /** The largest secondary. A cursor with it comes after every event of its primary. */
 export const MAX_SECONDARY = 2_147_483_647
 
+/**
+ * An event's position, ordered by `primary`, then `secondary`. On a chain, `primary` is the block number. As a value,
+ * this is the Schema of a position.
+ */
 export const Cursor = Schema.Struct({
   primary: Schema.Int,
   secondary: Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: MAX_SECONDARY })),
