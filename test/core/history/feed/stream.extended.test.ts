@@ -7,6 +7,7 @@ import {
   type FeedEvent,
   functionSink,
   InvalidPosition,
+  type MatchView,
   NotFound,
   type SinkEvent,
   type StreamOptions,
@@ -222,6 +223,11 @@ describe("the monitor", () => {
     await app.resources.putMonitor(toAlice)
     expect((await take(1, app.feed.stream(toAlice, { ...BEGINNING, after: position }))).map(short)).toEqual(["-1"])
   })
+})
+
+it("a hand-written double of the Effect service needs nothing new", () => {
+  expectTypeOf<Feed["Service"]>().not.toHaveProperty("stream")
+  expectTypeOf<() => Effect.Effect<MatchView | null>>().toExtend<Feed["Service"]["retractedMatch"]>()
 })
 
 describe("a monitor with a gate", () => {
