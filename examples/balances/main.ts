@@ -2,26 +2,25 @@
 import { mkdirSync } from "node:fs"
 import { DatabaseSync } from "node:sqlite"
 import { NodeRuntime } from "@effect/platform-node"
-import { Console, Effect, Schedule } from "effect"
-import { Blockwatcher, layerSqlite } from "blockwatcher"
+import { Config, Console, Effect, Schedule } from "effect"
+import { Blockwatcher, defineNetwork, layerSqlite } from "blockwatcher"
 import evmRpc from "blockwatcher/plugins/evm-rpc"
 import { followTransfers } from "./follow.ts"
 import { Ledger } from "./ledger.ts"
 import { transfers } from "./transfers.ts"
 
-const local = {
+const local = defineNetwork({
   id: "local",
-  module: "evm-rpc",
+  module: evmRpc,
   // A balance is the sum of all transfers, so start no later than the block in which the token was deployed.
-  config: { chain_id: 31337, url: "env:RPC_URL", start: 1, confirmations: 0 },
-}
+  config: { chain_id: 31337, url: Config.Redacted("RPC_URL"), start: 1, confirmations: 0 },
+})
 
 mkdirSync("data", { recursive: true })
 const ledger = new Ledger(new DatabaseSync("data/balances.db"))
 
 const runtime = Blockwatcher.layer({
   storage: layerSqlite({ path: "data/balances-blockwatcher.db" }),
-  plugins: [evmRpc],
   resources: { networks: [local], monitors: [transfers] },
 })
 
