@@ -14,5 +14,5 @@ const sorted = (value: unknown): unknown => {
 /** JSON with sorted keys, so that equal values give equal text. */
 export const canonicalJson = (value: unknown): string => JSON.stringify(sorted(value))
 
-/** A short hash of JSON that does not depend on the order of keys: 16 hex digits of its SHA-256. */
+/** @internal A short hash of JSON that does not depend on the order of keys: 16 hex digits of its SHA-256. */
 export const revisionOf = (value: unknown): string => hash("sha256", canonicalJson(value), "hex").slice(0, 16)

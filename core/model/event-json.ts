@@ -19,6 +19,8 @@ type Render = (value: FieldValue | undefined) => Json
  * Compiles a function that renders an event's fields as JSON. Keys keep their declared order (except that JavaScript
  * puts integer keys first), absent optional fields are null unless sparse, and undeclared fields are omitted. The function throws
  * `FieldMismatch` if a field does not fit the shape.
+ *
+ * @internal
  */
 export const eventRenderer = (shape: EventShape): ((fields: Fields) => JsonObject) => {
   const render = recordRenderer(shape.fields, "", shape.address)

@@ -3,6 +3,7 @@ import { readFileSync } from "node:fs"
 import { gunzipSync } from "node:zlib"
 import { assert, describe, it } from "@effect/vitest"
 import { Result } from "effect"
+import * as events from "../../plugins/shared/events/stored.ts"
 import { type Format, formatFinder, type Formats } from "../../plugins/shared/stored.ts"
 import * as bitcoin from "../../plugins/sources/bitcoin-rpc/stored.ts"
 import { readMemory } from "../../plugins/sources/evm-rpc/inspection/memory.ts"
@@ -165,6 +166,10 @@ describe("a format keeps its key and its value", () => {
   })
 
   freeze("http-json's records", web.RECORDS, { part: ["LM7V", "000001exact,JMNM8b5T:9U5cj4EGSOdjjSXr,"] })
+
+  freeze("EventsPlugin's records", events.RECORDS, {
+    lastPage: ["last-page", '{"position":7,"checksums":["0123456789abcdef"],"state":"replaced"}'],
+  })
 })
 
 it("a cause of release 0.4.0 has no block", () =>
@@ -198,7 +203,7 @@ it.each(RELEASES)("every answer, note and record in the recording of %s is read"
   const answers = textsIn(dump, "source_answers")
   assert.isNotEmpty(release === "7fd116e" ? records : answers)
   for (const [, key, value] of records)
-    assertReads({ ...evm.RECORDS, ...bitcoin.RECORDS, ...web.RECORDS }, key!, value!)
+    assertReads({ ...evm.RECORDS, ...bitcoin.RECORDS, ...web.RECORDS, ...events.RECORDS }, key!, value!)
   for (const [, key, , value] of answers) {
     assertReads({ ...evm.ANSWERS, ...bitcoin.ANSWERS, ...solana.ANSWERS }, key!, value!)
     if (!key!.startsWith("state:")) continue

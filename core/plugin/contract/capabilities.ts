@@ -36,6 +36,13 @@ export interface RecheckRequest<Selector> extends Pick<Resume, "anchors" | "reco
   /** Stores answers for real, unlike `answers.put`. Use it for one that could differ when it is read again. */
   readonly keep?: Answers["put"]
   /**
+   * Reads the events of the matches that are stored in a range of primaries. Beyond the journal, only they show what the
+   * network has read.
+   *
+   * @internal
+   */
+  readonly storedEvents?: (from: number, to: number) => Effect.Effect<ReadonlyArray<JsonObject>>
+  /**
    * Asks for the cheapest read, with only the requests that the run can spare, and without samples.
    *
    * @internal

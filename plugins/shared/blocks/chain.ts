@@ -145,5 +145,10 @@ export const batchOf = (blocks: ReadonlyArray<ReadBlock>, after: Cursor, interes
   interests,
 })
 
-/** What to do about a stream that numbers its pages anew. A rewind would give its events the ids of the old ones. */
-export const RENUMBERED_ADVICE = "read it with a network of a new id, and start: earliest"
+/**
+ * What to do about a stream that numbers its pages anew. A rewind would give its events the ids of the old ones. A new network
+ * does not know what the old one has delivered, which matters if the old events were copied to another server. The monitors
+ * need new ids too, because their move to a network with the same config is refused as a repetition.
+ */
+export const RENUMBERED_ADVICE =
+  "delete this network and its monitors, remove any copied events that were already delivered from the stream, and then create a network of a new id with start: earliest, and monitors of new ids"

@@ -127,7 +127,7 @@ class Follower<Selector> {
         : this.#chain.isOrphaned!(anchor, this.#anchors.at(-1)!)
     const anchors = this.#anchors.filter(({ primary }) => primary <= latest || orphanedFrom !== undefined)
     if (anchors.length === 0 || !(yield* isOrphaned(anchors.at(-1)!))) return null
-    const orphaned = yield* bisectEffect(-1, anchors.length - 1, (at) => isOrphaned(anchors[at]!))
+    const orphaned = yield* firstOrphaned(anchors, isOrphaned)
     const kept = orphaned - 1
     const { primary, hash } = anchors[orphaned]!
     const from = anchors[kept]?.primary ?? primary - 1
@@ -159,12 +159,36 @@ class Follower<Selector> {
     const { offerRewind } = this.#run
     if (offerRewind === undefined || this.#anchors.length === 0) return fact
     const command = yield* offerRewind(endOf(latest))
-    const first = isStream
-      ? `If its server is catching up, wait. If it has begun again with new events, ${RENUMBERED_ADVICE}`
-      : "If a node is syncing, wait"
-    return `${fact}. ${first}. If the later ${unit}s are gone for good, this retracts their matches: ${command}`
+    if (!isStream) {
+      return `${fact}. If a node is syncing, wait. If the later blocks are gone for good, this retracts their matches: ${command}`
+    }
+    return [
+      fact,
+      "If its server is catching up, wait",
+      `If it has begun again or was moved to another server, its new events up to position ${next - 1} are skipped, and so lost: ${RENUMBERED_ADVICE}`,
+      `If the later events were undone, as by a restore, and have not just expired, this retracts their matches: ${command}`,
+    ].join(". ")
   })
 }
+
+/**
+ * Returns the index of the first orphaned anchor, given that the last is orphaned. The search walks back from there in steps
+ * of a quarter of its depth. Halving all anchors would ask for old blocks, which a node may have pruned.
+ */
+const firstOrphaned = Effect.fnUntraced(function* (
+  anchors: ReadonlyArray<Anchor>,
+  isOrphaned: (anchor: Anchor) => Effect.Effect<boolean, SourceError>,
+) {
+  const isOrphanedAt = (index: number) => isOrphaned(anchors[index]!)
+  let orphaned = anchors.length - 1
+  while (orphaned > 0) {
+    const depth = anchors.length - orphaned
+    const older = Math.max(0, orphaned - Math.ceil(depth / 4))
+    if (!(yield* isOrphanedAt(older))) return yield* bisectEffect(older, orphaned, isOrphanedAt)
+    orphaned = older
+  }
+  return 0
+})
 
 const unconfirmed = <S>({ latest, confirmed }: ChainHead, next: number, chain: BlockChain<S>): string | null => {
   if (next <= confirmed || next > latest) return null

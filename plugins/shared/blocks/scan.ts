@@ -91,9 +91,7 @@ export const recheckBlocks = <Selector>(
   const pieceOf = (block: ReadBlock): RecheckedPiece => {
     const { primary: to, hash, events, skipped = [] } = block
     if ((emitted.get(to) ?? hash) !== hash) {
-      const problem = chain.isStream
-        ? `not read: position ${to} has changed since the network read it; unless the network follows by itself, rewind it to position ${to - 1}, which retracts the later matches and reads them again`
-        : `not read: block ${to} is not the one that the network read; run the recheck again after the reorganisation`
+      const problem = `not read: block ${to} is not the one that the network read; run the recheck again after the reorganisation`
       return { to, batch: null, problem }
     }
     const batch = {

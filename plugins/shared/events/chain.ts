@@ -1,22 +1,20 @@
 /* Presents a stream's positions as the chain that the follower of blocks reads. */
 import { Effect } from "effect"
-import type { Anchor, InterestSet, Resume, SourceError } from "../../../core/plugin/index.ts"
+import type { InterestSet, Resume, SourceError } from "../../../core/plugin/index.ts"
 import { nextOf, SourceUnavailable } from "../../../core/plugin/index.ts"
 import type { BlockChain, ChainHead, ReadBlock } from "../blocks/chain.ts"
 import type { Selector } from "../blocks/written/selection.ts"
-import type { SelectEvents } from "./event.ts"
-import type { Corrections, Position } from "./pages.ts"
+import type { CorrectionFinder } from "./corrections.ts"
+import type { RenderEvent, SelectEvents } from "./event.ts"
+import { type Corrections, NO_PAGE, type Position } from "./pages.ts"
 import type { Reads } from "./reads.ts"
-import { refusingRenumbered } from "./renumbering.ts"
 
 export interface EventStream {
   readonly reads: Reads
   readonly corrections: Corrections
   readonly select: SelectEvents
+  readonly render: RenderEvent
 }
-
-/** The hash of a position without a page, in a stream that can correct it. */
-const NO_PAGE = "none"
 
 const emptyAt = (number: number, corrections: Corrections): Position => ({
   number,
@@ -36,26 +34,6 @@ const between = Effect.fnUntraced(function* ({ reads, corrections }: EventStream
   const within = positions.filter(({ number }) => number <= to)
   const mayGoOn = positions.length > 0 && within.length === positions.length
   return mayGoOn || within.at(-1)?.number === to ? within : [...within, emptyAt(to, corrections)]
-})
-
-/** The first position of a range at which the stream differs from the anchors, or null. */
-const firstCorrected = Effect.fnUntraced(function* (
-  stream: EventStream,
-  anchors: ReadonlyArray<Anchor>,
-  from: number,
-  to: number,
-) {
-  const emitted = anchors.filter(({ primary, hash }) => primary >= from && primary <= to && hash !== NO_PAGE)
-  let seen = 0
-  for (let next = from; next <= to;) {
-    const positions = yield* between(stream, next, to)
-    for (const { number, hash } of positions.filter(({ hash }) => hash !== NO_PAGE)) {
-      const old = emitted[seen++]
-      if (old?.primary !== number || old.hash !== hash) return Math.min(number, old?.primary ?? number)
-    }
-    next = positions.at(-1)!.number + 1
-  }
-  return emitted[seen]?.primary ?? null
 })
 
 const blockOf = ({ select }: EventStream, position: Position, interests: InterestSet<Selector>): ReadBlock => {
@@ -131,17 +109,25 @@ const lookingAhead = (reads: Reads, cursor: number, confirmations: number) => {
   return { head, reads: { ...reads, after } }
 }
 
-/** The chain that one run follows. */
-export const followedChain = (stream: EventStream, confirmations: number, resume: Resume): BlockChain<Selector> => {
-  const { corrections } = stream
-  const reads = corrections === undefined ? refusingRenumbered(stream.reads) : stream.reads
+/**
+ * The chain that one run follows.
+ *
+ * @param finder set if the stream's `corrections` is a number
+ */
+export const followedChain = (
+  stream: EventStream,
+  confirmations: number,
+  resume: Resume,
+  finder: CorrectionFinder | undefined,
+): BlockChain<Selector> => {
+  const { reads, corrections } = stream
   const ahead = reads.latest === undefined ? lookingAhead(reads, nextOf(resume.cursor) - 1, confirmations) : undefined
   const plain = chainOf({ ...stream, reads: ahead?.reads ?? reads }, confirmations)
   const chain = { ...plain, head: ahead?.head ?? plain.head }
-  if (typeof corrections !== "number") return chain
+  if (finder === undefined) return chain
   const trouble =
-    resume.depth < corrections
-      ? `its plugin corrects up to ${corrections} positions, but only ${resume.depth} are compared; raise the network's journal depth`
+    resume.depth < finder.distance
+      ? `its plugin corrects up to ${finder.distance} positions, but only ${resume.depth} are compared; raise the network's journal depth`
       : null
   const start = resume.start === null ? 0 : nextOf(resume.start)
   return {
@@ -154,10 +140,6 @@ export const followedChain = (stream: EventStream, confirmations: number, resume
           ? [blockOf(stream, emptyAt(from, corrections), interests), ...blocks]
           : blocks,
       ),
-    findCorrection: (anchors, last, { latest }) => {
-      const from = Math.max(last - corrections + 1, anchors[0]?.primary ?? Infinity, start)
-      // A server whose `latest` is behind may only be catching up.
-      return firstCorrected(stream, anchors, from, reads.latest === undefined ? last : Math.min(last, latest))
-    },
+    findCorrection: (anchors, last, { latest }) => finder.find({ anchors, start, last, latest }),
   }
 }

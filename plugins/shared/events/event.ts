@@ -1,13 +1,23 @@
 /* What the Schema of an event gives: its selector, and the events of a position that some interests select. */
 import { Predicate, Record, Result, Schema, SchemaAST, SchemaIssue } from "effect"
-import type { AddressFormat, Fields, InterestSet, RecordType, SourceEvent } from "../../../core/plugin/index.ts"
-import { thrownText } from "../../../core/plugin/index.ts"
+import type {
+  AddressFormat,
+  Fields,
+  InterestSet,
+  JsonObject,
+  RecordType,
+  SourceEvent,
+} from "../../../core/plugin/index.ts"
+import { eventRenderer, thrownText } from "../../../core/plugin/index.ts"
 import { ANY_ADDRESS, type KeyValues, selectionOf, type Selector } from "../blocks/written/selection.ts"
 import { fieldOf, withoutClass } from "./fields.ts"
 import type { Position } from "./pages.ts"
 
 /** The events of a position that the interests select. The `fields` of one that does not fit the Schema throws. */
 export type SelectEvents = (position: Position, interests: InterestSet<Selector>) => ReadonlyArray<SourceEvent>
+
+/** Turns the fields of an event into the JSON that its match has. */
+export type RenderEvent = (fields: Fields) => JsonObject
 
 const formatIssue = SchemaIssue.makeFormatterStandardSchemaV1()
 
@@ -47,7 +57,7 @@ export const eventOf = (
     if (kind === "address" || kind === "string")
       formats[String(name)] = kind === "address" ? address : textFormat(member)
   }
-  const { selector, describe, testEvents, keyValuesOf, interestsIn } = selectionOf(fields, formats)
+  const { selector, describe, testEvents, keyValuesOf, interestsIn, recordType } = selectionOf(fields, formats)
 
   const parse = Schema.decodeUnknownResult(schema)
   /** Returns the fields of an event, or what is wrong with it. */
@@ -85,5 +95,7 @@ export const eventOf = (
       return [{ cursor: { primary: number, secondary }, index, interests, time, fields }]
     })
 
-  return { selector, describe, testEvents, select }
+  const render: RenderEvent = eventRenderer({ fields: recordType, identity: [], address })
+
+  return { selector, describe, testEvents, select, render }
 }

@@ -15,7 +15,10 @@ export interface Page {
   readonly position: Whole
   /** When it happened: a Date, ms since 1970, or an ISO 8601 text with its time zone. */
   readonly time: number | bigint | string | Date
-  /** The events as they came, always in the same order. The plugin's Schema decodes each. */
+  /**
+   * The events as they came, always in the same order. The plugin's Schema decodes each. An empty block is a page with no
+   * events: if `after` returned no page for it, the blocks after it would be skipped too.
+   */
   readonly events: ReadonlyArray<unknown>
   /**
    * For pages that share a position: a whole number that rises among them, such as a row's id. The ids of their matches
@@ -32,12 +35,16 @@ export interface Page {
 export interface EventReader<R = never> {
   /**
    * Returns the next pages after a position, oldest first, within 30 s. It may return fewer or more than `limit`, but an
-   * empty array means that there are none.
+   * empty array means that there are none, at any later position. Throw if the server has deleted pages after the position.
    */
   readonly after: (position: number, limit: number) => HookResult<ReadonlyArray<Page>, unknown, R>
   /**
-   * Returns the position up to which no page can still appear, or null while the stream is empty. Later pages wait. By
+   * Returns the newest position that can gain no more events, or null while the stream is empty. Later pages wait. By
    * default, it is the position of the last page.
+   *
+   * The network moves on to this position and does not come back. So if positions are seconds, return a second that is over,
+   * and not the current one. Read it from the same server as `after`: the events that a lagging replica does not have yet
+   * would be skipped.
    */
   readonly latest?: HookValue<Whole | null, unknown, R>
 }
@@ -62,6 +69,9 @@ export interface Position {
   readonly time: number | null
   readonly events: ReadonlyArray<PlacedEvent>
 }
+
+/** The hash of a position without a page, in a stream that can correct it. */
+export const NO_PAGE = "none"
 
 /** The safe integer that a value stands for, or null. */
 export const wholeOf = (value: unknown): number | null => {
@@ -152,9 +162,9 @@ const linkProblem = ({ number, parent }: CheckedPage, last: number): string | nu
     : null
 }
 
-/** A text that equal pages share, so that a page is compared with few others. */
-const textOf = (page: Page): string =>
-  Result.try(() => JSON.stringify(page, (_, value) => (typeof value === "bigint" ? `${value}` : value))).pipe(
+/** A JSON text that equal pages or events share. It is empty for a value that JSON cannot hold. */
+export const textOf = (given: unknown): string =>
+  Result.try(() => JSON.stringify(given, (_, value) => (typeof value === "bigint" ? `${value}` : value))).pipe(
     Result.getOrElse(() => ""),
   )
 

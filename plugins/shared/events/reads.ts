@@ -1,10 +1,14 @@
 /* Calls the functions with which a plugin reads its stream. */
-import { Cause, type Context, Effect, Predicate, Result } from "effect"
+import { Cause, Clock, type Context, Effect, Exit, Fiber, Predicate, Result } from "effect"
 import { effectOf, rootCause, type SourceError, thrownText } from "../../../core/plugin/index.ts"
 import { SourceRefused, SourceUnavailable } from "../../../core/plugin/index.ts"
+import { RpcFailure } from "../json-rpc/index.ts"
 import { type Corrections, type EventReader, POSITION, type Position, positionsOf, wholeOf } from "./pages.ts"
 
 const TIMEOUT_MS = 30_000
+
+/** A call that fails after this long has probably met its client's own timeout. */
+const SLOW_MS = 5000
 
 /** The most pages that are asked for at first. Blocks take a request each, so a stream with forks is asked for fewer. */
 const LIMIT = { pages: 500, blocks: 20 }
@@ -26,6 +30,18 @@ const reasonOf = (error: unknown): string => {
 const unavailable = (hook: string, reason: string) =>
   new SourceUnavailable({ reason: `the plugin's ${hook}: ${reason}` })
 
+/**
+ * The error for a server that did not answer. Its cause makes the follower report it at once. Other errors are reported only
+ * when they repeat, because reads fail for a moment while a stream is reorganised.
+ */
+const unanswered = (hook: string, problem: string) => {
+  const { reason } = unavailable(hook, problem)
+  return new SourceUnavailable({ reason, cause: new RpcFailure({ kind: "unreachable", reason, timedOut: true }) })
+}
+
+/** Whether a call has hung or failed slowly. Such a failure says nothing about the pages that were asked for. */
+export const isUnanswered = ({ cause }: SourceError): boolean => cause instanceof RpcFailure && cause.timedOut === true
+
 interface Options {
   readonly corrections: Corrections
   readonly first: number
@@ -34,20 +50,26 @@ interface Options {
 }
 
 export const checkedReads = (reader: EventReader, { corrections, first, services }: Options): Reads => {
-  const ask = (hook: string, call: () => unknown): Effect.Effect<unknown, SourceError> =>
-    effectOf(hook, call).pipe(
-      Effect.scoped,
-      Effect.provideContext(services),
-      Effect.catchCause((cause): Effect.Effect<never, SourceError> => {
-        const error = Cause.squash(cause)
-        if (Predicate.isTagged(error, "SourceRefused")) return new SourceRefused({ reason: reasonOf(error) })
-        return unavailable(hook, reasonOf(error))
-      }),
-      Effect.timeoutOrElse({
-        duration: TIMEOUT_MS,
-        orElse: () => unavailable(hook, `no answer within ${TIMEOUT_MS / 1000} s`),
-      }),
+  const ask = Effect.fnUntraced(function* (hook: string, call: () => unknown): Effect.fn.Return<unknown, SourceError> {
+    const startedAt = yield* Clock.currentTimeMillis
+    const calling = effectOf(hook, call).pipe(Effect.scoped, Effect.provideContext(services))
+    // Nothing waits for the interruption, because a finalizer can hang on the same silent connection as the call.
+    const exit = yield* Effect.acquireUseRelease(
+      Effect.forkDetach(calling, { startImmediately: true }),
+      (fiber) =>
+        Effect.timeoutOrElse(Fiber.await(fiber), {
+          duration: TIMEOUT_MS,
+          orElse: () => unanswered(hook, `no answer within ${TIMEOUT_MS / 1000} s`),
+        }),
+      (fiber) => Effect.sync(() => fiber.interruptUnsafe()),
     )
+    if (Exit.isSuccess(exit)) return exit.value
+    const error = Cause.squash(exit.cause)
+    const reason = reasonOf(error)
+    if (Predicate.isTagged(error, "SourceRefused")) return yield* new SourceRefused({ reason })
+    const isSlow = (yield* Clock.currentTimeMillis) - startedAt >= SLOW_MS
+    return yield* isSlow ? unanswered(hook, reason) : unavailable(hook, reason)
+  })
 
   const after = Effect.fnUntraced(function* (position: number, wanted = Infinity) {
     const asked = { after: Math.max(position, first - 1), isBeginning: position < first, corrections }

@@ -1,7 +1,7 @@
 /* The keys that every network of a stream has, and the source that they configure. */
 import { Effect } from "effect"
 import type { Schema } from "effect"
-import type { JsonObject, Source } from "../../../core/plugin/index.ts"
+import type { Source, SourceRun } from "../../../core/plugin/index.ts"
 import { failureOf } from "../blocks/chain.ts"
 import { followBlocks } from "../blocks/follow.ts"
 import { recheckBlocks, scanBlocks } from "../blocks/scan.ts"
@@ -9,6 +9,9 @@ import type { Selector } from "../blocks/written/selection.ts"
 import * as Rpc from "../json-rpc/api.ts"
 import { between, orElse } from "../json-rpc/index.ts"
 import { chainOf, type EventStream, followedChain } from "./chain.ts"
+import { CorrectionFinder } from "./corrections.ts"
+import { fingerprint, recheckCorrectable } from "./recheck.ts"
+import { RenumberingGuard } from "./renumbering.ts"
 
 export const followingFields = {
   start: Rpc.startField(/./).annotateKey({
@@ -26,19 +29,29 @@ export type Following = Schema.Struct<typeof followingFields>["Type"]
 const NO_NODES = { list: [], confirmChain: () => Effect.void, verify: Effect.void }
 
 /**
- * Recognises an event whose id has changed, because an earlier event of its position was deleted or is now left out, or
- * because its page was corrected too late for a retraction. So it leaves out the page's hash.
- */
-const fingerprint = ({ block, ...own }: JsonObject) =>
-  JSON.stringify([(block as JsonObject | undefined)?.["number"], own])
-
-/**
  * The source that follows, scans and rechecks a stream for one network.
  *
  * @param first the first position that the stream can have
  */
 export const sourceOf = (stream: EventStream, config: Following, first: number): Source<Selector> => {
+  const { reads, corrections } = stream
   const chain = chainOf(stream, config.confirmations)
+  const finder = typeof corrections === "number" ? new CorrectionFinder(reads, corrections) : undefined
+
+  const follow = (followed: EventStream, run: SourceRun<Selector>) =>
+    followBlocks(
+      NO_NODES,
+      followedChain(followed, config.confirmations, run.resume, finder),
+      config.poll_interval_ms,
+      run,
+    )
+
+  const followUnlessRecreated = Effect.fnUntraced(function* (run: SourceRun<Selector>) {
+    const guard = new RenumberingGuard(reads, run)
+    yield* guard.storedRefusal
+    return yield* follow({ ...stream, reads: guard.reads }, { ...run, emit: guard.emit })
+  })
+
   return {
     start: Rpc.findStart(NO_NODES, config.start, {
       earliest: Effect.succeed(first),
@@ -48,12 +61,14 @@ export const sourceOf = (stream: EventStream, config: Following, first: number):
     }),
     configuredStart: Rpc.configuredStart(config),
     reusable: true,
-    run: (run) =>
-      followBlocks(NO_NODES, followedChain(stream, config.confirmations, run.resume), config.poll_interval_ms, run),
+    run: (run) => (corrections === undefined ? followUnlessRecreated(run) : follow(stream, run)),
     scan: (range) => scanBlocks(chain, range),
-    recheck: (request) => recheckBlocks(chain, request, fingerprint),
+    recheck: (request) =>
+      finder === undefined
+        ? recheckBlocks(chain, request, fingerprint)
+        : recheckCorrectable(chain, stream.render, request),
     fingerprint,
-    ...(stream.reads.latest && { head: chain.head }),
-    ...(stream.corrections === "forks" && { blockAt: chain.blockAt }),
+    ...(reads.latest && { head: chain.head }),
+    ...(corrections === "forks" && { blockAt: chain.blockAt }),
   }
 }

@@ -123,6 +123,27 @@ describe("the manual's plugins from kits", () => {
     }),
   )
 
+  it.live("follow a fork although their node has pruned most of the blocks in the journal", () =>
+    Effect.gen(function* () {
+      const node = Object.assign(yield* chainNode((hash) => (hash === "38-0" ? ["0xab"] : [])), { height: 40 })
+      const told: Array<string> = []
+      const runtime = yield* watch([node.url], {
+        id: "mine",
+        deliver: ({ type }) => Effect.sync(() => told.push(type)),
+      })
+      yield* waitForCheckpoint(runtime, "test", 38)
+      const unpruned = node.fault!
+      node.fault = (call) => {
+        const isPruned = call.method === "getBlock" && call.params[0]! < 30
+        return isPruned ? result(null) : unpruned(call)
+      }
+      node.forks.push(36)
+      node.height++
+      yield* waitForCheckpoint(runtime, "test", 39)
+      assert.deepStrictEqual(told, ["match", "retracted"])
+    }),
+  )
+
   it.live("skip no block whose event lacks its address", () =>
     Effect.gen(function* () {
       const payees: Array<string | undefined> = [undefined]

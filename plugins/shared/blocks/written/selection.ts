@@ -128,5 +128,5 @@ export const selectionOf = (own: RecordType["fields"], formats: Readonly<Record<
   const event = Schema.Struct(
     Record.map(keyed, ({ optional }) => (optional ? Schema.optional(Schema.NullOr(Schema.String)) : Schema.String)),
   )
-  return { selector, event, describe, keyValuesOf, interestsIn, select, testEvents }
+  return { recordType: fields, selector, event, describe, keyValuesOf, interestsIn, select, testEvents }
 }

@@ -3,12 +3,7 @@ import { Effect } from "effect"
 import { endOf, sourceConformance } from "../../../../core/plugin/index.ts"
 import { waitForCheckpoint } from "../../../support/network.ts"
 import { waitUntil } from "../../../support/wait.ts"
-import { MemoryStream, pageAt, setUp } from "./harness.ts"
-
-const revised = (position: number, ...readings: ReadonlyArray<number>) => ({
-  ...pageAt(position, ...readings),
-  hash: `r${readings[0]}`,
-})
+import { MemoryStream, pageAt, revised, setUp } from "./harness.ts"
 
 describe("a stream with corrections", () => {
   it.live("retracts from a changed, removed or added page on, and repeats the rest with the same ids", () =>
@@ -104,6 +99,43 @@ describe("a stream with corrections", () => {
       yield* resources.rewindNetwork("test", endOf(1))
       yield* ledger.holds([9, 1, 2, 3])
       assert.isEmpty(yield* faults)
+    }),
+  )
+
+  it.live.each([
+    ["changed", [revised(2, 7, 3)]],
+    ["has lost an event", [{ ...pageAt(2, 3), hash: "shorter" }]],
+    ["has no events any more", [revised(2)]],
+    ["is gone", []],
+  ] as const)("is not verified by a recheck where a page that has left the journal %s", ([, corrected]) =>
+    Effect.gen(function* () {
+      const stream = new MemoryStream(revised(1, 1), revised(2, 2, 3), revised(3, 4), revised(50, 5), revised(100, 6))
+      const { ledger, start } = yield* setUp({ journalDepth: 5 })
+      const { runtime, resources, prune } = yield* start(stream.plugin({ corrections: 3 }))
+      yield* waitForCheckpoint(runtime, "test", 100)
+      yield* prune(5)
+      stream.pages.splice(1, 1, ...corrected)
+
+      const { found, checked, unchecked } = yield* resources.recheckNetwork("test", { from: 1, to: 100 })
+      assert.deepStrictEqual({ found, checked }, { found: 0, checked: 99 })
+      assert.deepInclude(unchecked[0], { from: 2, to: 2 })
+      assert.match(unchecked[0]!.reason, /cannot verify/)
+      assert.deepStrictEqual(ledger.readings(), [1, 2, 3, 4, 5, 6])
+    }),
+  )
+
+  it.live("is not told by a recheck to rewind to pages that have expired", () =>
+    Effect.gen(function* () {
+      const stream = new MemoryStream(revised(1, 1), revised(2, 2), revised(50, 3))
+      const { start } = yield* setUp()
+      const { runtime, resources } = yield* start(stream.plugin({ corrections: 3 }))
+      yield* waitForCheckpoint(runtime, "test", 50)
+      stream.expire(2)
+
+      const { unchecked } = yield* resources.recheckNetwork("test", { from: 1, to: 2 })
+      assert.deepInclude(unchecked[0], { from: 1, to: 2 })
+      assert.match(unchecked[0]!.reason, /cannot verify.*expired/)
+      assert.notInclude(unchecked[0]!.reason, "rewind")
     }),
   )
 

@@ -24,10 +24,20 @@ export const pageAt = (position: number, ...readings: ReadonlyArray<number>): Pa
   events: readings.map((cm) => ({ station: "koeln", cm })),
 })
 
+/** A page whose hash changes with its first reading. */
+export const revised = (position: number, ...readings: ReadonlyArray<number>) => ({
+  ...pageAt(position, ...readings),
+  hash: `r${readings[0]}`,
+})
+
 export class MemoryStream {
   pages: Array<Page & { position: number }>
   /** The most pages in an answer, whatever limit is asked for. */
   cap = Infinity
+  /** The position of the newest page that has expired. */
+  expiredUpTo = -1
+  /** Whether `after` throws if it is asked for pages that have expired, as the guide advises. */
+  throwsIfExpired = false
   /** The position of each call of `after`. */
   readonly asked: Array<number> = []
 
@@ -37,7 +47,14 @@ export class MemoryStream {
 
   readonly after = async (position: number, limit: number) => {
     this.asked.push(position)
+    if (this.throwsIfExpired && position < this.expiredUpTo) throw new Error(`the pages after ${position} have expired`)
     return this.pages.filter((page) => page.position > position).slice(0, Math.min(limit, this.cap))
+  }
+
+  /** Deletes the oldest pages, up to and including a position. */
+  expire(upTo: number): void {
+    this.expiredUpTo = this.pages.findLast(({ position }) => position <= upTo)?.position ?? this.expiredUpTo
+    this.pages = this.pages.filter(({ position }) => position > upTo)
   }
 
   plugin(over: Partial<EventsDefinition<any, {}, undefined>> = {}): AnyPlugin {

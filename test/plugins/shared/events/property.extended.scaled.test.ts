@@ -2,78 +2,16 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { NetworkView } from "../../../../core/index.ts"
-import type { Corrections } from "../../../../plugins/shared/events/pages.ts"
+import { endOf } from "../../../../core/plugin/index.ts"
+import { faultsIn } from "../../../support/advice.ts"
 import { checkpointOf, waitForCheckpoint } from "../../../support/network.ts"
 import { networkNow } from "../../../support/runtime.ts"
-import { casesOf, type Choices, choices } from "../../../support/seed.ts"
+import { casesOf, choices } from "../../../support/seed.ts"
 import { waitFor } from "../../../support/wait.ts"
+import { ChangingStream, WINDOW } from "./changing-stream.ts"
 import { MemoryStream, MendedReading, pageAt, setUp } from "./harness.ts"
 
-/** How many of the newest positions a correction can reach. */
-const WINDOW = 40
 const STEPS = 30
-
-/** A stream that changes at random. Every reading is unique, and one with a fraction does not fit the first Schema. */
-class ChangingStream extends MemoryStream {
-  /** The position up to which the stream is complete. */
-  latest = 0
-  /** How many of the next calls fail. */
-  failures = 0
-  #count = 0
-  readonly #random: Choices
-  readonly #corrections: Corrections
-
-  constructor(random: Choices, corrections: Corrections) {
-    super()
-    this.#random = random
-    this.#corrections = corrections
-  }
-
-  #page(position: number, events = this.#random.between(0, 3)) {
-    const readings = Array.from({ length: events }, () => ++this.#count + (this.#random.chance(0.08) ? 0.5 : 0))
-    return { ...pageAt(position, ...readings), hash: `h${++this.#count}`, parent: this.pages.at(-1)?.hash ?? null }
-  }
-
-  append(): void {
-    const { between, chance } = this.#random
-    const isAppendOnly = this.#corrections === undefined
-    this.latest += this.#corrections === "forks" ? 1 : isAppendOnly && chance(0.1) ? 2 ** 33 : between(1, 6)
-    const hasIndex = isAppendOnly && chance(0.5)
-    // A server's cap must not be below the rows of one position.
-    for (let rows = isAppendOnly ? between(1, 3) : 1; rows > 0; rows--)
-      this.pages.push({ ...this.#page(this.latest), ...(hasIndex && { index: this.#count }) })
-  }
-
-  /** Replaces the newest pages with a longer fork, or changes, removes or adds one of them. */
-  correct(): void {
-    const { between, chance } = this.#random
-    if (this.#corrections === "forks") {
-      const depth = between(0, Math.min(4, this.latest))
-      this.pages.length = this.latest -= depth
-      for (let i = 0; i <= depth; i++) this.append()
-    } else if (this.#corrections !== undefined) {
-      const recent = this.pages.filter((page) => page.position > this.latest - WINDOW)
-      const position =
-        (chance(0.7) && recent[between(0, recent.length - 1)]?.position) ||
-        between(Math.max(1, this.latest - WINDOW + 1), this.latest)
-      const others = this.pages.filter((page) => page.position !== position)
-      // Without `latest`, the newest page is all that tells how far the stream has come.
-      const isRemoved = position < this.latest && chance(0.4)
-      this.pages = [...others, ...(isRemoved ? [] : [this.#page(position)])].toSorted((a, b) => a.position - b.position)
-    }
-  }
-
-  /** Answers as a server does that fails now and then, and caps each answer differently. */
-  readonly unreliably = async (position: number, limit: number) => {
-    if (this.failures > 0 && this.failures--) throw new Error("the server is away")
-    this.cap = this.#random.between(this.#corrections === undefined ? 3 : 1, 12)
-    return this.after(position, limit)
-  }
-
-  get readings(): ReadonlyArray<{ readonly position: number; readonly cm: number }> {
-    return this.pages.flatMap(({ position, events }) => events.map((event: any) => ({ position, cm: event.cm })))
-  }
-}
 
 /** Whether a fault's text, such as "events at positions 3 and 7 to 9 did not decode", names a position. */
 const names = (text: string, position: number): boolean =>
@@ -82,7 +20,8 @@ const names = (text: string, position: number): boolean =>
   )
 
 const KINDS = [undefined, WINDOW, "forks"] as const
-const RUNS = casesOf([0, 1], [2, 3, 4, 5, 6, 7, 8, 9]).flatMap((run) => KINDS.map((kind) => [kind, run] as const))
+const NUMBERS = casesOf([0, 1], [2, 3, 4, 5, 6, 7, 8, 9])
+const RUNS = NUMBERS.flatMap((run) => KINDS.map((kind) => [kind, run] as const))
 
 it.live.each(RUNS)("the receiver comes to hold the stream, with corrections: %s, in run %i", ([corrections, run]) =>
   Effect.gen(function* () {
@@ -129,5 +68,108 @@ it.live.each(RUNS)("the receiver comes to hold the stream, with corrections: %s,
       unfit!.map(({ cm }) => `+${cm}`),
     )
     assert.isEmpty(yield* mended.faults)
+  }),
+)
+
+it.live.each(RUNS)("expired pages keep their matches, with corrections: %s, in run %i", ([corrections, run]) =>
+  Effect.gen(function* () {
+    const random = choices(1000 + run * KINDS.length + KINDS.indexOf(corrections))
+    const stream = new ChangingStream(random, corrections)
+    const hasLatest = run % 2 === 1
+    stream.unfitShare = 0
+    stream.throwsIfExpired = run % 4 === 1 || run % 4 === 2
+    const make = async () => ({ after: stream.unreliably, ...(hasLatest && { latest: async () => stream.latest }) })
+    const plugin = stream.plugin({ corrections, make })
+    const { ledger, start } = yield* setUp()
+    stream.append()
+    let running = yield* start(plugin)
+
+    const grow = (pages: number) => {
+      for (let left = pages; left > 0; left--) stream.append()
+    }
+    const expireOldPages = () => {
+      const kept = WINDOW + random.between(0, 10)
+      stream.expire(Math.min(stream.latest - kept, stream.settledUpTo))
+    }
+    // The network emits a new page only after it has followed all earlier corrections.
+    const settle = Effect.gen(function* () {
+      stream.append()
+      yield* waitForCheckpoint(running.runtime, "test", stream.latest)
+      stream.settledUpTo = stream.latest - (corrections === "forks" ? 10 : 0)
+    })
+    const allReadings = () => [...stream.expiredReadings, ...stream.readings.map(({ cm }) => cm)]
+
+    grow(corrections === "forks" ? WINDOW : 10)
+    for (let step = 0; step < STEPS; step++) {
+      const isDown = random.chance(0.1)
+      if (isDown) yield* running.kill
+      if (random.chance(0.35)) stream.correct()
+      else if (random.chance(0.05)) stream.failures = 1
+      grow(random.between(0, isDown || random.chance(0.1) ? 15 : 3))
+      expireOldPages()
+      if (isDown) running = yield* start(plugin)
+      if (random.chance(0.5)) yield* settle
+    }
+    yield* settle
+    expireOldPages()
+    yield* settle
+    assert.isNotEmpty(stream.expiredReadings)
+    yield* ledger.holds(allReadings())
+    if (!hasLatest) return
+
+    // Pages that were never read expire during a downtime.
+    const delivered = allReadings()
+    yield* running.close
+    stream.throwsIfExpired = true
+    grow(WINDOW + 5)
+    stream.expire(stream.latest - WINDOW)
+    running = yield* start(plugin)
+    yield* running.fails(/have expired/)
+    assert.isNotEmpty(yield* faultsIn(running.runtime))
+    assert.sameMembers([...ledger.readings()], delivered)
+    if (corrections === "forks") return
+
+    // The author gives those pages up.
+    stream.throwsIfExpired = false
+    yield* ledger.holds([...delivered, ...stream.readings.map(({ cm }) => cm)])
+  }),
+)
+
+it.live.each(NUMBERS)("a recreated stream has a fault through all restarts until a rewind, in run %i", (run) =>
+  Effect.gen(function* () {
+    const random = choices(2000 + run)
+    const stream = new MemoryStream()
+    let count = 0
+    const grow = (pages: number) => {
+      for (let left = pages; left > 0; left--) stream.pages.push(pageAt(stream.pages.length + 1, ++count))
+    }
+    const readings = () => stream.pages.map(({ events }) => (events[0] as { cm: number }).cm)
+    const latest = async () => stream.pages.length
+    const plugin = stream.plugin({ make: async () => ({ after: stream.after, latest }) })
+    const { ledger, start } = yield* setUp()
+    grow(random.between(3, 12))
+    let running = yield* start(plugin)
+    yield* waitForCheckpoint(running.runtime, "test", stream.pages.length)
+    if (random.chance(0.5)) running = yield* start(plugin)
+
+    const delivered = readings()
+    stream.pages = []
+    grow(random.between(0, 2))
+    while (true) {
+      const hasPassedOldEnd = stream.pages.length >= delivered.length
+      yield* running.fails(hasPassedOldEnd ? /has begun again, for position/ : /the stream ends at/)
+      assert.isNotEmpty(yield* faultsIn(running.runtime))
+      assert.sameMembers([...ledger.readings()], delivered)
+      if (stream.pages.length > delivered.length + 6) break
+
+      const restarts = random.chance(0.5)
+      // The refusal is stored before it is shown, but a kill can come before the fall of `latest` is stored.
+      if (restarts) yield* hasPassedOldEnd ? running.kill : running.close
+      grow(random.between(1, 4))
+      if (restarts) running = yield* start(plugin)
+    }
+
+    yield* running.resources.rewindNetwork("test", endOf(0))
+    yield* ledger.holds(readings())
   }),
 )

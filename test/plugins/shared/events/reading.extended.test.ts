@@ -271,23 +271,3 @@ describe("an event that does not fit the Schema", () => {
     }),
   )
 })
-
-it.live("a stream that has begun again stops its network, but a server that was only behind does not", () =>
-  Effect.gen(function* () {
-    const stream = new MemoryStream(pageAt(1, 1), pageAt(2, 2))
-    const latest = async () => stream.pages.at(-1)!.position
-    const { ledger, start } = yield* setUp()
-    const { fails } = yield* start(stream.plugin({ make: async () => ({ after: stream.after, latest }) }))
-    yield* ledger.holds([1, 2])
-    stream.pages.pop()
-    yield* fails(/the stream ends at position 1.*network of a new id/)
-    stream.pages.push(pageAt(2, 2), pageAt(3, 3))
-    yield* ledger.holds([1, 2, 3])
-
-    stream.pages = [pageAt(1, 10)]
-    yield* fails(/the stream ends at position 1; waiting for position 4/)
-    stream.pages.push(pageAt(2, 20), pageAt(3, 30), pageAt(4, 40))
-    yield* fails(/has begun again, for position 3 has other events/)
-    assert.deepStrictEqual(ledger.readings(), [1, 2, 3])
-  }),
-)

@@ -1,12 +1,13 @@
 import { Clock, Effect, Result, Stream } from "effect"
 import { counted, formatCount } from "../../../../base/format.ts"
 import { idOf } from "../../../../definitions/catalog/monitor-table.ts"
-import { OwnedNetwork } from "../../../../flow/ownership/owned-network.ts"
-import { withAnswers, withReadOnlyAnswers } from "../../../../flow/pipeline/answers.ts"
+import { type NetworkFault, OwnedNetwork } from "../../../../flow/ownership/owned-network.ts"
+import { abortable, withAnswers, withReadOnlyAnswers } from "../../../../flow/pipeline/answers.ts"
 import { afterRecheck } from "../../../../flow/pipeline/gaps.ts"
 import { automaticRecheckOf, isRecheckable, skippedOfMonitor } from "../../../../flow/pipeline/skipped.ts"
 import { isUndecodable } from "../../../../flow/pipeline/undecodable.ts"
-import type { LateBatch, RecheckedPiece } from "../../../../plugin/contract/source.ts"
+import type { Match } from "../../../../model/sink-event.ts"
+import type { LateBatch, RecheckedPiece, RecheckRequest } from "../../../../plugin/contract/source.ts"
 import { heldFrom } from "../../../../storage/operations/rereads.ts"
 import type { Recheck, RecheckPlan } from "../../../../storage/storage.ts"
 import type { RunningSource } from "../../network-condition.ts"
@@ -130,6 +131,18 @@ const holdRows = Effect.fnUntraced(function* ({ pipeline }: RunningSource, progr
   yield* store(progress)
 })
 
+/** Lets a source read the events of the network's stored matches. A failure of the database ends the recheck's attempt. */
+const withStoredEvents = Effect.fnUntraced(function* <A, E, R>(
+  use: (storedEvents: NonNullable<RecheckRequest<unknown>["storedEvents"]>) => Effect.Effect<A, E, R>,
+) {
+  const { network, storage } = yield* OwnedNetwork
+  const read = (from: number, to: number) =>
+    Effect.map(storage.payloads(network, from, to), (payloads) =>
+      payloads.map((payload) => (JSON.parse(payload) as Match).event),
+    )
+  return yield* abortable<NetworkFault, A, E, R>((orAbort) => use((from, to) => orAbort(read(from, to))))
+})
+
 /** Passes the rest of the range to the pipeline as late events. Storage leaves out the matches that it already has. */
 const readWith = Effect.fnUntraced(function* (running: RunningSource, progress: RecheckProgress) {
   const { network } = yield* OwnedNetwork
@@ -181,7 +194,9 @@ const readWith = Effect.fnUntraced(function* (running: RunningSource, progress: 
     const takeWhileOpen = (piece: RecheckedPiece) => Effect.map(take(piece), () => progress.next <= progress.to)
     yield* withAnswers(({ put: keep }) =>
       withReadOnlyAnswers(network, (answers) =>
-        Stream.runForEachWhile(recheck({ ...request, answers, keep }), takeWhileOpen),
+        withStoredEvents((storedEvents) =>
+          Stream.runForEachWhile(recheck({ ...request, answers, keep, storedEvents }), takeWhileOpen),
+        ),
       ),
     )
   }
