@@ -73,16 +73,18 @@ export default EventsPlugin.make({
   corrections: 60,
   // Create your client here. For HTTP, use the fetch of pluginTools() from "blockwatcher/plugin".
   make: async () => ({
-    // The next pages after a position, oldest first. Throw for a retry.
+    // The next pages after a position, oldest first. An empty block is a page with no events. Throw for a retry.
     after: async (position, limit) =>
       readingsAfter(position, limit).map((one) => ({ position: one.seq, hash: one.rev, time: one.at, events: [one] })),
-    // The position up to which nothing can still appear. Remove it if your stream cannot tell.
+    // The newest position that can gain no more events: if positions are seconds, one that is over.
+    // Read it from the same server as "after", because events that a lagging replica lacks are skipped.
+    // Remove it if your stream cannot tell.
     latest: async () => newest(),
   }),
 })
 `
 
-const SOURCE_STREAM = `// Stands in for an outside service: reading number n is taken n seconds after 1970.
+const SOURCE_STREAM = `// Stands in for an outside service: reading number n is taken n seconds after 1970, and is the only one of its number.
 
 const revisions = new Map<number, number>()
 
