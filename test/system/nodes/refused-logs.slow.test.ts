@@ -47,6 +47,18 @@ const REFUSALS: ReadonlyArray<readonly [string, Traffic, () => ReadonlyArray<Nod
 for (const [what, traffic, fault] of REFUSALS)
   scenario(`logs come from the receipts of a node that ${what}`, { traffic, fault, lineups: ["alone"] })
 
+const refusedLikeBase: NodeFault = {
+  name: "refused-like-base",
+  says: "answers each request that holds an eth_getLogs like a rate limit",
+  respond: (calls) => {
+    if (!calls.some(({ method }) => method === "eth_getLogs")) return undefined
+    const error = { code: -32011, message: "request limit reached" }
+    return { http: { status: 429, body: JSON.stringify({ jsonrpc: "2.0", id: null, error }) } }
+  },
+}
+
+scenario("a node that refuses all logs with HTTP 429", { fault: () => refusedLikeBase })
+
 it.live("a block with more logs than one answer may hold is read from its receipts", () =>
   Effect.gen(function* () {
     const pool = yield* makeNodePool(1, { blocks: 70 })
