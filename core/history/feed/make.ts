@@ -33,6 +33,7 @@ import {
   OLDEST,
   oldestOf,
   stalenessWithResets,
+  withNarrowWaivers,
 } from "./position.ts"
 import { matchHistory } from "./match-history.ts"
 import { runPoller, runReader } from "./reader.ts"
@@ -111,7 +112,7 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, definit
     }
     const token = decodePosition(after, filter)
     if (token instanceof InvalidPosition) return yield* token
-    const positions = markedFor(positionsOf, token.positions)
+    const positions = markedFor(positionsOf, withNarrowWaivers(token.positions, states))
     const refusal =
       ofAnotherMonitor(positionsOf, token.positions) ??
       stalenessWithResets(positions, filter, states) ??

@@ -187,8 +187,8 @@ export const itemFilter = (
 
 /**
  * The name under which a token keeps the position up to which a strict subscriber accepts a network's trims. A
- * subscriber that starts at the oldest item needs it until it has a position in that network. No network can have this
- * name.
+ * subscriber that starts at the oldest item needs it until it has read that far. Matches and retractions are trimmed
+ * separately, so a trimmed retraction at 400 can lie behind kept matches at 100 to 399. No network can have this name.
  */
 export const waiverOf = (network: string): string => `@@${network}`
 
@@ -196,15 +196,29 @@ export const waiverOf = (network: string): string => `@@${network}`
  * The position after which a reader must get every item of a network, so that a later trim is a gap. Undefined if no
  * trim there is a gap for this reader.
  */
-export const owedAfter = (positions: Positions, { strict }: ItemFilter, network: string): number | undefined =>
-  positions.get(network) ?? (strict ? (positions.get(waiverOf(network)) ?? 0) : undefined)
+export const owedAfter = (positions: Positions, { strict }: ItemFilter, network: string): number | undefined => {
+  const position = positions.get(network)
+  return strict ? Math.max(position ?? 0, positions.get(waiverOf(network)) ?? 0) : position
+}
+
+const lastTrimOf = ({ trims }: FeedState): number => trims.reduce((last, trim) => Math.max(last, trim.position), 0)
+
+/** Lowers each waiver to the last trim so far, so that a subscriber which starts now is told of any later one. */
+export const withNarrowWaivers = (positions: Positions, states: ReadonlyArray<FeedState>): Positions => {
+  const narrowed = new Map(positions)
+  for (const state of states) {
+    const waiver = positions.get(waiverOf(state.network))
+    if (waiver !== undefined) narrowed.set(waiverOf(state.network), Math.min(waiver, lastTrimOf(state)))
+  }
+  return narrowed
+}
 
 /** The positions before the oldest retained items. */
 export const oldestOf = (states: ReadonlyArray<FeedState>, { strict }: ItemFilter): Positions =>
   new Map(
     states
       .filter(({ trims }) => strict && trims.length > 0)
-      .map(({ network, trims }) => [waiverOf(network), trims.reduce((last, trim) => Math.max(last, trim.position), 0)]),
+      .map((state) => [waiverOf(state.network), lastTrimOf(state)]),
   )
 
 const isTrimmed = (position: number | undefined, filter: ItemFilter, { network, trims }: FeedState): boolean =>

@@ -128,8 +128,11 @@ export class Subscription {
   }
 
   #advance(network: string, position: number): void {
-    if (!this.#positions.has(network)) this.#positions.delete(waiverOf(network))
     this.#positions.set(network, position)
+    // Most subscribers have only this position, and need no lookup for each item.
+    if (this.#positions.size === 1) return
+    const waiver = waiverOf(network)
+    if (position >= (this.#positions.get(waiver) ?? Infinity)) this.#positions.delete(waiver)
   }
 
   /** Advances past an item, and adds it to `items` if it is new and passes the filter. */

@@ -86,6 +86,30 @@ describe("after a trim", () => {
     }),
   )
 
+  it.live("the way on also leads past pruned retractions that lay behind kept matches", () =>
+    Effect.gen(function* () {
+      const scene = yield* startScene({ database: "SQLite", monitors: [busy] })
+      yield* pay(scene, BUSY, 1, 2, 3)
+      scene.chain.mine(JOURNAL_DEPTH)
+      const kept = Array.from({ length: 100 }, (_, index) => 100 + index)
+      scene.chain.mine(
+        1,
+        kept.map((value) => transfer(BUSY, 3, 4, value)),
+      )
+      yield* scene.caughtUp
+      yield* scene.resources().rewindNetwork(NETWORK, endOf(0))
+      yield* pay(scene, BUSY, 999)
+      yield* scene.trim
+      const { oldest } = yield* expectStale(take(scene, 1, busy, BEGINNING))
+      const upToLast = Feed.stream(busy, after(oldest)).pipe(Stream.takeUntil((item) => short(item) === "+999"))
+      const items = (yield* scene.withFeed(Stream.runCollect(upToLast))).map(short)
+      assert.includeMembers(
+        items,
+        kept.map((value) => `+${value}`),
+      )
+    }),
+  )
+
   it.live("GraphQL accepts the positions of a stream, and its error still names its extensions", () =>
     Effect.gen(function* () {
       const scene = yield* startScene({ database: "SQLite", monitors: [busy] })
