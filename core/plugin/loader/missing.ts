@@ -25,7 +25,7 @@ const howToAddToProgram = (kind: "source" | "sink"): string => {
   const keepListed = KEEP_LISTED[kind === "source" ? "network" : "sink"]
   return (
     `Import the plugin and list it in the option \`plugins\`, even if it is built in. A definition from ${define} ` +
-    "brings its plugin along, unless you replace its config, as in `{ ...definition, config }`, or it comes from a " +
+    "in `resources` brings its plugin along, unless you replace its config, as in `{ ...definition, config }`, or it comes from a " +
     `second copy of blockwatcher. Keep that definition ${keepListed}`
   )
 }

@@ -129,7 +129,8 @@ const checkStrictly = (engine: Engine["Service"], kind: ResourceKind, input: unk
 
 /** Validates one definition as a put does. */
 export const checkOne = Effect.fnUntraced(function* (engine: Engine["Service"], kind: ResourceKind, input: unknown) {
-  // Only the start can keep the secrets of a typed definition. They would be lost at the next one.
+  // The check of a config lets a `Redacted` pass where the plugin's Schema asks for one, as 0.11.0 did. In a typed
+  // definition it stands for a secret that only this process holds, so the next start would not know it.
   const plugin = pluginOfDefinition(input)
   const unstorable = plugin === undefined ? [] : unstorableValues(plugin.kind, (input as NetworkDefinition).config)
   const checked =

@@ -16,12 +16,12 @@ import { isTooDeep } from "../../model/nesting.ts"
 import { firstProblems, type Problem, under } from "../../model/problem.ts"
 import type { AnyPlugin, Plugin } from "../../plugin/contract/sink.ts"
 import { keyOf } from "../../plugin/loader/register.ts"
-import type { ProgramSecret } from "../../plugin/secrets.ts"
-import { sensitiveStrings } from "../../plugin/secrets/mask.ts"
-import { redactedIn, takesReferenceAt } from "../../plugin/secrets/redacted.ts"
+import { isReferenceSchema, type ProgramSecret } from "../../plugin/secrets.ts"
+import { isSensitive } from "../../plugin/secrets/mask.ts"
+import { redactedIn, schemasAtPath } from "../../plugin/secrets/redacted.ts"
 import { makeVariableNamer } from "../../plugin/secrets/variable-names.ts"
 import { pluginOfDefinition, type TypedNetwork, type TypedSink } from "../../plugin/typed-resource.ts"
-import { readSuppliedValues } from "./supplied-values.ts"
+import { readSuppliedValues, type SuppliedValue } from "./supplied-values.ts"
 
 type Path = ReadonlyArray<string>
 
@@ -34,16 +34,33 @@ interface Program {
 type Declaration = "schema" | "sensitive" | "none"
 
 const declarationAt = (plugin: Plugin<unknown>, config: object, path: Path): Declaration => {
-  const isHere = (other: Path) => isDeepStrictEqual(other, path)
-  const isRedactedInSchema = redactedIn(plugin.config, config).some((found) => isHere(found.path))
-  if (isRedactedInSchema || takesReferenceAt(plugin.config, config, path)) return "schema"
-  return sensitiveStrings(config, plugin.sensitive).some(([found]) => isHere(found)) ? "sensitive" : "none"
+  const isRedactedInSchema = redactedIn(plugin.config, config).some((found) => isDeepStrictEqual(found.path, path))
+  if (isRedactedInSchema || schemasAtPath(plugin.config, config, path).some(isReferenceSchema)) return "schema"
+  // `abi_services: false` only leads towards the pattern `abi_services.*`, and is no secret itself.
+  const notLonger = plugin.sensitive.filter((pattern) => pattern.split(".").length <= path.length)
+  return isSensitive(path, notLonger) ? "sensitive" : "none"
 }
 
-/** Whether a value can be read back from the text that a reference resolves to. */
-const fitsInText = (value: unknown): boolean => ["string", "number", "bigint"].includes(typeof value)
+type Treatment =
+  | { readonly _tag: "Store" }
+  | { readonly _tag: "KeepSecret" }
+  | { readonly _tag: "Refuse"; readonly message: string }
 
-const setAt = (config: Record<string, unknown>, path: Path, value: string): void => {
+/** Decides whether a value from a `Config` or a `Redacted` is stored, or stays in memory behind a reference. */
+const treatmentOf = ({ value, isRedacted }: SuppliedValue, declaration: Declaration, plugin: string): Treatment => {
+  if (declaration === "none") {
+    const message = `is Redacted, but the plugin "${plugin}" does not declare a secret here, so the value would be stored and shown; if it is no secret, give a plain value or a Config such as Config.String`
+    return isRedacted ? { _tag: "Refuse", message } : { _tag: "Store" }
+  }
+  const isNumber = typeof value === "number" || typeof value === "bigint"
+  // A reference resolves to text. Only a Schema can say that this text is a number.
+  if (typeof value === "string" || (isNumber && declaration === "schema")) return { _tag: "KeepSecret" }
+  if (!isNumber && !isRedacted) return { _tag: "Store" }
+  const message = `is a secret of the type ${typeof value}, but only text can be kept out of the database here; give it as text, or write the value itself if it may be stored`
+  return { _tag: "Refuse", message }
+}
+
+const setAt = (config: Record<string, unknown>, path: Path, value: unknown): void => {
   const parent = path.slice(0, -1).reduce((object, key) => object[key] as Record<string, unknown>, config)
   parent[path.at(-1)!] = value
 }
@@ -58,6 +75,8 @@ const storableConfig = Effect.fnUntraced(function* (
   const nameVariable = makeVariableNamer(plugin.kind === "source" ? "network" : "sink", String(definition.id))
   const secrets = new Map<string, ProgramSecret>()
   const problems: Array<Problem> = []
+  // The stand-ins of a test resolve no references.
+  const resolvesInMake = !isTest && !(plugin.kind === "source" && plugin.resolvesSecretsLater === true)
 
   const replaceWithReference = (path: Path): string => {
     const reference = `env:${nameVariable(path)}`
@@ -65,21 +84,27 @@ const storableConfig = Effect.fnUntraced(function* (
     return reference
   }
 
-  for (const { path, value, isRedacted } of supplied) {
-    const declaration = declarationAt(plugin, plain, path)
-    if (declaration !== "none" && fitsInText(value)) {
-      // The stand-ins of a test read no secrets. A plugin that masks its secrets itself knows about references.
-      const mayBeOverlooked = declaration === "sensitive" && plugin.masksSecrets !== true && !isTest
-      secrets.set(replaceWithReference(path), { text: Redacted.make(String(value)), mayBeOverlooked })
-    } else if (isRedacted) {
-      const message = `is Redacted, but the plugin "${plugin.name}" does not declare a secret here, so the value would be stored and shown; if it is no secret, give a plain value or a Config such as Config.String`
-      problems.push({ path: path.join("."), message })
-    }
+  /** A test reaches no node or receiver, so an unset secret becomes a reference, and an unset list a list of one. */
+  const standInForSecret = (path: Path): boolean => {
+    const isList = schemasAtPath(plugin.config, plain, path).some(({ _tag }) => _tag === "Arrays")
+    if (isList) setAt(plain, path, [""])
+    const pathOfText = isList ? [...path, "0"] : path
+    const isSecret = declarationAt(plugin, plain, pathOfText) !== "none"
+    if (isSecret) replaceWithReference(pathOfText)
+    return isSecret
+  }
+
+  for (const found of supplied) {
+    const declaration = declarationAt(plugin, plain, found.path)
+    const treatment = treatmentOf(found, declaration, plugin.name)
+    if (treatment._tag === "Refuse") problems.push({ path: found.path.join("."), message: treatment.message })
+    if (treatment._tag !== "KeepSecret") continue
+    const mayBeOverlooked = declaration === "sensitive" && resolvesInMake
+    secrets.set(replaceWithReference(found.path), { text: Redacted.make(String(found.value)), mayBeOverlooked })
   }
   for (const { path, reason } of unread) {
-    // A test reaches no node or receiver, so it needs no secrets.
-    if (isTest && declarationAt(plugin, plain, path) !== "none") replaceWithReference(path)
-    else problems.push({ path: path.join("."), message: reason })
+    const hasStandIn = isTest && standInForSecret(path)
+    if (!hasStandIn) problems.push({ path: path.join("."), message: reason })
   }
   return { config: plain, secrets, problems }
 })

@@ -96,6 +96,7 @@ export default SourcePlugin.make({
   selector: Selector,
   sensitive: ["url", "urls.*", "ws_url", "abi_services.*", "safe_service.*"],
   masksSecrets: true,
+  resolvesSecretsLater: true,
   fixed: ["chain_id"],
   chainOf: ({ chain_id }) => `${chain_id}`,
   address: evmAddress,

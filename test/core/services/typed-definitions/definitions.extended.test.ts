@@ -67,7 +67,16 @@ describe("defineNetwork and defineSink", () => {
       on: transfers,
       deliver: async (item) => void (item.type === "match" && values.push(item.event.args.value)),
     })
-    await using app = await startTest({ resources: { ...resources, sinks: [shop, collect] } })
+    const secrets = (name: string) => Config.Array(Schema.Redacted(Schema.String), name)
+    const networks = [defineNetwork({ id: "local", module: evmRpc, config: { ...CHAIN, urls: secrets("RPC_URLS") } })]
+    const signed = defineSink({
+      id: "signed",
+      module: webhook,
+      config: { url: "env:URL", signing_secrets: secrets("KEYS") },
+    })
+    await using app = await startTest({
+      resources: { networks, sinks: [shop, signed, collect], monitors: [transfers] },
+    })
     await app.chain.emit(transfers, { args: { value: 5n } })
     assert.deepStrictEqual(values, [5n])
   })
@@ -187,7 +196,13 @@ describe("the secrets of a user's plugin", () => {
   it.live("are refused if it would take the reference for the secret", () =>
     Effect.gen(function* () {
       const config = Schema.Struct({ token: Schema.String })
-      const naive = SinkPlugin.make({ name: "naive", config, sensitive: ["token"], make: async () => silent })
+      const naive = SinkPlugin.make({
+        name: "naive",
+        config,
+        sensitive: ["token"],
+        masksSecrets: true,
+        make: async () => silent,
+      })
       const sinks = [defineSink({ id: "out", module: naive, config: { token: Redacted.make("the token") } })]
       const { message } = yield* refusalOf({ resources: { sinks } })
       assert.match(
@@ -199,6 +214,20 @@ describe("the secrets of a user's plugin", () => {
 })
 
 describe("a start with typed definitions", () => {
+  it.live("refuses a secret that is no text, if no reference can stand for it", () =>
+    Effect.gen(function* () {
+      const config = Schema.Struct({ pin: Schema.Int, hidden: Schema.RedactedFromValue(Schema.Boolean) })
+      const mine = SinkPlugin.make({ name: "mine", config, sensitive: ["pin"], make: async () => silent })
+      const hidden = Redacted.make(true) as never
+      const sinks = [defineSink({ id: "out", module: mine, config: { pin: Config.Int("PIN"), hidden } })]
+      const { message } = yield* refusalOf({ resources: { sinks } }, { PIN: "4711" })
+      assert.match(
+        message,
+        /config.pin: is a secret of the type number.*config.hidden: is a secret of the type boolean/,
+      )
+    }),
+  )
+
   it.live("names every variable that is not set", () =>
     Effect.gen(function* () {
       const error = yield* refusalOf({ resources })
