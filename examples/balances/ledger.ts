@@ -57,11 +57,7 @@ export class Ledger {
       "delete from counted where network = ? and (block, place) > (?, ?) returning *",
     )
     this.#commitAt(position, () => {
-      for (const { network, after } of resets) {
-        const forgotten = forget.all(network, after.primary, after.secondary) as Array<CountedTransfer>
-        for (const { token, sender, recipient, amount } of forgotten)
-          this.#move(token, recipient, sender, BigInt(amount))
-      }
+      for (const { network, after } of resets) this.#undo(forget.all(network, after.primary, after.secondary))
     })
   }
 
@@ -74,11 +70,15 @@ export class Ledger {
     if (isNew) this.#move(event.address, from, to, value)
   }
 
-  #takeBack({ id, event }: Item): void {
-    const { from, to, value } = event.args
-    const { changes } = this.#database.prepare("delete from counted where id = ?").run(id)
-    const wasCounted = changes > 0
-    if (wasCounted) this.#move(event.address, to, from, value)
+  #takeBack({ id }: Item): void {
+    this.#undo(this.#database.prepare("delete from counted where id = ? returning *").all(id))
+  }
+
+  /** Reverses the transfers in these rows of `counted`. */
+  #undo(rows: Array<unknown>): void {
+    for (const { token, sender, recipient, amount } of rows as Array<CountedTransfer>) {
+      this.#move(token, recipient, sender, BigInt(amount))
+    }
   }
 
   #move(token: string, from: string, to: string, amount: bigint): void {

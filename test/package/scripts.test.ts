@@ -26,8 +26,9 @@ describe("npm ci", () => {
 
   it.live("does not build the package", () =>
     Effect.gen(function* () {
-      // A build would fail in this empty folder.
+      // A build would fail in this folder, which has no sources.
       const cwd = yield* temporaryFolder
+      cpSync(join(root, "package.json"), join(cwd, "package.json"))
       const env = { npm_lifecycle_event: "prepare", npm_config_local_prefix: cwd }
       assert.strictEqual(spawnSync(process.execPath, [join(root, "tools/build.js")], { cwd, env }).status, 0)
     }),
@@ -36,7 +37,7 @@ describe("npm ci", () => {
   it.live("writes the types of the API, which the sources import", () =>
     Effect.gen(function* () {
       const cwd = yield* temporaryFolder
-      for (const file of ["schema.graphql", "tsconfig.json", "server/console/app/tsconfig.json"])
+      for (const file of ["package.json", "schema.graphql", "tsconfig.json", "server/console/app/tsconfig.json"])
         cpSync(join(root, file), join(cwd, file))
       symlinkSync(join(root, "node_modules"), join(cwd, "node_modules"))
       const env = { npm_lifecycle_event: "prepare", npm_config_local_prefix: cwd }
