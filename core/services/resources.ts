@@ -136,7 +136,8 @@ export class Resources extends Context.Service<
       /**
        * Rolls back everything after a cursor, like a reorganisation: retracts the stored matches, then reads
        * again from there (or stays paused). The cursor must not be after the checkpoint. It may be before the start only
-       * with `moveStart`, or if the node has lost its chain.
+       * with `moveStart`, or if the node has lost its chain. The result's `warning` and the log have the warnings of
+       * `previewRewind`, such as that a payout may be repeated.
        */
       readonly rewindNetwork: (id: string, to: Cursor, options?: RewindOptions) => Change<NetworkView>
       /** What `rewindNetwork` would retract for good, or send for the first time; nothing is stored or sent. */

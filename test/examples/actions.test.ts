@@ -2,6 +2,7 @@ import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { actions, Deposit, eventStore } from "../../examples/actions.ts"
 import { Actions, Blockwatcher, layerSqlite, Storage } from "../../core/index.ts"
+import { makeLog, ACTION_RISKS } from "../support/payment-risks.ts"
 import { transfer } from "../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../support/scripted-source.ts"
 import { waitUntil } from "../support/wait.ts"
@@ -12,6 +13,7 @@ describe("the example of docs/reference/actions.md", () => {
       const feed = new ScriptedFeed()
       feed.append([transfer(1)], [transfer(2)])
       const storage = yield* Layer.build(layerSqlite({ path: ":memory:" }))
+      const log = makeLog()
       const runtime = yield* Layer.build(
         Blockwatcher.layer({
           storage: Layer.succeedContext(storage),
@@ -23,7 +25,8 @@ describe("the example of docs/reference/actions.md", () => {
             monitors: [{ id: "deposits", network: "test", selector: { name: "Transfer" }, sinks: ["actions"] }],
           },
         }),
-      )
+      ).pipe(log.recorded)
+      assert.isEmpty(log.take(ACTION_RISKS))
       const orm = yield* Context.get(storage, Storage).orm({ entities: [Deposit] })
       const amounts = Effect.promise(async () =>
         (await orm.em.fork().find(Deposit, {}))

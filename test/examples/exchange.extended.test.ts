@@ -14,6 +14,7 @@ import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { HOLDERS, logOf } from "../../server/devnet/simulated/token-logs.ts"
 import { TOKEN_ADDRESS } from "../../server/devnet/token.ts"
+import { makeLog, ACTION_RISKS } from "../support/payment-risks.ts"
 import { launchNode, temporaryFolder } from "../support/process.ts"
 import { waitFor } from "../support/wait.ts"
 import { isSoak } from "../support/seed.ts"
@@ -40,6 +41,7 @@ const slowBank = (may: Effect.Effect<void>): Layer.Layer<Bank> => {
 const start = Effect.fnUntraced(function* (actions: ReadonlyArray<Action<unknown, Bank>>, bank: Layer.Layer<Bank>) {
   const chain = new SimulatedChain({ chainId: 31_337 })
   const node = yield* simulatedNode(chain)
+  const log = makeLog()
   const runtime = yield* Layer.build(
     Blockwatcher.layer({
       storage: layerSqlite({ path: ":memory:" }),
@@ -50,7 +52,8 @@ const start = Effect.fnUntraced(function* (actions: ReadonlyArray<Action<unknown
       // More than ever wait for the bank in a test.
       settings: { actionConcurrency: 100, drainTimeoutMs: 500 },
     }).pipe(Layer.provide(bank)),
-  )
+  ).pipe(log.recorded)
+  assert.isEmpty(log.take(ACTION_RISKS))
   const { orm } = Context.get(runtime, EventStore)
   const { counts } = Context.get(runtime, Actions)
   return {

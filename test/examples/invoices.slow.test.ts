@@ -6,6 +6,7 @@ import { type Hex, pad, toEventSelector, toHex } from "viem"
 import { anvil } from "../support/anvil.ts"
 import { postgresServer } from "../support/postgres-server.ts"
 import { nameIn } from "../support/postgres.ts"
+import { ACTION_RISKS } from "../support/payment-risks.ts"
 import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
 import { startReceiver } from "../support/receiver.ts"
 import { wait, waitFor, waitUntil } from "../support/wait.ts"
@@ -45,6 +46,7 @@ const openShop = Effect.gen(function* () {
     const isOpen = Effect.sync(() => program.output.stdout.includes("the shop is open"))
     yield* Effect.raceFirst(waitUntil("the shop is open", isOpen), program.ended)
     assert.isTrue(yield* isOpen, program.output.stderr)
+    assert.notMatch(program.output.stdout + program.output.stderr, ACTION_RISKS)
     return program
   })
   const deliveriesWhere = (condition: string) =>

@@ -7,6 +7,7 @@ import { Actions, Blockwatcher, layerSqlite } from "../../core/index.ts"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
 import { listen } from "../support/listen.ts"
+import { ACTION_RISKS, makeLog } from "../support/payment-risks.ts"
 import { databaseFile, networkNow } from "../support/runtime.ts"
 import { StandardContracts } from "../support/standard-contracts.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
@@ -50,9 +51,11 @@ it.live("examples/pause.ts pauses once, through lost answers, a restart, a reorg
     /** Returns a check of how many pauses are queued once the chain is read and all actions have run. */
     const start = Effect.gen(function* () {
       const storage = layerSqlite({ path })
+      const log = makeLog()
       const runtime = yield* Layer.build(
         Blockwatcher.layer({ storage, plugins: [evmRpc], actions, eventStore, resources }),
-      )
+      ).pipe(log.recorded)
+      assert.isEmpty(log.take(ACTION_RISKS))
       const { count } = Context.get(runtime, Actions)
       return Effect.fnUntraced(function* (pauses: number) {
         const head = Number(yield* Effect.promise(() => node.client.getBlockNumber()))

@@ -10,6 +10,7 @@ import { postgresServer } from "../support/postgres-server.ts"
 import { databaseFiles } from "../core/storage/sqlite/files.ts"
 import { recorded } from "../released/releases.ts"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
+import { ACTION_RISKS, makeLog } from "../support/payment-risks.ts"
 import { respond, startReceiver } from "../support/receiver.ts"
 import { waitUntil } from "../support/wait.ts"
 
@@ -34,7 +35,9 @@ const programs = {
     const { exchange, Withdrawal, withdraw } = yield* Effect.promise(
       (): Promise<typeof import("../../examples/small-exchange.ts")> => import(path),
     )
-    const services = yield* Layer.build(exchange)
+    const log = makeLog()
+    const services = yield* log.recorded(Layer.build(exchange))
+    if (path.startsWith(FOLDERS.today)) assert.isEmpty(log.take(ACTION_RISKS))
     const emit = (value: bigint) =>
       Effect.orDie(Context.get(services, Actions).emit(Withdrawal, { from: ACCOUNT, value }))
     const click = (value: bigint) => withdraw(`${value}`, ACCOUNT, value).pipe(Effect.provide(services), Effect.orDie)

@@ -1,6 +1,5 @@
 /* Retires an action for an operator. It stores what a stopped program with that name in `retired` would have announced. */
 import { Clock, Effect } from "effect"
-import { counted } from "../../base/format.ts"
 import { describeHolder, makeHolder } from "../../storage/holder.ts"
 import { ActionNotFound, RetireRefused } from "../error.ts"
 import { type Declaration, lastSeen } from "../model/announcement.ts"
@@ -13,6 +12,7 @@ import type { Store } from "../store/store.ts"
 import { readActions } from "../store/views.ts"
 import { type EndedWork, endWork, otherStoreOf } from "../subscribers/ended-names.ts"
 import type { ChangeListener, ProcessParts } from "../subscribers/parts.ts"
+import { logRetirement, retirementWarning } from "./retired-ledgers.ts"
 
 /** The options of `Actions.retire`. */
 export interface RetireOptions {
@@ -35,15 +35,6 @@ export type Retire = (
   action: string,
   options?: RetireOptions,
 ) => Effect.Effect<RetireReport, ActionNotFound | RetireRefused | StoreFailed>
-
-const warningOf = (hasApplied: boolean, retractions: number): string | null => {
-  const open = [
-    ...(hasApplied ? ["applied matches"] : []),
-    ...(retractions > 0 ? [counted(retractions, "retraction that has not run", "retractions that have not run")] : []),
-  ]
-  if (open.length === 0) return null
-  return `it has ${open.join(" and ")}, and a retired action reverts nothing after a reorganisation; if you have renamed it, list its name in the new action's formerly instead`
-}
 
 /** Why an action cannot be retired, or undefined if it can. */
 const findObstacle = Effect.fnUntraced(function* (
@@ -110,10 +101,11 @@ export const makeRetire = (parts: ProcessParts & ChangeListener): Retire =>
     })
     let total = yield* endAll({ dryRun: true })
     const hasApplied = names.some((name) => appliers.includes(name))
-    const warning = warningOf(hasApplied, total("retractions"))
+    const warning = retirementWarning(hasApplied, total("retractions"))
     if (!dryRun) {
       if (warning !== null && !force) return yield* refuse(`${warning}. To retire it all the same, add --force`)
       for (const [i, store] of stores.entries()) yield* announceRetired(names, store, subscriptions[i]!)
+      if (warning !== null) yield* logRetirement(action, warning)
       total = yield* endAll({ dryRun })
     }
     return {

@@ -23,6 +23,7 @@ export class Directory implements OtherProcesses {
   #declarations: ReadonlyMap<string, Declaration>
   #refreshes = 0
   #newestRefresh = 0
+  #predecessors: ReadonlyArray<Announcement> | undefined
   /** What the newest `refresh` has found. */
   latest: Subscriptions
   releases: OtherProcesses["releases"] = new Map()
@@ -34,6 +35,11 @@ export class Directory implements OtherProcesses {
     this.#now = now
     this.#declarations = new Map([[own.holder, own]])
     this.latest = this.#beside([])
+  }
+
+  /** The other processes as the first read has found them. Once this one has announced itself, some may be deleted. */
+  get predecessors(): ReadonlyArray<Announcement> {
+    return this.#predecessors ?? []
   }
 
   get retired(): ReadonlySet<string> {
@@ -74,7 +80,9 @@ export class Directory implements OtherProcesses {
   /** Reads the subscriptions, and keeps them as `latest`. */
   *subscriptions(): Queries<Subscriptions> {
     const number = ++this.#refreshes
-    const subscriptions = this.#beside(yield* this.announcements())
+    const others = yield* this.announcements()
+    this.#predecessors ??= others.toSorted(byProspect)
+    const subscriptions = this.#beside(others)
     // The reads of two networks can overtake each other.
     if (number > this.#newestRefresh) {
       this.#newestRefresh = number

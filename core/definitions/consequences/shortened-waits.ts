@@ -22,6 +22,22 @@ const whenText = (wait: Confirmations): string => {
   return wait === 0 ? "at once" : `after ${counted(wait, "confirmation")}`
 }
 
+interface ShortenedWait {
+  readonly network: string
+  /** How many matches wait, if any do. */
+  readonly count: number | undefined
+  /** The former wait, if it is known. */
+  readonly lost: Confirmations | undefined
+  readonly after: Confirmations
+}
+
+/** Says when a recipient, such as `sink ledger`, gets a network's matches from now on. */
+export const shortenedWaitText = (recipient: string, { network, count, lost, after }: ShortenedWait): string => {
+  const matches = count === undefined ? "the matches" : counted(count, "waiting match", "waiting matches")
+  const instead = lost === undefined ? "" : `, instead of ${whenText(lost)}`
+  return `${recipient} gets ${matches} of network ${network} ${whenText(after)}${instead}`
+}
+
 /** The sinks and actions that may keep a ledger of a network's stored monitors once a set is stored. */
 const ledgersAfter = (parts: Parts, set: CheckedSet, deleted: Deleted, network: string): ReadonlyArray<string> => {
   const edited = new Map(set.monitors.map(({ stored: { definition } }) => [definition.id, definition]))
@@ -67,9 +83,7 @@ export const shortenedWaits = Effect.fnUntraced(function* (parts: Parts, set: Ch
       // An action's former wait is not stored, but it had one if its matches wait.
       if (lost === undefined && (after !== 0 || count === undefined)) continue
       const name = action === null ? `sink ${recipient}` : `action ${action}`
-      const matches = count === undefined ? "the matches" : counted(count, "waiting match", "waiting matches")
-      const instead = lost === undefined ? "" : `, instead of ${whenText(lost)}`
-      texts.push(`${name} gets ${matches} of network ${network} ${whenText(after)}${instead}`)
+      texts.push(shortenedWaitText(name, { network, count, lost, after }))
     }
   }
   return texts

@@ -1,6 +1,7 @@
 import { Clock, Effect, Layer, Result, Stream } from "effect"
 import { isBuiltInSink, unpausable } from "../../actions/subscribers/sink.ts"
 import { Conflict, NotFound } from "../../definitions/error.ts"
+import { joined } from "../../definitions/catalog/monitor-errors.ts"
 import { pluginOfNetwork } from "../../definitions/catalog/network-plugin.ts"
 import { describeLeftover } from "../../definitions/seeds/leftovers.ts"
 import { MonitorLists } from "../../flow/lists/monitor-lists.ts"
@@ -32,6 +33,7 @@ import { checkOne, makePutCommands } from "./put-commands.ts"
 import { makeRecheckCommands } from "./rechecks.ts"
 import { makeRewindPreview } from "../trials/rewind-preview.ts"
 import { makeCheckRewind } from "./rewind.ts"
+import { warningOfRewind } from "./rewind-warnings.ts"
 import { makeSeedFolderCommands } from "./seed-folders.ts"
 import { testMonitor } from "../trials/test-monitor.ts"
 import { makeRecogniseNode } from "../presets/recognise-node.ts"
@@ -40,6 +42,9 @@ import { monitorView, networkView, ruleViews, sinkView } from "./views-of.ts"
 import { blindSpotsInWatch } from "../watches/profile.ts"
 import { watchView } from "../watches/views.ts"
 import { Resources, type ResumeOptions } from "../resources.ts"
+
+/** How long a rewind waits for the nodes, to count the matches that its warning names. */
+const COUNT_BEFORE_REWIND = "2 seconds"
 
 const make = Effect.gen(function* () {
   const engine = yield* Engine
@@ -153,8 +158,13 @@ const make = Effect.gen(function* () {
     ),
     rewindNetwork: Effect.fn("Resources.rewindNetwork")(function* (id, to, options = {}) {
       const stored = yield* known(id)
+      yield* checkRewind(stored.definition, to, options)
+      const warning = warningOfRewind(id, to.primary, yield* previewRewind(id, to, COUNT_BEFORE_REWIND))
+      // Checked again, because a reorg may have moved the checkpoint during the preview.
       yield* engine.rewind(id, yield* checkRewind(stored.definition, to, options))
-      return yield* networkOf(stored)
+      if (warning !== null) yield* Effect.logWarning(warning)
+      const view = yield* networkOf(stored)
+      return { ...view, warning: joined([warning, view.warning]) }
     }),
     previewRewind: Effect.fn("Resources.previewRewind")(function* (id, to, options = {}) {
       yield* engine.sync

@@ -69,3 +69,27 @@ export const toWarnings = (findings: ReadonlyArray<Finding>): ReadonlyArray<Rewi
   ]
     .map((same) => worded({ ...same[0]!, sinks: same.flatMap(({ sinks }) => sinks).toSorted() }))
     .toSorted((a, b) => a.monitor.localeCompare(b.monitor, "en"))
+
+/** Names the repair that repeats nothing, for someone who rewinds to `to`. `program` is how they run our commands. */
+export const backfillAdvice = (program: string, to: number): string =>
+  `to send a sink only what it lacks, and retract nothing, run \`${program} backfill MONITOR --from ${to + 1} --sink SINK\` instead`
+
+/** The most warnings that one text has. A network may have thousands of monitors. */
+const MAX_SHOWN = 10
+
+const repeatsCalls = ({ cause }: RewindWarning): boolean => cause === "CALLS_REPEATED"
+
+/** What a rewind to `to` says in its result and in the log, or null if its preview has no warning. */
+export const warningOfRewind = (network: string, to: number, { warnings }: RewindPreview): string | null => {
+  if (warnings.length === 0) return null
+  // A repeated payout costs the most, so it is never the one that is left out.
+  const shown = warnings.toSorted((a, b) => Number(repeatsCalls(b)) - Number(repeatsCalls(a))).slice(0, MAX_SHOWN)
+  const hidden = warnings.length - shown.length
+  return [
+    `network ${network} is rewound to ${to}`,
+    ...shown.map(({ text }) => text),
+    ...(hidden > 0 ? [`and ${counted(hidden, "more warning")}`] : []),
+    "check what was credited and paid for these blocks, and ask previewRewind before the next rewind",
+    backfillAdvice("blockwatcher", to),
+  ].join("; ")
+}

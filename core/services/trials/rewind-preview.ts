@@ -1,5 +1,5 @@
 /* A rewind reads old blocks with today's definitions. This finds where the result differs from what sinks have. */
-import { Effect, Result, Stream } from "effect"
+import { type Duration, Effect, Result, Stream } from "effect"
 import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import { awaitSlice } from "../../history/feed/time-slices.ts"
 import { NetworkMarks } from "../../flow/lists/network-marks.ts"
@@ -111,7 +111,12 @@ export const makeRewindPreview = Effect.fnUntraced(function* (backtests: Backtes
     })
 
   /** Counts each monitor's matches from `after` to its own end. It leaves out those whose blocks could not all be read. */
-  const countMatches = (after: Cursor, ends: ReadonlyMap<string, Cursor>, marks: Rewind["marks"]) => {
+  const countMatches = (
+    after: Cursor,
+    ends: ReadonlyMap<string, Cursor>,
+    marks: Rewind["marks"],
+    within: Duration.Input,
+  ) => {
     // Only the network's owner has its marks in memory.
     const lists = new NetworkMarks()
     for (const mark of marks) lists.add(mark)
@@ -128,19 +133,22 @@ export const makeRewindPreview = Effect.fnUntraced(function* (backtests: Backtes
       }),
     ).pipe(
       Effect.as(counts),
-      Effect.timeout(COUNT_WITHIN),
+      Effect.timeout(within),
       Effect.orElseSucceed(() => new Map<string, number>()),
     )
   }
 
-  const ofNewerMonitors = Effect.fnUntraced(function* ({ network, to, minted, marks }: Rewind) {
+  const ofNewerMonitors = Effect.fnUntraced(function* (
+    { network, to, minted, marks }: Rewind,
+    countWithin: Duration.Input,
+  ) {
     const ends = new Map<string, Cursor>()
     for (const { id, effectiveFrom } of yield* storage.monitorProgress([network])) {
       const runs = catalog.sinksOf(network, id) !== null && Result.isSuccess(catalog.monitors.get(id)!.active)
       if (runs && isAfter(effectiveFrom ?? minted, to)) ends.set(id, effectiveFrom ?? minted)
     }
     if (ends.size === 0) return []
-    const counts = yield* countMatches(to, ends, marks)
+    const counts = yield* countMatches(to, ends, marks, countWithin)
     return Array.from(ends, ([monitor, end]): Finding => ({
       monitor,
       cause: "BEFORE_EFFECTIVE_FROM",
@@ -179,7 +187,7 @@ export const makeRewindPreview = Effect.fnUntraced(function* (backtests: Backtes
     })
   }
 
-  return Effect.fnUntraced(function* (network: string, to: Cursor) {
+  return Effect.fnUntraced(function* (network: string, to: Cursor, countWithin: Duration.Input = COUNT_WITHIN) {
     const pruned = new Map<string, PrunedHistory>()
     for (const monitor of yield* storage.prunedMonitors(network, nextOf(to))) {
       pruned.set(monitor, yield* storage.prunedHistory(network, monitor))
@@ -188,7 +196,7 @@ export const makeRewindPreview = Effect.fnUntraced(function* (backtests: Backtes
     const minted = (yield* storage.pipeline(network))?.minted ?? to
     const rewind = { network, to, pruned, marks, minted, hasChangingCalls: yield* storage.hasChangingCalls() }
     const { retracted, findings } = yield* ofStored(rewind)
-    const others = [...ofPruned(rewind), ...(yield* ofNewerMonitors(rewind)), ...ofLists(rewind)]
+    const others = [...ofPruned(rewind), ...(yield* ofNewerMonitors(rewind, countWithin)), ...ofLists(rewind)]
     return { retracted, warnings: toWarnings([...findings, ...others]) } satisfies RewindPreview
   })
 })

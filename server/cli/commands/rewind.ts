@@ -2,6 +2,7 @@ import { Console, Effect, Option } from "effect"
 import { Command, Flag, Prompt } from "effect/cli"
 import { blockFlag } from "../flags/block-flag.ts"
 import { counted } from "../../../core/base/format.ts"
+import { backfillAdvice } from "../../../core/services/resources/rewind-warnings.ts"
 import { CommandFailed } from "../client/command-failed.ts"
 import { common, print, send } from "../client/command.ts"
 import { operation, type ResultOf } from "../client/operation.ts"
@@ -30,7 +31,7 @@ const describe = (
   [
     `this rewind retracts ${counted(retracted, "match", "matches")} after ${noun} ${to}, and reads those ${noun}s again`,
     ...warnings.map(({ text }) => `warning: ${text}`),
-    `to send a sink only what it lacks, and retract nothing, run \`${PROGRAM} backfill MONITOR --from ${to + 1} --sink SINK\` instead`,
+    backfillAdvice(PROGRAM, to),
   ].join("\n")
 
 export const rewind = Command.make(

@@ -87,7 +87,8 @@ mutation("rewindNetwork", {
   type: NetworkType,
   description:
     "Rolls back everything after a cursor, like a reorganisation: retracts the stored matches, then reads again from " +
-    "there with today's monitors (or stays paused). Ask `previewRewind` first. CONFLICT for a cursor after the " +
+    "there with today's monitors (or stays paused). Ask `previewRewind` first; the result's `warning` repeats its " +
+    "warnings. CONFLICT for a cursor after the " +
     "checkpoint, unless only events that wait for a read hold that back. Also CONFLICT before the start, " +
     "unless `moveStart` is set or the node has lost its chain.",
   args: rewindArgs(),

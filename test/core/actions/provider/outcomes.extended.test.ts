@@ -324,7 +324,8 @@ layer(Layer.effect(Shop, makeShop), { excludeTestServices: true })("provider cal
   })
 
   it.effect("an action warns at the start about each keyed operation without a refusal", () =>
-    Shop.useSync(({ warnings }) => {
+    Shop.useSync(({ warnings: all }) => {
+      const warnings = all.filter((text) => !text.includes('has no "rejectsRepeats"'))
       assert.lengthOf(warnings, 1)
       assert.match(warnings[0]!, /^action order: the keyed operation plain has no "refusal"/)
     }),
