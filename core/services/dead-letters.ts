@@ -16,6 +16,8 @@ export interface DeadLetter extends Omit<DeadLetterRow, "cause"> {
   readonly replayable: boolean
   /** The error code that a replay would return. `CONFLICT` while its sink is unavailable or a replay is running. */
   readonly whyNot: NoReplay | "CONFLICT" | null
+  /** What discarding it would lose. It is set for a retraction whose match is not back on the chain. */
+  readonly warning?: string
 }
 
 /** A page of dead letters, oldest first, as `DeadLetters.list` returns it. */
@@ -47,6 +49,8 @@ export interface DeadLetterReplay {
   readonly delivered: boolean
   /** The updated dead letter, if the replay failed. */
   readonly deadLetter: DeadLetter | null
+  /** Set if a payment was sent although its monitor had failed on it, so that it may be no match. */
+  readonly warning?: string
 }
 
 export type Change<A> = Effect.Effect<A, NotFound | Conflict | NotOwner | StorageError>
@@ -116,7 +120,10 @@ export class DeadLetters extends Context.Service<
     ) => Effect.Effect<ReplayCounts, NotFound | Conflict | InvalidPosition | NotOwner | StorageError>
     /** Stops all replays for the rest of this runtime's life. Call it before shutting down. */
     readonly endReplays: Effect.Effect<void>
-    /** Discards a dead letter without sending it. The sink still gets any later retraction of its match. */
+    /**
+     * Discards a dead letter without sending it. The sink still gets any later retraction of its match. Read its `warning`
+     * first: a discarded retraction can leave a deposit credited, which only the log then says.
+     */
     readonly discard: (id: string) => Change<void>
     /** Discards the selected dead letters, and returns how many. */
     readonly discardAll: (selection: LetterSelection, options?: DiscardOptions) => Change<number>

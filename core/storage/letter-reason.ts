@@ -26,6 +26,13 @@ export const behindRetraction = (why: string): string => `a retraction that must
 export const discardedReason = (reason: string | null): string =>
   reason === null ? "discarded" : `discarded after ${reason}`
 
+/** The summary by which the triggers group a reason. As in their SQL, it ends at the first `: ` after 13 characters, or after 160. */
+export const summaryOfReason = (reason: string): string => {
+  const end = `${reason}: `.indexOf(": ", 13)
+  const summary = end === -1 ? reason : reason.slice(0, end)
+  return Array.from(summary).slice(0, 160).join("")
+}
+
 /** The code for each start of a reason. The first that fits applies. */
 const CODES = [
   ["sink_down", /^transient: sink down/],

@@ -11,6 +11,7 @@ import { lostSinks } from "../../definitions/consequences/lost-sinks.ts"
 import { notesOfDeleted } from "../../definitions/moves/chains.ts"
 import { requireNoPausedPayments } from "../../definitions/moves/paused-payments.ts"
 import { waitingEventsOf, waitingText } from "../../definitions/consequences/waiting-events.ts"
+import { deadRetractionsAtRisk, queuedRetractionsAtRisk, warnOfDiscarded } from "../../history/replays/risks.ts"
 import type { Stopped } from "../network/supervisors.ts"
 import { apply, type EngineParts } from "./apply.ts"
 import type { Writer } from "./writer.ts"
@@ -154,7 +155,11 @@ export const makeDeletions = Effect.fnUntraced(function* (
     } else {
       yield* ownedHere(network)
       // Checked again: a network that was starting may have found another owner meanwhile.
-      const remove = Effect.suspend(() => commit({ deleteMonitors: [id], discard: [{ monitor: id }] }))
+      const remove = Effect.gen(function* () {
+        const retractions = yield* deadRetractionsAtRisk(storage, { monitor: id })
+        yield* commit({ deleteMonitors: [id], discard: [{ monitor: id }] })
+        yield* warnOfDiscarded(retractions)
+      })
       yield* withoutPipeline([network], Effect.andThen(ownedHere(network), remove))
     }
     yield* refresh(yield* apply(parts, { deleted: { monitor: [id] } }))
@@ -169,7 +174,10 @@ export const makeDeletions = Effect.fnUntraced(function* (
         const { owed, unconfirmed, dead } = yield* storage.debts({ network, sink: id })
         if (owed + unconfirmed + dead > 0) yield* ownedHere(network)
       }
+      const dead = yield* deadRetractionsAtRisk(storage, { sink: id })
+      const queued = yield* queuedRetractionsAtRisk(storage, catalog.networks.keys(), id)
       yield* commit({ deleteSinks: [id], ...(discard ? { discard: [{ sink: id }] } : {}) })
+      yield* warnOfDiscarded([...dead, ...queued])
     })
     yield* withoutPipeline(supervisors.networks(), remove)
     yield* apply(parts, { deleted: { sink: [id] } })
@@ -209,6 +217,7 @@ export const makeDeletions = Effect.fnUntraced(function* (
       if (!finished) return yield* unfinished(id)
       const checkpoint = yield* lastCheckpoint(id)
       const seeds = yield* notesOfDeleted(parts, [id])
+      const retractions = yield* deadRetractionsAtRisk(storage, { network: id })
       yield* exclusively(
         // Another process may have added a monitor meanwhile.
         Effect.all([unused, noBacklog, requireNoRetractions(id)], { discard: true }).pipe(
@@ -216,6 +225,7 @@ export const makeDeletions = Effect.fnUntraced(function* (
           Effect.andThen(apply(parts, { deleted: { network: [id] } })),
         ),
       )
+      yield* warnOfDiscarded(retractions)
       if (checkpoint !== null) yield* logCheckpoint(id, checkpoint)
     })
     const end = Effect.suspend(() => {

@@ -2,7 +2,7 @@ import { Effect, Fiber, Layer } from "effect"
 import { counted } from "../../base/format.ts"
 import { byDefinition } from "../../flow/delivery/attempt-policy.ts"
 import { type DeadLetterRow, type LetterFilter, noReplay } from "../../storage/dead-letter.ts"
-import { Storage } from "../../storage/storage.ts"
+import { type Owner, Storage } from "../../storage/storage.ts"
 import {
   deadLetterCursor,
   deadLetterId,
@@ -17,7 +17,14 @@ import { awaitSlice } from "../../history/feed/time-slices.ts"
 import { letterSize, mergedLetters } from "../../history/replays/letter-pages.ts"
 import { replayAll } from "../../history/replays/replay-all.ts"
 import { sinkRefusal } from "../../history/replays/replays.ts"
+import {
+  neededRetractions,
+  nextNeededRetractions,
+  replayWarning,
+  warnOfDiscarded,
+} from "../../history/replays/risks.ts"
 import { filterOf, groupId, type LetterSelection } from "../../history/replays/selection.ts"
+import { deadRetractionWarning } from "../../history/replays/warning-texts.ts"
 import { type Change, type DeadLetter, DeadLetters, type DeadLettersRequest } from "../dead-letters.ts"
 
 /** Rows per transaction, which keeps each to a few ms. */
@@ -96,6 +103,17 @@ const make = Effect.gen(function* () {
     return { rows, hasNextPage: false }
   }, withStorage)
 
+  /** Discards dead letters, and warns of those among `retractions`. */
+  const discardHeld = Effect.fnUntraced(function* (
+    owner: Owner,
+    seqs: ReadonlyArray<number>,
+    retractions: ReadonlyArray<DeadLetterRow>,
+  ) {
+    const discarded = yield* storage.discard(owner, seqs)
+    if (discarded > 0) yield* warnOfDiscarded(retractions.filter(({ seq }) => seqs.includes(seq)))
+    return discarded
+  })
+
   const ofNetwork: NetworkLetters = {
     replayAll: Effect.fn("DeadLetters.replayAll")(function* (selection, first, after, { sendUnjudged = false }) {
       const { replays, judge } = yield* ownershipOf(selection.network)
@@ -118,11 +136,12 @@ const make = Effect.gen(function* () {
         yield* awaitSlice
         const keys = yield* storage.deadLetterKeys(filter, { after, limit: Math.min(left, STEP) })
         if (keys.length === 0) break
+        const retractions = yield* nextNeededRetractions(storage, filter, { after, limit: STEP })
         after = keys.at(-1)![1]
         const seqs = keys.flatMap(([seq, , createdAt]) => (createdAt > (until?.getTime() ?? Infinity) ? [] : [seq]))
         left = seqs.length === 0 ? 0 : left - seqs.length
         discarded += yield* replays.holding(seqs, (held) =>
-          held.length === 0 ? Effect.succeed(0) : storage.discard(owner, held),
+          held.length === 0 ? Effect.succeed(0) : discardHeld(owner, held, retractions),
         )
       }
       yield* Effect.logInfo(`${counted(discarded, "dead letter was", "dead letters were")} discarded on request`).pipe(
@@ -153,7 +172,11 @@ const make = Effect.gen(function* () {
       const { rows, hasNextPage } = yield* readPage(filters, place, clampPage(first))
       const views = new Map<string, (row: DeadLetterRow) => DeadLetter>()
       for (const network of new Set(rows.map((row) => row.network))) views.set(network, yield* viewsOf(network))
-      const items = rows.map((row) => ({ cursor: deadLetterCursor(row.died), node: views.get(row.network)!(row) }))
+      const needed = new Set(yield* neededRetractions(storage, rows))
+      const items = rows.map((row) => ({
+        cursor: deadLetterCursor(row.died),
+        node: { ...views.get(row.network)!(row), ...(needed.has(row) && { warning: deadRetractionWarning(row) }) },
+      }))
       const totalCount = counts.reduce((sum, { letters }) => sum + letters, 0)
       return { items, hasNextPage, endCursor: items.at(-1)?.cursor ?? null, totalCount }
     }),
@@ -173,12 +196,17 @@ const make = Effect.gen(function* () {
       if (replays.isUnderWay(seq)) return yield* underWay(id)
       yield* requireAvailable(letter.sink)
       const replayed = yield* replays.send(letter, byDefinition)
+      // A failed attempt may have reached the receiver too.
+      const isSent = replayed._tag === "Delivered" || replayed._tag === "Dead"
+      const warning = isSent ? replayWarning(catalog, letter) : undefined
+      if (warning !== undefined) yield* Effect.logWarning(warning)
+      const warned = warning === undefined ? {} : { warning }
       switch (replayed._tag) {
         case "Delivered":
-          return { delivered: true, deadLetter: null }
+          return { delivered: true, deadLetter: null, ...warned }
         case "Dead": {
           const kept = yield* storage.deadLetter(network, seq)
-          return { delivered: false, deadLetter: kept === null ? null : (yield* viewsOf(network))(kept) }
+          return { delivered: false, deadLetter: kept === null ? null : (yield* viewsOf(network))(kept), ...warned }
         }
         case "Left":
           return yield* new Conflict({ reason: replayed.reason })
@@ -192,8 +220,10 @@ const make = Effect.gen(function* () {
     discard: Effect.fn("DeadLetters.discard")(function* (id) {
       const { network, seq } = yield* keyOf(id)
       const { owner, replays } = yield* ownershipOf(network)
+      const letter = yield* storage.deadLetter(network, seq)
+      const retractions = yield* neededRetractions(storage, letter === null ? [] : [letter])
       const discarded = yield* replays.holding([seq], (held): Change<number> =>
-        held.length === 0 ? Effect.fail(underWay(id)) : storage.discard(owner, held),
+        held.length === 0 ? Effect.fail(underWay(id)) : discardHeld(owner, held, retractions),
       )
       if (discarded === 0) return yield* missing(id)
       yield* Effect.logInfo("a dead letter was discarded on request").pipe(Effect.annotateLogs({ network }))

@@ -140,6 +140,7 @@ const DeadLetter = Schema.Struct({
   ended: Schema.Boolean,
   replayable: Schema.Boolean,
   whyNot: Schema.NullOr(Schema.Union([NotReplayable.fields.code, Schema.Literal("CONFLICT")])),
+  warning: optional(Schema.String),
 })
 
 const letterFilter = {
@@ -292,7 +293,11 @@ export const replayDeadLetter = {
   ...stepwise,
   name: "replayDeadLetter",
   input: Schema.String,
-  output: Schema.Struct({ delivered: Schema.Boolean, deadLetter: Schema.NullOr(DeadLetter) }),
+  output: Schema.Struct({
+    delivered: Schema.Boolean,
+    deadLetter: Schema.NullOr(DeadLetter),
+    warning: optional(Schema.String),
+  }),
   error: Schema.Union([NotFound, NotReplayable]),
 }
 

@@ -1,5 +1,6 @@
-import { Effect, Option, Struct } from "effect"
+import { Console, Effect, Option, Struct } from "effect"
 import { Argument, Command, Flag } from "effect/cli"
+import { discardWarnings } from "../../../core/history/replays/warning-texts.ts"
 import { isUnjudged } from "../../../core/storage/letter-reason.ts"
 import { counted } from "../../../core/base/format.ts"
 import { shellWord } from "../../../core/base/text.ts"
@@ -33,6 +34,8 @@ const selection = {
   ),
 }
 
+type Selection = { readonly [name in keyof typeof selection]: Option.Option<unknown> }
+
 const VARIABLES = "$network: ID, $sink: ID, $monitor: ID, $group: ID, $kind: DeliveryKind, $ended: Boolean"
 const SELECTION = "network: $network, sink: $sink, monitor: $monitor, group: $group, kind: $kind, ended: $ended"
 
@@ -53,7 +56,7 @@ const target = {
 const isFilter = Effect.fnUntraced(function* (
   named: ReadonlyArray<string>,
   all: boolean,
-  { kind, ended, ...names }: { readonly [name in keyof typeof selection]: Option.Option<unknown> },
+  { kind, ended, ...names }: Selection,
 ) {
   const isSelected = all || Object.values(names).some(Option.isSome)
   if (isSelected === named.length > 0) {
@@ -79,7 +82,20 @@ const GROUPS = operation(
   `query (${VARIABLES}) { deadLetterGroups(${SELECTION}, first: 1000) { id sink cause count networks oldestAt newestAt reason } }`,
 )
 
-const REPLAY = operation(`mutation ($id: ID!) { replayDeadLetter(id: $id) { delivered deadLetter { ${LETTER} } } }`)
+const REPLAY = operation(
+  `mutation ($id: ID!) { replayDeadLetter(id: $id) { delivered warning deadLetter { ${LETTER} } } }`,
+)
+
+/** For servers up to 0.11.0. */
+const REPLAY_WITHOUT_WARNING = operation(
+  `mutation ($id: ID!) { replayDeadLetter(id: $id) { delivered deadLetter { ${LETTER} } } }`,
+)
+
+const RETRACTIONS = operation(`query (${VARIABLES}, $after: String) {
+    deadLetters(${SELECTION}, first: 1000, after: $after) {
+      edges { node { id network sink matchId warning } } pageInfo { hasNextPage endCursor }
+    }
+  }`)
 
 const REPLAY_ALL = operation(`mutation (${VARIABLES}, $first: Int, $after: String, $sendUnjudged: Boolean) {
     replayDeadLetters(${SELECTION}, first: $first, after: $after, sendUnjudged: $sendUnjudged) {
@@ -183,6 +199,24 @@ const retractedAdvice = (url: Option.Option<string>, names: Names) =>
         : [`to discard the retracted matches: ${PROGRAM} dead-letters discard ${flagsOf(names)} --kind match --ended`],
   })
 
+const isUnknownField = (error: unknown): error is CommandFailed =>
+  error instanceof CommandFailed && error.code === "GRAPHQL_VALIDATION_FAILED"
+
+/** With `--json`, warnings go to stderr, so that the output stays one JSON value. */
+const printWarnings = (json: boolean, warnings: ReadonlyArray<string>) =>
+  Effect.forEach(warnings, (text) => (json ? Console.error : Console.log)(oneLine(`warning: ${text}`)))
+
+const replayOne = (url: Option.Option<string>, id: string) =>
+  send(url, REPLAY, { id: Option.some(id) }).pipe(
+    Effect.map(({ replayDeadLetter }) => replayDeadLetter),
+    Effect.catchIf(isUnknownField, () =>
+      Effect.map(send(url, REPLAY_WITHOUT_WARNING, { id: Option.some(id) }), ({ replayDeadLetter }) => ({
+        ...replayDeadLetter,
+        warning: null,
+      })),
+    ),
+  )
+
 const replay = Command.make(
   "replay",
   {
@@ -225,15 +259,22 @@ const replay = Command.make(
         return yield* new CommandFailed({ reason: "nothing was delivered" })
       return
     }
-    yield* each(json, "dead letters", named, (id) =>
-      Effect.map(send(url, REPLAY, { id: Option.some(id) }), ({ replayDeadLetter: { delivered, deadLetter } }) => ({
-        done: delivered,
-        said:
+    const warnings: Array<string> = []
+    const replayNamed = each(
+      json,
+      "dead letters",
+      named,
+      Effect.fnUntraced(function* (id) {
+        const { delivered, deadLetter, warning } = yield* replayOne(url, id)
+        if (warning !== null) warnings.push(warning)
+        const said =
           deadLetter === null
             ? "delivered"
-            : `kept after ${counted(deadLetter.attempts, "attempt")} in all: ${deadLetter.reason}`,
-      })),
+            : `kept after ${counted(deadLetter.attempts, "attempt")} in all: ${deadLetter.reason}`
+        return { done: delivered, said }
+      }),
     )
+    yield* Effect.onExit(replayNamed, () => printWarnings(json, warnings))
   }),
 ).pipe(
   withHelp({
@@ -243,17 +284,49 @@ const replay = Command.make(
   }),
 )
 
+type Retraction = ResultOf<typeof RETRACTIONS>["deadLetters"]["edges"][number]["node"]
+
+/** The selected dead retractions that their receivers still need. Servers up to 0.11.0 cannot tell. */
+const neededRetractions = Effect.fnUntraced(
+  function* (url: Option.Option<string>, by: Selection) {
+    const found: Array<Retraction> = []
+    if (Option.contains(by.kind, "MATCH")) return found
+    let after = Option.none<string>()
+    do {
+      const { deadLetters } = yield* send(url, RETRACTIONS, { ...by, kind: Option.some("RETRACTED"), after })
+      const { edges, pageInfo } = deadLetters
+      found.push(...edges.map(({ node }) => node).filter(({ warning }) => warning !== null))
+      after = pageInfo.hasNextPage ? Option.fromNullOr(pageInfo.endCursor) : Option.none()
+    } while (Option.isSome(after))
+    return found
+  },
+  Effect.catchIf(isUnknownField, () => Effect.succeed<Array<Retraction>>([])),
+)
+
 const discard = Command.make(
   "discard",
   { ...target, ...common },
   Effect.fnUntraced(function* ({ url, json, ids: named, all, ...by }) {
-    if (yield* isFilter(named, all, by)) {
+    const isSelected = yield* isFilter(named, all, by)
+    const retractions = yield* neededRetractions(url, by)
+    if (isSelected) {
       const { discardDeadLetters: discarded } = yield* send(url, DISCARD_ALL, { ...by, all: Option.some(all) })
-      return yield* print(json, { discarded }, `${counted(discarded, "dead letter is", "dead letters are")} discarded`)
+      yield* print(json, { discarded }, `${counted(discarded, "dead letter is", "dead letters are")} discarded`)
+      if (discarded > 0) yield* printWarnings(json, discardWarnings(retractions))
+      return
     }
-    yield* each(json, "dead letters", named, (id) =>
-      Effect.as(send(url, DISCARD, { id: Option.some(id) }), { done: true, said: "discarded" }),
+    const lost: Array<Retraction> = []
+    const discardNamed = each(
+      json,
+      "dead letters",
+      named,
+      Effect.fnUntraced(function* (id) {
+        yield* send(url, DISCARD, { id: Option.some(id) })
+        lost.push(...retractions.filter((retraction) => retraction.id === id))
+        return { done: true, said: "discarded" }
+      }),
     )
+    yield* Effect.onExit(discardNamed, () => printWarnings(json, discardWarnings(lost)))
   }),
 ).pipe(
   withHelp({

@@ -18,6 +18,11 @@ const DeadLetterReplayType = builder.objectRef<DeadLetterReplay>("DeadLetterRepl
       nullable: true,
       description: "If the replay failed: the dead letter, with its new reason and total attempts.",
     }),
+    warning: t.string({
+      nullable: true,
+      description: "Set if a payment was sent although its monitor had failed on it, so that it may be no match.",
+      resolve: ({ warning }) => warning ?? null,
+    }),
   }),
 })
 
@@ -113,7 +118,7 @@ mutation("discardDeadLetter", {
   type: "Boolean",
   description:
     "Discards a dead letter without sending it. The sink still gets any later retraction, because the match " +
-    "may have reached the receiver.",
+    "may have reached the receiver. Read its `warning` first.",
   args: { id: arg.id({ description: "The dead letter's id." }) },
   resolve: ({ id }) => DeadLetters.use((letters) => letters.discard(id)).pipe(Effect.as(true)),
 })

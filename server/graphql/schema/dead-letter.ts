@@ -93,6 +93,11 @@ export const DeadLetterType = builder.objectRef<DeadLetter>("DeadLetter").implem
         "The error code that a replay would return. CONFLICT while the sink is paused, FAILED or missing, or a " +
         "replay is already running.",
     }),
+    warning: t.string({
+      nullable: true,
+      description: "What discarding it would lose. It is set for a retraction whose match is not back on the chain.",
+      resolve: ({ warning }) => warning ?? null,
+    }),
   }),
 })
 
