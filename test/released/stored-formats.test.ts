@@ -168,7 +168,8 @@ describe("a format keeps its key and its value", () => {
   freeze("http-json's records", web.RECORDS, { part: ["LM7V", "000001exact,JMNM8b5T:9U5cj4EGSOdjjSXr,"] })
 
   freeze("EventsPlugin's records", events.RECORDS, {
-    lastPage: ["last-page", '{"position":7,"checksums":["0123456789abcdef"],"state":"replaced"}'],
+    lastPage: ["last-page", '{"position":7,"checksums":["0123456789abcdef"],"state":"fallen"}'],
+    recreated: ["blockwatcher:recreated", "7"],
   })
 })
 

@@ -24,6 +24,8 @@ export interface Move extends Arrival {
   readonly actions: ReadonlyArray<string>
   /** If its payments count once: the cursor after which a reorg can still replace what its former networks have read. */
   readonly unfinalAfter: Cursor | null
+  /** Whether only the configs say that the networks read one stream. That stream may have begun again. */
+  readonly mayBeRecreated: boolean
 }
 
 const named = (kind: "monitor" | "network", all: ReadonlyArray<string>): string => {
@@ -71,8 +73,12 @@ const safeStartText = (moves: ReadonlyArray<Move>): string => {
   return [...deletion, ...steps].join(". ")
 }
 
+const IF_RECREATED =
+  "If the stream was recreated, a later start would skip its new events, so keep the start. Then resume a network that this move has paused, or delete the monitors and create them under new ids in a later change"
+
 /** Says how to end a refusal or a hold. It names no start while `chain` can still tell whether that is of another chain. */
 export const remedyText = (moves: ReadonlyArray<Move>): string => {
+  if (moves[0]!.mayBeRecreated) return `${IF_RECREATED}. Otherwise do the following. ${safeStartText(moves)}`
   const unknown = unidentifiedOf(moves)
   if (unknown.length === 0) return safeStartText(moves)
   const cause = `The nodes of ${named("network", unknown)} did not tell which chain they serve`

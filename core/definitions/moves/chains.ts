@@ -3,6 +3,7 @@ import { Effect, Result, Struct } from "effect"
 import { revisionOf } from "../../model/canonical.ts"
 import type { NetworkDefinition } from "../../model/resource.ts"
 import { decodeWithoutSecrets } from "../../plugin/config/plugin-config.ts"
+import { RECREATED_KEY } from "../../plugin/contract/batch.ts"
 import type { SourcePlugin } from "../../plugin/contract/source.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import type { SeedRecord } from "../../storage/stored.ts"
@@ -47,10 +48,17 @@ export const findChain = (parts: MoveParts, network: NetworkDefinition): Effect.
     : Effect.succeed(named)
 }
 
+/** Whether a network has found that its stream was recreated. No other network can then read its events again. */
+export const wasRecreated = Effect.fnUntraced(function* ({ storage }: MoveParts, network: string) {
+  const [record] = yield* storage.records(network, { after: { key: RECREATED_KEY, value: "" }, limit: 1 })
+  return record?.key === RECREATED_KEY
+})
+
 /** The notes that keep the chains of networks which are about to be deleted. The ranges of their matches stay stored. */
 export const notesOfDeleted = Effect.fnUntraced(function* (parts: MoveParts, ids: Iterable<string>) {
   const records: Array<SeedRecord> = []
   for (const id of ids) {
+    if (yield* wasRecreated(parts, id)) continue
     const network = parts.catalog.networks.get(id)?.definition
     const chain = network && (yield* findChain(parts, network))
     const readTo = chain === undefined ? null : (yield* parts.storage.pipeline(id))?.minted

@@ -95,7 +95,8 @@ const findMoves = Effect.fnUntraced(function* (
       const isLedger = countsPayments(parts, arrival) && !isForPeople(parts, set, arrival)
       const unfinalAfter = isLedger ? yield* findUnfinal(parts, arrival, past) : null
       const actions = actionsOf(parts.catalog, idOf(arrival.entry)).map(({ name }) => name)
-      moves.push({ ...arrival, past, position, leftRunning, actions, unfinalAfter })
+      const mayBeRecreated = parts.plugins.source(network.module)?.chainOf === undefined
+      moves.push({ ...arrival, past, position, leftRunning, actions, unfinalAfter, mayBeRecreated })
     }
   }
   return Map.groupBy(moves, ({ network }) => network).values()

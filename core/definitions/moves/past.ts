@@ -5,7 +5,7 @@ import type { NetworkDefinition } from "../../model/resource.ts"
 import { idOf } from "../catalog/monitor-table.ts"
 import { reportsPayments } from "../warnings/counted-once.ts"
 import type { Arrival } from "./arrivals.ts"
-import { areSiblings, findChain, mayBeOneChain } from "./chains.ts"
+import { areSiblings, findChain, mayBeOneChain, wasRecreated } from "./chains.ts"
 import type { MoveParts } from "./parts.ts"
 
 /** How far a monitor has come on the other networks of its chain. */
@@ -74,7 +74,7 @@ export const makePastReader = (parts: MoveParts) => {
     for (const id of ids) {
       for (const { definition: other } of catalog.networks.values()) {
         const past = areSiblings(plugins, network, other) ? yield* pastOn(parts, other.id, id) : null
-        if (past) yield* add(past, yield* chainOf(other))
+        if (past && !(yield* wasRecreated(parts, other.id))) yield* add(past, yield* chainOf(other))
       }
       for (const [other, { module, chain }] of deletedNetworks) {
         // A network that is created again under its id gives the matches their old ids.

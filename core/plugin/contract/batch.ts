@@ -32,6 +32,12 @@ export interface SourceRecord extends RecordId {
  */
 export const UNAUDITED_KEY = "blockwatcher:unaudited"
 
+/**
+ * @internal The key of a record by which a source says that its stream was recreated. The network's matches then belong to
+ * a stream that is gone, so a monitor that moves to another network does not repeat them.
+ */
+export const RECREATED_KEY = "blockwatcher:recreated"
+
 /** One thing that happened, seen through one selector shape. */
 export interface SourceEvent {
   /** The event's position, which must be the same whenever it is read. */

@@ -5,7 +5,7 @@
  * For example, a network has read up to position 10, and `latest` falls to 2. The network waits. When `latest` is 10 again,
  * it reads page 10. If that has other events, the new pages 1 to 10 were skipped, and the network is refused.
  *
- * The page and the outcome are a record at the network's cursor, so they survive a restart, and a rewind deletes them.
+ * The page and the outcome are records at the network's cursor, so they survive a restart, and a rewind deletes them.
  */
 import { isDeepStrictEqual } from "node:util"
 import { Effect, Result } from "effect"
@@ -22,6 +22,7 @@ import { type LastPage, RECORDS } from "./stored.ts"
 const COMPARED_EVENTS = 20
 
 const KEY = RECORDS.lastPage.key()
+const RECREATED = RECORDS.recreated.key()
 
 /** A checksum that ignores the order of keys. It is empty for an event that JSON cannot hold, which must not stop the network. */
 const checksumOf = (raw: unknown): string =>
@@ -37,7 +38,7 @@ const hasSameEvents = (now: Position, before: LastPage): boolean => {
   return isDeepStrictEqual(checksums, before.checksums.slice(-checksums.length))
 }
 
-const refusalOf = ({ position }: LastPage) =>
+const refusalOf = (position: number) =>
   new SourceRefused({
     reason:
       `the stream has begun again, for position ${position} has other events than before, so its new events up to there ` +
@@ -67,7 +68,8 @@ export class RenumberingGuard {
 
   /** Fails if an earlier run has found that the stream was recreated. */
   get storedRefusal(): Effect.Effect<void, SourceRefused> {
-    return this.#lastPage?.state === "replaced" ? refusalOf(this.#lastPage) : Effect.void
+    const record = this.#run.resume.records.find(({ key }) => key === RECREATED)
+    return record === undefined ? Effect.void : refusalOf(RECORDS.recreated.decode(record.value))
   }
 
   /** The plugin's reads, with a `latest` that refuses to pass a page which has changed. */
@@ -103,10 +105,19 @@ export class RenumberingGuard {
     return this.#run.emit({ ...batch, records, forget })
   }
 
-  readonly #store = Effect.fnUntraced(function* (this: RenumberingGuard, lastPage: LastPage) {
-    const { version } = yield* this.#run.interests
-    yield* this.#emitWith({ events: [], upTo: this.#cursor, resume: [], interests: version }, lastPage)
-  })
+  /** A batch that only carries records. */
+  get #emptyBatch(): Effect.Effect<SourceBatch> {
+    return Effect.map(this.#run.interests, ({ version }) => ({
+      events: [],
+      upTo: this.#cursor,
+      resume: [],
+      interests: version,
+    }))
+  }
+
+  #store(lastPage: LastPage): Effect.Effect<void> {
+    return Effect.flatMap(this.#emptyBatch, (batch) => this.#emitWith(batch, lastPage))
+  }
 
   readonly #check = Effect.fnUntraced(function* (
     this: RenumberingGuard,
@@ -124,7 +135,9 @@ export class RenumberingGuard {
     const { positions } = yield* readKept(this.#reads, { from: position, mayExpireUpTo: position, wanted: 1 })
     const [now] = positions
     const isReplaced = now?.number === position && !hasSameEvents(now, lastPage)
-    yield* this.#store({ ...lastPage, state: isReplaced ? "replaced" : "read" })
-    if (isReplaced) return yield* refusalOf(lastPage)
+    if (!isReplaced) return yield* this.#store({ ...lastPage, state: "read" })
+    const records = [{ key: RECREATED, value: RECORDS.recreated.encode(position), cursor: this.#cursor }]
+    yield* this.#run.emit({ ...(yield* this.#emptyBatch), records, forget: this.#stored })
+    return yield* refusalOf(position)
   })
 }

@@ -157,3 +157,37 @@ it.live("a plugin's own refusal ends with a restart", () =>
     yield* ledger.holds([1, 2])
   }),
 )
+
+const ANEW = { id: "anew", module: "gauges", config: { start: "earliest", poll_interval_ms: 10 } }
+
+it.live.each(["is kept", "is deleted first"])(
+  "a monitor keeps its id on a new network, if the refused network %s",
+  (fate) =>
+    Effect.gen(function* () {
+      const { stream, ledger, running } = yield* readThree
+      recreate(stream)
+      yield* running.fails(ENDS_EARLY)
+      growPastOldEnd(stream)
+      yield* running.fails(BEGUN_AGAIN)
+
+      const { resources } = running
+      if (fate === "is deleted first") {
+        yield* resources.deleteMonitor(ALL.id)
+        yield* resources.deleteNetwork("test")
+      }
+      yield* resources.putNetwork(ANEW)
+      yield* resources.putMonitor({ ...ALL, network: "anew" })
+      yield* ledger.holds([1, 2, 3, 10, 20, 30, 40])
+    }),
+)
+
+it.live("a move is refused while the stream may only be behind, and its start is not advised for a recreated one", () =>
+  Effect.gen(function* () {
+    const { stream, running } = yield* readThree
+    recreate(stream)
+    yield* running.fails(ENDS_EARLY)
+    yield* running.resources.putNetwork(ANEW)
+    const { message } = yield* Effect.flip(running.resources.putMonitor({ ...ALL, network: "anew" }))
+    assert.match(message, /If the stream was recreated.*keep the start.*new ids.*Otherwise.*set start to 4/)
+  }),
+)
