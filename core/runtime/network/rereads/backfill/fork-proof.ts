@@ -8,6 +8,23 @@ import { SupervisedNetwork } from "../../supervised-network.ts"
 import type { Stepper } from "./stepper.ts"
 
 /**
+ * Fails if the network has read other versions of these primaries. Storage would refuse the step too, but without a reason,
+ * and a network never follows a correction that is older than those which its source looks for.
+ */
+const requireUnchanged = Effect.fnUntraced(function* (anchors: ReadonlyArray<Anchor>) {
+  const { network, storage } = yield* OwnedNetwork
+  const sorted = anchors.toSorted((a, b) => a.primary - b.primary)
+  const last = sorted.at(-1)!.primary
+  const stored = yield* storage.anchors(network, last, last - sorted[0]!.primary + 1)
+  const hashes = new Map(stored.map(({ primary, hash }) => [primary, hash]))
+  const changed = sorted.find(({ primary, hash }) => (hashes.get(primary) ?? hash) !== hash)?.primary
+  if (changed === undefined) return
+  return yield* new Conflict({
+    reason: `position ${changed} has changed since the network read it; unless the network follows by itself, rewind it to position ${changed - 1}, which retracts the later matches and reads them again`,
+  })
+})
+
+/**
  * Ties what a backfill reads within the journal to the network's fork. The hashes become anchors of the network, which
  * then finds a reorganisation of these blocks like any other, even if they are before its start.
  */
@@ -49,7 +66,8 @@ export class ForkProof {
       if (primary >= floor) anchors.push({ primary, hash })
     }
     const { blockAt } = this.source
-    if (blockAt === undefined || anchors.length === 0) return anchors
+    if (anchors.length === 0) return anchors
+    if (blockAt === undefined) return yield* Effect.as(requireUnchanged(anchors), anchors)
 
     /** The hash of a primary on the network's fork. It fails with the reason if that is not known. */
     const hashOnFork = Effect.fnUntraced({ self: this }, function* (primary: number) {

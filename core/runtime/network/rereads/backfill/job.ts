@@ -125,7 +125,9 @@ const read = Effect.fnUntraced(function* (job: Backfill, reach: Reach, stepper: 
       return next === null ? Effect.void : store(next)
     })
   const recognition = { fingerprint: proof.source.fingerprint, paymentIdPath }
-  const found = isStateful ? { add: emit, reach: () => Effect.void } : withStored(job, to, recognition, emit)
+  const found = isStateful
+    ? { add: emit, reach: () => Effect.void }
+    : withStored(job, to, recognition, emit, (range) => pieces.skip(range))
 
   const range = { from, to: scanTo.primary }
   const backtest = {

@@ -10,6 +10,7 @@ import { OwnedNetwork } from "../../../../flow/ownership/owned-network.ts"
 import { exchangePaymentIds } from "../../../../flow/pipeline/stored-payment-ids.ts"
 import type { Source } from "../../../../plugin/contract/source.ts"
 import type { Backfill, BackfilledMatch, CanonicalMatch, MatchPlace } from "../../../../storage/storage.ts"
+import type { Pieces } from "./pieces.ts"
 
 type Stored = CanonicalMatch & Pick<Match, "event" | "alert">
 
@@ -73,14 +74,27 @@ interface Recognition {
   readonly paymentIdPath: string | undefined
 }
 
-/** Joins what was found in one primary with what is stored there. */
+const blockHashOf = ({ event: { block } }: Pick<Stored, "event">): unknown =>
+  Predicate.hasProperty(block, "hash") ? block.hash : undefined
+
+/** The matches of one primary. */
+interface Joined {
+  readonly matches: ReadonlyArray<BackfilledMatch>
+  /** Whether found matches were left out, because they may be corrections of stored ones. */
+  readonly isCorrected: boolean
+}
+
+/**
+ * Joins what was found in one primary with what is stored there. If a stored match is of another version of the primary, and
+ * its event is no longer there, only the stored matches count. A backfill retracts nothing, so a sink would hold both versions.
+ */
 const join = (
   { revision }: Backfill,
   found: ReadonlyArray<BackfilledMatch>,
   stored: ReadonlyArray<Stored>,
   { fingerprint, paymentIdPath }: Recognition,
-): ReadonlyArray<BackfilledMatch> => {
-  if (stored.length === 0) return found
+): Joined => {
+  if (stored.length === 0) return { matches: found, isCorrected: false }
   const [foundIds, storedById] = [new Set(found.map(({ id }) => id)), new Map(stored.map((one) => [one.id, one]))]
   const others = new Set(stored.filter(({ id, alert }) => !foundIds.has(id) && alert === undefined))
   // A node that numbers logs differently gives the same event another id.
@@ -106,20 +120,44 @@ const join = (
   const rest = Array.from(others, (match): BackfilledMatch =>
     match.revision === revision ? asBackfilled(match) : { ...asBackfilled(match), obstacle: "earlierRevision" },
   )
-  return [...paired, ...rest].toSorted((a, b) => compareCursors(a.cursor, b.cursor))
+  const hash = found[0] && blockHashOf(found[0])
+  const isOfOtherVersion = (match: Stored) => hash !== undefined && (blockHashOf(match) ?? hash) !== hash
+  const isNew = (match: BackfilledMatch) => match.isStored !== true && !storedById.has(match.id)
+  const isCorrected = others.values().some(isOfOtherVersion) && paired.some(isNew)
+  const kept = isCorrected ? paired.filter((match) => !isNew(match)) : paired
+  return { matches: [...kept, ...rest].toSorted((a, b) => compareCursors(a.cursor, b.cursor)), isCorrected }
 }
 
 /** Takes the next match of a backfill, and the id that it shares with the other members of its emission. */
 type Emit<E, R> = (match: BackfilledMatch, emission: string | null) => Effect.Effect<void, E, R>
 
-/** For a monitor that judges each event alone: passes on the found matches and the stored ones, in order. */
-export const withStored = <E, R>(job: Backfill, to: Cursor, recognition: Recognition, emit: Emit<E, R>) => {
+const CORRECTED =
+  "it has changed since its matches were made, and a backfill cannot retract those; they stay, and its new events are not delivered, so correct them at the receiver"
+
+/**
+ * For a monitor that judges each event alone: passes on the found matches and the stored ones, in order.
+ *
+ * @param skip reports a primary whose found matches are left out
+ */
+export const withStored = <E, R>(
+  job: Backfill,
+  to: Cursor,
+  recognition: Recognition,
+  emit: Emit<E, R>,
+  skip: Pieces["skip"],
+) => {
   const blocks = new StoredBlocks(job, startOf(job.next), to)
   /** The matches that were found in the current primary. */
   const found: Array<BackfilledMatch> = []
 
-  const emitAll = (matches: ReadonlyArray<BackfilledMatch>, stored: ReadonlyArray<Stored>) =>
-    Effect.forEach(join(job, matches, stored, recognition), (match) => emit(match, null), { discard: true })
+  const emitAll = Effect.fnUntraced(function* (read: ReadonlyArray<BackfilledMatch>, stored: ReadonlyArray<Stored>) {
+    const { matches, isCorrected } = join(job, read, stored, recognition)
+    if (isCorrected) {
+      const { primary } = read[0]!.cursor
+      skip({ from: primary, to: primary, reason: CORRECTED })
+    }
+    for (const match of matches) yield* emit(match, null)
+  })
 
   /** Passes on all matches before a primary, because nothing more will be found there. */
   const reach = Effect.fnUntraced(function* (next: number) {
