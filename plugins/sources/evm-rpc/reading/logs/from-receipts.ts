@@ -4,6 +4,7 @@ import { mayBeUnsupported, RpcFailure } from "../../rpc/errors.ts"
 import type { RpcNode } from "../../rpc/nodes.ts"
 import { type Log, numberedByBlock, readLogs } from "../../wire/logs.ts"
 import { blockReceipts } from "../../wire/receipt.ts"
+import { checkNoneOmitted } from "../../wire/receipt-list.ts"
 import { isUnknownType } from "../../wire/transaction-types.ts"
 import { MalformedAnswer, readHash, readObject } from "../../wire/values.ts"
 import { blockByNumber, blockNumbers, changed, lacks } from "../block-reads.ts"
@@ -68,7 +69,7 @@ export const rawLogsOfReceipts = Effect.fnUntraced(function* (
     if (typeof block === "number" && (yield* isOfSkippedHeight(node, answers[i]!, block))) continue
     const receipts = yield* Effect.fromResult(answers[i]!)
     if (receipts === null) return yield* noReceipts(node, block)
-    lists.push(yield* node.client.read(() => receiptsIn(receipts).flatMap(logsIn).map(readRawLog)))
+    lists.push(yield* node.client.read(() => wholeList(receipts).flatMap(logsIn).map(readRawLog)))
   }
   // Who asks by hash has the header, and compares the answer with it.
   const empty = blocks.filter((_, i) => isEmptyList(Result.getOrNull(answers[i]!)))
@@ -114,7 +115,7 @@ const blockLogs = Effect.fnUntraced(function* (
   )
   node.blockReceipts = "answers"
   if (receipts === null) return yield* lacks(node, number)
-  const { logs, blockHash } = yield* node.client.read(() => readReceiptLogs(receipts, number))
+  const { logs, blockHash } = yield* node.client.read(() => readReceiptLogs(wholeList(receipts), number))
   if (hash !== undefined && blockHash !== null && blockHash !== hash)
     return yield* changed(node, `the receipts of block ${number} belong to another block of that number`)
   return logs
@@ -123,6 +124,13 @@ const blockLogs = Effect.fnUntraced(function* (
 const receiptsIn = (answer: unknown) => {
   if (!Array.isArray(answer)) throw new MalformedAnswer("the receipts of a block should be a list")
   return answer.map((one) => readObject(one, "a receipt"))
+}
+
+/** The receipts in an answer to `eth_getBlockReceipts`. Throws `MalformedAnswer` if it shows that some are missing. */
+export const wholeList = (answer: unknown) => {
+  const receipts = receiptsIn(answer)
+  checkNoneOmitted(receipts)
+  return receipts
 }
 
 /** The logs of a receipt, as the node sent them. Throws `MalformedAnswer`. */

@@ -10,7 +10,7 @@ import { blockReceipts, transactionReceipt } from "../../wire/receipt.ts"
 import { toQuantity } from "../../wire/values.ts"
 import { changed, transactionHashes } from "../block-reads.ts"
 import { getLogs, refusalOf } from "./get-logs.ts"
-import { readReceiptLogs } from "./from-receipts.ts"
+import { readReceiptLogs, wholeList } from "./from-receipts.ts"
 
 type BlockId = Pick<Header, "number" | "hash">
 
@@ -77,7 +77,7 @@ export const logsInReceipts = Effect.fnUntraced(function* (
   if (Result.isSuccess(answer!)) node.blockReceipts = "answers"
   else if (answer!.failure.kind === "unsupported" && node.blockReceipts === "unknown") node.blockReceipts = "lacks"
   const receipts = yield* Effect.fromResult(answer!)
-  const { logs, blockHash } = yield* node.client.read(() => readReceiptLogs(receipts ?? [], number))
+  const { logs, blockHash } = yield* node.client.read(() => readReceiptLogs(wholeList(receipts ?? []), number))
   if (blockHash === null) return "none"
   return blockHash === hash ? logs : "unusable"
 }, orUnusable)

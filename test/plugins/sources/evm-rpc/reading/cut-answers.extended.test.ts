@@ -109,3 +109,57 @@ describe("an incomplete trace of a block is not accepted", () => {
       }),
     )
 })
+
+describe("a list of block receipts that lacks a transaction", () => {
+  type Receipt = Readonly<Record<string, unknown>>
+
+  const onReceipts = (change: (receipts: ReadonlyArray<Receipt>) => ReadonlyArray<Receipt>): NodeFault => ({
+    name: "changed-receipts",
+    says: "changes the receipts of a block",
+    answer: ({ method }, _, answer) => {
+      const given = answer()
+      const isList = method === "eth_getBlockReceipts" && "result" in given && Array.isArray(given.result)
+      return isList ? { result: change(given.result as ReadonlyArray<Receipt>) } : given
+    },
+  })
+
+  /** Follows a block with three deposits, each in its own transaction, on a node that serves only receipts. */
+  const readDeposits = Effect.fnUntraced(function* (fault: NodeFault) {
+    const logs = deposits(3).map((log, transaction) => ({ ...log, transaction }))
+    const chain = new SimulatedChain().mine(2).mine(1, logs)
+    const node = yield* nodeWith(chain, fault, lacksMethod("eth_getLogs"))
+    const { driven } = yield* drive(yield* makeSource({ ...quick, url: node.url }))
+    yield* waitUntil("there is an outcome", () => driven.trouble !== null || driven.upTo === 3)
+    return driven
+  })
+
+  for (const omitted of [0, 1])
+    live(
+      `is rejected, if the logs of transaction ${omitted} are missing with it`,
+      Effect.gen(function* () {
+        const driven = yield* readDeposits(onReceipts((receipts) => receipts.toSpliced(omitted, 1)))
+        assert.match(driven.trouble ?? "", new RegExp(`receipts of a block lack transaction ${omitted}`))
+        assert.isEmpty(driven.events)
+      }),
+    )
+
+  live(
+    "is accepted, if that transaction never ran",
+    Effect.gen(function* () {
+      const skipsFirst = onReceipts((receipts) =>
+        receipts.map((receipt, i) => ({ ...receipt, transactionIndex: `0x${i + 1}` })),
+      )
+      assert.lengthOf((yield* readDeposits(skipsFirst)).events, 3)
+    }),
+  )
+
+  live(
+    "is accepted, if that transaction used no gas, as a system transaction that the chain hides",
+    Effect.gen(function* () {
+      const hidesFirst = onReceipts((receipts) =>
+        receipts.slice(1).map((receipt, i) => ({ ...receipt, gasUsed: "0x1", cumulativeGasUsed: `0x${i + 1}` })),
+      )
+      assert.lengthOf((yield* readDeposits(hidesFirst)).events, 2)
+    }),
+  )
+})
