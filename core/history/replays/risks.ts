@@ -4,8 +4,9 @@ import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import type { DeadLetterFilter, DeadLetterRow, LetterFilter } from "../../storage/dead-letter.ts"
 import { isUnjudged, summaryOfReason } from "../../storage/letter-reason.ts"
 import type { Storage } from "../../storage/storage.ts"
+import type { Replayed } from "./replays.ts"
 import { groupId } from "./selection.ts"
-import { discardWarnings, unjudgedPaymentWarning, type UnsentRetraction } from "./warning-texts.ts"
+import { discardWarnings, STAYS_UNCHECKED, unjudgedPaymentWarning, type UnsentRetraction } from "./warning-texts.ts"
 
 type Store = Storage["Service"]
 
@@ -77,8 +78,11 @@ const isPayment = (catalog: Catalog, { monitor, payload }: DeadLetterRow): boole
   return includesPayment || (payload !== null && "payment_id" in JSON.parse(payload))
 }
 
-/** The warning for a replay of this dead letter by its id, if it has one. */
-export const replayWarning = (catalog: Catalog, letter: DeadLetterRow): string | undefined => {
+/** The warning for a replay of this dead letter by its id, if it has one. A failed attempt may have arrived too. */
+export const replayWarning = (catalog: Catalog, letter: DeadLetterRow, { _tag }: Replayed): string | undefined => {
+  if (_tag !== "Delivered" && _tag !== "Dead") return undefined
   if (!isUnjudged(letter) || !isPayment(catalog, letter)) return undefined
-  return unjudgedPaymentWarning(letter, groupId({ sink: letter.sink, summary: summaryOfReason(letter.reason) }))
+  const group = groupId({ sink: letter.sink, summary: summaryOfReason(letter.reason) })
+  const warning = unjudgedPaymentWarning(letter, group)
+  return _tag === "Dead" ? `${warning}; ${STAYS_UNCHECKED}` : warning
 }

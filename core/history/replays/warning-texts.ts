@@ -34,3 +34,7 @@ export const unjudgedPaymentWarning = ({ matchId, monitor, sink }: DeadLetterRow
   `monitor ${monitor} failed on the payment of match ${matchId}, and a replay by id sends it to sink ${sink} unchecked, ` +
   "so a payment that the monitor would reject, such as one from a blocked sender, may be credited; check it, and undo " +
   `it if necessary; a replay by group sends only what matches: \`blockwatcher dead-letters replay --group ${shellWord(group)}\``
+
+/** What that warning adds if the replay has failed. The dead letter then has the sink's reason, and passes for a match. */
+export const STAYS_UNCHECKED =
+  "this payment has left that group, and any later replay sends it unchecked too, so discard it if it is no match"

@@ -196,9 +196,7 @@ const make = Effect.gen(function* () {
       if (replays.isUnderWay(seq)) return yield* underWay(id)
       yield* requireAvailable(letter.sink)
       const replayed = yield* replays.send(letter, byDefinition)
-      // A failed attempt may have reached the receiver too.
-      const isSent = replayed._tag === "Delivered" || replayed._tag === "Dead"
-      const warning = isSent ? replayWarning(catalog, letter) : undefined
+      const warning = replayWarning(catalog, letter, replayed)
       if (warning !== undefined) yield* Effect.logWarning(warning)
       const warned = warning === undefined ? {} : { warning }
       switch (replayed._tag) {

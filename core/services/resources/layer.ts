@@ -1,5 +1,6 @@
-import { Clock, Effect, Layer, Result, Stream } from "effect"
+import { Cause, Clock, Effect, Layer, Result, Stream } from "effect"
 import { isBuiltInSink, unpausable } from "../../actions/subscribers/sink.ts"
+import { errorText } from "../../base/error-text.ts"
 import { Conflict, NotFound } from "../../definitions/error.ts"
 import { joined } from "../../definitions/catalog/monitor-errors.ts"
 import { pluginOfNetwork } from "../../definitions/catalog/network-plugin.ts"
@@ -33,7 +34,7 @@ import { checkOne, makePutCommands } from "./put-commands.ts"
 import { makeRecheckCommands } from "./rechecks.ts"
 import { makeRewindPreview } from "../trials/rewind-preview.ts"
 import { makeCheckRewind } from "./rewind.ts"
-import { warningOfRewind } from "./rewind-warnings.ts"
+import { warningOfRewind, warningWithoutPreview } from "./rewind-warnings.ts"
 import { makeSeedFolderCommands } from "./seed-folders.ts"
 import { testMonitor } from "../trials/test-monitor.ts"
 import { makeRecogniseNode } from "../presets/recognise-node.ts"
@@ -159,7 +160,11 @@ const make = Effect.gen(function* () {
     rewindNetwork: Effect.fn("Resources.rewindNetwork")(function* (id, to, options = {}) {
       const stored = yield* known(id)
       yield* checkRewind(stored.definition, to, options)
-      const warning = warningOfRewind(id, to.primary, yield* previewRewind(id, to, COUNT_BEFORE_REWIND))
+      // A rewind is a repair, so a preview that fails must not prevent it.
+      const warning = yield* Effect.matchCause(previewRewind(id, to, COUNT_BEFORE_REWIND), {
+        onSuccess: (preview) => warningOfRewind(id, to.primary, preview),
+        onFailure: (cause) => warningWithoutPreview(id, to.primary, errorText(Cause.squash(cause))),
+      })
       // Checked again, because a reorg may have moved the checkpoint during the preview.
       yield* engine.rewind(id, yield* checkRewind(stored.definition, to, options))
       if (warning !== null) yield* Effect.logWarning(warning)

@@ -93,3 +93,7 @@ export const warningOfRewind = (network: string, to: number, { warnings }: Rewin
     backfillAdvice("blockwatcher", to),
   ].join("; ")
 }
+
+export const warningWithoutPreview = (network: string, to: number, failure: string): string =>
+  `network ${network} is rewound to ${to} without a preview, which has failed: ${failure}; a payout without a key may be ` +
+  "repeated, so check what was credited and paid for these blocks"

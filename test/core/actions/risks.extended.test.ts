@@ -4,10 +4,11 @@ import { Action, layerSqlite, Match, Provider, SourcePlugin } from "../../../cor
 import { endOf } from "../../../core/model/cursor.ts"
 import { faultsIn, serveRuntime } from "../../support/advice.ts"
 import { graphqlData } from "../../support/graphql.ts"
+import { listener, waitForWords } from "../../support/host-sinks.ts"
 import { waitForEnd } from "../../support/network.ts"
 import { makeLog, paymentSource } from "../../support/payment-risks.ts"
-import { databaseFile, networkNow, resourcesOf, startProcess, startRuntime } from "../../support/runtime.ts"
-import { allTransfers, transfer } from "../../support/scripted-network.ts"
+import { databaseFile, networkNow, resourcesOf, startOver, startProcess, startRuntime } from "../../support/runtime.ts"
+import { allTransfers, definitions, transfer } from "../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
 import { wait, waitFor } from "../../support/wait.ts"
 import { startRelease } from "./deploys/fixture.ts"
@@ -268,6 +269,22 @@ describe("a rewind", () => {
       const mutation = 'mutation { rewindNetwork(id: "test", to: { primary: 1 }) { warning } }'
       const { rewindNetwork } = yield* wait(() => graphqlData(url, mutation))
       assert.match(rewindNetwork.warning ?? "", /pay twice/)
+    }),
+  )
+
+  it.live("goes ahead if its preview fails, and says so", () =>
+    Effect.gen(function* () {
+      const feed = new ScriptedFeed()
+      feed.append([], [transfer(1)])
+      const { sink, words } = listener("ledger")
+      const { runtime } = yield* startOver(() => ({ matchesToRetract: () => Effect.die("an unreadable row") }), {
+        plugins: [scriptedSource(feed)],
+        resources: definitions([sink]),
+      })
+      yield* waitForEnd(runtime, 2)
+      const { warning } = yield* resourcesOf(runtime).rewindNetwork("test", endOf(1))
+      assert.match(warning ?? "", /without a preview.*an unreadable row/)
+      yield* waitForWords({ words }, ["+1", "-1", "+1"])
     }),
   )
 

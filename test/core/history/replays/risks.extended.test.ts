@@ -112,10 +112,9 @@ describe("a replay of an event whose predicate failed to run", () => {
   const UNCHECKED = /--group/
 
   /** The predicate has failed on two events, neither of which it accepts once it is repaired. */
-  const start = Effect.fnUntraced(function* (name: string) {
+  const start = Effect.fnUntraced(function* (name: string, ledger = listener("ledger")) {
     const feed = new ScriptedFeed()
     feed.append([{ name, value: 1n }], [{ name, value: 2n }])
-    const ledger = listener("ledger")
     const monitor = (predicate: string) => allTransfers(["ledger"], { selector: { name }, predicate })
     const runtime = yield* startRuntime({
       plugins: [paymentSource(feed)],
@@ -136,6 +135,15 @@ describe("a replay of an event whose predicate failed to run", () => {
       assert.match(commandsIn(warning)[0]!, /^blockwatcher dead-letters replay --group /)
       assert.include((yield* runAdvice(runtime, warning)).output, "0 match and are being sent, 1 do not")
       assert.deepStrictEqual(ledger.words(), ["+1"])
+    }),
+  )
+
+  it.live("by id says that no replay judges the payment any more, if the receiver has refused it", () =>
+    Effect.gen(function* () {
+      const { letters, id } = yield* start("Payment", listener("ledger", { before: refuse }))
+      const { delivered, warning = "" } = yield* letters.replay(id)
+      assert.isFalse(delivered)
+      assert.match(warning, /any later replay sends it unchecked too, so discard it/)
     }),
   )
 
