@@ -1,8 +1,7 @@
 /* Calls the functions with which a plugin reads its stream. */
-import { Cause, Clock, type Context, Effect, Exit, Predicate, Result } from "effect"
+import { Cause, Clock, type Context, Effect, Exit, Fiber, Predicate, Result } from "effect"
 import { effectOf, rootCause, type SourceError, thrownText } from "../../../core/plugin/index.ts"
 import { SourceRefused, SourceUnavailable } from "../../../core/plugin/index.ts"
-import { detachedExit } from "../detached.ts"
 import { RpcFailure } from "../json-rpc/index.ts"
 import { type Corrections, type EventReader, POSITION, type Position, positionsOf, wholeOf } from "./pages.ts"
 
@@ -54,10 +53,16 @@ export const checkedReads = (reader: EventReader, { corrections, first, services
   const ask = Effect.fnUntraced(function* (hook: string, call: () => unknown): Effect.fn.Return<unknown, SourceError> {
     const startedAt = yield* Clock.currentTimeMillis
     const calling = effectOf(hook, call).pipe(Effect.scoped, Effect.provideContext(services))
-    const exit = yield* Effect.timeoutOrElse(detachedExit(calling), {
-      duration: TIMEOUT_MS,
-      orElse: () => unanswered(hook, `no answer within ${TIMEOUT_MS / 1000} s`),
-    })
+    // Nothing waits for the interruption, because a finalizer can hang on the same silent connection as the call.
+    const exit = yield* Effect.acquireUseRelease(
+      Effect.forkDetach(calling, { startImmediately: true }),
+      (fiber) =>
+        Effect.timeoutOrElse(Fiber.await(fiber), {
+          duration: TIMEOUT_MS,
+          orElse: () => unanswered(hook, `no answer within ${TIMEOUT_MS / 1000} s`),
+        }),
+      (fiber) => Effect.sync(() => fiber.interruptUnsafe()),
+    )
     if (Exit.isSuccess(exit)) return exit.value
     const error = Cause.squash(exit.cause)
     const reason = reasonOf(error)

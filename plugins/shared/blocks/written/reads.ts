@@ -1,7 +1,6 @@
 /* Calls the functions with which a user reads one node, and checks what they return. */
-import { Clock, Effect, Schema } from "effect"
+import { Effect, Schema } from "effect"
 import { effectOf, thrownText, type Fields, type HookResult, runEffect } from "../../../../core/plugin/index.ts"
-import { detachedExit } from "../../detached.ts"
 import { type RpcClient, RpcFailure } from "../../json-rpc/index.ts"
 
 /** Sends one JSON-RPC call to the chosen node, and returns its result. */
@@ -36,38 +35,15 @@ export interface WrittenReads<R1 = never, R2 = R1, R3 = R1> {
 
 export const ChainId = Schema.Union([Schema.NonEmptyString, Schema.Int])
 
-/** How long a plugin's function may run while it waits for no call, unless the network's `timeout_ms` is longer. */
-const TIMEOUT_MS = 30_000
-
-/**
- * Runs a plugin's function, and fails if it hangs. The time in `call` does not count, because each call has its own timeout,
- * and may have to wait for a rate limit.
- */
-const runWatched = Effect.fnUntraced(function* (
-  client: RpcClient,
-  hook: string,
-  read: (call: CallNode) => unknown,
-  timeoutMs: number,
-) {
-  const clock = yield* Clock.Clock
-  let openCalls = 0
-  let idleSince = clock.currentTimeMillisUnsafe()
-  const call: CallNode = (method, ...params) => {
-    openCalls++
-    return runEffect(client.call({ method, params })).finally(() => {
-      openCalls--
-      idleSince = clock.currentTimeMillisUnsafe()
-    })
-  }
-  const idleMs = () => (openCalls > 0 ? 0 : clock.currentTimeMillisUnsafe() - idleSince)
-  const watchdog = Effect.gen(function* () {
-    while (idleMs() < timeoutMs) yield* Effect.sleep(timeoutMs - idleMs())
-    const { reason } = client.failure("unreachable", `the plugin's ${hook}: no answer within ${timeoutMs / 1000} s`)
-    return yield* new RpcFailure({ kind: "unreachable", reason, timedOut: true })
-  })
-  const exit = yield* Effect.raceFirst(detachedExit(effectOf(hook, () => read(call))), watchdog)
-  return yield* exit
-})
+const ask = <A>(client: RpcClient, hook: string, schema: Schema.Decoder<A>, read: (call: CallNode) => unknown) =>
+  effectOf(hook, () => read((method, ...params) => runEffect(client.call({ method, params })))).pipe(
+    Effect.tap((result) => Schema.decodeUnknownEffect(schema)(result)),
+    Effect.mapError((error) =>
+      error instanceof RpcFailure
+        ? error
+        : client.failure("malformed", `the plugin's ${hook} gave no usable result: ${thrownText(error)}`),
+    ),
+  )
 
 export interface Reads {
   readonly identify: (client: RpcClient) => Effect.Effect<string, RpcFailure>
@@ -78,23 +54,8 @@ export interface Reads {
 /**
  * Wraps a plugin's reads so that their results are checked.
  * @param event what routing needs of an event. One that lacked it would silently match no monitor.
- * @param configuredMs the network's `timeout_ms`
  */
-export const checkedReads = (
-  written: WrittenReads<unknown>,
-  event: Schema.Decoder<unknown>,
-  configuredMs = 0,
-): Reads => {
-  const timeoutMs = Math.max(TIMEOUT_MS, configuredMs)
-  const ask = <A>(client: RpcClient, hook: string, schema: Schema.Decoder<A>, read: (call: CallNode) => unknown) =>
-    runWatched(client, hook, read, timeoutMs).pipe(
-      Effect.tap((result) => Schema.decodeUnknownEffect(schema)(result)),
-      Effect.mapError((error) =>
-        error instanceof RpcFailure
-          ? error
-          : client.failure("malformed", `the plugin's ${hook} gave no usable result: ${thrownText(error)}`),
-      ),
-    )
+export const checkedReads = (written: WrittenReads<unknown>, event: Schema.Decoder<unknown>): Reads => {
   const Block = Schema.Struct({
     number: Schema.Int,
     hash: Schema.NonEmptyString,
