@@ -165,8 +165,9 @@ class Follower<Selector> {
     return [
       fact,
       "If its server is catching up, wait",
+      `Wait too if its next events will get positions above ${next - 1}, as with ids that come from a clock`,
       `If it has begun again or was moved to another server, its new events up to position ${next - 1} are skipped, and so lost: ${RENUMBERED_ADVICE}`,
-      `If the later events were undone, as by a restore, and have not just expired, this retracts their matches: ${command}`,
+      `If the later events were undone, as by a restore, and were not just deleted or expired, this retracts their matches: ${command}`,
     ].join(". ")
   })
 }
