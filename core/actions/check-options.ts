@@ -64,7 +64,11 @@ export const unknownActionOptions = (options: ActionsOptions<Action>): ReadonlyA
   }),
   ...unknownOptions("the settings of Actions.layer", options.settings, SETTINGS),
   ...options.actions.flatMap((action) => [
-    ...unknownOptions<Action>(`action ${action.name}`, action, { ...ACTION_KEYS, standing: false }),
+    ...unknownOptions<Action>(`action ${action.name}`, action, {
+      ...ACTION_KEYS,
+      standing: false,
+      omitsConfirmations: false,
+    }),
     ...action.on.flatMap(ofSubscription),
     ...Object.values(action.calls).flatMap((one) => unknownOptions(`operation ${one.name}`, one, OPERATION)),
     ...ofClient(action.client),

@@ -79,7 +79,7 @@ export interface SinkView extends SinkDefinition {
   readonly revision: string
   readonly state: SinkState
   readonly error: string | null
-  /** Set if its `confirmations` lack a network that reaches it, or name an unknown one. */
+  /** Set if its `confirmations` lack a network that reaches it, or name an unknown one. A put also names risks to payments. */
   readonly warning?: string
 }
 

@@ -170,6 +170,7 @@ describe("in the docs,", () => {
         env,
       })
       assert.strictEqual(yield* ended, 0, output.stdout + output.stderr)
+      assert.notMatch(output.stdout + output.stderr, /the payments of|accepts every token|tests payment\.amount/)
 
       yield* writeFiles(folder, { ".env": "BLOCKWATCHER_PLUGINS_DIR=plugins\nBLOCKWATCHER_SCRIPTS_DIR=." })
       const { code, text } = yield* run(folder, "check", "seeds", "--no-secrets")

@@ -15,7 +15,7 @@ export interface MonitorSubscriber {
   /** The sink through which it gets the matches. */
   readonly sink: string
   /** The action, unless the subscriber is a function sink. */
-  readonly action?: Pick<Action, "name" | "on" | "standing" | "confirmations">
+  readonly action?: Pick<Action, "name" | "on" | "standing" | "confirmations" | "omitsConfirmations">
   readonly monitor: string
   readonly schema: Schema.Top
   /** The typed monitor in its `on`. It is absent if the schema is written by hand. */

@@ -25,6 +25,7 @@ import { checkConflicts } from "../check/conflicts.ts"
 import type { CheckedSet, CurrentDefinitions } from "../check/definitions.ts"
 import { confirmationsWarnings } from "../warnings/confirmations.ts"
 import { lostSinks } from "../consequences/lost-sinks.ts"
+import { risksOfChange } from "../consequences/missed-payments.ts"
 import { shortenedWaits } from "../consequences/shortened-waits.ts"
 import { droppedEvents } from "../consequences/waiting-events.ts"
 import { DEFINED_KINDS, type DefinedKind, type Definition, storedOf } from "../catalog/stored-definitions.ts"
@@ -290,9 +291,10 @@ export const planSeeds = Effect.fnUntraced(function* (
   const steps = yield* stepsOf(current, set, deleted)
   const changes = steps.map(([change]) => change)
   const lost = lostSinks(catalog, set, deleted)
-  const parts = { catalog, storage: yield* Storage, plugins: yield* Plugins }
+  const parts = { catalog, storage: yield* Storage, plugins: yield* Plugins, sinks: current.sinks }
   const dropped = yield* droppedEvents(parts, set)
-  const shortened = yield* shortenedWaits({ ...parts, sinks: current.sinks }, set, deleted)
+  const shortened = yield* shortenedWaits(parts, set, deleted)
+  const risks = (yield* risksOfChange(parts, set, deleted)).map(({ text }) => text)
   const renames = findRenames(catalog, set, seeds, deleted.monitor)
   const sinks = new Map([...current.sinks.all(), ...set.sinks].map(({ definition }) => [definition.id, definition]))
   for (const sink of sinks.values().filter(({ id }) => !deleted.sink.has(id)))
@@ -303,7 +305,7 @@ export const planSeeds = Effect.fnUntraced(function* (
     unchanged: seeds.length - changes.filter(({ action }) => action !== "DELETE").length,
     warnings: [
       ...warnings,
-      ...[...lost, ...dropped, ...shortened].map((text) => `after this change, ${text}`),
+      ...[...lost, ...dropped, ...shortened, ...risks].map((text) => `after this change, ${text}`),
       ...renames.flatMap(({ warning }) => warning ?? []),
       ...followedWarnings(current, seeds, changes),
     ],

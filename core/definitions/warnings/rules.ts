@@ -10,6 +10,10 @@ const MAX_NAMES = 5
 
 export const quoted = (ids: ReadonlyArray<string>): string => firstFew(ids, MAX_NAMES, (id) => `"${id}"`)
 
+/** Names monitors in a sentence: `monitor "a"`, or `the monitors "a", "b"`. */
+export const namedMonitors = (ids: ReadonlyArray<string>): string =>
+  `${ids.length === 1 ? "monitor" : "the monitors"} ${quoted(ids)}`
+
 const unknown = (key: string, kind: string, ids: ReadonlyArray<string>): ReadonlyArray<string> =>
   ids.length === 0 ? [] : [`match.${key}: there is no ${kind} ${quoted(ids)}`]
 

@@ -282,6 +282,28 @@ export interface Overlap {
   readonly repeats: ReadonlyArray<Repetition>
 }
 
+/** @internal One address of a payment, and the values that a selector accepts for it. */
+export interface PaymentFilter {
+  /** The field of `payment` that it is, or `account` for a token account. */
+  readonly role: "asset" | "from" | "to" | "account"
+  /** The path of the event's own field for it, such as `["args", "to"]`. */
+  readonly field: ReadonlyArray<string>
+  /** The addresses as they are written, or their list. Undefined for any address. */
+  readonly addresses: ReadonlyArray<string> | { readonly list: string } | undefined
+}
+
+/** @internal Which payments a selector accepts on a network. */
+export interface PaymentScope {
+  /** At most one for each role. A role is left out if the selector limits it in another way, as by a factory. */
+  readonly filters: ReadonlyArray<PaymentFilter>
+  /** A name for each of its assets, with null for the coin. "several" if it does not name them one by one. */
+  readonly assets: ReadonlyArray<string | null> | "several"
+  /** Whether the chain is known, and is not one for development. */
+  readonly isPublicChain: boolean
+  /** Set if the network always waits for finality, although its plugin has no `networkWait`. */
+  readonly readsOnlyFinalized: boolean
+}
+
 /** Capability of a plugin: helping people to set up monitors and to read their matches. */
 export interface Guidance<Config, Selector> {
   /** What a valid selector will miss on a network with this config, shown as the monitor's `warning`. Must be pure. */
@@ -319,6 +341,13 @@ export interface Guidance<Config, Selector> {
    * @internal
    */
   readonly overlapOf?: (selector: Selector, config: Config, predicate: string | null) => Overlap | undefined
+  /**
+   * Which payments a selector accepts, or undefined if its events pay nothing. The runtime warns of a change that puts
+   * them at risk. Must be pure.
+   *
+   * @internal
+   */
+  readonly paymentScopeOf?: (selector: Selector, config: Config) => PaymentScope | undefined
   /** The parts of a selector, as it is written, whose addresses it watches. By default, all of it. Must be pure. */
   readonly watchedIn?: (selector: Readonly<Record<string, unknown>>) => ReadonlyArray<unknown>
   /**

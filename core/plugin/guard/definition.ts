@@ -220,6 +220,7 @@ export const guardDefinition = oncePerObject((plugin: SourcePlugin): SourcePlugi
         ),
     }),
     ...(plugin.chainOf && { chainOf: (config) => plugin.chainOf!(config) }),
+    ...(plugin.paymentScopeOf && { paymentScopeOf: (...args) => plugin.paymentScopeOf!(...args) }),
     ...(plugin.networkWait && { networkWait: (config) => plugin.networkWait!(config) }),
     ...(plugin.deferredIn && { deferredIn: (record) => plugin.deferredIn!(record) }),
     ...(plugin.recognise && {

@@ -57,7 +57,7 @@ export const nameAccess = (compiler: Compiler, node: NodeOf<"id">, scope: Scope)
 }
 
 /** The two parts of `base.key` and `base["key"]`. */
-const selection = (node: Node): { readonly base: Node; readonly key: string } | null => {
+export const selection = (node: Node): { readonly base: Node; readonly key: string } | null => {
   if (node.op === ".") return { base: node.args[0], key: node.args[1] }
   if (node.op !== "[]") return null
   const [base, index] = node.args

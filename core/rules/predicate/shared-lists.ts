@@ -48,7 +48,7 @@ const positiveOperandsOf = (node: Node): ReadonlyArray<Node> => {
 }
 
 /** Whether a condition's being true can only make the whole expression false, as with `b` in `a && !(b || c)`. */
-const onlyExcludes = (root: Node, condition: Node): boolean => {
+export const onlyExcludes = (root: Node, condition: Node): boolean => {
   const parts = [{ node: root, isNegated: false }]
   for (const { node, isNegated } of parts) {
     if (node === condition) return isNegated

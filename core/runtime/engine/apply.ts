@@ -29,6 +29,7 @@ import type { Plugins } from "../../plugin/registry.ts"
 import type { StaleResources, StorageError } from "../../storage/error.ts"
 import type { Storage } from "../../storage/storage.ts"
 import type { StoredSink } from "../../storage/stored.ts"
+import type { PaymentRiskLog } from "./risk-log.ts"
 import { endStandIn } from "./stand-in.ts"
 
 /** What a change of definitions acts on. */
@@ -40,6 +41,7 @@ export interface EngineParts {
   readonly pauses: SinkPauses<StaleResources | StorageError>
   readonly supervisors: Supervisors
   readonly secondarySources: SecondarySources
+  readonly riskLog: PaymentRiskLog
 }
 
 /** The resources that are new, changed or deleted. */

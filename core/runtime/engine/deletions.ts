@@ -10,6 +10,7 @@ import { Conflict, type NotFound } from "../../definitions/error.ts"
 import { lostSinks } from "../../definitions/consequences/lost-sinks.ts"
 import { notesOfDeleted } from "../../definitions/moves/chains.ts"
 import { requireNoPausedPayments } from "../../definitions/moves/paused-payments.ts"
+import { paymentRisks } from "../../definitions/warnings/payment-risks.ts"
 import { waitingEventsOf, waitingText } from "../../definitions/consequences/waiting-events.ts"
 import { deadRetractionsAtRisk, queuedRetractionsAtRisk, warnOfDiscarded } from "../../history/replays/risks.ts"
 import type { Stopped } from "../network/supervisors.ts"
@@ -187,6 +188,7 @@ export const makeDeletions = Effect.fnUntraced(function* (
     yield* commit(ids)
     const deleted = { route: new Set(ids.deleteRoutes), silence: new Set(ids.deleteSilences) }
     const lost = lostSinks(catalog, {}, deleted)
+    yield* parts.riskLog.logChange(paymentRisks(parts, {}, deleted))
     const affected = yield* apply(parts, { deleted })
     for (const text of lost) yield* Effect.logWarning(`after a change of routes, ${text}`)
     yield* refresh(affected)

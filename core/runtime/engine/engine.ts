@@ -43,6 +43,7 @@ import { makeSupervisor, type Supervisor } from "../network/supervisor.ts"
 import { makeSupervisors, type Supervisors } from "../network/supervisors.ts"
 import { type EngineParts, failedSinks, retry } from "./apply.ts"
 import { put } from "./puts.ts"
+import { PaymentRiskLog } from "./risk-log.ts"
 import { AUDIT_RETENTION_MS, type EngineSettings } from "./settings.ts"
 import { connectStandIn } from "./stand-in.ts"
 import { engineJobs } from "./engine-jobs.ts"
@@ -202,7 +203,8 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
 
   const storePause = (id: string, paused: string | null) => writer.commit({ pauseSinks: [{ id, paused }] })
   const pauses = makeSinkPauses(sinks, storePause, (pause) => writer.asServer(pause), scope)
-  const parts: EngineParts = { storage, plugins, catalog, sinks, pauses, supervisors, secondarySources }
+  const riskLog = new PaymentRiskLog()
+  const parts: EngineParts = { storage, plugins, catalog, sinks, pauses, supervisors, secondarySources, riskLog }
   connectStandIn(parts)
   const writer: Writer = yield* makeWriter(parts)
   const deletions = yield* makeDeletions(parts, writer)
@@ -267,6 +269,6 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
     claimed: supervisors.claimed,
     untilStartsFixed: supervisors.untilStartsFixed,
     endReplays: supervisors.endReplays,
-    start: supervisors.start,
+    start: Effect.andThen(riskLog.logStart(parts), supervisors.start),
   })
 })

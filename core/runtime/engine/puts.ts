@@ -1,6 +1,7 @@
 import { Clock, Effect, Struct } from "effect"
 import type { CheckedSet } from "../../definitions/check/definitions.ts"
 import { lostSinks } from "../../definitions/consequences/lost-sinks.ts"
+import { risksOfChange } from "../../definitions/consequences/missed-payments.ts"
 import { findArrivals } from "../../definitions/moves/arrivals.ts"
 import { findInheritances } from "../../definitions/moves/inherited-lists.ts"
 import { judgeMoves } from "../../definitions/moves/judge.ts"
@@ -73,6 +74,7 @@ export const put = Effect.fnUntraced(function* <E>(
   const arrivals = findArrivals(parts, given, deleted)
   const take = Effect.fnUntraced(function* (closed: ReadonlyArray<string>) {
     const moves = yield* judgeMoves(parts, set, deleted, arrivals)
+    const risks = yield* risksOfChange(parts, set, deleted)
     yield* writer.commit({
       ...(deletes && deletionsOf(deleted)),
       putNetworks: set.networks,
@@ -94,6 +96,7 @@ export const put = Effect.fnUntraced(function* <E>(
     for (const [id, text] of moves.unfinal) catalog.unfinalNetworks.set(id, text)
     for (const { text } of notices) yield* Effect.logInfo(text)
     for (const text of moves.warnings) yield* Effect.logWarning(text)
+    yield* parts.riskLog.logChange(risks)
     for (const id of ended) yield* Effect.logInfo(`silence ${id} has ended, because its monitors are deleted`)
     const lost = lostSinks(catalog, set, deleted)
     const routesBefore = catalog.routes.changes

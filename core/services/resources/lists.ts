@@ -1,7 +1,12 @@
 import { Effect, Iterable, Predicate, Result, Schema } from "effect"
 import { firstFew } from "../../base/text.ts"
+import { joined } from "../../definitions/catalog/monitor-errors.ts"
+import { EMPTY_SET } from "../../definitions/check/definitions.ts"
 import { addressFormatsOf, checkList, usersAmong } from "../../definitions/check/lists.ts"
+import { risksOfChange } from "../../definitions/consequences/missed-payments.ts"
 import { Conflict, NotFound, Refused, revisionConflict } from "../../definitions/error.ts"
+import { NOTHING_DELETED } from "../../definitions/seeds/prune.ts"
+import { logPaymentRisks } from "../../definitions/warnings/payment-risks.ts"
 import type { NetworkView } from "../../definitions/views.ts"
 import type { PutInputs } from "../../definitions/input/put-inputs.ts"
 import { checkValues, readValue } from "../../flow/lists/changes.ts"
@@ -21,6 +26,8 @@ export interface ListSummary {
   readonly id: string
   readonly count: number
   readonly revision: string
+  /** Only in the result of a change: which payments its removals can lose, and how to get them. */
+  readonly warning?: string
   readonly contains: (value: string) => boolean
   /** The members in the order in which they were first added; null if the list never had the value `after`. */
   readonly values: (page?: { readonly first?: number; readonly after?: string }) => ReadonlyArray<string> | null
@@ -33,7 +40,10 @@ const ListEdit = Schema.Struct({
   since: Schema.optional(
     Schema.Date.check(Schema.makeFilter((date) => date.getTime() >= 0 || "expected a time after 1970")),
   ),
-  /** The whole change counts after each network's current head, and so not for blocks that wait for confirmations. */
+  /**
+   * The whole change counts after each network's current head, and so not for blocks that wait for confirmations. Without
+   * this key, removing an address of a payment monitor causes a warning if its network waits.
+   */
   afterHead: Schema.optional(Schema.Boolean),
   /** A list that the removed values join in the same block. It needs `afterHead`. */
   moveTo: Schema.optional(ResourceId),
@@ -106,7 +116,8 @@ export const makeListCommands = Effect.fnUntraced(function* (
   const plugins = yield* Plugins
   const { catalog } = engine
   const { all } = catalog.lists
-  const sync = Effect.provideService(catalog.lists.sync, Storage, yield* Storage)
+  const storage = yield* Storage
+  const sync = Effect.provideService(catalog.lists.sync, Storage, storage)
 
   const known = Effect.fnUntraced(function* (id: string) {
     yield* sync
@@ -114,11 +125,16 @@ export const makeListCommands = Effect.fnUntraced(function* (
   })
 
   /** Stores changes in one transaction, and returns the list of the first. */
-  const store = Effect.fnUntraced(function* (...changes: ReadonlyArray<ListChange>) {
+  const store = Effect.fnUntraced(function* (changes: ReadonlyArray<ListChange>, edit?: ListEdit) {
     const { id } = changes[0]!
+    const risks = yield* risksOfChange({ ...engine, storage }, { ...EMPTY_SET, lists: changes }, NOTHING_DELETED, {
+      setsAfterHead: edit?.afterHead !== undefined,
+    })
     if (changes.some(hasEffect)) yield* engine.changeLists({ lists: changes })
+    yield* logPaymentRisks(risks)
     const list = all.get(id) ?? (yield* new Conflict({ reason: `another process has just deleted list "${id}"` }))
-    return summaryOf(id, list)
+    const warning = joined(risks.map(({ text }) => text))
+    return { ...summaryOf(id, list), ...(warning !== null && { warning }) }
   })
 
   const putList = Effect.fn("Resources.putList")(function* (input: unknown, ifRevision: string | undefined) {
@@ -128,11 +144,12 @@ export const makeListCommands = Effect.fnUntraced(function* (
       const resource = Predicate.hasProperty(input, "id") ? `list "${String(input.id)}"` : "the list"
       return yield* new Refused({ resource, problems: firstProblems(checked.failure) })
     }
-    if (ifRevision === undefined) return yield* store(checked.success)
+    if (ifRevision === undefined) return yield* store([checked.success])
     const { id } = checked.success
     const revision = all.get(id)?.revision
-    if (revision === undefined && ifRevision === "") return yield* store(checked.success)
-    if (revision !== undefined && ifRevision === String(revision)) return yield* store({ ...checked.success, revision })
+    if (revision === undefined && ifRevision === "") return yield* store([checked.success])
+    if (revision !== undefined && ifRevision === String(revision))
+      return yield* store([{ ...checked.success, revision }])
     return yield* revisionConflict(`list "${id}"`, revision?.toString(), ifRevision)
   })
 
@@ -198,7 +215,7 @@ export const makeListCommands = Effect.fnUntraced(function* (
     return yield* engine.exclusively(
       Effect.gen(function* () {
         const changes = (yield* changesOf(id, edit)).map((change) => ({ ...change, heads }))
-        if (networksOf(changes).isSubsetOf(asked)) return yield* store(...changes)
+        if (networksOf(changes).isSubsetOf(asked)) return yield* store(changes, edit)
         return yield* new Conflict({
           reason: `list "${id}" or its monitors changed while the head was read; try again`,
         })
@@ -208,7 +225,7 @@ export const makeListCommands = Effect.fnUntraced(function* (
 
   const changeList = Effect.fn("Resources.changeList")(function* (id: string, edit: ListEdit) {
     if (edit?.afterHead === true) return yield* changeAfterHead(id, edit)
-    return yield* engine.exclusively(Effect.flatMap(changesOf(id, edit), (changes) => store(...changes)))
+    return yield* engine.exclusively(Effect.flatMap(changesOf(id, edit), (changes) => store(changes, edit)))
   })
 
   const takeOver = ({ id }: ListSummary) => {

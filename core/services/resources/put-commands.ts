@@ -1,5 +1,6 @@
 import { Clock, Effect, Predicate, Result, String as Strings } from "effect"
 import { joined } from "../../definitions/catalog/monitor-errors.ts"
+import { risksOfChange } from "../../definitions/consequences/missed-payments.ts"
 import { droppedEvents } from "../../definitions/consequences/waiting-events.ts"
 import { checkConflicts } from "../../definitions/check/conflicts.ts"
 import { unstorableValues } from "../../definitions/check/config.ts"
@@ -142,13 +143,15 @@ export const checkOne = Effect.fnUntraced(function* (engine: Engine["Service"], 
 const onlyOf = (set: CheckedSet, kind: DefinedKind): Stored<Definition> =>
   kind === "monitor" ? set.monitors[0]!.stored : set[pluralOf(kind)][0]!
 
-/** A change that was stored or validated, with the warnings about the events that it drops or repeats. */
+/** A change that was stored or validated, with the warnings about the events that it drops, repeats or puts at risk. */
 interface Saved extends CheckedSet {
   readonly warnings: ReadonlyArray<string>
 }
 
-const withWarnings = <View extends MonitorView | NetworkView>(view: View, warnings: ReadonlyArray<string>): View =>
-  warnings.length === 0 ? view : { ...view, warning: joined([...warnings, view.warning]) }
+const withWarnings = <View extends { readonly warning?: string | null }>(
+  view: View,
+  warnings: ReadonlyArray<string>,
+): View => (warnings.length === 0 ? view : { ...view, warning: joined([...warnings, view.warning]) })
 
 type Needs = Storage | Plugins | Egress | Secrets
 
@@ -182,11 +185,12 @@ export const makePutCommands = Effect.fnUntraced(function* (
           yield* Effect.provideContext(checkConflicts(engine, checked), context)
           const moved = yield* engine.checkMoves(checked, NOTHING_DELETED)
           const dropped = kind === "monitor" ? yield* droppedEvents({ catalog, plugins, storage }, checked) : []
+          const risks = yield* risksOfChange({ ...engine, storage }, checked, NOTHING_DELETED)
           if (options.validateOnly !== true) {
             const records = catalog.seeds.takeOver(kind, id)
             yield* revision === stored && records.length === 0 ? engine.retry(kind, id) : engine.put(checked, records)
           }
-          return { ...checked, warnings: [...dropped, ...moved] } satisfies Saved
+          return { ...checked, warnings: [...dropped, ...moved, ...risks.map(({ text }) => text)] } satisfies Saved
         }),
       )
       .pipe(Effect.tap(options.validateOnly === true ? Effect.void : engine.untilStartsFixed))
@@ -210,8 +214,8 @@ export const makePutCommands = Effect.fnUntraced(function* (
     const view = monitorView(engine, monitors[0]!, yield* Clock.currentTimeMillis)
     return withWarnings(view, warnings)
   })
-  const sink = ({ sinks }: Saved) => Effect.succeed(sinkView(engine, sinks[0]!))
-  const route = ({ routes }: Saved) => Effect.succeed(ruleViews(catalog, routes)[0]!)
+  const sink = ({ sinks, warnings }: Saved) => Effect.succeed(withWarnings(sinkView(engine, sinks[0]!), warnings))
+  const route = ({ routes, warnings }: Saved) => Effect.succeed(withWarnings(ruleViews(catalog, routes)[0]!, warnings))
   const silence = ({ silences }: Saved) => Effect.succeed(ruleViews(catalog, silences)[0]!)
   const watch = ({ watches }: Saved) => Effect.succeed(watchView(catalog, watches[0]!))
 

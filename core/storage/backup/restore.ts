@@ -11,6 +11,7 @@ import { attempt, isDamage, MaintenanceFailed } from "./error.ts"
 import { checksumHolds, isStandardInput, openablePath, workFile } from "./file.ts"
 import { continuesBackup, forgottenAfter, rolledBackAfter, wasRestoredSince } from "./lineage.ts"
 import { markRestored, resumeCursor, setCounter, startGeneration } from "./new-generation.ts"
+import { type PaymentWebhooks, readPaymentWebhooks } from "./payment-webhooks.ts"
 import { column, counterOf, isIntact, migrationsOf, raiseLastKey, snapshot, useFile } from "./sqlite-file.ts"
 import { COUNTERS, GENERATED_KEYS } from "./tables.ts"
 import { type FixedFields, type TakenOver, takeOver } from "./take-over.ts"
@@ -41,6 +42,7 @@ export interface Restored extends Consequences {
   readonly isUnsafeMove: boolean
   /** Where a reset, rewind or reorganisation has taken receivers back to since the backup, if that is before its end. */
   readonly forgotten: ReadonlyArray<{ readonly network: string; readonly after: Cursor; readonly start: Cursor | null }>
+  readonly paymentWebhooks: PaymentWebhooks
   /** The file that holds the replaced database. */
   readonly keptAs: string | null
   /** An embedding program's tables that are in the backup and were not restored. */
@@ -141,6 +143,7 @@ const prepare = (native: Native, replaced: string | null, { file, mode, fixed, n
     takenOver,
     forgotten,
     ...consequences,
+    paymentWebhooks: readPaymentWebhooks(native),
     isUnsafeMove: hasOwners && takenOver === null && !isAllLost,
   }
 }

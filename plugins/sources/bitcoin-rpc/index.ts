@@ -2,6 +2,7 @@ import { Effect } from "effect"
 import { type Input, SourcePlugin } from "../../../core/plugin/index.ts"
 import { NODE_SECRETS } from "../../shared/json-rpc/config.ts"
 import { lazyTestEvents } from "../../shared/test-events.ts"
+import { NO_TOKENS, paymentFilter } from "../../shared/payment-scope.ts"
 import { addressFormatOf, anyAddress } from "./address.ts"
 import { CHAINS, usualConfirmations } from "./chains.ts"
 import { Config } from "./config.ts"
@@ -49,6 +50,15 @@ export default SourcePlugin.make({
   },
   blockTimes: true,
   networkWait: ({ chain, confirmations }) => confirmations ?? usualConfirmations(CHAINS[chain]),
+  paymentScopeOf: (selector, { chain }) => {
+    if (selector.kind !== "output") return undefined
+    return {
+      filters: [NO_TOKENS, paymentFilter("to", ["to"], selector.to)],
+      assets: [null],
+      isPublicChain: CHAINS[chain].network !== "local",
+      readsOnlyFinalized: false,
+    }
+  },
   // The median time past trails by about five blocks.
   sinceMargin: 12,
   wording,

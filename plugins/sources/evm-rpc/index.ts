@@ -52,6 +52,7 @@ import { runChain } from "./following/run.ts"
 import { scanChain } from "./following/scan.ts"
 import { paymentWarnings } from "./selectors/payment.ts"
 import { describeSelector, hashWarnings, readSelector, Selector } from "./selectors/selector.ts"
+import { paymentScopeOf } from "./selectors/payment-scope.ts"
 import { subjectsIn, watchedIn } from "./selectors/watched-in.ts"
 import { resolveStart } from "./following/start.ts"
 import { withoutRepeatedChanges } from "./sampling/gap-changes.ts"
@@ -131,6 +132,7 @@ export default SourcePlugin.make({
     ...hashWarnings(selector),
     ...paymentWarnings(selector, readSelector(selector)),
   ],
+  paymentScopeOf,
   overlapOf: (selector, config, predicate) => coinOverlapOf(selector, config.chain_id, predicate),
   make: Effect.fn("evm-rpc.make")(function* (config) {
     const egress = yield* Egress

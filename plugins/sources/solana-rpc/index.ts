@@ -4,6 +4,7 @@ import { NODE_SECRETS } from "../../shared/json-rpc/config.ts"
 import { lazyTestEvents } from "../../shared/test-events.ts"
 import { solanaAddress } from "./address.ts"
 import { chainOf, Config } from "./config.ts"
+import { paymentScopeOf } from "./payment-scope.ts"
 import { describeSelector, Selector } from "./selector.ts"
 import { warnings } from "./warnings.ts"
 import { wording } from "./wording.ts"
@@ -49,6 +50,7 @@ export default SourcePlugin.make({
   watchedIn: (selector) => [Struct.omit(selector, ["trusted", "long_window"])],
   subjectsIn: ({ owner, account, address, mint }) => [owner ?? account ?? address ?? mint],
   warnings,
+  paymentScopeOf,
   wording,
   testEvents: lazyTestEvents<Config, Selector>(() => import("./test-events.ts")),
   presets: Effect.promise(async () => (await import("./presets.ts")).PRESETS),

@@ -19,6 +19,11 @@ export const ListType = builder.objectRef<ListSummary>("List").implement({
     id: t.exposeID("id", { description: "Its user-defined name." }),
     count: t.exposeInt("count", { description: "How many members it has." }),
     revision: t.exposeString("revision", { description: "Changes whenever the list does; see `ifRevision`." }),
+    warning: t.string({
+      nullable: true,
+      description: "Only in the result of a mutation: which payments its removals can lose, and how to get them.",
+      resolve: (list) => list.warning ?? null,
+    }),
     contains: t.boolean({
       description: "Whether a value is a member.",
       args: { value: t.arg.string({ description: "The value to look for." }) },
@@ -97,7 +102,7 @@ mutation("changeList", {
       required: false,
       description:
         "The whole change counts only after each network's current head, so a mined payment to a removed address is still " +
-        "delivered. CONFLICT if a head cannot be read.",
+        "delivered. CONFLICT if a head cannot be read. With false, you accept that loss, and get no `warning` of it.",
     }),
     moveTo: arg.id({
       required: false,

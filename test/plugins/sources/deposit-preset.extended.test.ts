@@ -48,6 +48,8 @@ it.live("the preset deposits writes with payments the monitors that a program de
       for (const { definition, warning } of generated) {
         const stored = yield* resources.putMonitor({ ...definition, sinks: [] })
         assert.deepStrictEqual([warning, stored.warning, stored.error], [null, null, null])
+        // The next case has the same id with other tokens, and losing a token causes a warning.
+        yield* resources.deleteMonitor(definition.id)
       }
     }
     for (const [values, message] of [

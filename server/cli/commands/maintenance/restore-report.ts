@@ -48,6 +48,21 @@ function* describeConsequences(restored: Restored): Iterable<string> {
   if (restored.silences.length > 0) yield `  To end a silence, start the server and run: ${PROGRAM} silence --end ID`
 }
 
+function* describePaymentWebhooks({ paymentWebhooks, isNewGeneration }: Restored): Iterable<string> {
+  const { withoutResets, withMemoryBuffer } = paymentWebhooks
+  if (withoutResets.length > 0) {
+    yield `Warning: these signed webhooks get payments and have no \`resets\`: ${withoutResets.join(", ")}.`
+    yield isNewGeneration
+      ? "  A payment that a reorg has dropped since the backup can stay credited there. Before you start the server, set resets: true in the seed"
+      : "  This restore needs no reset. After one that does, a payment that a reorg has dropped can stay credited there. Set resets: true in the seed"
+    yield `  of each sink whose receiver handles resets, as \`receive\` does. Give the others resets: false, and check them with ${PROGRAM} reconcile.`
+  }
+  if (withMemoryBuffer.length > 0) {
+    yield `These webhooks get payments and have the MEMORY buffer: ${withMemoryBuffer.join(", ")}.`
+    yield "  If a receiver is down, its payments become dead letters. Start the receivers before the server, or set buffer: DURABLE."
+  }
+}
+
 const REWIND_REPEATS =
   "  A rewind also repeats what receivers and actions did for all later matches, so a payout without a key is paid twice. Try it with --dry-run first."
 
@@ -76,6 +91,7 @@ export function* describeRestore(restored: Restored): Iterable<string> {
   }
   if (leftOut.length > 0) yield `Tables of other programs were not restored: ${leftOut.join(", ")}.`
   yield* describeConsequences(restored)
+  yield* describePaymentWebhooks(restored)
   for (const { network, after, start } of forgotten) {
     yield `Warning: since the backup, a rewind, reorganisation or reset made receivers forget the matches of ${network} from block ${nextOf(after)} on.`
     yield `  To deliver them again, start the server and run: ${rewindCommand(network, after, start)}`
