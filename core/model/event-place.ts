@@ -19,7 +19,8 @@ const textOf = (value: unknown): string | null => (typeof value === "string" ? v
 
 /** Reads the fields that the events of all built-in chains share. Returns null for an event without a block. */
 export const placeOf = ({ block, transaction, payment }: JsonObject): EventPlace | null => {
-  const [primary, hash] = [fieldOf(block, "number"), fieldOf(block, "hash")]
+  const primary = fieldOf(block, "number")
+  const hash = fieldOf(block, "hash")
   if (typeof primary !== "number" || typeof hash !== "string") return null
   const seconds = fieldOf(block, "timestamp")
   const time = typeof seconds === "number" ? seconds * 1_000 : undefined

@@ -46,7 +46,8 @@ export const isToSelf = (event: Match["event"]): boolean => {
 
 export const factsOf = ({ id, monitor, network, payment_id, event }: Match): MatchFacts => {
   const paid = (key: string) => (payment_id === undefined ? null : firstText(at(event, "payment", key)))
-  const [block, blockHash] = [at(event, "block", "number"), firstText(at(event, "block", "hash"))]
+  const block = at(event, "block", "number")
+  const blockHash = firstText(at(event, "block", "hash"))
   const plain = plainTransferOf(event)
   const place = firstText(at(event, "transaction", "hash"), blockHash)
   const content = plain ?? (event["args"] === undefined ? null : [event["address"], event["args"]])

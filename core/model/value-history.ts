@@ -122,7 +122,8 @@ const thinPoints = (points: Array<Point>, limit: number, detail: Detail): Array<
   // The newest stay whole, because a reorganisation may remove the extreme that would stand for them.
   const whole = points.slice(-Math.ceil(limit / 8))
   let older = points.slice(0, -whole.length)
-  const [first, last] = [points[0]![1], points.at(-1)![1]]
+  const first = points[0]![1]
+  const last = points.at(-1)![1]
   for (let periods = limit / 2; older.length + whole.length > limit; periods *= 0.7) {
     // Periods are powers of two, so that those of a later thinning contain them.
     const periodOf = ([, time]: Point) => {

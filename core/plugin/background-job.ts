@@ -82,7 +82,8 @@ export const backgroundJob = <A, E, R, R2 = never>(
     // A job belongs to the server, also if a network's source has started it.
     const context = Context.add(yield* Effect.context<never>(), Metric.CurrentMetricAttributes, {})
     const trouble = yield* Effect.provideContext(sharedTrouble(job), context)
-    const [successes, failures] = [runsOf(job, "succeeded"), runsOf(job, "failed")]
+    const successes = runsOf(job, "succeeded")
+    const failures = runsOf(job, "failed")
     failures.updateUnsafe(0, context)
     const self = Symbol(job)
     let streak: { runs: number; readonly since: number } | null = null

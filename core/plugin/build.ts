@@ -34,7 +34,9 @@ export const makeGuarded = Effect.fnUntraced(function* <Built>(
   guard: Guard<Built>,
   mask: Mask = identity,
 ): Effect.fn.Return<Built, PluginRefused, Scope.Scope | Egress | Secrets> {
-  const [services, egress, secrets] = [yield* Effect.context<never>(), yield* Egress, yield* Secrets]
+  const services = yield* Effect.context<never>()
+  const egress = yield* Egress
+  const secrets = yield* Secrets
   const redacted = redactedTexts(plugin, written)
   // A plugin for 0.7.0 may pass a `Redacted` value to `resolve`, although its reference is now resolved already.
   const resolve: typeof secrets.resolve = (name) =>

@@ -40,7 +40,10 @@ export interface RowCounts {
 const isShown = ({ failure, isUnsilenced }: NewMatch): boolean => failure === undefined && isUnsilenced !== true
 
 export const countRows = (emissions: ReadonlyArray<Emission>): RowCounts => {
-  let [match, delivery, died, shown] = [0, 0, 0, 0]
+  let match = 0
+  let delivery = 0
+  let died = 0
+  let shown = 0
   for (const { members, sinks } of emissions) {
     const first = members[0]!
     if (first.pk === undefined) match += members.length

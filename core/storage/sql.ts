@@ -76,7 +76,8 @@ export const MATCH_OF = sql`${JOIN} matches m ON m.pk = d.match_pk`
 
 /** The rows `u` of a query: a list parameter for each column, from `$2` on. */
 export const listedRows = (columns: Readonly<Record<string, "bigint" | "text">>): Sql => {
-  const [names, types] = [Object.keys(columns), Object.values(columns)]
+  const names = Object.keys(columns)
+  const types = Object.values(columns)
   return {
     sqlite: `(SELECT ${names.map((name, i) => `$${i + 2} AS ${name}`).join(", ")}) u`,
     postgres: `unnest(${types.map((type, i) => `$${i + 2}::${type}[]`).join(", ")}) u(${names.join(", ")})`,

@@ -84,7 +84,8 @@ const follow = Effect.fnUntraced(function* (
   let anchors = run.resume.anchors.toReversed()
   let { cursor } = run.resume
   while (true) {
-    const [nextPoll, poll] = [chain.pollAsked.next, chain.polls.asked]
+    const nextPoll = chain.pollAsked.next
+    const poll = chain.polls.asked
     const replaced = anchors.findIndex(({ primary, hash }) => chain.blocks[primary]?.hash !== hash)
     if (replaced >= 0)
       return {

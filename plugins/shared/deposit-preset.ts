@@ -53,7 +53,8 @@ const flagOf = (values: Values, name: string, otherwise: boolean): boolean => {
 }
 
 const readDeposits = (values: Values, tokens: ReadonlyArray<string>): Deposits => {
-  const [list = "", coin] = [values.list("list"), flagOf(values, "coin", true)]
+  const list = values.list("list") ?? ""
+  const coin = flagOf(values, "coin", true)
   const own = values.text("own")?.split(/[\s,]+/) ?? []
   if (list === "")
     values.problems.push({ path: "list", message: "is missing: payments needs the id of a list of deposit addresses" })
@@ -62,7 +63,8 @@ const readDeposits = (values: Values, tokens: ReadonlyArray<string>): Deposits =
   if (!coin && tokens.length === 0) values.refuse("coin", "leaves nothing to watch; name tokens in assets")
   if (values.text("amount") !== undefined)
     values.refuse("amount", "cannot be combined with payments; test payment.amount in the parameter predicate")
-  const [predicate, include = ""] = [values.text("predicate"), values.text("include")]
+  const predicate = values.text("predicate")
+  const include = values.text("include") ?? ""
   return {
     list,
     tokens,

@@ -27,7 +27,8 @@ export const highestOf = <P extends Point>(points: ReadonlyArray<P>): Extreme<P>
   let best: Extreme<P> = { point: points.at(-1)!, trusted: 0n }
   let trusted = 0n
   for (const point of points.toReversed()) {
-    const [loss, bestLoss] = [point.value - trusted - now, best.point.value - best.trusted - now]
+    const loss = point.value - trusted - now
+    const bestLoss = best.point.value - best.trusted - now
     const isLarger =
       trusted === best.trusted || bestLoss === 0n ? loss > bestLoss : loss * best.point.value > bestLoss * point.value
     if (isLarger) best = { point, trusted }

@@ -135,7 +135,8 @@ export class Values {
 
   #share(name: string, fits: (part: bigint) => boolean, fault: string, otherwise?: string): Percent {
     const read = scaled((this.#values[name] ?? otherwise!).replace(/\s*%$/, ""), PERCENT_DECIMALS)
-    let [part, whole] = [typeof read === "string" ? 1n : read, WHOLE]
+    let part = typeof read === "string" ? 1n : read
+    let whole = WHOLE
     if (typeof read === "string") this.refuse(name, read)
     else if (!fits(part)) this.refuse(name, fault)
     const shown = `${formatAmount(part, PERCENT_DECIMALS)} %`

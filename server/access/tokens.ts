@@ -14,7 +14,8 @@ export interface Tokens {
 
 /** Applies new contents once two reads in a row agree, because the file may still be being written. */
 const whenSettled = <A>(first: A, read: () => A, apply: (contents: A) => Effect.Effect<void>): Effect.Effect<void> => {
-  let [applied, previous] = [first, first]
+  let applied = first
+  let previous = first
   return Effect.suspend(() => {
     const contents = read()
     const isSettled = Equal.equals(contents, previous)

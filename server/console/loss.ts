@@ -77,7 +77,8 @@ const readingOf = (event: Event): Reading | undefined => {
   const name = ["balance", "total", outflow?.read].find((read) => read !== undefined && highest?.[read])
   if (name === undefined) return undefined
   const payments = outflow?.read === name ? [outflow] : []
-  const [peak, balance] = [highest![name]!, reads?.[name]]
+  const peak = highest![name]!
+  const balance = reads?.[name]
   const hasMore = Boolean(returned?.length || forwarded || peak.unchecked)
   // A match on a rise is no loss, although the value was even higher before.
   const fall = Number(balance) > Number(previous?.reads[name] ?? balance) ? "0" : peak.fall

@@ -61,7 +61,9 @@ export const deployProtocol = Effect.fnUntraced(function* (wallet: Wallet, first
   const vault = yield* deploy("Vault", gold, SHARES)
   const feed = yield* deploy("Feed", PRICE)
   const timelock = yield* deploy("Timelock")
-  const [onGold, onVault, onFeed] = [caller("Gold", gold), caller("Vault", vault), caller("Feed", feed)]
+  const onGold = caller("Gold", gold)
+  const onVault = caller("Vault", vault)
+  const onFeed = caller("Feed", feed)
   yield* onGold(first, "transferOwnership", first)
   yield* onGold(first, "mint", vault, SHARES)
   yield* onVault(first, "transferOwnership", timelock)

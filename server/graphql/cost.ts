@@ -116,7 +116,8 @@ export const checkCost = async (execution: ExecutionContext): Promise<void> => {
   ) => {
     const field: Field = getFieldDef(schema, parentType, nodes[0]!)!
     const type = getNamedType(field.type)
-    const [isLeaf, isList] = [isLeafType(type), isListType(getNullableType(field.type))]
+    const isLeaf = isLeafType(type)
+    const isList = isListType(getNullableType(field.type))
     const args = argumentsOf(field, nodes[0]!)
     const resolve = resolverOf(parentType, field, args)
     const unknownCost = type.name === "JSON" ? jsonCost : ASSUMED.scalar

@@ -32,7 +32,8 @@ const count = (faults: ReadonlyArray<Fault>, isRoot: boolean): Effect.Effect<voi
 
 /** Counts faults in an empty registry. Roots and effects are shortened apart, so that effects cannot crowd out a root. */
 export const setFaultGauges = (roots: ReadonlyArray<RootFault>): Effect.Effect<void> => {
-  const [causes, effects] = [roots.map(({ fault }) => fault), roots.flatMap((root) => root.effects)]
+  const causes = roots.map(({ fault }) => fault)
+  const effects = roots.flatMap((root) => root.effects)
   return Effect.andThen(count(causes, true), count(effects, false))
 }
 

@@ -52,7 +52,8 @@ export const makeGraphiql = Effect.fnUntraced(function* (hasToken: boolean) {
   const reorg = yield* ReorgSchedule
   const cachedPage = (isBehindBasic: boolean) =>
     Effect.cached(Effect.promise(() => render(hasToken, reorg !== null, isBehindBasic)))
-  const [usual, behindBasic] = [yield* cachedPage(false), yield* cachedPage(true)]
+  const usual = yield* cachedPage(false)
+  const behindBasic = yield* cachedPage(true)
   return Effect.fnUntraced(function* (request: IncomingMessage, response: ServerResponse) {
     const { plain, gzipped } = yield* hasBasic(request.headers) ? behindBasic : usual
     const compressed = acceptsGzip(request)

@@ -42,7 +42,8 @@ const parsePairs = (text: string): ReadonlyMap<string, string> | null => {
   for (const item of text.split(",")) {
     if (item.trim() === "") continue
     const at = item.indexOf("=")
-    const [name, value] = [decoded(item.slice(0, at)), decoded(item.slice(at + 1))]
+    const name = decoded(item.slice(0, at))
+    const value = decoded(item.slice(at + 1))
     if (at < 1 || name === null || name === "" || value === null) return null
     pairs.set(name, value)
   }

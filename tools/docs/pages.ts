@@ -42,7 +42,8 @@ export const stalePages = async (): Promise<Map<string, string>> => {
     })
     if (text !== old) stale.set(page, text)
   }
-  const [inputs, types] = [join(root, PUT_INPUTS), putInputs()]
+  const inputs = join(root, PUT_INPUTS)
+  const types = putInputs()
   if (readFileSync(inputs, "utf8") !== types) stale.set(inputs, types)
   const [missing] = unused
   if (missing)

@@ -25,7 +25,8 @@ export function* readJson(written: string): Steps<Reading | string> {
   const opening = /^\s*\[/.exec(text)?.[0]
   if (opening === undefined) return /"tokens"\s*:\s*\[/.test(text) ? TOKEN_LIST : OTHER
   const reading = new Reading()
-  let [end, line] = [opening.length, 1 + breaksIn(opening)]
+  let end = opening.length
+  let line = 1 + breaksIn(opening)
   const items = new RegExp(ITEM)
   items.lastIndex = end
   for (const [item, before = "", quoted, plain, number, after = ""] of text.matchAll(items)) {

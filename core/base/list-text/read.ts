@@ -39,7 +39,8 @@ const readLine = (line: string): string | { readonly message: string } => {
 
 /** How many of the first values are headings. `words` is the number of all that are neither numbers nor addresses. */
 const countHeadings = (values: ReadonlyArray<string>, words: number): number => {
-  const [above, next = ""] = [values.slice(0, words), values[words]]
+  const above = values.slice(0, words)
+  const next = values[words] ?? ""
   // A mistyped address of these kinds can begin with a letter, and is no heading.
   if (ADDRESS.test(next)) return above.every((value) => isHeading(value) && !/\d|[a-z]{25}/i.test(value)) ? words : 0
   // A name can consist of digits, so appending one must not turn the names above it into headings.
@@ -51,7 +52,8 @@ const countHeadings = (values: ReadonlyArray<string>, words: number): number => 
 function* readLines(text: string): Steps<Reading> {
   const reading = new Reading()
   const { values, lines, errors } = reading
-  let [number, words] = [0, 0]
+  let number = 0
+  let words = 0
   let mayBeTable = true
   for (const { 1: line = "", index } of text.matchAll(LINE)) {
     yield

@@ -71,7 +71,8 @@ function* ofKind<D extends { readonly id: string }>(
   for (const next of puts) {
     const { id } = next.definition
     if (stored(id)?.revision === next.revision) continue
-    const [before, after] = [shown(stored(id)), shown(next)]
+    const before = shown(stored(id))
+    const after = shown(next)
     const args = before !== null && revisionOf(before) === revisionOf(after) ? { onlySecretsChanged: true } : {}
     yield { operation: `put${name}`, id, args, before, after }
   }

@@ -48,7 +48,8 @@ export const ofFindings = (
   all: ReadonlyArray<StandingFinding>,
 ): ReadonlyArray<MonitorProblem> => {
   const [code, waitCode] = FINDING_CODES[level]
-  const [waits, found] = [all.filter(({ isWait }) => isWait), all.filter(({ isWait }) => !isWait)]
+  const waits = all.filter(({ isWait }) => isWait)
+  const found = all.filter(({ isWait }) => !isWait)
   const text = joined(shownTexts(found.slice(SEPARATE_FINDINGS)))
   const rest = text === null ? [] : [{ subject: "", text, since: null }]
   return [...waits.map(withCode(waitCode)), ...[...found.slice(0, SEPARATE_FINDINGS), ...rest].map(withCode(code))]

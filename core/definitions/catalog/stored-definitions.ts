@@ -47,7 +47,8 @@ export const storedIds = ({ catalog, sinks }: CurrentDefinitions, kind: Resource
 
 /** The keys whose values differ. */
 export const changedKeys = (before: object, after: object): ReadonlyArray<string> => {
-  const [was, is] = [new Map(Object.entries(before)), new Map(Object.entries(after))]
+  const was = new Map(Object.entries(before))
+  const is = new Map(Object.entries(after))
   return [...new Set([...is.keys(), ...was.keys()])].filter(
     (key) => revisionOf([is.get(key)]) !== revisionOf([was.get(key)]),
   )

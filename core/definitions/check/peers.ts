@@ -24,7 +24,8 @@ export const peerProblems = (
   networks: ReadonlyMap<string, { readonly module: string } | null>,
 ): ReadonlyArray<Problem> =>
   (Result.getOrUndefined(active)?.peers ?? []).flatMap(({ network, path }) => {
-    const [wanted, found] = [networks.get(own)?.module, networks.get(network)?.module]
+    const wanted = networks.get(own)?.module
+    const found = networks.get(network)?.module
     if (network === own) return [{ path, message: `"${own}" is the monitor's own network; leave network out` }]
     if (found === wanted || networks.get(network) === null) return []
     const fitting = [...networks.keys()].filter((id) => id !== own && networks.get(id)?.module === wanted).toSorted()

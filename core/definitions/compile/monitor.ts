@@ -149,7 +149,8 @@ export const compileMonitor = (
     const message = `the plugin ${plugin.name} describes it wrongly: ${errorText(ids.failure)}`
     return Result.fail([{ path: "selector", message }])
   }
-  const [test, expressions] = [Result.getOrThrow(compiled.predicate), Result.getOrThrow(compiled.gate)]
+  const test = Result.getOrThrow(compiled.predicate)
+  const expressions = Result.getOrThrow(compiled.gate)
   const needsOnlyHits = predicate !== null && (gate === null || !observesMisses(gate))
   const isChain = readsBlocks(plugin, described.fields.fields)
   const usesLists = lists.uses.length > 0

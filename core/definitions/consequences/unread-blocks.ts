@@ -31,7 +31,8 @@ export const keptUnread = (before: MonitorEntry, next: MonitorDefinition): Reado
   if (!next.enabled) return unreadRanges(before)
   const ranges = unreadRanges(before).filter((range) => enabled || !isReported(range))
   if (ranges.length === 0) return []
-  const [from, to] = [Math.min(...ranges.map((one) => one.from)), Math.max(...ranges.map((one) => one.to))]
+  const from = Math.min(...ranges.map((one) => one.from))
+  const to = Math.max(...ranges.map((one) => one.to))
   const count = ranges.reduce((sum, one) => sum + one.count, 0)
   return [{ from, to, count: Math.min(count, to - from + 1), ...UNREAD }]
 }

@@ -50,7 +50,8 @@ export const findArrivals = (
   )
   const candidates = [...entries].flatMap(([id, entry]) => {
     const { enabled, network: on } = entry.stored.definition
-    const [before, previous] = [catalog.monitors.get(id)?.stored.definition, catalog.networks.get(on)?.definition]
+    const before = catalog.monitors.get(id)?.stored.definition
+    const previous = catalog.networks.get(on)?.definition
     const network = changed.get(on) ?? previous
     if (!enabled || !network || deleted.monitor.has(id) || catalog.watches.isDerived(id)) return []
     const stays = before?.enabled === true && before.network === on

@@ -105,7 +105,8 @@ const findMoves = Effect.fnUntraced(function* (
 /** A monitor's skipped blocks, with those that its move passes over. They are a fault until a backfill has read them. */
 const withGap = (move: Move) => {
   const { entry, past, position } = move
-  const [from, to] = [nextOf(move.unfinalAfter ?? past.readTo), position.after!.primary]
+  const from = nextOf(move.unfinalAfter ?? past.readTo)
+  const to = position.after!.primary
   const gap = { from, to, count: to - from + 1, code: "move_unread", reason: gapText(move) } as const
   const tracked = trackedOf(entry)
   return { id: idOf(entry), tracked, skipped: [...(tracked ? skippedOfMonitor(tracked).skipped : []), gap] }

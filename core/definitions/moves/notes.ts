@@ -49,7 +49,8 @@ export class MoveNotes {
   /** Takes up a stored record, if it is a note. */
   read({ kind, id, hash }: SeedRecord): void {
     if (!id.endsWith(SUFFIX)) return
-    const [notes, subject] = [kind === "monitor" ? this.held : this.deletedNetworks, id.slice(0, -SUFFIX.length)]
+    const notes = kind === "monitor" ? this.held : this.deletedNetworks
+    const subject = id.slice(0, -SUFFIX.length)
     if (hash === "") notes.delete(subject)
     else notes.set(subject, JSON.parse(hash))
   }

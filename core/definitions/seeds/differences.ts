@@ -28,9 +28,11 @@ type Changed = readonly [key: string, before: unknown, after: unknown]
  * further down in a config may be part of a secret.
  */
 export const changedValues = (before: object, after: object): ReadonlyArray<Changed> => {
-  const [was, is] = [toSeed(before), toSeed(after)]
+  const was = toSeed(before)
+  const is = toSeed(after)
   return changedKeys(was, is).flatMap((key): ReadonlyArray<Changed> => {
-    const [old, fresh] = [was[key], is[key]]
+    const old = was[key]
+    const fresh = is[key]
     if (!Predicate.isObject(old) || !Predicate.isObject(fresh)) return [[key, old, fresh]]
     return changedKeys(old, fresh).map((inner) => [`${key}.${inner}`, old[inner], fresh[inner]])
   })
@@ -44,8 +46,10 @@ const differenceOf = ([key, before, after]: Changed): Difference => {
   const [was = "", is = ""] = [before, after].map((value) => (Predicate.isNullish(value) ? "" : canonicalJson(value)))
   if (Math.max(was.length, is.length) <= MAX_LENGTH) return { key, before: was || null, after: is || null }
   if (Array.isArray(before) && Array.isArray(after)) {
-    const [old, fresh] = [new Set(before.map(canonicalJson)), new Set(after.map(canonicalJson))]
-    const [removed, added] = [[...old.difference(fresh)], [...fresh.difference(old)]]
+    const old = new Set(before.map(canonicalJson))
+    const fresh = new Set(after.map(canonicalJson))
+    const removed = [...old.difference(fresh)]
+    const added = [...fresh.difference(old)]
     const unchanged = old.size - removed.length
     if (removed.length + added.length > 0)
       return { key, before: itemsText(removed, unchanged), after: itemsText(added, unchanged) }

@@ -31,7 +31,9 @@ const restOf = (input: Fields, key: string): string => revisionOf({ ...input, [k
 const network: Merger = {
   baseOf: ({ input }) => ({ rest: restOf(input, "names"), names: fieldsOf(input["names"]) }),
   merge: (base, { input }, stored) => {
-    const [before, now, own] = [fieldsOf(base?.["names"]), fieldsOf(input["names"]), fieldsOf(stored["names"])]
+    const before = fieldsOf(base?.["names"])
+    const now = fieldsOf(input["names"])
+    const own = fieldsOf(stored["names"])
     const added = Record.filter(now, (_, address) => !Object.hasOwn(before, address))
     if (base?.["rest"] !== restOf(input, "names") || Record.size(added) === 0) return null
     if (!isSame({ ...before, ...added }, now)) return null
@@ -65,7 +67,8 @@ const monitor: Merger = {
     return parts && Record.map(parts, revisionOf)
   },
   merge: (base, seed, stored) => {
-    const [written, own] = [generatedParts(seed), partsOf(stored)]
+    const written = generatedParts(seed)
+    const own = partsOf(stored)
     if (base === undefined || written === null) return null
     const isEdited = (key: string) => base[key] !== (own[key] && revisionOf(own[key]))
     const keys = Object.keys({ ...written, ...own })
@@ -102,7 +105,8 @@ const keyed = (input: Fields): Fields | null => {
 const watch: Merger = {
   baseOf: ({ input }) => keyed(input),
   merge: (base, { input }, stored) => {
-    const [written, own] = [keyed(input), keyed(stored)]
+    const written = keyed(input)
+    const own = keyed(stored)
     if (written === null || own === null || isSame(base, own)) return null
     const result = fieldsOf(merged(base, written, own))
     return { ...result, addresses: Object.values(fieldsOf(result["addresses"])) }

@@ -33,7 +33,8 @@ export const parseLines = Effect.fnUntraced(function* (text: string): Effect.fn.
   const gaps = json ?? problemsOf(found.gaps)
   const isWordsOnly = values.every(isHeading)
   const isColumnName = values.length === 1 && COLUMN_NAME.test(values[0]!)
-  const [isEmpty, firstLine] = [values.length === 0, lines[0]]
+  const isEmpty = values.length === 0
+  const firstLine = lines[0]
   const removalErrors = (removed: ReadonlyArray<string>) => {
     if (gaps.length > 0 && (isEmpty || removed.length > 0)) return gaps
     if (removed.length === 0) return []

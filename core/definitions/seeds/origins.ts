@@ -59,7 +59,8 @@ export class SeedOrigins {
 
   /** Whether a resource was noted as left over, and was neither deleted nor defined again since. */
   isLeft(kind: ResourceKind, id: string): boolean {
-    const [left, now] = [this.#left.get(keyOf(kind, id)), this.recordOf(kind, id)]
+    const left = this.#left.get(keyOf(kind, id))
+    const now = this.recordOf(kind, id)
     return left !== undefined && left.path === now?.path && left.hash === now.hash && !this.followed(kind, id)
   }
 

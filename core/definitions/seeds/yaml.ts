@@ -92,7 +92,8 @@ class YamlValues {
     if (node === null) return null
     if (isAlias(node)) return this.#expand(this.#anchors.get(node.source)!, node.range[0])
     const { anchor } = node
-    const [before, outer] = [this.#expansions, anchor === undefined ? undefined : this.#anchors.get(anchor)]
+    const before = this.#expansions
+    const outer = anchor === undefined ? undefined : this.#anchors.get(anchor)
     const value = isSeq(node)
       ? node.items.map((item) => this.#value(item))
       : isMap(node)

@@ -36,7 +36,8 @@ export const coverageChangesOf = (
 ): ReadonlyArray<CoverageChange> =>
   watches.flatMap((watch) =>
     entriesOf(watch).flatMap((entry) => {
-      const [before, choices] = [table.addresses.get(addressKey(entry)), choicesIn(watch, entry)]
+      const before = table.addresses.get(addressKey(entry))
+      const choices = choicesIn(watch, entry)
       const isSame = before && canonicalJson(choicesIn(table.all.get(before.watch)!, before)) === canonicalJson(choices)
       return isSame ? [] : [{ ...entry, isAdded: before === undefined, choices }]
     }),

@@ -62,7 +62,8 @@ export const checkValues = Effect.fnUntraced(function* (
   { uses, addresses, stored }: ValueRules = { uses: [], addresses: [] },
 ) {
   const distinct = (check: "check" | "checkStrictly") => [...new Map(uses.map((use) => [use[check], use])).values()]
-  const [checks, strictChecks] = [distinct("check"), distinct("checkStrictly")]
+  const checks = distinct("check")
+  const strictChecks = distinct("checkStrictly")
   const toleratedOf = (value: string) => {
     const message = checksumProblemOf(value, addresses) ?? misfitOf(value, strictChecks, "checkStrictly")
     return message !== null && stored?.has(normalValue(value)) ? null : message

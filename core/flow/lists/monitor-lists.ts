@@ -61,7 +61,8 @@ export class MonitorLists implements ListScope {
       const value = path.reduce<FieldValue>((inner, name) => (inner as Fields | null)?.[name] ?? null, fields)
       if (typeof value === "object") return false
       // A list holds hex in lower case, but a field of the kind `string` may have any.
-      const [text, normal] = [String(value), normalValue(String(value))]
+      const text = String(value)
+      const normal = normalValue(String(value))
       return has(text) || (normal !== text && has(normal))
     }
     const { field, anyField } = use

@@ -35,8 +35,10 @@ export class ValueTable {
   #filter = new Uint8Array(16 / 2)
 
   at(index: number): string {
-    const [start, length] = [this.#starts.get(index), this.#lengths.get(index)]
-    const [chunk, from] = [this.#chunks[Math.floor(start / CHUNK)]!, start % CHUNK]
+    const start = this.#starts.get(index)
+    const length = this.#lengths.get(index)
+    const chunk = this.#chunks[Math.floor(start / CHUNK)]!
+    const from = start % CHUNK
     return length < 0 ? `0x${chunk.toString("hex", from, from - length)}` : chunk.toString("utf8", from, from + length)
   }
 

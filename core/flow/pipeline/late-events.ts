@@ -121,7 +121,8 @@ const pairWithStored = Effect.fnUntraced(function* (matches: ReadonlyArray<NewMa
   const pairs = new Map<NewMatch, Pick<NewMatch, "id" | "payload">>()
   if (fingerprint === undefined || matches.length === 0) return pairs
   const { network, storage } = yield* OwnedNetwork
-  const [from, to] = [matches[0]!.cursor.primary, matches.at(-1)!.cursor.primary]
+  const from = matches[0]!.cursor.primary
+  const to = matches.at(-1)!.cursor.primary
   const payloads = yield* storage.payloads(network, from, to, [...new Set(matches.map(({ monitor }) => monitor))])
   const read = (payload: string) => {
     const { id, monitor, event } = JSON.parse(payload) as Match

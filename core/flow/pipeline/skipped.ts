@@ -77,7 +77,8 @@ const isAlike = (a: SkippedRange, b: SkippedRange): boolean =>
  * @param b the newer one
  */
 const join = (a: SkippedRange, b: SkippedRange): SkippedRange => {
-  const [from, to] = [Math.min(a.from, b.from), Math.max(a.to, b.to)]
+  const from = Math.min(a.from, b.from)
+  const to = Math.max(a.to, b.to)
   // Reading a list's past can skip the same blocks again.
   const count = Math.min(a.count + b.count, to - from + 1)
   const kind = isAlike(a, b) ? { ...a, ...Struct.pick(b, ["time"]) } : { reason: "the log has the reasons" }

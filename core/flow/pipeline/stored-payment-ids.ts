@@ -31,7 +31,8 @@ export const exchangePaymentIds = <Found extends { readonly payload: string }>(
   /** For the id that a stored match keeps, the id with which it was read now. */
   const freed = new Map<string | undefined, string>()
   for (const match of found) {
-    const [kept, read] = [paymentIdOf(storedOf(match) ?? ""), paymentIdOf(match.payload)]
+    const kept = paymentIdOf(storedOf(match) ?? "")
+    const read = paymentIdOf(match.payload)
     if (kept === undefined || read === undefined || kept === read) continue
     freed.set(kept, read)
     assign(match, kept)

@@ -19,7 +19,8 @@ export const holds = ({ from, to }: Pick<SkippedRange, "from" | "to">, primary: 
 const joinClosest = (ranges: ReadonlyArray<SkippedRange>): ReadonlyArray<SkippedRange> => {
   const distances = ranges.slice(1).map(({ from }, i) => from - ranges[i]!.to)
   const at = distances.indexOf(Math.min(...distances))
-  const [first, second] = [ranges[at]!, ranges[at + 1]!]
+  const first = ranges[at]!
+  const second = ranges[at + 1]!
   return ranges.toSpliced(at, 2, { ...first, to: second.to, count: first.count + second.count })
 }
 

@@ -133,7 +133,8 @@ const firstAfter = Effect.fnUntraced(function* (
     })
   const blockAt = (primary: number) =>
     Effect.flatMap(read(primary), (block) => (missing.has(primary) ? Effect.succeed(block) : withTime(read, block, to)))
-  let [low, high] = [to, to]
+  let low = to
+  let high = to
   for (let step = 64; low > 0; step *= 16) {
     ;[low, high] = [Math.max(0, to - step), low]
     if (((yield* blockAt(low)).time ?? -Infinity) <= time) break

@@ -98,7 +98,8 @@ export const scanAll = Effect.fnUntraced(function* <E>(
    * are.
    */
   const lastUnreadable = Effect.gen(function* () {
-    let [bad, good] = [next, to + 1]
+    let bad = next
+    let good = to + 1
     for (let step = 1; good - bad > 1; step *= GROWTH) {
       const primary = good > to ? Math.min(to, bad + step) : Math.floor((bad + good) / 2)
       if (yield* isReadable(primary)) good = primary

@@ -80,7 +80,9 @@ export const explainEvent = Effect.fnUntraced(function* (
   const { compiled } = monitor
   const { id, source, report } = evaluated
   const stored = history.matches.find((match) => match.id === id)
-  const [[failure], [match], [observation]] = [report.failures, report.matches, report.observations]
+  const [failure] = report.failures
+  const [match] = report.matches
+  const [observation] = report.observations
   // A read may have worked at the time, but an expression fails whenever it runs.
   const hasFailed = failure !== undefined && failure.path !== "selector" && stored?.revision === compiled.matchRevision
   const past = stored && (yield* explainStored(monitor, stored, history.mayLack.deliveries, hasFailed))

@@ -29,7 +29,8 @@ const keyText = ({ compiled: { gate } }: Explained, key: string): string =>
 /** Returns the highest count or total of any window that contains `own`. `hits` include it, in cursor order. */
 const fullest = (hits: ReadonlyArray<StoredHit>, own: StoredHit, windowMs: number) => {
   let most = { count: 0, total: 0n }
-  let [first, total] = [0, 0n]
+  let first = 0
+  let total = 0n
   const at = hits.indexOf(own)
   /** The hits in the window for each value of `distinct`. Without that, each hit has its own. */
   const values = new Map<unknown, number>()
@@ -57,7 +58,8 @@ export const explainHit = Effect.fnUntraced(function* (monitor: Explained, histo
   const own = stored.find(({ id }) => id === match.id)
   const hit = own ?? { ...newHit(Number.MAX_SAFE_INTEGER, match), consumedAt: null }
   const unseen = own === undefined ? history.unseenAt(cursor) : null
-  const [window, key] = [formatDuration(windowMs), keyText(monitor, match.gate.key)]
+  const window = formatDuration(windowMs)
+  const key = keyText(monitor, match.gate.key)
 
   if (own?.consumedAt) {
     const { value, consumedAt } = own

@@ -41,7 +41,8 @@ const sinkText = ({ sinkTrouble, waits }: Explained, delivery: MatchDelivery, no
     const waited = formatDuration(Math.max(1_000, now - unconfirmed.since), 1)
     return `Unconfirmed at "${sink}" for ${waited}: it waits for ${waitText(waits, sink, unconfirmed.primary)}.`
   }
-  const [why, tries] = [because(reason), afterAttempts(attempts)]
+  const why = because(reason)
+  const tries = afterAttempts(attempts)
   switch (state) {
     case "DELIVERED":
       return `Delivered to "${sink}".`

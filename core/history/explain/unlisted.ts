@@ -44,7 +44,8 @@ export const whyUnlisted = Effect.fnUntraced(function* (monitor: Explained, fiel
   const storage = yield* Storage
   const marks = new NetworkMarks()
   const { addsFrom, removesFrom } = compiled.gate?.gate.type === "absence" ? marks.early : marks
-  const [additions, removals] = [new Set<number>(), new Set<number>()]
+  const additions = new Set<number>()
+  const removals = new Set<number>()
   const noting: Timeline = {
     addsFrom: (seq) => (additions.add(seq), addsFrom(seq)),
     removesFrom: (seq) => (removals.add(seq), removesFrom(seq, primary)),

@@ -127,7 +127,8 @@ const timeOf = ({ time, isDelayed }: MatchKey): number | null => (isDelayed ? nu
 
 /** Whether match `a` is newer than `b`: by event time, or else by the order in which their rows were stored. */
 const isNewer = (a: MatchKey, b: MatchKey): boolean => {
-  const [timeA, timeB] = [timeOf(a), timeOf(b)]
+  const timeA = timeOf(a)
+  const timeB = timeOf(b)
   return timeA === null || timeB === null || timeA === timeB ? a.pk > b.pk : timeA > timeB
 }
 

@@ -55,7 +55,8 @@ export interface SearchTerm {
 export const searchTermOf = (pasted = ""): SearchTerm | null => {
   if (pasted.trim() === "") return null
   const value = pastedId(pasted)
-  const [digits, lower] = [digitsOf(value), value.toLowerCase()]
+  const digits = digitsOf(value)
+  const lower = value.toLowerCase()
   const isSame = (text: string): boolean =>
     digits === undefined
       ? text === value || (text.toLowerCase() === lower && BECH32.test(text))

@@ -84,7 +84,8 @@ export const makeUnacknowledged = (table: MonitorTable) => {
     for (const network of networks.keys()) if (!positions.has(network)) networks.delete(network)
     const candidates = (yield* Effect.forEach(ends, (end) => catchUp(end))).flat()
     const groups: Array<UnacknowledgedGroup> = []
-    let [payload, hasMore] = [0, false]
+    let payload = 0
+    let hasMore = false
     for (const pks of candidates.toSorted((a, b) => b.at(-1)! - a.at(-1)!)) {
       yield* confirm(pks)
       const [row] = yield* storage.matchRows(pks.slice(-1))

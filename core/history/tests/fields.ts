@@ -79,7 +79,8 @@ export const readFields = (
     parent: ReadonlyArray<string>,
     key: string,
   ): FieldValue => {
-    const [layers, path] = [outer.map((layer) => partOf(layer, key)), [...parent, key]]
+    const layers = outer.map((layer) => partOf(layer, key))
+    const path = [...parent, key]
     const value = layers.find(isGiven)
     if (value == null && type.optional === true) return null
     if (value === null) return refuse(path, "cannot be null; give a value, or leave it out")

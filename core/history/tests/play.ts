@@ -35,7 +35,8 @@ export const openPlayer = Effect.fnUntraced(function* (subject: TestSubject, { t
   })
 
   const play = Effect.fnUntraced(function* ({ event, upTo }: Step): Effect.fn.Return<ReadonlyArray<TestOutcome>> {
-    const [events, blocks] = [event === null ? [] : [event], [blockAt(upTo.primary)]]
+    const events = event === null ? [] : [event]
+    const blocks = [blockAt(upTo.primary)]
     yield* Effect.orDie(
       scratch.process({ events, upTo, times: blocks, resume: blocks, interests: scratch.interests.version }),
     )

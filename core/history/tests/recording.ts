@@ -130,7 +130,8 @@ export const makeRecorder = (monitor: Omit<TestSubject, "shape">): Recorder => {
   const onEvent = (source: SourceEvent) => {
     const evaluated = evaluate(explainedOf(monitor), source)
     if (evaluated === null || typeof evaluated === "string") return
-    const [[observation], [failure]] = [evaluated.report.observations, evaluated.report.failures]
+    const [observation] = evaluated.report.observations
+    const [failure] = evaluated.report.failures
     if (failure !== undefined) return endAt(source.cursor, "the monitor fails on an event there")
     if (hasDeparted(evaluated.fields))
       return observation && endAt(source.cursor, "a member leaves there, which a test cannot express")
@@ -157,7 +158,8 @@ export const makeRecorder = (monitor: Omit<TestSubject, "shape">): Recorder => {
 
     onMatch: (match) => {
       counts.matches++
-      const [cursor, last] = [endOf(match.cursor.primary), seen.at(-1)]
+      const cursor = endOf(match.cursor.primary)
+      const last = seen.at(-1)
       if (!isTimed(match) || (last?.event === null && last.cursor.primary === cursor.primary)) return
       if (counts.timers === MAX_ENTRIES) return endAt(cursor, TOO_LONG)
       counts.timers++

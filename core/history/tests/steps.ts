@@ -78,7 +78,8 @@ export const completeFields = Effect.fnUntraced(function* (
   event: TestEvent<unknown, unknown>,
   preferred: Fields = {},
 ) {
-  const [hooks, { written }] = [guardTestEvents(plugin), event]
+  const hooks = guardTestEvents(plugin)
+  const { written } = event
   const own = yield* hooks.defaults(event)
   if ("problems" in own)
     return yield* Effect.fail<Problems>(own.problems.map(({ path = "", message }) => ({ path, message })))
@@ -116,7 +117,9 @@ export const timelineOf = Effect.fnUntraced(function* (
   const problems: Array<Problem> = []
   let inBlock = 0
   for (const [i, entry] of entries.entries()) {
-    const [written, time, next] = [writtenIn(entry), timeOf(entry), entries[i + 1]]
+    const written = writtenIn(entry)
+    const time = timeOf(entry)
+    const next = entries[i + 1]
     if (time < times.at(-1)!)
       problems.push({
         path: `events.${i}.at`,
@@ -126,7 +129,8 @@ export const timelineOf = Effect.fnUntraced(function* (
     // On a real chain, an absence would have fired before an event that comes too late.
     if (needsGaps && written !== null && time - BLOCK_MS > times.at(-1)!) times.push(time - BLOCK_MS)
     if (inBlock === 0) times.push(time)
-    const [primary, index] = [times.length - 1, inBlock]
+    const primary = times.length - 1
+    const index = inBlock
     inBlock = written !== null && next !== undefined && timeOf(next) === time ? index + 1 : 0
     const cursor = { primary, secondary: index }
     const step = { entry, upTo: inBlock === 0 ? endOf(primary) : cursor, event: null, miss: null }

@@ -53,7 +53,8 @@ export const subjectOf = Effect.fnUntraced(function* (
   )
 
   for (const [id, values] of Object.entries(own)) {
-    const [path, uses] = [`lists.${id}`, usesOf.get(id)]
+    const path = `lists.${id}`
+    const uses = usesOf.get(id)
     const used = [...usesOf.keys()].join(", ") || "none"
     if (uses === undefined) problems.push({ path, message: `the monitor does not use this list; it uses ${used}` })
     else problems.push(...refusalsOf(yield* checkValues(path, values, { uses, addresses: [plugin.address] }), true))

@@ -24,7 +24,8 @@ const integerOf = (written: unknown): bigint | null => {
   const [, whole, fraction = "", exponent] = DECIMAL.exec(text) ?? []
   // Much of the world reads 1.000 as a thousand.
   if (whole === undefined || (fraction.length === 3 && exponent === undefined)) return null
-  const [scaled, divisor] = [BigInt(whole + fraction) * 10n ** BigInt(exponent ?? 0), 10n ** BigInt(fraction.length)]
+  const scaled = BigInt(whole + fraction) * 10n ** BigInt(exponent ?? 0)
+  const divisor = 10n ** BigInt(fraction.length)
   return scaled % divisor === 0n ? scaled / divisor : null
 }
 

@@ -270,7 +270,8 @@ const NAME = /^(?:\d{1,6}|(?=[\w-]{1,24}(?![\w-]))[A-Za-z][a-z_]*(?:-[A-Za-z]+|[
  */
 const withoutValueInKey = (problem: DecodingProblem, root: Place): DecodingProblem => {
   const { path, isUnknownKey = false } = problem
-  const [key = "", masked] = [path.at(-1), path.map(maskKey)]
+  const key = path.at(-1) ?? ""
+  const masked = path.map(maskKey)
   const isStray = (isUnknownKey || isSensitive(path, root.sensitive)) && valueAt({ ...root, path }) === null
   const [name = ""] = NAME.exec(key) ?? []
   if (!isStray || name === key) return { ...problem, path: masked }

@@ -54,7 +54,8 @@ export const gapCheck = (environment: ConformanceEnvironment, prepare: Prepare, 
           (piece) => scanned(prepared, piece),
         )
         yield* sameEvents(`a scan of the whole and scans that are cut at ${gap} differ`, whole, pieces.flat())
-        const [after, end] = [endOf(gap), endOf(range.to)]
+        const after = endOf(gap)
+        const end = endOf(range.to)
         const ran = yield* record(prepared.source, prepared.set, { ...fresh(after), until: end })
         const events = yield* ranEvents(ran, after, end, prepared.shapes)
         yield* sameEvents(`a scan and a run that begin after ${gap} differ`, pieces[2]!, events)
@@ -132,7 +133,8 @@ export const forkChecks = (
     environment,
     Effect.gen(function* () {
       const grown = yield* grow
-      const [start, end] = [startOf(grown.from), endOf(grown.to)]
+      const start = startOf(grown.from)
+      const end = endOf(grown.to)
       const { source, set } = yield* prepare
       const ran = yield* record(source, set, { ...fresh(start), until: end })
       yield* grown.fork

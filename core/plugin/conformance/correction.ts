@@ -37,7 +37,8 @@ export const correctionCheck = (
     Effect.gen(function* () {
       const prepared = yield* prepare
       const { source, set, shapes } = prepared
-      const [start, end] = [startOf(range.from), endOf(range.to)]
+      const start = startOf(range.from)
+      const end = endOf(range.to)
       const positions = [...new Set((yield* scanned(prepared, range)).map(({ cursor }) => cursor.primary))]
       const position = positions.at(-2) ?? positions.at(-1)
       if (position === undefined) return yield* broken("the range holds no event: the suite needs at least one")

@@ -73,7 +73,8 @@ export interface SinkConformance<R = never, Given = Egress | Secrets> {
 export const sinkConformance = <R = never, Given = never>(
   options: SinkConformance<R, Given>,
 ): ReadonlyArray<ConformanceCheck<Exclude<PluginServices<SinkPlugin<any, R>>, Given>>> => {
-  const [plugin, environment] = [options.plugin as SinkPlugin, environmentWith(options.environment)]
+  const plugin = options.plugin as SinkPlugin
+  const environment = environmentWith(options.environment)
   const { config, stalled } = options
   const { refusedConfigs = [], failures = [], secrets = [] } = options
 

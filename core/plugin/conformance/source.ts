@@ -97,7 +97,8 @@ export interface SourceConformance<R = never, Given = Egress | Secrets> {
 export const sourceConformance = <R = never, Given = never>(
   options: SourceConformance<R, Given>,
 ): ReadonlyArray<ConformanceCheck<Exclude<PluginServices<SourcePlugin<any, any, R>>, Given>>> => {
-  const [plugin, environment] = [options.plugin as SourcePlugin, environmentWith(options.environment)]
+  const plugin = options.plugin as SourcePlugin
+  const environment = environmentWith(options.environment)
   const { config, selectors, range, grow, correct } = options
   const { refusedConfigs = [], refusedSelectors = [] } = options
 

@@ -67,7 +67,8 @@ export const makePaths = Effect.fnUntraced(function* (mayDial: (address: string)
       noting(direct, `${unused.name} is set but was not used; to use a proxy, also set ${missing.join(" and ")}`),
     )
   }
-  const [plain, secure] = [yield* pathOf(http), yield* pathOf(https ?? http)]
+  const plain = yield* pathOf(http)
+  const secure = yield* pathOf(https ?? http)
   return {
     toUrl: (url: URL): Path => (isExempt(url.hostname, portOf(url)) ? direct : isSecure(url) ? secure : plain),
     toHost: ({ host, port }: TcpRequest): Path => (isExempt(host, port) ? direct : secure),

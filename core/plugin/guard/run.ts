@@ -73,7 +73,8 @@ const makeBridge = Effect.gen(function* () {
     isAsync === false
       ? emitting
       : Effect.uninterruptibleMask((restore) => {
-          const [earlier, done] = [previous, Latch.makeUnsafe()]
+          const earlier = previous
+          const done = Latch.makeUnsafe()
           previous = done.await
           return Effect.ensuring(restore(Effect.andThen(earlier, emitting)), done.open)
         })

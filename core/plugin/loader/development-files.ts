@@ -29,7 +29,8 @@ export const isDevelopmentFile = (file: string): boolean => {
   const hasTestName = TEST_NAME.test(name)
   if (!hasTestName && !POSSIBLE_TEST_NAME.test(name)) return false
   const text = readFileSync(file, "utf8")
-  const [lacksDefault, importsRunner] = [!DEFAULT_EXPORT.test(text), TEST_RUNNER_IMPORT.test(text)]
+  const lacksDefault = !DEFAULT_EXPORT.test(text)
+  const importsRunner = TEST_RUNNER_IMPORT.test(text)
   return hasTestName ? lacksDefault || importsRunner : lacksDefault && importsRunner
 }
 

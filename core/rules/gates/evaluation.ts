@@ -91,7 +91,8 @@ const enough = (
  */
 const spareAmong = (hits: ReadonlyArray<GateHit>, windowMs: number): number =>
   hits.findIndex(({ time }, i) => {
-    const [before, after] = [hits[i - 1]?.time ?? NaN, hits[i + 1]?.time ?? NaN]
+    const before = hits[i - 1]?.time ?? NaN
+    const after = hits[i + 1]?.time ?? NaN
     return before <= time && time <= after && after - before <= windowMs
   })
 
@@ -154,7 +155,9 @@ const totalOf = (hits: ReadonlyArray<GateHit>): bigint => hits.reduce((total, { 
 const sum = (above: bigint, windowMs: number, held: ReadonlyArray<GateHit>): GateSession => {
   const open = held.toSorted((a, b) => compareCursors(a.cursor, b.cursor) || a.pk - b.pk)
   /** A window that slides over `open`, from `first` up to but not including `end`. */
-  let [first, end, total] = [0, 0, 0n]
+  let first = 0
+  let end = 0
+  let total = 0n
   return {
     add: (hit) => {
       const at = open.findLastIndex(({ cursor }) => compareCursors(cursor, hit.cursor) <= 0) + 1

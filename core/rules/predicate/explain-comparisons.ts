@@ -77,7 +77,8 @@ const partsOf = (node: Node): ReadonlyArray<Node> => [
 /** The source text of a node. It adds the parentheses of the first and last operand, which the node's range omits. */
 const sourceOf = ({ input, start, end }: Node): string => {
   const text = input.slice(start, end)
-  let [depth, lowest] = [0, 0]
+  let depth = 0
+  let lowest = 0
   for (const [token] of text.matchAll(/"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'|\/\/.*|[()]/g)) {
     if (token === "(") depth++
     else if (token === ")") lowest = Math.min(lowest, --depth)

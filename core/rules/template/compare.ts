@@ -32,7 +32,8 @@ const compareText = (a: string, b: string): number => Buffer.compare(Buffer.from
  * compared as a number.
  */
 export const compare = (a: unknown, b: unknown): number => {
-  const [x, y] = [numberOf(a), numberOf(b)]
+  const x = numberOf(a)
+  const y = numberOf(b)
   if (x !== null && y !== null) return x.compare(y)
   if (rank(a) !== rank(b) || rank(a) === 0) return rank(a) - rank(b)
   if (typeof a === "string" && typeof b === "string") return compareText(a, b)
@@ -56,7 +57,8 @@ const contains = (item: unknown, container: unknown): boolean =>
     : (Array.isArray(container) ? container : entriesOf(container).map(([key]) => key)).some((one) => equals(one, item))
 
 const leaves = (rest: bigint, a: unknown, b: unknown): boolean => {
-  const [x, y] = [numberOf(a), numberOf(b)]
+  const x = numberOf(a)
+  const y = numberOf(b)
   return x !== null && y !== null && calculate("%", x, y).compare(new Exact(rest)) === 0
 }
 

@@ -59,7 +59,8 @@ export class Exact {
   /** Rounds half away from zero. */
   round(places: number): Exact {
     const scale = power(new Exact(10n), new Exact(BigInt(places)))
-    const [n, d] = [abs(this.n) * scale.n, this.d * scale.d]
+    const n = abs(this.n) * scale.n
+    const d = this.d * scale.d
     const rounded = (2n * n + d) / (2n * d)
     return new Exact((this.n < 0n ? -rounded : rounded) * scale.d, scale.n, this.isFloat)
   }
@@ -99,7 +100,10 @@ const power = (a: Exact, b: Exact): Exact => {
 
 /** Applies an operator. As in MiniJinja, `//` and the `%` of integers are Euclidean. */
 export const calculate = (operator: string, a: Exact, b: Exact): Exact => {
-  const [x, y, d, isFloat] = [a.n * b.d, b.n * a.d, a.d * b.d, a.isFloat || b.isFloat]
+  const x = a.n * b.d
+  const y = b.n * a.d
+  const d = a.d * b.d
+  const isFloat = a.isFloat || b.isFloat
   if (operator === "+") return new Exact(x + y, d, isFloat)
   if (operator === "-") return new Exact(x - y, d, isFloat)
   if (operator === "*") return new Exact(a.n * b.n, d, isFloat)

@@ -22,7 +22,8 @@ const itemsOf = (value: unknown): ReadonlyArray<unknown> => {
  * repeats.
  */
 export const operate = (operator: string, a: unknown, b: unknown): unknown => {
-  const [x, y] = [numberOf(a), numberOf(b)]
+  const x = numberOf(a)
+  const y = numberOf(b)
   if (operator === "+" && typeof a === "string" && typeof b === "string") {
     // The sum is text like its operands, so that a name of digits cannot change the type of the result.
     return x === null || y === null ? a + b : calculate(operator, x, y).digits()

@@ -107,7 +107,8 @@ const withCode = ({ open, close, source }: Tag, code: string): string =>
 /** Encloses an output tag in marks. Comments take over its whitespace control. */
 const marked = (tag: Tag, { code, own }: Expression): string => {
   const mark = own.includes('"') ? QUOTING : /[,:[\]{}]/.test(own) ? FRAGMENT : VALUE
-  const [before, after] = [tag.open.endsWith("-") ? "{#- #}" : "", tag.close.startsWith("-") ? "{# -#}" : ""]
+  const before = tag.open.endsWith("-") ? "{#- #}" : ""
+  const after = tag.close.startsWith("-") ? "{# -#}" : ""
   return before + mark + withCode(tag, code) + END + after
 }
 

@@ -51,7 +51,8 @@ export const makeSecondarySources = Effect.fnUntraced(function* (
   catalog: Catalog,
   spareHere: AskSpareRequests,
 ): Effect.fn.Return<SecondarySources, never, Plugins | Egress | Secrets | Scope.Scope> {
-  const [plugins, secrets] = [yield* Plugins, yield* Secrets]
+  const plugins = yield* Plugins
+  const secrets = yield* Secrets
   const context = Context.make(Plugins, plugins).pipe(Context.add(Egress, yield* Egress))
   let askOwner = noOwner
 

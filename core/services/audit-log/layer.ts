@@ -9,7 +9,8 @@ import { AuditLog, type AuditLogOperations } from "../audit-log.ts"
 export const layerAuditLog: Layer.Layer<never, never, Engine | Storage | Plugins> = Layer.effect(
   AuditLog,
   Effect.gen(function* () {
-    const [storage, plugins] = [yield* Storage, yield* Plugins]
+    const storage = yield* Storage
+    const plugins = yield* Plugins
     const recorder = yield* makeRecorder((yield* Engine).scope)
     return {
       ...recorder,

@@ -49,7 +49,9 @@ export const largestFirst = (a: Holding, b: Holding): number => rankOf(a) - rank
 
 /** Makes the function that gives the holdings for each `addressKey`, the largest first. It reads all their samples at once. */
 export const makeHoldings = Effect.gen(function* () {
-  const [{ catalog }, plugins, storage] = [yield* Engine, yield* Plugins, yield* Storage]
+  const { catalog } = yield* Engine
+  const plugins = yield* Plugins
+  const storage = yield* Storage
 
   const guardedBy = (monitor: MonitorDefinition, preset: Preset | undefined): Guarded | null => {
     const network = namedNetwork(catalog, monitor.network)

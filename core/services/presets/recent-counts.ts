@@ -219,7 +219,8 @@ export const countRecent = Effect.fnUntraced(function* (
     const result = yield* longest(resources, group, onProgress, limitMs, upTo)
     for (const { id } of group) byId.set(id, result)
   })
-  const [deadline, eachMs] = [(yield* elapsedMs) + TOTAL_MS * patience, LIMIT_MS * patience]
+  const deadline = (yield* elapsedMs) + TOTAL_MS * patience
+  const eachMs = LIMIT_MS * patience
   yield* Effect.all([count(logs, eachMs), count(blocks, eachMs)], { concurrency: "unbounded" })
   // Samples are many, and would use up the node's rate.
   yield* count(samples, Math.min(eachMs, deadline - (yield* elapsedMs)))

@@ -85,7 +85,8 @@ export const recheckGaps = (engine: Engine["Service"], start: Start): Effect.Eff
     for (const [network, skips] of Map.groupBy(all, (skip) => skip.network)) {
       const running = (yield* engine.supervisor(network)).source()
       if (running?.source.recheck === undefined) continue
-      const [last, now] = [lastRead(running), yield* Clock.currentTimeMillis]
+      const last = lastRead(running)
+      const now = yield* Clock.currentTimeMillis
       const due = skips.filter((skip) => isDue(skip, running, last, now))
       if (due.length === 0) continue
       const { chosen, range, spare } = choose(due)

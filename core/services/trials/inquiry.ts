@@ -7,7 +7,8 @@ import { makeOpenEvidence } from "./evidence.ts"
 
 /** Makes the runtime's `OpenInquiry`. */
 export const makeOpenInquiry = Effect.gen(function* () {
-  const [openEvidence, resources] = [yield* makeOpenEvidence, yield* Resources]
+  const openEvidence = yield* makeOpenEvidence
+  const resources = yield* Resources
 
   return Effect.map(openEvidence, ({ networks, sourceOf, fateOf }): ChainInquiry => ({
     fateOf,

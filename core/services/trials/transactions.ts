@@ -65,7 +65,8 @@ export const makeTransactions = Effect.fnUntraced(function* (
 ): Effect.fn.Return<Transactions, never, Engine | Storage> {
   const { catalog, plugins, secondarySources } = yield* Engine
   const storage = yield* Storage
-  const [reading, explaining] = [yield* Semaphore.make(MAX_RUNNING), yield* Semaphore.make(MONITORS.atOnce)]
+  const reading = yield* Semaphore.make(MAX_RUNNING)
+  const explaining = yield* Semaphore.make(MONITORS.atOnce)
 
   const definitionsOf = Effect.fnUntraced(function* (id: string) {
     const network = catalog.networks.get(id)?.definition

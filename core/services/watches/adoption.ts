@@ -25,7 +25,8 @@ export const isHandedOver = ({ seeds }: Catalog, id: string): boolean =>
  */
 export const isAdoptable = (catalog: Catalog, id: string): boolean => {
   const { seeds, monitors } = catalog
-  const [record, definition] = [seeds.recordOf("monitor", id), monitors.get(id)?.stored.definition]
+  const record = seeds.recordOf("monitor", id)
+  const definition = monitors.get(id)?.stored.definition
   if (record === undefined || !definition?.enabled) return false
   if (isHandedOver(catalog, id)) return true
   if (!isFile(record.path) || !seeds.isLeft("monitor", id)) return false
@@ -46,7 +47,8 @@ const decodeWatch = Schema.decodeUnknownOption(WatchDefinition)
  * that is any monitor of its network whose id starts as generated ones do.
  */
 export const mayBeDerivedBy = (catalog: Catalog, plugins: Plugins["Service"], seeds: ReadonlyArray<Seed>) => {
-  const [known, undecided] = [new Set<string>(), new Set<string>()]
+  const known = new Set<string>()
+  const undecided = new Set<string>()
   for (const watch of seeds.flatMap(({ kind, input }) =>
     kind === "watch" ? Option.toArray(decodeWatch(input)) : [],
   )) {

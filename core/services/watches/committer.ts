@@ -86,7 +86,8 @@ export const makeCommitter = Effect.fnUntraced(function* (options: {
 
   /** The problem of an address that is not stored yet, if it has one. */
   const newProblemOf = (target: WatchTarget, pending: AddressProgress, now: number): AddressProblem | null => {
-    const [derivation, failure] = [derivationOf(target), failureOf(target)]
+    const derivation = derivationOf(target)
+    const failure = failureOf(target)
     const isWatched = (derivation?.inspectedAt ?? null) !== null
     const code = isWatched ? "address_outdated" : "address_uninspected"
     if (failure !== undefined && failure.count >= (isWatched ? OUTDATED_AFTER : 1) && !hasProblem(derivation, code))
@@ -102,11 +103,13 @@ export const makeCommitter = Effect.fnUntraced(function* (options: {
     const now = yield* Clock.currentTimeMillis
     const current = targets().filter(({ key }) => keys.has(key))
     if (current.length === 0) return
-    const [generator, draft] = [yield* Effect.result(currentGenerator), yield* makeDraft(network)]
+    const generator = yield* Effect.result(currentGenerator)
+    const draft = yield* makeDraft(network)
     const derivations: Array<Derivation> = []
     const used: Array<readonly [AddressProgress, AddressProgress]> = []
     for (const target of current) {
-      const [pending, derivation] = [progress.of(target, now), derivationOf(target)]
+      const pending = progress.of(target, now)
+      const derivation = derivationOf(target)
       let next: Derivation | undefined
       if (Result.isFailure(generator)) pending.lacks = { revision: target.revision, inspection: true, values: [] }
       else if (yield* isDerivable(target, pending, now)) {

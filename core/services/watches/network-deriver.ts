@@ -124,7 +124,8 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
    */
   const wantedAt = (now: number) => {
     const all = targets().map((target) => {
-      const [pending, derivation] = [progress.of(target, now), derivationOf(target)]
+      const pending = progress.of(target, now)
+      const derivation = derivationOf(target)
       return {
         target,
         pending,

@@ -47,7 +47,8 @@ export const makeFiringFinder = (catalog: Catalog, network: string) => {
 
   const poll = Effect.fnUntraced(function* (targets: ReadonlyArray<WatchTarget>, now: number) {
     if (Math.abs(now - polledAt) < POLL_MS) return
-    const [storage, next] = [yield* Storage, new Map() as typeof seen]
+    const storage = yield* Storage
+    const next = new Map() as typeof seen
     const feed = { network, after: 0, upTo: Number.MAX_SAFE_INTEGER, newestFirst: true }
     for (const [id, { matches }] of yield* storage.monitorActivity(targets.flatMap(undecidedOf).map(([one]) => one))) {
       if (seen.get(id)?.matches === matches) next.set(id, seen.get(id)!)
@@ -108,7 +109,8 @@ export const decide = (
   state: State,
   backtested: Backtested | undefined,
 ) => {
-  const [monitors, widened] = [{ ...state.monitors }, { ...state.widened }]
+  const monitors = { ...state.monitors }
+  const widened = { ...state.widened }
   const leftOut = Record.filter(state.leftOut, ({ isCounted }) => isCounted)
   const sentences = new Set<string>()
   for (const [id, matches] of backtested?.firing ?? []) {

@@ -53,7 +53,8 @@ const earlierProfileOf = (derivation: Derivation): Profile | null => {
  * the address is in no watch, or no inspection of it is stored.
  */
 export const profileView = ({ watches }: Catalog, key: string): ProfileView | null => {
-  const [entry, derivation] = [watches.addresses.get(key), watches.derivations.get(key)]
+  const entry = watches.addresses.get(key)
+  const derivation = watches.derivations.get(key)
   if (entry === undefined || derivation === undefined) return null
   const { profile: stored, usual } = stateOf(derivation)
   const profile = stored ?? earlierProfileOf(derivation)

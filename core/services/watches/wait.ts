@@ -48,7 +48,8 @@ export const waitOf = Effect.fnUntraced(function* (
   begun: Wait | undefined,
   now: number,
 ) {
-  const [before, after] = [windowOf(stored), windowOf(fresh)]
+  const before = windowOf(stored)
+  const after = windowOf(fresh)
   if (before === 0 || matchesAlike(stored, fresh)) return null
   const matchedAt = after > before ? (yield* activityOf(stored.id))?.lastMatchAt : null
   const wait: Wait = {

@@ -85,7 +85,8 @@ export const readConsequences = (
   now: number,
 ): Consequences => {
   const earlier = hasReplaced ? "replaced" : "main"
-  const [before, after] = [revisionsIn(native, earlier), revisionsIn(native, "main")]
+  const before = revisionsIn(native, earlier)
+  const after = revisionsIn(native, "main")
   const silences = column(native, "SELECT definition FROM main.silences ORDER BY id").flatMap((text) =>
     Option.toArray(parseSilence(text)),
   )

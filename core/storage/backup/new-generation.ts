@@ -13,7 +13,8 @@ import { type FeedRestore, restoresOf } from "../restores.ts"
 import { GREATEST, LEAST, type Sql, sql } from "../sql.ts"
 import { reachedSql } from "./lineage.ts"
 
-const [p, r] = [columnsOf(PipelineEntity), columnsOf(SourceRecordEntity)]
+const p = columnsOf(PipelineEntity)
+const r = columnsOf(SourceRecordEntity)
 const PIPELINE = rowOf({ network: p.network, epoch: p.epoch, end: p.feedPosition, deleted: p.deleted })
 const RECORD = rowOf({ key: r.key, value: r.value, cursor: cursorIn(r) })
 

@@ -16,7 +16,8 @@ const watchesIn = (native: Native, database: DatabaseName) =>
   )
     .all()
     .map(([text, canonical]) => {
-      const [definition, addresses]: [WatchDefinition, Array<string>] = [JSON.parse(text), JSON.parse(canonical)]
+      const definition: WatchDefinition = JSON.parse(text)
+      const addresses: Array<string> = JSON.parse(canonical)
       const entries = definition.addresses.map((written, i) => ({ ...written, address: addresses[i]!, written }))
       return { definition, entries }
     })
@@ -60,7 +61,8 @@ export const takeWatches = (native: Native): ReadonlyArray<string> => {
   )
   for (const later of derivationsIn(native, "replaced")) {
     const key = addressKey(later)
-    const [watch, before] = [watchOf.get(key), derivations.get(key)]
+    const watch = watchOf.get(key)
+    const before = derivations.get(key)
     if (watch === undefined) continue
     const monitors = [...new Set([...(before?.monitors ?? []), ...later.monitors])].filter((id) => !ordinary.has(id))
     native

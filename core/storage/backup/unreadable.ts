@@ -64,7 +64,8 @@ export const refuseUnreadable = Effect.fnUntraced(function* (database: string, m
   const edits = EDITS[migration]
   const derivations = yield* read<Derivation>("derivations", "derivation")
   const monitors = monitorsKeptAt(migration, yield* read<MonitorDefinition>("monitors"), derivations)
-  const [sinks, declaredWatches] = [yield* read<SinkDefinition>("sinks"), yield* read<WatchDefinition>("watches")]
+  const sinks = yield* read<SinkDefinition>("sinks")
+  const declaredWatches = yield* read<WatchDefinition>("watches")
   const modules = new Map((yield* read<NetworkDefinition>("networks")).map(({ id, module }) => [id, module]))
 
   const cannotRun = new Set(

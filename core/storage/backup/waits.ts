@@ -27,11 +27,9 @@ export const nameOf = (recipient: string): string =>
 export const refuseWaits = Effect.fnUntraced(function* (database: string, copy: string) {
   const { native } = yield* useFile(copy)
   const read = (query: string) => attempt(`read the copy of ${database}`, () => column<string>(native, query))
-  const [sinks, actions, recipients] = [
-    yield* read(WAITING_SINKS),
-    yield* read(WAITING_ACTIONS),
-    yield* read(RECIPIENTS),
-  ]
+  const sinks = yield* read(WAITING_SINKS)
+  const actions = yield* read(WAITING_ACTIONS)
+  const recipients = yield* read(RECIPIENTS)
   const causes = [
     ...sinks.map((id) => `sink "${id}" has confirmations`),
     ...actions.map((name) => `action "${name}" has confirmations`),

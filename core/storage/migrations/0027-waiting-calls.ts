@@ -92,7 +92,8 @@ const earlierDerivation = (derivation: Derivation, successors: ReadonlyMap<strin
 
 /** Deletes a monitor as a server does: its matches keep their wording, and the next start resolves its alerts. */
 export const removeMonitor = async (migration: Migration, monitor: MonitorDefinition): Promise<void> => {
-  const [em, { id, network, severity = "warning" }] = [migration.getEntityManager(), monitor]
+  const em = migration.getEntityManager()
+  const { id, network, severity = "warning" } = monitor
   await keepRevision(em, id, severity)
   await pinSeverity(em, network, id, severity, null)
   await endSeries(em, id, "monitor_deleted")

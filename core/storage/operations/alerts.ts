@@ -97,7 +97,9 @@ const oneEach = (order: "ASC" | "DESC", columns = KEY, where = "") =>
 // An equality would leave nothing to order by.
 const atCursor = "AND s.primary_pos = u.primary_pos AND s.secondary_pos BETWEEN u.secondary_pos AND u.secondary_pos"
 
-const [a, r, s] = [columnsOf(AlertSeriesEntity), columnsOf(AlertReminderEntity), columnsOf(AlertStateEntity)]
+const a = columnsOf(AlertSeriesEntity)
+const r = columnsOf(AlertReminderEntity)
+const s = columnsOf(AlertStateEntity)
 
 const SERIES = rowOf({
   id: a.series,

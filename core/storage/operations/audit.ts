@@ -77,7 +77,8 @@ const upsert = (rows: string): string => `INSERT INTO blockwatcher_audit (${COLU
   WHERE blockwatcher_audit.outcome = 'UNKNOWN'`
 
 /** Two columns as the expressions that PostgreSQL's indexes are on, so that only one index fits each statement. */
-const [SEQ, NO_EFFECT] = [unindexed("seq"), unindexed("no_effect")]
+const SEQ = unindexed("seq")
+const NO_EFFECT = unindexed("no_effect")
 
 const newest = (index: string, filter: Sql | string): Sql =>
   sql`SELECT ${ROW} FROM blockwatcher_audit ${indexedBy(`blockwatcher_audit_${index}`)}

@@ -112,7 +112,8 @@ export function* advanceBackfill(network: NetworkRow, step: BackfillStep, now: n
   if (job.to === null && isAfter(to, maxCursor(network.minted ?? to, step.effectiveFrom))) return null
   if (step.repeat !== undefined) {
     const { progress, emissions, retractions, ...page } = yield* repeatPage(job, to, step.repeat, now)
-    const [matches, withheld] = [job.matches + countMatches(emissions), addWithheld(job.withheld, page.withheld)]
+    const matches = job.matches + countMatches(emissions)
+    const withheld = addWithheld(job.withheld, page.withheld)
     yield* updateReread({ ...job, to, matches, findings, withheld, repeats: progress })
     return { emissions, retractions }
   }

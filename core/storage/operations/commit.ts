@@ -58,7 +58,8 @@ interface Terms extends RowTerms, ActivityTerms, HoldTerms, Pick<MintInput, "onI
 /** Whether any match is stored in the range of these. */
 function* anyStored(network: string, matches: ReadonlyArray<NewMatch>): Queries<boolean> {
   if (matches.length === 0) return false
-  const [first, last] = [matches[0]!.cursor, matches.at(-1)!.cursor]
+  const first = matches[0]!.cursor
+  const last = matches.at(-1)!.cursor
   return (yield* all(commitSql.anyInRange, network, first.primary, last.primary, first.secondary)).length > 0
 }
 

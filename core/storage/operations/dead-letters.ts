@@ -81,7 +81,8 @@ const REQUEUE = `UPDATE deliveries SET state = 'pending', attempts = 0, reason =
 const LATER_LIFE = `FROM matches later WHERE later.network = m.network AND later.primary_pos = m.primary_pos
   AND later.secondary_pos = m.secondary_pos AND later.id = m.id AND later.life > m.life AND later.ended = 0`
 
-const [d, m] = [columnsOf(DeliveryEntity, "d"), columnsOf(MatchEntity, "m")]
+const d = columnsOf(DeliveryEntity, "d")
+const m = columnsOf(MatchEntity, "m")
 
 const OF_ANY_LETTER = {
   seq: d.seq,

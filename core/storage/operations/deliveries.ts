@@ -117,7 +117,8 @@ export const SENT_PAYLOAD = `CASE WHEN d.kind = 'match' OR m.payload LIKE '%"sta
   OR m.payload LIKE '%"escalation":"%' OR m.payload LIKE '%"incident":"${INCIDENT_PREFIX}%'
   OR m.payload LIKE '%"payment_id":"%' THEN m.payload ELSE '' END`
 
-const [d, m] = [columnsOf(DeliveryEntity, "d"), columnsOf(MatchEntity, "m")]
+const d = columnsOf(DeliveryEntity, "d")
+const m = columnsOf(MatchEntity, "m")
 
 /** An undelivered row `d`, with its match `m`. */
 export const DELIVERY_FIELDS = {

@@ -29,7 +29,9 @@ export interface FeedOperations {
   readonly feedStates: (network?: string, after?: ReadonlyMap<string, number>) => Read<ReadonlyArray<FeedState>>
 }
 
-const [m, p, t] = [columnsOf(MatchEntity), columnsOf(PipelineEntity), columnsOf(FeedTrimEntity)]
+const m = columnsOf(MatchEntity)
+const p = columnsOf(PipelineEntity)
+const t = columnsOf(FeedTrimEntity)
 const MATCH = rowOf({
   pk: m.pk,
   revision: m.revision,

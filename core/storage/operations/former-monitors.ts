@@ -38,7 +38,8 @@ export function* readFormerMonitors(
   leftOver: ReadonlyArray<string>,
 ): Queries<ReadonlyArray<FormerMonitor>> {
   const cursors = [...new Map(at.map((cursor) => [formatCursor(cursor), cursor])).values()]
-  const [primaries, secondaries] = [cursors.map(({ primary }) => primary), cursors.map(({ secondary }) => secondary)]
+  const primaries = cursors.map(({ primary }) => primary)
+  const secondaries = cursors.map(({ secondary }) => secondary)
   const rows = yield* MATCH.all(formerMonitorSql.matchesAtCursors, network, primaries, secondaries)
   const stored = Map.groupBy(rows, ({ monitor }) => monitor)
   const first = primaries.reduce((a, b) => Math.min(a, b))

@@ -87,7 +87,8 @@ const PREFIX = "held-"
 /** Sorts after the id of every match. */
 const LAST_SUBJECT = "z"
 
-const [d, m] = [columnsOf(ReceiptEntity, "d"), columnsOf(MatchEntity, "m")]
+const d = columnsOf(ReceiptEntity, "d")
+const m = columnsOf(MatchEntity, "m")
 
 const HELD_MATCH = rowOf({
   ...Struct.pick(d, ["sink", "seq"]),
@@ -168,7 +169,8 @@ export function* noteHeld(
 export const heldMatchOperations = ({ read }: Database): HeldMatchOperations => ({
   heldMatches: (network, sink, { subject, after, limit }) =>
     read("heldMatches", () => {
-      const [first, last] = [after?.subject ?? subject ?? "", subject ?? LAST_SUBJECT]
+      const first = after?.subject ?? subject ?? ""
+      const last = subject ?? LAST_SUBJECT
       return HELD_MATCH.all(heldSql.heldMatches, network, sink, PREFIX + first, after?.seq ?? 0, PREFIX + last, limit)
     }),
 })

@@ -58,7 +58,8 @@ const partOf = (ofMonitor: boolean) => {
   })
 }
 
-const [PART, PART_OF_MONITOR] = [partOf(false), partOf(true)]
+const PART = partOf(false)
+const PART_OF_MONITOR = partOf(true)
 
 const groups = (part: Sql): Sql => sql`SELECT ${part}
     FROM (SELECT g.sink, g.summary ${SELECTED} GROUP BY g.sink, g.summary

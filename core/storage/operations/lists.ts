@@ -82,7 +82,8 @@ export interface ListOperations {
   ) => Write<void>
 }
 
-const [e, m] = [columnsOf(ListEntryEntity, "e"), columnsOf(ListMarkEntity, "m")]
+const e = columnsOf(ListEntryEntity, "e")
+const m = columnsOf(ListMarkEntity, "m")
 const ENTRY = rowOf({ ...e, kind: e.kind.narrow<ListEntry["kind"]>() })
 const MARK = rowOf({ ...m, list: e.list, isOpen: m.isOpen.map(Boolean) })
 

@@ -117,7 +117,9 @@ export interface LookupOperations {
   ) => Read<ReadonlyArray<StoredHit>>
 }
 
-const [d, h, m] = [columnsOf(DeliveryEntity, "d"), columnsOf(GateHitEntity), columnsOf(MatchEntity)]
+const d = columnsOf(DeliveryEntity, "d")
+const h = columnsOf(GateHitEntity)
+const m = columnsOf(MatchEntity)
 
 const KEPT_HIT = rowOf({ kept: rowOf({ primary: h.keptPrimary, secondary: h.keptSecondary }), hit: HIT })
 

@@ -49,7 +49,8 @@ export interface NetworkOperations {
   ) => Read<ReadonlyArray<SourceRecord>>
 }
 
-const [a, r] = [columnsOf(AnchorEntity), columnsOf(SourceRecordEntity)]
+const a = columnsOf(AnchorEntity)
+const r = columnsOf(SourceRecordEntity)
 const ANCHOR = rowOf({ primary: a.primaryPos, hash: a.hash })
 const RECORD = rowOf({ key: r.key, value: r.value, cursor: cursorIn(r) })
 

@@ -103,7 +103,8 @@ const alertOf = (monitor: string) =>
     }
   })
 
-const [ALERT, ALERT_OF_SERIES] = [alertOf(MONITOR), alertOf("a.monitor")]
+const ALERT = alertOf(MONITOR)
+const ALERT_OF_SERIES = alertOf("a.monitor")
 
 export const openAlertSql = {
   openAlerts: sql`SELECT ${ALERT} ${firing(`(${PLACE}) > ($1, $3, $4, $5, $6)`)}

@@ -11,7 +11,8 @@ import { matchRemovalSql } from "./match-removal.ts"
 import { rollbackSql } from "./rollback.ts"
 import { readOldestUnconfirmed, UNCONFIRMED_MATCHES } from "./unconfirmed.ts"
 
-const [d, m] = [columnsOf(DeliveryEntity, "d"), columnsOf(MatchEntity, "m")]
+const d = columnsOf(DeliveryEntity, "d")
+const m = columnsOf(MatchEntity, "m")
 const REMINDER = rowOf({ ...Struct.pick(d, ["seq", "attempts"]), primary: d.primaryPos, payload: m.payload })
 
 export const overtakenSql = {

@@ -48,7 +48,8 @@ interface Details {
   readonly sinks: ReadonlyArray<readonly [sink: string, Ranges]>
 }
 
-const [m, r] = [columnsOf(PrunedMatchesEntity), columnsOf(PrunedRangeEntity)]
+const m = columnsOf(PrunedMatchesEntity)
+const r = columnsOf(PrunedRangeEntity)
 const PRUNED = rowOf({ from: m.fromPrimary, to: m.toPrimary, text: m.details, period: m.period, monitor: m.monitor })
 const RANGE = rowOf({ from: r.fromPrimary, to: r.toPrimary, period: r.period })
 

@@ -49,7 +49,9 @@ export interface PruneOperations {
   readonly prune: (owner: Owner, input: PruneInput) => Write<boolean>
 }
 
-const [m, h, e] = [columnsOf(MatchEntity), columnsOf(GateHitEntity), columnsOf(EventEntity, "e")]
+const m = columnsOf(MatchEntity)
+const h = columnsOf(GateHitEntity)
+const e = columnsOf(EventEntity, "e")
 const KEPT_AT = computed<number>("coalesce(kept_primary, primary_pos)")
 
 const itemAt = (position: Columns<number | null>) =>

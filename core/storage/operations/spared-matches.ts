@@ -51,7 +51,8 @@ export function* spare(
     trimmed.filter((one) => isCritical(one.monitor, one)).map(({ pk, position }) => [pk, position]),
   )
   const spared = (yield* attentionOf([...positions.keys()])).filter(needsAcknowledgement)
-  const [pks, monitors] = [spared.map(({ pk }) => pk), spared.map(({ monitor }) => monitor)]
+  const pks = spared.map(({ pk }) => pk)
+  const monitors = spared.map(({ monitor }) => monitor)
   yield* run(
     sparedSql.spare,
     network,

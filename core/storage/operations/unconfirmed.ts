@@ -135,7 +135,8 @@ export function* readOldestUnconfirmed(network: string): Queries<ReadonlyArray<O
 
 /** Gives the stored events of these matches a delivery to the action that a recipient stands for. */
 const deliverToAction = (recipient: string, matches: ReadonlyArray<{ readonly pk: number }>, now: number) => {
-  const [pks, state] = [matches.map(({ pk }) => pk), isParking(recipient) ? "parked" : "waiting"]
+  const pks = matches.map(({ pk }) => pk)
+  const state = isParking(recipient) ? "parked" : "waiting"
   return run(unconfirmedSql.releaseToAction, pks, actionOf(recipient), state, now, null)
 }
 

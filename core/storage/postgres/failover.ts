@@ -47,7 +47,8 @@ export const makeFailover = Effect.gen(function* () {
   const stamps = new CommitStamps()
   const origins = new Set<string>()
   const admitted = new Set<NativeClient>()
-  const [ended, suspected] = [new Signal(), new Signal()]
+  const ended = new Signal()
+  const suspected = new Signal()
   let identity: Identity | null = null
   let isSuspected = false
 

@@ -14,7 +14,8 @@ import { sql } from "../sql.ts"
 import type { Loss } from "./commit-stamps.ts"
 
 /** Rows of `counters`, in ms: from when changes may be lost, and when the fault about that ends. */
-const [LOST_SINCE, SHOWN_UNTIL] = ["commits lost since", "commits lost shown until"]
+const LOST_SINCE = "commits lost since"
+const SHOWN_UNTIL = "commits lost shown until"
 
 /**
  * How long lost commits stay a fault. It is a fixed time, because nothing shows whether an operator has repeated the

@@ -68,7 +68,8 @@ const make = Effect.fnUntraced(function* (
   yield* failover.watch(connection, opened.pool)
   const generation = () => identity().generation
 
-  const [stampOfChange, stampOfCall] = [stamps.series(), stamps.series()]
+  const stampOfChange = stamps.series()
+  const stampOfCall = stamps.series()
   const stampedUnit: Connection["unit"] = (operation, work) =>
     connection
       .unit(operation, async (em) => {

@@ -25,7 +25,8 @@ const boundOf = ({ name, value }: Limit) => ({
 
 /** Whether each value within an old limit is within a new one. `minimum` 5 implies `exclusiveMinimum` 0, but not 5. */
 const implies = (before: Limit, now: Limit): boolean => {
-  const [old, wanted] = [boundOf(before), boundOf(now)]
+  const old = boundOf(before)
+  const wanted = boundOf(now)
   if (old.kind !== wanted.kind) return false
   if (old.value === wanted.value) return old.isExclusive || !wanted.isExclusive
   return old.kind.startsWith("min") ? old.value > wanted.value : old.value < wanted.value
@@ -41,11 +42,13 @@ const addedRules = (before: Shape, now: Shape): ReadonlyArray<string> => {
 }
 
 const changesOfParts = (before: Shape, now: Shape, parent: string): ReadonlyArray<Problem> => {
-  const [oldParts, newParts] = [new Map(Object.entries(before.parts ?? {})), new Map(Object.entries(now.parts ?? {}))]
+  const oldParts = new Map(Object.entries(before.parts ?? {}))
+  const newParts = new Map(Object.entries(now.parts ?? {}))
   return [...new Set([...oldParts.keys(), ...newParts.keys()])].flatMap((name) => {
     const path = name.startsWith("[") ? parent + name : `${parent}.${name}`
     // The items of a list also cover what was a position of a tuple.
-    const [old, part] = [oldParts.get(name), newParts.get(name) ?? newParts.get("[]")]
+    const old = oldParts.get(name)
+    const part = newParts.get(name) ?? newParts.get("[]")
     if (part === undefined) return { path, message: "was removed or renamed" }
     if (old === undefined) return part.optional ? [] : { path, message: "is new and required" }
     if (old.optional && !part.optional) return { path, message: "was optional, and is now required" }

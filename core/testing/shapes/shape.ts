@@ -100,10 +100,8 @@ const structureOf = (ast: SchemaAST.AST, suspends: ReadonlyArray<SchemaAST.AST>)
 
 const withRules = (shape: Shape, ast: SchemaAST.AST): Shape => {
   const rules = [...(shape.checks ?? []), ...(shape.limits ?? []), ...(ast.checks ?? []).flatMap(rulesOf)]
-  const [checks, limits] = [
-    rules.filter((rule) => typeof rule === "string"),
-    rules.filter((rule) => typeof rule !== "string"),
-  ]
+  const checks = rules.filter((rule) => typeof rule === "string")
+  const limits = rules.filter((rule) => typeof rule !== "string")
   return { ...shape, ...(checks.length > 0 && { checks }), ...(limits.length > 0 && { limits }) }
 }
 

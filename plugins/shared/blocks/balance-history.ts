@@ -71,7 +71,8 @@ const append = (points: Array<Point>, point: Point): void => {
 /** Drops the point around which the smallest share was lost. The first stays, so no number of steps hides a fall. */
 const thin = (points: Array<Point>): void => {
   const shares = points.slice(1, -1).map(({ value, trusted }, i) => {
-    const [earlier, later] = [points[i]!, points[i + 2]!]
+    const earlier = points[i]!
+    const later = points[i + 2]!
     return Number(earlier.value - trusted - later.trusted - later.value) / Number(value + 1n)
   })
   const at = 1 + shares.indexOf(Math.min(...shares))

@@ -104,7 +104,8 @@ export const checkLinks = Effect.fnUntraced(function* (
   from: number,
   last: Anchor | undefined,
 ) {
-  let [next, before] = [from, last]
+  let next = from
+  let before = last
   for (const block of blocks) {
     const { primary, hash, parent } = block
     if (primary < next) return yield* unlinked(block, `came in place of block ${next}`)

@@ -193,7 +193,8 @@ const firstOrphaned = Effect.fnUntraced(function* (
 
 const unconfirmed = <S>({ latest, confirmed }: ChainHead, next: number, chain: BlockChain<S>): string | null => {
   if (next <= confirmed || next > latest) return null
-  const [unit, whole] = [positionNoun(!chain.isStream), chain.isStream ? "stream" : "chain"]
+  const unit = positionNoun(!chain.isStream)
+  const whole = chain.isStream ? "stream" : "chain"
   return `${unit} ${next} is read when the ${whole} reaches ${unit} ${next + latest - confirmed}`
 }
 

@@ -77,7 +77,8 @@ const within = (ms: number, endpoint: Endpoint, what: string) =>
 export const makeConnections = Effect.fnUntraced(function* (
   broker: Broker,
 ): Effect.fn.Return<Connections, never, Egress | Scope.Scope> {
-  const [egress, sinkScope] = [yield* Egress, yield* Effect.scope]
+  const egress = yield* Egress
+  const sinkScope = yield* Effect.scope
   const opening = yield* Semaphore.make(1)
   let current: Opened | null = null
   /** Where the next search begins, so that servers which hang cannot use up the time of every attempt. */

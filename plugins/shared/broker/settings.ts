@@ -52,7 +52,8 @@ export const formatAddress = ({ host, port }: Address): string => `${host.includ
 const urlCheck =
   (form: UrlForm, config: BrokerConfig): Check =>
   (value) => {
-    const [[plain], [secure]] = [form.plain, form.secure]
+    const [plain] = form.plain
+    const [secure] = form.secure
     if (/[\s,;]/.test(value.slice(value.lastIndexOf("@") + 1)) || value.split("://").length > 2) {
       return "it holds several servers; make each an entry of urls"
     }

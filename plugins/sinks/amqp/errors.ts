@@ -5,7 +5,8 @@ import { blocked } from "../../shared/destination/client.ts"
 import type { Refusal, AmqpRoute } from "./channel.ts"
 import { virtualHostOf } from "./client.ts"
 
-const [ACCESS_REFUSED, NOT_FOUND] = [403, 404]
+const ACCESS_REFUSED = 403
+const NOT_FOUND = 404
 
 const loginAdviceOf = ({ login, tls }: Endpoint): string => {
   if (login !== null) return "correct the user and password"

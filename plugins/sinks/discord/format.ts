@@ -74,7 +74,8 @@ const mentioning = (body: Body, mentions: ReadonlyArray<string>): Body =>
 
 const allowed = (mentions: ReadonlyArray<string>) => {
   const idsBy = (pattern: RegExp) => mentions.flatMap((mention) => pattern.exec(mention)?.[1] ?? [])
-  const [users, roles] = [idsBy(/<@(\d+)/), idsBy(/<@&(\d+)/)]
+  const users = idsBy(/<@(\d+)/)
+  const roles = idsBy(/<@&(\d+)/)
   return {
     parse: mentions.some((mention) => mention.startsWith("@")) ? ["everyone"] : [],
     ...(users.length > 0 && { users }),

@@ -44,7 +44,8 @@ export const makeSession = Effect.fnUntraced(function* (
   endpoint: Endpoint,
   mechanism: Mechanism,
 ): Effect.fn.Return<Session, never, Egress | Scope.Scope> {
-  const [egress, parent] = [yield* Egress, yield* Effect.scope]
+  const egress = yield* Egress
+  const parent = yield* Effect.scope
   const { login, tls } = endpoint
   const address = formatAddress(endpoint)
   const mutex = yield* Semaphore.make(1)

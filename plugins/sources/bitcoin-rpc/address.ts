@@ -7,7 +7,9 @@ const base58check = createBase58check((bytes: Uint8Array) => hash("sha256", byte
 
 const BASE58 = /^[1-9A-HJ-NP-Za-km-z]{26,35}$/
 
-const [OP_0, OP_1, OP_16] = [0x00, 0x51, 0x60]
+const OP_0 = 0x00
+const OP_1 = 0x51
+const OP_16 = 0x60
 
 /** Litecoin holds the coins of MWEB, and those on their way into it, in outputs of these versions. */
 const MWEB_VERSIONS: ReadonlySet<number> = new Set([8, 9])

@@ -63,7 +63,8 @@ export class Branches {
   /** The first block of a chain that another lacks; null if there is none. */
   firstOwn(tip: Tip, other: Tip): Effect.Effect<Anchor | null, Unshown> {
     return Effect.gen({ self: this }, function* () {
-      let [shared, own] = [0, Math.min(tip.blocks, other.blocks) + 1]
+      let shared = 0
+      let own = Math.min(tip.blocks, other.blocks) + 1
       for (let step = 1; own - shared > 1; step *= 2) {
         const height = Math.max(own - step, Math.floor((shared + own) / 2))
         if ((yield* this.hashAt(tip, height)) === (yield* this.hashAt(other, height))) shared = height

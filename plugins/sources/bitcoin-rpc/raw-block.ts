@@ -50,7 +50,8 @@ const HEADER_BYTES = 80
 const HASH_BYTES = 32
 const OUTPOINT_BYTES = 36
 const AUXPOW_VERSION = 1 << 8
-const [WITNESS_FLAG, MWEB_FLAG] = [1, 8]
+const WITNESS_FLAG = 1
+const MWEB_FLAG = 8
 
 /** What the inputs of a coinbase transaction begin with: their count, and an outpoint that names nothing. */
 const COINBASE_INPUTS = Buffer.concat([Buffer.of(1), Buffer.alloc(HASH_BYTES), Buffer.alloc(4, 0xff)])
@@ -158,7 +159,8 @@ const merkleRoot = (ids: ReadonlyArray<Buffer>): Buffer => {
   while (level.length > 1) {
     const above: Array<Buffer> = []
     for (let i = 0; i < level.length; i += 2) {
-      const [left, right] = [level[i]!, level[i + 1]]
+      const left = level[i]!
+      const right = level[i + 1]
       if (right?.equals(left)) throw malformed("it repeats transactions")
       pair.set(left)
       pair.set(right ?? left, HASH_BYTES)
@@ -209,7 +211,8 @@ export const parseTransaction = (hex: string, txid: string): Transaction => {
 const reversed = Buffer.alloc(HASH_BYTES)
 
 export const inputsOf = ({ bytes, inputsAt, witnessesAt }: Transaction): ReadonlyArray<Input> => {
-  const [reader, witnesses] = [new Reader(bytes), new Reader(bytes)]
+  const reader = new Reader(bytes)
+  const witnesses = new Reader(bytes)
   reader.skip(inputsAt)
   witnesses.skip(witnessesAt ?? 0)
   return Array.from({ length: reader.count() }, () => {

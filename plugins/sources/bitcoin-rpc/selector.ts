@@ -49,7 +49,8 @@ export const includesPayment = ({ include = [] }: OutputSelector): boolean => in
 
 const record = (fields: RecordType["fields"]): RecordType => ({ kind: "record", fields })
 
-const [STRING, NUMBER] = [{ kind: "string" }, { kind: "number" }] as const
+const STRING = { kind: "string" } as const
+const NUMBER = { kind: "number" } as const
 
 const BLOCK_FIELDS = { number: NUMBER, hash: STRING, timestamp: NUMBER }
 
@@ -93,7 +94,8 @@ const describeOutput = (selector: OutputSelector): SelectorDescription => {
   return { ...output, fields: record({ ...output.fields.fields, payment: PAYMENT }), paymentId: PAYMENT_ID }
 }
 
-const [INT, BOOL] = [{ kind: "int" }, { kind: "bool" }] as const
+const INT = { kind: "int" } as const
+const BOOL = { kind: "bool" } as const
 
 const SPEND: SelectorDescription = {
   fields: record({

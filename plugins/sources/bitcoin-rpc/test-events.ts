@@ -72,7 +72,8 @@ export const testEvents: TestEvents<Config, Selector> = {
   },
 
   miss: ({ from, to, value, coinbase }, event) => {
-    const [{ selector }, config] = [event.interest, event.config]
+    const { selector } = event.interest
+    const config = event.config
     if (selector.kind === "spend") {
       const spenders = spendersOf(selector, event)
       if (spenders.includes(from as string)) return null
@@ -80,7 +81,8 @@ export const testEvents: TestEvents<Config, Selector> = {
     }
     if (selector.kind === "block") return null
     const { parse } = config === undefined ? anyAddress : addressFormatOf(CHAINS[config.chain])
-    const [wanted, least] = [writtenAddresses(selector.to), BigInt(selector.min_value ?? 0)]
+    const wanted = writtenAddresses(selector.to)
+    const least = BigInt(selector.min_value ?? 0)
     if (wanted.length > 0 && !wanted.some((one) => parse(one) === to))
       return `its \`to\` is ${to}, but the selector's is ${firstFew(wanted, 3)}`
     if (takesOutput({ least, coinbase: selector.coinbase === true }, value as bigint, coinbase === true)) return null

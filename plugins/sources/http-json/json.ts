@@ -18,7 +18,8 @@ export const parseInteger = (text: string): bigint | undefined => {
   if (parts === null) return undefined
   const [, whole, fraction = "", exponent = "0"] = parts
   const shift = Number(exponent) - fraction.length
-  const [digits, scale] = [BigInt(whole + fraction), 10n ** BigInt(Math.abs(shift))]
+  const digits = BigInt(whole + fraction)
+  const scale = 10n ** BigInt(Math.abs(shift))
   if (shift >= 0) return digits * scale
   return digits % scale === 0n ? digits / scale : undefined
 }

@@ -185,7 +185,8 @@ type TokenBalances = NonNullable<ReturnType<typeof readTokenBalances>>
 
 const addTokenChanges = (changes: Array<Change>, transaction: Transaction, pre: TokenBalances, post: TokenBalances) => {
   for (const index of [...new Set([...pre.keys(), ...post.keys()])].toSorted((a, b) => a - b)) {
-    const [was, is] = [pre.get(index), post.get(index)]
+    const was = pre.get(index)
+    const is = post.get(index)
     const ownerChanged = was !== undefined && is !== undefined && was.owner !== is.owner
     const add = (at: number, { account, owner, mint, decimals }: Holding, before: bigint, after: bigint) => {
       if (before === after) return
@@ -211,7 +212,8 @@ export const changesOf = (transaction: Transaction): ReadonlyArray<Change> => {
   const changes: Array<Change> = []
   for (let i = 0; i < keys.length; i++) {
     if (pre[i] === post[i] && Number.isSafeInteger(pre[i])) continue
-    const [before, after] = [readAmount(pre[i], "a balance"), readAmount(post[i], "a balance")]
+    const before = readAmount(pre[i], "a balance")
+    const after = readAmount(post[i], "a balance")
     if (before === after) continue
     const address = readAddress(keys[i], "an account key")
     changes.push({ kind: "native_balance", transaction, index: i, address, before, after })

@@ -56,7 +56,8 @@ const readRange: Read = Effect.fnUntraced(function* (range, reader, interests) {
 })
 
 const readForRun = ({ answers = noAnswers, report = () => Effect.void }: SourceRun<Selector>): Read => {
-  const [read, warn] = [makeReadWithMissed(answers), makeWarn(answers, report)]
+  const read = makeReadWithMissed(answers)
+  const warn = makeWarn(answers, report)
   return (range, reader, interests) =>
     read(range, reader, (blocks, missed) =>
       Effect.gen(function* () {
@@ -152,7 +153,8 @@ export const makeChains = (nodes: Nodes, followed: () => string, mayUseSignature
       route: Effect.fnUntraced(function* (read) {
         yield* Effect.yieldNow
         const { block, spots } = yield* withCredits({ changes: [], unknown: {}, ...read }, routing, history)
-        const [events, steps] = [routing.eventsOf(block, followed()), routing.funds.stepsOf(block.changes)]
+        const events = routing.eventsOf(block, followed())
+        const steps = routing.funds.stepsOf(block.changes)
         // The links were checked with each node's answer, so that another node can take over.
         return { block: { ...anchorOf(block), time: timeOf(block), parent: null, events, steps }, spots }
       }),

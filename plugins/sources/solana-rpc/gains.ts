@@ -72,7 +72,8 @@ const flowsOf = oncePerObject(({ keys, before, after, fee }: Transaction) => {
   }
   for (const [i, key] of keys.entries()) {
     const lamports = lamportsAt(after, i) - lamportsAt(before, i) + (i === 0 ? fee : 0n)
-    const [was, is] = [before.tokens?.get(i), after.tokens?.get(i)]
+    const was = before.tokens?.get(i)
+    const is = after.tokens?.get(i)
     if (was === undefined && is === undefined) {
       if (lamports !== 0n) add(SOL, key as string, lamports).direct += lamports
       continue

@@ -87,7 +87,8 @@ const findMissed = Effect.fnUntraced(function* (
     const gaps = () => gapsIn(trail, found.values(), seenOf(trail))
     for (const { from, to } of gaps()) {
       const isOpen = () => gaps().some((gap) => gap.from === from)
-      let [next, isServed] = [to, true]
+      let next = to
+      let isServed = true
       while (next >= from && to - next < SEARCHED_SLOTS && isServed && isOpen()) {
         const slots = Array.from({ length: Math.min(BLOCKS_AT_ONCE, next - from + 1) }, (_, i) => next - i)
         isServed = (yield* Effect.forEach(slots, search, { concurrency: BLOCKS_AT_ONCE })).every(Boolean)

@@ -65,7 +65,9 @@ const extend = Effect.fnUntraced(function* (
     { concurrency: BLOCKS_AT_ONCE },
   )
   const slots = lists.map(({ slot }) => slot)
-  const [oldest, newest, open] = [Math.min(...slots), Math.max(...slots), Math.max(from, known.to + 1)]
+  const oldest = Math.min(...slots)
+  const newest = Math.max(...slots)
+  const open = Math.max(from, known.to + 1)
   if (oldest < to) return yield* client.failure("missing", `the node lists the token accounts of a slot before ${to}`)
   const accounts = new Map<string, Account>()
   for (const [address, account] of known.accounts)

@@ -81,7 +81,9 @@ const plainDeposits: Preset<Facts> = {
   },
   generate: (subject, written, { token }) =>
     draftsFrom(written, (values) => {
-      const [id, name, list] = [`${idPart(subject)}-deposits`, shortAddress(subject.address), values.list("list")]
+      const id = `${idPart(subject)}-deposits`
+      const name = shortAddress(subject.address)
+      const list = values.list("list")
       const tokens = (variant: string, title: string, mint: Inspected, path: string, owner: string | JsonObject) => {
         const fault = unlessMint(mint)
         if (fault !== null) values.problems.push({ path, message: `${fault}; check the address and the network` })

@@ -86,7 +86,7 @@ export const getFirstSlots = Effect.fnUntraced(function* (
   const limit = slotLimits.get(client) ?? new LearnedLimit()
   slotLimits.set(client, limit)
   const wanted = limit.take(to - from + 1)
-  for (let [size, named] = [wanted, 0]; ;) {
+  for (let size = wanted, named = 0; ;) {
     const answer = yield* Effect.result(getSlots(client, from, from + size - 1, minContextSlot))
     if (Result.isSuccess(answer)) {
       // Providers share no code for this. A refusal was about the range if a shorter one is served.

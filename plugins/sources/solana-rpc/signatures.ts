@@ -56,7 +56,8 @@ const listOne = Effect.fnUntraced(function* (
   const listed = new Map<string, ListedTransaction>()
   const all = () => [...listed.values()].toSorted((a, b) => b.slot - a.slot)
   let before: string | undefined
-  let [wasFull, reached] = [false, Infinity]
+  let wasFull = false
+  let reached = Infinity
   for (let pages = 0; pages <= MAX_PAGES; pages++) {
     const limit = pages === 0 ? SHORT_PAGE : PAGE
     const page = yield* untilReached(getPage(client, address, { minContextSlot: to, limit, before }))
@@ -132,7 +133,8 @@ export const readBySignatures = Effect.fnUntraced(function* (
     return slot === end.slot ? Effect.succeed(end) : getHeader(client, slot)
   }
   const blocks = yield* Effect.forEach(needed, (slot) => untilReached(read(slot)), { concurrency: BLOCKS_AT_ONCE })
-  const [first, final] = [blocks[0]!, blocks.at(-1)!]
+  const first = blocks[0]!
+  const final = blocks.at(-1)!
   if (first.parentSlot >= from) return yield* lacks(client, first)
   if (first.height === null || final.height !== first.height + slots.length - 1) return yield* incomplete
   for (const [i, block] of blocks.entries())

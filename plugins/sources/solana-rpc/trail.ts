@@ -70,7 +70,8 @@ const visitsOf = (address: string, blocks: Iterable<Block>) =>
     .flatMap((block) => {
       const own = transactionsOf(block).filter(({ keys }) => keys.includes(address))
       if (own.length === 0) return []
-      const [first, last] = [own[0]!, own.at(-1)!]
+      const first = own[0]!
+      const last = own.at(-1)!
       const before = heldIn(first.before, first.keys.indexOf(address))
       return [{ slot: block.slot, before, after: heldIn(last.after, last.keys.indexOf(address)) }]
     })
@@ -104,7 +105,8 @@ export const gapsIn = (
     const isSame = (isFee || agree(lamports, before.lamports)) && agree(tokens, before.tokens)
     return isSame ? [] : [{ from: previous.slot + 1, to: slot - 1 }]
   })
-  const [newest, now] = [visits.at(-1) ?? last, seen.at(-1)]
+  const newest = visits.at(-1) ?? last
+  const now = seen.at(-1)
   const expected = newest === null && seen.some(({ isNew }) => isNew) ? "0" : (newest?.after.tokens ?? null)
   if (now !== undefined && !agree(expected, now.tokens))
     gaps.push({ from: newest === null ? open : newest.slot + 1, to: now.slot })

@@ -67,14 +67,16 @@ export const historyOf = (nodes: Nodes, fetch: Fetch<Block>): History => {
 }
 
 const settles = ({ before, after }: Transaction, index: number): boolean => {
-  const [was, is] = [wrappedAt(before, index), wrappedAt(after, index)]
+  const was = wrappedAt(before, index)
+  const is = wrappedAt(after, index)
   return was?.owner !== is?.owner || (was !== undefined && surplusAt(after, index) < surplusAt(before, index))
 }
 
 /** What a new account wraps of the SOL that its address held. */
 const prepaidAt = ({ before, after }: Transaction, index: number): bigint => {
   const { account, owner, mint } = wrappedAt(after, index)!
-  const [held, left] = [lamportsAt(before, index), lamportsAt(after, index)]
+  const held = lamportsAt(before, index)
+  const left = lamportsAt(after, index)
   // Whoever has the key of an address can take its SOL back first. An associated account has no key.
   const kept = left < held && !isAssociated(account, owner, mint) ? left : held
   return kept - BigInts.min(surplusAt(after, index), HIGHEST_RENT)
@@ -85,7 +87,8 @@ const settlementsIn = (transaction: Transaction): ReadonlyArray<TokenChange> => 
   const { before, after } = transaction
   return [...new Set([...(before.tokens?.keys() ?? []), ...(after.tokens?.keys() ?? [])])].flatMap((index) => {
     if (!settles(transaction, index) || isRent(surplusAt(before, index))) return []
-    const [was, is] = [wrappedAt(before, index), wrappedAt(after, index)]
+    const was = wrappedAt(before, index)
+    const is = wrappedAt(after, index)
     const { amount: _, ...holding } = (was ?? is)!
     const most = was === undefined ? prepaidAt(transaction, index) : surplusAt(before, index)
     const held = was?.amount ?? 0n
@@ -98,7 +101,9 @@ const settlementsIn = (transaction: Transaction): ReadonlyArray<TokenChange> => 
 const walkBack = ({ account, transaction, index }: TokenChange, block: Block, history: History) => {
   const ownIn = (one: Block) => transactionsOf(one).filter(({ keys }) => keys.includes(account))
   let queue = ownIn(block).filter((other) => other.index < transaction.index)
-  let [at, lamports, reads] = [block, lamportsAt(transaction.before, index), 0]
+  let at = block
+  let lamports = lamportsAt(transaction.before, index)
+  let reads = 0
   let slots: ReadonlyArray<number> | undefined
   /** How many parent blocks are searched before the index is believed. */
   let unindexed = 0
@@ -153,7 +158,8 @@ const trace = Effect.fnUntraced(function* (
   const hasRent = wrappedAt(before, settlement.index) !== undefined
   const rent = [surplusAt(after, settlement.index)].find(isRent) ?? HIGHEST_RENT
   const payments: Array<{ readonly amount: bigint; readonly paid: NonNullable<TokenChange["paid"]> }> = []
-  let [left, unknown] = [settlement.after - settlement.before, 0n]
+  let left = settlement.after - settlement.before
+  let unknown = 0n
   while (left > 0n) {
     if (hasRent && isRent(left)) break
     const transaction = yield* previous

@@ -121,7 +121,8 @@ export const wording: Wording<Config, Selector> = {
     const noun = { in: "inflow", out: "outflow", any: "balance change" }[direction ?? "any"]
     const one = `${isSol ? "SOL" : "token"} ${noun}`
     const places = addressKeys(selector).flatMap(([key, written]) => {
-      const [address, [name, preposition]] = [only(written), PLACES[key]]
+      const address = only(written)
+      const [name, preposition] = PLACES[key]
       return address === undefined ? [] : [{ preposition, field: addressValue(name, address, context) }]
     })
     const place = places.map(({ preposition, field }) => `${preposition} ${field.short}`).join(" ")

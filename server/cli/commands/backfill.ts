@@ -79,7 +79,9 @@ const follow = Effect.fnUntraced(function* (url: Option.Option<string>, id: stri
     const { backfill, network } = monitor
     if (backfill === null) return yield* new CommandFailed({ reason: `monitor "${id}" has no backfill; give --from` })
     if (backfill.state !== "RUNNING") return backfill
-    const [from, to, next] = [Number(backfill.from), Number(backfill.to ?? backfill.from), Number(backfill.next)]
+    const from = Number(backfill.from)
+    const to = Number(backfill.to ?? backfill.from)
+    const next = Number(backfill.next)
     const isStopped = network.state === "PAUSED" || network.state === "FAILED"
     const waitingFor = isStopped ? `the network is ${network.state}` : backfill.waitingFor
     if (backfill.to === null && waitingFor === null) continue

@@ -50,7 +50,8 @@ const REORG_DEPTH = [3, 4] as const
 /** How many blocks a fault lasts. */
 const FAULT_LASTS = [10, 45] as const
 
-const [SAFE_DEPTH, FINALIZED_DEPTH] = [8, 16]
+const SAFE_DEPTH = 8
+const FINALIZED_DEPTH = 16
 
 const startNode = (chain: SimulatedChain, port: number): Effect.Effect<SimulatedNode, DevnetError, Scope.Scope> =>
   Effect.acquireRelease(

@@ -54,7 +54,8 @@ export class Mischief {
     const healthy = this.#nodes.filter((node) => this.#active.every((active) => active.node !== node))
     const unused = kinds.filter((kind) => this.#active.every((active) => active.kind !== kind))
     if (healthy.length === 0 || unused.length === 0) return changes
-    const [node, kind] = [random.pick(healthy), random.pick(unused)]
+    const node = random.pick(healthy)
+    const kind = random.pick(unused)
     const fault = kind.make(random)
     this.#active = [...this.#active, { node, kind, fault, until: this.#step + random.between(...lasts) }]
     node.misbehave(fault)

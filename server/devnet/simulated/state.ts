@@ -59,7 +59,8 @@ export const answerShared = (
   const input: string = sent.slice(to === undefined ? SHARED_CODE.length : 2)
   const outputs: Array<string> = []
   for (let at = 0; at < input.length && outputs.length < maxReads;) {
-    const [address, length] = [`0x${input.slice(at, at + 40)}`, input.slice(at + 40, at + 44)]
+    const address = `0x${input.slice(at, at + 40)}`
+    const length = input.slice(at + 40, at + 44)
     const kind = (["balance", "code", "delegate"] as const).find((one) => ACCOUNT_READS[one] === length)
     const end = at + 44 + (kind === undefined ? 2 * Number.parseInt(length, 16) : 0)
     const asked = `0x${input.slice(at + 44, end)}`
@@ -77,7 +78,8 @@ export const answerShared = (
 
 /** Does what the code of evm-rpc's `evmRead` does: an optional push, and one instruction. */
 const evmNumber = (block: SimulatedBlock, { from, to }: Record<"from" | "to", `0x${string}`>, code: string): bigint => {
-  const [pushed, opcode] = [`0x${code.slice(4, -2)}`, code.slice(-2)]
+  const pushed = `0x${code.slice(4, -2)}`
+  const opcode = code.slice(-2)
   // Simulated code is all zeros.
   if (opcode === OPCODES.delegate) return 0n
   if (opcode === OPCODES.storage) return numberAt(block, "storage", to, pushed)

@@ -343,7 +343,8 @@ export const makeAlerts = Effect.fnUntraced(function* (
       )
       const overtaken: Array<Observation> = []
       for (const { items } of pieces(found.toSorted((a, b) => compareCursors(a.cursor, b.cursor)))) {
-        const [from, to] = [items[0]!.cursor.primary, items.at(-1)!.cursor.primary]
+        const from = items[0]!.cursor.primary
+        const to = items.at(-1)!.cursor.primary
         const observed = [...new Set(items.map(({ monitor }) => monitor))]
         const payloads = yield* storage.payloads(network, from, to, observed)
         fold.load(

@@ -138,7 +138,8 @@ export class SourceReports {
   /** The chain's time between a primary and the head. A head without a time is dated from the last that had one. */
   msBehind(primary: number): number | null {
     if (this.head !== -1 && primary >= this.head) return 0
-    const [timed, from] = [this.timedHead, this.timeUpTo(primary)]
+    const timed = this.timedHead
+    const from = this.timeUpTo(primary)
     if (timed === null || from === undefined) return null
     return Math.max(0, timed.time + this.seen.seenAt - timed.seenAt - from)
   }

@@ -23,10 +23,12 @@ export const siftEarlier = Effect.fnUntraced(function* (
 ) {
   const { network, storage } = yield* OwnedNetwork
   const { id: interest, gate } = compiled
-  const [from, to] = [events[0]!.cursor.primary, events.at(-1)!.cursor.primary]
+  const from = events[0]!.cursor.primary
+  const to = events.at(-1)!.cursor.primary
   const pruned = yield* storage.prunedHistory(network, interest)
   const stored = (yield* storage.payloads(network, from, to, [interest])).map((text): Match => JSON.parse(text))
-  const [ids, kinds] = [new Set(stored.map(({ id }) => id)), new Set(stored.map(({ event }) => event["kind"]))]
+  const ids = new Set(stored.map(({ id }) => id))
+  const kinds = new Set(stored.map(({ event }) => event["kind"]))
   const monitors = new Map([[interest, compiled]])
   const safe = new Set<SourceEvent>()
   const doubtful = new Set<number>()

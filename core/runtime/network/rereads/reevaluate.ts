@@ -111,7 +111,8 @@ const judgeRun = Effect.fnUntraced(function* (letters: ReadonlyArray<Unjudged>, 
       outcomes.set(id, { left })
       continue
     }
-    const [[match = null], [observation]] = [report.matches, report.observations]
+    const [match = null] = report.matches
+    const [observation] = report.observations
     const reevaluation: Reevaluation = { id, cursor, match, observation, monitor: compiled, isEdited, anchors }
     if ((yield* running.pipeline.judge(reevaluation)) === null) return stopped
     const isHit = match !== null || observation?.signal === "fire"

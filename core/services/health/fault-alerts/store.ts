@@ -79,7 +79,8 @@ export const makeStore = Effect.gen(function* () {
     const known = processes
     processes = new Map()
     for (const row of rows.filter((row) => row.slot === row.holder && row.holder !== holder)) {
-      const [process, before] = [Option.getOrNull(readProcess(row.state)), known.get(row.holder)]
+      const process = Option.getOrNull(readProcess(row.state))
+      const before = known.get(row.holder)
       if (process === null) continue
       processes.set(row.holder, before?.renewedAt === process.renewedAt ? before : { ...process, readAt: now })
     }

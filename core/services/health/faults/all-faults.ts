@@ -82,7 +82,8 @@ const ofDeadLetters = ({ id, sink, count, canonical, reason, oldestAt }: DeadLet
 const ofRecheck = ({ id, state, error, skipped, ...whole }: RereadView): ReadonlyArray<Fault> => {
   if (error === null || state === "RUNNING" || state === "CANCELLED") return []
   const missed = state === "FAILED" ? [{ from: whole.from, to: whole.to ?? whole.from }] : skipped
-  const [from, to] = [Math.min(...missed.map((range) => range.from)), Math.max(...missed.map((range) => range.to))]
+  const from = Math.min(...missed.map((range) => range.from))
+  const to = Math.max(...missed.map((range) => range.to))
   const text = `its last recheck is incomplete: ${error}`
   return [faultOf("recheck_incomplete", { kind: "network", resource: id, text, blocks: { from, to } })]
 }

@@ -12,7 +12,8 @@ export const monitorFaults = (
   backfills: ReadonlyArray<RereadView>,
 ): ReadonlyArray<Fault> => [
   ...monitorProblems.map(({ monitor, code, ...details }) => {
-    const [network, watch] = [networkOf(monitor), watchOf(monitor)]
+    const network = networkOf(monitor)
+    const watch = watchOf(monitor)
     const known = knownRow(code) === undefined ? "monitor_error" : code
     return reportedFault(known, {
       kind: "monitor",

@@ -49,7 +49,8 @@ const decode = Schema.decodeUnknownOption(MonitorDefinition)
 const withDefaults = (written: Definition): Definition => Option.getOrElse(decode(written), () => written)
 
 const differing = (keys: ReadonlyArray<string>, one: Definition, other: Definition) => {
-  const [a, b] = [withDefaults(one), withDefaults(other)]
+  const a = withDefaults(one)
+  const b = withDefaults(other)
   return keys.filter((key) => canonicalJson(a[key] ?? null) !== canonicalJson(b[key] ?? null))
 }
 

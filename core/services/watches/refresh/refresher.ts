@@ -71,7 +71,8 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
   const all = new Map<string, Followed>()
   const findArrivals = yield* makeArrivalFinder(network)
   const findingArrivals = yield* FiberHandle.make()
-  let [polledAt, arrivalsAskedAt] = [-Infinity, -Infinity]
+  let polledAt = -Infinity
+  let arrivalsAskedAt = -Infinity
 
   const revealingOf = (last: Derivation | undefined): ReadonlyArray<Revealing> =>
     (last?.monitors ?? []).flatMap((id) => {
@@ -118,7 +119,8 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
       const { readers, marks } = followed
       for (const monitor of monitors) {
         if (!readers.has(monitor.id)) readers.set(monitor.id, makeTriggerReader(network, followed.start))
-        const [reader, activity] = [readers.get(monitor.id)!, activities.get(monitor.id) ?? IDLE_MONITOR]
+        const reader = readers.get(monitor.id)!
+        const activity = activities.get(monitor.id) ?? IDLE_MONITOR
         const found = [
           ...(yield* reader.ofMatches(monitor, activity, end)),
           ...(yield* reader.ofFalls(monitor, activity)),
@@ -145,7 +147,8 @@ export const makeRefresher = Effect.fnUntraced(function* (network: string, targe
     if (head === undefined || (now >= arrivalsAskedAt && now < arrivalsAskedAt + ARRIVALS_EVERY_MS)) return
     const addressesOf = addressesByWatch(targets())
     const holders = targets().flatMap((target) => {
-      const [followed, last] = [all.get(target.key), catalog.watches.derivations.get(target.key)]
+      const followed = all.get(target.key)
+      const last = catalog.watches.derivations.get(target.key)
       const { memory, monitors } = stateOf(last)
       if (followed === undefined || !Object.values(monitors).some(({ reveals }) => reveals === "outflow")) return []
       const after = (followed.arrivalsTo ??= head)

@@ -13,7 +13,8 @@ import { RETIRE_AFTER_MS } from "./pace.ts"
  * Every inspection of an address with too many controllers is partial, and its monitors must still follow an upgrade.
  */
 const isImprovedBy = (stored: MonitorDefinition, { monitor: { definition, upkeep } }: Version): boolean => {
-  const [before, after] = [new Set(leavesOf(stored.selector)), new Set(leavesOf(definition.selector))]
+  const before = new Set(leavesOf(stored.selector))
+  const after = new Set(leavesOf(definition.selector))
   return after.isSupersetOf(before) || (!upkeep?.isOfController && !after.isSubsetOf(before))
 }
 

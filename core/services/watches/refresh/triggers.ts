@@ -119,7 +119,9 @@ export const makeTriggerReader = (network: string, start: Marks) => {
   const ofFalls = Effect.fnUntraced(function* (monitor: Revealing, activity: MonitorActivity) {
     const { id, reveals, plotted, isOfCoin } = monitor
     if (reveals !== "outflow" || plotted === undefined || activity.lastEventAt === null) return []
-    const [last, { events }, value] = [lastSample, activity, valueIn(activity.lastSample, plotted)]
+    const last = lastSample
+    const { events } = activity
+    const value = valueIn(activity.lastSample, plotted)
     lastSample = { events, value }
     if (last === undefined || events > last.events + 1 || value < last.value * (isOfCoin ? 1 : 1 - FALL.least))
       awaited = activity.lastEventAt

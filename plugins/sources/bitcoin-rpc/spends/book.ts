@@ -126,7 +126,8 @@ export class CoinBook {
 
   /** Removes and returns the oldest changes, which the caller must store. */
   takeChanges(limit = Infinity): Changes {
-    const [records, forget]: [Array<SourceRecord>, Array<RecordId>] = [[], []]
+    const records: Array<SourceRecord> = []
+    const forget: Array<RecordId> = []
     for (const [id, { height, ...record }] of this.#unstored.entries().take(limit)) {
       this.#unstored.delete(id)
       if (height === undefined) forget.push(record)

@@ -7,7 +7,8 @@ import { OP_PUSHDATA4, pushAt } from "../push.ts"
 import type { Input } from "../raw-block.ts"
 
 const OP_16 = 0x60
-const [TAPROOT_LEAF, TAPROOT_ANNEX] = [0xc0, 0x50]
+const TAPROOT_LEAF = 0xc0
+const TAPROOT_ANNEX = 0x50
 
 const hash160 = (bytes: Buffer): string => hash("ripemd160", hash("sha256", bytes, "buffer"))
 
@@ -31,7 +32,8 @@ export interface Revealed {
   readonly hidden: RegExp | null
 }
 
-const [TAPROOT, BASE58] = [/^5120/, /^(?:76)?a914/]
+const TAPROOT = /^5120/
+const BASE58 = /^(?:76)?a914/
 
 export const revealedBy = ({ script, witnessItems, lastWitness: last }: Input): Revealed => {
   if (script.length > 0) {

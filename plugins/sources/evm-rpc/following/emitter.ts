@@ -56,7 +56,8 @@ export const makeEmitter = (parts: FollowerParts) => {
 
   /** Emits a batch with its samples. `headers` are those of some of its blocks, among them the last. */
   const emitRead = (read: ReadBatch, headers: ReadonlyArray<Header>, deferred: BatchDeferrals): Reading<void> => {
-    const [from, after] = [next(), cursor]
+    const from = next()
+    const after = cursor
     code.noteLogs(read.logs)
     const emitted = Effect.flatMap(sampler.addTo(read, after, headers, deferred), (batch) =>
       headFirst.emitting(() =>
@@ -84,7 +85,8 @@ export const makeEmitter = (parts: FollowerParts) => {
 
   /** Puts the new monitors of watches into effect that have a past to judge, so that this does not wait for the next block. */
   const emitForNewWatches = Effect.fnUntraced(function* () {
-    const [routing, from] = [yield* currentRouting, next()]
+    const routing = yield* currentRouting
+    const from = next()
     if (routing.version === versionWithoutPast && !sampler.awaitsPast) return
     if (routing.interests.values().some(({ since = from }) => since < from - 1)) {
       const deferred = deferrals.forBatch({ from, to: from }, routing, true)

@@ -159,7 +159,8 @@ export const makeReadingSteps = (parts: FollowerParts, emitter: Emitter, { prove
 
   /** Emits the blocks that the network cannot catch up with as a gap, with a sample of its last block. */
   const skipping = Effect.fnUntraced(function* (poll: Poll) {
-    const [from, last] = [next(), known.newest]
+    const from = next()
+    const last = known.newest
     yield* ahead.clear
     const unread = headFirst.giveUp()
     const chosen = unread && (yield* chooseGapEnd(chain, config, yield* currentRouting, unread, poll.latest))

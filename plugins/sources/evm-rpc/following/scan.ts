@@ -73,7 +73,8 @@ const scanOnce = (
    * Each interest's caveats about the chain and about the web. A caveat replaces the last one of its interest, so that
    * about the web must repeat the others.
    */
-  const [ofChain, ofWeb] = [new Map<string, string>(), new Map<string, string>()]
+  const ofChain = new Map<string, string>()
+  const ofWeb = new Map<string, string>()
 
   /**
    * Adds the samples and caveats to a batch. As in a run, a monitor takes effect with its first sample, wherever the

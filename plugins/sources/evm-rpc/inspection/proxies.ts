@@ -68,7 +68,8 @@ const CLONE = /^(?:..){4,40}?73(.{40})5af4/
 
 const inCode = (code: Buffer): Proxy | undefined => {
   const start = code.subarray(0, 64).toString("hex")
-  const [account, clone] = [delegateIn(`0x${start}`), CLONE.exec(start)?.[1]]
+  const account = delegateIn(`0x${start}`)
+  const clone = CLONE.exec(start)?.[1]
   if (account !== null) return { kind: "eip-7702", implementations: [account] }
   return clone === undefined ? undefined : { kind: "eip-1167", implementations: [`0x${clone}`] }
 }

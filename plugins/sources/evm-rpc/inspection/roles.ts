@@ -70,7 +70,8 @@ const checkOf = (roles: Roles, [id, holder]: Grant) => roles.check(holder, ...id
 const decoded = (logs: ReadonlyArray<Log>, forms: ReadonlyArray<string>) =>
   parseAbi(forms.map((form): string => `event ${form}`)).flatMap((event) => {
     if (event.type !== "event") return []
-    const [topic, count] = [toEventSelector(event), event.inputs.filter(({ indexed }) => indexed).length + 1]
+    const topic = toEventSelector(event)
+    const count = event.inputs.filter(({ indexed }) => indexed).length + 1
     return logs.flatMap(({ block, topics, data }) => {
       if (topics[0] !== topic || topics.length !== count) return []
       const read = Result.try(() => decodeEventLog({ abi: [event], topics: topics as [Hex], data: data as Hex }).args)
@@ -183,7 +184,8 @@ const holdersOf = Effect.fnUntraced(function* (
   const { held = [], former = [] } = Object.groupBy(
     checks.map(({ grant }) => grant),
     (grant, i) => {
-      const [answer = null, text] = [answers[i], String(grant)]
+      const answer = answers[i] ?? null
+      const text = String(grant)
       if (answer === null ? wasHeld!.has(text) : confirms(answer, grant[1])) return "held"
       return answer === null || [wasHeld, wasFormer, wasFound].some((all) => all!.has(text)) ? "former" : "never"
     },

@@ -31,9 +31,11 @@ export interface Scope {
   readonly room: number
 }
 
-const [FALL, HIGHEST] = ["highest.balance.fall", "highest.balance.value"]
+const FALL = "highest.balance.fall"
+const HIGHEST = "highest.balance.value"
 
-const [EARLIER, passes] = [earlierThan(FALL), passesBy(FALL)]
+const EARLIER = earlierThan(FALL)
+const passes = passesBy(FALL)
 
 const anyPeak = ({ dust }: Scope, test: string): string => `peaks.balance.exists(p, p.fall > ${dust} && ${test})`
 
@@ -63,7 +65,8 @@ export const holdingLevels = (own: Holding, all: ReadonlyArray<Holding>, scope: 
   const nameOf = ({ variant }: Holding) => `other_${variant}`
   const hundredths = others.map((other) => {
     const lowest = `lowest.${nameOf(other)}`
-    const [times, per] = [other.worth!.least * unitOf(own), own.worth!.most * 100n * unitOf(other)]
+    const times = other.worth!.least * unitOf(own)
+    const per = own.worth!.most * 100n * unitOf(other)
     return `(has(${lowest}) ? ${scaled(`${lowest}.value`, times, per)} : 0)`
   })
   const andMatters = (value: string) =>

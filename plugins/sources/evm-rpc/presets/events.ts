@@ -96,7 +96,8 @@ const familyOf = ({ type }: AbiParameter): string => type.replace(/^uint\d+/, "u
  * with the usual arguments, and no later one could be taken for them.
  */
 const fitted = (event: AbiEvent, { inputs: usual }: AbiEvent): ReadonlyArray<string> => {
-  const [ours, theirs] = [usual.map(familyOf), event.inputs.map(familyOf)]
+  const ours = usual.map(familyOf)
+  const theirs = event.inputs.map(familyOf)
   if (ours.some((type, i) => type !== theirs[i]) || theirs.slice(ours.length).some((type) => ours.includes(type)))
     return []
   return [formOf({ ...event, inputs: event.inputs.map((one, i) => ({ ...one, name: usual[i]?.name ?? `arg${i}` })) })]

@@ -40,7 +40,8 @@ export const failedCalls = preset({
   optIn: () => "it reads every block in full, and anybody can make a call fail",
   misfit: () => null,
   generate: (subject, values) => {
-    const [count, window] = [values.count("count", 1000), values.duration("window", 24)]
+    const count = values.count("count", 1000)
+    const window = values.duration("window", 24)
     const side = is(subject, "account") ? "from" : "to"
     return [
       {

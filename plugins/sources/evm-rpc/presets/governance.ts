@@ -55,7 +55,8 @@ export const timelockScheduled = preset({
       "a timelock",
     ),
   generate: (timelock) => {
-    const [title, queue] = [`Call scheduled in ${labelOf(timelock)}`, queueOf(timelock)]
+    const title = `Call scheduled in ${labelOf(timelock)}`
+    const queue = queueOf(timelock)
     if (queue !== null) return [waitingCalls(timelock, queue, title)]
     const selector = { ...alarmSelector(timelock, SCHEDULED), include: ["transaction", "calls"] }
     return [{ title, severity: "warning", selector, message: DEFAULT_SENTENCE }]

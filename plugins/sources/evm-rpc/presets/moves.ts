@@ -17,7 +17,8 @@ export const moveParameters = (...given: Parameters<typeof windowParameters>): R
  * each set of values.
  */
 export const watchingWindow = (values: Values) => {
-  const [every, window] = [values.duration("every"), values.duration("window", 7)]
+  const every = values.duration("every")
+  const window = values.duration("window", 7)
   return {
     windowMs: window.ms,
     /** How many reads a monitor can keep for so long. */
@@ -51,8 +52,10 @@ const movesOf = (
   const { within, draftOf } = watchingWindow(values)
   const moved = (extreme: string, change: string) =>
     `${extreme}.${change} > 0 && ${isReachedBy(`${extreme}.${change}`, `abs(${extreme}.value)`)}`
-  const [fell, rose] = [moved(`highest.${path}`, "fall"), moved(`lowest.${path}`, "rise")]
-  const [now, before] = [`reads.${path}`, `previous.reads.${path}`]
+  const fell = moved(`highest.${path}`, "fall")
+  const rose = moved(`lowest.${path}`, "rise")
+  const now = `reads.${path}`
+  const before = `previous.reads.${path}`
   const jumped = `has(${before}) && ${now} != ${before} && ${isReachedBy(`abs(${now} - ${before})`, `abs(${before})`)}`
   // A first mint is a rise from nothing, and no alarm. While that is in the window, only a large further step is one.
   const isNoStart = `lowest.${path}.value != 0 || ${jumped} && ${before} != 0`

@@ -47,7 +47,8 @@ export const largeMint = preset({
   misfit: needsDecimals,
   generate: (token, values) => {
     const { address } = token
-    const [decimals, unit] = [decimalsOf(token, values, "address"), unitOf(token.facts)]
+    const decimals = decimalsOf(token, values, "address")
+    const unit = unitOf(token.facts)
     const amount = values.amount("amount", decimals)
     const limit = `The limit is ${amount.shown} ${unit}.`
     const alarm = { title: `Large mint of ${labelOf(token)}`, severity: "critical" } as const

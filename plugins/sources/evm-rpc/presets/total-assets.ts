@@ -17,7 +17,8 @@ export interface Cash {
 type Limits = Pick<ReturnType<Values["percent"]>, "shown" | "isReachedBy"> &
   Omit<ReturnType<typeof watchingWindow>, "windowMs"> & { readonly hasLongWindow: boolean }
 
-const [FALL, HIGHEST] = ["highest.total.fall", "highest.total.value"]
+const FALL = "highest.total.fall"
+const HIGHEST = "highest.total.value"
 
 /**
  * Generates the monitor of `funds-leaving` for a vault's total assets, or none if the address is no vault. A vault that

@@ -64,10 +64,12 @@ export const accessManager: LoggedQueue = {
     yield* warn(calls.some((call) => answerTo(timeOf(call)) === null) ? unanswered(address, SCHEDULE) : null)
     const endedBy = (signature: string) =>
       new Map(logsOfEvent(logs, signature, 3).map((log) => [`${topicAt(log, 1)} ${BigInt(topicAt(log, 2)!)}`, log]))
-    const [executed, cancelled] = [endedBy(EXECUTED), endedBy(CANCELED)]
+    const executed = endedBy(EXECUTED)
+    const cancelled = endedBy(CANCELED)
 
     const stateOf = (call: WaitingCall): WaitingCall => {
-      const [time, lifetime] = [answerTo(timeOf(call)), answerTo(expiration)]
+      const time = answerTo(timeOf(call))
+      const lifetime = answerTo(expiration)
       if (time === null) return call
       const runsFrom = time === 0n ? (call.runsFrom ?? 0) : timeIn(time)
       const runsUntil = lifetime === null ? null : timeIn(BigInt(runsFrom) + lifetime - 1n)

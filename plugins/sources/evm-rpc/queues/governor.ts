@@ -30,7 +30,8 @@ const EXECUTED = "ProposalExecuted(uint256)"
 const STATE = "state(uint256)"
 
 /** The answers of `state`, which OpenZeppelin's and Compound's governors share. Any other is taken for an open vote. */
-const [SUCCEEDED, QUEUED] = [4n, 5n]
+const SUCCEEDED = 4n
+const QUEUED = 5n
 const ENDINGS = new Map<bigint, Ending>([
   [2n, "cancelled"],
   [3n, "defeated"],

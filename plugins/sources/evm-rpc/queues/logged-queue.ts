@@ -64,7 +64,8 @@ export const topicAt = ({ topics }: Log, i: number): string | undefined => topic
 export const joinCalls = ({ previous, since, wasMissed }: LoggedRequest, found: ReadonlyArray<LoggedWaitingCall>) => {
   const known = new Map(previous?.calls.map((call) => [call.id, call]))
   const calls = new Map(known)
-  const [past, late] = [new Set<string>(), new Set<string>()]
+  const past = new Set<string>()
+  const late = new Set<string>()
   for (const { call, block } of found) {
     if (block <= since && known.has(call.id)) continue
     calls.set(call.id, call)

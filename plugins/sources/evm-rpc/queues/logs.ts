@@ -52,7 +52,8 @@ export const logsSince = (
   last: number,
   block: QueueBlock,
 ): Reading<ReadonlyArray<Log> | null> => {
-  const [from, blocks] = [last + 1, block.number - last]
+  const from = last + 1
+  const blocks = block.number - last
   const isLong = blocks > NEAR_BLOCKS
   const read = (node: RpcNode) =>
     isLong && blocks > REQUESTS_PER_SAMPLE * node.range.usual

@@ -53,7 +53,9 @@ export const unpackWithLibraries = Effect.fnUntraced(function* <E>(
   executor: string,
   codeOf: (address: string) => Effect.Effect<string, E>,
 ): Effect.fn.Return<Unpacked, E> {
-  const [multiSends, libraries, asked] = [new Set(MULTI_SENDS), new Set(LIBRARIES), new Set(MULTI_SENDS)]
+  const multiSends = new Set(MULTI_SENDS)
+  const libraries = new Set(LIBRARIES)
+  const asked = new Set(MULTI_SENDS)
   for (let codes = 0; ; codes++) {
     const calls = unpack(packed, executor, multiSends)
     const foreign = calls.filter(({ via, to }) => via === "delegatecall" && !libraries.has(to))

@@ -25,7 +25,8 @@ const EXECUTED = "CallExecuted(bytes32,uint256,address,uint256,bytes)"
 const TIMESTAMP = "getTimestamp(bytes32)"
 
 /** What `getTimestamp` answers for an operation that was cancelled, and for one that was run. */
-const [UNSET, DONE] = [0n, 1n]
+const UNSET = 0n
+const DONE = 1n
 
 /**
  * Builds a timelock's operations from the logs that schedule their calls. A batch logs each call with its index, and an

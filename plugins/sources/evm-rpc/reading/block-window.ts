@@ -72,14 +72,18 @@ export class BlockWindow {
     const usesWidth = items.length > LEAST[kind] && (yield* SpareMeter) === null
     const outer = yield* Allowance
     const results: Array<A> = []
-    let [next, running] = [0, 0]
+    let next = 0
+    let running = 0
     const readNext: Effect.Effect<void, E> = Effect.uninterruptibleMask((restore) =>
       Effect.gen({ self: this }, function* () {
         while (running >= LEAST[kind] && !this.#hasRoom(kind)) {
           this.#ended.closeUnsafe()
           yield* restore(this.#ended.await)
         }
-        const [i, round, bytes, allowance] = [next++, this.#round, this.#expectedBytes.get(kind) ?? 0, unbounded()]
+        const i = next++
+        const round = this.#round
+        const bytes = this.#expectedBytes.get(kind) ?? 0
+        const allowance = unbounded()
         const hold = (reads: 1 | -1) => {
           running += reads
           this.#inFlight += reads

@@ -50,7 +50,8 @@ const mayBeSkipped = (answer: Answer): boolean =>
 
 /** Finds a block after `height` whose previous height is empty. Uses exponential search, because most gaps are short. */
 const blockAfter = Effect.fnUntraced(function* (node: RpcNode, height: number, bound: Header) {
-  let [low, high] = [height, bound]
+  let low = height
+  let high = bound
   for (let step = 1; high.number - low > 1; step *= 2) {
     const probe = Math.min(low + step, Math.floor((low + high.number) / 2))
     const found = yield* headerOrNull(node, blockByNumber(probe), mayMeanSkipped)

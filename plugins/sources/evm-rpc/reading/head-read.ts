@@ -95,7 +95,8 @@ const readExpected = Effect.fnUntraced(function* (
     return { headers: [], logs: { by, logs, routing, hashes: new Set([expected.hash]) } }
   }
   const { from, to, known, endsAtHead } = expected
-  const [first, asked] = [from + known.length, missingHeaders(expected).length]
+  const first = from + known.length
+  const asked = missingHeaders(expected).length
   const existing = Math.max(0, Math.min(asked, latest.number - first + 1))
   const fetched = yield* readLinkedHeaders(by, answers.slice(0, existing), first)
   const headers = [...known, ...fetched, ...(endsAtHead && latest.number === to ? [latest] : [])]

@@ -37,7 +37,8 @@ export const view = (
   const inputs = signature.slice(signature.indexOf("(") + 1, -1)
   const data = inputs === "" ? "" : encodeAbiParameters(parseAbiParameters(inputs), args).slice(2)
   const outputs = nameParameters(parseAbiParameters(returns))
-  const [decode, fits] = [outputDecoder(outputs), exactFit(outputs)]
+  const decode = outputDecoder(outputs)
+  const fits = exactFit(outputs)
   return {
     request: stateRequest("view", address, toFunctionSelector(signature) + data),
     decode: (answer) => {

@@ -50,7 +50,8 @@ const readOn = Effect.fnUntraced(function* (by: RpcNode, { from, to }: Range, la
   if (filters.length === 0) return { ...(yield* logsOfRange(by, from, to, filters, null)), blocks: [], by }
   const headerOf = (number: number) => Effect.map(headersInRange(by, number, number), ([header]) => header!)
   const last = to === latest.number ? latest : yield* headerOf(to)
-  const [newestFrom, firstHeader] = [Math.max(from, to - NEWEST_BLOCKS + 1), [blockByNumber(from)]]
+  const newestFrom = Math.max(from, to - NEWEST_BLOCKS + 1)
+  const firstHeader = [blockByNumber(from)]
   const newest = yield* readUnfiltered(by, newestFrom, to, newestFrom === from ? firstHeader : [])
   // The header does not rule out logs and the node has shown none, so it may lack older ones too.
   if (newest?.logs.length === 0 && (last.bloom !== null || last.isExecutedLater)) return null

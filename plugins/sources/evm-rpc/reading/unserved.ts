@@ -72,7 +72,8 @@ export const withoutUnserved = (batch: SourceBatch, routing: Routing, after: Cur
     const interests = event.interests.filter((id) => !unserved.has(id))
     return interests.length === 0 ? [] : [{ cursor, index, time, interests, fields: () => event.fields() }]
   })
-  const [from, to] = [nextOf(after), batch.upTo.primary]
+  const from = nextOf(after)
+  const to = batch.upTo.primary
   const skipped = [...unserved]
     .filter(([interest]) => !pending.has(interest))
     .map(([interest, reason]): Skipped => {

@@ -114,7 +114,9 @@ export class Routing {
         (one): one is WatchedInterest & { readonly watched: Extract<Watched, { kind: Kind }> } =>
           one.watched.kind === kind,
       )
-    const [events, calls, states] = [ofKind("event"), ofKind("call"), ofKind("state")]
+    const events = ofKind("event")
+    const calls = ofKind("call")
+    const states = ofKind("state")
     const ofContracts = [...events, ...calls, ...states]
     this.listed = new Map(
       ofContracts.flatMap(({ id, watched, lists }) =>

@@ -67,7 +67,8 @@ const lacksResult = (answer: unknown): answer is { result: unknown } =>
 
 /** A part of the body as the text of a list. Adding the brackets to a string would copy it once more. */
 const inBrackets = (body: Buffer, from: number, to: number): string => {
-  const [before, after] = [body[from - 1]!, body[to]!]
+  const before = body[from - 1]!
+  const after = body[to]!
   body.write("[", from - 1)
   body.write("]", to)
   const text = body.toString("utf8", from - 1, to + 1)

@@ -69,7 +69,8 @@ const suggested = (message: string): RangeHint | null => {
   for (const pattern of HINTS) {
     const found = pattern.exec(message)
     if (found === null) continue
-    const [from, to] = [Number(found[1]), Number(found[2])]
+    const from = Number(found[1])
+    const to = Number(found[2])
     if (Number.isSafeInteger(from) && Number.isSafeInteger(to) && from <= to) return { from, to }
   }
   return null

@@ -94,7 +94,7 @@ export class History {
     if (last === null || history.reach === null) return history
     history.#prepend([last])
     const time = last.block.timestamp ?? Infinity
-    for (let [before, step] = [last.block.number, 1]; history.#size <= capacityOf(route); step *= 2) {
+    for (let before = last.block.number, step = 1; history.#size <= capacityOf(route); step *= 2) {
       if ((yield* history.#check(fork, time)) !== undefined) break
       const page = yield* pageBefore(answers, route.id, before, step)
       if (page.length === 0) break

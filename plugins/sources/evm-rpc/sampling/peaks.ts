@@ -43,7 +43,8 @@ const carriedPeaks = ({ longWindow }: WatchedState, reading: MemberAnswers, requ
  * stored peaks. If none has, there were no peaks when the window began.
  */
 const peaksOfRead = (watched: WatchedState, member: Member, index: number, window: ReadonlyArray<Sample>) => {
-  const [read, request] = [watched.reads[index]!, member.requests[index]!]
+  const read = watched.reads[index]!
+  const request = member.requests[index]!
   const readings = readingsIn(window, member.key, read, request)
   if (readings.at(-1)?.sample !== window.at(-1)) return { peaks: [], isNew: false }
   const valueAt = (i: number) => valueIn(readings[i]!.reading, read, request) as bigint

@@ -201,7 +201,9 @@ export class SampleReader {
     read: (...args: Parameters<typeof readState>) => Reading<StateAnswers>,
   ) {
     const open = due.filter(({ isOpen }) => isOpen).toSorted((a, b) => b.sample.block.number - a.sample.block.number)
-    const [nodes, answers, check] = [this.#nodes, this.#answers, this.#check]
+    const nodes = this.#nodes
+    const answers = this.#answers
+    const check = this.#check
     const failed = new Map<StateRoute, ReadonlyArray<Unread>>()
     let hasRead = false
     const readBlock = Effect.fnUntraced(function* (samples: ReadonlyArray<DueSample>) {

@@ -61,7 +61,8 @@ const byTime = Effect.fnUntraced(function* (fork: Fork, first: number, seconds: 
     const open: Array<Span> = []
     for (const span of spans) {
       const { time, from, last } = span
-      const [before, period] = [periodOf(time, seconds), periodOf(last.timestamp, seconds)]
+      const before = periodOf(time, seconds)
+      const period = periodOf(last.timestamp, seconds)
       if (period !== before && from < last.number) open.push(span)
       else if (period === null || before === null) untimed.push({ from, to: last.number })
       else if (period > before) headers.push(last)
@@ -94,17 +95,15 @@ export const sampledBlocks = (fork: Fork, from: number, { unit, length }: Interv
 export const countSampled = Effect.fnUntraced(function* (fork: Fork, from: number, { unit, length }: Interval) {
   if (unit === "blocks") return multiples(from, fork.end.number, length).length
   const blocks = fork.end.number - from + 1
-  const [before, last] = [
-    periodOf(yield* timeBefore(fork, Math.max(1, from)), length),
-    periodOf(fork.end.timestamp, length),
-  ]
+  const before = periodOf(yield* timeBefore(fork, Math.max(1, from)), length)
+  const last = periodOf(fork.end.timestamp, length)
   return before === null || last === null ? blocks : Math.min(blocks, last - before + Number(from === 0))
 })
 
 /** The oldest block up to `last` from which on all pass a test, as far as the nodes have them. */
 const firstOfRun = Effect.fnUntraced(function* (fork: Fork, last: Header, test: (header: Header) => boolean) {
   let found = last
-  for (let [low, step] = [0, 1]; low < found.number; step *= 2) {
+  for (let low = 0, step = 1; low < found.number; step *= 2) {
     const number: number = Math.max(found.number - step, Math.floor((low + found.number) / 2))
     const header: Header | null = yield* fork.earlier(number)
     if (header !== null && test(header)) found = header

@@ -48,7 +48,8 @@ export const readItems = <Kind extends ItemKind>(
   selector: Written<Kind>,
   problems: Array<Problem>,
 ): ReadonlyArray<Item<Kind>> => {
-  const [signatures, abi] = [selector[kind], selector.abi]
+  const signatures = selector[kind]
+  const abi = selector.abi
   const read = parsed.get(
     { kind, signatures, abi },
     () => {

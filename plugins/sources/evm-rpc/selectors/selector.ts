@@ -91,7 +91,8 @@ export const describeSelector = (
   if ("problems" in watched) return describeDetails(selector, watched)
   const factory = "factory" in watched ? watched.factory : null
   const reads = "reads" in selector ? selector.reads : undefined
-  const [peers, wordingKeys] = [peersOf(reads), wordingKeysOf(reads)]
+  const peers = peersOf(reads)
+  const wordingKeys = wordingKeysOf(reads)
   const each = "each" in selector && "plugin" in selector.each ? { each: selector.each } : undefined
   const extensions = [...pluginsOf(reads), ...pluginsOf(each, "")]
   const described = {

@@ -136,7 +136,8 @@ export const readTrusted = (
   for (const { name, holder, network, type } of reads) {
     const { trusted, blocks_ago: blocksAgo = 0 } = selector.reads[name]!
     if (trusted === undefined) continue
-    const [path, addresses] = [`reads.${name}.trusted`, [trusted].flat()]
+    const path = `reads.${name}.trusted`
+    const addresses = [trusted].flat()
     const refuse = (message: string) => problems.push({ path, message })
     if (holder === null || type.kind !== "int") refuse("needs a read of balance, or of a token's balanceOf")
     else if (network !== null || blocksAgo > 0) refuse("cannot be combined with network or blocks_ago")

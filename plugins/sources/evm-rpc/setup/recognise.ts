@@ -141,7 +141,8 @@ export const recogniseEvm = Effect.fnUntraced(function* (written: string, purpos
     call(Quantity, "eth_chainId"),
     call(Header, "eth_getBlockByNumber", "latest", false),
   ]).pipe(Effect.mapError((cause) => unusableNode(cause, "an EVM node", isSocket ? NO_HTTP : undefined)))
-  const [chainId, height] = [Number(id), Number(head.number)]
+  const chainId = Number(id)
+  const height = Number(head.number)
   // The first block's time is often 0.
   const span = Math.min(MEASURED_BLOCKS, height - 1)
   const { client, earlier, name } = yield* Effect.all(

@@ -264,7 +264,8 @@ const inOrder = (logs: Array<Log>): Logs => {
         throw new MalformedAnswer(`two different logs have the index ${log.index} in block ${log.block}`)
     }
   for (let i = 1; i < once.length; i++) {
-    const [a, b] = [once[i - 1]!, once[i]!]
+    const a = once[i - 1]!
+    const b = once[i]!
     if (a.block === b.block && a.blockHash !== b.blockHash)
       throw new MalformedAnswer(`the logs of block ${b.block} name two different blocks of that number`)
   }

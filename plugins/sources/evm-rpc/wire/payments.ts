@@ -61,13 +61,15 @@ export const movementIn = (
   chainId: number,
   { address, topics, data }: Pick<Log, "address" | "topics" | "data">,
 ): Movement | null => {
-  const [topic0, word] = [topics[0]?.toLowerCase(), data.slice(0, HASH_LENGTH)]
+  const topic0 = topics[0]?.toLowerCase()
+  const word = data.slice(0, HASH_LENGTH)
   if (!canPay(topic0, topics.length) || !isWordHex(word) || !topics.every(isWordHex)) return null
   const [from, to] = topics.slice(1).map((topic) => `0x${topic.slice(-40).toLowerCase()}`) as [string, string?]
   const amount = BigInt(word)
   // Any contract can log `SafeReceived`, but only about itself.
   if (to === undefined) return { asset: null, from, to: address, amount }
-  const [logged, coin] = [{ asset: address, from, to, amount }, COIN_LOGS.get(address)]
+  const logged = { asset: address, from, to, amount }
+  const coin = COIN_LOGS.get(address)
   const isCoin = coin !== undefined && (coin.chains?.includes(chainId) ?? true)
   if (topic0 === BRIDGED_TOPIC && !(isCoin && address === POLYGON_TOKEN)) return null
   return isCoin ? coin.read(logged) : logged

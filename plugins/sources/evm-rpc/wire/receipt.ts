@@ -57,7 +57,9 @@ const addressIn = (topic: unknown): string | null => optionalAddress(`0x${String
 const readPayments = (logs: unknown): ReadonlyArray<LoggedPayment> =>
   (Array.isArray(logs) ? logs : []).flatMap((log) => {
     if (!BASE_TOKEN.test(log?.address) || !TRANSFER.test(log.topics?.[0])) return []
-    const [from, to, value] = [addressIn(log.topics[1]), addressIn(log.topics[2]), optionalInteger(log.data)]
+    const from = addressIn(log.topics[1])
+    const to = addressIn(log.topics[2])
+    const value = optionalInteger(log.data)
     return from === null || to === null || value === null ? [] : [{ from, to, value }]
   })
 

@@ -30,7 +30,8 @@ export const viaFields = ({ via = "" }: Call | Payment): ReadonlyArray<WordedFie
 export const wordReceived = ({ signature, address, args }: Log, context: Context): WordedEvent | undefined => {
   if (signature !== "SafeReceived(address,uint256)" || context.selected.contract === undefined) return undefined
   const [sender, wei] = Object.values(args) as [string, string]
-  const [from, to] = [addressValue("From", sender, context), addressValue("To", address, context)]
+  const from = addressValue("From", sender, context)
+  const to = addressValue("To", address, context)
   const value = coinValue("Amount", wei, context)
   const path = context.selected.items.length === 1 ? `args.${Object.keys(args)[1]}` : undefined
   return {
@@ -44,7 +45,8 @@ export const wordReceived = ({ signature, address, args }: Log, context: Context
 export const wordCoinLog = ({ signature, address, args }: Log, context: Context): WordedEvent | undefined => {
   if (signature !== "Transfer(address,address,uint256)" || !logsCoin(address.toLowerCase())) return undefined
   const [sender, receiver, wei] = Object.values(args) as [string, string, string]
-  const [from, to] = [addressValue("From", sender, context), addressValue("To", receiver, context)]
+  const from = addressValue("From", sender, context)
+  const to = addressValue("To", receiver, context)
   const value = coinValue("Amount", wei, context)
   const { items, contract } = context.selected
   return {
@@ -61,11 +63,9 @@ export const wordCoinLog = ({ signature, address, args }: Log, context: Context)
 export const wordPayment = (payment: Payment, context: Context): WordedEvent => {
   const address = (name: string, value: string | null | undefined) =>
     value ? addressValue(name, value, context) : undefined
-  const [from, to, creates] = [
-    address("From", payment.from),
-    address("To", payment.to),
-    address("Creates", payment.creates),
-  ]
+  const from = address("From", payment.from)
+  const to = address("To", payment.to)
+  const creates = address("Creates", payment.creates)
   const wei = payment.value ?? "0"
   const value = coinValue("Amount", wei, context)
   const input = payment.input ?? "0x"

@@ -84,7 +84,8 @@ const memberOf = (key: string, context: Context): Value =>
 
 /** How much older `previous` is, if the selector has `ago`. */
 const ageOf = ({ block, previous }: Sample, { selected }: Context): string | undefined => {
-  const [now, then] = [block?.timestamp, previous?.block?.timestamp]
+  const now = block?.timestamp
+  const then = previous?.block?.timestamp
   return selected.hasAgo === true && now != null && then != null ? formatDuration((now - then) * 1000, 2) : undefined
 }
 
@@ -201,7 +202,8 @@ const withSequel = (worded: WordedEvent, sample: Sample, change: Change | undefi
 /** Adds to a sample's message how much of a rise in supply the token did not log as transfers. */
 const withUnlogged = (worded: WordedEvent, { minted, reads = {}, previous }: Sample, context: Context): WordedEvent => {
   const [name = ""] = Object.keys(reads)
-  const [now, before] = [reads[name], previous?.reads[name]]
+  const now = reads[name]
+  const before = previous?.reads[name]
   if (!minted || typeof now !== "string" || typeof before !== "string") return worded
   const rest = BigInt(now) - BigInt(before) - BigInt(minted.transfers) + BigInt(minted.burns ?? 0)
   const amount = inUnitOf(context.selected.reads.get(name), rest, context)

@@ -18,7 +18,8 @@ const amountOf = ({ token, value, symbol, decimals, verified }: Returned, contex
 export const returnedTexts = ({ returned }: Sample, context: Context): ReadonlyArray<string> => {
   const amounts = (isVerified: boolean) =>
     inWords((returned ?? []).filter(({ verified }) => verified === isVerified).map((one) => amountOf(one, context)))
-  const [known, unknown] = [amounts(true), amounts(false)]
+  const known = amounts(true)
+  const unknown = amounts(false)
   return [
     known && `In that transaction, ${known} came back`,
     unknown && `The transaction logs that ${unknown} came back, which may be worthless`,

@@ -96,7 +96,8 @@ const isNonFungible = ({ kind, signature, args }: Log | Call, { selected }: Cont
 
 const amountOf = (event: Log | Call, decimals: number | null, context: Context): WordedAmount => {
   const [name, value] = Object.entries(event.args).at(-1)!
-  const [unitPath, contract] = [event.kind === "event" ? "address" : "to", contractOf(event)]
+  const unitPath = event.kind === "event" ? "address" : "to"
+  const contract = contractOf(event)
   const { items, contract: only } = context.selected
   return {
     value: BigInt(value as string),

@@ -20,7 +20,8 @@ export const worthTelling = ({ reads = {}, previous, announced }: Sample): Reado
 
 /** Words a change of a list, as in `owners gained A and lost B`. A sentence has no room for both lists. */
 export const listReading = (name: string, json: Json, previous: Json, context: Context): Reading => {
-  const [now, before] = [new Set(leavesOf(json)), new Set(leavesOf(previous))]
+  const now = new Set(leavesOf(json))
+  const before = new Set(leavesOf(previous))
   const parts = Object.entries({ gained: now.difference(before), lost: before.difference(now) })
     .filter(([, { size }]) => size > 0)
     .map(([verb, items]) => ({ verb, value: valuesOf(`${name} ${verb}`, [...items] as Json, undefined, context)[0]! }))

@@ -66,7 +66,8 @@ export const declaredFunction = (contract: string, input: string, context: Conte
 }
 
 const shownArgumentOf = (value: unknown, type: string, components: ReadonlyArray<NamedParameter>): Json => {
-  const [items, parts] = [itemType(type), value as ReadonlyArray<unknown>]
+  const items = itemType(type)
+  const parts = value as ReadonlyArray<unknown>
   if (items !== undefined) return parts.map((item) => shownArgumentOf(item, items, components))
   if (type === "tuple")
     return Object.fromEntries(

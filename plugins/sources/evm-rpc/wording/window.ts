@@ -35,11 +35,14 @@ const changesIn = (sample: Sample, path: ReadonlyArray<string>): ReadonlyArray<C
   if (Predicate.isObject(json)) return Object.keys(json).flatMap((key) => changesIn(sample, [...path, key]))
   const [highest, lowest] = [sample.highest, sample.lowest].map((all) => at(all, path) as Extreme | null | undefined)
   if (typeof json !== "string" || !highest || !lowest || !isQuantity(path.at(-1)!, BigInt(json))) return []
-  const [to, before] = [BigInt(json), BigInt((at(sample.previous?.reads, path) as string | null | undefined) ?? json)]
+  const to = BigInt(json)
+  const before = BigInt((at(sample.previous?.reads, path) as string | null | undefined) ?? json)
   // Only a step away from an extreme can make an alert fire, so its direction tells which extreme is meant.
   const extreme = (to === before ? BigInt(highest.value) > to : to < before) ? highest : lowest
-  const [from, trusted] = [BigInt(extreme.value), BigInt(extreme.trusted ?? 0)]
-  const [now, then] = [sample.block?.timestamp, extreme.block.timestamp]
+  const from = BigInt(extreme.value)
+  const trusted = BigInt(extreme.trusted ?? 0)
+  const now = sample.block?.timestamp
+  const then = extreme.block.timestamp
   const lastStep = distance(to, before)
   return [
     {

@@ -31,7 +31,9 @@ export const wordFunds = (event: FundsEvent, context: WordingContext<unknown, Se
   const { selector, explorer } = context
   const symbol = mint === null ? "SOL" : (context.nameOf(mint) ?? DOLLARS.get(mint))
   const show = (value: bigint) => `${formatAmount(value, event.decimals)} ${symbol ?? "tokens"}`
-  const [balance, loss, fall] = [BigInt(event.balance), BigInt(event.loss), BigInt(highest.fall)]
+  const balance = BigInt(event.balance)
+  const loss = BigInt(event.loss)
+  const fall = BigInt(highest.fall)
   const holder = addressValue("Account", event.address, context)
   const receiver = event.receiver === null ? null : addressValue("Receiver", event.receiver, context)
   const sender = transaction && addressValue("Fee payer", transaction.fee_payer, context)

@@ -24,7 +24,8 @@ const namesReplacement = Effect.fnUntraced(
   function* ({ resources, inspection }: Subject, seeds: ReadSeeds, names: Names) {
     const fileSystem = yield* FileSystem.FileSystem
     const seed = yield* seeds.find("network", inspection.network)
-    const [location, old] = [seeds.locationOf(seed), seeds.textOf(seed)]
+    const location = seeds.locationOf(seed)
+    const old = seeds.textOf(seed)
     for (const path of [location, dirname(location)]) yield* fileSystem.access(path, { writable: true })
     const all = { ...(seed.input["names"] as Names), ...names }
     yield* resources.putNetwork({ ...seed.input, names: all }, { validateOnly: true })

@@ -32,7 +32,8 @@ const writeSchemas = Effect.fnUntraced(
     const fileSystem = yield* FileSystem.FileSystem
     const files: Array<{ readonly path: string; readonly text: string; readonly isChanged: boolean }> = []
     for (const [kind, schema] of Object.entries(seedSchemas(yield* loadPlugins))) {
-      const [path, text] = [join(directory, schemaFileName(kind)), `${JSON.stringify(schema, null, 2)}\n`]
+      const path = join(directory, schemaFileName(kind))
+      const text = `${JSON.stringify(schema, null, 2)}\n`
       const old = yield* Effect.orElseSucceed(fileSystem.readFileString(path), () => "")
       files.push({ path, text, isChanged: old.replaceAll("\r\n", "\n") !== text })
     }

@@ -67,7 +67,8 @@ const lineEnd = (text: string, offset: number): number => {
 
 /** Inserts entries after an item of a list or map in brackets. They get lines of their own if the item has them. */
 const afterItem = (text: string, item: unknown, entries: Lines): string => {
-  const [indent, end] = [before(text, startOf(item)), endOf(item)]
+  const indent = before(text, startOf(item))
+  const end = endOf(item)
   const rest = /^ *(,?) *(?:(?:#|\/\/).*)?(?=[\r\n])/.exec(text.slice(end))
   if (indent.trim() !== "" || rest === null) return spliced(text, end, `, ${entries.join(", ")}`)
   const lines = indented(rest[1] ? entries.map((entry) => `${entry},`) : withCommas(entries), lineEndOf(text) + indent)
@@ -135,7 +136,8 @@ const without = (text: string, from: number, to: number): string => {
 }
 
 const remove = (text: string, list: YAMLSeq, index: number): string => {
-  const [item, previous] = [list.items[index], list.items[index - 1]]
+  const item = list.items[index]
+  const previous = list.items[index - 1]
   const end = text.slice(0, endOf(item)).trimEnd().length
   if (list.flow) {
     const comma = /^\s*,/.exec(text.slice(end))?.[0]
@@ -194,7 +196,8 @@ export const editedText = Effect.fnUntraced(function* (path: string, text: strin
 })
 
 export const replacementOf = Effect.fnUntraced(function* (seeds: ReadSeeds, { id, seed }: WatchSeed, edit: Edit) {
-  const [location, old] = [seeds.locationOf(seed), seeds.textOf(seed)]
+  const location = seeds.locationOf(seed)
+  const old = seeds.textOf(seed)
   const text = yield* editedText(fileOf(seed.path), old, id, edit)
   if (text !== null) return { location, old, text } satisfies Replacement
   return yield* failed(

@@ -102,7 +102,8 @@ export const networksIn = Effect.fnUntraced(function* (seeds: ReadSeeds, flag: s
     place,
     /** Whether a pasted address may be meant for a network. */
     mayMean: (written: string, id: string): boolean => {
-      const [name, own] = [chainIn(written), all.filter((network) => network.id === id)]
+      const name = chainIn(written)
+      const own = all.filter((network) => network.id === id)
       if (name === undefined || all.some((network) => network.id === name)) return id === (name ?? id)
       return reading(own, name, reading(all, name).length > 0 ? "yes" : "maybe").length > 0
     },

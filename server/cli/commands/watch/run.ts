@@ -58,7 +58,8 @@ export const runWatch = Effect.fnUntraced(
     if (seeds.unread("monitor").length > 0) return yield* refused(seeds.unread("monitor"))
     const networks = yield* networksIn(seeds, Option.getOrUndefined(options.network))
     const { keyOf } = networks
-    const [watches, existing] = [yield* watchesIn(seeds), existingIn(seeds)]
+    const watches = yield* watchesIn(seeds)
+    const existing = existingIn(seeds)
     if (Option.isSome(options.abi) && options.addresses.length === 0 && Option.isNone(options.from))
       return yield* failed("nothing was written: give the addresses that have the ABI of --abi")
     const abi = Option.isSome(options.abi) ? yield* readAbiFlag(options.abi.value, seeds.directory) : undefined

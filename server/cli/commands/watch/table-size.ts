@@ -17,7 +17,9 @@ const MAX_LINE_BYTES = 2 * 2 ** 20
 
 /** Returns a function that takes the chunks of one table in turn, and returns why the table is refused, or null. */
 export const makeSizeCheck = (): ((chunk: Buffer) => string | null) => {
-  let [unfinished, lines, addressLines] = ["", 0, 0]
+  let unfinished = ""
+  let lines = 0
+  let addressLines = 0
   return (chunk) => {
     const [first, ...others] = chunk.toString("latin1").split(/[\r\n]/)
     const finished = [unfinished + first!, ...others]

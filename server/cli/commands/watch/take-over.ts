@@ -111,7 +111,8 @@ export const planTakeOver = Effect.fnUntraced(function* (
       ? [withLimit(subject, { id, origin, definition })]
       : [],
   )
-  const [taken, kept] = [new Array<string>(), new Map<string, string>()]
+  const taken = new Array<string>()
+  const kept = new Map<string, string>()
   const presets: Record<string, PresetChoices[string]> = {}
   if (files.length === 0) return { presets, taken, kept } satisfies TakeOver
 
@@ -120,7 +121,8 @@ export const planTakeOver = Effect.fnUntraced(function* (
   const usual = usualSuggestions(inspection)
   const unedited = files.filter(({ origin }) => !origin.isEdited && origin.preset !== DEPOSITS)
   for (const [name, group] of Map.groupBy(unedited, ({ origin }) => origin.preset)) {
-    const [preset, shared] = [all.get(name), chosen[name]]
+    const preset = all.get(name)
+    const shared = chosen[name]
     if (preset === undefined || entry.presets?.[name] !== undefined) continue
     // A blank value keeps the watch's value for all addresses from replacing a default.
     const values = { ...Record.map(shared ? shared.values : {}, () => ""), ...commonValues(group, preset) }

@@ -45,7 +45,8 @@ export const runUnwatch = Effect.fnUntraced(
       )
 
     const { stored, warning } = yield* storedWatches(seeds)
-    const [inFiles, onServer] = [findIn(yield* watchesIn(seeds)), findIn(stored ?? [])]
+    const inFiles = findIn(yield* watchesIn(seeds))
+    const onServer = findIn(stored ?? [])
     const [found] = [...inFiles, ...onServer]
     const ids = [...new Set([...inFiles, ...onServer].map(({ entry }) => entry.network))]
     const others = seeds

@@ -42,7 +42,8 @@ export const wantedAddresses = Effect.fnUntraced(function* (
   if (rows.length > MAX_WATCHED_ADDRESSES)
     return yield* failed(`these are ${rows.length} addresses; a watch takes at most ${MAX_WATCHED_ADDRESSES}`)
   const entries = new Map<string, WatchedAddress>()
-  const [problems, strays] = [new Array<string>(), new Map<string, Array<Row>>()]
+  const problems = new Array<string>()
+  const strays = new Map<string, Array<Row>>()
   for (const row of rows) {
     const placed = networks.place(row)
     if ("problem" in placed) problems.push(placed.problem)

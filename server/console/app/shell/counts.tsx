@@ -17,7 +17,8 @@ export const Counts = () => {
   const counts: Array<readonly [Tone, string]> = []
   if (incidents.data !== undefined) {
     const { firing } = incidents.data
-    const [unseen, silences] = [unseenAmount(incidents.data), silencesInForce(incidents.data)]
+    const unseen = unseenAmount(incidents.data)
+    const silences = silencesInForce(incidents.data)
     const messages = firing.groups.flatMap(({ alerts }) => alerts.map(({ message }) => message))
     if (unseen !== undefined) counts.push(["bad", `${unseen} unacknowledged`])
     if (firing.totalCount > 0) counts.push([toneOf(messages), counted(firing.totalCount, "alert")])

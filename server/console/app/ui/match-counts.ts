@@ -64,7 +64,8 @@ export const useMatchCounts = (period: Period, filter?: { readonly network?: str
  */
 export const useFittingPeriod = (value: string | undefined): Period => {
   const options = { everyMs: LAST_DAY.everyMs, keepPrevious: true, enabled: value === undefined }
-  const [day, twoHours] = [useSteps(LAST_DAY), useSteps({ minutes: 1, steps: 120 })]
+  const day = useSteps(LAST_DAY)
+  const twoHours = useSteps({ minutes: 1, steps: 120 })
   const hours = useApi(COUNTS, day, options).data?.matchCounts ?? []
   const isYoung = hours.length > 0 && hours.slice(0, -2).every(({ count }) => count === 0)
   const minutes = useApi(COUNTS, twoHours, { ...options, enabled: options.enabled && isYoung }).data?.matchCounts ?? []

@@ -78,7 +78,8 @@ interface MessageMatch {
 /** The transaction and the block of a match, which the sources of chains put into their events. */
 const placeOf = (match: MessageMatch | undefined) => {
   const { transaction, block } = (match?.event ?? {}) as Partial<Record<string, Record<string, unknown> | null>>
-  const [hash, number] = [transaction?.["hash"], block?.["number"]]
+  const hash = transaction?.["hash"]
+  const number = block?.["number"]
   const page = match && typeof hash === "string" ? paths.transaction(match.network, hash) : undefined
   const isSample = (match?.event as { readonly kind?: unknown } | null | undefined)?.kind === "state"
   return { hash, page, isSample, block: Number.isSafeInteger(number) ? String(number) : undefined }

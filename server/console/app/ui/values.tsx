@@ -66,7 +66,8 @@ export const Age = ({ since }: { readonly since: string }) => (
 
 /** Shows a time as in `14 Nov 2023, 23:13:20 CET (4 min ago)`. Its tooltip is in UTC, as messages and explorers are. */
 export const ExactTime = ({ value }: { readonly value: string }) => {
-  const [now, ms] = [useNow(), Date.parse(value)]
+  const now = useNow()
+  const ms = Date.parse(value)
   return (
     <span>
       <time dateTime={value} title={formatUtc(ms)}>

@@ -70,7 +70,8 @@ export const rangeLimit = (max: number, message: LimitMessage = LIMIT_MESSAGES[1
   says: `refuses ranges of more than ${max} blocks`,
   answer: ({ method, params: [filter] }, _, given) => {
     if (!isRange(method, filter)) return given()
-    const [from, to] = [Number(filter.fromBlock), Number(filter.toBlock)]
+    const from = Number(filter.fromBlock)
+    const to = Number(filter.toBlock)
     return to - from + 1 > max ? { error: message.error({ from, to, max, fits: from + max - 1 }) } : given()
   },
 })
@@ -99,7 +100,8 @@ export const resultLimit = (max: number, message: LimitMessage = LIMIT_MESSAGES[
   answer: ({ method, params: [filter] }, _, given) => {
     const answered = given()
     if (!isRange(method, filter) || !("result" in answered) || !Array.isArray(answered.result)) return answered
-    const [from, to] = [Number(filter.fromBlock), Number(filter.toBlock)]
+    const from = Number(filter.fromBlock)
+    const to = Number(filter.toBlock)
     const over = answered.result[max]
     return over === undefined
       ? answered

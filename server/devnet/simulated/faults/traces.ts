@@ -197,7 +197,9 @@ export const repeatedPayments = (): NodeFault => ({
   view: speaks(withCopy),
 })
 
-const [NOBODY, BOOTLOADER, VALUE_SIMULATOR] = [addressOf(0), addressOf(0x8001), addressOf(0x8009)]
+const NOBODY = addressOf(0)
+const BOOTLOADER = addressOf(0x8001)
+const VALUE_SIMULATOR = addressOf(0x8009)
 
 const asOnZkSync = (call: ShownCall): ShownCall => {
   const marks = { error: null, revertReason: call.reverts ? "" : null }

@@ -95,7 +95,8 @@ const join = (
   { fingerprint, paymentIdPath }: Recognition,
 ): Joined => {
   if (stored.length === 0) return { matches: found, isCorrected: false }
-  const [foundIds, storedById] = [new Set(found.map(({ id }) => id)), new Map(stored.map((one) => [one.id, one]))]
+  const foundIds = new Set(found.map(({ id }) => id))
+  const storedById = new Map(stored.map((one) => [one.id, one]))
   const others = new Set(stored.filter(({ id, alert }) => !foundIds.has(id) && alert === undefined))
   // A node that numbers logs differently gives the same event another id.
   const twins = Map.groupBy(others, ({ event }) => fingerprint?.(event))
@@ -177,7 +178,8 @@ export const withStored = <E, R>(
  * range, because the network resolves it only at the sinks that it has told itself.
  */
 export const emitLive = Effect.fnUntraced(function* <E, R>(job: Backfill, after: Cursor, to: Cursor, emit: Emit<E, R>) {
-  const [fired, resolved] = [new Set<string>(), new Set<string>()]
+  const fired = new Set<string>()
+  const resolved = new Set<string>()
   const forAlerts = new StoredBlocks(job, after, to)
   for (let block; (block = yield* forAlerts.next()).length > 0;) {
     for (const { id, alert, cursor } of block) {

@@ -167,7 +167,8 @@ export class RecheckProgress {
       .filter(({ from, to }) => from <= to)
       .toSorted((a, b) => a.from - b.from)
     if (parts.length === 0) return null
-    const [from, to] = [parts[0]!.from, parts.reduce((last, part) => Math.max(last, part.to), 0)]
+    const from = parts[0]!.from
+    const to = parts.reduce((last, part) => Math.max(last, part.to), 0)
     const count = Math.min(
       range.count,
       parts.reduce((sum, part) => sum + part.to - part.from + 1, 0),

@@ -37,7 +37,8 @@ export const argumentMiss = (event: WatchedEvent, log: Log, { views, block }: Me
 const layoutMiss = (event: WatchedEvent, log: Log): string | undefined => {
   const firstTopic = event.topic0 === null ? 0 : 1
   if (log.topics.length !== event.topics) {
-    const [has, wants] = [log.topics.length - firstTopic, event.topics - firstTopic]
+    const has = log.topics.length - firstTopic
+    const wants = event.topics - firstTopic
     return `it has ${counted(has, "indexed argument")}, and the selector's signature has ${wants}. Put \`indexed\` where the contract has it`
   }
   try {

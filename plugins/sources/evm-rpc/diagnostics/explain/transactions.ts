@@ -55,10 +55,8 @@ export const paymentMisses = (
   { from, to, value }: Transaction,
   members: Members,
 ): ReadonlyArray<string> => {
-  const [sender, receiver] = [
-    addressMiss("from", watched.from, from, members),
-    addressMiss("to", watched.to, to, members),
-  ]
+  const sender = addressMiss("from", watched.from, from, members)
+  const receiver = addressMiss("to", watched.to, to, members)
   const outside = [from, to].map((party) => addressMiss("involves", watched.involves, party, members, "and neither is"))
   const amount = value ?? 0n
   const isTransfer = watched.kind === "native_transfer"

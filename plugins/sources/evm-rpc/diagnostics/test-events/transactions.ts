@@ -72,7 +72,8 @@ export const callMiss = (watched: WatchedCalls, written: unknown, fields: Fields
   const addresses = watched.factory === null ? watched.addresses : null
   const called = chooseItem(watched.functions, written, "", [])
   const interests = [{ id: "", watched: { ...watched, addresses, functions: [called], lists: [] }, children: null }]
-  const [call, frame] = [callOf(fields, called.selector4), frameOf(fields)]
+  const call = callOf(fields, called.selector4)
+  const frame = frameOf(fields)
   const routes =
     frame === null
       ? new TransactionRouting(interests, []).routes(call)?.calls
@@ -85,7 +86,9 @@ export const callMiss = (watched: WatchedCalls, written: unknown, fields: Fields
 }
 
 export const paymentMiss = (selected: Payments, fields: Fields): string | null => {
-  const [watched, call, frame] = [{ ...selected, lists: [] }, callOf(fields, "0x"), frameOf(fields)]
+  const watched = { ...selected, lists: [] }
+  const call = callOf(fields, "0x")
+  const frame = frameOf(fields)
   if (frame !== null && watched.depth !== "any") return "a contract made it, which needs `depth: any`"
   const interests =
     watched.kind === "transaction"

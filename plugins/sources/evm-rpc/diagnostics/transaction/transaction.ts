@@ -97,7 +97,8 @@ const bothSides = ({ from, to, value }: LoggedPayment, asset: Asset): ReadonlyAr
 
 const movementsOf = Effect.fnUntraced(function* (reading: Reading, mined: Mined, trace: Trace | string) {
   const { chainId, wellKnown } = reading
-  const [coin, logged] = [coinTransfers(mined, trace, chainId), tokenTransfers(mined.logs)]
+  const coin = coinTransfers(mined, trace, chainId)
+  const logged = tokenTransfers(mined.logs)
   const { tokenOf, isRead } = yield* readTokens(
     reading,
     logged.transfers.map(({ token }) => token),
@@ -121,7 +122,8 @@ const movementsOf = Effect.fnUntraced(function* (reading: Reading, mined: Mined,
 /** A transaction's fee, with what blobs and a rollup's data cost. Null if it is unknown, or was paid in a token. */
 const feeOf = ({ answers: { sent, receipt } }: Mined): bigint | null => {
   const part = (name: string) => optionalInteger(receipt[name])
-  const [gas, price] = [part("gasUsed"), part("effectiveGasPrice") ?? optionalInteger(sent["gasPrice"])]
+  const gas = part("gasUsed")
+  const price = part("effectiveGasPrice") ?? optionalInteger(sent["gasPrice"])
   if (gas === null || price === null || sent["feeCurrency"] != null || receipt["feeToken"] != null) return null
   return gas * price + (part("blobGasUsed") ?? 0n) * (part("blobGasPrice") ?? 0n) + (part("l1Fee") ?? 0n)
 }

@@ -54,7 +54,8 @@ const orRefusal = <A>(read: Reading<A>): Effect.Effect<A | RpcFailure, SourceErr
 
 /** The last block of the run of unserved ones that begins with `from`. Such runs are either short, or long and old. */
 const lastUnserved = Effect.fnUntraced(function* ({ from, to }: Range, read: (block: number) => Reading<unknown>) {
-  let [unserved, served] = [from, to + 1]
+  let unserved = from
+  let served = to + 1
   for (let step = 1; served - unserved > 1; step *= 8) {
     const block = Math.min(unserved + step, Math.floor((unserved + served) / 2))
     if ((yield* orRefusal(read(block))) instanceof RpcFailure) unserved = block

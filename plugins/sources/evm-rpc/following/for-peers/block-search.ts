@@ -49,9 +49,10 @@ export class BlockSearch {
   ): Effect.fn.Return<Bracket | { readonly lacks: number } | null, E> {
     this.#note(later)
     // The block is from `low` to `high`.
-    let [low, high] = [0, later.number - 1]
+    let low = 0
+    let high = later.number - 1
     if (high < 0) return { block: null, next: later }
-    for (let [round, step] = [0, FIRST_STEP]; low <= high; round++) {
+    for (let round = 0, step = FIRST_STEP; low <= high; round++) {
       const guess = this.#guess(time)
       // Interpolation crawls where the pace changes, as at a halt, so every third round from the fourth on halves.
       const halves = low > 0 && (guess === null || (round > 0 && round % 3 === 0))

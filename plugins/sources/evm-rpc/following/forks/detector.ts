@@ -115,7 +115,8 @@ export class ForkDetector {
     const block = yield* chain.nodes.use(
       Effect.fnUntraced(function* (node) {
         const { headers } = yield* chain.headersOn(node, [newest.primary, last])
-        const [same, block] = [headers[0]!, headers[1]!]
+        const same = headers[0]!
+        const block = headers[1]!
         if (same === null) return yield* lacks(node, newest.primary)
         if (same.hash !== newest.hash)
           return yield* changed(node, `block ${newest.primary} is not the one that was read`)

@@ -105,7 +105,8 @@ export class HeadFirst {
   /** Takes the newest confirmed block of a poll. Returns whether the blocks up to it are to be skipped. */
   readonly polled = Effect.fnUntraced(function* (this: HeadFirst, target: number) {
     const now = yield* this.#database.now
-    const [from, last] = [this.#next(), this.#attempt]
+    const from = this.#next()
+    const last = this.#attempt
     const isOpen = last !== null && from <= last.to
     const hasPaused = now - this.#readAt > PAUSE_MS
     const followsPause = hasPaused || this.#gapsEndBy !== null

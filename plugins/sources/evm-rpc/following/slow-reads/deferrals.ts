@@ -318,7 +318,8 @@ export class Deferrals {
     const hasRoom = () => entries.length === 0 || (sizeOf(entries) < AT_ONCE.monitor && this.#started < total)
     while (backlog.items.length > 0 && hasRoom()) {
       yield* backlog.loadFirst
-      const [before, entry] = [queue.last, queue.start()]
+      const before = queue.last
+      const entry = queue.start()
       this.#started += entry.size
       const delivered = Effect.raceFirst(this.#deliver(queue, entry, before), Effect.as(entry.done.await, []))
       yield* this.#background.fork(Effect.flatMap(delivered, (skipped) => this.#finish(queue, entry, skipped)))

@@ -7,7 +7,8 @@ const BEHIND = 10_000
  * How many waiting events and samples begin a warning, and below how many it ends. They differ so that the warning does
  * not flicker.
  */
-const [WARN_FROM, WARN_UNTIL] = [BEHIND / 2, BEHIND * 0.4]
+const WARN_FROM = BEHIND / 2
+const WARN_UNTIL = BEHIND * 0.4
 
 /**
  * How long a deferred block may wait before it counts as overdue. Every event of a plugin's function waits for a
@@ -30,7 +31,8 @@ export class OverdueBlock {
 }
 
 /** How long a monitor's oldest deferral may wait before the monitor has a warning, and before it has an error. */
-const [LONG_WAIT_MS, TOO_LONG_MS] = [60_000, 15 * 60_000]
+const LONG_WAIT_MS = 60_000
+const TOO_LONG_MS = 15 * 60_000
 
 /** Notes about once a second how far the network is, to tell how long a block has waited. */
 export class WaitingTimes {

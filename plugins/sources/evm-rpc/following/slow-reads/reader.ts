@@ -28,7 +28,8 @@ const MISSING = "the database no longer has what waited for its reads; run a rec
 export type DeferralResult = Pick<SourceBatch, "events" | "skipped">
 
 const lost = (deferral: Deferral, reason: string): DeferralResult => {
-  const [from, to] = [deferral.cursor.primary, lastBlockOf(deferral)]
+  const from = deferral.cursor.primary
+  const to = lastBlockOf(deferral)
   return { events: [], skipped: [{ interest: deferral.interest, from, to, count: to - from + 1, reason }] }
 }
 

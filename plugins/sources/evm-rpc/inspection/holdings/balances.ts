@@ -121,7 +121,8 @@ export const findSightings = Effect.fnUntraced(function* (
   })
   const probeOld = (block: number) => Effect.orElseSucceed(probe(block), (): Probe => ({ block, time: null }))
 
-  const [last, newest] = [newestProbes.get(nodes), yield* probe(head)]
+  const last = newestProbes.get(nodes)
+  const newest = yield* probe(head)
   yield* Effect.gen(function* () {
     const probes: Array<Probe> = [last?.block === first ? last : yield* probeOld(first), newest]
     while (probes.length < Math.min(MOST.blocks, MOST.balances / pairs.length)) {

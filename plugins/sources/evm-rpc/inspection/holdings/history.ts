@@ -51,7 +51,8 @@ const movementIn = (log: Log, holder: string, isOwn: boolean): Movement | null =
   if (topic === APPROVAL_TOPIC && read.from !== holder) return null
   const kind = topic === APPROVAL_TOPIC ? "approved" : read.to === holder ? "came" : "left"
   const { address: token, block, index } = log
-  const [other, transaction] = [kind === "came" ? read.from : read.to, transactionOf(log)?.hash ?? null]
+  const other = kind === "came" ? read.from : read.to
+  const transaction = transactionOf(log)?.hash ?? null
   return { token, kind, value: read.value, other, block, index, transaction, isOwn }
 }
 
@@ -115,7 +116,8 @@ export const readHistory = Effect.fnUntraced(function* (
   const movements = new Map<string, Movement>()
   const add = (logs: ReadonlyArray<Log>, isOwn = false) => {
     for (const log of logs) {
-      const [key, movement] = [`${log.block} ${log.index}`, movementIn(log, holder.address, isOwn)]
+      const key = `${log.block} ${log.index}`
+      const movement = movementIn(log, holder.address, isOwn)
       if (movement !== null && !movements.get(key)?.isOwn) movements.set(key, movement)
     }
   }
@@ -139,7 +141,8 @@ export const readHistory = Effect.fnUntraced(function* (
 
   /** Follows one clue, and returns whether it could be read. */
   const readClue = Effect.fnUntraced(function* (clue: Clue) {
-    const [hash, { to }] = [hashIn(clue), clue]
+    const hash = hashIn(clue)
+    const { to } = clue
     if (hash !== null) return yield* readReceipt(hash)
     if (to > head) return false
     if (clue.from >= searched.from) return true

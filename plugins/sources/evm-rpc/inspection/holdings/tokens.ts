@@ -106,7 +106,9 @@ export const askTokens = Effect.fnUntraced(function* (
   const answers = yield* reader.ask(Object.fromEntries(questions))
   const all = addresses.flatMap((canonical): ReadonlyArray<Candidate> => {
     const integer = (name: keyof ReturnType<typeof questionsTo>) => answers[canonical + name] as bigint | null
-    const [balance, totalSupply, decimals] = [integer("balance"), integer("totalSupply"), integer("decimals")]
+    const balance = integer("balance")
+    const totalSupply = integer("totalSupply")
+    const decimals = integer("decimals")
     if (balance === null) return []
     return [
       {

@@ -72,7 +72,8 @@ export const critical = (title: string) => ({ title, severity: "critical", messa
  * reads lack a value only before the edit that adds them.
  */
 export const changed = (name: string, { read, parts = [""] }: Guarded): string => {
-  const [now, before] = [`reads.${name}`, `previous.reads.${name}`]
+  const now = `reads.${name}`
+  const before = `previous.reads.${name}`
   const differs = parts.map((part) => `${now}${part} != ${before}${part}`).join(" || ")
   return "function" in read
     ? `(has(${now}) && has(${before}) ? ${differs} : has(previous) && has(${now}) != has(${before}))`

@@ -150,7 +150,8 @@ const changedValues = (guard: ValuesGuard, run: Run, { logs, paging }: Logged, b
   const isCompared = ({ request: { key } }: GuardedRead) => run.before.has(key) && run.after.has(key)
   const valuesIn = (answers: Run["before"]): Fields =>
     Object.fromEntries(reads.map((read) => [read.read.name, isCompared(read) ? valueOf(read, answers) : null]))
-  const [before, after] = [valuesIn(run.before), valuesIn(run.after)]
+  const before = valuesIn(run.before)
+  const after = valuesIn(run.after)
   const changes = reads.flatMap((of) => changesOf(guard, of, before[of.read.name] ?? null, after[of.read.name] ?? null))
   if (changes.length === 0) return []
 

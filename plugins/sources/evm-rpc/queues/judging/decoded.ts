@@ -100,7 +100,8 @@ export const spendingOf = ({ calls }: Unpacked, executor: string): Spending => {
     const from = senderOf(call, executor)
     const read = (reader: ReadPayment | undefined) =>
       reader && readArguments(input.slice(10), (args) => reader(args, to, from))
-    const [transfer, approval] = [read(transferOf(input)?.[1]), read(approvalOf(input)?.[1])]
+    const transfer = read(transferOf(input)?.[1])
+    const approval = read(approvalOf(input)?.[1])
     spending.payments.push({ asset: COIN, from, to, value }, ...(transfer ? [transfer] : []))
     if (approval) spending[(lastCalled.get(approval.to) ?? -1) > i ? "payments" : "approvals"].push(approval)
   }

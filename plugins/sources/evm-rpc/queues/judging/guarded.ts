@@ -108,7 +108,8 @@ export const guardedBy = (routing: Routing, interest: string): Guarded => {
   const revisions: Array<string> = []
   const routes = new Map(routing.states.map((route) => [route.id, route]))
   for (const { id, revision, selector, custody: custodyNow } of routing.interests.values()) {
-    const [custody, route] = [custodyNow?.(), routes.get(id)]
+    const custody = custodyNow?.()
+    const route = routes.get(id)
     if (custody === undefined) continue
     const isOfControl = custody.reveals === "control"
     const ofFunds = route && fundsGuardOf(route, custody)

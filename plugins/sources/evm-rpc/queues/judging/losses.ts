@@ -104,7 +104,8 @@ const sampleAfter = ({ reads, own }: FundsGuard, fall: Fall) => {
   const perRead = (field: (then: bigint, now: bigint, trusted: bigint) => FieldValue) =>
     Object.fromEntries(
       reads.map((one) => {
-        const [then, now] = [before(one), after(one)]
+        const then = before(one)
+        const now = after(one)
         if (then === null || now === null) return [one.read.name, null]
         const trusted = one === own || !one.read.isOptional ? sparedPartOf(then - now, fall) : 0n
         return [one.read.name, field(then, now, trusted)]
@@ -139,7 +140,8 @@ const lossOf = ({ address, holding, own }: FundsGuard, amount: bigint, by: Findi
 
 /** Judges the fall of a holding by its monitor. Null if nothing is lost. */
 export const judgeFall = (guard: FundsGuard, fall: Fall, by: Finding["found_by"]): Finding | null => {
-  const [before, after] = [fall.before(guard.own), fall.after(guard.own)]
+  const before = fall.before(guard.own)
+  const after = fall.after(guard.own)
   if (before === null || after === null) return null
   const amount = before - after - sparedPartOf(before - after, fall)
   if (amount <= 0n) return null

@@ -90,7 +90,8 @@ const fallenBalances = (
   const before = (read: GuardedRead) => integerOf(read, run.before)
   const after = (read: GuardedRead) => integerOf(read, run.after)
   const sparedOf = makeSpared({ funds, arriving }, wrapped, ({ own }) => {
-    const [then, now] = [before(own), after(own)]
+    const then = before(own)
+    const now = after(own)
     return then === null || now === null ? 0n : now - then
   })
   // A vault's total assets fall with its cash, whose trusted receivers it shares.

@@ -95,7 +95,8 @@ export class Quota {
 
   /** Spreads what is left evenly until the quota is renewed. No answer can put the next request off for more than an hour. */
   #learn({ status, headers }: HttpResponse, now: number): void {
-    const [left, seconds] = [countIn(headers["x-ratelimit-remaining"]), countIn(headers["x-ratelimit-reset"])]
+    const left = countIn(headers["x-ratelimit-remaining"])
+    const seconds = countIn(headers["x-ratelimit-reset"])
     const renewalMs = seconds === null ? null : seconds * 1000
     if (left !== null && left > 0 && renewalMs !== null) this.#gapMs = Math.min(Math.ceil(renewalMs / left), HOUR_MS)
     if (left !== 0 && status !== 429) return

@@ -106,7 +106,8 @@ const aggregate = async (session: Session, data: Hex, back: number): Promise<Cal
 
 const callOf = (session: Session, transaction: Json, back: number, overrides: ReadonlyArray<unknown>) => {
   const { to, data: given, ...options } = transaction
-  const [address, data] = [to == null ? "" : hexOf(to, "an address"), hexOf(given ?? "0x", "whole bytes")]
+  const address = to == null ? "" : hexOf(to, "an address")
+  const data = hexOf(given ?? "0x", "whole bytes")
   const extras = JSON.stringify([options, ...overrides])
   if (address === "" || extras !== "[{}]") {
     const request = stateRequest("call", address, data, back)

@@ -140,7 +140,8 @@ export class Session {
     this: Session,
     { from, to, ...filter }: Range & LogFilter,
   ): Effect.fn.Return<ReadonlyArray<Log>, Unread | SourceRefused> {
-    const [filters, last] = [[filter], Math.min(to, this.block.number - 1)]
+    const filters = [filter]
+    const last = Math.min(to, this.block.number - 1)
     const earlier =
       from > last ? [] : (yield* this.#onFork((node) => logsOfRange(node, from, last, filters, null))).logs
     if (last === to) return earlier

@@ -248,7 +248,8 @@ export const logsOfRange = Effect.fnUntraced(function* (
   if (end.isExecutedLater && ahead.assumesExecuted) return yield* logsOfRange(node, from, to, filters, null)
   const begin = from === to ? end : yield* heightAt(more[1]!, from)
   if (begin === null) return yield* lacks(node, from)
-  const [first, last] = [logs[0], logs.at(-1)]
+  const first = logs[0]
+  const last = logs.at(-1)
   if (first?.block === from) yield* checkHash(node, first, begin)
   if (last?.block === to) yield* checkHash(node, last, end)
   for (const piece of pieces)

@@ -63,7 +63,8 @@ export const searchBack = Effect.fnUntraced(function* (
   keep: (logs: ReadonlyArray<Log>, from: number) => ReadonlyArray<LogFilter> | undefined,
   head: number = last,
 ) {
-  let [to, filters] = [last, firstFilters]
+  let to = last
+  let filters = firstFilters
   // The size of a range depends on its filters, so a busy address must not teach it to the searches of others.
   const newLimits = () => new Map(nodes.list.map((node) => [node, node.range.unlearned()]))
   let limits = newLimits()
@@ -110,7 +111,8 @@ export const searchRecent = Effect.fnUntraced(function* (
   maxRanges: number,
 ): Effect.fn.Return<Searched> {
   const found: Array<ReadonlyArray<Log>> = []
-  let [to, size] = [head, RANGE.most]
+  let to = head
+  let size = RANGE.most
   const searching = nodes.use(
     Effect.fnUntraced(function* (node) {
       while (to >= first && found.length < (size < RANGE.least ? 1 : maxRanges) && !refusesAny(node, filters)) {

@@ -134,7 +134,9 @@ export class BlockProof {
    * @param head the node's head after the reads, if it was asked
    */
   readonly unconfirmed = Effect.fnUntraced(function* (this: BlockProof, singles: Singles, head?: number | null) {
-    const [{ client }, { number }, learned] = [this.#node, this.#block, this.#learned]
+    const { client } = this.#node
+    const { number } = this.#block
+    const learned = this.#learned
     const words = [...singles].filter(([request]) => !isCall(request))
     const allZero = areZero(words.filter(isComparable))
     const plan = Effect.fnUntraced({ self: this }, function* ([method, reads]: readonly [string, Reads]) {
@@ -286,7 +288,8 @@ export class BlockProof {
    * from its head.
    */
   readonly #learnConvention = Effect.fnUntraced(function* (this: BlockProof, blockCheck: BlockCheck) {
-    const [node, { number, hash }] = [this.#node, this.#block]
+    const node = this.#node
+    const { number, hash } = this.#block
     const numbers = [...new Set([0, ...DISTANCES].map((distance) => Math.max(0, number - distance)))]
     const answers = yield* node.client.batch(numbers.map(blockByNumber))
     const block = yield* headerAt(node, answers[0]!, number)

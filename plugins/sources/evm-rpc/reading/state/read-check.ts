@@ -124,7 +124,8 @@ export class ReadCheck {
       if (current?.selector !== interest.selector || current?.revision !== interest.revision) this.#statuses.delete(id)
     }
     const add = (id: string, reads: ReadonlyArray<EventRead>) => {
-      const [interest, ofEvents] = [routing.interests.get(id)!, new Map(reads.map((one) => [one.read.name, one]))]
+      const interest = routing.interests.get(id)!
+      const ofEvents = new Map(reads.map((one) => [one.read.name, one]))
       this.#statuses.set(id, { interest, ofEvents, newest: null, dueAt: 0, problemSince: null, failures: 0 })
     }
     for (const { id } of routing.states) if (!this.#statuses.has(id)) add(id, [])

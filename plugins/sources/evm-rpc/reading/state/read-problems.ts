@@ -133,7 +133,8 @@ export class EventRead {
 
   get #ofAnyAddress(): ReadDiagnosis {
     const verdict = verdictOf(this.read, this.#since)
-    const [last, isLasting] = [this.#lastValueAt, this.#nulls >= LOST_AFTER]
+    const last = this.#lastValueAt
+    const isLasting = this.#nulls >= LOST_AFTER
     if (last === null) return isLasting ? verdict : { ...verdict, level: "warning" }
     return (isLasting && this.#since.has(last)) || this.#since.size >= ODD_CONTRACTS ? verdict : FINE
   }

@@ -139,7 +139,8 @@ const earlierBlocks = Effect.fnUntraced(function* (
 ) {
   const own = blockByNumber(number)
   const answers = yield* node.client.batch([own, ...distances.map((back) => blockByNumber(number - back)), own])
-  const [first, last] = [yield* headerAt(node, answers[0]!, number), yield* headerAt(node, answers.at(-1)!, number)]
+  const first = yield* headerAt(node, answers[0]!, number)
+  const last = yield* headerAt(node, answers.at(-1)!, number)
   if (first?.hash !== hash || last?.hash !== hash) return yield* lacks(node, number)
   const heightAt = heightReader(node, last)
   const blocks = new Map<number, Header>()

@@ -83,7 +83,8 @@ const keep = (
   outcomes: ReadonlyMap<string, TraceResult>,
   isTrusted: boolean,
 ) => {
-  const [succeeded, reverted]: [Array<TracedTransaction>, Array<TracedTransaction>] = [[], []]
+  const succeeded: Array<TracedTransaction> = []
+  const reverted: Array<TracedTransaction> = []
   for (const [hash, own] of listed) {
     const calls = callsIn(outcomes.get(hash))
     if (calls === null) continue

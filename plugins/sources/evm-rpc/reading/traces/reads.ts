@@ -160,7 +160,8 @@ export const readTraces = Effect.fnUntraced(function* (
     if (late !== undefined) return yield* late.failure
     const open = new Map<Header, number>(lost.keys().map((header) => [header, ATTEMPTS]))
     for (const header of headers) {
-      const [checked, unchecked] = [stored.checked.get(header.hash), stored.unchecked.get(header.hash)]
+      const checked = stored.checked.get(header.hash)
+      const unchecked = stored.unchecked.get(header.hash)
       const isChecked = covers(checked, needed) || !covers(unchecked, checked?.functions ?? [])
       let trace = isChecked ? checked : checkStored(chain, header, unchecked!)
       if (trace === undefined) continue

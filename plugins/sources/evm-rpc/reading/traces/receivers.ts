@@ -69,7 +69,8 @@ export const receiversIn = Effect.fnUntraced(function* (
   const unproven = new Set<string>()
   for (const one of transactions.filter(({ receipt }) => receipt.status !== "reverted")) {
     const { transaction } = one
-    const [claimed, traced] = [claimedReceiver(one), byTrace(one, trace)]
+    const claimed = claimedReceiver(one)
+    const traced = byTrace(one, trace)
     let receiver: Receiver = traced ?? (transaction.isRequest ? byLogs(one) : claimed)
     if (receiver === undefined && traced !== null) {
       const interests = routing?.interests({ ...transaction, to: claimed }, number) ?? []

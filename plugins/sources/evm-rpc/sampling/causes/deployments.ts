@@ -26,7 +26,8 @@ export const hasCodeAt = (chain: Chain, fork: Fork, { request }: Step, height: n
   )
 
 const search = Effect.fnUntraced(function* (chain: Chain, fork: Fork, step: Step) {
-  const [before, after] = [step.before.block.number, step.after.block.number]
+  const before = step.before.block.number
+  const after = step.after.block.number
   if ((yield* hasCodeAt(chain, fork, step, before)) !== false) return null
   if (!(yield* hasCodeAt(chain, fork, step, after))) return null
   const first = yield* bisectEffect(before, after, (height) =>

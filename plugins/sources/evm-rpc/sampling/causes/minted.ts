@@ -40,7 +40,8 @@ const mintedIn = Effect.fnUntraced(function* (chain: Chain, step: Step) {
   })
   if (toZero.length === 0 && !step.isChange) return null
   const fromZero = yield* tokensSentBy(chain, step, ZERO_ADDRESS)
-  const [issue, redeem] = [hashOfText("Issue(uint256)"), hashOfText("Redeem(uint256)")]
+  const issue = hashOfText("Issue(uint256)")
+  const redeem = hashOfText("Redeem(uint256)")
   const others = yield* logsIn(chain, step, [[issue, redeem]])
   // USDT logs only these. A token that logs a transfer beside one has minted or burned once.
   const totalBeside = (transfers: ReadonlyArray<Pick<Outflow, "transaction">>, topic: string) => {

@@ -50,7 +50,8 @@ export const logsIn = Effect.fnUntraced(function* (
   topics: LogFilter["topics"],
   address: ReadonlyArray<string> = [step.request.address.toLowerCase()],
 ) {
-  const [from, { number: to, hash }] = [step.before.block.number + 1, step.after.block]
+  const from = step.before.block.number + 1
+  const { number: to, hash } = step.after.block
   const filter = { address, topics }
   // A node may not have the logs of the newest blocks yet, which only their headers reveal.
   const head = Math.max(to, ...chain.nodes.list.map((node) => node.head))

@@ -83,7 +83,8 @@ const addUp = (
  * @param funds the receiver's balance, to which the losses belong
  */
 const divideWithSender = (losses: ReadonlyArray<Loss>, funds: bigint, share: Share) => {
-  const [amount, kept] = [BigInt(share.amount), BigInt(share.kept)]
+  const amount = BigInt(share.amount)
+  const kept = BigInt(share.kept)
   if (amount === 0n || kept === 0n) return { remaining: losses, handedBack: [] }
   const parts = losses.map((loss) => {
     const excess = BigInt(loss.amount) - (lossSince(share.losses, loss.time) * funds) / amount

@@ -68,7 +68,8 @@ const makeCarrier = (wallets: WatchWallets, own: Holding, step: Step) => {
     if (accounts.has(key)) return accounts.get(key)!
     const { gain, received, sent } = yield* wallets.turnoverOf(key, step)
     const onward = sent.filter(isInside).map(({ into, value }) => ({ into, value }))
-    const [toWallets, toOthers] = [totalOf(onward), totalOf(sent) - totalOf(onward)]
+    const toWallets = totalOf(onward)
+    const toOthers = totalOf(sent) - totalOf(onward)
     accounts.set(key, { gain, received, toOthers, toWallets, onward, arrived: 0n, charged: 0n })
     return accounts.get(key)!
   })
@@ -172,7 +173,8 @@ export const followInternalTransfers = (
     const isFollowed = ({ time }: InternalTransfer) => time > since
     const search = Effect.gen(function* () {
       const wallets = walletsOf(custody?.()?.watch, own.asset)
-      const [transfers, carry] = [carriedOver(), makeCarrier(wallets, own, step)]
+      const transfers = carriedOver()
+      const carry = makeCarrier(wallets, own, step)
       for (const transfer of transfers.filter(isFollowed))
         for (const [key, value] of takeOut(transfer)) yield* carry(transfer, key, value, false)
       return [...transfers, ...(yield* newTransfers(wallets, own, step, carry))]

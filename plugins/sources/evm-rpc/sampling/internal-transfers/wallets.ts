@@ -97,7 +97,8 @@ export class WatchWallets {
     const blocks = before.block.hash + after.block.hash
     if (!this.#gained.has(blocks)) {
       const all = [...this.#all.values()]
-      const [then, now] = [yield* this.#balances(all, before), yield* this.#balances(all, after)]
+      const then = yield* this.#balances(all, before)
+      const now = yield* this.#balances(all, after)
       const gained = all.filter((_, i) => then[i] !== null && now[i] !== null && now[i]! > then[i]!)
       this.#gained.set(blocks, gained.map(keyOf))
     }

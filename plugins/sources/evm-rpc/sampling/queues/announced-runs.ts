@@ -57,7 +57,8 @@ const announcementsOf = (proposal: WaitingCall, byQueue: ReadonlyMap<string, Rea
   const isForSafe = ({ call }: Announced) => (call.details.caller ?? proposal.executor) === proposal.executor
   const byContent = Map.groupBy(byQueue.get(run.queue)!.filter(isForSafe), ({ call }) => contentOf(call))
   const matchesOf = (calls: WaitingCall["calls"]) => byContent.get(contentOf({ calls })) ?? []
-  const [whole, each] = [matchesOf(run.batches.flat()), run.batches.map(matchesOf)]
+  const whole = matchesOf(run.batches.flat())
+  const each = run.batches.map(matchesOf)
   return whole.length > 0 ? [whole] : each.every(({ length }) => length > 0) ? each : null
 }
 

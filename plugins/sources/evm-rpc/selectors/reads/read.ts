@@ -294,7 +294,8 @@ const parseRead = (
     decode: form.decode,
     request: (valueOf) => {
       const misfits: Array<Problem> = []
-      const [to, data] = [address(valueOf, misfits) as string, form.data(valueOf, misfits)]
+      const to = address(valueOf, misfits) as string
+      const data = form.data(valueOf, misfits)
       const request = plugin
         ? pluginRequest(plugin, data, blocksAgo, network)
         : stateRequest(form.kind, to, data, blocksAgo, network)

@@ -31,7 +31,8 @@ export const outputDecoder = (outputs: ReadonlyArray<NamedParameter>): Decode =>
 
 /** Whether an answer is the encoding of one string, bytes or array of words. */
 const isDynamic = (answer: string): boolean => {
-  const [offset, length] = [Number(answer.slice(0, 66)), Number(`0x${answer.slice(66, 130)}`)]
+  const offset = Number(answer.slice(0, 66))
+  const length = Number(`0x${answer.slice(66, 130)}`)
   const words = (answer.length - 130) / 64
   return offset === 32 && length > 0 && (words === length || words === Math.ceil(length / 32))
 }

@@ -58,7 +58,9 @@ const entriesOf = ({ to: code, input, through }: ContractCall, safe: string) => 
   let at = 2
   const take = (digits: number) => `0x${packed.slice(at, (at += digits))}`
   while (at + HEAD <= packed.length) {
-    const [operation, written, value] = [take(2), take(40), BigInt(take(64))]
+    const operation = take(2)
+    const written = take(40)
+    const value = BigInt(take(64))
     const to = written === ZERO_ADDRESS && ZERO_IS_SELF.includes(code) ? (through ?? safe) : written
     const via = operation === "0x00" ? "call" : "delegatecall"
     calls.push({ via, to, value, input: take(2 * Number(take(64))), through })

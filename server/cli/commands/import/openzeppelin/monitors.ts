@@ -87,7 +87,8 @@ const possible = (selections: ReadonlyArray<Selection>, { notes, differences }: 
 /** The title and the text of the first destination's message. */
 const wordingOf = (name: string, sinks: ReadonlyArray<ImportedSink>, { notes }: Findings) => {
   const [first, ...others] = sinks.filter(({ isDestination }) => isDestination)
-  const [title, body] = [first?.message.title ?? "", first?.message.body ?? ""]
+  const title = first?.message.title ?? ""
+  const body = first?.message.body ?? ""
   for (const { id } of others.filter(({ message }) => (message.title ?? "") !== title || (message.body ?? "") !== body))
     notes.add(`${id} gets the title and message of ${first!.id}: a monitor has one message for all its destinations.`)
   const fixed = fixedTitle(title, name)

@@ -33,7 +33,8 @@ const mailUrl = (config: Config<"email">, words: string, source: Source, variabl
       `Port ${port} now uses STARTTLS. If it expects TLS from the start, as before, change smtp:// to smtps:// in its URL.`,
     )
   const url = (login: string) => `${isTls ? "smtps" : "smtp"}://${login}${config.host.trim()}:${port}`
-  const [user, password] = [plainValue(config.username), plainValue(config.password)]
+  const user = plainValue(config.username)
+  const password = plainValue(config.password)
   if (user === null || password === null) {
     const [userPlace, passwordPlace] = [config.username, config.password].map((one) => placeOf(one, source.file))
     const comment = `${url("USER:PASSWORD@")}, with the user from ${userPlace} and the password from ${passwordPlace}, both percent-encoded`

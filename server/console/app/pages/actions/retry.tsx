@@ -74,7 +74,8 @@ export const RetryButton = ({ delivery }: OfDelivery) => {
 }
 
 const retryFailed = async (action: string | undefined): Promise<void> => {
-  let [changed, skipped] = [0, 0]
+  let changed = 0
+  let skipped = 0
   let after: string | null = null
   do {
     const { retryActionDeliveries: step }: ResultOf<typeof RETRY_FAILED> = await request(RETRY_FAILED, {

@@ -19,7 +19,8 @@ const changeOf = (path: string, before: unknown, after: unknown): Change => {
   if (before === undefined || after === undefined) return { ...whole, word: before === undefined ? "added" : "removed" }
   if (!Array.isArray(before) || !Array.isArray(after)) return { ...whole, word: "changed" }
   // One new address among hundreds must stand out.
-  const [removed, added] = [without(before, after), without(after, before)]
+  const removed = without(before, after)
+  const added = without(after, before)
   if ((removed ?? added) === undefined) return { ...whole, word: "reordered" }
   return { path, removed, added, word: `items ${removed && added ? "changed" : added ? "added" : "removed"}` }
 }
@@ -28,7 +29,8 @@ const changeOf = (path: string, before: unknown, after: unknown): Change => {
 const valuesOf = (definition: unknown) => new Map(entriesOf(definition).filter(([, value]) => value !== null))
 
 export const changesOf = (before: unknown, after: unknown): ReadonlyArray<Change> => {
-  const [old, current] = [valuesOf(before), valuesOf(after)]
+  const old = valuesOf(before)
+  const current = valuesOf(after)
   return [...new Set([...current.keys(), ...old.keys()])]
     .filter((path) => JSON.stringify(old.get(path)) !== JSON.stringify(current.get(path)))
     .map((path) => changeOf(path, old.get(path), current.get(path)))

@@ -95,7 +95,8 @@ const isFiring = ({ firing }: Monitor) => Number(firing !== null)
 const Monitors = ({ contract }: { readonly contract: Contract }) => {
   const { network, address, monitorCount } = contract
   const monitors = contract.monitors.toSorted((a, b) => rankOf(contract, a) - rankOf(contract, b))
-  const [incidents, now] = [useKnownIncidents(), useNow(60_000)]
+  const incidents = useKnownIncidents()
+  const now = useNow(60_000)
   const isQuiet = (monitor: Monitor) => notableStates(monitor, incidents, now).length === 0
   const notable = monitors.filter((monitor) => !isQuiet(monitor))
   const ordered = [...notable.toSorted((a, b) => isFiring(b) - isFiring(a)), ...monitors.filter(isQuiet)]

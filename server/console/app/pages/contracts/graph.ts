@@ -116,7 +116,8 @@ const boxOf = (party: Party, group: ReadonlyArray<Mapped>, alone: Actor | undefi
  * controller into the first column, among the keys, so a temporary box at the end pulls them there.
  */
 const layOut = (graph: ControlGraph): void => {
-  const [ends, weight] = [graph.sinks(), graph.edgeCount() + 1]
+  const ends = graph.sinks()
+  const weight = graph.edgeCount() + 1
   const anchor = "anchor"
   graph.setNode(anchor, { title: "", address: "", lines: [], isWatched: false, width: 0, height: 0 })
   for (const id of ends) graph.setEdge(id, anchor, { roles: new Set(), tone: "neutral", weight })

@@ -83,7 +83,8 @@ const TuneForm = ({ watch, entry, known, onReload, onClose }: FormProps) => {
   const path = entry ? `addresses.${watch.addresses.indexOf(entry)}.` : ""
 
   const rows = presetsFor(known, entries).map((preset) => {
-    const [own, edit] = [stored[preset.name], edits[preset.name]]
+    const own = stored[preset.name]
+    const edit = edits[preset.name]
     const isDerived = entries.some((one) => preset.name in derivedOf(one))
     const wasOn = own === undefined ? isDerived && shared[preset.name] !== false : own !== false
     const isUsual = entries.some(({ usualPresets }) => usualPresets.includes(preset.name))
@@ -205,7 +206,8 @@ interface Props {
 }
 
 const Stored = ({ watch: id, place, onClose }: Omit<Props, "title"> & Pick<FormProps, "onClose">) => {
-  const [query, presets] = [useApi(WATCHES, {}, { once: true }), useApi(PRESETS, {}, { once: true })]
+  const query = useApi(WATCHES, {}, { once: true })
+  const presets = useApi(PRESETS, {}, { once: true })
   const watch = query.data?.watches.find((one) => one.id === id)
   const entry = place && watch?.addresses.find((one) => isAt(one, place))
   return (

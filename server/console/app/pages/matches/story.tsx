@@ -77,7 +77,8 @@ export const Figure = ({
   readonly isOver?: boolean
   readonly children: string
 }) => {
-  const [{ retracted }, severity] = [story[0]!, severityOf(story)]
+  const { retracted } = story[0]!
+  const severity = severityOf(story)
   const tone = isOver || retracted || severity === "INFO" ? "neutral" : severity === "CRITICAL" ? "bad" : "warning"
   return (
     <p className="row">

@@ -30,7 +30,8 @@ export const routeAlarms = async (destinations: ReadonlyArray<string>): Promise<
     )
   for (const sink of destinations.filter((one) => !isAdded(one))) {
     const severity = pagers.includes(sink) ? ["CRITICAL" as const] : null
-    const [match, faultSeverity] = [{ severity }, faults && severity]
+    const match = { severity }
+    const faultSeverity = faults && severity
     await request(PUT_ROUTE, {
       input: { id: routeOf(sink), match, sinks: [sink], faults, faultSeverity, ifRevision: NEW },
     })

@@ -22,7 +22,8 @@ const digitsOf = (text: string): string => text.replaceAll(/[\s,_#]/g, "")
 
 const read = (period: string, ends: Ends): { readonly range?: Range; readonly errors?: Partial<Ends> } => {
   if (period === "blocks") {
-    const [from, to] = [digitsOf(ends.from), digitsOf(ends.to)]
+    const from = digitsOf(ends.from)
+    const to = digitsOf(ends.to)
     if (!/^\d+$/.test(from)) return { errors: { from: "Enter the number of a block." } }
     if (to === "") return { range: { from } }
     if (!/^\d+$/.test(to)) return { errors: { to: "Enter the number of a block, or nothing for the newest." } }
@@ -30,7 +31,8 @@ const read = (period: string, ends: Ends): { readonly range?: Range; readonly er
   }
   if (period !== "dates") return { range: { last: period } }
   // The last minute is included.
-  const [since, until] = [Date.parse(ends.since), Date.parse(ends.until) + 59_999]
+  const since = Date.parse(ends.since)
+  const until = Date.parse(ends.until) + 59_999
   if (Number.isNaN(since)) return { errors: { since: "Enter a date and a time." } }
   if (!(until > since)) return { errors: { until: "Enter a date and a time after the start." } }
   return { range: { since: new Date(since).toISOString(), until: new Date(until).toISOString() } }

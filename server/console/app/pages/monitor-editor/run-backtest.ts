@@ -94,7 +94,8 @@ const STEPS_S = [1, 5, 15, 60, 300, 900, 1_800, 3_600, 10_800, 21_600, 43_200, 8
 
 const barsOf = ({ fromTime, toTime }: Progress) => {
   if (fromTime === null || toTime === null) return { start: 0, step: 1, counts: [] }
-  const [from, to] = [Date.parse(fromTime), Date.parse(toTime)]
+  const from = Date.parse(fromTime)
+  const to = Date.parse(toTime)
   const least = (to - from) / 1000 / MAX_BARS
   const step = 1000 * (STEPS_S.find((one) => one >= least) ?? Math.ceil(least / 86_400) * 86_400)
   const start = from - (from % step)

@@ -12,7 +12,8 @@ const limitsOf = ({ predicate, gate }: MonitorInput): ReadonlySet<string> =>
 
 /** The numbers that an edit has taken out of the predicate or gate, but that the title or message still says. */
 export const staleNumbers = (before: MonitorInput, after: MonitorInput): ReadonlyArray<string> => {
-  const [old, kept] = [limitsOf(before), limitsOf(after)]
+  const old = limitsOf(before)
+  const kept = limitsOf(after)
   const prose = `${after.title ?? ""} ${after.message ?? ""}`.replaceAll(/\{[{%].*?[%}]\}/gs, " ")
   return [...new Set(numbersIn(prose))].filter((number) => old.has(plain(number)) && !kept.has(plain(number)))
 }

@@ -83,7 +83,8 @@ const StartDialog = ({ monitor: { id, effectiveSinks }, onClose }: OfMonitor & {
   const [again, setAgain] = useState(false)
   const [sendUnknown, setSendUnknown] = useState(false)
   const [isSubmitted, setSubmitted] = useState(false)
-  const [from, to] = [blockOf(text), lastText.trim() === "" ? null : blockOf(lastText)]
+  const from = blockOf(text)
+  const to = lastText.trim() === "" ? null : blockOf(lastText)
   const errorOf = (block: typeof to) => (isSubmitted && block === undefined ? "Enter a block number." : undefined)
   const submit = () => {
     setSubmitted(true)

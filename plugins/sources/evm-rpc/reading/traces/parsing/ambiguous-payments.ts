@@ -78,7 +78,8 @@ interface Group {
 /** Narrows the groups that pay or are paid by `address`, which add up to `total`. Returns whether any has changed. */
 const narrow = (groups: ReadonlyArray<Group>, address: string, total: bigint): boolean | "contradiction" => {
   // How far the total is from the lowest and the highest that the groups allow.
-  let [aboveLowest, belowHighest] = [total, -total]
+  let aboveLowest = total
+  let belowHighest = -total
   for (const { frames, least, most } of groups) {
     const { to, value } = frames[0]!
     aboveLowest -= to === address ? least * value : -most * value

@@ -40,7 +40,8 @@ const lookUp = (changes: ReadonlyArray<readonly [string, bigint | "deleted"]>): 
  */
 const readPrestateDiff = (answer: unknown): BalanceChange => {
   const { pre, post } = readObject(answer, "a state diff")
-  const [before, after] = [readAccounts(pre), readAccounts(post)]
+  const before = readAccounts(pre)
+  const after = readAccounts(post)
   return lookUp(
     [...new Set([...before.keys(), ...after.keys()])].map((address) => {
       if (!after.has(address)) return [address, "deleted"]
