@@ -11,7 +11,7 @@ import { RUN_HAS_ENDED } from "./revocable.ts"
 const owners = new WeakMap<object, EntityManager>()
 
 /** The `tx` of the run in whose transaction a manager writes now, if any. */
-const joinedTransaction = (em: unknown): object | undefined =>
+export const joinedTransaction = (em: unknown): EntityManager | undefined =>
   owners.get((em as Partial<EntityManager> | undefined)?.getTransactionContext?.() as object)
 
 /** What a service needs to emit an event as a part of a run. */
@@ -34,9 +34,16 @@ export const noteRun = (tx: unknown, run: JoinedRun): void => {
 /** The run in whose transaction a manager writes now, if any. */
 export const joinedRun = (em: unknown): JoinedRun | undefined => runs.get(joinedTransaction(em)!)
 
+/** The lists of values of the runtime's own statements, which tell them apart from those of an action. */
+const ownValues = new WeakSet<object>()
+
+/** Whether `em.execute` was called with these values by the runtime, and not by the program. */
+export const isOwnStatement = (values: unknown): boolean => ownValues.has(values as object)
+
 /** Runs a statement of the runtime. MikroORM's placeholder is `?`. */
 export const queryThroughManager: DatabaseClient["query"] = (em, sql, values) => {
   const inOrder = Array.from(sql.matchAll(/\$(\d+)/g), ([, number]) => values[Number(number) - 1])
+  ownValues.add(inOrder)
   return em.execute(sql.replaceAll(/\$\d+/g, "?"), inOrder)
 }
 

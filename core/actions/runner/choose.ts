@@ -5,6 +5,7 @@ import type { Action } from "../define/action.ts"
 import type { Claimed } from "../store/claim.ts"
 import type { Due } from "../store/due.ts"
 import type { Registry } from "../subscribers/registry.ts"
+import type { BatchSizes } from "./batch-sizes.ts"
 import { isCorrection } from "./correction.ts"
 import { eventOf } from "./run-action.ts"
 import type { Slots } from "./slots.ts"
@@ -66,6 +67,7 @@ export const choose = (
   running: ReadonlySet<string>,
   slots: Slots,
   registry: Registry,
+  batchSizes: BatchSizes,
 ): Choice => {
   // The oldest is last, so that taking it moves no others.
   const queues = Map.groupBy(due.toReversed(), ({ action }) => registry.actions.get(action)!)
@@ -90,7 +92,7 @@ export const choose = (
     const { matchId, awaitedKey, attempts } = delivery
     const action = registry.actions.get(delivery.action)!
     queues.get(action)!.pop()
-    const size = largestBatchOf(delivery, action)
+    const size = Math.min(largestBatchOf(delivery, action), batchSizes.of(action) ?? 1)
     const kind = `${action.name} ${size} ${attempts > 0}`
     const batch = batches.get(kind)
     if (batch === undefined ? !slots.allows(action.name) : batch.length >= size) continue

@@ -23,6 +23,12 @@ const RERUN_MS = { least: 5, most: 500 }
 const LOSSES = 3
 
 /**
+ * After how many conflicts a batch is halved. One may be chance. But a batch that takes longer than the pause between two
+ * changes of a busy row conflicts every time, and only a smaller one gets through.
+ */
+const CONFLICTS = 2
+
+/**
  * Runs a task once. A failure does not count if another process has meanwhile handled another match of the same payment,
  * because that explains a duplicate key in `apply`, or a missing row in `revert`.
  */
@@ -46,15 +52,20 @@ const refreshed = Effect.fnUntraced(function* (batch: Batch, lease: Lease, { wri
   return Arr.map(batch, (job) => ({ ...job, handled: handled.has(job.run.key), calls: calls.get(job.run.key) ?? [] }))
 })
 
+const conflictReason = ({ error, advice }: Rerun, times: number): string => {
+  const reason = `it conflicted with other changes ${times} times: ${error.reason}`
+  return advice === undefined ? reason : `${reason}; ${advice}`
+}
+
 /** The result of a task that gets no further rerun, or undefined if it gets one. */
-const lastResult = (batch: Batch, { error, limit, advice }: Rerun, reruns: number): JobResult | undefined => {
+const lastResult = (batch: Batch, rerun: Rerun, reruns: number): JobResult | undefined => {
+  const { error, limit } = rerun
   // A duplicate key is mostly one event's own, and the halves of the batch run again anyway.
   if (batch.length > 1 && isDuplicateKey(error.cause)) return { kind: "retry", reason: error.reason }
   if (reruns < limit) return undefined
   // Smaller batches would not bring the database back.
   if (batch.length > 1 && error.failure !== "conflict") return { kind: "postponed", reason: error.reason }
-  const reason = `it conflicted with other changes ${reruns} times: ${error.reason}`
-  return { kind: "retry", reason: advice === undefined ? reason : `${reason}; ${advice}` }
+  return { kind: "retry", reason: conflictReason(rerun, reruns) }
 }
 
 /** Runs a task of these deliveries until it has a result. */
@@ -72,10 +83,13 @@ export const runUntilOver = Effect.fnUntraced(function* (
   )
     return { kind: "lost" }
   let losses = 0
+  let conflicts = 0
   let result = yield* runUnlessOvertaken(batch, task, running)
   for (let reruns = 0; result.kind === "rerun"; reruns++) {
     const last = lastResult(batch, result, reruns)
     if (last !== undefined) return last
+    if (batch.length > 1 && result.error.failure === "conflict" && ++conflicts === CONFLICTS)
+      return { kind: "retry", reason: conflictReason(result, conflicts) }
     // After a pause shorter than a commit, the same runs conflict again. It keeps the slot, so fewer new runs start.
     const delays = { initialBackoffMs: Math.max(RERUN_MS.least, result.ms), maxBackoffMs: RERUN_MS.most }
     const pause = Effect.sleep(retryDelayMs(delays, reruns + 1, yield* Random.next, null))

@@ -1,5 +1,6 @@
 /* Guards the manager that an action gets as `em`, and its forks. */
 import { type EntityManager, LockMode, Utils, wrap } from "@mikro-orm/core"
+import { BATCH_READS } from "./read-scope.ts"
 import { changedEntities, isChanged, knownEntities } from "./changes.ts"
 import { refuseDiscarding, watchOverwrites } from "./discarding.ts"
 import type { StagedRun } from "./staged-run.ts"
@@ -133,6 +134,29 @@ const watchStrays = (guarded: Methods<Guarded>, original: Methods): void => {
   }
 }
 
+/** Tells a run with several events of each read, so that it can check that batching has not changed the result. */
+const watchBatchReads = (guarded: Methods<Guarded>): void => {
+  const batchReadsOf = ({ [RUN]: run }: Guarded) => (run.phase === "running" ? run.batchReads : undefined)
+  for (const method of BATCH_READS) {
+    const read = guarded[method]!
+    guarded[method] = function (...args) {
+      const reads = batchReadsOf(this)
+      if (reads === undefined) return read.apply(this, args)
+      const result = reads.watch({ manager: this, method, args }, () => read.apply(this, args))
+      return this[RUN].isJoined ? this[RUN].notePending(result) : result
+    }
+  }
+  const { stream, clear } = guarded
+  guarded["stream"] = function (...args) {
+    batchReadsOf(this)?.noteSql(this)
+    return stream!.apply(this, args)
+  }
+  guarded["clear"] = function () {
+    batchReadsOf(this)?.noteClear(this)
+    clear!.call(this)
+  }
+}
+
 /** The prototypes of guarded managers. All runs share them, because wrapping the methods for each costs as much as its write. */
 const guardedPrototypes = { joined: new WeakMap<Methods, object>(), apart: new WeakMap<Methods, object>() }
 
@@ -148,6 +172,7 @@ export const guard = (em: EntityManager, run: StagedRun): void => {
       watchReads(prototype, original)
       watchStrays(prototype, original)
     }
+    watchBatchReads(prototype)
     prototypes.set(original, prototype)
   }
   const guarded: Guarded = Object.setPrototypeOf(em, prototypes.get(original)!)

@@ -5,13 +5,16 @@
 import { type EntityManager, IsolationLevel, type MikroORM, TransactionPropagation } from "@mikro-orm/core"
 import { errorText } from "../../base/error-text.ts"
 import { shortened } from "../../base/text.ts"
+import { joinedRun } from "../client/mikro-orm.ts"
 import { callWithin } from "../store/async-context.ts"
+import type { BatchReads } from "./batch-reads.ts"
 import { changedEntities, metaOf } from "./changes.ts"
 import { currentRun } from "./contexts.ts"
 import { refuseDiscarding, watchOverwrites } from "./discarding.ts"
 import { checkLockMode, isGuarded, type Methods, READS, refuseWrite, TRANSACTION_STEPS, WRITES } from "./guard.ts"
 import { watchForOtherRuns } from "./kept-entities.ts"
 import { inspectQuery, type SqlWatcher, watchConnection, watchKysely, watchQueryBuilder } from "./raw-access.ts"
+import { BATCH_READS } from "./read-scope.ts"
 import type { StagedRun } from "./staged-run.ts"
 
 /** A call of a method of one of the program's managers, during a run. */
@@ -28,6 +31,10 @@ interface Call {
 
 const joinsRun = ({ run, resolved }: Call): boolean => resolved === run.em
 
+/** What checks a read of a batch that is not in the transaction of a client, and so cannot see the batch's changes. */
+const batchReadsOf = ({ run, resolved }: Call): BatchReads | undefined =>
+  run.phase === "running" && joinedRun(resolved) === undefined ? run.batchReads : undefined
+
 /** Refuses a write that commits by itself, unless it goes through a fork. */
 const beforeWrite = (call: Call): void => {
   const { run, resolved, name } = call
@@ -39,8 +46,9 @@ const beforeWrite = (call: Call): void => {
 
 const sqlWatcher = (call: Call): SqlWatcher => ({
   onStatement: ({ writes }) => {
-    if (writes) beforeWrite(call)
-    else if (joinsRun(call)) call.run.checkQuery()
+    if (writes) return beforeWrite(call)
+    batchReadsOf(call)?.noteSql(call.resolved)
+    if (joinsRun(call)) call.run.checkQuery()
   },
   onProtection: (keywords) => {
     if (joinsRun(call)) call.run.reports.ignoredProtection(`"${keywords}" in SQL`)
@@ -65,6 +73,18 @@ const read = async (call: Call): Promise<unknown> => {
   const result: unknown = await onActionsManager(call)
   refuseDiscarding(call.run, call.name, overwritten())
   return result
+}
+
+/** Reads through a fork that the program has made. */
+const readApart = (call: Call): unknown => {
+  const { resolved: manager, name: method, args } = call
+  const reads = BATCH_READS.includes(method) ? batchReadsOf(call) : undefined
+  return reads === undefined ? call.original() : reads.watch({ manager, method, args }, call.original)
+}
+
+const stream = (call: Call): unknown => {
+  batchReadsOf(call)?.noteSql(call.resolved)
+  return call.original()
 }
 
 const clear = (call: Call) => {
@@ -132,6 +152,7 @@ const bareConnection = (call: Call) => {
     ...sqlWatcher(call),
     onStatement: ({ writes }) => {
       if (writes) call.run.reports.outsideWrite(`em.${call.name}()`)
+      else batchReadsOf(call)?.noteSql(call.resolved)
     },
   })
 }
@@ -148,8 +169,9 @@ const each = (names: ReadonlyArray<string>, method: (call: Call) => unknown) =>
 const DURING_A_RUN: Readonly<Record<string, (call: Call) => unknown>> = {
   // The first two call `find` on the manager that they stand for.
   ...each(["findAndCount", "findByCursor", ...READS], (call) =>
-    joinsRun(call) ? call.run.notePending(read(call)) : call.original(),
+    joinsRun(call) ? call.run.notePending(read(call)) : readApart(call),
   ),
+  stream,
   ...each(["persist", "remove", "merge", "lock"], onActionsManager),
   clear,
   ...each(TRANSACTION_STEPS, (call) => (joinsRun(call) ? onActionsManager(call) : write(call))),

@@ -4,8 +4,8 @@ import type { Methods } from "./guard.ts"
 
 /** Hears what the statements of a manager do. */
 export interface SqlWatcher {
-  /** Is called before each statement, with whether it writes. */
-  readonly onStatement: (statement: { readonly writes: boolean }) => void
+  /** Is called before each statement, with whether it writes, and whether it is known to only add rows. */
+  readonly onStatement: (statement: { readonly writes: boolean; readonly onlyInserts?: boolean }) => void
   /** Is called with the keywords by which a statement takes a lock or raises its isolation level. */
   readonly onProtection: (keywords: string) => void
 }
@@ -17,6 +17,9 @@ const QUOTED_OR_COMMENT = /'[^']*'|"[^"]*"|`[^`]*`|--.*|\/\*[^]*?\*\//g
 
 /** A word that writes, at the start of a statement or of a part of `with`. `replace(…)` is a function. */
 const WRITE = /(^|[;()])\s*(insert|update|delete|merge|replace|truncate|call|do)\b(?!\s*\()/i
+
+/** An insert that neither reads a table nor updates a row that it conflicts with. */
+const PLAIN_INSERT = /^\s*insert\b(?![^]*\b(select|update|delete)\b)/i
 
 /** The keywords that protect a transaction from others. */
 const PROTECTIONS = [
@@ -40,7 +43,7 @@ const reportProtection = (sql: string, { onProtection }: SqlWatcher): void => {
 /** Tells a watcher what a query does. What a function of the database does is not seen. */
 export const inspectQuery = (query: Query, watcher: SqlWatcher): void => {
   const sql = bareSql(query)
-  watcher.onStatement({ writes: WRITE.test(sql) })
+  watcher.onStatement({ writes: WRITE.test(sql), onlyInserts: PLAIN_INSERT.test(sql) })
   reportProtection(sql, watcher)
 }
 

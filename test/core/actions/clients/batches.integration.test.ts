@@ -138,11 +138,11 @@ it.live(
       const { host, sql, work, outcome } = yield* setUp("payments in the same database", "repeatable read")
       const touch = "update accounts set balance = 0 where id = 'b'"
       yield* work(async (tx, run) => {
-        if (run <= 2) await sql(touch).then(() => tx.query(touch))
-        if (run === 3) await sql(CUT_WRITERS)
+        if (run === 1) await sql(touch).then(() => tx.query(touch))
+        if (run === 2) await sql(CUT_WRITERS)
       })
       yield* host.until("succeeded", "credit", 4)
-      assert.deepStrictEqual(yield* outcome, [[4, 4, 4, 4], 4, "0000"])
+      assert.deepStrictEqual(yield* outcome, [[4, 4, 4], 4, "0000"])
     }),
 )
 
