@@ -16,7 +16,7 @@ import { idOf, type MonitorEntry } from "../catalog/monitor-table.ts"
 import { networkWaitOrNull } from "../catalog/network-plugin.ts"
 import type { CheckedSet } from "../check/definitions.ts"
 import { routingAfter } from "../consequences/lost-sinks.ts"
-import { actionsOf } from "./counted-once.ts"
+import { actionsOf, reportsPayments } from "./counted-once.ts"
 import { acceptsStrangers, isEnabledPaymentMonitor, outlineOf, pathsOf, paymentScopeOf } from "./payment-monitor.ts"
 import { namedMonitors } from "./rules.ts"
 import type { Surroundings } from "./warnings.ts"
@@ -140,6 +140,25 @@ const unconfirmedRisks = (
   })
 }
 
+/** Notes the actions that get every match of a payment. One that only sends a mail is right to, and no key can say so. */
+const plainActionRisks = (
+  { catalog }: Surroundings,
+  monitors: ReadonlyArray<PaymentMonitor>,
+): ReadonlyArray<PaymentRisk> => {
+  const subscriptions = monitors
+    .filter(({ entry, sinks }) => reportsPayments(entry) && sinks.some(({ id }) => id === OUTBOX_SINK))
+    .flatMap((monitor) => actionsOf(catalog, monitor.id).map((action) => ({ action, monitor })))
+    .filter(({ action }) => action.standing !== true)
+  return Array.from(
+    Map.groupBy(subscriptions, ({ action }) => action.name),
+    ([action, group]) => {
+      const names = namesOf(group.map(({ monitor }) => monitor))
+      const text = `action "${action}" takes the payments of ${names}, but Action.make and Action.async run for every match. It can credit a payment twice if two monitors report it, or after a reorg. If it credits payments, define it with Action.whileStanding, which applies each payment once and reverts it after a reorg`
+      return { level: "Info", text }
+    },
+  )
+}
+
 /** The risks that a change brings about or edits. Call it before the change reaches the catalog. */
 export const paymentRisks = (
   around: Surroundings,
@@ -197,9 +216,20 @@ export const paymentRisks = (
 
   const ofTokens = monitors.filter(({ id }) => edited.has(id)).flatMap(anyTokenRisks)
 
+  const ofActions = plainActionRisks(
+    around,
+    monitors.filter(({ id }) => editedOrRerouted.has(id)),
+  )
+
   const mayWaitLess = ({ id, network, sinks }: PaymentMonitor) =>
     editedOrRerouted.has(id) || editedNetworks.has(network.id) || sinks.some((sink) => editedSinks.has(sink.id))
-  return [...unconfirmedRisks(around, monitors.filter(mayWaitLess)), ...ofWebhooks, ...ofAmounts, ...ofTokens]
+  return [
+    ...unconfirmedRisks(around, monitors.filter(mayWaitLess)),
+    ...ofWebhooks,
+    ...ofAmounts,
+    ...ofTokens,
+    ...ofActions,
+  ]
 }
 
 /** The risks of all stored definitions. */

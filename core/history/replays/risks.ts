@@ -1,6 +1,7 @@
 /* Finds the dead letters whose discard, or whose replay by id, can leave a ledger wrong. */
-import { Effect, Result } from "effect"
+import { Effect } from "effect"
 import type { Catalog } from "../../definitions/catalog/catalog.ts"
+import { includesPayment } from "../../definitions/warnings/payment-monitor.ts"
 import type { DeadLetterFilter, DeadLetterRow, LetterFilter } from "../../storage/dead-letter.ts"
 import { isUnjudged, summaryOfReason } from "../../storage/letter-reason.ts"
 import type { Storage } from "../../storage/storage.ts"
@@ -73,9 +74,9 @@ export const warnOfDiscarded = (retractions: ReadonlyArray<UnsentRetraction>): E
 
 /** Whether a dead letter is of a payment. Its payload tells so even if the monitor was changed or deleted since. */
 const isPayment = (catalog: Catalog, { monitor, payload }: DeadLetterRow): boolean => {
-  const active = catalog.monitors.get(monitor)?.active
-  const includesPayment = active !== undefined && Result.getOrUndefined(active)?.compiled.paymentId !== undefined
-  return includesPayment || (payload !== null && "payment_id" in JSON.parse(payload))
+  const entry = catalog.monitors.get(monitor)
+  if (entry !== undefined && includesPayment(entry)) return true
+  return payload !== null && "payment_id" in JSON.parse(payload)
 }
 
 /** The warning for a replay of this dead letter by its id, if it has one. A failed attempt may have arrived too. */

@@ -18,7 +18,6 @@
 import { Effect } from "effect"
 import type { Catalog, MonitorEntry } from "../../definitions/catalog/catalog.ts"
 import type { CheckedSet } from "../../definitions/check/definitions.ts"
-import { logPlainActions } from "../../definitions/consequences/plain-actions.ts"
 import type { SinkPauses } from "../../definitions/sinks/sink-pauses.ts"
 import type { SinkRegistry } from "../../definitions/sinks/sink-registry.ts"
 import type { WatchUpdate } from "../../definitions/watches/watch-table.ts"
@@ -105,10 +104,8 @@ export const apply = Effect.fnUntraced(function* (parts: EngineParts, update: Up
     if (before !== undefined) affected.add(before.stored.definition.network)
     catalog.monitors.delete(id)
   }
-  const changedMonitors: Array<string> = []
   for (const entry of update.monitors ?? []) {
     const { id, network } = entry.stored.definition
-    changedMonitors.push(id)
     const before = catalog.monitors.get(id)
     affected.add(before?.stored.definition.network ?? network).add(network)
     // The compiled monitor may have taken effect since the update was built.
@@ -131,7 +128,6 @@ export const apply = Effect.fnUntraced(function* (parts: EngineParts, update: Up
     catalog.sinkWaits.delete(id)
     yield* sinks.remove(id)
   }
-  yield* logPlainActions(catalog, changedMonitors)
   const ofSinks = [...changedSinks].flatMap((id) => catalog.networksOfSink(id))
   return [...affected, ...ofSinks, ...catalog.networksOfRules([...routes, ...silences])]
 })

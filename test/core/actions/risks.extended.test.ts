@@ -41,7 +41,7 @@ describe("an action that is not Action.whileStanding", () => {
       const runtime = yield* log.recorded(start(action, "Payment"))
       const lines = log.take(ADVICE)
       assert.lengthOf(lines, 1)
-      assert.match(lines[0]!, /^Info action credit: .*monitor all.*twice/)
+      assert.match(lines[0]!, /^Info action "credit" .*monitor "all".*twice/)
       assert.isEmpty(yield* faultsIn(runtime))
     }),
   )
@@ -54,8 +54,10 @@ describe("an action that is not Action.whileStanding", () => {
       const resources = { networks: [NETWORK], monitors: [monitorOf("Alarm")] }
       const first = yield* log.recorded(startProcess(path, { ...program, resources }))
       assert.isEmpty(log.take(ADVICE))
-      yield* log.recorded(first.resources.putMonitor(monitorOf("Payment")))
+      const { warning } = yield* log.recorded(first.resources.putMonitor(monitorOf("Payment")))
+      assert.match(warning ?? "", ADVICE)
       assert.lengthOf(log.take(ADVICE), 1)
+      assert.isNull((yield* first.resources.monitors)[0]!.warning)
       yield* first.close
       yield* log.recorded(startProcess(path, program))
       assert.lengthOf(log.take(ADVICE), 1)
