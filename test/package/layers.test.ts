@@ -23,6 +23,14 @@ const REFUSED = {
   "plugins/sinks/log/private.ts": `export * from "../../../core/plugin/build.ts"`,
   "plugins/sinks/log/neighbour.ts": `export * from "../webhook/index.ts"`,
   "plugins/sources/evm-rpc/wire/up.ts": `export * from "../rpc/a.ts"`,
+  "plugins/sources/evm-rpc/following/knowledge.ts": `export * from "../standards/a.ts"`,
+  "plugins/sources/evm-rpc/following/head/lazy.ts": `export const a = import("../../queues/safe/a.ts")`,
+  "plugins/sources/evm-rpc/routing/type.ts": `export type { A } from "../wording/a.ts"`,
+  "plugins/sources/evm-rpc/config.ts": `export * from "./presets/a.ts"`,
+  // An exception holds for one file and one target, and does not lift the other rules.
+  "plugins/sources/evm-rpc/sampling/other-file.ts": `export * from "./queues/lister.ts"`,
+  "plugins/sources/evm-rpc/sampling/notes.ts": `export * from "../queues/other-target.ts"`,
+  "plugins/sources/evm-rpc/reading/questions.ts": `export * from "../following/a.ts"`,
   "server/console/app/server.ts": `export * from "../serve.ts"`,
   "server/console/browser.ts": `export * from "./app/a.ts"`,
 }
@@ -32,6 +40,10 @@ const ACCEPTED = {
   "core/actions/runner/down.ts": `export * from "../store/a.ts"`,
   "core/storage/sqlite/own.ts": `export * from "../a.ts"`,
   "plugins/sinks/log/public.ts": `export * from "../../../core/plugin/index.ts"`,
+  "plugins/sources/evm-rpc/index.ts": `export * from "./presets/a.ts"`,
+  "plugins/sources/evm-rpc/inspection/reader.ts": `export * from "../reading/a.ts"`,
+  "plugins/sources/evm-rpc/sampling/queues/knowledge.ts": `export * from "../../queues/a.ts"`,
+  "plugins/sources/evm-rpc/sampling/sampler.ts": `export * from "./queues/lister.ts"`,
 }
 
 it.live("the linter refuses cycles, and imports that point the wrong way", () =>
