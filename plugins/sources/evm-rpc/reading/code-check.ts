@@ -1,3 +1,15 @@
+/*
+ * Warns of monitors whose contracts have no code, or whose code lacks their events or functions. A wrong address, chain
+ * or signature causes no error anywhere else: the monitor just never matches.
+ *
+ * The check collects what each selector expects of its addresses, fetches their code, and searches it for the hashes of
+ * the signatures. An address without code is asked for again at growing intervals, because it may be deployed later. A
+ * log from a contract outweighs what its code suggests. The check runs next to the network and never delays it. Its
+ * failed requests count against no node, because many nodes do not serve code.
+ *
+ * For example, a monitor lists 250 addresses and one event. The first 100 are checked, at most 10 a second. One address
+ * without code is enough for a warning, but the event is reported as lacking only if every address with code lacks it.
+ */
 import { Clock, Effect, Latch, Result } from "effect"
 import { firstFew, type Interest, oncePerObject, type SourceRun } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
@@ -95,10 +107,7 @@ const expectationsOf = (interest: Interest<Selector>): ReadonlyArray<Expectation
   return [expectationOf(interest) ?? [], ofLogs].flat()
 }
 
-/**
- * Warns of monitors whose contracts have no code, or whose code lacks their events or functions. It runs next to the
- * network and never delays it. Its failed requests count against no node, because many nodes do not serve code.
- */
+/** Compares the code of contracts with what a network's monitors expect of it, and reports the differences. */
 export class CodeCheck {
   readonly #nodes: Nodes
   readonly #chainId: number

@@ -1,3 +1,16 @@
+/*
+ * Fetches the receipts of transactions from one node, and decides what a missing receipt means. Usually the node is
+ * late or has pruned it, and going on would lose an event. But some chains list transactions that never ran, and
+ * waiting for those would stop the network for good.
+ *
+ * Receipts are fetched by block if several are wanted, and the rest by hash. If one is still missing, the read fails so
+ * that it is tried again, unless there is evidence that the node has the block's receipts and this one is not among
+ * them (`neverRan`). Then the transaction is skipped with a warning.
+ *
+ * For example, block 100 lists 3 transactions, and the node has receipts for only 2. The first read fails, which gives
+ * the node time and other nodes their turn. If the node's list of the block's receipts lacks the third again, it is
+ * skipped.
+ */
 import { Clock, Effect, Metric, Result } from "effect"
 import { NEAR_BLOCKS } from "../config.ts"
 import { mayBeUnsupported, type RpcFailure } from "../rpc/errors.ts"

@@ -1,3 +1,16 @@
+/*
+ * Finds logs that have the first topic of a watched event but do not decode. That topic does not depend on which
+ * parameters are `indexed`, so a selector with a misplaced `indexed` gets the right logs, and then misses or misreads
+ * them.
+ *
+ * Each log is decoded as the selectors of its topic describe it. If that fails, or gives values that do not fit their
+ * types, other placements of `indexed` are tried, and those that fit are suggested. To keep this cheap, a log that
+ * decodes counts as proof for later ones with as many topics: per address, if the selector names its contracts.
+ *
+ * For example, a selector has `Deposit(address user, uint256 amount)`, which means 1 topic and 64 bytes of data. The
+ * contract indexes `user`, so its logs have 2 topics and 32 bytes. They are counted as undecodable, and the monitor's
+ * problem suggests `event Deposit(address indexed user, uint256 amount)`.
+ */
 import { counted, type Decoding, type ListView, type SourceBatch } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import type { WatchedCalls } from "../selectors/call.ts"
@@ -205,7 +218,7 @@ class TopicCheck {
 
 type EarlierDecoding = Decoding & Required<Pick<Decoding, "level">>
 
-/** Finds logs that have the first topic of a watched event but do not decode, since `indexed` is not part of that topic. */
+/** Checks that logs decode as the interests in their events describe them. */
 export class SignatureCheck {
   /** The watched events, by first topic. */
   readonly #wanted: ReadonlyMap<string | null, ReadonlyArray<Wanted>>

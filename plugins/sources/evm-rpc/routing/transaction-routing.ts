@@ -1,3 +1,14 @@
+/*
+ * Finds the interests, that is the monitors' selectors, that want a transaction. Every transaction of every block comes
+ * through here, so the interests are indexed instead of being tried one by one.
+ *
+ * Interests in transactions are indexed by sender and then by receiver, and each list is sorted by its minimum value.
+ * Interests in calls are indexed by the function's four bytes, and then by the contract, or by the factory that made
+ * it. Both kinds are last filtered by the lists that they use. Calls that decode alike share one decoder.
+ *
+ * For example, three interests want payments to one address of at least 1, 10 and 100 ETH. A payment of 5 ETH to it
+ * matches the first, and the search ends at the second. A payment to another address looks at none of them.
+ */
 import type { WatchedCalls } from "../selectors/call.ts"
 import { PARTIES, type WatchedTransactions } from "../selectors/transaction.ts"
 import { formName } from "../wire/abi.ts"

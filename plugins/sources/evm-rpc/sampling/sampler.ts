@@ -1,3 +1,16 @@
+/*
+ * A `state` selector watches values that no log announces, such as a balance. This file reads them at regular blocks,
+ * and adds each reading, called a sample, to the source's batches as an event.
+ *
+ * For each batch, it plans which blocks are due and reads the state at them. It links each sample to the monitor's
+ * earlier ones, which gives it its `previous`, and stores what later samples will need. Then it looks for the causes of
+ * changes, and merges the samples with the batch's other events. A sample that must wait is deferred, and `readLate`
+ * completes it later. Blocks whose state no node has any more are reported as skipped.
+ *
+ * For example, with `every: 10`, a batch of blocks 95 to 125 gets samples at 100, 110 and 120, and the sample at 110
+ * has the one at 100 as its `previous`. A new monitor is pending, which means not yet in effect, until its first
+ * sample.
+ */
 import { Effect, Semaphore } from "effect"
 import { BoundedMap } from "../../../../core/base/bounded-map.ts"
 import type { Cursor, Skipped, SourceBatch, SourceRun } from "../../../../core/plugin/index.ts"

@@ -1,3 +1,15 @@
+/*
+ * The selector of the kind `state`, which reads contracts at regular blocks. Each reading is a sample, and with `each`,
+ * every member of a table or list gets its own.
+ *
+ * `StateSelector` is what the user writes. `readStateSelector` parses it and checks what a schema cannot, such as
+ * whether each member's values fit the reads, and returns the problems with their paths. `describeState` lists the
+ * fields that a sample will have, so that predicates can be checked before any sample is taken.
+ *
+ * `ago` and `window` make a monitor keep earlier samples, so their cost is checked here too. For example, `every: 60s`
+ * with `window: 24h` keeps 1,441 samples. With 50 members and 2 reads, that is 144,100 values, and the selector is
+ * refused because the limit is 100,000.
+ */
 import { Schema } from "effect"
 import {
   durationMs,

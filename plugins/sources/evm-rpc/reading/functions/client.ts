@@ -1,4 +1,14 @@
-/* The viem client of a function: a node whose chain ends at the block, and which only reads. */
+/*
+ * The viem client that a plugin's function gets. A function must give the same result whenever it runs for a block, so
+ * this client acts as a node whose chain ends at that block, and which only reads.
+ *
+ * `answer` takes each JSON-RPC request, counts it against the session's limit, and translates it into reads of the
+ * session, which holds the block. Tags such as `latest` mean that block. Calls to Multicall3's `aggregate3` are taken
+ * apart, so they also work on a chain without that contract. Any method that `answer` does not list is refused.
+ *
+ * For example, a function runs for block 100 while the head is at 500. `getBlockNumber` gives 100, the logs of blocks
+ * 90 to 200 end at 100, and block 101 and its transactions are not found. A balance at block 101 is read at block 100.
+ */
 import { Predicate } from "effect"
 import {
   createPublicClient,

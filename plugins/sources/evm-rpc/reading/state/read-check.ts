@@ -1,3 +1,15 @@
+/*
+ * Reports the reads of a monitor that give no value, such as a call that reverts. Without this, a monitor with a wrong
+ * address or function could look healthy and never match.
+ *
+ * The answers of real samples and events are judged as they arrive. But the next one may be a day away, so reads are
+ * also tried at the head, only to report problems. Such a run is called a trial. A new monitor gets one, and a monitor
+ * with a problem gets more until the problem ends. Arguments that would come from an event are tried as zeros.
+ *
+ * For example, a new monitor reads `totalSupply()` from a contract that is not deployed yet, and its first trial
+ * reports that. The next trial is due after a quarter of the time that the problem has lasted, and after at least 2 s:
+ * once it has lasted 40 s, the wait is 10 s. The first trial that gets a value clears the problem.
+ */
 import { Clock, Effect } from "effect"
 import {
   compareCursors,
@@ -92,11 +104,7 @@ interface Trial {
   readonly judge: (block: number, answerOf: AnswerOf) => Effect.Effect<void, RpcFailure | SourceRefused>
 }
 
-/**
- * Reports the reads that have no value. It judges the answers of samples and events. It also tries a new monitor's reads
- * at the head, and those of a monitor with a problem again, because the next sample or event may be a day away.
- * Such a run, which only reports problems, is a trial.
- */
+/** Tracks the reads of a network's monitors, and reports those that have no value. */
 export class ReadCheck {
   readonly #nodes: Nodes
   readonly #peers: Peers

@@ -1,3 +1,16 @@
+/*
+ * Traces a block with one method of one node, and checks the answer. A trace can omit a transaction, belong to another
+ * fork, or mark calls as reverted that were not, and each of these could lose or invent a transfer.
+ *
+ * `traceBlock` sends one request for the block, and `traceSingly` one for each transaction. Both end in `assemble`,
+ * which compares the traces with the block's transactions and, where they are in doubt, with receipts. Reverted
+ * transactions are left out, and those without a reliable trace are listed in `untraced` with the reason.
+ *
+ * For example, a block has 3 transactions, and the node's trace has an error for the second. That one is asked for
+ * again alone. If it fails again, the result has the other 2, and lists it as untraced. If the node instead omits it
+ * although it has a receipt, the whole read fails, because the trace may still come, unless the request is marked
+ * `isFinal`.
+ */
 import { Effect, Result } from "effect"
 import type { TraceRouting } from "../../routing/trace-routing.ts"
 import type { RpcFailure } from "../../rpc/errors.ts"

@@ -1,3 +1,15 @@
+/*
+ * Provides the traces for a range of blocks. Tracing is slow, and nodes soon drop the state that it needs, so traces
+ * are stored, and the nodes are asked only for what the stored ones lack.
+ *
+ * `readTraces` loads the stored traces, asks for the rest, and resolves calls of which it is doubtful whether they took
+ * effect. A trace that is only late fails the read, so that it is repeated; `untilLateTrace` ends a batch before such a
+ * block. A block that every node refuses gets up to 4 attempts, and one with an untraced transaction up to 6.
+ *
+ * For example, of blocks 100 to 102, the trace of 100 is stored, a node traces 101, and all nodes refuse 102 four
+ * times. The result has two traces, and reports block 102 as skipped for each monitor that needs it, with the reason
+ * and a remedy.
+ */
 import { Clock, Effect, Option, Result } from "effect"
 import type { Skipped } from "../../../../../core/plugin/index.ts"
 import { waitAfter } from "../../../../shared/json-rpc/index.ts"

@@ -1,3 +1,16 @@
+/*
+ * Gets the trace of a block from any node, and tells a trace that is not there yet from one that is lost. Giving up too
+ * early would miss transfers by contracts, and waiting for a lost trace would stop the network.
+ *
+ * Nodes are asked in order of health, and their traces are merged until the caller has enough. Each node is tried with
+ * its methods for whole blocks, and then with those for single transactions. If it refuses them all, `judgeRefusal`
+ * decides whether that is final. A block is lost only if it is final for every node that may have traces.
+ *
+ * For example, the only node answers with errors for block 100. While its head is 100, the trace may be late, so the
+ * read fails and can be repeated. If the errors have lasted 10 s and the node traces block 101, the fault lies with
+ * block 100. One last attempt takes the transactions that can be traced, and if there are none, the block is lost as
+ * "unclear".
+ */
 import { Clock, Effect, Result } from "effect"
 import { inOrderOfHealth } from "../../../../shared/json-rpc/index.ts"
 import { NEAR_BLOCKS } from "../../config.ts"
@@ -21,7 +34,7 @@ const PROBED = [0, 1, 4, 16]
 /** How long the traces of a block must have failed before it is given up. */
 const FAILING_MS = 10_000
 
-/** Gets the trace of a block from any node, and tells a trace that is not there yet from one that is lost. */
+/** Traces blocks with a network's nodes, and remembers what each node can trace. */
 export class Tracer {
   /** The kinds of read whose last block was lost. Further losses of these are not checked by asking again. */
   readonly losing = new Set<"early" | "emitted">()
