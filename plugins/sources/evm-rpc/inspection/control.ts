@@ -1,3 +1,15 @@
+/*
+ * Follows who can change an address, and who can change those. Whoever takes over the owner of a contract also takes
+ * over the contract, so the whole chain of control must be watched.
+ *
+ * `followControl` walks breadth first, through the holders of powers such as owner and admin, and through the signers
+ * of a multisig that are contracts themselves. It stops at 16 controllers or after 35 s. It returns the controllers, a
+ * sentence for each step, and the blind spots: changes of control that no monitor would see.
+ *
+ * For example, a proxy's admin is a ProxyAdmin, whose owner is a Safe that needs 2 of 3 keys. The controllers are the
+ * ProxyAdmin and the Safe, in that order. The three keys are listed as parties but not followed, because a key has
+ * nothing to watch.
+ */
 import { Duration, Effect } from "effect"
 import {
   type Egress,
@@ -17,8 +29,6 @@ import { nounOf } from "./names.ts"
 import { MAX_OTHER_POWERS, otherHoldersOf, otherPowersOver, partyOf, partyOfKey, partyOfUnfollowed } from "./parties.ts"
 import type { Power } from "./powers.ts"
 import type { Reader } from "../reading/questions.ts"
-
-/* Follows who can change an address, and who can change those. */
 
 /** The most controllers of one address that are followed. The inspection says so if it stops there. */
 const MAX_CONTROLLERS = 16

@@ -1,3 +1,16 @@
+/*
+ * Finds the code that really runs for an address. A proxy's own code only delegates, so its functions and events are
+ * those of its implementation, which may be another proxy.
+ *
+ * `followProxies` reads the standard storage slots and getters once, because every proxy on the way runs with the
+ * storage of the first address. Then it examines one contract's code after another. It looks for a target in the code
+ * itself (a minimal clone, or an EIP-7702 account), then for a slot or getter that this code uses, and last for unusual
+ * proxies, with an explorer's hint as the last resort. It follows at most 5 proxies, and reads at most 64 facets of a
+ * diamond.
+ *
+ * For example, the EIP-1967 slot of A names B, and B is a minimal clone of C. The route has 2 proxies and the code of
+ * A, B and C. If C can delegate too, for no known reason, the route is marked `unexplained`.
+ */
 import { Effect } from "effect"
 import { hexToString, keccak256, toFunctionSelector, toHex } from "viem/utils"
 import type { SourceError } from "../../../../core/plugin/index.ts"

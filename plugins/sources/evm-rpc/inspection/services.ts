@@ -1,3 +1,16 @@
+/*
+ * Looks up the ABIs of contracts at Sourcify and Etherscan. These services may be slow, limited or down, and an
+ * inspection must succeed without them, so whatever goes wrong there becomes a note.
+ *
+ * Sourcify is asked first, and Etherscan, if it is configured, for the ABIs that are still missing. Each service is
+ * asked about an address once, gets 8 s for a request and 20 s in all, and is not asked again after a failure. A
+ * request that hits a rate limit is repeated twice. The ABIs are then merged, and one that the user gave takes
+ * precedence.
+ *
+ * For example, of a diamond's 10 facets, Sourcify has 7. Etherscan is asked about the other 3, but refuses the first
+ * request because the key is wrong. It gets no further request, and the result has the 7 merged ABIs, 3 unverified
+ * addresses, and a note with the refusal.
+ */
 import { Clock, Effect, Predicate, Result, Schedule } from "effect"
 import {
   Egress,
@@ -19,8 +32,6 @@ import { LOCAL_CHAINS } from "../chains/table.ts"
 import { type Config } from "../config.ts"
 import { type AbiEntry, mergeAbis, readAbi, readErrors } from "./abi.ts"
 import { readGivenAbi } from "./given-abi.ts"
-
-/* Looks ABIs up at Sourcify and Etherscan. Whatever goes wrong there becomes a note. */
 
 const SOURCIFY = "https://sourcify.dev/server"
 const ETHERSCAN = "https://api.etherscan.io/v2/api"

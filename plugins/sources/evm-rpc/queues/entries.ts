@@ -1,4 +1,15 @@
-/* Compares the calls that wait with those of the last sample, judges them, and decides what is to be told. */
+/*
+ * Decides what to report about the calls that wait in a queue, such as a timelock. Every sample lists them all again,
+ * but people should hear of a call only when it is new, changes or ends.
+ *
+ * `entriesOf` pairs each call with its entry in the last listing, and chooses the calls to judge, which means to find
+ * out whether they would do harm. It then marks each entry as new or changed, and says whether it pages. A call that
+ * has paged keeps paging. One that may page but was found harmless is due to be judged again after 300 s.
+ *
+ * Judging takes requests, and strangers can make any number of proposals. So if a sample finds 2 new calls that can
+ * page and 30 that never can, it judges those 2, and only 8 of the 30. The other 22 are listed without a judgement, and
+ * later samples judge them.
+ */
 import { Effect } from "effect"
 import type { Chain } from "../reading/chain.ts"
 import { completeCalls } from "../reading/details/calls.ts"

@@ -1,3 +1,14 @@
+/*
+ * Says what the calls of a Safe, timelock or governor do. A batch may hold hundreds of calls, and an attacker can pad
+ * it to push the harmful one out of the message, so this file also chooses which calls are shown.
+ *
+ * Each call becomes a deed: a text such as "pays 7 ETH to Bob", and a kind that ranks its danger. Equal deeds are
+ * merged. Then up to 8 are chosen that fit into 600 characters. The kinds take turns, the most dangerous first, and so
+ * do the contracts within a kind. The other calls are only counted.
+ *
+ * For example, a batch pays 20 different receivers, and then upgrades a proxy. The message names the upgrade first,
+ * then the 7 largest payments, and ends with a count of the other 13 and their total.
+ */
 import { counted, formatAmount, formatCount, formatDuration, shortHex } from "../../../../core/plugin/index.ts"
 import { evmAddress } from "../../../shared/evm-address.ts"
 import { addressValue, type Value } from "../../../shared/worded-values.ts"
@@ -9,8 +20,6 @@ import { coinValue, type Context } from "./context.ts"
 import type { MadeCall } from "./event.ts"
 import { markUnverified, tokenAmountText, tokenNote } from "./tokens.ts"
 import { declaredCall, roleNamer } from "./vocabulary.ts"
-
-/* Says what the calls of a Safe, timelock or governor do. */
 
 /** The kinds of calls, the most dangerous first, with what one and several are called. */
 const KINDS = {

@@ -1,3 +1,16 @@
+/*
+ * Puts values that were read from contracts into words, so that an alert says what happened instead of listing raw
+ * integers.
+ *
+ * `wordSample` words a sample, which is what a monitor has read at one block. If the sample has a window of earlier
+ * values, the sentence tells its largest change. Otherwise it lists the readings, the changed ones first. Further steps
+ * add what is known: the transaction that caused the change, what came back or was passed on, and a larger fall over a
+ * longer time.
+ *
+ * For example, a window gives "balance of Treasury fell 93 % in 4 min, from 100 ETH to 7 ETH". If the transfer that was
+ * found explains only 50 ETH, which is less than 90 % of the fall, the message names its receiver and sender, and ends
+ * with "check the other transfers too".
+ */
 import { Record } from "effect"
 import {
   formatAmount,
@@ -24,8 +37,6 @@ import { withRoleName } from "./roles.ts"
 import { returnedTexts } from "./returned.ts"
 import { listReading, worthTelling } from "./unannounced.ts"
 import { type Change, largestChange, longerFall } from "./window.ts"
-
-/* Words what was read from contracts. */
 
 /**
  * The context in which to word a read. This network's names, explorer and coin do not apply to a read of another one.

@@ -1,3 +1,15 @@
+/*
+ * Words transfers and approvals of ERC-20 and ERC-721 tokens. Theirs are the only arguments that are known to be in a
+ * token's unit, apart from Permit2's approvals and USDT's `Issue`, which are worded here too.
+ *
+ * `tokenActionOf` recognises the event or call by its signature, tells an NFT's id from an amount, and scales the
+ * amount by the token's decimals. A token chooses its own symbol, so a symbol is never trusted: it is quoted if it is
+ * more than a word, and marked "unverified" if nothing vouches for the contract.
+ *
+ * For example, a transfer of 1500000000 of USDC, which has 6 decimals, reads "1,500 USDC from Alice to Bob". If the
+ * decimals are unknown, the amount is given in "base units". An approval of 2^256 − 1 reads "Alice lets Bob spend
+ * unlimited USDC", and one of 0 reads "Alice no longer lets Bob spend its tokens".
+ */
 import {
   counted,
   formatAmount,
@@ -11,8 +23,6 @@ import { addressValue, isId, plainValue, type Value } from "../../../shared/word
 import { PERMIT2, PERMIT2_EVENTS, UNLIMITED } from "../wire/approvals.ts"
 import { amountValue, type Context } from "./context.ts"
 import type { Call, Log, Token } from "./event.ts"
-
-/* Transfers and approvals of ERC-20 and ERC-721 tokens: the only arguments that are known to be in a token's unit. */
 
 /** Whether a signature moves tokens or allows it. Its last two arguments are who gets them, and how many or which. */
 const ACTIONS: Readonly<Record<string, "transfer" | "approval">> = {

@@ -1,4 +1,14 @@
-/* Words the samples of calls that wait in a timelock, a governor or another queue. */
+/*
+ * Words the samples of calls that wait in a timelock, a governor or another queue. Whoever reads the message has
+ * limited time to stop a harmful call, and a long message is cut at its end, so the order of the sentences matters.
+ *
+ * The first sentence says what the call would do: its effects, if those were found, or else the calls themselves. A
+ * lone upgrade or change of control is always named directly. Then come the time from which it can run, who sent it,
+ * its id, and who can cancel it. For a call that has ended, the first sentence says how, such as "was cancelled".
+ *
+ * For example, a timelock with 5 cancellers schedules an upgrade with a delay of 2 days. The message begins with the
+ * upgrade, gives both the delay and the date, and names 3 of the cancellers.
+ */
 import {
   firstFew,
   formatCount,

@@ -1,3 +1,15 @@
+/*
+ * Describes what one transaction did, for someone who has only its hash: its status, its fee, its calls, and what it
+ * moved.
+ *
+ * `describeTransaction` finds the transaction, and then does two things at once. It decodes the calls and words them.
+ * And it works out the outcome from the receipt and, if a node has one, the trace: the reason of a revert, or else the
+ * movements of the coin and of tokens. Nodes differ in what they serve, so a part that cannot be read becomes a gap or
+ * a note in the result instead of a failure.
+ *
+ * For example, Alice pays Bob 2 ETH, and uses 21,000 gas at 10 gwei. The result has the status SUCCEEDED, no calls, a
+ * fee of 0.00021 ETH, and two movements: −2 ETH for Alice and +2 ETH for Bob.
+ */
 import { Effect } from "effect"
 import type {
   Asset,

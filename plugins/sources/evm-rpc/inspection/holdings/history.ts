@@ -1,3 +1,15 @@
+/*
+ * Reads what has happened to the tokens of an address, and which of that it has done itself. The difference matters
+ * because any contract can log a transfer from or to any address, so a log alone proves nothing.
+ *
+ * `readHistory` searches the logs for the address's transfers and approvals, which are called movements. It also
+ * follows clues, each of which names a transaction or some blocks to look at. Then `findOwnUse` reads receipts, which
+ * show whether the address executed a movement. Whatever could not be read is noted in the result, and nothing fails.
+ *
+ * For example, a token has 1,000 movements, most of them spam. At most six receipts are read for it: those of the
+ * largest outflow, approval and inflow, and of the three newest movements. For all tokens together, `findOwnUse` reads
+ * at most 60 receipts after a search of the whole past, and 30 after a search of recent blocks.
+ */
 import { BigInt as BigInts, Effect, Predicate } from "effect"
 import { toEventSelector } from "viem/utils"
 import type { Clue } from "../../../../../core/plugin/index.ts"
@@ -11,8 +23,6 @@ import { withRetries } from "../../reading/retry.ts"
 import { executesTransactions, type Holder, isOwnCall, logsOwnCalls, OWN_CALLS, readReceiptLogs } from "./executed.ts"
 import { searchPast, searchRecent } from "../../reading/logs/search-back.ts"
 import { type Cohort, searchPastTogether } from "./shared-search.ts"
-
-/* Reads what has happened to the tokens of an address, and which of that it has done itself. */
 
 const APPROVAL_TOPIC = toEventSelector("Approval(address,address,uint256)")
 
