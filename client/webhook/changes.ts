@@ -1,4 +1,17 @@
-/* Decides what a delivery changes. docs/reference/protocols.md states the same rules for other languages. */
+/*
+ * Decides what a delivery changes for a receiver. Requests can be repeated or overtake each other, and the server's
+ * database can be restored from a backup, but the receiver must apply each match once, and revert only what it has
+ * applied.
+ *
+ * A match has a life, a number that rises when the match returns after a retraction. The records keep the latest life
+ * of each match, and a match or retraction of an earlier one changes nothing. A restored database has a new generation,
+ * and sends a reset, which undoes the matches after a cursor. Late matches of the lost database are then dropped.
+ *
+ * For example, a match arrives with life 1 and is applied. A reorg retracts it, which gives a revert. A late repeat of
+ * life 1 changes nothing. When the transaction is mined again and the match arrives with life 2, it is applied again.
+ *
+ * docs/reference/protocols.md states the same rules for other languages.
+ */
 import { type Change, isAfter, type Match } from "../change.ts"
 import type { Delivery, Member, RequestOrigin, Reset, Retraction } from "./delivery.ts"
 import { ReceiveError } from "./error.ts"

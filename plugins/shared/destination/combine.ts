@@ -1,4 +1,14 @@
-/* Shows many items in one message. */
+/*
+ * Shows many items in one message, so that a burst of matches neither floods a channel nor waits behind its rate limit.
+ * A card is a message before it is put into a service's format.
+ *
+ * `groupsOf` joins each retraction or resolution to the item that it corrects, so that a group shows only how things
+ * stand now. `cardOfGroup` makes a card of one group, and `corrected` updates one that was already posted. `combined`
+ * makes one card of several groups: it counts them by monitor, and shows the 10 most urgent ones.
+ *
+ * For example, one monitor has 25 warnings and another has 1. The card counts 26 matches, shows 10, and omits 16.
+ * Monitors take turns, so the single warning is one of the first two that are shown.
+ */
 import { Array, Order, Schema } from "effect"
 import { type DeliveryItem, formatCount, Severity } from "../../../core/plugin/index.ts"
 import { type Card, cardOf, headingOf, shorten, shortenTitle, stateOf } from "./card.ts"

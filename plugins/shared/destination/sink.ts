@@ -1,4 +1,15 @@
-/* Makes a sink of a service's calls: decides what is posted, edited, replied to and combined. */
+/*
+ * Makes a sink of a messaging service's calls to post and edit. Such a service allows few messages, and people must not
+ * be left with a message that no longer holds, so this file decides what is posted, edited, replied to and combined.
+ *
+ * An attempt takes as much of the backlog as its next message should cover. It first edits the earlier messages that
+ * those deliveries correct. Then it posts exactly one message, which comes last because edits can safely be repeated
+ * and a post cannot. The new message's id is kept as a receipt, for later corrections. If the service refuses a
+ * message, it is tried as plain text, and then without mentions.
+ *
+ * For example, a match is posted as message 17, and a reorg retracts it. Message 17 is edited to say so, and gets a
+ * short reply. If 30 new matches go out together, they become one combined message, and the sink then pauses for 1 s.
+ */
 import { Array, Clock, Effect, type Schema } from "effect"
 import type { Delivery, DeliveryError, DeliveryItem, Json, Sink, SinkCheck } from "../../../core/plugin/index.ts"
 import { Permanent, Transient } from "../../../core/plugin/index.ts"

@@ -1,4 +1,16 @@
-/* Checks the pages that a plugin returns, and joins them into whole positions. */
+/*
+ * Checks the pages that a user's plugin returns for a stream of events, and joins them into whole positions. The ids of
+ * matches depend on an event's place, so a page that is repeated or out of order could deliver an event twice or skip
+ * it.
+ *
+ * `positionsOf` checks each page's fields, then that it follows the page before it, and with forks that it names a
+ * parent. It merges the pages of one position, and gives each event its place there: from the page's `index`, or else
+ * by counting. One wrong page refuses the whole answer, with a message that tells the plugin's author what to change.
+ *
+ * For example, after position 7 a plugin returns two pages at position 8, with 2 events and 1 event, and one page at
+ * 10. That gives position 8 with the events 0, 1 and 2, and position 10. With `corrections`, the same answer is
+ * refused, because each position must then come in one page.
+ */
 import { isDeepStrictEqual } from "node:util"
 import { Option, Result, Schema } from "effect"
 import { type HookResult, type HookValue, MAX_SECONDARY } from "../../../core/plugin/index.ts"

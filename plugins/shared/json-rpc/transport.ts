@@ -1,3 +1,16 @@
+/*
+ * Sends JSON-RPC calls to one node in one HTTP request, and turns whatever comes back into a result or a classified
+ * failure for each call. Nodes and their proxies report errors in many ways: as an HTTP status, a page of HTML, one
+ * error for a whole batch, or a result that is cut short. Retries are left to the caller.
+ *
+ * `send` numbers the calls and posts them, with limits on time and size. It returns an effect that parses the body, so
+ * that the caller chooses when to do that work. Answers are matched to calls by id. The chain's `Dialect` says what an
+ * error means, and the endpoint's secrets are masked in the reasons.
+ *
+ * For example, three calls get the ids 7, 8 and 9, and the node returns a result for 9 and an error for 7. Call 9
+ * succeeds, call 7 fails with the classified error, and call 8 fails as "malformed". An error without an id would count
+ * for call 8.
+ */
 import { Clock, Effect, Predicate, Redacted, Result } from "effect"
 import {
   type Egress,

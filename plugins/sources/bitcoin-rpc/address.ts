@@ -1,3 +1,15 @@
+/*
+ * Converts between addresses and output scripts, for Bitcoin and the chains that derive from it. Blocks hold scripts
+ * and users write addresses, so a deposit is found only if both lead to exactly the same text.
+ *
+ * `addressOfScript` recognises the standard scripts, and encodes them with the chain's prefixes: in base58, in bech32
+ * for witness version 0, and in bech32m for later versions. `scriptOfAddress` does the reverse. The formats at the end
+ * check what a user wrote, and explain a mistake, such as an address of another chain. The canonical form of bech32 is
+ * in lower case, whereas base58 keeps its case.
+ *
+ * For example, on Bitcoin the script `0014` followed by 20 bytes is an address that begins with `bc1q`, and `5120`
+ * followed by 32 bytes is one with `bc1p`. A script that pays a bare public key has no address.
+ */
 import { hash } from "node:crypto"
 import { bech32, bech32m, createBase58check } from "@scure/base"
 import type { AddressFormat } from "../../../core/plugin/index.ts"

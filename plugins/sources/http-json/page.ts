@@ -1,3 +1,13 @@
+/*
+ * Requests one page of a JSON service, and says whether a failure is worth repeating.
+ *
+ * `readPage` sends the request, with the cached page's ETag unless it is a POST. It then checks the status, unpacks the
+ * body within `max_bytes`, parses it, and takes the link to the next page from the `Link` header. `nextUrl` resolves
+ * such a link, and refuses one to another origin, which would otherwise be sent the credentials.
+ *
+ * For example, HTTP 304 returns the cached page. HTTP 429 with `Retry-After: 120` fails with a `waitMs` of 120,000, and
+ * HTTP 503 without that header with 0. HTTP 404 fails without `waitMs`, because repeating the request would not help.
+ */
 import { brotliDecompressSync, gunzipSync, inflateRawSync, inflateSync } from "node:zlib"
 import { Clock, Effect, Predicate, Result, Schema } from "effect"
 import { Egress, retryAfterMs, tooDeep } from "../../../core/plugin/index.ts"

@@ -1,8 +1,18 @@
+/*
+ * Reduces an answer to `getBlock` to the balances that changed. Comparing balances finds a payment whichever program
+ * made it, without decoding that program's instructions. Every reader here throws `MalformedAnswer`.
+ *
+ * `readBlock` skips failed transactions. For each of the others, it lists the accounts, including those from lookup
+ * tables, and compares their SOL and tokens before and after. A token account that changes its owner or mint gives two
+ * changes: the loss of all that it held, and the gain of all that it holds. If the node has not recorded a
+ * transaction's outcome or token balances, `unknown` says so, because changes may then be missing.
+ *
+ * For example, Alice pays Bob 1 SOL with a fee of 5,000 lamports. That gives two changes of the kind `native_balance`:
+ * hers falls by 1,000,005,000 lamports, and his rises by 1,000,000,000.
+ */
 import { Predicate } from "effect"
 import { MalformedAnswer } from "../../shared/json-rpc/index.ts"
 import { BASE58 } from "./address.ts"
-
-/* Reduces an answer to `getBlock` to the balances that changed. Every reader throws `MalformedAnswer`. */
 
 export interface Header {
   readonly slot: number

@@ -1,9 +1,19 @@
+/*
+ * Tells payments from moves within a wallet, by the balances of one transaction alone. A Solana wallet owns many
+ * accounts, so a balance can rise although nobody paid: the owner may move tokens between accounts, wrap SOL, or get
+ * rent back. Crediting such a rise would invent a deposit.
+ *
+ * `flowsOf` adds up the changes of all accounts by asset and wallet, with wrapped SOL counted as SOL and without the
+ * fee. `gainOf` takes off the rent of token accounts. `sharesOf` then divides each wallet's gain among its balances
+ * that rose, so that nothing counts twice. A sender is named only if exactly one wallet lost enough to have paid.
+ *
+ * For example, in one transaction Alice moves 100 USDC from one of her accounts to another, and Bob pays 30 USDC into
+ * the second. That balance rises by 130, but her wallet gains 30, so 30 are received, and the sender is Bob.
+ */
 import { BigInt as BigInts } from "effect"
 import { oncePerObject } from "../../../core/plugin/index.ts"
 import { type Balances, type Change, changesOf, type Holding, lamportsAt, type Transaction } from "./block.ts"
 import { WRAPPED_SOL } from "./funds/tokens.ts"
-
-/* Tells payments from moves within a wallet, by the balances of one transaction alone. */
 
 const SOL = "SOL"
 
