@@ -1,30 +1,51 @@
-import { Cause, Context, Deferred, Effect, Exit, Fiber, FiberSet, Latch, Option, Scope } from "effect"
-import { byDefinition } from "../delivery/attempt-policy.ts"
-import { makeBufferAge } from "../delivery/buffer-age.ts"
-import { CheckpointTracker, type Slot } from "../delivery/checkpoint-tracker.ts"
-import { Draining } from "../delivery/draining.ts"
-import { type DeliveryServices, Senders } from "../delivery/senders.ts"
-import { makeSettler } from "../delivery/settler.ts"
-import { makeSinkWorker, type SinkWorker } from "../delivery/sink-worker.ts"
-import type { WorkItem } from "../delivery/work-item.ts"
+/*
+ * Assembles everything between a network's source and its sinks, and shuts it down in an order that loses nothing. These
+ * parts each run in a fiber:
+ *
+ *   the processor           matches the batches that the source emits, and commits their matches and deliveries
+ *   the workers             one for each sink, which sends its deliveries (workers.ts)
+ *   the settler             stores the outcomes of the deliveries
+ *   the checkpoint writer   stores the checkpoint
+ *   the value writer        stores the numbers of samples, for charts
+ *
+ * Two cursors tell how far a network is. Up to the *committed* cursor, all matches are stored. Up to the *checkpoint*, their
+ * deliveries also have an outcome. The checkpoint waits by *slots*: a slot is a cursor with the number of its deliveries that
+ * have no outcome yet. Deliveries in a durable buffer have no slot, so the checkpoint does not wait for them.
+ *
+ * For example, a process is killed when block 105 is committed and two deliveries of block 103 are unsent. The next
+ * pipeline opens a slot for these two, and queues them before it commits anything new. Its source continues after block
+ * 105. The checkpoint stays before block 103 until both outcomes are stored, and then moves to 105.
+ *
+ * Invariants:
+ * - A slot completes only after its outcomes are stored, so the checkpoint never passes a delivery that could be lost.
+ * - If a fiber fails, so does `fault`. A pipeline never goes on silently without one of its parts.
+ * - A drain that runs out of time still stores the outcomes that it has. Other deliveries stay stored for the next pipeline.
+ */
+import { Cause, Deferred, Effect, Exit, Fiber, FiberSet, Latch, Option, Scope } from "effect"
 import type { Cursor } from "../../model/cursor.ts"
-import { exposeBuffer } from "../ownership/metrics.ts"
-import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import type { SourceBatch } from "../../plugin/contract/source.ts"
 import { type BackfillStep, type DeliveryRow, Storage } from "../../storage/storage.ts"
-import type { StaleBatch } from "./stale-batch.ts"
+import { CheckpointTracker, type Slot } from "../delivery/checkpoint-tracker.ts"
+import { Draining } from "../delivery/draining.ts"
+import type { DeliveryServices } from "../delivery/senders.ts"
+import { makeSettler } from "../delivery/settler.ts"
+import type { WorkItem } from "../delivery/work-item.ts"
+import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"
 import { makeCheckpointWriter } from "./checkpoint-writer.ts"
 import type { NetworkMonitors } from "./monitors.ts"
 import { makeProcessor, type Processor } from "./processor.ts"
+import type { Reevaluation } from "./reevaluation.ts"
+import type { StaleBatch } from "./stale-batch.ts"
 import { ValueBuffer } from "./values/buffer.ts"
 import { makeValueWriter } from "./values/writer.ts"
-import type { Reevaluation } from "./reevaluation.ts"
+import { makeWorkers } from "./workers.ts"
 
 /** A network's pipeline: everything between its source and its sinks, in one scope. */
 export interface Pipeline extends Pick<
   Processor,
   "useSource" | "resolveEndedAlerts" | "notePoll" | "confirm" | "wakeConfirmer"
 > {
+  /** Enqueues a batch of the source. Waits while the processor's queue is full. */
   readonly emit: (batch: SourceBatch) => Effect.Effect<void>
   readonly late: Processor["late"]
   readonly storeDecoding: Processor["storeDecoding"]
@@ -34,22 +55,23 @@ export interface Pipeline extends Pick<
   readonly judge: (reevaluation: Reevaluation) => Effect.Effect<boolean | null>
   /** The cursor of the last stored batch; null until the start is resolved. */
   readonly committed: () => Cursor | null
-  /** Stores the resolved start. */
+  /** Stores the cursor at which a new network starts, once the source has resolved it. */
   readonly begin: (start: Cursor) => Effect.Effect<void, NetworkFault>
   /** Succeeds when everything emitted so far is committed. */
   readonly allCommitted: Effect.Effect<void>
   /** Like `allCommitted`, but also succeeds when the pipeline closes, and so will never commit the rest. */
   readonly settled: Effect.Effect<void>
-  /** Enqueues earlier rows that are undelivered again. Never waits. */
+  /** Enqueues stored deliveries that must be sent again, such as replayed dead letters. Never waits. */
   readonly requeue: (rows: ReadonlyArray<DeliveryRow>) => Effect.Effect<void>
+  /** The number of slots that the checkpoint waits for. */
   readonly inFlight: () => number
   /** Fails with the cause that ended one of the pipeline's fibers. The pipeline is unusable after that. */
   readonly fault: Effect.Effect<never, NetworkFault>
   /**
    * Finishes the pipeline's work. Call it after the source has stopped. For up to `deadlineMs`, it commits what was
    * emitted and delivers what is queued, without retries. Then it stores the outcomes and the checkpoint. With
-   * `leaveAfter`, nothing more is committed, and rows after that cursor are skipped unless their attempt has begun.
-   * Returns whether it finished in time.
+   * `leaveAfter`, nothing more is committed, and deliveries after that cursor are skipped unless their attempt has
+   * begun. Returns whether it finished in time.
    */
   readonly drain: (how: {
     readonly deadlineMs: number
@@ -57,10 +79,50 @@ export interface Pipeline extends Pick<
   }) => Effect.Effect<boolean, NetworkFault>
 }
 
+/** Creates the set of a pipeline's fibers, which end with the scope. The first failure among them becomes `fault`. */
+const makeSupervisedFibers = Effect.gen(function* () {
+  const fault = yield* Deferred.make<never, NetworkFault>()
+  const fibers = yield* FiberSet.make<void, NetworkFault>()
+  let areInterruptionsExpected = false
+
+  const reportFailure = (exit: Exit.Exit<void, NetworkFault>): Effect.Effect<void> => {
+    if (Exit.isSuccess(exit)) return Effect.void
+    if (areInterruptionsExpected && Cause.hasInterruptsOnly(exit.cause)) return Effect.void
+    return Effect.asVoid(Deferred.failCause(fault, exit.cause))
+  }
+
+  return {
+    fork: <R>(effect: Effect.Effect<void, NetworkFault, R>) =>
+      FiberSet.run(fibers, Effect.onExit(effect, reportFailure)),
+    /** Announces that a drain is about to interrupt fibers. Until then, an interruption is a fault too. */
+    expectInterruptions: (): void => {
+      areInterruptionsExpected = true
+    },
+    fault: Deferred.await(fault),
+  }
+})
+
 const slotKey = (cursor: Cursor): string => `${cursor.primary}:${cursor.secondary}`
 
 /**
+ * Opens the slots of the deliveries that earlier pipelines have left, so that the checkpoint keeps waiting for them.
+ * Returns a function that pairs such a delivery with its slot.
+ */
+const restoreSlots = (
+  tracker: CheckpointTracker,
+  stored: ReadonlyArray<{ readonly cursor: Cursor; readonly rows: number }>,
+): ((row: DeliveryRow) => WorkItem) => {
+  const slots = new Map<string, Slot>()
+  for (const { cursor, rows } of stored) slots.set(slotKey(cursor), tracker.begin(cursor, rows))
+  return (row) => {
+    const slot = row.slot ? slots.get(slotKey(row.cursor)) : undefined
+    return { row, slot: slot ?? null, span: null }
+  }
+}
+
+/**
  * Opens the pipeline of the network that this process owns, until the scope closes.
+ * @param onCheckpoint runs when a checkpoint has been stored
  * @param onStaleBatch runs when a batch cannot be completed. Nothing more is committed, but deliveries continue.
  * @param unstoredValues gets the numbers of samples in place of the database
  */
@@ -69,116 +131,57 @@ export const makePipeline = Effect.fnUntraced(function* (
   onStaleBatch: (stale: StaleBatch) => Effect.Effect<void>,
   unstoredValues?: ValueBuffer,
 ): Effect.fn.Return<Pipeline, NetworkFault, Scope.Scope | DeliveryServices | NetworkMonitors> {
-  // No command is handled while a pipeline opens, so an outage fails these reads instead of delaying them.
-  const plain = yield* Storage
-  const { network, owner, storage, sinkHandle } = yield* OwnedNetwork
-  const fault = yield* Deferred.make<never, NetworkFault>()
-  const tracker = new CheckpointTracker()
-  const row = yield* plain.pipeline(network)
-  let committed = row?.minted ?? null
+  // The network's `storage` waits for a database outage to end. While a pipeline opens, the network handles no command,
+  // such as a pause, so these first reads must fail instead.
+  const storageWithoutRetries = yield* Storage
+  const { network, owner, storage } = yield* OwnedNetwork
+  const stored = yield* storageWithoutRetries.pipeline(network)
+  let committed = stored?.minted ?? null
   const draining = new Draining()
+  const fibers = yield* makeSupervisedFibers
 
-  /**
-   * The pipeline's fibers. A failure of any of them, other than an interruption by the drain, becomes the pipeline's
-   * fault.
-   */
-  const fibers = yield* FiberSet.make<void, NetworkFault>()
-  let ending = false
-  const supervise = <R>(effect: Effect.Effect<void, NetworkFault, R>) =>
-    FiberSet.run(
-      fibers,
-      Effect.onExit(effect, (exit) =>
-        Exit.isFailure(exit) && !(ending && Cause.hasInterruptsOnly(exit.cause))
-          ? Effect.asVoid(Deferred.failCause(fault, exit.cause))
-          : Effect.void,
-      ),
-    )
-
-  const checkpoints = yield* makeCheckpointWriter({ tracker, initial: row?.checkpoint ?? null, onStored: onCheckpoint })
+  // Outcomes and the checkpoint.
+  const tracker = new CheckpointTracker()
+  const checkpoints = yield* makeCheckpointWriter({
+    tracker,
+    initial: stored?.checkpoint ?? null,
+    onStored: onCheckpoint,
+  })
   const settler = yield* makeSettler((slots) => {
     for (const slot of slots) tracker.complete(slot)
     checkpoints.wake()
   })
-
-  // Register the stored backlog first, so that the checkpoint keeps waiting for it after a restart.
-  const openSlots = new Map<string, Slot>()
-  for (const { cursor, rows } of yield* plain.openSlots(network)) {
-    openSlots.set(slotKey(cursor), tracker.begin(cursor, rows))
-  }
+  const toItem = restoreSlots(tracker, yield* storageWithoutRetries.openSlots(network))
+  // This empty slot lets the checkpoint reach the committed cursor once the slots before it are complete.
   if (committed !== null) tracker.begin(committed, 0)
   checkpoints.wake()
 
-  const toItem = (delivery: DeliveryRow): WorkItem => ({
-    row: delivery,
-    slot: delivery.slot ? (openSlots.get(slotKey(delivery.cursor)) ?? null) : null,
-    span: null,
-  })
-
-  const scope = yield* Effect.scope
   const closed = Latch.makeUnsafe()
-  yield* Scope.addFinalizer(scope, closed.open)
-  // A worker can also be created from the fiber of an API call, which lacks these services.
-  const services = Context.pick(Storage, OwnedNetwork, Senders)(yield* Effect.context<DeliveryServices>())
-  const sinksWithBacklog = new Set(yield* plain.owedSinks(network))
+  yield* Scope.addFinalizer(yield* Effect.scope, closed.open)
+  /** Ends a wait for the processor when the pipeline closes, because no answer will come then. */
+  const orNullIfClosed = <A>(answer: Effect.Effect<A>) => Effect.raceFirst(answer, Effect.as(closed.await, null))
+
+  // Sending.
   const betweenBatches = Latch.makeUnsafe(true)
-  const workers = new Map<string, SinkWorker>()
-  const workerFibers: Array<Fiber.Fiber<void, NetworkFault>> = []
-  const ensureWorker = Effect.fnUntraced(function* (sink: string) {
-    const existing = workers.get(sink)
-    if (existing !== undefined) return existing
-    const age = yield* Effect.provideContext(makeBufferAge(sink), services)
-    const worker = yield* makeSinkWorker({
-      sink,
-      // A change of the buffer reopens the pipeline.
-      isDurable: sinkHandle(sink).isDurable,
-      settler,
-      draining,
-      policy: byDefinition,
-      readsBacklog: sinksWithBacklog.has(sink),
-      toItem,
-      beforePull: age.refresh,
-      untilComplete: betweenBatches.await,
-    }).pipe(Effect.provideContext(services))
-    // Another fiber may have created one in the meantime.
-    if (workers.has(sink)) return workers.get(sink)!
-    workers.set(sink, worker)
-    workerFibers.push(yield* supervise(worker.run))
-    if (worker.pulls) {
-      yield* exposeBuffer(network, sink, () => (worker.isIdle() ? 0 : age.seconds())).pipe(Scope.provide(scope))
-    }
-    return worker
+  const workers = yield* makeWorkers({
+    sinksWithBacklog: new Set(yield* storageWithoutRetries.owedSinks(network)),
+    settler,
+    draining,
+    toItem,
+    untilComplete: betweenBatches.await,
+    fork: fibers.fork,
   })
 
-  /** Completes when a sink's stored backlog is queued, so that new rows come after it. */
-  const readBack = Effect.fnUntraced(function* (sink: string) {
-    const worker = yield* ensureWorker(sink)
-    yield* worker.readBack
-  })
-
-  const dispatch = Effect.fnUntraced(function* (items: ReadonlyArray<WorkItem>) {
-    const bySink = new Map<string, Array<WorkItem>>()
-    for (const item of items) {
-      const list = bySink.get(item.row.sink)
-      if (list === undefined) bySink.set(item.row.sink, [item])
-      else list.push(item)
-    }
-    for (const [sink, list] of bySink) {
-      const worker = yield* ensureWorker(sink)
-      if (worker.pulls) worker.wake()
-      else yield* worker.reportWait(worker.enqueue(list))
-    }
-  })
-
+  // Matching.
   const values = new ValueBuffer("recent")
   const valueWriter = yield* makeValueWriter(values)
   const processor = yield* makeProcessor({
     values: unstoredValues ?? values,
     tracker,
     checkpoints,
-    // A sink gets its worker with its first rows, so there is none to wait for before that.
-    room: (sink) => workers.get(sink)?.room() ?? null,
-    offering: (sink) => workers.get(sink)?.offering() ?? null,
-    dispatch,
+    room: workers.room,
+    offering: workers.offering,
+    dispatch: workers.dispatch,
     betweenBatches,
     committed: () => committed,
     onCommitted: (cursor) => {
@@ -186,71 +189,67 @@ export const makePipeline = Effect.fnUntraced(function* (
     },
   })
 
-  const settlerFiber = yield* supervise(settler.run)
-  yield* supervise(checkpoints.run)
-  const valuesFiber = yield* supervise(valueWriter.run)
-  const processorFiber = yield* supervise(
-    // Concurrently, so that a slow sink does not delay the backlogs of the others.
-    Effect.forEach(sinksWithBacklog, readBack, { concurrency: "unbounded", discard: true }).pipe(
-      Effect.andThen(processor.run),
-      Effect.catchTag("StaleBatch", onStaleBatch),
-    ),
+  const settlerFiber = yield* fibers.fork(settler.run)
+  yield* fibers.fork(checkpoints.run)
+  const valuesFiber = yield* fibers.fork(valueWriter.run)
+  // The processor starts after the stored backlogs are queued, so that new deliveries cannot overtake them.
+  const processorFiber = yield* fibers.fork(
+    workers.queueBacklogs.pipe(Effect.andThen(processor.run), Effect.catchTag("StaleBatch", onStaleBatch)),
   )
+
+  const begin: Pipeline["begin"] = (start) =>
+    Effect.andThen(storage.begin(owner, start), () => {
+      committed = start
+      tracker.begin(start, 0)
+      return checkpoints.flush
+    })
+
+  /** Commits what was emitted, and then sends what is queued. */
+  const finishWork = Effect.gen(function* () {
+    yield* processor.end
+    yield* Fiber.await(processorFiber)
+    yield* workers.finish
+  })
+
+  const drain: Pipeline["drain"] = Effect.fnUntraced(function* ({ deadlineMs, leaveAfter }) {
+    draining.begin(leaveAfter)
+    if (leaveAfter !== null) {
+      // The batches that still wait are not committed. After a reorg, for example, they may be of the orphaned fork.
+      fibers.expectInterruptions()
+      yield* Fiber.interrupt(processorFiber)
+    }
+    const finished = yield* Effect.timeoutOption(finishWork, deadlineMs)
+
+    fibers.expectInterruptions()
+    yield* Fiber.interruptAll([processorFiber, valuesFiber, ...workers.fibers])
+
+    // These writes have no deadline. A delivery whose outcome is not stored would be sent again.
+    yield* settler.end
+    yield* Fiber.await(settlerFiber)
+    yield* checkpoints.flush
+    yield* processor.storeActivity
+    yield* valueWriter.flush
+    return Option.isSome(finished)
+  })
 
   return {
     emit: processor.emit,
     late: processor.late,
     storeDecoding: processor.storeDecoding,
-    backfill: (step) => Effect.raceFirst(processor.backfill(step), Effect.as(closed.await, null)),
-    judge: (reevaluation) => Effect.raceFirst(processor.judge(reevaluation), Effect.as(closed.await, null)),
+    backfill: (step) => orNullIfClosed(processor.backfill(step)),
+    judge: (reevaluation) => orNullIfClosed(processor.judge(reevaluation)),
     useSource: processor.useSource,
     resolveEndedAlerts: processor.resolveEndedAlerts,
     notePoll: processor.notePoll,
     confirm: processor.confirm,
     wakeConfirmer: processor.wakeConfirmer,
     committed: () => committed,
-    begin: (start) =>
-      storage.begin(owner, start).pipe(
-        Effect.andThen(() => {
-          committed = start
-          tracker.begin(start, 0)
-          return checkpoints.flush
-        }),
-      ),
+    begin,
     allCommitted: processor.allCommitted,
     settled: Effect.raceFirst(processor.allCommitted, closed.await),
-    requeue: Effect.fnUntraced(function* (rows: ReadonlyArray<DeliveryRow>) {
-      // A worker created during a drain would never be ended. The rows are read from the database later.
-      if (draining.isBegun) return
-      for (const [sink, ofSink] of Map.groupBy(rows, (each) => each.sink)) {
-        const worker = yield* ensureWorker(sink)
-        worker.requeue(ofSink.map((again) => ({ row: again, slot: null, span: null })))
-      }
-    }),
+    requeue: workers.requeue,
     inFlight: () => tracker.inFlight,
-    fault: Deferred.await(fault),
-    drain: Effect.fnUntraced(function* ({ deadlineMs, leaveAfter }) {
-      draining.begin(leaveAfter)
-      if (leaveAfter !== null) {
-        ending = true
-        yield* Fiber.interrupt(processorFiber)
-      }
-      const deliver = Effect.gen(function* () {
-        yield* processor.end
-        yield* Fiber.await(processorFiber)
-        for (const worker of workers.values()) yield* worker.end
-        yield* Effect.forEach(workerFibers, (fiber) => Fiber.await(fiber), { discard: true })
-      })
-      const delivered = yield* Effect.timeoutOption(deliver, deadlineMs)
-      ending = true
-      yield* Fiber.interruptAll([processorFiber, valuesFiber, ...workerFibers])
-      // Store the outcomes even after a timeout, or those deliveries would be repeated.
-      yield* settler.end
-      yield* Fiber.await(settlerFiber)
-      yield* checkpoints.flush
-      yield* processor.storeActivity
-      yield* valueWriter.flush
-      return Option.isSome(delivered)
-    }),
+    fault: fibers.fault,
+    drain,
   }
 })
