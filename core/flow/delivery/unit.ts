@@ -1,4 +1,4 @@
-import { Array as Arr, type Tracer } from "effect"
+import { Array as Arr, Effect, type Tracer } from "effect"
 import { digestId } from "../../model/sink-event.ts"
 import type { Digest } from "../../storage/storage.ts"
 import type { Draining } from "./draining.ts"
@@ -62,6 +62,10 @@ export const halvesOf = (unit: Unit): ReadonlyArray<Unit> => {
 
 export const isRetraction = ({ items }: Unit): boolean => items[0]!.row.kind === "retracted"
 
+/** The attempts that earlier workers have made at a unit, as its rows record them. */
+export const storedAttemptsOf = ({ items }: Unit): number =>
+  items.reduce((most, { row }) => Math.max(most, row.attempts), 0)
+
 /** The distinct spans in which its rows were written. */
 export const spansOf = ({ items }: Unit): ReadonlyArray<Tracer.AnySpan> => [
   ...new Set(items.flatMap(({ span }) => span ?? [])),
@@ -102,4 +106,10 @@ const idOf = (items: ReadonlyArray<WorkItem>): string => digestId(items.map(({ r
 export const nameOf = ({ items }: Unit): string => {
   if (items.length > 1) return `delivery of a digest of ${items.length} matches`
   return items[0]!.row.kind === "match" ? "delivery" : "retraction"
+}
+
+/** Adds the sink and the unit's match to log lines. */
+export const annotateWithUnit = (sink: string, { items }: Unit) => {
+  const { monitor, matchId } = items[0]!.row
+  return Effect.annotateLogs(items.length === 1 ? { sink, monitor, match: matchId } : { sink, firstMatch: matchId })
 }
