@@ -48,11 +48,11 @@ import {
   pagerReceiptAfter,
   receiptAfter,
   relatedKeyOf,
-  type SinkReceipts,
   type AcceptedRow,
   updatedKeyOf,
   withReceipt,
 } from "./receipts.ts"
+import type { SinkReceipts } from "./sink-receipts.ts"
 
 /** What the batches of one sender share. */
 export interface SenderContext {

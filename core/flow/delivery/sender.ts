@@ -21,10 +21,10 @@ import type { Collector } from "./collector.ts"
 import type { Draining } from "./draining.ts"
 import { envelopeOf, isFiring, readEnded, type Row } from "./envelope.ts"
 import { AttemptBatch } from "./attempt-batch.ts"
-import { SinkReceipts } from "./receipts.ts"
 import { makeResend } from "./resend.ts"
 import { makeResender, type Resender } from "./resender.ts"
 import { type Call, type CallOptions, makeSinkCalls, type SinkCalls } from "./sink-calls.ts"
+import { SinkReceipts } from "./sink-receipts.ts"
 
 export interface SendOptions extends CallOptions {
   readonly retry: Retry
