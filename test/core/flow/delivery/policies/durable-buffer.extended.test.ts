@@ -232,4 +232,21 @@ describe("a durable buffer", () => {
       )
     }),
   )
+
+  it.effect("shows how long its oldest delivery waits after a restart, although no new one arrives", () =>
+    Effect.gen(function* () {
+      const feed = new ScriptedFeed()
+      feed.append([1, 2].map(transfer))
+      const options = { path: yield* databaseFile, plugins: [scriptedSource(feed)] }
+      const startUntilTried = Effect.gen(function* () {
+        const a = downAtFirst({ retry: { maxAttempts: 1, initialBackoffMs: 60_000, maxBackoffMs: 60_000 } })
+        yield* startRuntime({ ...options, resources: definitions([a.sink]) })
+        yield* waitUntil("it was tried", () => a.attempts.length > 0)
+      })
+      yield* Effect.scoped(startUntilTried)
+      yield* TestClock.adjust("1 hour")
+      yield* startUntilTried
+      assert.strictEqual(yield* bufferAge, 3_600)
+    }),
+  )
 })
