@@ -17,7 +17,7 @@ import type { DuePosition } from "../store/known-actions.ts"
 import { readHandled } from "../store/records.ts"
 import { IN_LIST, numberOf, type Session } from "../store/session.ts"
 import type { RepairParts } from "./parts.ts"
-import { readReversals } from "./reversals.ts"
+import { readReversals } from "../store/reversals.ts"
 
 const PAGE = 500
 

@@ -18,9 +18,9 @@ import { SUCCESS_MARKS } from "../store/deliveries.ts"
 import { readHandled } from "../store/records.ts"
 import { findStoredMatches, readRecords } from "./credits.ts"
 import { readUndeclaredNames, type UndeclaredNames } from "./former-names.ts"
-import type { ChainInquiry, MatchFate, RepairParts } from "./parts.ts"
+import type { ChainInquiry, MatchFate, PaymentFate, RepairParts } from "./parts.ts"
 import type { Correction, Planned } from "./queue.ts"
-import { readReversals } from "./reversals.ts"
+import { readReversals } from "../store/reversals.ts"
 import {
   BY_HAND_FIELD,
   type KnownDelivery,
@@ -43,7 +43,7 @@ interface Background {
   readonly strangers: ReadonlyArray<{ readonly name: string; readonly applied: Survey }>
   /** The first block that each monitor has watched as it is now. */
   readonly watchedFrom: ReadonlyMap<string, number>
-  /** The ids of the matches and payments that were reversed by hand, because the chain had disproved them. */
+  /** The ids of the matches and payments that were reversed by hand, because they were false. */
   readonly reversed: ReadonlySet<string>
 }
 
@@ -69,7 +69,16 @@ const BY_HAND = "check your tables, correct them if needed, and repeat this with
 
 const UNDO = "undo the credit yourself, and repeat this with --by-hand"
 
-const REVERSED = "you have reversed it by hand, because the chain had disproved it"
+const REVERSED = "you have reversed it by hand, because the nodes did not show its payment"
+
+const NOT_DISPROVED = "nothing disproves it, so no reversal is recorded; if you have undone the credit, put it back"
+
+/**
+ * Whether the chain shows that a credit is false, so that its reversal by hand is recorded. A block that lacks the
+ * transaction is enough, unless the operator has entered the credit by hand: repeating that command must not reverse it.
+ */
+const isFalseCredit = (payment: PaymentFate, match: Match): boolean =>
+  payment.kind === "disproved" || (payment.kind === "absent" && !(BY_HAND_FIELD in match))
 
 /** Reads what is stored about a match. `rowKey` is the key of its row, which a payment's record may give. */
 const readKnown = Effect.fnUntraced(function* (
@@ -184,10 +193,12 @@ const reverse = Effect.fnUntraced(function* (
     replaces: replaced.map(({ pk }) => pk),
   }
   const appliedBy = own.action === action.name ? "" : `; it was applied under the name "${own.action}"`
-  if (!("payment" in fate) || fate.payment.kind !== "disproved")
+  if (!("payment" in fate) || !isFalseCredit(fate.payment, match))
     return { step: "revert", reason: `its block has left the chain${appliedBy}`, correction }
-  const disproved = match.payment_id === undefined ? ended : [...ended, match.payment_id]
-  return { step: "revert", reason: fate.payment.reason + appliedBy, correction, disproved }
+  // A match whose block has left the chain may be true in that block, and must be applied if a reorg brings the block back.
+  const falseMatches = fate.kind === "stands" ? ended : []
+  const disproved = match.payment_id === undefined ? falseMatches : [...falseMatches, match.payment_id]
+  return { step: "revert", reason: `${fate.payment.reason}${appliedBy}`, correction, disproved }
 })
 
 /** Decides about a match that the action has applied. */
@@ -210,13 +221,14 @@ const decideApplied = Effect.fnUntraced(function* (
     case "stands":
     case "mined_again": {
       const { payment } = fate
-      if (payment.kind === "disproved") {
-        if (!byHand) return leave(`it is applied, but ${payment.reason}; ${UNDO}`)
+      if (isFalseCredit(payment, known.match)) {
+        const condition = payment.kind === "absent" ? "if that transaction never existed, " : ""
+        if (!byHand) return leave(`it is applied, but ${payment.reason}; ${condition}${UNDO}`)
         break
       }
       if (fate.kind === "stands") {
         if (byHand && payment.kind !== "paid" && known.stored?.isRetracted !== true)
-          return leave(`it is applied, its block is on the chain, and nothing disproves it: ${payment.reason}`)
+          return leave(`it is applied, its block is on the chain, and ${NOT_DISPROVED}: ${payment.reason}`)
         return fate.isByHash
           ? decideByRuntime(known, own, fate, request)
           : leave("it is applied, and its block is on the chain")
@@ -235,10 +247,8 @@ const decideApplied = Effect.fnUntraced(function* (
         if (!byHand) return refuse(`its transaction was mined again, and applied there too; ${BY_HAND}`)
       } else if (payment.kind === "paid" || otherMatchesOf(known).length > 0) {
         return leave("it is applied, and its payment was mined again")
-      } else if (!byHand) {
-        return leave(
-          `it is applied, and its transaction was mined again; if that no longer makes this payment, ${UNDO}`,
-        )
+      } else {
+        return leave(`it is applied, its transaction was mined again, and ${NOT_DISPROVED}: ${payment.reason}`)
       }
       break
     }
@@ -320,10 +330,12 @@ const decideUnapplied = Effect.fnUntraced(function* (
   const payment = fate.kind === "stands" ? fate.payment : undefined
   if (reversed.has(matchId) || reversed.has(match.payment_id ?? "")) {
     if (payment?.kind !== "paid") return leave(REVERSED)
-    if (!byHand) return refuse(`${REVERSED}, but now a node shows its payment; ${BY_HAND}`)
+    const shownAgain = `${REVERSED}. A node shows it now, but no repair undoes a reversal; if it was paid, enter it yourself, and reconcile with --rows`
+    return byHand ? leave(shownAgain) : refuse(shownAgain)
   }
   if (payment?.kind === "disproved") return leave(`it is not applied, and ${payment.reason}`)
-  if (payment?.kind === "doubted" && !byHand) return refuse(`${payment.reason}; if it was paid, ${BY_HAND}`)
+  const isInDoubt = payment?.kind === "doubted" || payment?.kind === "absent"
+  if (isInDoubt && !byHand) return refuse(`${payment.reason}; if it was paid, ${BY_HAND}`)
   const delivery = deliveries.find(({ kind, life }) => kind === "match" && life === stored.life)
   const wanted = confirmationsOn(action.confirmations, network)
   const isDeep =

@@ -23,10 +23,13 @@ export interface Credit {
   readonly neighbours: Effect.Effect<ReadonlyArray<Match>, Error>
 }
 
-/** Whether a transaction has made a payment. It is `doubted` if only incomplete answers lack it, and `unchecked` without any answer. */
+/**
+ * Whether a transaction has made a payment. It is `doubted` if only answers that may be incomplete lack it, `absent` if the
+ * block does not list the transaction, and `unchecked` without any answer.
+ */
 export type PaymentFate =
   | { readonly kind: "paid"; readonly reason: null }
-  | { readonly kind: "disproved" | "doubted" | "unchecked"; readonly reason: string }
+  | { readonly kind: "disproved" | "doubted" | "absent" | "unchecked"; readonly reason: string }
 
 /** What has become of a match on its chain. */
 export type MatchFate =

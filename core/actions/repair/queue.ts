@@ -25,7 +25,7 @@ export interface Correction {
 /** A step of a repair, with the correction that carries it out. */
 export interface Planned extends RepairedMatch {
   readonly correction?: Correction
-  /** The ids of the matches and of the payment that it reverses, if the chain has disproved them. */
+  /** The ids of the matches and of the payment that it reverses, if the chain shows that they are false. */
   readonly disproved?: ReadonlyArray<string>
 }
 

@@ -12,7 +12,7 @@ import { changeNote, readNotes, REPAIRING } from "./comparison-notes.ts"
 import { OpenInquiry, type RepairParts } from "./parts.ts"
 import { countUnfinished, type Planned, queueCorrection } from "./queue.ts"
 import type { RepairedMatch, RepairOptions, RepairReport } from "./report.ts"
-import { noteReversals } from "./reversals.ts"
+import { noteReversals } from "../store/reversals.ts"
 
 /** The most matches that one repair takes by their ids, or lists in its report. */
 const MAX_MATCHES = 1_000

@@ -6,7 +6,7 @@ export interface RepairOptions {
   readonly dryRun?: boolean
   /**
    * Says that you have corrected your own tables for these matches. The repair records that, and runs nothing. It reverses
-   * a match whose block stands only if the chain disproves its payment.
+   * a match whose block stands only if the chain disproves its payment, or the block lacks its transaction.
    */
   readonly byHand?: boolean
 }

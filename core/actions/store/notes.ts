@@ -7,6 +7,7 @@ import type { Session } from "./session.ts"
 /** The queries of one kind of note. A note is known by its JSON, so equal notes must list their keys in one order. */
 export interface Notes<Note> {
   readonly read: (session: Session) => Promise<ReadonlyArray<Note>>
+  readonly has: (session: Session, note: Note) => Promise<boolean>
   readonly add: (session: Session, notes: ReadonlyArray<Note>) => Promise<void>
   /** Removes notes, and returns whether any of them was still there. */
   readonly remove: (session: Session, notes: ReadonlyArray<Note>) => Promise<boolean>
@@ -22,6 +23,10 @@ export const notesUnder = <Note extends object>(prefix: string): Notes<Note> => 
         [`${prefix}{`, `${prefix}|`],
       )
       return rows.map(({ subject }) => JSON.parse(subject.slice(prefix.length)))
+    },
+    has: async (session, note) => {
+      const rows = await session.all("select 1 as found from blockwatcher_runs where subject = ?", subjectsOf([note]))
+      return rows.length > 0
     },
     add: async (session, notes) => {
       for (const subject of subjectsOf(notes))

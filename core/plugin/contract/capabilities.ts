@@ -102,6 +102,11 @@ export interface PaymentClaim {
   readonly paymentId: string | null
   /** Without a payment's id: how many equal events of the transaction are credited already. The chain must have one more. */
   readonly equalBefore: number
+  /**
+   * True if a scan has just found this event in this block, as for each credit under `reconcile --strict`. Check it by other
+   * data than the scan reads, such as its receipt. If there is no better data, answer `paid` without another request.
+   */
+  readonly isScanned?: boolean
 }
 
 /**
@@ -151,6 +156,13 @@ export interface ChainClock {
    * ```
    */
   readonly checkPayment?: (claim: PaymentClaim) => Effect.Effect<PaymentCheck, SourceError>
+  /**
+   * Whether the nodes serve a block without this transaction. That disproves no payment, because some nodes hide the chain's
+   * own transactions, but it lets an operator reverse the credit by hand.
+   *
+   * @internal
+   */
+  readonly lacksTransaction?: (block: Anchor, transaction: string) => Effect.Effect<boolean, SourceError>
   /** Whether the chain is one for development, whose times are made up. Asked only before they would cause a fault. */
   readonly isLocal?: Effect.Effect<boolean, SourceError>
   /**

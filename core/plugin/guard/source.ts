@@ -63,6 +63,10 @@ export const guardSource = (
     ...(source.checkPayment && {
       checkPayment: (claim) => ask("checkPayment", shapes.paymentCheck, () => source.checkPayment!(claim)),
     }),
+    ...(source.lacksTransaction && {
+      lacksTransaction: (block, transaction) =>
+        ask("lacksTransaction", shapes.boolean, () => source.lacksTransaction!(block, transaction)),
+    }),
     ...(source.isLocal && { isLocal: ask("isLocal", shapes.boolean, memberOf(source, "isLocal")) }),
     ...(source.blockAt && {
       blockAt: (primary, end) => ask("blockAt", shapes.blockTime, () => source.blockAt!(primary, end)),

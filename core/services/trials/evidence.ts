@@ -21,7 +21,7 @@ import { fateByHash, fateOn, unsure } from "./fate.ts"
 
 /** What the chain says of a credit whose block's fate is known. */
 export interface CreditFate {
-  readonly verdict: PaymentFate["kind"] | "orphaned" | "replaced"
+  readonly verdict: Exclude<PaymentFate["kind"], "absent"> | "orphaned" | "replaced"
   /** Why its payment does not count as paid, unless its block is the reason. */
   readonly reason: string | null
 }
@@ -34,6 +34,10 @@ export type BlockFate =
 export type BlockFates = (
   network: string,
   blocks: ReadonlyArray<Anchor & { readonly credit?: Credit | undefined }>,
+  options?: {
+    /** Whether a backtest has just found these credits, so that their blocks count as standing while nothing denies a payment. */
+    readonly scanned?: boolean
+  },
 ) => Effect.Effect<ReadonlyArray<BlockFate>, Conflict | NotFound | SourceError | StorageError>
 
 /** How far apart two forks of one chain may date a height. The same height of another chain is usually months away. */
@@ -42,27 +46,36 @@ const FORK_DRIFT_MS = 3 * 3_600_000
 const CHECKS = {
   paid: { kind: "paid", reason: null },
   unpaid: { kind: "disproved", reason: "its transaction has not made this payment, or has made it less often" },
-  doubted: { kind: "doubted", reason: "no node confirms its payment, but their answers may be incomplete" },
+  doubted: {
+    kind: "doubted",
+    reason: "no node confirms its payment, but their answers may be incomplete; another node in urls may decide it",
+  },
 } as const satisfies Record<string, PaymentFate>
 
 const unchecked = (reason: string): PaymentFate => ({ kind: "unchecked", reason })
 
+const ABSENT: PaymentFate = { kind: "absent", reason: "its block does not list its transaction" }
+
 /** Asks a source whether a credit's transaction makes its payment in this block. */
-const checkIn = (
+const checkIn = Effect.fnUntraced(function* (
   source: Source<unknown>,
   block: Anchor | null,
   { match, equalBefore }: Credit,
-): Effect.Effect<PaymentFate> => {
-  if (source.checkPayment === undefined) return Effect.succeed(unchecked("its source has no checkPayment"))
-  if (block === null) return Effect.succeed(unchecked("no node serves the new block of its transaction yet"))
-  return Effect.match(
-    source.checkPayment({ block, event: match.event, paymentId: match.payment_id ?? null, equalBefore }),
-    {
-      onSuccess: (check) => CHECKS[check],
-      onFailure: ({ reason }) => unchecked(reason),
-    },
-  )
-}
+  isScanned = false,
+): Effect.fn.Return<PaymentFate> {
+  if (source.checkPayment === undefined) return unchecked("its source has no checkPayment")
+  if (block === null) return unchecked("no node serves the new block of its transaction yet")
+  const claim = { block, event: match.event, paymentId: match.payment_id ?? null, equalBefore }
+  const fate = yield* Effect.match(source.checkPayment(isScanned ? { ...claim, isScanned } : claim), {
+    onSuccess: (check): PaymentFate => CHECKS[check],
+    onFailure: ({ reason }) => unchecked(reason),
+  })
+  if (fate.kind === "paid" || fate.kind === "disproved") return fate
+  const transaction = placeOf(match.event)?.transaction
+  if (transaction == null || source.lacksTransaction === undefined) return fate
+  const isAbsent = yield* Effect.orElseSucceed(source.lacksTransaction(block, transaction), () => false)
+  return isAbsent ? ABSENT : fate
+})
 
 /** Makes the Effect that opens an inquiry. Its sources are built when they are first asked, and end with its scope. */
 export const makeOpenEvidence = Effect.gen(function* () {
@@ -178,17 +191,17 @@ const unknown = (reason: string): BlockFate => ({ stands: null, reason })
 
 const known = (
   stands: boolean,
-  fate?: { readonly kind: CreditFate["verdict"]; readonly reason?: string | null },
+  fate?: { readonly kind: CreditFate["verdict"] | PaymentFate["kind"]; readonly reason?: string | null },
 ): BlockFate => ({
   stands,
   reason: null,
-  ...(fate && { credit: { verdict: fate.kind, reason: fate.reason ?? null } }),
+  ...(fate && { credit: { verdict: fate.kind === "absent" ? "doubted" : fate.kind, reason: fate.reason ?? null } }),
 })
 
 /** Makes `Resources.blockFates`. One node on the network's fork shows that a block stands. All else is asked as a repair would. */
 export const makeBlockFates = Effect.map(makeOpenEvidence, (open): BlockFates =>
   Effect.fnUntraced(
-    function* (id, blocks) {
+    function* (id, blocks, { scanned = false } = {}) {
       const { networks, sourceOf, endOf, fateOf } = yield* open
       const network = networks.get(id)
       if (network === undefined) return yield* new NotFound({ resource: `network "${id}"` })
@@ -199,9 +212,12 @@ export const makeBlockFates = Effect.map(makeOpenEvidence, (open): BlockFates =>
       })
 
       const judge = Effect.fnUntraced(function* ({ primary, hash, credit }: (typeof blocks)[number]) {
+        const rechecked = scanned && credit ? yield* checkIn(source, { primary, hash }, credit, true) : undefined
+        if (rechecked?.kind === "paid" || rechecked?.kind === "unchecked") return known(true, rechecked)
         const first = yield* Cache.get(byHash, { primary, hash })
         if (first.kind === "unsure") return unknown(first.reason)
-        if (first.kind === "stands") return known(true, credit && (yield* checkIn(source, first.block, credit)))
+        if (first.kind === "stands")
+          return known(true, rechecked ?? (credit && (yield* checkIn(source, first.block, credit))))
         if (credit === undefined || placeOf(credit.match.event) === null) {
           if (source.askNodes === undefined) return known(false, credit && { kind: "replaced" })
           const fate = yield* fateOn(source, end, { ...first.block, transaction: null, chain: null })

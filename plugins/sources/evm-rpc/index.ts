@@ -47,7 +47,7 @@ import { ReadCheck } from "./reading/state/read-check.ts"
 import { makeClients } from "./rpc/client.ts"
 import { forgetFork, makeNodes } from "./rpc/nodes.ts"
 import { followSubscription } from "./rpc/subscription.ts"
-import { checkPayment } from "./following/check-payment.ts"
+import { lacksTransaction, makeCheckPayment } from "./following/check-payment.ts"
 import { runChain } from "./following/run.ts"
 import { scanChain } from "./following/scan.ts"
 import { paymentWarnings } from "./selectors/payment.ts"
@@ -177,7 +177,8 @@ export default SourcePlugin.make({
         return outcome
       }),
       askNodes: askNodesOf(chain),
-      checkPayment: (claim) => checkPayment(chain, (through) => (range) => scanChain(through, config, range), claim),
+      checkPayment: yield* makeCheckPayment(chain, (through) => (range) => scanChain(through, config, range)),
+      lacksTransaction: (block, transaction) => lacksTransaction(chain, block, transaction),
       blockAt: (number, end) => readBlockTime(chain, number, end),
       scan: (range) => rereads.afterDeferrals(range, (part) => scanChain(chainWith(part.answers), config, part)),
       head: urgently(readConfirmedHead(chain, config.confirmations)),

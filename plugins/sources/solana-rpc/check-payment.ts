@@ -16,6 +16,8 @@ const Change = Schema.Union([
  */
 export const checkPayment = Effect.fnUntraced(function* (scan: Source<Selector>["scan"], claim: PaymentClaim) {
   const selector: Selector = { ...(yield* readClaim(claim, Change)), include: ["payment"] }
+  // The scan has just read the transaction and its balances from the node, and Solana has no other record of it.
+  if (claim.isScanned) return "paid"
   // The whole block is read only if the node's index of signatures lacks the payment.
   for (const thorough of [false, true])
     if (yield* scanShows<Selector>((range) => scan({ ...range, thorough }), selector, claim, ["value"])) return "paid"

@@ -2,7 +2,9 @@
 import { Effect, Option, Schema, Stream } from "effect"
 import { Actions } from "../../../core/actions/actions.ts"
 import type { AppliedMatch } from "../../../core/actions/operate/applied-matches.ts"
+import { BY_HAND_FIELD } from "../../../core/actions/repair/survey.ts"
 import type { DeliveredMatch } from "../../../core/history/feed/lookups.ts"
+import { placeOf } from "../../../core/model/event-place.ts"
 import type { Match } from "../../../core/model/sink-event.ts"
 import { Feed } from "../../../core/services/feed.ts"
 import { Resources } from "../../../core/services/resources.ts"
@@ -27,7 +29,12 @@ const AppliedTransferType = builder.objectRef<Transfer>("AppliedTransfer").imple
   }),
 })
 
-const AppliedMatchType = builder.objectRef<MatchFacts & Pick<AppliedMatch, "formerName">>("AppliedMatch").implement({
+interface ShownMatch extends MatchFacts, Pick<AppliedMatch, "formerName"> {
+  readonly time: number | null
+  readonly byHand: boolean
+}
+
+const AppliedMatchType = builder.objectRef<ShownMatch>("AppliedMatch").implement({
   description: "A match that a `whileStanding` action has applied and not reverted.",
   fields: (t) => ({
     matchId: t.exposeID("match", { description: "The match's id." }),
@@ -37,6 +44,12 @@ const AppliedMatchType = builder.objectRef<MatchFacts & Pick<AppliedMatch, "form
     chain: t.exposeString("chain", { nullable: true, description: "The CAIP-2 id of that payment's chain." }),
     block: t.expose("block", { type: "BigInt", nullable: true, description: "Its block, if that is known." }),
     hash: t.exposeString("hash", { nullable: true, description: "The hash of that block, if it is known." }),
+    time: t.expose("time", {
+      type: "DateTime",
+      nullable: true,
+      description: "The time of that block, if it is known.",
+    }),
+    byHand: t.exposeBoolean("byHand", { description: "Whether a repair by hand has recorded it, without a run." }),
     fingerprint: t.exposeString("fingerprint", {
       description: "A hash that is the same for equal events of one transaction. It may change between releases.",
     }),
@@ -62,9 +75,17 @@ builder.subscriptionField("appliedMatches", (t) =>
     subscribe: (_, { action }, context) => {
       const isAdmin = hasScope(context.caller, "admin")
       const shown = Effect.fnUntraced(function* (feed: Feed["Service"], { payload, formerName }: AppliedMatch) {
-        const facts = factsOf(JSON.parse(payload) as Match)
+        const match = JSON.parse(payload) as Match
+        const facts = factsOf(match)
         const block = facts.block ?? (yield* feed.match(facts.match))?.match.cursor.primary ?? null
-        return { ...facts, block, formerName, transfer: isAdmin ? facts.transfer : null }
+        return {
+          ...facts,
+          block,
+          time: placeOf(match.event)?.time ?? null,
+          byHand: BY_HAND_FIELD in match,
+          formerName,
+          transfer: isAdmin ? facts.transfer : null,
+        }
       })
       return subscribe(
         context,
@@ -206,8 +227,14 @@ builder.queryField("blockFates", (t) =>
         description: "The action among whose applied matches the credits are found.",
       }),
       blocks: t.arg({ type: [BlockInput], description: `1 to ${MAX_FATES} blocks.` }),
+      scanned: t.arg.boolean({
+        required: false,
+        description:
+          "Whether a backtest has just found these credits. Each then costs about one call, " +
+          "because its block counts as standing unless a node denies the payment.",
+      }),
     },
-    resolve: (_, { network, action, blocks }, context) => {
+    resolve: (_, { network, action, blocks, scanned }, context) => {
       requireCount("blocks", blocks, MAX_FATES)
       const asked = blocks.map(({ number, hash, credit }) => ({
         anchor: { primary: blockNumber("blocks", number), hash },
@@ -224,7 +251,7 @@ builder.queryField("blockFates", (t) =>
             const credit = applied?.get(id) ?? sent
             return { ...anchor, credit: credit && { ...credit, equalBefore } }
           })
-          return yield* (yield* Resources).blockFates(network, anchors)
+          return yield* (yield* Resources).blockFates(network, anchors, { scanned: scanned === true })
         }),
       )
     },

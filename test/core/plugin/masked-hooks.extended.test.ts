@@ -75,6 +75,7 @@ const SOURCE = {
   chainOfNodes: FAILURES,
   askNodes: FAILURES,
   checkPayment: FAILURES,
+  lacksTransaction: FAILURES,
   blockAt: FAILURES,
   spareRequests: FAILURES,
   locate: FAILURES,

@@ -192,7 +192,7 @@ describe("the demo", () => {
       const taught = /^npx blockwatcher (reconcile .+)/m.exec(TUTORIAL)![1]!
       const { code, text } = yield* run(cwd, ...taught.split(" "), "--url", `http://127.0.0.1:${port}`)
       assert.strictEqual(code, 0, text)
-      assert.match(text, /: [1-9]\d* payments?,[^]*The ledger equals the chain/)
+      assert.match(text, /: [1-9]\d* payments?,[^]*What the action was given equals the chain/)
       assert.deepStrictEqual(yield* query("{ actions { name } faults { text } }"), {
         actions: [{ name: "credit" }],
         faults: [],

@@ -111,7 +111,10 @@ export const transactionHashes = Effect.fnUntraced(function* (
 })
 
 /** Fetches a block with its transactions. It asks by number, which also proves that the node is on the block's fork. */
-export const fullBlockOf = Effect.fnUntraced(function* (node: RpcNode, { number, hash }: Header) {
+export const fullBlockOf = Effect.fnUntraced(function* (
+  node: RpcNode,
+  { number, hash }: Pick<Header, "number" | "hash">,
+) {
   const block = yield* node.client.call(fullBlockByNumber(number))
   const header = yield* node.client.read(() => readHeader(block))
   if (header === null) return yield* lacks(node, number)

@@ -2,6 +2,7 @@
 import { Clock, Effect, Schedule, Stream } from "effect"
 import { counted } from "../../../../core/base/format.ts"
 import type { BacktestRange } from "../../../../core/history/backtest/range.ts"
+import { placeOf } from "../../../../core/model/event-place.ts"
 import type { Match } from "../../../../core/model/sink-event.ts"
 import { factsOf, isToSelf, plainTransferOf } from "../../../../core/model/match-facts.ts"
 import { makeProgressLine } from "../backtest/progress.ts"
@@ -33,6 +34,8 @@ type Progress = Extract<ResultOf<typeof SCAN>["backtest"], { _tag: "BacktestProg
 /** A match that a backtest has found. */
 export interface Found extends Evidenced {
   readonly block: number
+  /** The time of its block, in ms since 1970. */
+  readonly time: number | undefined
   /** The token that its event names, which may stand for the coin, as wrapped SOL does. */
   readonly token: string | null
   /** Whether its event certainly names the asset that it pays. */
@@ -94,6 +97,7 @@ export const scan = Effect.fnUntraced(
         found.push({
           ...factsOf(match),
           block: Number(item.match.cursor.primary),
+          time: placeOf(match.event)?.time,
           token,
           namesAsset: namesAsset(match.event),
           isToSelf: isToSelf(match.event),

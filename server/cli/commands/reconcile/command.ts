@@ -19,7 +19,10 @@ export const reconcile = Command.make(
   "reconcile",
   {
     network: Flag.String("network").pipe(Flag.withDescription("The network whose chain is read.")),
-    action: optional("action", "The action that keeps the ledger. Without --rows, what it has applied is compared."),
+    action: optional(
+      "action",
+      "The action that keeps the ledger. Without --rows, only what it was given is compared, not its table.",
+    ),
     sink: optional("sink", "Instead of --action: the sink that sends to the ledger. It needs --rows."),
     rows: optional("rows", ROWS_HELP),
     columns: Flag.String("columns").pipe(
@@ -38,7 +41,9 @@ export const reconcile = Command.make(
       Flag.withDefault(false),
     ),
     strict: Flag.Boolean("strict").pipe(
-      Flag.withDescription("Also fails if something was not compared, such as a row's address, asset or amount."),
+      Flag.withDescription(
+        "Checks each credit against its receipt or a fresh trace, and fails if something was not compared, such as a row's amount.",
+      ),
       Flag.withDefault(false),
     ),
     ...common,
@@ -81,7 +86,7 @@ export const reconcile = Command.make(
     // Loaded lazily to keep --help fast.
     const { reconcileLedger } = yield* Effect.promise(() => import("./run.ts"))
     const report = yield* reconcileLedger(server, { ...request, namesServer: Option.isSome(url) })
-    yield* print(json, report, reportText(report))
+    yield* print(json, report, reportText(report, request.rows !== null))
     if (!report.clean) return yield* failed(failureOf(report))
   }),
 ).pipe(

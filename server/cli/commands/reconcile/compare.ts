@@ -264,7 +264,8 @@ export const compare = Effect.fnUntraced(function* (setting: Setting, sides: Sid
         )
   const evidence = { ...sides, ...pairing, ...progress, setting, payments, asOf, stored, appliedById }
   const surplus = yield* judgeSurplus(evidence)
-  return { judged: [...judgePayments(evidence, surplus), ...surplus], checkpoint: progress.checkpoint }
+  const judged: ReadonlyArray<Judged> = [...judgePayments(evidence, surplus), ...surplus]
+  return { judged, checkpoint: progress.checkpoint }
 })
 
 export type Comparison = Effect.Success<ReturnType<typeof compare>>

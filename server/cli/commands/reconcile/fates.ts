@@ -9,6 +9,10 @@ const FATES = operation(`query ($network: ID!, $action: ID, $blocks: [BlockInput
   blockFates(network: $network, action: $action, blocks: $blocks) { stands reason credit { verdict reason } }
 }`)
 
+const FATES_OF_SCANNED = operation(`query ($network: ID!, $blocks: [BlockInput!]!) {
+  blockFates(network: $network, blocks: $blocks, scanned: true) { stands reason credit { verdict reason } }
+}`)
+
 /** The query for a server of 0.10.0, which knows only blocks. */
 const FATES_OF_BLOCKS = operation(`query ($network: ID!, $blocks: [BlockInput!]!) {
   blockFates(network: $network, blocks: $blocks) { stands reason }
@@ -73,12 +77,30 @@ const askPage = ({ server, network, ledger }: Setting, page: ReadonlyArray<Quest
     ),
   )
 
-/** Asks these questions, and returns the function that gives the answer to one of them. */
-export const readFates = Effect.fnUntraced(function* (setting: Setting, questions: ReadonlyArray<Question>) {
+/** Asks about credits that the backtest has just found. A server of 0.11.0 cannot check those. */
+const askScannedPage = ({ server, network }: Setting, page: ReadonlyArray<Question>) =>
+  ask(server, FATES_OF_SCANNED, { network, blocks: page.map(inputOf) }).pipe(
+    Effect.map(({ blockFates }): ReadonlyArray<BlockFate> => blockFates),
+    Effect.catchIf(
+      ({ code }) => code === "GRAPHQL_VALIDATION_FAILED",
+      () => Effect.succeed(page.map((): BlockFate => ({ stands: true, reason: null, credit: NOT_CHECKED }))),
+    ),
+  )
+
+/**
+ * Asks these questions, and returns the function that gives the answer to one of them.
+ *
+ * @param scanned whether the backtest has just found their credits, which makes the check much cheaper
+ */
+export const readFates = Effect.fnUntraced(function* (
+  setting: Setting,
+  questions: ReadonlyArray<Question>,
+  { scanned = false } = {},
+) {
   const known = questions.filter(({ block, hash }) => block !== null && hash !== null)
   const fates = new Map<string, BlockFate>()
   for (const page of pagesOf(new Map(known.map((question) => [keyOf(question), question])).values())) {
-    const answers = yield* askPage(setting, page)
+    const answers = yield* scanned ? askScannedPage(setting, page) : askPage(setting, page)
     for (const [i, question] of page.entries()) fates.set(keyOf(question), answers[i]!)
   }
   return (question: Question): BlockFate =>

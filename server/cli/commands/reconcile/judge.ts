@@ -147,8 +147,9 @@ export const judgeMissing = ({ match, stored, isApplied, isSink, hiddenBy }: Mis
   const found = { kind, target: match.match, toFind: match } as const
   if (first === undefined && hiddenBy === "omitted") return { ...found, cause: hiddenBy }
   if (!isSink && isApplied === null) return { kind, cause: "cannot_resend" }
-  if (first === undefined) return { ...found, cause: hiddenBy ?? "not_sent" }
-  return isSink ? { ...found, cause: "not_sent" } : { kind, cause: "not_applied", target: first.match }
+  if (first === undefined) return { ...found, cause: hiddenBy ?? "not_sent", isUndelivered: !isSink }
+  if (isSink) return { ...found, cause: "not_sent" }
+  return { kind, cause: "not_applied", target: first.match, isUndelivered: first.delivery.state === "none" }
 }
 
 /** Whether a ledger may leave out a match, because it pays nothing, as with an amount of 0 or a transfer to oneself. */

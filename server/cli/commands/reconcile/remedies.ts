@@ -29,6 +29,8 @@ const ADVICE: Readonly<Record<Cause, string>> = {
     "These payments have not reached the ledger. Leave out any that you or an earlier system have credited in another way.",
   unlisted:
     "These addresses were not in their list when they were paid. If the payments are deposits, first make sure that the list has the addresses.",
+  before_first_credit:
+    "These payments are older than their monitor and every credit, so a repair cannot tell whether an earlier system or an Action.make has credited them. First look each one up in your table, and enter those that it lacks yourself. Only then run these commands, which credit nothing, and only record that the ledger has the payments.",
   cannot_resend:
     "The ledger lacks these payments, but a backfill could repeat other credits or calls. Enter them yourself.",
   dropped:
@@ -132,6 +134,10 @@ const commandsOf = (
       const repairs =
         ledger.kind === "sink" ? [] : targetsOf(all).map((ids) => ["actions", "repair", ledger.name, ...ids])
       return [...backfillsOf(setting, all, isRisky), ...repairs]
+    }
+    case "before_first_credit": {
+      const records = targetsOf(all).map((ids) => ["actions", "repair", ledger.name, ...ids, "--by-hand"])
+      return [...backfillsOf(setting, all, isRisky), ...records]
     }
     default:
       return []

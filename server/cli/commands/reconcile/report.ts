@@ -42,6 +42,7 @@ export type Cause =
   | "not_applied"
   | "not_sent"
   | "unlisted"
+  | "before_first_credit"
   | "cannot_resend"
   | "dropped"
   | "doubled"

@@ -10,6 +10,7 @@ import type { CommandFailed } from "../../client/command-failed.ts"
 import { scan } from "./chain.ts"
 import { compare } from "./compare.ts"
 import { confirmPayments } from "./confirm.ts"
+import { markEarlyPayments } from "./early-payments.ts"
 import { readApplied, readRows, withKnownIds } from "./ledger.ts"
 import { refuseMisreadRows } from "./misread.ts"
 import type { Payment } from "./pairing.ts"
@@ -37,11 +38,12 @@ export const reconcileLedger = Effect.fnUntraced(function* (
   server: Address,
   request: Request,
 ): Effect.fn.Return<Report, CommandFailed> {
-  const { range, receipts, graceMs } = request
+  const { range, receipts, strict, graceMs } = request
   const setting = yield* readSetting(server, request)
   const written = yield* readRows(setting)
   const applied = yield* readApplied(setting)
-  const booked = new Set(receipts ? [] : (written ?? applied)!.entries.map(({ id }) => id))
+  // A credit can only be checked with its payload.
+  const booked = new Set(receipts || strict ? [] : (written ?? applied)!.entries.map(({ id }) => id))
   const first = yield* scan(setting, range, "EVER", receipts, booked)
   const rows = withKnownIds(written, [...first.found, ...(applied?.entries ?? []).map(({ facts }) => facts!)])
   // The ledger was read first. So an entry after the head shows that a node lags, or that the chain has become shorter.
@@ -70,5 +72,6 @@ export const reconcileLedger = Effect.fnUntraced(function* (
   const after = yield* compare(setting, { ...sides, chain, applied: yield* readApplied(setting) })
   const settled = withoutNewDifferences(before.judged, after.judged)
   yield* refuseMisreadRows(setting, rows, settled)
-  return summarise(setting, first, { ...after, judged: yield* confirmPayments(setting, settled) })
+  const confirmed = yield* confirmPayments(setting, settled)
+  return summarise(setting, first, { ...after, judged: yield* markEarlyPayments(setting, confirmed) })
 })

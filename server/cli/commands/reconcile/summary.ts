@@ -84,6 +84,9 @@ function* notesOf(setting: Setting, { to, problems, unread }: Scan, { judged, ch
   yield* problems.filter((problem) => !unread.some(({ reason }) => reason === problem))
   for (const monitor of setting.disabled) yield `Monitor "${monitor}" is disabled, but its payments count.`
   if (checkpoint < to) yield `The network has not finished block ${checkpoint + 1} yet.`
+  const unverified = judged.flatMap(({ unverified: reason }) => reason ?? [])
+  if (unverified.length > 0)
+    yield `${counted(unverified.length, "credit was", "credits were")} not checked against a receipt or a fresh trace, which does not fail --strict. The first reason is: ${unverified[0]}`
   const right = judged.filter(passes)
   const { length: unpaid } = right.filter(({ entry }) => entry === undefined)
   if (unpaid > 0)

@@ -46,22 +46,18 @@ const remedyText = ({ cause, advice, commands }: Remedy, all: ReadonlyArray<Find
 
 const uncheckedText = (all: ReadonlyArray<UncheckedCredit>): string =>
   [
-    "These credits could not be checked on the chain.",
+    "These credits could not be checked on the chain. If a block does not list the transaction, look for it in a block explorer, " +
+      "and undo the credit if it never existed. For an Action.whileStanding, then run `actions repair ACTION ID --by-hand`.",
     ...listText(all.map((one) => ({ ...one, kind: "unchecked" }))),
   ].join("\n")
 
-export const reportText = ({
-  network,
-  from,
-  to,
-  totals,
-  findings,
-  unchecked,
-  remedies,
-  unread,
-  notes,
-  ...report
-}: Report): string => {
+const TABLE_NOT_READ =
+  "This has compared only what the action was given, and not what its code has booked. To check your table, export it and add --rows."
+
+/** @param hasRows whether the ledger's own rows were compared, and not only the matches that its action has applied */
+export const reportText = (report: Report, hasRows: boolean): string => {
+  const { network, from, to, totals, findings, unchecked, remedies, unread, notes } = report
+  const compared = hasRows ? "The ledger" : "What the action was given"
   const sums = totals.map(({ asset, chain, ledger, inFlight }) => [
     asset ?? "coin",
     chain,
@@ -72,12 +68,13 @@ export const reportText = ({
   const apart = [report.inFlight > 0 && "is in flight", unchecked.length > 0 && "could not be checked"].filter(Boolean)
   return [
     `${network}, blocks ${from} to ${to}: ${counted(report.payments, "payment")}, ${formatCount(report.inFlight)} in flight`,
-    sums.length > 0 && table(["ASSET", "CHAIN", "LEDGER", "IN FLIGHT"], sums),
+    sums.length > 0 && table(["ASSET", "CHAIN", hasRows ? "LEDGER" : "GIVEN", "IN FLIGHT"], sums),
     ...remedies.map((remedy) => remedyText(remedy, findings)),
     unchecked.length > 0 && uncheckedText(unchecked),
     gaps.length > 0 && table(["NOT READ", "REASON"], gaps),
     notes.map(oneLine).join("\n"),
-    report.clean && `The ledger equals the chain${apart.length > 0 ? `, apart from what ${apart.join(" or ")}` : ""}.`,
+    report.clean && `${compared} equals the chain${apart.length > 0 ? `, apart from what ${apart.join(" or ")}` : ""}.`,
+    !hasRows && TABLE_NOT_READ,
   ]
     .filter(Boolean)
     .join("\n\n")

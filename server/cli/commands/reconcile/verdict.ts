@@ -11,6 +11,8 @@ export interface Difference {
   readonly target?: string
   /** The match that a backfill or recheck must find. */
   readonly toFind?: Found
+  /** Whether the action has no delivery of the missing match, so that nothing records whether it has ever run for it. */
+  readonly isUndelivered?: boolean
 }
 
 /** The verdict on a credit that nothing proves or disproves. It is no difference, and fails only under `--strict`. */
@@ -28,6 +30,8 @@ export interface Judged<V = Verdict> {
   readonly verdict: V
   /** Whether the chain has paid it, if a check says so. Otherwise that holds for just what the backtest has found. */
   readonly isPaid?: boolean
+  /** Why `--strict` could not check it against a receipt or a fresh trace, so that only the backtest shows its payment. */
+  readonly unverified?: string
 }
 
 export const RIGHT: Verdict = { kind: "right" }

@@ -249,12 +249,12 @@ it.live.each([
     pay([20]).mine(1)
     yield* (yield* deploy({ on: monitorsOf(false), isPlain: true })).close
     const service = yield* deploy(change)
-    const { failures, matches } = yield* followAdvice(yield* service.check("action"))
-    assert.match(failures, /Action\.make/)
-    for (const id of matches) {
-      assert.match(yield* refusalOf(service, [id]), /Action\.make/)
-      yield* service.actions.repair("credit", { matches: [id], byHand: true })
-    }
+    const report = yield* service.check("action")
+    const [backfill, record] = report.remedies.flatMap(({ commands }) => commands)
+    assert.isNull((yield* runCommand(backfill!)).failure)
+    for (const { match } of report.findings) assert.match(yield* refusalOf(service, [match!]), /Action\.make/)
+    assert.include(record, "--by-hand")
+    assert.isNull((yield* runCommand(record!)).failure)
     yield* service.assertSound("action", [1, 20])
   }),
 )

@@ -67,9 +67,10 @@ it.live.each([true, false])("mends a ledger of Solana after a lost database and 
     pay(20n)
     head = pay(300n)
     const renamed = { on: monitorsOn("renamed"), database: "new", config: { start: head } }
-    const { assertMends, close } = yield* deploy(renamed)
+    const { assertMends, check, close } = yield* deploy(renamed)
     yield* assertMends("sink", ["missing not_sent 20"], [1, 20, 300], { range })
     yield* assertMends("action", ["missing not_applied 20"], [1, 20, 300], { range })
+    assert.deepInclude(yield* check("action", { range, strict: true }), { clean: true, notes: [] })
 
     yield* close
     const edited = yield* deploy({ ...renamed, on: renamed.on.map((monitor) => ({ ...monitor, predicate: "false" })) })

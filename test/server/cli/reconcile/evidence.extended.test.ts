@@ -11,48 +11,21 @@ import { pad } from "viem"
 import type { SourcePlugin } from "../../../../core/plugin/index.ts"
 import evmRpc, { evmDeposits, evmNativeTransfer } from "../../../../plugins/sources/evm-rpc/index.ts"
 import type { Report } from "../../../../server/cli/commands/reconcile/report.ts"
-import { bloomOf } from "../../../../server/devnet/simulated/bloom.ts"
 import type { NodeFault } from "../../../../server/devnet/simulated/fault.ts"
-import { onObjects } from "../../../../server/devnet/simulated/faults/answers.ts"
 import { needsAddress, shortTransactionIndex } from "../../../../server/devnet/simulated/faults/missing-logs.ts"
 import { noTraces } from "../../../../server/devnet/simulated/faults/traces.ts"
-import { badGateway, lacksMethod } from "../../../../server/devnet/simulated/faults/transport.ts"
+import { badGateway } from "../../../../server/devnet/simulated/faults/transport.ts"
 import { simulatedNode } from "../../../../server/devnet/simulated/node.ts"
 import { addressOf, transfer } from "../../../../server/devnet/simulated/transfer.ts"
 import { newDatabase } from "../../../support/shared-postgres.ts"
 import { describeEachDatabase } from "../../../support/suites/databases.ts"
-import { alters, invents, lies, repeats } from "./lies.ts"
+import { ALTERED_TRACES, alters, cutsReceipts, invents, lies, NO_RECEIPTS, RECEIPT_BLOOMS, repeats } from "./lies.ts"
 import { ALICE, brief, makeEvmService, monitorsOf, PAYER, runCommand, TOKEN } from "./service.ts"
 
 const on = monitorsOf(true)
 
 /** The monitors after the token is no longer accepted. */
 const edited = (payments = true) => monitorsOf(payments, "net", 0x2001)
-
-const NO_RECEIPTS = ["eth_getTransactionReceipt", "eth_getBlockReceipts"].map(lacksMethod)
-
-/** Gives each receipt a bloom of its own, as real nodes do. */
-const RECEIPT_BLOOMS: NodeFault = {
-  name: "receipt-blooms",
-  says: "fills the blooms of receipts",
-  answer: onObjects(({ logs, ...rest }) =>
-    Array.isArray(logs)
-      ? { ...rest, logs, logsBloom: bloomOf(logs.flatMap(({ address, topics }) => [address, ...topics])) }
-      : rest,
-  ),
-}
-
-const cutsReceipts = (cut: (logs: Array<unknown>) => Array<unknown>): NodeFault => ({
-  name: "cut-receipts",
-  says: "leaves logs out of receipts",
-  answer: onObjects((one) => (Array.isArray(one["logs"]) ? { ...one, logs: cut(one["logs"]) } : one)),
-})
-
-const ALTERED_TRACES: NodeFault = {
-  name: "altered-traces",
-  says: "shows a call of 700 as one of 7,000",
-  answer: onObjects((one) => (one["value"] === "0x2bc" ? { ...one, value: "0x1b58" } : one)),
-}
 
 const BUSY_FOR_WHOLE_BLOCKS: NodeFault = {
   name: "busy-for-whole-blocks",
@@ -297,7 +270,7 @@ it.live("a transfer that two monitors have credited is not paid twice once neith
   }),
 )
 
-it.live("one node's trace accuses only if no other node shows the payment, or fails to answer", () =>
+it.live("one node's trace accuses nobody, whether the other node shows the payment, fails or cannot trace", () =>
   Effect.gen(function* () {
     const { deploy, node, chain } = yield* makeEvmService
     chain.mine(1, [], [{ to: addressOf(PAYER), calls: [{ to: addressOf(ALICE), value: 700 }] }])
@@ -319,7 +292,8 @@ it.live("one node's trace accuses only if no other node shows the payment, or fa
     assert.isEmpty(brief(yield* check("action")))
     mend()
     honest.misbehave(noTraces())
-    assert.deepStrictEqual(brief(yield* check("action")), ["wrong disproved 700"])
+    const report = yield* check("action")
+    assert.deepStrictEqual([brief(report), report.unchecked.map(({ amount }) => amount)], [[], ["700"]])
   }),
 )
 
@@ -340,12 +314,14 @@ it.live("payments of the coin are counted in traces", () =>
     const deposits = evmDeposits({ network: "net", list: "customers" })
     yield* (yield* deploy({ on: deposits })).close
     mend()
+    const second = yield* simulatedNode(chain)
     const { check } = yield* deploy({
       on: [evmNativeTransfer({ id: deposits[0]!.id, network: "net", to: addressOf(9), depth: "any" })],
+      config: { urls: [node.url, second.url] },
     })
     const report = yield* check("action")
     assert.deepStrictEqual([brief(report), sums(report)], [["wrong disproved 7000"], "chain 340, ledger 7340"])
-    node.misbehave(noTraces())
+    for (const untracing of [node, second]) untracing.misbehave(noTraces())
     const untraced = yield* check("action")
     assert.deepStrictEqual([brief(untraced), sums(untraced)], [[], "chain 300, ledger 7340"])
   }),
@@ -377,10 +353,10 @@ it.live("a user's source gets no command that the repair refuses, and its unchec
   }),
 )
 
-/** Passes on the requests that are valid in the schema of 0.10.0, and refuses the others as that server does. */
-const asReleased = Effect.fnUntraced(function* (url: string) {
+/** Passes on the requests that are valid in the schema of a release, and refuses the others as that server does. */
+const asReleased = Effect.fnUntraced(function* (url: string, release = "6fa3cab4") {
   const schema = buildSchema(
-    readFileSync(new URL("../../../released/recorded/6fa3cab4/schema.graphql", import.meta.url), "utf8"),
+    readFileSync(new URL(`../../../released/recorded/${release}/schema.graphql`, import.meta.url), "utf8"),
   )
   const server = yield* Effect.acquireRelease(
     Effect.sync(() =>
@@ -412,5 +388,18 @@ it.live("a server of 0.10.0 leaves credits unchecked, and still shows an orphan"
     assert.isNull(failure)
     assert.match(output, /unchecked .*upgrade/s)
     assert.include((yield* runCommand(command)).failure, "1 orphaned")
+  }),
+)
+
+it.live("a server of 0.11.0 passes --strict with a note, and still shows an old deposit", () =>
+  Effect.gen(function* () {
+    const { deploy, pay } = yield* makeEvmService
+    pay([20])
+    const url = yield* asReleased((yield* deploy({ on, config: { start: 2 } })).url, "d77f71e8")
+    const command = `blockwatcher reconcile --network net --action credit --grace 0 --strict --url ${url}`
+    const { output, failure } = yield* runCommand(`${command} --from 2`)
+    assert.isNull(failure)
+    assert.match(output, /1 credit was not checked.*upgrade/)
+    assert.include((yield* runCommand(`${command} --from 1`)).failure, "1 missing")
   }),
 )

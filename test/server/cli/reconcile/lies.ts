@@ -1,7 +1,9 @@
-/* Ways in which a node's `eth_getLogs` contradicts its receipts. Each names a transfer by its amount. */
+/* Ways in which a node's logs, receipts and traces contradict each other. A lie names a transfer by its amount. */
 import { pad, toHex } from "viem"
+import { bloomOf } from "../../../../server/devnet/simulated/bloom.ts"
 import type { NodeFault } from "../../../../server/devnet/simulated/fault.ts"
-import { onLogs } from "../../../../server/devnet/simulated/faults/answers.ts"
+import { onLogs, onObjects } from "../../../../server/devnet/simulated/faults/answers.ts"
+import { lacksMethod } from "../../../../server/devnet/simulated/faults/transport.ts"
 
 type RawLog = Readonly<Record<string, unknown>>
 
@@ -30,3 +32,28 @@ export const lies = (...all: ReadonlyArray<Lie>): NodeFault => ({
   says: "returns logs that its receipts lack",
   answer: onLogs((logs) => all.reduce((shown, lie) => shown.flatMap(lie), logs)),
 })
+
+export const NO_RECEIPTS = ["eth_getTransactionReceipt", "eth_getBlockReceipts"].map(lacksMethod)
+
+/** Gives each receipt a bloom of its own, as real nodes do. */
+export const RECEIPT_BLOOMS: NodeFault = {
+  name: "receipt-blooms",
+  says: "fills the blooms of receipts",
+  answer: onObjects(({ logs, ...rest }) =>
+    Array.isArray(logs)
+      ? { ...rest, logs, logsBloom: bloomOf(logs.flatMap(({ address, topics }) => [address, ...topics])) }
+      : rest,
+  ),
+}
+
+export const cutsReceipts = (cut: (logs: Array<unknown>) => Array<unknown>): NodeFault => ({
+  name: "cut-receipts",
+  says: "leaves logs out of receipts",
+  answer: onObjects((one) => (Array.isArray(one["logs"]) ? { ...one, logs: cut(one["logs"]) } : one)),
+})
+
+export const ALTERED_TRACES: NodeFault = {
+  name: "altered-traces",
+  says: "shows a call of 700 as one of 7,000",
+  answer: onObjects((one) => (one["value"] === "0x2bc" ? { ...one, value: "0x1b58" } : one)),
+}

@@ -2,8 +2,9 @@
 import { copyFileSync, utimesSync, writeFileSync } from "node:fs"
 import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert } from "@effect/vitest"
-import { defineEntity, p } from "@mikro-orm/core"
-import { MikroORM } from "@mikro-orm/sqlite"
+import { defineEntity, type MikroORM, p } from "@mikro-orm/core"
+import { MikroORM as PostgresORM } from "@mikro-orm/postgresql"
+import { MikroORM as SqliteORM } from "@mikro-orm/sqlite"
 import { Console, Context, Effect, Exit, Layer, Scope, Struct } from "effect"
 import { Command } from "effect/cli"
 import {
@@ -82,6 +83,8 @@ export interface Deployment {
   readonly lists?: ReadonlyArray<{ readonly id: string; readonly values: ReadonlyArray<string> }>
   /** The name of the runtime's SQLite file, or the URL of its PostgreSQL. */
   readonly database?: string
+  /** The URL of the program's PostgreSQL. By default its table is in a SQLite file. */
+  readonly programDatabase?: string
   readonly config?: object
   readonly confirmations?: number
   readonly journalDepth?: number
@@ -111,6 +114,7 @@ export const makeService = Effect.fnUntraced(function* (
     listed = customers,
     lists = [],
     database = "runtime",
+    programDatabase,
     config,
     confirmations,
     journalDepth,
@@ -120,12 +124,12 @@ export const makeService = Effect.fnUntraced(function* (
     const options = {
       entities: [Credit],
       schemaGenerator: { skipTables: [EventStore.tables] },
-      driverOptions: { timeout: 0 },
     }
-    const orm = yield* Effect.acquireRelease(
-      Effect.promise(() => MikroORM.init({ dbName: `${folder}/program.db`, ...options })),
-      (opened) => Effect.promise(() => opened.close()),
-    )
+    const openOrm = (): Promise<MikroORM> =>
+      programDatabase === undefined
+        ? SqliteORM.init({ dbName: `${folder}/program.db`, driverOptions: { timeout: 0 }, ...options })
+        : PostgresORM.init({ clientUrl: programDatabase, ...options })
+    const orm = yield* Effect.acquireRelease(Effect.promise(openOrm), (opened) => Effect.promise(() => opened.close()))
     yield* Effect.promise(() => orm.schema.update({ safe: true }))
     const wait = confirmations === undefined ? {} : { confirmations }
     const credit = Action.whileStanding({
@@ -263,8 +267,10 @@ export const makeService = Effect.fnUntraced(function* (
     })
     /** Removes a row from the action's table, as its owner would. */
     const undo = (id: string) => Effect.promise(() => orm.em.fork().nativeDelete(Credit, { id }))
+    /** Adds a row to the action's table, as its owner would. */
+    const enter = (row: Row) => Effect.promise(() => orm.em.fork().insert(Credit, row))
     yield* settle
-    return { url, runtime, storage, resources, actions, settle, table, undo, check, assertSound, assertMends }
+    return { url, runtime, storage, resources, actions, settle, table, undo, enter, check, assertSound, assertMends }
   })
 
   const deploy = Effect.fnUntraced(function* (deployment: Deployment) {

@@ -50,7 +50,7 @@ const logsIn = (receipt: TransactionReceipt, { number, hash: blockHash }: BlockI
  * The bloom of a receipt's own logs. Null if it has none, or one that says nothing about it: some chains set every bit,
  * or repeat the block's.
  */
-const ownBloom = ({ logsBloom }: TransactionReceipt, header: Header): Bloom | null => {
+export const ownBloom = ({ logsBloom }: TransactionReceipt, header: Header): Bloom | null => {
   const hex = readBloom(logsBloom)
   if (hex === null || (hex === header.bloom && header.transactions !== 1)) return null
   const bloom = new Bloom(hex)
