@@ -1,3 +1,14 @@
+/*
+ * Reads and changes the stored resources, such as networks, monitors and sinks. Several processes may edit them at
+ * once, so all resources share one version number. A change is one transaction:
+ *
+ * 1. Lock the version, and fail with `StaleResources` if the change was based on another one.
+ * 2. Raise the version and log what changes, unless only the values of lists change.
+ * 3. Delete and write the rows, and clean up what depends on them, such as the backfill of an edited monitor.
+ *
+ * For example, two processes at version 7 each edit a monitor. The first commits version 8, and the second gets
+ * `StaleResources`. It can then catch up with `resourcesSince`, which uses the log to read only the changed rows.
+ */
 import { setImmediate } from "node:timers/promises"
 import type { EntityManager, LockMode } from "@mikro-orm/core"
 import { Clock, Effect, Result, type Schema, Struct } from "effect"

@@ -1,3 +1,16 @@
+/*
+ * Works out what applying a folder of seeds (resources defined in files) would change, so that the user can review it
+ * first. It stores nothing.
+ *
+ * 1. If pruning is on, find the stored resources to delete.
+ * 2. Skip the seeds that equal their stored resource, and check the others.
+ * 3. Refuse conflicts, and deletions of resources that are still in use.
+ * 4. List the changes, and warn of their consequences, such as a shorter wait for confirmations.
+ *
+ * For example, a folder has 100 monitors, of which one is new and one has another predicate. The plan has one CREATE,
+ * one CHANGE with the key `predicate`, and `unchanged: 98`. Its id covers the stored revisions too, so it changes if
+ * someone edits that second monitor in the meantime.
+ */
 import { isDeepStrictEqual } from "node:util"
 import { Clock, Effect, Result, type Schema } from "effect"
 import { counted } from "../../base/format.ts"

@@ -1,3 +1,15 @@
+/*
+ * Parses a YAML seed file into JSON values. Plain parsing would silently misread some of what people write, and a small
+ * file could exhaust the memory through its aliases. So the steps are:
+ *
+ * 1. Refuse a text that is nested too deeply or is too large for the heap.
+ * 2. Report each document's first syntax error, or else what would be misread, such as a repeated key.
+ * 3. Warn if YAML joins a line of an expression to the `//` comment before it.
+ * 4. Keep as text the numbers that would lose digits, and convert the rest, with a limit on what aliases expand to.
+ *
+ * For example, YAML reads the address `0x00ff` as 255, and rounds the amount 1000000000000000001. Both stay text here,
+ * while `12` stays a number. In `predicate: ! args.approved`, YAML would drop the `!` as a tag, so that is an error.
+ */
 import { getHeapStatistics } from "node:v8"
 import { Predicate } from "effect"
 import {

@@ -1,3 +1,16 @@
+/*
+ * Words what a gate has made of a monitor's events. A source plugin can word one event, but a gate's match may stand
+ * for many events, or for none. There are four cases:
+ *
+ * - A digest of several matches says how many there were, and their total if all have the same unit.
+ * - A sum gives the total and the limit that it passed.
+ * - An absence says what has not happened, and for how long.
+ * - Any other match keeps the wording of its event.
+ *
+ * For example, a digest of 8 transfers of 10 DAI says that they total 80 DAI. Its fields show the last 5, named "4 of
+ * 8" to "8 of 8", and "Earlier: 3 more". The monitor may be gone or have another gate by now, so the gate's window and
+ * limit are mentioned only if the gate still fits the match.
+ */
 import { Predicate } from "effect"
 import { formatAmount, formatCount, formatDuration, formatTime } from "../../base/format.ts"
 import type { JsonObject } from "../../model/fields.ts"
@@ -8,8 +21,6 @@ import type { Alert, Match } from "../../model/sink-event.ts"
 import type { WordedAmount, WordedEvent, WordedField } from "../../plugin/contract/wording.ts"
 import { resolveGate } from "../../rules/gates/resolve-gate.ts"
 import type { Words } from "./words.ts"
-
-/* Words what a gate made of its hits. The monitor may be gone or have another gate by now. */
 
 /** How many members of a digest are shown. */
 const MEMBERS = 5

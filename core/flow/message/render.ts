@@ -1,3 +1,14 @@
+/*
+ * Turns a match into the `Message` that people read in a destination such as a chat. Anyone can put text on a chain,
+ * and chat services refuse oversized messages, so the event's texts are defanged and every part has a limit.
+ *
+ * 1. Word the event, which gives a sentence, fields and links. The operator's own sentence replaces the default one.
+ * 2. Begin the text with a mark that says what became of the match, such as "Removed by a reorganisation: ".
+ * 3. Build the title, cut the parts to `LIMITS`, and add the links to the console.
+ *
+ * For example, of an event with 30 fields the message shows the first 24, and a 25th named "Left out" that says "6 more
+ * fields".
+ */
 import { Array as Arrays, Order } from "effect"
 import { counted, formatAmount, formatDuration, formatTime } from "../../base/format.ts"
 import { defang, oneLine } from "../../base/defang.ts"

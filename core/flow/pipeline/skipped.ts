@@ -1,3 +1,16 @@
+/*
+ * Remembers the blocks that a source could not read for a monitor. Their events stay missing even when later blocks are
+ * read well, so the monitor keeps an error until something such as a recheck repairs them.
+ *
+ * 1. The reporter notes each skipped range, and stores it before the batch is committed, so that a crash cannot lose
+ *    it.
+ * 2. A range joins an earlier one with the same cause, if they touch or come within an hour. At most 4 are kept apart.
+ *    The network's gaps and events that did not decode have lists of their own.
+ * 3. `narrow` removes what has been repaired, and `cut` removes what will be read again after a rollback.
+ *
+ * For example, blocks 100 to 102 and then 103 to 104 are skipped for one reason. The error says "5 blocks from 100 to
+ * 104 were skipped". After a rollback to the end of block 102, it names only the 3 blocks from 100 to 102.
+ */
 import { Clock, Effect, Record, Struct } from "effect"
 import { OwnedNetwork } from "../ownership/owned-network.ts"
 import { untilStored } from "../ownership/until-stored.ts"

@@ -1,3 +1,15 @@
+/*
+ * Turns the range that a user asks for, such as "the last 7 days", into the numbers of confirmed blocks (primaries).
+ * `checkRange` refuses what is wrong on any chain. `resolveRange` then asks the source:
+ *
+ * 1. The range ends at `to`, at the last block of the time `until`, or else at the newest confirmed block.
+ * 2. It starts at `from`, a number of blocks before its end, or at the first block of a time.
+ * 3. To find a time, it looks 64, 1,024, 16,384 and more blocks back until it has passed that time, and searches the
+ *    last interval. It starts from the end because nodes may lack old blocks.
+ *
+ * For example, if block 10,000 is the newest confirmed one, `last: 500` gives blocks 9,501 to 10,000. With a block
+ * every 12 seconds, `last: "1h"` reads blocks 9,936 and 8,976, searches between them, and gives 9,701 to 10,000.
+ */
 import { Effect, Option } from "effect"
 import { backoffSchedule } from "../../base/backoff.ts"
 import { formatTime } from "../../base/format.ts"

@@ -1,3 +1,15 @@
+/*
+ * Finds the matches of one network that pass a filter, without reading its whole feed or blocking the process. `seek`
+ * reads in small steps until one finds something. Each step:
+ *
+ * 1. Jumps to the filter's period by index, if the next matches are probably outside it.
+ * 2. Reads some keys, either by scanning the feed or through the index of the wanted monitors. A search for a term
+ *    instead lets the database find the payloads that contain its text.
+ * 3. Keeps the keys that pass the filter. Payloads are read only where a key cannot tell.
+ *
+ * Steps grow fourfold, up to a limit. For example, a scan that expects to take 20 matches reads 20 keys, then 80, then
+ * 320, and from then on 1,024 at a time. So a common match costs one small query, and a rare one costs few queries.
+ */
 import { Effect } from "effect"
 import type { MonitorTable } from "../../definitions/catalog/monitor-table.ts"
 import { type MatchKey, type PositionRange, Storage } from "../../storage/storage.ts"
@@ -15,10 +27,7 @@ const MAX_PAYLOADS = 256
 /** Up to this many monitors are looked up by index at once, which costs less than a scan that may find nothing. */
 const FEW_MONITORS = 128
 
-/**
- * Reads one network's matches that pass a filter, from either end of a range. An index skips the matches of other
- * monitors and other times, so that neither a quiet monitor nor a distant period costs a scan of the feed.
- */
+/** Reads one network's matches that pass a filter, from either end of a range. Call `seek` before each `take`. */
 export class MatchSearch {
   readonly network: string
   readonly #filter: MatchFilter

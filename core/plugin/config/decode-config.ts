@@ -1,3 +1,14 @@
+/*
+ * Decodes JSON that a user wrote, and says what is wrong with it. Schema reports a tree of issues in its own terms, but
+ * the user needs a path and a plain sentence for each mistake, with no secret in either.
+ *
+ * 1. Decode the input, collecting all issues and refusing unknown keys.
+ * 2. Walk the issues and word each one. Of a union, report the member with the fewest problems inside the value.
+ * 3. Mask keys that may hold a secret, drop duplicates, and keep the first 20 problems.
+ *
+ * For example, `{ timout: 5 }` for a schema with the key `timeout` gives `is not a known key; did you mean "timeout"?`
+ * at the path `timout`. A wrong string at a sensitive path is only called "this string (hidden)".
+ */
 import { Cause, Predicate, Result, Schema, type SchemaAST, type SchemaIssue } from "effect"
 import { thrownText } from "../guard/place.ts"
 import { shortened } from "../../base/text.ts"

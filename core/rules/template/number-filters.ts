@@ -1,3 +1,14 @@
+/*
+ * The arithmetic and the filters with which templates handle amounts and times. Amounts arrive as text of digits, and
+ * are often too large for a float, so the built-in filters would round them or sort them alphabetically.
+ *
+ * Each function here reads its operands as `Exact` fractions, computes with those, and throws a `Refusal` that says
+ * what is wrong if it cannot. `operate` is the arithmetic operators, `NUMBER_FILTERS` and `inOrder` replace built-in
+ * filters, and `units` and `date` format a value for people.
+ *
+ * For example, `"1500000" | units(6)` gives "1.5". Sorting "10" and "9" puts "9" first, although as text it would come
+ * last.
+ */
 import * as Predicate from "effect/Predicate"
 import { compare, entriesOf, isNumericText, numberOf } from "./compare.ts"
 import { abs, calculate, Exact, Refusal } from "./exact.ts"

@@ -1,3 +1,15 @@
+/*
+ * Parses the expressions in one tag of a template, and writes them out again as the code that MiniJinja runs. This lets
+ * comparisons, arithmetic and filters be replaced with the versions that `expression.ts` writes. MiniJinja exposes no
+ * syntax tree, but it has already accepted the template, so this parser reports no syntax errors.
+ *
+ * It is a recursive descent parser: `expression` reads `a if b else c`, `binary` reads one level of operators at a
+ * time, and an operand is a value with its attributes, calls, filters and tests. On the way, the names of filters,
+ * functions and secrets are recorded in `Names`, so that the caller can check them.
+ *
+ * For example, MiniJinja reads `1 < x < 5` as `(1 < x) < 5`, which is true even if x is 9. The parser writes two
+ * comparisons instead, which mean `1 < x and x < 5`.
+ */
 import type { Expression } from "./expression.ts"
 import { arithmetic, codeOf, comparison, filter, jsonOf, literalOf, numberLiteral, ownOf } from "./expression.ts"
 import { isName, isString, type Tag } from "./tokens.ts"

@@ -1,3 +1,15 @@
+/*
+ * Deletes monitors, sinks, networks, routes and silences without silently dropping what receivers are still owed. A
+ * monitor, sink or network with a backlog, such as undelivered matches or dead letters, is refused unless the caller
+ * passes `discard`. A running pipeline can add to a backlog after it was counted, so:
+ *
+ * - A sink is checked and deleted while this process's pipelines are closed.
+ * - A monitor's backlog is discarded while its network's pipeline is closed.
+ * - A network is checked, stopped once it has sent its retractions, and checked again. If that fails, it restarts.
+ *
+ * For example, deleting a sink with 3 undelivered matches and 1 dead letter fails with "still has a backlog of 3
+ * deliveries and keeps 1 dead letter". With `discard`, all 4 are dropped. Pruning seeds has no such option.
+ */
 import { Effect, References } from "effect"
 import { counted } from "../../base/format.ts"
 import { Cluster } from "../cluster/cluster.ts"

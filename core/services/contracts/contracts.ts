@@ -1,3 +1,16 @@
+/*
+ * Answers questions by address instead of by monitor: which addresses are watched, what they hold, and what their
+ * monitors do not cover.
+ *
+ * - `contracts` collects the addresses that watches and selectors name, filters and sorts them, and returns a page. It
+ *   asks no node. With `firingFirst`, open losses come first, and then other alarms.
+ * - `coverage` inspects an address, and compares the presets that fit it with the monitors that exist now. Inspections
+ *   cost RPC calls, so they are limited and cached.
+ *
+ * For example, if the coverage of 10 new addresses is asked for at once, 4 are inspected while 6 wait, and any that is
+ * not done after 100 seconds fails. An inspection is reused for an hour, but a monitor that is added in that hour
+ * counts at once.
+ */
 import { Cache, Clock, Effect, Exit, Semaphore } from "effect"
 import { pastedId } from "../../base/explorer-link.ts"
 import { keyOfPageCursor, pageCursor } from "../../base/page-cursor.ts"

@@ -1,3 +1,16 @@
+/*
+ * Turns a pasted address into monitors, so that users need not write selectors by hand. A source plugin offers presets,
+ * which are recipes for the monitors of an address. Nothing is stored here.
+ *
+ * 1. `inspect` parses the address and asks the network's source what it is. It gives up after 90 seconds without an
+ *    answer.
+ * 2. `withSuggestions` adds the presets that fit, each with the monitors that its default values give.
+ * 3. `generateMonitors` runs one preset with the user's values, after inspecting those values that are addresses. If
+ *    the preset does not seem to fit, its monitors get a warning.
+ *
+ * For example, a preset's monitor `vault-paused` on the network `mainnet` gets the id `mainnet-vault-paused`. An id of
+ * more than 128 characters keeps its first 119, followed by a dash and 8 digits of its hash.
+ */
 import { hash } from "node:crypto"
 import { Effect, Predicate, Result } from "effect"
 import { pastedId } from "../../base/explorer-link.ts"
@@ -24,8 +37,6 @@ import type {
 import { makeStallTimeout } from "../../plugin/progress.ts"
 import { Plugins } from "../../plugin/registry.ts"
 import type { Backtests } from "../trials/backtests.ts"
-
-/* Inspects addresses and generates monitors for them. Nothing is stored. */
 
 /** A preset that a source plugin offers. A preset is a recipe for the monitors of an address. */
 export interface PresetView extends Pick<Preset, "name" | "description" | "parameters" | "wider" | "essential"> {

@@ -1,3 +1,13 @@
+/*
+ * Answers Ethereum JSON-RPC calls from a simulated chain, as a healthy node would, so that a source can run without a
+ * real node. Several nodes can share one chain, and each has its own `View` of it.
+ *
+ * `answer` works out the node's head, finds the block or transaction that the call names, and writes it in JSON-RPC
+ * format. A node shows only canonical blocks up to its head. Calls that read state go to `state.ts`.
+ *
+ * For example, the chain is at block 100 and the node lags by 2. `eth_blockNumber` returns 98, `eth_getBlockByNumber`
+ * returns null for block 99, and `eth_getLogs` for blocks 95 to 100 returns the logs of 95 to 98 without an error.
+ */
 import type { PendingTransaction, TransactionSpec } from "./pool.ts"
 import { type Dialect, flatTraces, nestedTraces, prestateDiff, replayedDiff } from "./traces.ts"
 import { logsByTransaction, SENDER, transactionHash, transactionsOf } from "./transactions.ts"

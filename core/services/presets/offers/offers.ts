@@ -10,8 +10,6 @@ import { hasLevels, withFormerLimits } from "./former-limits.ts"
 import { floods, isBrief, isNoisy } from "./noise.ts"
 import { withoutGap, withoutOverlaps } from "./overlaps.ts"
 
-/* What `add` and the console offer for an address. */
-
 /** What it takes to generate monitors, and to count their past matches. */
 export type Generator = Pick<Resources["Service"], "generateMonitors" | "advise" | "backtest">
 

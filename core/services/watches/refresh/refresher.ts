@@ -1,3 +1,16 @@
+/*
+ * Decides when a watched address is inspected again. Its monitors were derived from an inspection, which goes out of
+ * date when the address gets a new owner or token, for example. Inspections cost RPC calls, so they are rationed.
+ *
+ * 1. `poll` collects triggers, which are reasons to inspect, from what the address's monitors have seen. It reads them
+ *    at most every 5 seconds, unless an address is new. `pollArrivals` asks the source what the addresses have
+ *    received.
+ * 2. `dueOf` says what is due: an inspection, a cheaper look at the clues that the triggers carry, or nothing.
+ * 3. `inspect` or `look` does that work, and charges the triggers to the address's allowances.
+ *
+ * For example, an inspection cannot read one of its clues because a node fails. The clues are kept, and the address is
+ * inspected again after 30 seconds, and once more 5 minutes later. If that fails too, they are dropped with a warning.
+ */
 import { Clock, Effect, FiberHandle, Struct } from "effect"
 import { pastedId } from "../../../base/explorer-link.ts"
 import { pluginOfNetwork } from "../../../definitions/catalog/network-plugin.ts"

@@ -1,3 +1,17 @@
+/*
+ * Runs `blockwatcher init`, which takes a user from an RPC URL to seeds that a server can run. It asks and checks
+ * everything before it writes anything, so that a wrong answer leaves no half-made setup.
+ *
+ * 1. Check the flags, and decide whether a network, a destination or both are to be added.
+ * 2. Choose the node, the destination and the heartbeat, from flags or by asking. Refuse ids that the seeds already
+ *    have.
+ * 3. Write the seed files, and then add the URLs and secrets to `.env`. If that fails, remove the new files again.
+ * 4. Print what was written, and the commands to run next.
+ *
+ * For example, in an empty directory, `init --rpc-url URL --yes` writes 3 seeds to `my-seeds`: the network, a sink that
+ * writes to the log, and its route. A second run for another chain adds only 1, because the new network shares that
+ * route.
+ */
 import { join } from "node:path"
 import { Console, Effect, FileSystem, Option, References, Schema } from "effect"
 import { Prompt } from "effect/cli"

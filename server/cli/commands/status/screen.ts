@@ -1,3 +1,14 @@
+/*
+ * Lays out the output of `blockwatcher status`. An operator must see at a glance whether anything needs attention, even
+ * on a server with hundreds of resources, so the worst comes first and long lists are cut.
+ *
+ * The screen has tables of networks, sinks, unconfirmed matches and silences. Then come open alerts, unacknowledged
+ * matches, faults with their remedies, hints and a verdict. Empty parts are left out. The verdict is "Nothing needs
+ * attention." only if there is no fault, no open alert and no other doubt, such as an active silence.
+ *
+ * For example, with 15 sinks of which the last has a critical fault, that sink is listed first, as "failing" instead of
+ * "running". The table ends after 12 rows with "and 3 more; see --json".
+ */
 import { counted, formatCount, formatDuration, formatLag, formatTime } from "../../../../core/base/format.ts"
 import { colour, severityColour } from "../../terminal/colours.ts"
 import { PROGRAM } from "../../terminal/hints.ts"

@@ -1,3 +1,15 @@
+/*
+ * Runs a recheck, which reads past blocks again to find matches that were missed, as when a node left out some logs.
+ *
+ * 1. Plan how far back each monitor can be checked. What cannot be checked is reported with its reason.
+ * 2. Wait for the network's source to run, and pass what it reads to the pipeline as late events. Storage leaves out
+ *    the matches that it already has, so its rows are kept from being pruned meanwhile.
+ * 3. Store the progress on the way, so that a later attempt or another owner can continue.
+ * 4. Remove what was read from the monitors' skipped ranges, and mark the job as done.
+ *
+ * For example, a recheck of blocks 100 to 199 has read up to 149 when a reorg restarts the source. It continues at 150
+ * with the next run. If the range has 5 matches and 4 were stored, only 1 is added and reported as found.
+ */
 import { Clock, Effect, Result, Stream } from "effect"
 import { counted, formatCount } from "../../../../base/format.ts"
 import { idOf } from "../../../../definitions/catalog/monitor-table.ts"

@@ -1,8 +1,18 @@
+/*
+ * Translates one comparison of an OpenZeppelin Monitor expression into CEL, the language of predicates. The imported
+ * monitor must select the same events, although those expressions ignore case and may compare an integer with a
+ * fraction.
+ *
+ * `compare` chooses by the operator (equality, text search or order), and then by the type of the field. Lists and
+ * records are compared member by member. The result is CEL, a constant if the outcome is already known, or null if the
+ * operator does not apply.
+ *
+ * For example, on an integer field, `> 1.5` becomes `> 1`, `>= 1.5` becomes `>= 2`, and `== 1.5` is the constant false.
+ * So is `== 300` on a uint8.
+ */
 import type { FieldType } from "../../../../../core/model/fields.ts"
 import { all, any, celOf, type Condition, member, not, quote } from "./cel.ts"
 import { type Operator, parseValue, Untranslatable, type Value } from "./expression.ts"
-
-/* What each operator of an expression means for each type of field. */
 
 /** A value of an event, and the CEL that reads it. */
 export interface Field {

@@ -1,3 +1,14 @@
+/*
+ * Converts the monitors of OpenZeppelin Monitor into seeds. One of theirs can cover several networks and kinds of
+ * condition, while one of ours has one network and one selector. For each of their monitors:
+ *
+ * 1. Look up its networks and triggers among those that were imported.
+ * 2. Split its conditions into parts, and check the selector and predicate of each part.
+ * 3. Write a seed for each network and part, with the title and message of the first destination.
+ *
+ * For example, a monitor with 2 networks and 2 parts becomes 4 seeds. If it also has a filter script, which cannot be
+ * translated, all 4 are disabled and a note says why, because they would alert on other transactions than before.
+ */
 import { basename } from "node:path"
 import { oneLine } from "../../../../../core/base/defang.ts"
 import { shortened } from "../../../../../core/base/text.ts"

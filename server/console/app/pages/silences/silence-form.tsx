@@ -1,3 +1,15 @@
+/*
+ * The pages that create and edit a silence, which keeps the messages of some monitors from destinations for a time. A
+ * silence that is too wide hides real alerts, so the form says in one sentence what it will silence.
+ *
+ * 1. The selection starts from the stored silence, or from the URL's parameters, as when someone follows a link in a
+ *    message. If that already narrows it, its fields are folded away.
+ * 2. Submitting checks that the end is in the future and after the start, and asks before it silences every monitor.
+ * 3. Saving sends the revision that was loaded, so that it cannot overwrite someone else's edit.
+ *
+ * A duration counts from the start of a new silence, and from the end of a stored one. For example, choosing 1 hour at
+ * 14:00 ends a new silence at 15:00, but extends one that lasts until 16:00 to 17:00.
+ */
 import { useState } from "react"
 import { useLocation } from "wouter"
 import type { ResultOf } from "../../api/graphql.ts"

@@ -1,3 +1,16 @@
+/*
+ * Builds a form from a JSON Schema, so that the console can edit the config or selector of a plugin that it does not
+ * know.
+ *
+ * 1. `ObjectFields` shows a field for each key, and folds the rarely needed ones under "More settings".
+ * 2. `SchemaField` finds the shapes that a value may have, and lets the user choose if there are several. A value that
+ *    fits none is edited as JSON, so that it is not lost.
+ * 3. `ShapeField` picks the control for one shape, and recurses into lists, maps and objects.
+ *
+ * For example, a config has 7 keys, of which 1 is required and 1 other already has a value. The form shows those 2 and
+ * folds the other 5, unless one of them has a problem. An object with at most 4 keys shows them all, apart from those
+ * named in `rare`.
+ */
 import { useState } from "react"
 import type { Problem } from "../../api/request.ts"
 import { Select } from "../fields.tsx"
