@@ -1,3 +1,14 @@
+/*
+ * Derives the id of a match. Receivers use it to recognise a repeated delivery, so the same event must get the same id
+ * after a restart, on another server and in a later release.
+ *
+ * The id is a SHA-256 hash of the network, the monitor, the event's position, and the fields that its source declares
+ * as its identity. A writer for those fields is compiled once for each shape of event. It checks each value's type, and
+ * writes it with a tag and its length, so that different values cannot run together into the same bytes.
+ *
+ * For example, the integer 256 is written as 03 00 00000002 0100: its tag, its sign, its length and its magnitude. The
+ * strings "ab", "c" and the strings "a", "bc" give different ids, because their lengths are hashed too.
+ */
 import { hash } from "node:crypto"
 import { oncePerObject } from "../base/shared-values.ts"
 import type { Cursor } from "./cursor.ts"

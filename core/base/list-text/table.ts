@@ -1,3 +1,14 @@
+/*
+ * Reads a list of addresses from a table, such as a spreadsheet's CSV export. An address that is silently skipped would
+ * not be watched, so a row that may have been meant to hold one is reported.
+ *
+ * 1. `separatorOf` picks the comma, semicolon or tab that sets an address apart in the most of the first 100 rows.
+ * 2. `columnsOf` finds the columns that hold mostly addresses, or else hex values. A table with several is refused.
+ * 3. `readColumn` takes that column's values, skips comments and the headings above them, and reports the other rows.
+ *
+ * For example, below the heading `name,address`, lines 2 and 3 have an address in column 2, and line 4 is
+ * `Carol,unknown`. The heading is skipped, and line 4 gets the error "has no address in column 2".
+ */
 import { COLUMN_NAME, ERROR_CELL, INVISIBLE, isAddress, isHeading, isHexOrAddress } from "./cells.ts"
 import { Reading, type Steps } from "./reading.ts"
 

@@ -1,3 +1,15 @@
+/*
+ * Collects the probable mistakes in definitions that are valid and run, but may not do what their author meant. They
+ * are shown and logged as warnings, and nothing is refused here.
+ *
+ * A monitor's warnings come from its definition and lists, its source plugin, the sinks and actions that it reaches,
+ * its message template, and what its source has found on the chain. `mistakesOf` gives them with codes, and
+ * `warningsOf` as text, together with the monitor's silences. `logWarnings` logs those of definitions, including sinks,
+ * routes and silences.
+ *
+ * For example, a monitor has a threshold gate, which turns 5 events into 1 digest, and a route sends it to a sink that
+ * cannot send digests correctly. Each is valid alone, but the monitor gets a warning that the sink "will get digests".
+ */
 import { Clock, Effect, Result, Struct } from "effect"
 import { messageFailuresOf } from "../../flow/message/messages.ts"
 import { problemText } from "../../model/problem.ts"

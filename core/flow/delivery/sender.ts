@@ -1,3 +1,16 @@
+/*
+ * Delivers from one network to one sink, with retries. It must not send a match ahead of a failed retraction of the
+ * same id, or while another process may own the network. Each round of `send`:
+ *
+ * 1. Resends failed retractions, if it is about to send matches.
+ * 2. Waits for the sink's turn, and until the network's lease will outlast the sink's timeout.
+ * 3. Makes one attempt. If the collector asks for a smaller batch, that is tried at once and uses up no retry.
+ * 4. Returns `Delivered`, or `Dead` if the failure is not transient or no attempt is left. Otherwise it waits and
+ *    repeats.
+ *
+ * For example, with `maxAttempts: 3`, two timeouts and then a success give `Delivered`, and three timeouts give `Dead`.
+ * If a drain begins during the wait after the first timeout, the result is `GivenUp`.
+ */
 import { Clock, Context, Effect, Random, Semaphore } from "effect"
 import { type Retry, retryDelayMs } from "../../model/policy.ts"
 import { type NetworkFault, OwnedNetwork } from "../ownership/owned-network.ts"

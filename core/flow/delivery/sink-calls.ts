@@ -1,3 +1,16 @@
+/*
+ * Makes the single calls of a sink's plugin: deliveries, resets, and refreshes of alerts that the receiver would
+ * forget. A plugin may hang, fail or have a rate limit, so each call has a timeout and returns its failure as a value.
+ * Retries are up to the caller.
+ *
+ * 1. `inTurn` waits for this network's turn and until the sink is ready, if the sink needs that.
+ * 2. `attempt` passes one envelope to `deliver`, or several to `deliverMany`.
+ * 3. It records the outcome, and shows the sink as blocked if the failure may affect every message.
+ *
+ * For example, `deliverMany` is offered 10 envelopes and returns 4, so only the first 4 count as delivered. If it
+ * returns 0 or 11, the attempt is a transient failure. Tests and faults belong to no network: `sendDirectly` sends them
+ * without the database, after waiting at most 20 seconds for a turn.
+ */
 import { Clock, Context, Effect, type Tracer } from "effect"
 import type { Json } from "../../model/fields.ts"
 import { type ResetEvent, resetId, type SinkEvent } from "../../model/sink-event.ts"

@@ -1,3 +1,15 @@
+/*
+ * Explains an event that a monitor matches, for a user who asks why it did or did not arrive. There are two cases:
+ *
+ * - `explainStored`: a match is stored. It says what the match did and whether it was retracted. It then describes each
+ *   delivery to a sink or action, and the sinks that have none.
+ * - `explainMissing`: no match is stored. Either the monitor did not see the block, or the block's rows are pruned, or
+ *   the event was missed. Where a command repairs that, the text names it.
+ *
+ * For example, a match of block 100 went to the sink `chat`, and `ledger` was added to the monitor later. The text says
+ * `Delivered to "chat".`, that the match was not addressed to `ledger` at the time, and which backfill sends it there.
+ * If the deliveries of block 100 may be pruned, it says instead that the outcome at `ledger` is no longer known.
+ */
 import { Clock, Effect, String } from "effect"
 import { counted, formatDuration } from "../../base/format.ts"
 import { waitText } from "../../model/confirmations.ts"

@@ -1,3 +1,15 @@
+/*
+ * Reads one page of stored matches. Each network has its own feed, so a cursor holds a position for each network.
+ *
+ * 1. Decode the cursors, and refuse one that is ahead of the feed.
+ * 2. Search each network for one match more than the page needs, which tells whether another page follows. With
+ *    `first`, networks are read one after the other, oldest match first. With `last`, they are merged by event time.
+ * 3. Read the rows. The page ends early if their payloads are large.
+ * 4. Fail if matches after the `after` cursor have been pruned, so that the reader does not miss them unknowingly.
+ *
+ * For example, network `a` has matches at 10:00 and 10:20, and `b` has one at 10:10. `first: 2` returns both of `a`,
+ * and the next page has that of `b`. `last: 2` returns those of 10:10 and 10:20.
+ */
 import { Effect } from "effect"
 import type { MonitorTable } from "../../definitions/catalog/monitor-table.ts"
 import { InvalidPosition } from "../../definitions/error.ts"

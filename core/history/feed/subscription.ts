@@ -1,3 +1,16 @@
+/*
+ * Follows the feed for one subscriber. Nothing is queued for it: it keeps only a position for each network, so a slow
+ * subscriber builds up no backlog in memory and delays no one. Each `pull`:
+ *
+ * 1. Reads from the live log, which all subscribers share, if that still holds all the next items.
+ * 2. Otherwise reads one page from storage, taking the networks in turn. It fails with `StalePosition` if items that
+ *    the subscriber is owed have been trimmed.
+ * 3. Adds each network's newest checkpoint, if checkpoints are wanted and the items before it have been returned.
+ *
+ * For example, a subscriber resumes at position 100, and the log holds positions 901 to 1,000. It pages through storage
+ * until it has reached at least 900, and then joins the log, skipping what it already has. If it later falls behind the
+ * log, it returns to storage.
+ */
 import { Effect } from "effect"
 import { isArrayNonEmpty, type NonEmptyReadonlyArray } from "effect/Array"
 import type { StorageError } from "../../storage/error.ts"
@@ -41,10 +54,7 @@ interface Shared {
   readonly tokens: RecentTokens
 }
 
-/**
- * One subscriber. It reads from the live log if that holds all its next items, and otherwise pages through storage.
- * Nothing is queued for it, so a slow subscriber uses no memory and delays no one.
- */
+/** One subscriber's place in the feed, from which `pull` reads on. */
 export class Subscription {
   readonly #log: LiveLog
   readonly #shared: Shared

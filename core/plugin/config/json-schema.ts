@@ -1,3 +1,14 @@
+/*
+ * Converts an Effect schema to the JSON Schema of what a user writes, so that editors and forms can check and describe
+ * it. Effect's own conversion accepts null for a missing key, and loses defaults and some descriptions.
+ *
+ * So this file walks objects, lists and unions itself, and asks Effect only for single values and their checks. It
+ * takes the encoded side of each schema, adds titles, descriptions and defaults, and marks secrets as `writeOnly`. The
+ * result has no references: where a recursive schema meets itself again, it accepts anything.
+ *
+ * For example, a key `timeout` that decodes to 5000 when it is left out gets `default: 5000`, and is not `required`. A
+ * secret `token` does not show its default, because the plugin may have taken that from its environment.
+ */
 import { Option, Predicate, Result, Schema, SchemaAST } from "effect"
 import type { Json, JsonObject } from "../../model/fields.ts"
 import { sensitiveBelow } from "../secrets/mask.ts"

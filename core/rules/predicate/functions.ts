@@ -1,3 +1,15 @@
+/*
+ * The functions and methods that a predicate can call, and the compiler of such calls. `OVERLOADS` is the one table
+ * from which calls are checked, run and described.
+ *
+ * 1. `functionCall` compiles the arguments, and picks the first overload that accepts their types. If there is none,
+ *    the refusal lists those that exist.
+ * 2. An amount or a hash of literals is computed once, at compile time.
+ * 3. Any other call becomes a function that charges the size of its first argument to the predicate's budget of steps.
+ *
+ * For example, `units('1.5', 6)` compiles to the constant 1500000. `units('1.5', 0)` is refused, because an amount is
+ * never rounded.
+ */
 import { keccak_256 } from "@noble/hashes/sha3.js"
 import { counted } from "../../base/format.ts"
 import { integerOfDouble, integerOfText, isWithinBounds } from "./exact-integers.ts"

@@ -1,3 +1,15 @@
+/*
+ * Rewrites a user's template before MiniJinja runs it. Amounts need exact arithmetic, but MiniJinja cannot override its
+ * operators. And `assemble` must be able to tell printed values from the template's own text.
+ *
+ * 1. Split the source into text and tags. Text stays as it is.
+ * 2. In each tag, `Parser` turns operators and numeric filters into calls of exact ones. Assignments record what is
+ *    known of their variables, such as whether they are numbers.
+ * 3. Enclose each output tag in marks, unless its output may become a value, as in a macro.
+ *
+ * For example, `{{ a + 1 }}` becomes a call of an exact addition between two marks, so an `a` of 30 digits keeps them
+ * all. Each tag keeps its number of lines, so an error in line 7 of the result is in line 7 of what the user wrote.
+ */
 import { BLOCK, type Expression, ownOf } from "./expression.ts"
 import { END, FRAGMENT, QUOTING, VALUE } from "./marks.ts"
 import { type Names, Parser } from "./parser.ts"
@@ -121,10 +133,7 @@ export interface Rewritten extends Names {
   readonly marksAllValues: boolean
 }
 
-/**
- * Rewrites a template of valid syntax. Operators and numeric filters become calls of exact ones, because MiniJinja
- * cannot override operators. Output tags get the marks that `assemble` reads.
- */
+/** Rewrites a template, whose syntax must be valid, and collects the names that it uses. */
 export const rewrite = (source: string): Rewritten => {
   const names: Names = { variables: new Map(), uses: [], ambiguousLines: new Set(), messageReads: new Set() }
   let openCaptures = 0

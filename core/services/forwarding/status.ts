@@ -1,3 +1,16 @@
+/*
+ * Lets any server of a cluster report the status of all of it. Only a network's owner knows how that network and its
+ * monitors are doing, and a sink may fail on one server alone.
+ *
+ * 1. `gather` asks all reachable servers at once, and asks again for networks that are between two owners.
+ * 2. `Reports` merges the answers. If two servers claim a network, the one with the higher epoch wins.
+ * 3. The answers replace this server's own views. A network whose owner has not answered in time gets the condition
+ *    `owner_silent`.
+ *
+ * For example, server A lost a network at epoch 4 but has not noticed, and B now owns it at epoch 5. Both answer, and
+ * B's report is shown. A health check waits at most 750 ms for answers, so that one frozen server does not fail the
+ * others' probes.
+ */
 import { Clock, Context, Effect, Order, Struct } from "effect"
 import type { Server } from "../../runtime/cluster/cluster.ts"
 import { errorsByNetwork } from "../../definitions/catalog/monitor-errors.ts"

@@ -1,10 +1,20 @@
+/*
+ * Counts how often monitors would have fired lately, which shows whether they would be noisy. A user is waiting and the
+ * node may be slow, so the time is fixed and the period is as long as that allows.
+ *
+ * 1. Group the monitors by what they read: logs, whole blocks or samples. The first two are counted side by side.
+ * 2. Backtest each group over the last 100, 1,000, 10,000 and 50,000 blocks, for at most 8 seconds.
+ * 3. Keep the longest period that has finished, unless it lacks blocks for more monitors than the one before.
+ *
+ * For example, a node serves 100 blocks in 1 second and 1,000 in 4 more. The run over 10,000 is stopped 3 seconds
+ * later, and the count is that of 1,000 blocks. Samples come last, in what is left of 12 seconds. A watch has three
+ * times as long, and begins with 20 blocks.
+ */
 import { Clock, Effect, Predicate, Stream } from "effect"
 import { type BacktestProgress, RANGE } from "../../history/backtest/items.ts"
 import { counted, formatDuration } from "../../base/format.ts"
 import type { JsonObject } from "../../model/fields.ts"
 import type { Resources } from "../resources.ts"
-
-/* How often monitors would have fired lately. */
 
 /**
  * The numbers of blocks to try in turn. A backtest starts at its oldest block, so the period grows in steps, and the

@@ -1,3 +1,15 @@
+/*
+ * The commands that start, show and cancel a recheck, which reads past blocks again to deliver missed matches. A
+ * recheck is a stored job that outlives the request, and each network runs one at a time.
+ *
+ * 1. Check the range, turn dates or a duration into blocks, and cut it to what the network has read.
+ * 2. Store the job, or join the running one if it came from the same request. Another running recheck is a conflict,
+ *    unless it is a spare one: an automatic recheck that gives way to any other.
+ * 3. Poll the stored job until it ends or its network stops, and return its report.
+ *
+ * For example, a network has read blocks 1,000 to 1,200. `last: 500` rechecks 1,000 to 1,200. While that runs, a second
+ * `last: 500` waits for the same report, even if the network has advanced, and `last: 100` is refused.
+ */
 import { Effect, Latch, Scope } from "effect"
 import { backoff } from "../../base/backoff.ts"
 import { Conflict, NotFound, Refused } from "../../definitions/error.ts"

@@ -1,3 +1,16 @@
+/*
+ * Stores the state of alerts so that a reorg can undo it. A series holds the alerts of one monitor until that is
+ * edited, disabled or deleted. Each key of a series, such as one vault, has a row for each change of its state, and the
+ * newest counts.
+ *
+ * 1. `storeStates` writes a commit's rows. It drops the rows and matches of a series that has ended in the meantime.
+ * 2. `rollBackStates` deletes the rows after a cursor, which makes each key's earlier row count again.
+ * 3. `pruneStates` deletes the rows that no rollback can need any more.
+ *
+ * For example, a key fires in block 100 and resolves in block 110, which gives 2 rows. A rollback to block 105 deletes
+ * the second, and the alert fires again, marked `isReopened`. Without a rollback, both rows are pruned once block 110
+ * is too old to be rolled back.
+ */
 import type { EntityManager } from "@mikro-orm/core"
 import { Struct } from "effect"
 import type { NewMatch } from "../../rules/gates/emission.ts"

@@ -1,3 +1,16 @@
+/*
+ * Decides which monitors `add` and the console offer for an address. A preset's default limit may fire all day on a
+ * busy contract and drown the real alarms, so its monitors are first tried on recent blocks.
+ *
+ * 1. Generate the candidates: each preset's monitors, with the given values or else those of its existing monitors.
+ * 2. Count how often the new and improved ones would have fired.
+ * 3. If a new preset is noisy, count its wider limits too, and take the first that is quiet enough.
+ * 4. Mark as noise what still floods. A preset that the user asked for, an essential one and `deposits` stay as they
+ *    are.
+ *
+ * For example, a preset has the wider limits 25 % and 100 %. If it would have fired every hour with its default, but
+ * only once in a week with 25 %, it is offered with 25 % and a sentence that says why.
+ */
 import { Effect, Predicate, Record } from "effect"
 import type { BacktestProgress } from "../../../history/backtest/items.ts"
 import { DEPOSITS } from "../../../model/watch.ts"

@@ -1,3 +1,15 @@
+/*
+ * Plans how a watch takes over the monitor files that `add` wrote for an address. A file may go only if the watch
+ * derives the same monitor, because otherwise the user would silently lose an alert or a tuned limit.
+ *
+ * 1. For each preset, choose the values that most of its unedited files have. A watch has one set of values per preset.
+ * 2. If the user took more than half of the usual presets, turn off the others, except essential ones.
+ * 3. Preview what the watch derives with these choices. Keep each file that differs, was edited, is named by a test or
+ *    watches deposits, and say why.
+ *
+ * For example, 3 files come from one preset: 2 with a limit of 10 %, and 1 with 25 %. The watch gets 10 % and takes
+ * over those 2. The third is kept, because "it has other values than the watch".
+ */
 import { join } from "node:path"
 import { Effect, FileSystem, Record, Result } from "effect"
 import { TESTS_FOLDER } from "../../../../core/model/monitor-test.ts"
@@ -16,8 +28,6 @@ import { previewMonitors, usualSuggestions } from "../../../../core/services/wat
 import { choicesOf } from "../../../../core/services/watches/choices.ts"
 import type { ReadSeeds } from "../../runtime/offline.ts"
 import { filesAt } from "../test/files.ts"
-
-/* Finds the choices with which a watch derives the monitors that `add` wrote for an address. */
 
 interface Generated extends Required<ExistingMonitor> {
   readonly id: string

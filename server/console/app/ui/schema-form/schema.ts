@@ -1,3 +1,13 @@
+/*
+ * Decides how a form shows a value, given its JSON Schema. A schema may allow several types, but a control edits only
+ * one, so the schema is reduced to a few shapes: a scalar, lines of scalars, a list, a map, an object, or raw JSON.
+ *
+ * 1. `shapesOf` splits a union into its members, drops null, and joins all scalars into one shape.
+ * 2. `shapeIndexOf` picks the shape for an existing value, among those that can show it without losing a part.
+ *
+ * For example, a schema that allows a string or a list of strings has only 1 shape, lines, so the user need not choose.
+ * A schema that allows a number or an object has 2. The value 5 gets the first, and `[5]` fits neither.
+ */
 /** The part of JSON Schema that forms use. */
 export interface JsonSchema {
   readonly type?: string | ReadonlyArray<string>
