@@ -1,3 +1,15 @@
+/*
+ * Checks the entities that an action has staged, before they are written. MikroORM alone would let a write overwrite a
+ * concurrent change, or reach another tenant's row.
+ *
+ * 1. An entity that was loaded and changed must have a version or a concurrency check, so that a conflict is detected.
+ * 2. A removed entity must still have the version that was read, which MikroORM does not check when it deletes.
+ * 3. If the action is limited to a tenant, new entities get that tenant. Those that are changed, removed or referred to
+ *    must belong to it, if their type has a tenant.
+ *
+ * For example, an action reads an account at version 3 and removes it, while someone else raises it to version 4. The
+ * check throws `OptimisticLockError`. Referring to an account of another tenant throws `TenantViolation`.
+ */
 import {
   type AnyEntity,
   ChangeSetType,
@@ -20,8 +32,7 @@ const isCreated = ({ type }: ChangeSet): boolean => type === ChangeSetType.CREAT
 const isRemoved = ({ type }: ChangeSet): boolean => type === ChangeSetType.DELETE || type === ChangeSetType.DELETE_EARLY
 
 /**
- * Checks the staged changes inside their transaction. Changed and removed entities must have no concurrent changes.
- * They and the entities they refer to must belong to the tenant. New entities are assigned the tenant.
+ * Checks the staged changes inside their transaction, and assigns the tenant to new entities.
  * @param openReader opens an EntityManager in the same transaction that sees all tenants
  */
 export const checkFlush = async (

@@ -2,7 +2,7 @@
  * Compiles the comparisons of a predicate, and `in`, to functions of an event's fields. A comparison that can never
  * hold would make a monitor silently see nothing, so mistakes are reported at compile time.
  *
- * 1. Compile both sides. A literal takes the type of the other side, so that quoted text can stand for an address.
+ * 1. Compile both sides. Quoted text takes the type of the other side, so that it can stand for an address.
  * 2. Refuse types that cannot be compared, and an int that is compared with a double above 2^53.
  * 3. Report a constant that lies outside the range of the other side.
  * 4. Choose the cheapest test for the type, such as `===`, or a `Set` for most constant lists.

@@ -3,7 +3,7 @@
  * are often too large for a float, so the built-in filters would round them or sort them alphabetically.
  *
  * Each function here reads its operands as `Exact` fractions, computes with those, and throws a `Refusal` that says
- * what is wrong if it cannot. `operate` is the arithmetic operators, `NUMBER_FILTERS` and `inOrder` replace built-in
+ * what is wrong if it cannot. `operate` does the arithmetic operators, `NUMBER_FILTERS` and `inOrder` replace built-in
  * filters, and `units` and `date` format a value for people.
  *
  * For example, `"1500000" | units(6)` gives "1.5". Sorting "10" and "9" puts "9" first, although as text it would come
