@@ -12,7 +12,9 @@ import { type MatchReference, Storage } from "../../storage/storage.ts"
 import { searchesOf } from "./matches-page.ts"
 import type { AcknowledgementState, AcknowledgeRequest } from "./item.ts"
 import { findMatch } from "./lookups.ts"
-import { aheadOf, decodePosition, itemFilter, newestOf, staleness } from "./position.ts"
+import { itemFilter } from "./item-filter.ts"
+import { aheadOf, decodePosition, newestOf } from "./position.ts"
+import { staleness } from "./staleness.ts"
 import { awaitSlice } from "./time-slices.ts"
 
 /** Matches per statement, which keeps it to a few ms. */

@@ -23,18 +23,9 @@ import { LiveLog } from "./live-log.ts"
 import { deliveriesOf, findMatch, matchesInPrimary, silencesOf } from "./lookups.ts"
 import { markedFor, ofAnotherMonitor } from "./monitor-mark.ts"
 import { alertsPage } from "./open-alerts.ts"
-import {
-  aheadOf,
-  decodePosition,
-  encodePosition,
-  type ItemFilter,
-  itemFilter,
-  newestOf,
-  OLDEST,
-  oldestOf,
-  stalenessWithResets,
-  withNarrowWaivers,
-} from "./position.ts"
+import { type ItemFilter, itemFilter } from "./item-filter.ts"
+import { aheadOf, decodePosition, encodePosition, newestOf, OLDEST } from "./position.ts"
+import { oldestOf, stalenessWithResets, withNarrowWaivers } from "./staleness.ts"
 import { matchHistory } from "./match-history.ts"
 import { runPoller, runReader } from "./reader.ts"
 import { RecentPages } from "./recent-pages.ts"

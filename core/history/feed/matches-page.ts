@@ -17,18 +17,18 @@ import { type MatchKey, type MatchRow, Storage } from "../../storage/storage.ts"
 import type { MatchesRequest, MatchPage } from "./item.ts"
 import { MatchSearch } from "./match-search.ts"
 import { clampPage, MAX_PAGE, MAX_PAGE_SIZE, PageSize } from "./page-size.ts"
+import { itemFilter } from "./item-filter.ts"
 import {
   aheadOf,
   decodePosition,
   encodePosition,
-  itemFilter,
   newestOf,
   OLDEST,
   type TokenScope,
   type Positions,
   positionsBefore,
-  staleness,
 } from "./position.ts"
+import { staleness } from "./staleness.ts"
 import { awaitSlice } from "./time-slices.ts"
 import { matchView } from "./view.ts"
 

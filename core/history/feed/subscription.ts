@@ -21,15 +21,9 @@ import type { FeedItem } from "./item.ts"
 import type { LiveLog } from "./live-log.ts"
 import type { FeedState, StoredFeedItem } from "../../storage/feed-item.ts"
 import { PageSize, sizeOf, STEP_SIZE } from "./page-size.ts"
-import {
-  encodePosition,
-  type ItemFilter,
-  owedAfter,
-  type Positions,
-  stalenessWithResets,
-  waiverOf,
-  wouldShow,
-} from "./position.ts"
+import { type ItemFilter, wouldShow } from "./item-filter.ts"
+import { encodePosition, type Positions } from "./position.ts"
+import { owedAfter, stalenessWithResets, waiverOf } from "./staleness.ts"
 import type { RecentPages } from "./recent-pages.ts"
 import type { RecentTokens } from "./recent-tokens.ts"
 import { awaitSlice, awaitSpareSlice } from "./time-slices.ts"

@@ -1,6 +1,7 @@
 import { assert, describe, it } from "@effect/vitest"
 import { InvalidPosition } from "../../../../core/definitions/error.ts"
-import { aheadOf, decodePosition, encodePosition, staleness } from "../../../../core/history/feed/position.ts"
+import { aheadOf, decodePosition, encodePosition } from "../../../../core/history/feed/position.ts"
+import { staleness } from "../../../../core/history/feed/staleness.ts"
 
 const json = (value: unknown): string => Buffer.from(JSON.stringify(value)).toString("base64url")
 
