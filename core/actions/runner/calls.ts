@@ -1,139 +1,165 @@
+/*
+ * Makes the provider calls of one run of an action, so that a crash or a rerun does not pay twice.
+ *
+ * An action's writes can be rolled back, but its call to a bank cannot. So each call is recorded under its *place*, which
+ * counts the calls of a run from 0. The calls run one at a time, and each takes these steps:
+ *
+ * 1. It is compared with the record that an earlier run has left at its place (call-rules.ts). A final outcome is
+ *    *replayed*: the action gets it without a request. A call that contradicts the records stops the run.
+ * 2. If the previous call is still *open*, because it failed or was interrupted, the action may only retry it, or go on
+ *    if it had no effect (open-call.ts).
+ * 3. The call is recorded as an *intent*, which means that it may have been sent.
+ * 4. It is sent. A result, or a failure that proves what happened, replaces the intent. After a timeout the intent stays.
+ *
+ * The `repeat` of its operation says what a rerun does with an intent. A `keyed` call is sent again with the same idempotency
+ * key. A `never` call *parks* the delivery until an operator has checked it. A `safe` call, such as a lookup, needs no intent.
+ *
+ * For example, an action looks up a rate at place 0, and pays 100 USD with a `keyed` call at place 1. The process dies before
+ * the bank answers. The rerun gets the recorded rate, so it computes the same amount. It sends the payment again with the
+ * same key, and the bank answers with its first result instead of paying again.
+ *
+ * A *verdict* overrides the action's own result: it parks the delivery, counts the run as a failed attempt, or says that a
+ * later run has taken over. The first verdict stands even if the action catches the error, and no call is sent after it.
+ */
 import { Cause, Clock, Effect, Exit, Schedule, Semaphore } from "effect"
 import { backoffSchedule } from "../../base/backoff.ts"
 import type { Operations } from "../define/action.ts"
 import { currentTraceparent } from "../emit/trace.ts"
 import { causeChain, describeError } from "../model/describe-error.ts"
 import { argumentsHash, callKey } from "../model/keys.ts"
-import type { Operation } from "../provider/operation.ts"
-import {
-  encodeFailure,
-  encodeValue,
-  INTERRUPTED,
-  NO_RESULT,
-  type RecordedOutcome,
-  provenOutcome,
-  replayOf,
-} from "../provider/outcome.ts"
-import { mayBeRefusal, mayBeRejection } from "../provider/uncertain.ts"
+import type { CallOptions, Operation } from "../provider/operation.ts"
+import { encodeValue, NO_RESULT, type RecordedOutcome, provenOutcome, replayOf } from "../provider/outcome.ts"
+import { mayBeRejection } from "../provider/uncertain.ts"
 import { outsideCaller } from "../staging/contexts.ts"
 import { recordCall, type RecordedCall } from "../store/calls.ts"
 import { holdRuns, Overtaken, type RunId } from "../store/records.ts"
 import { recordRefusedRepeat, type RefusedRepeat } from "../store/refused-repeats.ts"
 import type { Store } from "../store/store.ts"
-import { hasKeyExpired, isSameCall, keyAfter, nextStep, type Request, trustsAction } from "./call-rules.ts"
+import { hasKeyExpired, keyAfter, nextStep, type Request } from "./call-rules.ts"
 import type { Job } from "./job.ts"
+import {
+  asFailed,
+  blockedBy,
+  doubtfulRefusal,
+  isBestEffort,
+  isRetriedBy,
+  isUndeclaredRepeat,
+  mayContinueAfter,
+  needsOperator,
+  type OpenCall,
+} from "./open-call.ts"
 import { diverged, RunStopped, unhandledRefusal, unknownOutcome, type RunVerdict } from "./verdict.ts"
+
+/** A call of any operation. Its result, errors and services are those that the operation declares. */
+type CallEffect = Effect.Effect<unknown, unknown, any>
 
 /** Retries recording a call while the database is unavailable, so that its result is not lost. */
 const untilStored = backoffSchedule(20, 1_000).pipe(Schedule.upTo({ duration: "30 seconds" }))
 
-/** A provider call that is in flight, was interrupted, or has failed without a final record. Only the latest call of a run can be open. */
-interface OpenCall {
-  readonly operation: Operation
-  /** Whether an earlier request with the same key may have taken effect. */
-  readonly repeated: boolean
-  call: RecordedCall
-  /** The provider's failure that the action received. Null if it got no answer, as after an interrupt. */
-  cause: Cause.Cause<unknown> | null
+/** The keys to record for a call. Only a `keyed` call has a `key`, because that is what allows a repeat. */
+const keysToRecord = ({ repeat }: Operation, key: string, firstKey: string): Pick<RecordedCall, "key" | "givenKey"> => {
+  if (repeat === "keyed") return { key }
+  return key === firstKey ? { key: null } : { key: null, givenKey: key }
 }
 
-/** Whether the action may continue as if the call had no effect. */
-const mayContinueAfter = ({ operation, repeated, call, cause }: OpenCall): boolean =>
-  operation.repeat === "safe" ||
-  (cause !== null && (call.state !== "intent" || (trustsAction(operation) && mayBeRefusal(cause, repeated))))
+/** Runs the operation's own code, and notes that the request may have left. */
+const callProvider = (open: OpenCall, input: unknown, options: CallOptions): CallEffect =>
+  Effect.suspend(() => {
+    open.isSent = true
+    // The call runs outside the action's transaction. A rerun does not repeat it, so writes that it staged would be lost.
+    return outsideCaller(Effect.suspend(() => open.operation.call(input, options)))
+  })
 
-const asFinal = ({ operation, call, cause }: OpenCall): RecordedCall => ({
-  ...call,
-  state: "failed",
-  result: cause === null ? INTERRUPTED : encodeFailure(operation, cause),
-})
+/** The outcome to record for a call that has ended. Null if it is unknown whether the call has taken effect. */
+const outcomeOf = (open: OpenCall, exit: Exit.Exit<unknown, unknown>): Effect.Effect<RecordedOutcome | null> => {
+  const { operation, isRepeat, isSent } = open
+  if (Exit.isSuccess(exit)) {
+    return Effect.map(encodeValue(operation, "output", exit.value), (json) => ({
+      state: "done",
+      result: JSON.stringify(json) ?? null,
+    }))
+  }
+  const mayHaveReachedProvider = isSent || isRepeat
+  if (!mayHaveReachedProvider) return Effect.succeed({ state: "not_done", result: NO_RESULT })
+  return provenOutcome(operation, exit.cause, isRepeat)
+}
 
-/** Whether a call is a repeat, and its operation does not say how the provider answers one. */
-const isUndeclaredRepeat = ({ operation, repeated }: OpenCall): boolean =>
-  repeated && operation.repeat === "keyed" && operation.rejectsRepeats === undefined
-
-/** The repeat that an action takes for refused by going on, if an operator must check that. */
-const guessedRefusal = (open: OpenCall): RecordedCall | undefined =>
-  isUndeclaredRepeat(open) && open.call.state === "intent" && open.cause !== null && mayBeRejection(open.cause)
-    ? open.call
-    : undefined
+const expiredKey = (call: RecordedCall, { keyLastsMs }: Operation): RunVerdict => {
+  const sentAt = new Date(call.sentAt).toISOString()
+  return unknownOutcome(call, `its key was first sent at ${sentAt} and lasts only ${keyLastsMs} ms`)
+}
 
 const rejectedRepeat = (call: RecordedCall, cause: Cause.Cause<unknown>): RunVerdict =>
   unknownOutcome(call, `its repeat was rejected, perhaps as a duplicate: ${describeError(Cause.squash(cause))}`)
 
-const needsOperator = ({ operation, call }: OpenCall): boolean =>
-  operation.repeat === "never" && call.state === "intent"
-
-/** Ends a run that cannot continue after an open call. The next attempt repeats or replays that call. */
-const blockedBy = (open: OpenCall): RunVerdict => {
-  const detail = open.cause === null ? "it returned no result" : describeError(Cause.squash(open.cause))
-  if (needsOperator(open)) return unknownOutcome(open.call, detail)
-  const reason = `call ${open.operation.name} may have taken effect, so the action cannot continue without its outcome (${detail})`
-  const isUndeclared = open.cause !== null && trustsAction(open.operation)
-  const advice = '; if the provider declines calls with this error, declare it in the "refusal" of the operation'
-  return { kind: "retry", reason: isUndeclared ? reason + advice : reason }
+const outdatedRecord = (call: RecordedCall): RunVerdict => {
+  const content = call.state === "done" ? "result" : "refusal"
+  const schema = call.state === "done" ? "output" : "refusal"
+  return diverged(
+    `the recorded ${content} of call ${call.place} to ${call.operation} does not fit its ${schema} schema any more`,
+  )
 }
 
 /** The calls of one run. They run one at a time, are recorded, and are replayed in a rerun. */
 export class RunCalls {
-  readonly calls: Readonly<Record<string, (input: unknown) => Effect.Effect<unknown, unknown, any>>>
+  /** The functions that the action gets, by the names under which it declares its operations. */
+  readonly calls: Readonly<Record<string, (input: unknown) => CallEffect>>
   readonly #store: Store
   readonly #run: RunId
   readonly #delivery: Pick<RefusedRepeat, "store" | "pk" | "action">
   readonly #operations: Operations
+  /** The records of earlier runs, in the order of their places. */
   readonly #recorded: ReadonlyArray<RecordedCall>
   readonly #mutex = Semaphore.makeUnsafe(1)
-  /** The refusals that the action received, with the names of their operations. */
+  /** The errors of a `refusal` schema that the action has received, with the names of their operations. */
   readonly #refusals = new Map<unknown, string>()
-  #place = 0
+  #nextPlace = 0
   #open: OpenCall | null = null
   #verdict: RunVerdict | null
-  #finished = false
+  #isFinished = false
 
-  constructor(written: Store, { store, claimed, run, calls: recorded }: Job, operations: Operations) {
-    this.#store = written
+  /** @param callStore the store that keeps the records of the calls */
+  constructor(callStore: Store, { store, claimed, run, calls: recorded }: Job, operations: Operations) {
+    this.#store = callStore
     this.#delivery = { store: store.name, pk: claimed.pk, action: claimed.action }
     this.#run = run
     this.#operations = operations
     this.#recorded = recorded
+    // An intent without a key cannot be repeated safely, so this run may make no call at all.
     const unrepeatable = recorded.find(({ state, key }) => state === "intent" && key === null)
     this.#verdict = unrepeatable === undefined ? null : unknownOutcome(unrepeatable)
-    const wrap = (operation: Operation) => (input: unknown) =>
-      this.#mutex
-        .withPermits(1)(this.#invoke(operation, input))
-        .pipe(
-          Effect.withSpan(
-            `call ${operation.name}`,
-            { kind: "client", attributes: { operation: operation.name } },
-            { captureStackTrace: false },
-          ),
-        )
-    this.calls = Object.fromEntries(Object.entries(operations).map(([name, operation]) => [name, wrap(operation)]))
+    this.calls = Object.fromEntries(
+      Object.entries(operations).map(([name, operation]) => [name, (input: unknown) => this.#call(operation, input)]),
+    )
   }
 
   /** Ends the run's calls. Returns the verdict that overrides the action's result, or null. */
   finish(exit: Exit.Exit<unknown, unknown>): Effect.Effect<RunVerdict | null> {
     return Effect.suspend(() => {
-      this.#finished = true
-      this.#verdict ??= Exit.isSuccess(exit) ? this.#afterSuccess() : this.#afterFailure(exit.cause)
+      this.#isFinished = true
+      this.#verdict ??= Exit.isSuccess(exit) ? this.#verdictAfterSuccess() : this.#verdictAfterFailure(exit.cause)
+
       const open = this.#open
-      if (this.#verdict !== null || Exit.isFailure(exit) || open === null || open.cause === null)
-        return Effect.succeed(this.#verdict)
-      // The commit may still conflict, and the rerun must get the same failure.
-      const handled = mayContinueAfter(open) ? [asFinal(open)] : []
-      return Effect.map(Effect.exit(this.#record(handled, guessedRefusal(open))), () => this.#verdict)
+      const willCommit = this.#verdict === null && Exit.isSuccess(exit)
+      const hasLastCallFailed = open !== null && open.cause !== null
+      if (!willCommit || !hasLastCallFailed) return Effect.succeed(this.#verdict)
+
+      // The action has caught that failure. The commit may still conflict, and the rerun must then get the same failure.
+      const handled = mayContinueAfter(open) ? [asFailed(open)] : []
+      // If this cannot be recorded, `#record` sets a verdict.
+      const recording = Effect.exit(this.#record(handled, doubtfulRefusal(open)))
+      return Effect.map(recording, () => this.#verdict)
     })
   }
 
-  #afterSuccess(): RunVerdict | null {
+  /** Refuses a success that leaves a call's outcome unknown, or that leaves out a call which may have taken effect. */
+  #verdictAfterSuccess(): RunVerdict | null {
     const open = this.#open
-    if (open !== null && !mayContinueAfter(open)) {
-      const isBestEffort =
-        trustsAction(open.operation) && !open.operation.rejectsRepeats && open.call.state === "intent"
-      if (!isBestEffort) return blockedBy(open)
-    }
+    if (open !== null && !mayContinueAfter(open) && !isBestEffort(open)) return blockedBy(open)
+
     for (const call of this.#recorded) {
-      if (call.place < this.#place || this.#isSafe(call)) continue
+      const wasReached = call.place < this.#nextPlace
+      if (wasReached || this.#isSafe(call)) continue
       const reason = `call ${call.place} to ${call.operation} was made before, and this run did not make it`
       if (call.state === "done") return diverged(reason)
       if (call.state === "intent") return unknownOutcome(call, reason)
@@ -141,18 +167,25 @@ export class RunCalls {
     return null
   }
 
-  #afterFailure(cause: Cause.Cause<unknown>): RunVerdict | null {
+  /** Parks a failed run if another attempt cannot help. Without a verdict, the action's own failure counts. */
+  #verdictAfterFailure(cause: Cause.Cause<unknown>): RunVerdict | null {
+    const open = this.#open
+    if (open !== null) return needsOperator(open) ? blockedBy({ ...open, cause }) : null
+
+    // If the action has failed with a provider's refusal, further attempts would only replay that refusal.
     const error = Cause.squash(cause)
-    if (this.#open !== null) return needsOperator(this.#open) ? blockedBy({ ...this.#open, cause }) : null
-    // Further attempts would only replay the refusal.
-    const refused = causeChain(error).flatMap((link) => this.#refusals.get(link) ?? [])[0]
-    return refused === undefined ? null : unhandledRefusal(refused, describeError(error))
+    for (const link of causeChain(error)) {
+      const refusedOperation = this.#refusals.get(link)
+      if (refusedOperation !== undefined) return unhandledRefusal(refusedOperation, describeError(error))
+    }
+    return null
   }
 
   #isSafe({ operation }: RecordedCall): boolean {
     return Object.values(this.#operations).some(({ name, repeat }) => name === operation && repeat === "safe")
   }
 
+  /** Stops the action with a defect. The verdict is kept unless the run already has one. */
   #stop(verdict: RunVerdict | null): Effect.Effect<never> {
     return Effect.suspend(() => {
       this.#verdict ??= verdict
@@ -160,26 +193,29 @@ export class RunCalls {
     })
   }
 
-  /** Records calls in one transaction, unless a later run has begun. A `refusedRepeat` becomes a fault. */
+  /**
+   * Records calls in one transaction. It stops the run if that fails, or if a later run has begun.
+   *
+   * @param refusedRepeat a repeat that the provider may have refused only as a duplicate. It becomes a fault
+   */
   #record(calls: ReadonlyArray<RecordedCall>, refusedRepeat?: RecordedCall): Effect.Effect<void> {
     if (calls.length === 0 && refusedRepeat === undefined) return Effect.void
-    return this.#store
-      .write("record a call", async (session) => {
-        await holdRuns(session, [this.#run])
-        for (const call of calls) await recordCall(session, this.#run.key, call)
-        if (refusedRepeat) await recordRefusedRepeat(session, { ...refusedRepeat, ...this.#delivery })
-      })
-      .pipe(
-        Effect.retry({ while: ({ failure }) => failure !== "refused", schedule: untilStored }),
-        Effect.catch(({ cause, message }) =>
-          this.#stop(cause instanceof Overtaken ? { kind: "overtaken" } : { kind: "retry", reason: message }),
-        ),
-      )
+    const write = this.#store.write("record a call", async (session) => {
+      await holdRuns(session, [this.#run])
+      for (const call of calls) await recordCall(session, this.#run.key, call)
+      if (refusedRepeat) await recordRefusedRepeat(session, { ...refusedRepeat, ...this.#delivery })
+    })
+    return write.pipe(
+      Effect.retry({ while: ({ failure }) => failure !== "refused", schedule: untilStored }),
+      Effect.catch(({ cause, message }) =>
+        this.#stop(cause instanceof Overtaken ? { kind: "overtaken" } : { kind: "retry", reason: message }),
+      ),
+    )
   }
 
   /**
-   * Makes sure that the loss of a call's record would be noticed. If a failover lost it in silence, the call would be
-   * made again.
+   * Makes sure that the loss of a call's record would be noticed. If a database failover lost it silently, the call would
+   * be made again.
    */
   #stamp(): Effect.Effect<void> {
     return (this.#store.stamp ?? Effect.void).pipe(
@@ -188,118 +224,148 @@ export class RunCalls {
     )
   }
 
-  #invoke(operation: Operation, input: unknown): Effect.Effect<unknown, unknown, any> {
-    return Effect.gen({ self: this }, function* () {
-      if (this.#verdict !== null || this.#finished) return yield* this.#stop(null)
-      const hash = argumentsHash(yield* encodeValue(operation, "input", input))
-      const request = { operation, place: this.#place++, argumentsHash: hash }
-      const known = this.#recorded.find(({ place }) => place === request.place)
-      const later = this.#recorded.filter(({ place }) => place > request.place)
-      const step = nextStep(request, known, later, (call) => this.#isSafe(call))
-      if (typeof step === "object") return yield* this.#stop(step)
+  /** Makes a call in a span of its own, after the calls that the action has begun before it. */
+  #call(operation: Operation, input: unknown): CallEffect {
+    const inTurn = this.#mutex.withPermits(1)(this.#sendOrReplay(operation, input))
+    return inTurn.pipe(
+      Effect.withSpan(
+        `call ${operation.name}`,
+        { kind: "client", attributes: { operation: operation.name } },
+        { captureStackTrace: false },
+      ),
+    )
+  }
 
-      const open = this.#open
-      // The action's own retry takes over the key, because the first request may have taken effect.
-      const isRetry =
-        open?.operation.repeat === "keyed" &&
-        open.call.state === "intent" &&
-        open.cause !== null &&
-        isSameCall(open.call, request)
-      if (open !== null && !isRetry && !mayContinueAfter(open)) return yield* this.#stop(blockedBy(open))
-      if (open !== null && !isRetry) yield* this.#record([], guessedRefusal(open))
-      const handled = open === null ? [] : [asFinal(open)]
-      if (step === "send") return yield* this.#send(request, input, isRetry ? open.call : known, handled)
+  /** Steps 1 and 2: checks a call against the records and the previous call, and then sends or replays it. */
+  #sendOrReplay(operation: Operation, input: unknown): CallEffect {
+    return Effect.gen({ self: this }, function* () {
+      if (this.#verdict !== null || this.#isFinished) return yield* this.#stop(null)
+      const encodedInput = yield* encodeValue(operation, "input", input)
+      const hash = argumentsHash(encodedInput)
+      const place = this.#nextPlace++
+      const request: Request = { operation, place, argumentsHash: hash }
+
+      const record = this.#recorded.find((call) => call.place === place)
+      const laterRecords = this.#recorded.filter((call) => call.place > place)
+      const step = nextStep(request, record, laterRecords, (call) => this.#isSafe(call))
+      if (step !== "send" && step !== "replay") return yield* this.#stop(step)
+
+      const previous = this.#open
+      const isRetry = previous !== null && isRetriedBy(previous, request)
+      if (previous !== null && !isRetry) {
+        if (!mayContinueAfter(previous)) return yield* this.#stop(blockedBy(previous))
+        yield* this.#record([], doubtfulRefusal(previous))
+      }
+      const handled = previous === null ? [] : [asFailed(previous)]
+
+      if (step === "send") {
+        // The action's own retry has a new place, but takes over the key, because the first request may have taken effect.
+        const earlier = isRetry ? previous.call : record
+        return yield* this.#send(request, input, earlier, handled)
+      }
       yield* this.#record(handled)
       this.#open = null
-      return yield* this.#replay(operation, known!)
+      return yield* this.#replay(operation, record!)
     })
   }
 
+  /** Gives the action the recorded outcome of a call. */
   #replay(operation: Operation, call: RecordedCall): Effect.Effect<unknown, unknown> {
     const replay = replayOf(operation, call)
-    if (replay === null) {
-      const [what, schema] = call.state === "done" ? ["result", "output"] : ["refusal", "refusal"]
-      return this.#stop(
-        diverged(
-          `the recorded ${what} of call ${call.place} to ${call.operation} does not fit its ${schema} schema any more`,
-        ),
-      )
-    }
+    if (replay === null) return this.#stop(outdatedRecord(call))
     if (call.state !== "refused") return replay
     return Effect.tapError(replay, (error) => Effect.sync(() => this.#refusals.set(error, operation.name)))
   }
 
   /**
-   * Records a call as an intent, unless it is `safe`, and sends it.
+   * Chooses a call's key, sends it, and gives the action the provider's answer.
    *
    * @param earlier the record of an earlier request that this one repeats or replaces
-   * @param handled the failure of the previous call, which must be final before this one is sent
+   * @param handled the failure of the previous call, which must be recorded as final before this one is sent
    */
   #send(
     { operation, ...request }: Request,
     input: unknown,
     earlier: RecordedCall | undefined,
     handled: ReadonlyArray<RecordedCall>,
-  ): Effect.Effect<unknown, unknown, any> {
+  ): CallEffect {
     return Effect.gen({ self: this }, function* () {
-      const { name, repeat, keyLastsMs } = operation
-      const repeated = earlier?.state === "intent"
+      const isRepeat = earlier?.state === "intent"
       const firstKey = callKey(this.#run.key, request.place)
       const key = keyAfter(earlier, operation, firstKey)
-      const keys = repeat === "keyed" ? { key } : { key: null, ...(key !== firstKey && { givenKey: key }) }
-      const sentAt = repeated ? earlier.sentAt : yield* Clock.currentTimeMillis
-      const intent: RecordedCall = { ...request, operation: name, state: "intent", result: null, ...keys, sentAt }
-      const open: OpenCall = { operation, repeated, call: intent, cause: null }
-      const traceparent = yield* currentTraceparent
-      let sent = false
-      const call = Effect.suspend(() => {
-        sent = true
-        const options = { key, headers: traceparent === null ? {} : { traceparent } }
-        // A rerun does not repeat the call, so what the call staged in this run would be lost.
-        return outsideCaller(Effect.suspend(() => operation.call(input, options)))
-      })
-      const outcomeOf = (exit: Exit.Exit<unknown, unknown>): Effect.Effect<RecordedOutcome | null> => {
-        if (Exit.isSuccess(exit)) {
-          return Effect.map(encodeValue(operation, "output", exit.value), (json) => ({
-            state: "done",
-            result: JSON.stringify(json) ?? null,
-          }))
-        }
-        return sent || repeated
-          ? provenOutcome(operation, exit.cause, repeated)
-          : Effect.succeed({ state: "not_done", result: NO_RESULT })
+      const keys = keysToRecord(operation, key, firstKey)
+      // The provider counts a key's age from its first request.
+      const sentAt = isRepeat ? earlier.sentAt : yield* Clock.currentTimeMillis
+      const intent: RecordedCall = {
+        ...request,
+        operation: operation.name,
+        state: "intent",
+        result: null,
+        ...keys,
+        sentAt,
       }
-      const exit = yield* Effect.uninterruptibleMask((restore) =>
-        Effect.gen({ self: this }, function* () {
-          this.#open = open
-          // A repeat is recorded too, which stops a run that was taken over.
-          yield* this.#record(repeat === "safe" ? handled : [...handled, intent])
-          if (repeat !== "safe") yield* this.#stamp()
-          if (repeated && hasKeyExpired(operation, intent, yield* Clock.currentTimeMillis)) {
-            const detail = `its key was first sent at ${new Date(sentAt).toISOString()} and lasts only ${keyLastsMs} ms`
-            return yield* this.#stop(unknownOutcome(intent, detail))
-          }
-          const answer = yield* Effect.exit(restore(call))
-          if (repeated && operation.rejectsRepeats && Exit.isFailure(answer)) {
-            // The call stays an intent. If it were recorded as refused, a retry would pay under a new key.
-            const isRejected = mayBeRejection(answer.cause) || (yield* outcomeOf(answer)) !== null
-            return isRejected ? yield* this.#stop(rejectedRepeat(intent, answer.cause)) : answer
-          }
-          const outcome = yield* outcomeOf(answer)
-          if (outcome !== null) {
-            open.call = { ...intent, ...outcome }
-            yield* this.#record([open.call], Exit.isFailure(answer) && isUndeclaredRepeat(open) ? intent : undefined)
-          }
-          return answer
-        }),
+      const open: OpenCall = { operation, isRepeat, isSent: false, call: intent, cause: null }
+
+      const traceparent = yield* currentTraceparent
+      const headers: CallOptions["headers"] = traceparent === null ? {} : { traceparent }
+      const providerCall = callProvider(open, input, { key, headers })
+      // Only the provider's part can be interrupted, so an answer that has arrived is always recorded.
+      const answer = yield* Effect.uninterruptibleMask((restore) =>
+        this.#recordAround(open, handled, restore(providerCall)),
       )
+
       // An interrupt skips the rest. The call then stays open, even if its result was recorded meanwhile.
-      if (Exit.isSuccess(exit)) this.#open = null
-      else if (open.call.state === "refused") {
-        this.#open = null
-        this.#refusals.set(Cause.squash(exit.cause), name)
-      } else if (!Cause.hasInterruptsOnly(exit.cause)) open.cause = exit.cause
-      return yield* exit
+      this.#noteAnswer(open, answer)
+      return yield* answer
     })
+  }
+
+  /** Steps 3 and 4: records the intent, runs the provider's call, and records its outcome if that is known. */
+  #recordAround(open: OpenCall, handled: ReadonlyArray<RecordedCall>, providerCall: CallEffect) {
+    return Effect.gen({ self: this }, function* () {
+      const { operation, isRepeat, call: intent } = open
+      this.#open = open
+      if (operation.repeat === "safe") {
+        yield* this.#record(handled)
+      } else {
+        // The intent of a repeat is written again, because the write fails in a run that was taken over.
+        yield* this.#record([...handled, intent])
+        yield* this.#stamp()
+      }
+
+      if (isRepeat) {
+        // A provider that has forgotten the key would take the repeat for a new payment.
+        const now = yield* Clock.currentTimeMillis
+        if (hasKeyExpired(operation, intent, now)) return yield* this.#stop(expiredKey(intent, operation))
+      }
+
+      const answer = yield* Effect.exit(providerCall)
+      if (isRepeat && operation.rejectsRepeats && Exit.isFailure(answer)) {
+        // This provider answers a used key with an error, so the failure says nothing about the first request. The call
+        // stays an intent. If it were recorded as refused, a retry would pay under a new key.
+        const isRejected = mayBeRejection(answer.cause) || (yield* outcomeOf(open, answer)) !== null
+        if (isRejected) return yield* this.#stop(rejectedRepeat(intent, answer.cause))
+        return answer
+      }
+
+      const outcome = yield* outcomeOf(open, answer)
+      if (outcome === null) return answer
+      open.call = { ...intent, ...outcome }
+      const mayBeDuplicate = Exit.isFailure(answer) && isUndeclaredRepeat(open)
+      yield* this.#record([open.call], mayBeDuplicate ? intent : undefined)
+      return answer
+    })
+  }
+
+  /** Closes a call after its result or a declared refusal. Any other failure leaves it open. */
+  #noteAnswer(open: OpenCall, answer: Exit.Exit<unknown, unknown>): void {
+    if (Exit.isSuccess(answer)) {
+      this.#open = null
+    } else if (open.call.state === "refused") {
+      this.#open = null
+      this.#refusals.set(Cause.squash(answer.cause), open.operation.name)
+    } else if (!Cause.hasInterruptsOnly(answer.cause)) {
+      open.cause = answer.cause
+    }
   }
 }
