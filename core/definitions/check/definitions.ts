@@ -1,50 +1,45 @@
-import { Clock, Effect, Predicate, Result, Struct } from "effect"
-import { actionsProblems } from "../../actions/subscribers/sink.ts"
+/*
+ * Checks a set of definitions before it is stored, such as all seed files, or the one monitor of an API request.
+ *
+ * Definitions refer to each other, so each is checked against the *future*: the stored definitions with the set laid over
+ * them. The set passes or fails as a whole, and nothing is stored here. The check goes on after a problem, so that the user
+ * learns of all refused definitions at once. Its steps are:
+ *
+ * 1. Networks and sinks, each by its plugin (networks-and-sinks.ts).
+ * 2. Monitors (monitors.ts), routes, silences and watches, against the future networks and sinks.
+ * 3. The secrets that the monitors' extensions need.
+ * 4. Lists, together with the monitors that use them.
+ * 5. The stored monitors of each network in the set, which must still fit it. One that does not is a problem of the network.
+ *
+ * For example, a set has a webhook without a URL and 20 monitors that send to it. Only the sink is refused: it still counts
+ * as a future sink, so that one mistake does not give 21 problems. If one of the monitors also has an invalid predicate,
+ * that monitor is refused too.
+ */
+import { Clock, Effect, Result } from "effect"
 import { forEachYielding } from "../../base/for-each-yielding.ts"
-import { MonitorLists } from "../../flow/lists/monitor-lists.ts"
-import { loadSkipped, skippedOfMonitor } from "../../flow/pipeline/skipped.ts"
-import { revisionOf } from "../../model/canonical.ts"
 import type { Notice } from "../../model/notice.ts"
-import { firstProblems, type Problem, problemsText } from "../../model/problem.ts"
-import {
-  MonitorDefinition,
-  NetworkDefinition,
-  type Plural,
-  pluralOf,
-  type ResourceKind,
-  SinkDefinition,
-} from "../../model/resource.ts"
+import { firstProblems, type Problem } from "../../model/problem.ts"
+import type { NetworkDefinition, Plural, ResourceKind, SinkDefinition } from "../../model/resource.ts"
 import type { RouteDefinition, SilenceDefinition } from "../../model/routing.ts"
 import type { Derivation } from "../../model/watch.ts"
 import type { Egress } from "../../plugin/egress.ts"
-import { whyMissing } from "../../plugin/loader/missing.ts"
 import { Plugins } from "../../plugin/registry.ts"
-import { isDurableByDefault } from "../../plugin/contract/sink.ts"
 import type { Secrets } from "../../plugin/secrets.ts"
 import type { StorageError } from "../../storage/error.ts"
 import type { ListChange } from "../../storage/operations/lists.ts"
 import type { Storage } from "../../storage/storage.ts"
-import type { Stored, StoredMonitor, StoredWatch } from "../../storage/stored.ts"
+import type { Stored, StoredWatch } from "../../storage/stored.ts"
 import type { Catalog, MonitorEntry } from "../catalog/catalog.ts"
-import { checkConfig } from "./config.ts"
-import { checkLists, type Locate } from "./lists.ts"
-import { moduleProblems, peerProblems, readersOf } from "./peers.ts"
-import { checkRoute, checkSilence, type FutureSinks, namedSinkProblems } from "./rules.ts"
-import { checkMessages, nameProblems } from "./wording.ts"
-import {
-  compileMonitor,
-  matchRevisionOf,
-  type MonitorParts,
-  monitorProblems,
-  withSharedSelector,
-} from "../compile/monitor.ts"
-import { withMisplacedConfirmations } from "../warnings/confirmations.ts"
-import { decodeDefinition } from "../input/decode-definition.ts"
+import type { NetworkSource } from "../catalog/network-plugin.ts"
 import { extensionsOfMonitor, missingSecrets } from "../compile/extensions.ts"
-import { type NetworkSource, pluginOfNetwork } from "../catalog/network-plugin.ts"
 import type { SinkRegistry } from "../sinks/sink-registry.ts"
-import { keptUnread } from "../consequences/unread-blocks.ts"
 import { checkWatches } from "../watches/check.ts"
+import { type CheckContext, type Checked, fieldOf, type FutureNetworks } from "./context.ts"
+import { checkLists, type Locate } from "./lists.ts"
+import { checkMonitor, recompileMonitors } from "./monitors.ts"
+import { checkNetwork, checkSink } from "./networks-and-sinks.ts"
+import { checkRoute, checkSilence, type FutureSinks } from "./rules.ts"
+import { checkMessages } from "./wording.ts"
 
 /** Definitions as they were written: JSON in camelCase. */
 export interface DefinitionSet extends Partial<Readonly<Record<Plural<ResourceKind>, ReadonlyArray<unknown>>>> {
@@ -101,155 +96,46 @@ export interface CurrentDefinitions {
   readonly sinks: SinkRegistry
 }
 
-interface CheckContext extends CurrentDefinitions {
-  readonly plugins: Plugins["Service"]
-  readonly isStrict: boolean
-  readonly deletedMonitors: ReadonlySet<string>
-}
+/** The definitions of a set that are refused so far, in the order in which that was found. */
+class Refusals {
+  readonly all: Array<DefinitionProblems> = []
 
-type Config = Readonly<Record<string, unknown>>
-
-export const missingPlugin = (plugins: Plugins["Service"], kind: "source" | "sink", name: string): Problem => ({
-  path: "module",
-  message: whyMissing(plugins, kind, name),
-})
-
-/** The parts of a definition that concern its plugin, if they could be decoded. */
-interface PluginParts {
-  readonly module?: string
-  readonly resets?: boolean
-  readonly config?: Readonly<Record<string, unknown>>
-}
-
-/** Checks the module and config of a network or sink; returns the config to store. */
-const checkPlugin = Effect.fnUntraced(function* (
-  { plugins, isStrict }: CheckContext,
-  kind: "source" | "sink",
-  { module, config, resets = false }: PluginParts,
-  stored: unknown,
-): Effect.fn.Return<Result.Result<Config, ReadonlyArray<Problem>>, never, Egress | Secrets> {
-  if (module === undefined) return Result.succeed({})
-  const plugin = kind === "source" ? plugins.source(module) : plugins.sink(module)
-  if (plugin === undefined) return Result.fail([missingPlugin(plugins, kind, module)])
-  return config === undefined ? Result.succeed({}) : yield* checkConfig(plugin, config, stored, resets, isStrict)
-})
-
-const checkNetwork = Effect.fnUntraced(function* (context: CheckContext, input: unknown) {
-  const { catalog } = context
-  const { definition, fields, problems: wrong } = decodeDefinition(NetworkDefinition, input)
-  const problems: Array<Problem> = [...wrong]
-  const { id = "" } = fields
-  if (catalog.deleting.has(id)) {
-    problems.push({ path: "id", message: `network "${id}" is being deleted; try again when it is gone` })
+  add(kind: ResourceKind, index: number, problems: ReadonlyArray<Problem>): void {
+    this.all.push({ kind, index, problems })
   }
-  const config = yield* checkPlugin(context, "source", fields, catalog.networks.get(id)?.definition.config)
-  if (Result.isFailure(config)) problems.push(...config.failure)
-  const source = pluginOfNetwork(context.plugins, { module: "", ...fields })
-  if (source !== undefined) problems.push(...nameProblems(source, fields.names))
-  if (definition === null || Result.isFailure(config) || problems.length > 0) return Result.fail(problems)
-  const complete = { ...definition, config: config.success }
-  return Result.succeed<Stored<NetworkDefinition>>({ definition: complete, revision: revisionOf(complete) })
-})
 
-const checkSink = Effect.fnUntraced(function* (context: CheckContext, input: unknown) {
-  const { sinks, plugins } = context
-  // In a seed file, null is refused: `confirmations:` without a value is more likely a slip than a wish for no wait.
-  const isNone = context.isStrict && Predicate.isObject(input) && input["confirmations"] === null
-  const {
-    definition,
-    fields,
-    problems: wrong,
-  } = decodeDefinition(SinkDefinition, isNone ? Struct.omit(input, ["confirmations"]) : input)
-  const problems = [...wrong, ...actionsProblems(plugins, fields)]
-  const config = yield* checkPlugin(context, "sink", fields, sinks.get(fields.id ?? "")?.definition.config)
-  if (definition === null || Result.isFailure(config) || problems.length > 0) {
-    return Result.fail([
-      ...problems,
-      ...(Result.isFailure(config) ? config.failure.map(withMisplacedConfirmations) : []),
-    ])
+  /** Like `add`, but if the definition is already refused, its earlier problems move into the new entry. */
+  merge(kind: ResourceKind, index: number, problems: ReadonlyArray<Problem>): void {
+    const position = this.all.findIndex((refusal) => refusal.kind === kind && refusal.index === index)
+    const earlierProblems = position < 0 ? [] : this.all.splice(position, 1)[0]!.problems
+    this.add(kind, index, [...earlierProblems, ...problems])
   }
-  const isDurable = isDurableByDefault(plugins.sink(definition.module)) && fieldOf(input, "buffer") === undefined
-  const complete = { ...definition, config: config.success, buffer: isDurable ? "DURABLE" : definition.buffer }
-  return Result.succeed<Stored<SinkDefinition>>({ definition: complete, revision: revisionOf(complete) })
-})
 
-const fieldOf = (value: unknown, name: string): unknown =>
-  Predicate.hasProperty(value, name) ? value[name] : undefined
+  /** Takes the results for all definitions of a kind. It adds those that have failed, and returns the others. */
+  keepPassed<A>(kind: ResourceKind, results: ReadonlyArray<Checked<A>>): Array<A> {
+    const passed: Array<A> = []
+    for (const [index, result] of results.entries()) {
+      if (Result.isSuccess(result)) passed.push(result.success)
+      else this.add(kind, index, result.failure)
+    }
+    return passed
+  }
 
-/** The parts of a monitor that can be compiled even if other fields are invalid. */
-const partsOf = (input: unknown, { selector, predicate = null }: Partial<MonitorDefinition>): MonitorParts => {
-  const gate = fieldOf(input, "gate")
-  return { selector: selector ?? null, predicate, gate: typeof gate === "object" && gate !== null ? { ...gate } : null }
-}
-
-/** Checks a monitor against the networks and sinks as they will be. */
-const checkMonitor = (
-  { catalog, plugins, isStrict }: CheckContext,
-  networks: ReadonlyMap<string, NetworkSource | null>,
-  sinks: FutureSinks,
-  input: unknown,
-  messageProblems: ReadonlyArray<Problem> = [],
-): Result.Result<MonitorEntry, ReadonlyArray<Problem>> => {
-  const { definition, fields, problems: wrong } = decodeDefinition(MonitorDefinition, input)
-  const problems: Array<Problem> = [...wrong, ...messageProblems, ...namedSinkProblems(input, sinks)]
-  const { network } = fields
-  const source = network === undefined ? null : networks.get(network)
-  const plugin = source ? pluginOfNetwork(plugins, source) : undefined
-  if (source === undefined) {
-    const state = catalog.deleting.has(network!) ? "is being deleted" : "does not exist"
-    problems.push({ path: "network", message: `network "${network}" ${state}` })
-  } else if (plugin === undefined && source !== null) {
-    const { message } = missingPlugin(plugins, "source", source.module)
-    problems.push({ path: "network", message: `network "${network}": ${message}` })
+  /** Those of a kind's definitions that are refused, as they were written. */
+  inputsOf(kind: ResourceKind, inputs: ReadonlyArray<unknown>): ReadonlyArray<unknown> {
+    return this.all.filter((refusal) => refusal.kind === kind).map(({ index }) => inputs[index])
   }
-  if (definition === null || plugin === undefined) {
-    problems.push(...monitorProblems(plugin ?? null, partsOf(input, fields)))
-    return Result.fail(problems)
-  }
-  const active = compileMonitor(plugin, definition, new MonitorLists(catalog.lists, definition.network))
-  const before = catalog.monitors.get(definition.id)
-  const matchRevision = Result.getOrUndefined(active)?.compiled.matchRevision ?? matchRevisionOf(definition)
-  const isSameRule = before?.stored.matchRevision === matchRevision
-  // A lost plugin must not keep the server from starting, or its monitor from being disabled.
-  const suspended =
-    Result.isFailure(active) && isSameRule && (before.stored.definition.enabled || !definition.enabled)
-      ? before.suspended
-      : undefined
-  if (Result.isFailure(active)) problems.push(...(suspended ? [] : active.failure))
-  else if (isStrict && !isSameRule) problems.push(...(active.success.compiled.tolerated ?? []))
-  problems.push(...peerProblems({ active }, definition.network, networks))
-  if (problems.length > 0) return Result.fail(problems)
-  // Editing only the sinks keeps the monitor running. A disabled one has missed events, so it starts afresh.
-  const continues = isSameRule && before.stored.definition.enabled
-  const effectiveFrom = continues && definition.enabled ? before.effectiveFrom : null
-  const skipped = before === undefined || continues ? [] : keptUnread(before, definition)
-  const stored: StoredMonitor = {
-    definition: withSharedSelector(definition),
-    revision: revisionOf(definition),
-    matchRevision,
-    effectiveFrom,
-    ...(skipped.length > 0 && { skipped }),
-  }
-  if (skipped.length > 0 && Result.isSuccess(active)) loadSkipped(active.success.compiled, skipped)
-  if (continues && before.suspended && Result.isSuccess(active))
-    loadSkipped(active.success.compiled, skippedOfMonitor(before.suspended).skipped)
-  return Result.succeed({
-    stored,
-    active: continues && !before.suspended ? before.active : active,
-    ...(suspended && { suspended }),
-    effectiveFrom,
-    waitsFor: null,
-    error: null,
-  })
 }
 
 /**
  * Validates a set of definitions against the stored ones and each other, so a monitor may use a network or sink of the
- * same set. Returns the first problems of each. The API's check is strict: it also refuses tolerated problems, except
- * in a sink's config, or a monitor's selector, predicate and gate, that have not changed.
+ * same set. Returns the first problems of each definition that is refused.
+ *
+ * Some mistakes are *tolerated*, so that seeds and stored definitions which have them still run. The API's check is strict:
+ * it refuses those too, except in a sink's config, or a monitor's selector, predicate and gate, that have not changed.
  */
 export const checkDefinitions = Effect.fnUntraced(function* (
-  { catalog, sinks: registry }: CurrentDefinitions,
+  current: CurrentDefinitions,
   given: DefinitionSet,
   { isStrict }: { readonly isStrict: boolean },
 ): Effect.fn.Return<
@@ -257,130 +143,128 @@ export const checkDefinitions = Effect.fnUntraced(function* (
   StorageError,
   Storage | Plugins | Egress | Secrets
 > {
-  const set = { networks: [], monitors: [], sinks: [], lists: [], routes: [], silences: [], listLocators: [], ...given }
+  const { catalog, sinks: sinkRegistry } = current
+  const set = { networks: [], monitors: [], sinks: [], lists: [], listLocators: [], ...given }
   const { deletedMonitors = new Set<string>(), deletedWatches = new Set<string>() } = given
-  const context: CheckContext = { catalog, sinks: registry, plugins: yield* Plugins, isStrict, deletedMonitors }
-  const refused: Array<DefinitionProblems> = []
-  const networks: Array<Stored<NetworkDefinition>> = []
-  const sinks: Array<Stored<SinkDefinition>> = []
-  /** The ids of refused definitions. A monitor that refers to one gets no additional problem. */
-  const brokenNetworks = new Map<unknown, NetworkSource | null>()
-  const brokenSinks = new Set<unknown>()
-  for (const [index, input] of set.networks.entries()) {
-    const checked = yield* checkNetwork(context, input)
-    if (Result.isSuccess(checked)) networks.push(checked.success)
-    else {
-      brokenNetworks.set(fieldOf(input, "id"), sourceOf(context, input))
-      refused.push({ kind: "network", index, problems: checked.failure })
-    }
-  }
-  for (const [index, input] of set.sinks.entries()) {
-    const checked = yield* checkSink(context, input)
-    if (Result.isSuccess(checked)) sinks.push(checked.success)
-    else {
-      brokenSinks.add(fieldOf(input, "id"))
-      refused.push({ kind: "sink", index, problems: checked.failure })
-    }
-  }
-  const futureNetworks = new Map<string, NetworkSource | null>()
-  for (const [id, { definition }] of catalog.networks) if (!catalog.deleting.has(id)) futureNetworks.set(id, definition)
-  for (const [id, source] of brokenNetworks) if (typeof id === "string") futureNetworks.set(id, source)
-  for (const { definition } of networks) futureNetworks.set(definition.id, definition)
-  const sinkModules = new Map(sinks.map(({ definition }) => [definition.id, definition.module]))
-  const futureSinks: FutureSinks = {
-    has: (id) => sinkModules.has(id) || registry.get(id) !== undefined || brokenSinks.has(id),
-    isDestination: (id) => {
-      const module = sinkModules.get(id)
-      if (module === undefined) return brokenSinks.has(id) || catalog.isDestination(id)
-      return context.plugins.sink(module)?.destination === true
-    },
-  }
-  const checkEach = <A>(kind: ResourceKind, check: (input: unknown) => Result.Result<A, ReadonlyArray<Problem>>) => {
-    const passed: Array<A> = []
-    const checkOne = (input: unknown, index: number) => {
-      const checked = check(input)
-      if (Result.isSuccess(checked)) passed.push(checked.success)
-      else refused.push({ kind, index, problems: checked.failure })
-    }
-    return Effect.as(forEachYielding(set[pluralOf(kind)] ?? [], checkOne), passed)
-  }
+  const plugins = yield* Plugins
+  const context: CheckContext = { catalog, sinks: sinkRegistry, plugins, isStrict, deletedMonitors }
+  const refusals = new Refusals()
+
+  // 1. Networks and sinks.
+  const networkResults = yield* Effect.forEach(set.networks, (input) => checkNetwork(context, input))
+  const networks = refusals.keepPassed("network", networkResults)
+  const sinkResults = yield* Effect.forEach(set.sinks, (input) => checkSink(context, input))
+  const sinks = refusals.keepPassed("sink", sinkResults)
+  const futureNetworks = futureNetworksOf(context, networks, refusals.inputsOf("network", set.networks))
+  const futureSinks = futureSinksOf(context, sinks, refusals.inputsOf("sink", set.sinks))
+
+  // 2. What refers to them.
   const now = yield* Clock.currentTimeMillis
   const messageProblems = yield* checkMessages(catalog, set.monitors)
-  const monitors = yield* checkEach("monitor", (input) =>
-    checkMonitor(context, futureNetworks, futureSinks, input, messageProblems.get(fieldOf(input, "message"))),
+  const monitorResults = yield* checkEach(set.monitors, (input) => {
+    const problemsOfMessage = messageProblems.get(fieldOf(input, "message"))
+    return checkMonitor(context, futureNetworks, futureSinks, input, problemsOfMessage)
+  })
+  const monitors = refusals.keepPassed("monitor", monitorResults)
+
+  const routeResults = yield* checkEach(set.routes ?? [], (input) => checkRoute(input, futureSinks))
+  const routes = refusals.keepPassed("route", routeResults)
+
+  const silenceResults = yield* checkEach(set.silences ?? [], (input) =>
+    checkSilence(input, futureSinks, { now, isStrict }),
   )
-  const routes = yield* checkEach("route", (input) => checkRoute(input, futureSinks))
-  const silences = yield* checkEach("silence", (input) => checkSilence(input, futureSinks, { now, isStrict }))
-  const watches: Array<StoredWatch> = []
-  const future = { ...context, networks: futureNetworks, deletedWatches }
-  for (const [index, checked] of (yield* checkWatches(future, set.watches ?? [])).entries()) {
-    if (Result.isSuccess(checked)) watches.push(checked.success)
-    else refused.push({ kind: "watch", index, problems: checked.failure })
+  const silences = refusals.keepPassed("silence", silenceResults)
+
+  const watchResults = yield* checkWatches({ ...context, networks: futureNetworks, deletedWatches }, set.watches ?? [])
+  const watches = refusals.keepPassed<StoredWatch>("watch", watchResults)
+
+  // 3. Secrets.
+  const monitorIndexes = new Map(set.monitors.map((input, index) => [fieldOf(input, "id"), index]))
+  for (const monitor of monitors) {
+    if (!needsSecretsChecked(catalog, monitor)) continue
+    const problems = yield* missingSecrets(plugins, monitor)
+    if (problems.length > 0) refusals.add("monitor", monitorIndexes.get(monitor.stored.definition.id)!, problems)
   }
-  const ids = new Map(set.monitors.map((input, index) => [fieldOf(input, "id"), index]))
-  for (const entry of monitors.filter((one) => extensionsOfMonitor(one).length > 0)) {
-    const { definition, matchRevision } = entry.stored
-    // A lost secret must not keep the server from starting, or a monitor from being disabled.
-    if (!definition.enabled || catalog.monitors.get(definition.id)?.stored.matchRevision === matchRevision) continue
-    const problems = yield* missingSecrets(context.plugins, entry)
-    if (problems.length > 0) refused.push({ kind: "monitor", index: ids.get(definition.id)!, problems })
-  }
+
+  // 4. Lists.
   const lists = yield* checkLists(context, set.lists, monitors, set.listLocators)
-  for (const [index, problems] of lists.ofLists) refused.push({ kind: "list", index, problems })
-  for (const [id, problems] of lists.ofMonitors) refused.push({ kind: "monitor", index: ids.get(id)!, problems })
+  for (const [index, problems] of lists.ofLists) refusals.add("list", index, problems)
+  for (const [id, problems] of lists.ofMonitors) refusals.add("monitor", monitorIndexes.get(id)!, problems)
+
+  // 5. Stored monitors. Those that are recompiled join the result, although the set does not name them.
+  const isInSet = (monitorId: string) => monitorIndexes.has(monitorId)
   for (const [index, input] of set.networks.entries()) {
-    const source = sourceOf(context, input)
     const id = fieldOf(input, "id")
+    const source = sourceOf(context, input)
     if (source === null || typeof id !== "string") continue
-    const { fitting, problems } = recompileMonitors(context, id, futureNetworks.get(id) ?? source, ids)
-    monitors.push(...fitting)
-    if (problems.length === 0) continue
-    const known = refused.findIndex((one) => one.kind === "network" && one.index === index)
-    const before = known < 0 ? [] : refused.splice(known, 1)[0]!.problems
-    refused.push({ kind: "network", index, problems: [...before, ...problems] })
+    const { recompiled, problems } = recompileMonitors(context, id, futureNetworks.get(id) ?? source, isInSet)
+    monitors.push(...recompiled)
+    if (problems.length > 0) refusals.merge("network", index, problems)
   }
-  if (refused.length > 0) return Result.fail(refused.map((one) => ({ ...one, problems: firstProblems(one.problems) })))
+
+  if (refusals.all.length > 0)
+    return Result.fail(refusals.all.map((refusal) => ({ ...refusal, problems: firstProblems(refusal.problems) })))
   return Result.succeed({ networks, monitors, sinks, lists: lists.changes, routes, silences, watches })
 })
 
-/** A network's module, if that plugin exists and can therefore validate the network's monitors. */
+/** Checks definitions in their order. A set may have thousands, so other fibers run in between. */
+const checkEach = <A>(inputs: ReadonlyArray<unknown>, check: (input: unknown) => Checked<A>) => {
+  const results: Array<Checked<A>> = []
+  const checkAll = forEachYielding(inputs, (input) => results.push(check(input)))
+  return Effect.as(checkAll, results)
+}
+
+/** The module of a network as it was written, if that plugin exists and can therefore check the network's monitors. */
 const sourceOf = ({ plugins }: CheckContext, input: unknown): NetworkSource | null => {
   const module = fieldOf(input, "module")
-  return typeof module === "string" && plugins.source(module) !== undefined ? { module } : null
+  const isLoaded = typeof module === "string" && plugins.source(module) !== undefined
+  return isLoaded ? { module } : null
+}
+
+/** The stored networks that are not being deleted, and those of the set. A refused one counts too, without its config. */
+const futureNetworksOf = (
+  context: CheckContext,
+  passed: CheckedSet["networks"],
+  refusedInputs: ReadonlyArray<unknown>,
+): FutureNetworks => {
+  const { catalog } = context
+  const future = new Map<string, NetworkSource | null>()
+  for (const [id, { definition }] of catalog.networks) {
+    if (!catalog.deleting.has(id)) future.set(id, definition)
+  }
+  for (const input of refusedInputs) {
+    const id = fieldOf(input, "id")
+    if (typeof id === "string") future.set(id, sourceOf(context, input))
+  }
+  for (const { definition } of passed) future.set(definition.id, definition)
+  return future
+}
+
+/** The stored sinks and those of the set. A refused one passes every test, so that what refers to it gets no further problem. */
+const futureSinksOf = (
+  { catalog, sinks: storedSinks, plugins }: CheckContext,
+  passed: CheckedSet["sinks"],
+  refusedInputs: ReadonlyArray<unknown>,
+): FutureSinks => {
+  const modules = new Map(passed.map(({ definition }) => [definition.id, definition.module]))
+  const refusedIds = new Set(refusedInputs.map((input) => fieldOf(input, "id")))
+  return {
+    has: (id) => modules.has(id) || storedSinks.get(id) !== undefined || refusedIds.has(id),
+    isDestination: (id) => {
+      const module = modules.get(id)
+      if (module === undefined) return refusedIds.has(id) || catalog.isDestination(id)
+      return plugins.sink(module)?.destination === true
+    },
+  }
 }
 
 /**
- * Recompiles a network's stored monitors, except those in `put`. All must fit if the module or its addresses change.
- * Otherwise only those that did not compile are retried, because the change may have fixed them.
+ * Secrets are checked only for an enabled monitor that is new or matches something else than before. A lost secret must
+ * not keep the server from starting, or a monitor from being disabled.
  */
-const recompileMonitors = (
-  { catalog, plugins, deletedMonitors }: CheckContext,
-  id: string,
-  network: NetworkSource,
-  put: ReadonlyMap<unknown, number>,
-): { readonly fitting: ReadonlyArray<MonitorEntry>; readonly problems: ReadonlyArray<Problem> } => {
-  const plugin = pluginOfNetwork(plugins, network)
-  const fitting: Array<MonitorEntry> = []
-  const problems: Array<Problem> = []
-  const before = catalog.networks.get(id)?.definition
-  const isSameModule = before?.module === network.module
-  const moved =
-    !isSameModule || (network.config !== undefined && pluginOfNetwork(plugins, before)?.address !== plugin?.address)
-  for (const entry of plugin === undefined ? [] : catalog.monitorsOf(id)) {
-    const { definition } = entry.stored
-    if (put.has(definition.id) || deletedMonitors.has(definition.id)) continue
-    if (!moved && (Result.isSuccess(entry.active) || entry.suspended !== undefined)) continue
-    const active = compileMonitor(plugin!, definition, new MonitorLists(catalog.lists, id))
-    if (Result.isSuccess(active)) fitting.push({ ...entry, active })
-    else {
-      const reasons = problemsText(active.failure)
-      problems.push({
-        path: isSameModule && moved ? "config" : "module",
-        message: `monitor "${definition.id}" does not fit it: ${reasons}`,
-      })
-    }
-  }
-  const readers = isSameModule ? [] : readersOf(catalog.monitors.values(), id)
-  problems.push(...moduleProblems(readers.filter((one) => !put.has(one) && !deletedMonitors.has(one))))
-  return { fitting, problems }
+const needsSecretsChecked = (catalog: Catalog, monitor: MonitorEntry): boolean => {
+  if (extensionsOfMonitor(monitor).length === 0) return false
+  const { definition, matchRevision } = monitor.stored
+  const matchesAsBefore = catalog.monitors.get(definition.id)?.stored.matchRevision === matchRevision
+  return definition.enabled && !matchesAsBefore
 }

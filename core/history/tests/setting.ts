@@ -1,7 +1,7 @@
 /* Checks the definitions that a test needs, without building a source or reading a secret. */
 import { Effect, Result } from "effect"
 import { pluginOfNetwork } from "../../definitions/catalog/network-plugin.ts"
-import { missingPlugin } from "../../definitions/check/definitions.ts"
+import { missingPlugin } from "../../definitions/check/networks-and-sinks.ts"
 import { nameProblems } from "../../definitions/check/wording.ts"
 import { decodeDefinition } from "../../definitions/input/decode-definition.ts"
 import { under } from "../../model/problem.ts"
