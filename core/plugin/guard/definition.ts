@@ -220,7 +220,15 @@ export const guardDefinition = oncePerObject((plugin: SourcePlugin): SourcePlugi
         ),
     }),
     ...(plugin.chainOf && { chainOf: (config) => plugin.chainOf!(config) }),
-    ...(plugin.paymentScopeOf && { paymentScopeOf: (...args) => plugin.paymentScopeOf!(...args) }),
+    ...(plugin.paymentScopeOf && {
+      paymentScopeOf: (...args) =>
+        pure(
+          "paymentScopeOf",
+          anything,
+          () => plugin.paymentScopeOf!(...args),
+          () => undefined,
+        ),
+    }),
     ...(plugin.networkWait && { networkWait: (config) => plugin.networkWait!(config) }),
     ...(plugin.deferredIn && { deferredIn: (record) => plugin.deferredIn!(record) }),
     ...(plugin.recognise && {

@@ -102,6 +102,7 @@ const DEFINITION = {
   forNetwork: THROWS,
   warnings: THROWS,
   overlapOf: THROWS,
+  paymentScopeOf: THROWS,
   watchedIn: THROWS,
   subjectsIn: THROWS,
   readsChain: THROWS,
@@ -131,7 +132,7 @@ const BATCH = { hashOf: THROWS } satisfies Hooks<Plugin.SourceBatch>
 const LATE_BATCH = { fingerprint: THROWS, onOutdated: THROWS } satisfies Hooks<Plugin.LateBatch>
 
 /** The hooks whose errors are dropped, because the runtime can do without their answer. */
-const SILENT = new Set(["overlapOf", "watchedIn", "subjectsIn", "readsChain", "advise", "holdingOf"])
+const SILENT = new Set(["overlapOf", "paymentScopeOf", "watchedIn", "subjectsIn", "readsChain", "advise", "holdingOf"])
 
 type Attempt = Effect.Effect<unknown, unknown, any>
 
