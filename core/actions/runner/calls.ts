@@ -152,7 +152,7 @@ export class RunCalls {
     })
   }
 
-  /** Refuses a success that leaves a call's outcome unknown, or that leaves out a call which may have taken effect. */
+  /** Parks a run that succeeds but leaves a call's outcome unknown, or leaves out a call which may have taken effect. */
   #verdictAfterSuccess(): RunVerdict | null {
     const open = this.#open
     if (open !== null && !mayContinueAfter(open) && !isBestEffort(open)) return blockedBy(open)

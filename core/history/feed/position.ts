@@ -65,7 +65,7 @@ export const OLDEST = "0"
 
 /**
  * The network of positions that have only one network and at most one other entry. This runs for each item that a reader
- * gets, so the keys of a larger map are not listed.
+ * gets, so the keys of a larger map are not listed. `isMark` tells the notes from the networks.
  */
 const onlyNetwork = (positions: Positions): string | undefined => {
   if (positions.size > 2) return undefined

@@ -6,7 +6,7 @@
  *
  * 1. It sends as many unanswered calls as the learned batch limit and the rate limit allow, and keeps the final answers.
  * 2. If a node that was up serves none of them, as in a brief outage, the request is repeated as it is (`REPEAT_AFTER_MS`).
- * 3. If calls of a batch have failed and a retry is worth it (`#shouldRetry`), the first of them is sent alone, as a *probe*:
+ * 3. If some or all calls of a batch have failed and a retry may help, the first of them is sent alone, as a *probe*:
  *
  *      the probe                          the cause               what follows
  *      hits the rate limit                the rate                a pause, and the probe again
