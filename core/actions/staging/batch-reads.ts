@@ -13,13 +13,15 @@
  * 2. Any other query is stale if a table that it may read has changes.
  * 3. Several queries are also stale if their table changes later, because the events may be handled side by side, as with
  *    `Promise.all`. A single `find` is how an action loads what its whole batch needs, so that one is allowed.
+ * 4. MikroORM hides an entity whose relation points to one that a filter hides. So any read is stale if the run changes what
+ *    the filter of a related type tests.
  *
  * A stale read does not throw, because the action might not await it, and an unhandled rejection ends the process.
  */
 import { type AnyEntity, type EntityManager, type EntityMetadata, helper } from "@mikro-orm/core"
 import { Effect } from "effect"
 import { type ChangedTables, changedTables, isNew, removalSpreads, tableOf } from "./changed-tables.ts"
-import { isChanged, metaOf, removedEntities } from "./changes.ts"
+import { isChanged, knownEntities, metaOf, removedEntities } from "./changes.ts"
 import { type Read, type ReadScope, scopeOf } from "./read-scope.ts"
 
 /** Ends the run of a batch whose reads may have missed the changes of its earlier events. */
@@ -36,8 +38,6 @@ const MAX_COST = 3_000_000
 /** The methods whose results MikroORM may keep and give out again without a query, as `Collection.loadCount` does. */
 const KEPT_RESULTS = new Set(["count", "countBy", "populate"])
 
-const versionOf = (entity: AnyEntity): unknown => entity[metaOf(entity).versionProperty]?.valueOf()
-
 /** Watches the reads of one run with several events. */
 export class BatchReads {
   /** The manager that holds the run's changes. */
@@ -50,8 +50,8 @@ export class BatchReads {
   readonly #missed = new Set<string>()
   /** The tables that were written without the manager's entities, as by `nativeUpdate`. */
   readonly #bypassed = new Set<string>()
-  /** The version with which each entity was loaded. */
-  readonly #versions = new Map<AnyEntity, unknown>()
+  /** The properties that filters have tested of the entities that a read refers to, by their table. */
+  readonly #filteredRelatives = new Map<string, ReadonlySet<string>>()
   /** The properties of each entity that a flush has written. The manager still gives out one that a filter now hides. */
   readonly #flushed = new Map<AnyEntity, ReadonlySet<string>>()
   readonly #tablesRead = new Set<string>()
@@ -79,6 +79,7 @@ export class BatchReads {
     if (this.#staleReason !== undefined) return perform()
     const scope = await scopeOf(read)
     const tables = scope === undefined ? [ANY_TABLE] : [scope.meta, ...scope.joined].map(tableOf)
+    if (scope !== undefined) this.#noteFilteredRelatives(scope)
     if (scope?.keys === undefined) {
       if (scope !== undefined) await this.#flushAutomatically(read.manager, scope.meta)
       this.#noteQuery(read.manager, tables, KEPT_RESULTS.has(read.method))
@@ -113,30 +114,15 @@ export class BatchReads {
     if (changed !== undefined) this.markStale(`it calls em.clear after changing ${changed}`)
   }
 
-  noteLoaded(entity: AnyEntity): void {
-    if (!this.#versions.has(entity)) this.#noteVersion(entity)
-  }
-
   /** Notes that a flush within the run has updated these properties of an entity. */
   noteUpdated(entity: AnyEntity, properties: ReadonlyArray<string>): void {
     this.#flushed.set(entity, new Set([...(this.#flushed.get(entity) ?? []), ...properties]))
-    this.#noteVersion(entity)
-  }
-
-  /** Notes the version on which the next change of an entity is based. */
-  #noteVersion(entity: AnyEntity): void {
-    const version = versionOf(entity)
-    if (version !== undefined) this.#versions.set(entity, version)
   }
 
   /** Applies the rules that depend on all changes. It is called before a manager's changes are written. */
   checkChanges(manager: EntityManager): void {
     if (this.#staleReason !== undefined) return
-    // When MikroORM reads a changed row again, it takes the new version but keeps the change, which hides a conflict.
-    for (const [entity, version] of this.#versions) {
-      if (versionOf(entity) !== version && isChanged(manager, entity))
-        return this.markStale(`another writer changed ${metaOf(entity).className} between two reads of it`)
-    }
+    this.#checkFilteredRelatives(manager)
     if (this.#queries.size + this.#missed.size === 0) return
     const { names, unlisted } = this.#scan(manager)
     for (const [table, name] of names) {
@@ -180,10 +166,36 @@ export class BatchReads {
     }
   }
 
+  #noteFilteredRelatives({ filteredRelatives }: ReadScope): void {
+    for (const [meta, properties] of filteredRelatives) {
+      const table = tableOf(meta)
+      this.#tablesRead.add(table)
+      this.#filteredRelatives.set(table, new Set([...(this.#filteredRelatives.get(table) ?? []), ...properties]))
+    }
+  }
+
+  /** Applies rule 4. */
+  #checkFilteredRelatives(manager: EntityManager): void {
+    if (this.#filteredRelatives.size === 0) return
+    for (const entity of knownEntities(manager)) {
+      const meta = metaOf(entity)
+      const properties = this.#filteredRelatives.get(tableOf(meta))
+      if (properties === undefined || isNew(entity)) continue
+      if (this.#isBypassed(meta) || this.#hasChanged(entity, [...properties]))
+        return this.markStale(
+          `it changes what a filter of ${meta.className} tests, and reads entities that refer to it`,
+        )
+    }
+  }
+
+  #isBypassed(meta: EntityMetadata): boolean {
+    return this.#bypassed.has(ANY_TABLE) || this.#bypassed.has(tableOf(meta))
+  }
+
   /** The entities with these keys that the run's manager already has. */
-  #knownAmong({ meta, keys = [] }: ReadScope): ReadonlyArray<AnyEntity> {
+  #knownAmong({ meta, keys = [], schema }: ReadScope): ReadonlyArray<AnyEntity> {
     const unitOfWork = this.#em.getUnitOfWork(false)
-    return keys.flatMap((key) => unitOfWork.getById(meta.class, key as never) ?? [])
+    return keys.flatMap((key) => unitOfWork.getById(meta.class, key as never, schema) ?? [])
   }
 
   #checkBeforeLookup(manager: EntityManager, scope: ReadScope): void {
@@ -194,9 +206,8 @@ export class BatchReads {
       if (known.includes(removed) || joined.has(type) || removalSpreads(type))
         return this.markStale(`it looks up ${meta.className} after removing ${type.className}`)
     }
-    const isBypassed = this.#bypassed.has(ANY_TABLE) || this.#bypassed.has(tableOf(meta))
     for (const entity of known) {
-      if (isBypassed && !skipsCache && helper(entity).isInitialized())
+      if (this.#isBypassed(meta) && !skipsCache && helper(entity).isInitialized())
         this.markStale(`it looks up a loaded ${meta.className} again after a write in SQL`)
       if (refreshes && isChanged(this.#em, entity)) this.markStale(`it refreshes ${meta.className} after changing it`)
       if (this.#hasChanged(entity, filtered))

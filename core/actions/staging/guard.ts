@@ -1,5 +1,5 @@
 /* Guards the manager that an action gets as `em`, and its forks. */
-import { type EntityManager, LockMode, Utils, wrap } from "@mikro-orm/core"
+import { type AnyEntity, type EntityManager, LockMode, Utils, wrap } from "@mikro-orm/core"
 import { BATCH_READS } from "./read-scope.ts"
 import { changedEntities, isChanged, knownEntities } from "./changes.ts"
 import { refuseDiscarding, watchOverwrites } from "./discarding.ts"
@@ -134,6 +134,16 @@ const watchStrays = (guarded: Methods<Guarded>, original: Methods): void => {
   }
 }
 
+/** Lets a change be based on what `em.refresh` has read, for which MikroORM has no event. */
+const watchRefreshes = (guarded: Methods<Guarded>): void => {
+  const refresh = guarded["refresh"]!
+  guarded["refresh"] = async function (...args) {
+    const entity: AnyEntity | null = await refresh.apply(this, args)
+    if (entity !== null) this[RUN].versions.note(entity)
+    return entity
+  }
+}
+
 /** Tells a run with several events of each read, so that it can check that batching has not changed the result. */
 const watchBatchReads = (guarded: Methods<Guarded>): void => {
   const batchReadsOf = ({ [RUN]: run }: Guarded) => (run.phase === "running" ? run.batchReads : undefined)
@@ -168,6 +178,7 @@ export const guard = (em: EntityManager, run: StagedRun): void => {
   if (!prototypes.has(original)) {
     const prototype: Methods<Guarded> = Object.create(original)
     refuseWrites(prototype, original)
+    watchRefreshes(prototype)
     if (run.isJoined) {
       watchReads(prototype, original)
       watchStrays(prototype, original)

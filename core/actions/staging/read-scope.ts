@@ -11,6 +11,7 @@ import {
   helper,
   isRaw,
   LockMode,
+  QueryHelper,
   RawQueryFragment,
   ReferenceKind,
   Utils,
@@ -26,15 +27,20 @@ export interface Read {
   readonly args: ReadonlyArray<unknown>
 }
 
+type Filtered = readonly [EntityMetadata, properties: ReadonlyArray<string>]
+
 /** What a plain read depends on. */
 export interface ReadScope {
   readonly meta: EntityMetadata
   /** The primary keys that it looks up. Undefined if it selects rows in another way. */
   readonly keys: ReadonlyArray<unknown> | undefined
+  readonly schema: string | undefined
   /** The other types of entities that it loads, through foreign keys. */
   readonly joined: ReadonlySet<EntityMetadata>
   /** The properties that the entity's active filters test. */
   readonly filtered: ReadonlyArray<string>
+  /** The related types that have active filters, with the properties that those test. */
+  readonly filteredRelatives: ReadonlyArray<Filtered>
   /** Whether it overwrites the entities that the manager already has. */
   readonly refreshes: boolean
   /** Whether it asks the database even for an entity that the manager already has. */
@@ -118,10 +124,31 @@ const keysIn = (meta: EntityMetadata, where: unknown): ReadonlyArray<unknown> | 
   return keys.every(isKey) ? keys.map(plainKey) : undefined
 }
 
-/** The condition of the program's active filters. The prototype's method leaves out our own limit to a tenant. */
-const filterOf = (manager: EntityManager, meta: EntityMetadata, options: Fields): Promise<unknown> => {
+/** The properties that the program's active filters test, or undefined if they depend on more than own columns. */
+const filteredProperties = async (manager: EntityManager, meta: EntityMetadata, options: Fields) => {
+  // The prototype's method leaves out our own limit to a tenant.
   const { applyFilters }: EntityManager = Object.getPrototypeOf(manager)
-  return applyFilters.call(manager, meta.class, {}, (options["filters"] ?? {}) as never, "read", options)
+  const filter = await applyFilters
+    .call(manager, meta.class, {}, (options["filters"] ?? {}) as never, "read", options)
+    // The read itself reports a filter that throws.
+    .catch(() => undefined)
+  const properties: Array<string> = []
+  return !containsSql(filter) && usesOwnColumns(meta, filter, properties) ? properties : undefined
+}
+
+/** The filters of the types that these refer to. MikroORM joins such a type even if the read does not populate it. */
+const filtersOfRelatives = async (manager: EntityManager, types: ReadonlyArray<EntityMetadata>, options: Fields) => {
+  const found: Array<Filtered> = []
+  for (const relation of types.flatMap(({ relations }) => relations)) {
+    if (relation.kind !== ReferenceKind.MANY_TO_ONE && relation.kind !== ReferenceKind.ONE_TO_ONE) continue
+    const filters = QueryHelper.mergePropertyFilters(relation.filters, options["filters"] as never)
+    for (const target of relation.polymorphTargets ?? [relation.targetMeta!]) {
+      const properties = await filteredProperties(manager, target, { ...options, filters })
+      if (properties === undefined) return undefined
+      if (properties.length > 0) found.push([target, properties])
+    }
+  }
+  return found
 }
 
 /** Brings the arguments of the methods that read into one form. */
@@ -129,6 +156,8 @@ const argumentsOf = ({ manager, method, args }: Read) => {
   const options: Fields = isObject(args[2]) ? args[2] : {}
   if (method === "populate") {
     const [entity] = Utils.asArray(args[0] as object)
+    // A many-to-many `matching` queries the driver, and shows itself only by populating nothing afterwards.
+    if (Utils.asArray(args[1]).length === 0) return { meta: undefined, where: [], options }
     // It finds no rows of its own, but loads the relations of entities that the manager has.
     return { meta: entity && helper(entity)?.__meta, where: [], options: { ...options, populate: args[1] } }
   }
@@ -143,15 +172,25 @@ export const scopeOf = async (read: Read): Promise<ReadScope | undefined> => {
   if (meta === undefined) return undefined
   const joined = joinedTypes(meta, options)
   if (joined === undefined) return undefined
-  // The read itself reports a filter that throws.
-  const filter = await filterOf(manager, meta, options).catch(() => undefined)
   const clauses = [where, options["orderBy"], options["having"], options["unionWhere"]]
-  const filtered: Array<string> = []
-  if (containsSql([clauses, filter])) return undefined
-  if (!usesOwnColumns(meta, clauses) || !usesOwnColumns(meta, filter, filtered)) return undefined
+  if (containsSql(clauses) || !usesOwnColumns(meta, clauses)) return undefined
+  const filtered = await filteredProperties(manager, meta, options)
+  const filteredRelatives = await filtersOfRelatives(manager, [meta, ...joined], options)
+  if (filtered === undefined || filteredRelatives === undefined) return undefined
+  const named = (options["schema"] as string | undefined) ?? manager.schema
+  const schema = manager.config.getDriver().getSchemaName(meta, named === undefined ? {} : { schema: named })
   const findsEntities = method === "find" || method === "findOne"
   const keys = findsEntities ? keysIn(meta, where) : undefined
   const refreshes = options["refresh"] === true
   const skipsCache = refreshes || method === "find" || Number(options["lockMode"]) > LockMode.OPTIMISTIC
-  return { meta, keys: method === "populate" ? [] : keys, joined, filtered, refreshes, skipsCache }
+  return {
+    meta,
+    keys: method === "populate" ? [] : keys,
+    schema,
+    joined,
+    filtered,
+    filteredRelatives,
+    refreshes,
+    skipsCache,
+  }
 }

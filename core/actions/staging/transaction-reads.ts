@@ -9,6 +9,7 @@ import { metaOf } from "./changes.ts"
 import type { Methods } from "./guard.ts"
 import { inspectQuery, type SqlWatcher, watchKysely, watchQueryBuilder } from "./raw-access.ts"
 import { BATCH_READS } from "./read-scope.ts"
+import { ReadVersions } from "./read-versions.ts"
 
 /** What watches the reads of one batch, inside and outside its transaction. */
 interface Watchers {
@@ -100,10 +101,20 @@ export const watchManagerReads = (tx: EntityManager, outside: BatchReads): Batch
   if (!wrapped.has(prototype)) wrapMethods(prototype)
   const inside = new BatchReads(tx)
   watched.set(tx, { inside, outside })
+  const versions = new ReadVersions()
   tx.getEventManager().registerSubscriber({
-    onLoad: ({ entity }) => inside.noteLoaded(entity),
+    onInit: ({ entity }) => versions.note(entity),
     beforeFlush: ({ em }) => inside.checkChanges(em),
-    afterUpdate: ({ entity, changeSet }) => inside.noteUpdated(entity, Object.keys(changeSet?.payload ?? {})),
+    onFlush: ({ uow }) => {
+      const entity = versions.findConflict(uow)
+      if (entity !== undefined)
+        inside.markStale(`another writer changed ${metaOf(entity).className} between two reads of it`)
+    },
+    afterCreate: ({ entity }) => versions.note(entity),
+    afterUpdate: ({ entity, changeSet }) => {
+      versions.note(entity)
+      inside.noteUpdated(entity, Object.keys(changeSet?.payload ?? {}))
+    },
   })
   return inside
 }

@@ -39,6 +39,24 @@ export const Voucher = defineEntity({
   filters: { unspent: { name: "unspent", cond: { isSpent: false }, default: true } },
 })
 
+/** A card is hidden once its voucher is spent, because MikroORM applies the filters of the entities that it refers to. */
+export const Card = defineEntity({
+  name: "Card",
+  tableName: "cards",
+  properties: {
+    id: p.text().primary(),
+    voucher: () => p.manyToOne(Voucher).deleteRule("cascade"),
+    holders: () => p.manyToMany(Account),
+  },
+})
+
+/** Has a column that the program checks and changes itself, in place of a version. */
+export const Limit = defineEntity({
+  name: "Limit",
+  tableName: "limits",
+  properties: { id: p.text().primary(), amount: p.integer().concurrencyCheck() },
+})
+
 /** An account's total, which the database computes. */
 export const Statement = defineEntity({
   name: "Statement",
@@ -84,10 +102,14 @@ const Requested = EventType.make({
   schema: Schema.Struct({ account: Schema.String, amount: Schema.Int }),
 })
 
-const RESET = `truncate accounts, entries, vouchers, statements;
+const RESET = `truncate accounts, entries, vouchers, cards, cards_holders, limits, statements, archive.vouchers;
   insert into accounts (id, name, balance) values ('${ALICE}', 'alice', 100), ('${BOB}', 'bob', 100), ('${CAROL}', 'carol', 100);
   insert into entries (id, amount, account_id) select name, balance, id from accounts;
   insert into vouchers (id, is_spent) select id, false from accounts;
+  insert into archive.vouchers select * from vouchers;
+  insert into cards (id, voucher_id) select id, id from accounts;
+  insert into cards_holders (card_id, account_id) select id, id from accounts;
+  insert into limits (id, amount) select id, balance from accounts;
   insert into statements select id from accounts`
 
 /** Gives the tests of a file banks, each in a new database. */
@@ -95,7 +117,7 @@ export const banks = (postgres = postgresServer()) => {
   return Effect.fnUntraced(function* (storeOptions: { readonly joinRuns?: boolean } = {}) {
     const url = yield* postgres.database
     const orm = yield* Effect.acquireRelease(
-      wait(() => MikroORM.init({ entities: [Account, Entry, Voucher, Statement], clientUrl: url })),
+      wait(() => MikroORM.init({ entities: [Account, Entry, Voucher, Card, Limit, Statement], clientUrl: url })),
       (opened) => wait(() => opened.close(true)),
     )
     yield* wait(() => orm.schema.create())
@@ -106,6 +128,7 @@ export const banks = (postgres = postgresServer()) => {
     }
     const connection = orm.em.getConnection()
     const sql = (statement: string) => wait((): Promise<Array<any>> => connection.execute(statement))
+    yield* sql("create schema archive; create table archive.vouchers (like vouchers including all)")
     const reset = sql(RESET)
 
     /** Stores a backlog of transfers, and runs it to the end. */

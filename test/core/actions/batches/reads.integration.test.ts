@@ -15,6 +15,7 @@ import {
   ALICE,
   banks,
   BOB,
+  Card,
   CAROL,
   Entry,
   inTurn,
@@ -97,6 +98,18 @@ const VOUCHERS: Record<string, Withdraw> = {
     voucher.isSpent = true
     await book(em, transfer)
   },
+  "a filter of a related entity": async (em, transfer) => {
+    if ((await em.findOne(Card, transfer.account)) === null) return
+    const voucher = await em.findOneOrFail(Voucher, transfer.account, { filters: false })
+    voucher.isSpent = true
+    await book(em, transfer)
+  },
+  "a filter in a schema": async (em, transfer) => {
+    const [voucher] = await em.find(Voucher, [transfer.account], { schema: "archive" })
+    if (voucher === undefined) return
+    voucher.isSpent = true
+    await book(em, transfer)
+  },
   "a list of keys": async (em, transfer) => {
     if ((await em.find(Entry, { id: { $in: ["only"] } })).length === 0) await book(em, { ...transfer, id: "only" })
   },
@@ -155,10 +168,15 @@ const PROGRAMS: ReadonlyArray<Program> = [
           ...SQL,
           find: byEntries,
           "a changed field": async (tx) => (await tx.count(Account, { name: "alice", balance: 100 })) === 1,
+          "a filtered many-to-many collection": async (tx, id) => {
+            const { holders } = await tx.findOneOrFail(Card, id)
+            return (await holders.matching({ where: { balance: 100 } })).length === 1
+          },
           "a service's SQL": (_, id) => SQL["raw SQL"]!(orm.em, id),
           "a fork": QUERIES["a fork"]!,
         }),
         "a removed entity": VOUCHERS["a removed entity"]!,
+        "a filter of a related entity": VOUCHERS["a filter of a related entity"]!,
         "a native update": async (tx, { id, account, amount }) => {
           if ((await tx.findOneOrFail(Account, account)).balance < 60) return
           await tx.nativeUpdate(Account, account, { balance: raw<RawQueryFragment>("balance + ?", [amount]) })
@@ -222,6 +240,14 @@ const UNSPLIT: Record<string, Withdraw> = {
     await em.find(Account, { id: { $in: [ALICE, BOB] } })
     await book(em, transfer)
   },
+  "looks up keys in a schema": async (em, transfer) => {
+    await em.find(Voucher, [transfer.account], { schema: "archive" })
+    await book(em, transfer)
+  },
+  "looks up a row whose related entity has a filter": async (em, transfer) => {
+    await em.findOneOrFail(Card, transfer.account)
+    await book(em, transfer)
+  },
   "populates the owner of a row": async (em, transfer) => {
     await em.findOneOrFail(Entry, "alice", { populate: ["account"] })
     await book(em, transfer)
@@ -275,18 +301,19 @@ it.live.each(["em", "tx"] as const)("a batch whose reads through %s miss nothing
   }),
 )
 
-it.live("a second lookup of a changed account does not hide another writer's change", () =>
+it.live.each(["em", "tx"] as const)("a second lookup through %s does not hide another writer's change", (means) =>
   Effect.gen(function* () {
-    const { sql, reset, work } = yield* openBank()
+    const { orm, sql, reset, work } = yield* openBank()
+    const client = means === "tx" ? fromMikroOrm(orm, { isolation: "read committed" }) : undefined
     yield* reset
     const otherWrite = sql(`update accounts set balance = balance + 1000, version = version + 1 where id = '${ALICE}'`)
     let lookups = 0
-    const run = inTurn(async (transfer, { em }) => {
+    const run = inTurn(async (transfer, given) => {
       if (++lookups === 2) await Effect.runPromise(otherWrite)
-      await em.find(Account, [ALICE])
-      await book(em, transfer)
+      const [alice] = await given[means].find(Account, [ALICE])
+      if (transfer.account === ALICE) alice.balance += transfer.amount
     })
-    yield* work({ batch: 10, run }, DEPOSITS)
+    yield* work({ batch: 10, client, run }, DEPOSITS)
     assert.strictEqual((yield* sql(TOTALS))[0].balance, 1103)
   }),
 )
