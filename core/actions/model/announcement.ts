@@ -20,7 +20,8 @@ export interface DeployOptions {
   readonly service?: string | undefined
   /**
    * The names of actions that were dropped. Once no process runs such an action, it gets no more events, and its unfinished
-   * deliveries are cancelled, except those that have called a provider. Nothing reverts what it has applied.
+   * deliveries are cancelled, except those that have called a provider. Nothing reverts what it has applied. The action of
+   * another service ends only if that service had stopped before this process started.
    */
   readonly retired?: ReadonlyArray<string> | undefined
 }
@@ -34,6 +35,11 @@ export interface Declaration extends DeployOptions {
   readonly timeoutMs: number
   /** The actions, sorted by name. */
   readonly actions: ReadonlyArray<AnnouncedAction>
+  /**
+   * The processes of other services that were running one of its retired names when it started. If one of them is killed
+   * before its next renewal, nothing else shows that it was still alive then. 0.11.0 does not record them.
+   */
+  readonly spares?: ReadonlyArray<string>
 }
 
 export interface Announcement extends Declaration {

@@ -11,6 +11,7 @@ import {
   haveOverlapped,
   isCurrent,
   lastRenewal,
+  lastSeen,
   renewalDue,
 } from "./announcement.ts"
 
@@ -40,12 +41,13 @@ const supersedes = (later: Announcement, one: Announcement): boolean =>
 
 const declaredBy = ({ actions }: Declaration): ReadonlyArray<string> => actions.map(({ name }) => name)
 
-const endedBy = ({ actions, retired = [] }: Declaration): ReadonlyArray<string> => [
-  ...retired,
-  ...actions.flatMap(({ formerly = [] }) => formerly),
-]
+const formerNamesIn = ({ actions }: Declaration): ReadonlyArray<string> =>
+  actions.flatMap(({ formerly = [] }) => formerly)
 
-const namedBy = (one: Declaration): ReadonlyArray<string> => [...declaredBy(one), ...endedBy(one)]
+/** The names under which a process runs deliveries. */
+const runBy = (one: Declaration): ReadonlyArray<string> => [...declaredBy(one), ...formerNamesIn(one)]
+
+const namedBy = (one: Declaration): ReadonlyArray<string> => [...runBy(one), ...(one.retired ?? [])]
 
 /** The names that `read` finds in the announcements which supersede this one. */
 const saidSince = (one: Announcement, all: ReadonlyArray<Announcement>, read: typeof declaredBy): ReadonlySet<string> =>
@@ -53,14 +55,15 @@ const saidSince = (one: Announcement, all: ReadonlyArray<Announcement>, read: ty
 
 /**
  * The actions of an announcement whose `formerly` still holds, because no later announcement declares the same name. A
- * ledger's rows stay under its former names, so those hold until a later announcement names them too.
+ * ledger's rows stay under its former names, so those hold until a later announcement runs them too. Listing one in
+ * `retired` is not enough, because nothing would revert its credits.
  */
 const renamedIn = (one: Announcement, all: ReadonlyArray<Announcement>): ReadonlyArray<AnnouncedAction> =>
   one.actions.filter(
     ({ name, formerly, standing }) =>
       formerly !== undefined &&
       (!saidSince(one, all, declaredBy).has(name) ||
-        (standing === true && !saidSince(one, all, namedBy).isSupersetOf(new Set(formerly)))),
+        (standing === true && !saidSince(one, all, runBy).isSupersetOf(new Set(formerly)))),
   )
 
 const linkNames = (all: ReadonlyArray<Announcement>): Subscriptions["namesOf"] => {
@@ -77,12 +80,33 @@ const linkNames = (all: ReadonlyArray<Announcement>): Subscriptions["namesOf"] =
 export const areTwoServices = ({ service: a }: Declaration, { service: b }: Declaration): boolean =>
   a !== undefined && b !== undefined && a !== b
 
+/** Whether a process is of a named service, to which `other` does not belong. */
+export const isOutsideServiceOf = (process: Declaration, other: Declaration): boolean =>
+  process.service !== undefined && process.service !== other.service
+
+/**
+ * The names that the `retired` of one process ends in a stopped one. If `pay` moves from the service "web" to "worker", and
+ * "web" retires it, a restart of the worker must not end it. So another service must have stopped before the retiring start.
+ */
+const retiredIn = (stopped: Announcement, retiring: Announcement): ReadonlyArray<string> => {
+  const { retired = [], spares = [], startedAt } = retiring
+  const hadStopped = lastSeen(stopped) < startedAt && !spares.includes(stopped.holder)
+  return hadStopped || !isOutsideServiceOf(stopped, retiring) ? retired : []
+}
+
+/** The actions of other services that are running, although a process lists their names in `retired`. */
+export const sparedBy = (retiring: Declaration, { actions }: Subscriptions): ReadonlyArray<ActionInForce> =>
+  actions.filter(
+    ({ name, process }) =>
+      process.state === "running" && isOutsideServiceOf(process, retiring) && retiring.retired?.includes(name),
+  )
+
 /** The actions of a stopped process that no other announcement has ended or taken over. */
 const actionsLeftBy = (one: Announcement, all: ReadonlyArray<Announcement>, namesOf: Subscriptions["namesOf"]) => {
   const later = all.filter((other) => supersedes(other, one))
   // An old pod that restarts during a rolling deploy starts last, but must not undo what the running release says.
   const running = all.filter((other) => other.state === "running" && !areTwoServices(other, one))
-  const ended = new Set([...later, ...running].flatMap(endedBy))
+  const ended = new Set([...later, ...running].flatMap((other) => [...formerNamesIn(other), ...retiredIn(one, other)]))
   const hasLaterRelease = later.some(({ service }) => service === one.service)
   return one.actions.flatMap((action): ReadonlyArray<AnnouncedAction> => {
     const successors = later.flatMap((process) =>

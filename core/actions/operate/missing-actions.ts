@@ -9,6 +9,7 @@ import { readAppliers } from "../store/applied.ts"
 import type { StoreFailed } from "../store/error.ts"
 import { readKnownUntil } from "../store/known-actions.ts"
 import type { Store } from "../store/store.ts"
+import { countExpired } from "../store/unfinished.ts"
 import { COUNTED, countWithCode } from "../store/views.ts"
 import type { ProcessParts } from "../subscribers/parts.ts"
 
@@ -54,6 +55,16 @@ export const countInStores = Effect.fnUntraced(function* (
   return { state, code, count, text, since: Math.min(...counts.flatMap(({ oldest }) => oldest ?? [])) }
 })
 
+/** Counts the runs that a killed process has left. Only a process that runs actions would release them. */
+const countExpiredInStores = Effect.fnUntraced(function* (stores: ReadonlyArray<Store>, action: string, now: number) {
+  const counts = yield* Effect.forEach(stores, (store) =>
+    store.read("count deliveries", (session) => countExpired(session, action, now)),
+  )
+  const count = counts.reduce((sum, inStore) => sum + inStore.count, 0)
+  const text = `${counted(count, "running delivery", "running deliveries")} whose lease has expired`
+  return { count, text, since: Math.min(...counts.flatMap(({ oldest }) => oldest ?? [])) }
+})
+
 /** The fault `action_missing` of each action among `names` and those with applied matches that has it. */
 export const findMissingActions = Effect.fnUntraced(function* (
   names: ReadonlyArray<string>,
@@ -79,7 +90,12 @@ export const findMissingActions = Effect.fnUntraced(function* (
     // Only a process that runs actions fails them, and none may be left.
     const waiting = isOverdue ? [yield* countInStores(stores, name, "waiting", null)] : []
     const halted = [parked, failed].filter(({ count }) => count > 0)
-    const deliveries = [...halted, ...waiting.filter(({ since }) => since <= now - unknownTimeoutMs)]
+    const expired = yield* countExpiredInStores(stores, name, now)
+    const deliveries = [
+      ...halted,
+      ...waiting.filter(({ since }) => since <= now - unknownTimeoutMs),
+      ...(expired.count > 0 ? [expired] : []),
+    ]
     const work = [
       ...deliveries.map(({ text }) => text),
       ...(isOverdue && appliers.includes(name) ? [NOT_REVERTED] : []),

@@ -2,7 +2,8 @@
 import { MAYBE_DUPLICATE, parkingRecipientOf, recipientOfAction } from "../../storage/events.ts"
 import { DROPPED_STATE } from "../../storage/operations/recipients.ts"
 import type { DeliveryName } from "../model/keys.ts"
-import { IN_LIST, type Session } from "./session.ts"
+import { BOTH_NAMES_HAVE_CALLED } from "./second-deliveries.ts"
+import { IN_LIST, numberOf, type Session } from "./session.ts"
 
 export interface Unfinished extends DeliveryName {
   readonly kind: "match" | "retracted" | null
@@ -12,20 +13,31 @@ export const UNFINISHED_STATES = ["waiting", "failed", "parked"] as const
 
 export type UnfinishedState = (typeof UNFINISHED_STATES)[number]
 
-/** Reads a page of an action's deliveries in one state that were due at `dueBy`, in key order. */
+/** Reads a page of an action's deliveries in one state that were due at `dueBy`, in key order. A running one is due when its lease expires. */
 export const readUnfinished = async (
   session: Session,
-  query: { readonly action: string; readonly state: UnfinishedState; readonly dueBy: number },
+  query: { readonly action: string; readonly state: UnfinishedState | "running"; readonly dueBy: number },
   after: number,
   limit: number,
 ): Promise<ReadonlyArray<Unfinished>> => {
+  const due = query.state === "running" ? "lease_until" : "due"
   const rows = await session.all<Unfinished>(
     `select d.pk, d.action, e.id as event, e.kind from (select pk, action, event_seq from blockwatcher_action_deliveries
-        where action = ? and state = ? and pk > ? and due + 0 <= ? order by pk limit ?) d
+        where action = ? and state = ? and pk > ? and ${due} + 0 <= ? order by pk limit ?) d
       join blockwatcher_events e on e.seq = d.event_seq order by d.pk`,
     [query.action, query.state, after, query.dueBy, limit],
   )
   return rows.map((row) => ({ ...row, pk: Number(row.pk) }))
+}
+
+/** Counts an action's running deliveries whose lease has expired. `oldest` is when the first of them was created. */
+export const countExpired = async (session: Session, action: string, now: number) => {
+  const [row] = await session.all<{ readonly total: number | string; readonly oldest: number | string | null }>(
+    `select count(*) as total, min(created_at) as oldest from blockwatcher_action_deliveries
+      where action = ? and state = 'running' and lease_until <= ?`,
+    [action, Math.floor(now)],
+  )
+  return { count: Number(row!.total), oldest: numberOf(row!.oldest) }
 }
 
 /**
@@ -70,7 +82,7 @@ export const dropUnconfirmed = (session: Session, action: string, limit: number)
 
 /**
  * Cancels up to `limit` possible duplicates under one name of an action, whose event also has a delivery under another of its
- * `names` that runs or has run. Returns their number.
+ * `names` that runs or has run. Those that have called a provider too stay for the operator. Returns their number.
  */
 export const cancelSecondNames = (
   session: Session,
@@ -81,10 +93,10 @@ export const cancelSecondNames = (
   session.run(
     `update blockwatcher_action_deliveries set state = 'cancelled', settled_at = ? where state || '' = 'parked' and pk in (
       select d.pk from blockwatcher_action_deliveries d
-      where d.action = ? and d.state = 'parked' and d.code = '${MAYBE_DUPLICATE.code}'
+      where d.action = ? and d.state = 'parked' and d.code = '${MAYBE_DUPLICATE.code}' and coalesce(d.reason, '') <> ?
         and (select 1 from blockwatcher_action_deliveries twin
           where twin.event_seq = d.event_seq and twin.action || '' ${IN_LIST[session.database]} and twin.state || '' <> 'cancelled'
             and coalesce(twin.code, '') <> '${MAYBE_DUPLICATE.code}' limit 1) = 1
       order by d.pk limit ?)`,
-    [now, action, names, limit],
+    [now, action, BOTH_NAMES_HAVE_CALLED, names, limit],
   )

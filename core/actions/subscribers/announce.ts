@@ -5,7 +5,7 @@ import { isGone, makeHolder } from "../../storage/holder.ts"
 import { Storage } from "../../storage/storage.ts"
 import type { Action } from "../define/action.ts"
 import { type Declaration, type DeployOptions, renewalMs } from "../model/announcement.ts"
-import { isObsolete, type Subscriptions } from "../model/subscriptions.ts"
+import { isObsolete, sparedBy, type Subscriptions, subscriptionsOf } from "../model/subscriptions.ts"
 import { deleteAnnouncement, markStopped, readThrough, writeAnnouncement } from "../store/announcements.ts"
 import type { StoreFailed } from "../store/error.ts"
 import { startFailed } from "../store/failure.ts"
@@ -18,6 +18,7 @@ import { makeTransactions, type Transactions } from "../store/transactions.ts"
 import { checkNames, checkRenames } from "./check-names.ts"
 import { Directory } from "./directory.ts"
 import { type Registry, typeOf } from "./registry.ts"
+import { noteResumedMonitors } from "./resumed.ts"
 
 const OPERATION = "announce actions"
 
@@ -70,19 +71,29 @@ export const readSubscriptions = Effect.fnUntraced(function* (store: Transaction
   return exited.length === 0 ? found : yield* read
 })
 
-/** Announces a starting process, unless its renames are refused. */
-export const announceStart = Effect.fnUntraced(function* (store: Transactions, directory: Directory) {
+/** Checks the renames of a starting process, and completes its declaration. Returns the subscriptions of the others. */
+const prepareStart = Effect.fnUntraced(function* (store: Transactions, directory: Directory) {
   const { own } = directory
   const { announcements } = yield* Effect.mapError(readSubscriptions(store, directory), startFailed)
-  yield* checkRenames(
-    own,
-    announcements.filter(({ holder }) => holder !== own.holder),
-  )
+  const before = subscriptionsOf(announcements.filter(({ holder }) => holder !== own.holder))
+  yield* checkRenames(own, before)
+  const spared = new Set(sparedBy(own, before).map(({ process }) => process.holder))
+  if (spared.size > 0) directory.declareSpared([...spared])
+  return before
+})
+
+const announce = Effect.fnUntraced(function* (store: Transactions, { own }: Directory) {
   const until = yield* nextExpiry(own)
   yield* Effect.mapError(
     store.write(OPERATION, (session) => writeAnnouncement(session, own, until)),
     startFailed,
   )
+})
+
+/** Announces a starting process, unless its renames are refused. */
+export const announceStart = Effect.fnUntraced(function* (store: Transactions, directory: Directory) {
+  yield* prepareStart(store, directory)
+  yield* announce(store, directory)
 })
 
 /** Marks this process as stopped. It bypasses the store's writer, for which a stop would wait without a limit. */
@@ -107,7 +118,13 @@ export const openEarly = Effect.gen(function* () {
  */
 export const announceEarly = Effect.fnUntraced(function* (directory: Directory) {
   if (!hasNames(directory.own)) return
-  yield* Effect.scoped(Effect.flatMap(openEarly, (store) => announceStart(store, directory)))
+  yield* Effect.gen(function* () {
+    const store = yield* openEarly
+    const before = yield* prepareStart(store, directory)
+    // The announcement hides that an action has lacked a monitor, so that is noted first.
+    directory.earlier = yield* Effect.mapError(noteResumedMonitors(store, directory.own, before), startFailed)
+    yield* announce(store, directory)
+  }).pipe(Effect.scoped)
   const { orm: open, database } = yield* Storage
   const endFailedStart = Effect.flatMap(open(NO_ENTITIES), (orm) => announceStop({ orm, database }, directory.own))
   yield* Effect.addFinalizer(() =>
@@ -125,8 +142,8 @@ export const keepAnnounced = Effect.fnUntraced(function* (
   registry: Registry,
   follow: (subscriptions: Subscriptions) => Effect.Effect<void, StoreFailed>,
 ) {
-  const { own } = directory
   const renew = Effect.gen(function* () {
+    const { own } = directory
     const until = yield* nextExpiry(own)
     yield* store.write(OPERATION, async (session) => {
       await markKnown(session, [...registry.known, ...registry.storeMarks], until)
@@ -141,6 +158,6 @@ export const keepAnnounced = Effect.fnUntraced(function* (
     yield* follow(subscriptions)
   })
   directory.haveActionsStarted = true
-  yield* Effect.addFinalizer(() => announceStop(store, own))
-  yield* Effect.forkScoped(backgroundJob("announce the actions", renew, { after: renewalMs(own) }))
+  yield* Effect.addFinalizer(() => announceStop(store, directory.own))
+  yield* Effect.forkScoped(backgroundJob("announce the actions", renew, { after: renewalMs(directory.own) }))
 })

@@ -3,8 +3,8 @@ import { Effect } from "effect"
 import type { Problem } from "../../model/problem.ts"
 import type { Action } from "../define/action.ts"
 import { DefinitionInvalid, namesProblems, nameProblems } from "../error.ts"
-import type { Announcement, Declaration, DeployOptions } from "../model/announcement.ts"
-import { areTwoServices, type Subscriptions, subscriptionsOf } from "../model/subscriptions.ts"
+import type { AnnouncedAction, Declaration, DeployOptions } from "../model/announcement.ts"
+import { areTwoServices, type Subscriptions } from "../model/subscriptions.ts"
 
 const refuse = (problems: ReadonlyArray<Problem>): Effect.Effect<void, DefinitionInvalid> =>
   problems.length === 0 ? Effect.void : Effect.fail(new DefinitionInvalid({ what: "the set of actions", problems }))
@@ -36,27 +36,45 @@ export const checkNames = (
   )
 }
 
-/** Two of these names that each event had a delivery for: one process had both, or they are in force in two services. */
-const ranSideBySide = (names: ReadonlyArray<string>, { announcements, actions, namesOf }: Subscriptions) => {
-  const inProcesses = announcements.map((one) => one.actions.filter(({ name }) => names.includes(name)))
-  const named = actions.filter(({ name }) => names.includes(name))
-  const inServices = named.flatMap((a) =>
-    named.filter((b) => areTwoServices(a.process, b.process) && !namesOf(a.name).includes(b.name)).map((b) => [a, b]),
+const HOW_TO_MERGE =
+  "to merge two actions, let both finish their deliveries, stop the old release, and only then start one that lists " +
+  "the ended action in the runtime's option retired"
+
+const HOW_TO_MOVE =
+  "if you have moved and renamed the action, stop every process that has one of these names, and start this release again"
+
+/**
+ * Why an action cannot take its former names: each event has had a delivery for two of them, because one process had both, or
+ * they are in force in two services. The exception is an action that has moved to another service under its new name. While
+ * no process runs either name, the start can cancel the second deliveries.
+ */
+const mergeProblem = ({ name, formerly }: AnnouncedAction, before: Subscriptions): Problem | undefined => {
+  if (formerly === undefined) return undefined
+  const isJoined = (action: AnnouncedAction) => action.name === name || formerly.includes(action.name)
+  const problemOf = ([a, b]: ReadonlyArray<AnnouncedAction>, advice: string): Problem => ({
+    path: `${name}.formerly`,
+    message: `joins "${a!.name}" and "${b!.name}", which have run side by side, so each event has a delivery for both; ${advice}`,
+  })
+  const inOneProcess = before.announcements
+    .map(({ actions }) => actions.filter(isJoined))
+    .find(({ length }) => length > 1)
+  if (inOneProcess !== undefined) return problemOf(inOneProcess, HOW_TO_MERGE)
+
+  const joined = before.actions.filter(isJoined)
+  const inTwoServices = joined.flatMap((a) =>
+    joined
+      .filter((b) => areTwoServices(a.process, b.process) && !before.namesOf(a.name).includes(b.name))
+      .map((b) => [a, b]),
   )
-  return [...inProcesses, ...inServices].find(({ length }) => length > 1)
+  const twoFormerNames = inTwoServices.find((pair) => pair.every((action) => action.name !== name))
+  if (twoFormerNames !== undefined) return problemOf(twoFormerNames, HOW_TO_MERGE)
+  const running = inTwoServices.find((pair) => pair.some(({ process }) => process.state === "running"))
+  return running && problemOf(running, `${HOW_TO_MOVE}; ${HOW_TO_MERGE}`)
 }
 
-/** Checks a program's names against the announcements of other processes. It must pass before the program announces itself. */
-export const checkRenames = (own: Declaration, others: ReadonlyArray<Announcement>) => {
-  const before = subscriptionsOf(others)
-  const merges = own.actions.flatMap(({ name, formerly }) => {
-    const [a, b] = (formerly && ranSideBySide([name, ...formerly], before)) ?? []
-    if (a === undefined || b === undefined) return []
-    const message =
-      `joins "${a.name}" and "${b.name}", which have run side by side, so each event has a delivery for both; ` +
-      "to merge two actions, list the one that ends in the runtime's option retired instead"
-    return { path: `${name}.formerly`, message }
-  })
+/** Checks a program's names against the subscriptions of other processes. It must pass before the program announces itself. */
+export const checkRenames = (own: Declaration, before: Subscriptions) => {
+  const merges = own.actions.flatMap((action) => mergeProblem(action, before) ?? [])
   const running = new Set(before.actions.flatMap(({ name, process }) => (process.state === "running" ? name : [])))
   const splits = [...running].flatMap((name) => {
     const [a, b] = own.actions.filter((action) => before.namesOf(name).includes(action.name))

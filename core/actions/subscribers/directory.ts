@@ -5,6 +5,7 @@ import { all, type Queries } from "../../storage/queries.ts"
 import { type Announcement, type Declaration, lastSeen, renewalDue } from "../model/announcement.ts"
 import { type Subscriptions, subscriptionsOf } from "../model/subscriptions.ts"
 import { type AnnouncementRow, declarationsIn } from "../store/announcements.ts"
+import type { EarlierSubscriptions } from "./resumed.ts"
 import { makeRouting, releasesAmong } from "./routing.ts"
 
 /** How late a renewal may be before its process counts as stopped, in ms. Hosts' clocks may differ by as much. */
@@ -18,7 +19,7 @@ const byProspect = (a: Announcement, b: Announcement): number => lastSeen(b) - l
  * has just started. Only their declarations are kept, which never change.
  */
 export class Directory implements OtherProcesses {
-  readonly own: Declaration
+  #own: Declaration
   readonly #now: () => number
   #declarations: ReadonlyMap<string, Declaration>
   #refreshes = 0
@@ -29,9 +30,11 @@ export class Directory implements OtherProcesses {
   releases: OtherProcesses["releases"] = new Map()
   /** Whether the actions have started, whose stop then marks this process as stopped. */
   haveActionsStarted = false
+  /** What the actions had subscribed to before this process announced itself. Only the runtime's directory has any. */
+  earlier: ReadonlyArray<EarlierSubscriptions> = []
 
   constructor(own: Declaration, now: () => number) {
-    this.own = own
+    this.#own = own
     this.#now = now
     this.#declarations = new Map([[own.holder, own]])
     this.latest = this.#beside([])
@@ -40,6 +43,16 @@ export class Directory implements OtherProcesses {
   /** The other processes as the first read has found them. Once this one has announced itself, some may be deleted. */
   get predecessors(): ReadonlyArray<Announcement> {
     return this.#predecessors ?? []
+  }
+
+  get own(): Declaration {
+    return this.#own
+  }
+
+  /** Completes this process's declaration. Call it before that is stored, because it must never change afterwards. */
+  declareSpared(spares: ReadonlyArray<string>): void {
+    this.#own = { ...this.#own, spares }
+    this.#declarations = new Map(this.#declarations).set(this.#own.holder, this.#own)
   }
 
   get retired(): ReadonlySet<string> {

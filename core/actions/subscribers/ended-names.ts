@@ -4,6 +4,7 @@ import { counted } from "../../base/format.ts"
 import { deliveryKey } from "../model/keys.ts"
 import type { Subscriptions } from "../model/subscriptions.ts"
 import { readCalls } from "../store/calls.ts"
+import { releaseExpired } from "../store/claim.ts"
 import type { Code } from "../store/deliveries.ts"
 import type { StoreFailed } from "../store/error.ts"
 import { readAllEventStores, readEventStores } from "../store/known-actions.ts"
@@ -12,6 +13,7 @@ import type { Store } from "../store/store.ts"
 import {
   cancelAsRetired,
   cancelSecondNames,
+  countExpired,
   countUnconfirmed,
   dropUnconfirmed,
   readUnfinished,
@@ -59,7 +61,7 @@ export const otherStoreOf = Effect.fnUntraced(function* (store: Store, { name }:
 
 /**
  * Cancels a name's failed and parked deliveries in a store, the waiting ones that were due at `dueBy`, and the matches that
- * wait for its confirmations. With `dryRun`, it only counts them.
+ * wait for its confirmations. Running deliveries whose lease has expired count as waiting. With `dryRun`, it only counts them.
  */
 export const endWork = Effect.fnUntraced(function* (
   store: Store,
@@ -73,8 +75,15 @@ export const endWork = Effect.fnUntraced(function* (
     work.unconfirmed = yield* store.read("count matches", (one) => countUnconfirmed(one, action))
   if (work.unconfirmed > 0 && !dryRun)
     yield* inSteps(store.write("drop unconfirmed matches", (session) => dropUnconfirmed(session, action, STEP)))
-  for (const state of UNFINISHED_STATES) {
-    const query = { action, state, dueBy: state === "waiting" ? Math.floor(dueBy) : Number.MAX_SAFE_INTEGER }
+  const startedAt = Math.floor(yield* Clock.currentTimeMillis)
+  const expired = yield* store.read("count deliveries", (session) => countExpired(session, action, startedAt))
+  // Otherwise only a process that runs actions releases them, and none may be left.
+  if (expired.count > 0 && !dryRun)
+    yield* store.write("release deliveries", (session) => releaseExpired(session, startedAt))
+  const always = Number.MAX_SAFE_INTEGER
+  const dueByState = { waiting: Math.floor(dueBy), running: startedAt, failed: always, parked: always }
+  for (const state of dryRun ? ([...UNFINISHED_STATES, "running"] as const) : UNFINISHED_STATES) {
+    const query = { action, state, dueBy: dueByState[state] }
     for (let after: number | undefined = 0; after !== undefined; yield* Effect.yieldNow) {
       const from: number = after
       const page = yield* store.read("list deliveries", (session) => readUnfinished(session, query, from, STEP))
@@ -84,7 +93,7 @@ export const endWork = Effect.fnUntraced(function* (
       const calls = yield* written.read("read calls", (session) => readCalls(session, keys))
       let ended = page.filter((_, i) => !calls.get(keys[i]!)?.some((call) => ["intent", "done"].includes(call.state)))
       work.spared += page.length - ended.length
-      if (!dryRun && ended.length > 0) {
+      if (!dryRun && state !== "running" && ended.length > 0) {
         const [pks, now] = [ended.map(({ pk }) => pk), yield* Clock.currentTimeMillis]
         const codes = yield* store.write("cancel deliveries", (session) => cancelAsRetired(session, pks, state, now))
         ended = ended.filter(({ pk }) => codes.has(pk))

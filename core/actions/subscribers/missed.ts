@@ -1,6 +1,6 @@
 /*
- * Shows the notes of the matches which an action may have missed: while it was cut off from its monitor, or while 0.10.0
- * took it for dropped.
+ * Shows the notes of the matches which an action may have missed: while it was cut off from its monitor, by a change of that
+ * monitor or by a release that lacked it, or while 0.10.0 took it for dropped.
  */
 import { Context, Effect } from "effect"
 import { firstFew } from "../../base/text.ts"

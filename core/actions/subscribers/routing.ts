@@ -14,18 +14,18 @@ interface Subscriber extends ActionInForce {
   readonly type: string
 }
 
-const has = ({ actions }: Announcement, { name, type }: Subscriber): boolean =>
-  actions.some((action) => action.name === name && action.types.includes(type))
-
 const monitorsOf = ({ types }: AnnouncedAction) => types.flatMap((type) => monitorOfType(type) ?? [])
 
 /**
- * Whether two subscribers of one event are known to do different work: they are of two services, or one process has had both.
- * Within one service, or without any, that process must have run beside the releases that have them now. If `pay` and `fee`
- * stopped on Monday, and a release with only `pay` has started since, then `pay` may now charge the fee too.
+ * Whether two subscribers of one event are known to do different work: they are of two services, or one process has had both,
+ * under any of their names. Within one service, or without any, that process must have run beside the releases that have
+ * them now. If `pay` and `fee` stopped on Monday, and a release with only `pay` has started since, then `pay` may now charge
+ * the fee too.
  */
 const doDifferentWork = (a: Subscriber, b: Subscriber, { announcements, namesOf }: Subscriptions): boolean => {
   if (areTwoServices(a.process, b.process) && !namesOf(a.name).includes(b.name)) return true
+  const has = ({ actions }: Announcement, { name, type }: Subscriber) =>
+    actions.some((action) => namesOf(name).includes(action.name) && action.types.includes(type))
   const hasRunBeside = (one: Announcement, { process }: Subscriber) =>
     announcements.some((other) => haveOverlapped(one, other) && areAlike(other, process))
   return announcements

@@ -13,12 +13,29 @@ import { OUTBOX_SINK } from "../../storage/events.ts"
 import { Storage } from "../../storage/storage.ts"
 import { reachesActions, reachingMonitorsOf, readOtherActions } from "./other-programs.ts"
 
+/** Where a network stands, in blocks. */
+export interface Blocks {
+  readonly first: number
+  /** The first block that it has not read. */
+  readonly next: number
+  /** The first block whose matches are in doubt if an action loses a monitor now. */
+  readonly from: number
+}
+
+export const readBlocks = Effect.fnUntraced(function* (network: string) {
+  const { start, checkpoint } = (yield* (yield* Storage).pipeline(network)) ?? {}
+  const first = start ? nextOf(start) : 0
+  const next = checkpoint ? nextOf(checkpoint) : first
+  return { first, next, from: Math.max(first, next - MARGIN_BLOCKS) } satisfies Blocks
+})
+
 /**
  * Drafts a note for each action of any process, in case a change cuts it off. That must happen before the change,
  * because deleting a network also deletes its checkpoint.
  */
 const draftNotes = Effect.gen(function* () {
-  const [{ catalog }, storage, directory] = [yield* Engine, yield* Storage, yield* RuntimeDirectory]
+  const { catalog } = yield* Engine
+  const directory = yield* RuntimeDirectory
   const own = (directory?.own.actions ?? []).flatMap(({ name, types }) =>
     reachingMonitorsOf(catalog, types).map((monitor) => ({ name, monitor })),
   )
@@ -26,8 +43,7 @@ const draftNotes = Effect.gen(function* () {
   const networkOf = (monitor: string) => catalog.monitors.get(monitor)!.stored.definition.network
   const notes: Array<CutOffNote> = []
   for (const [network, actions] of Map.groupBy(all, ({ monitor }) => networkOf(monitor))) {
-    const { start, checkpoint } = (yield* storage.pipeline(network)) ?? {}
-    const from = start && checkpoint ? Math.max(nextOf(start), nextOf(checkpoint) - MARGIN_BLOCKS) : 0
+    const { from } = yield* readBlocks(network)
     for (const { name, monitor } of actions) notes.push({ kind: "cut off", action: name, monitor, network, from })
   }
   return notes

@@ -1,5 +1,6 @@
 /* Keeps a program's start from cutting off the actions of the other programs on its database. */
 import { Effect, Predicate } from "effect"
+import { isOutsideServiceOf } from "../../actions/model/subscriptions.ts"
 import { RuntimeDirectory } from "../../actions/subscribers/directory.ts"
 import type { Catalog } from "../../definitions/catalog/catalog.ts"
 import { Engine } from "../../runtime/engine/engine.ts"
@@ -24,9 +25,11 @@ export const readOtherActions = Effect.gen(function* () {
   // This refreshes `directory.latest`.
   yield* (yield* Storage).routing(directory)
   const { own, latest } = directory
-  const ownNames = new Set([...own.actions.map(({ name }) => name), ...(own.retired ?? [])].flatMap(latest.namesOf))
+  const ownNames = new Set(own.actions.flatMap(({ name }) => latest.namesOf(name)))
+  const retired = new Set(own.retired?.flatMap(latest.namesOf))
+  // An action that this program retires may have moved to another service.
   return latest.actions
-    .filter(({ name }) => !ownNames.has(name))
+    .filter(({ name, process }) => !ownNames.has(name) && (!retired.has(name) || isOutsideServiceOf(process, own)))
     .flatMap(({ name, types, process }) =>
       reachingMonitorsOf(catalog, types).map((monitor): OtherAction => ({
         name,
