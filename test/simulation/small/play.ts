@@ -6,6 +6,7 @@
  * changes monitors and networks (layout-steps.ts). Every fourth seed adds, drops or renames a monitor or action
  * (exchange/deploys.ts), or runs programs with different actions (exchange/services.ts). Half of these declare what they
  * intend, and then need no operator for it. In the others, the operator follows the faults (exchange/clean-up.ts).
+ * After a rollback that removes a monitor, any team must follow a fault to get the missed deposits (exchange/missed-matches.ts).
  * Customers also repeat requests, and the bank may reject repeated calls. Half of the exchanges use batches (../batches.ts).
  */
 import { Effect } from "effect"

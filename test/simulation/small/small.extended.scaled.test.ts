@@ -2,8 +2,8 @@ import { assert, it } from "@effect/vitest"
 import { casesOf, isLong } from "../../support/seed.ts"
 import { expectToPass, seedsFrom } from "../command.ts"
 
-/** Each of these plays one of `DEPLOYS`, in that order. Five of them declare. */
-const WITH_DEPLOYS = [145, 7, 11, 123, 19, 21, 25, 139, 179]
+/** These play each of `DEPLOYS`, in that order. Some of them declare: 101 and 145 play the same one without and with that. */
+const WITH_DEPLOYS = [179, 139, 11, 101, 145, 105, 21, 25, 29, 123, 37, 43]
 
 /** With those, these play each ledger on each chain. */
 const WITHOUT_DEPLOYS = [1, 2, 4, 6, 8, 9, 10, 12, 14, 16, 17, 18, 20]
@@ -16,10 +16,12 @@ const DEPLOYS = [
   "roll: rename a monitor",
   "roll: rename a monitor with its action",
   "roll: rename an action",
+  "roll: add a monitor, roll it back and add it again",
   "services: an owner without actions",
   "services: split the actions",
   "services: a sleeping worker",
   "services: a one-off script",
+  "services: retire what another service runs",
 ]
 
 const ALWAYS_REACHED = [
@@ -30,6 +32,7 @@ const ALWAYS_REACHED = [
   "a dropped action that the operator retires",
   "possible duplicates to cancel",
   "possible duplicates to retry",
+  "missed matches that the operator repairs",
   "one request in several processes",
   "a repeat of a request that was accepted",
   "a repeat of a request that was rolled back",

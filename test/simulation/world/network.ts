@@ -21,6 +21,8 @@ export const resetNetwork = (): void => {
 class Socket extends Duplex {
   readonly remoteAddress = HOST
   bytesRead = 0
+  /** Whether it waits for its server. As with a real socket, what is written meanwhile is sent afterwards. */
+  connecting = false
   readonly #owner: Owner | null
   #peer: Socket | null = null
   #lastArrival = 0
@@ -59,8 +61,12 @@ class Socket extends Duplex {
   override _read(): void {}
 
   override _writev(chunks: Array<{ readonly chunk: Buffer }>, done: () => void): void {
-    this.#send(Buffer.concat(chunks.map(({ chunk }) => chunk)))
-    done()
+    const write = () => {
+      this.#send(Buffer.concat(chunks.map(({ chunk }) => chunk)))
+      done()
+    }
+    if (this.connecting) this.once("connect", write)
+    else write()
   }
 
   override _final(done: () => void): void {
@@ -82,6 +88,7 @@ class Socket extends Duplex {
 
 const connect = ({ port }: { readonly port: number | string }): Socket => {
   const client = new Socket(scheduler.owner)
+  client.connecting = true
   const arrive = () => {
     if (client.destroyed) return
     const server = servers.get(Number(port))
@@ -91,6 +98,7 @@ const connect = ({ port }: { readonly port: number | string }): Socket => {
     }
     const accepted = client.accept()
     void new Timer(() => server.emit("connection", accepted), 0, null)
+    client.connecting = false
     client.emit("connect")
   }
   void new Timer(arrive, scheduler.latencyMs())

@@ -15,7 +15,7 @@ import type { Team } from "./team.ts"
 /** A little more than the time in which an owner on SQLite notices the monitors that another process has stored. */
 const SYNC_MS = 1100
 
-export const makeDeploys = (scene: Scene, { server, check }: Stage, team: Team, rollout: Rollout): Steps => {
+export const makeDeploys = (scene: Scene, { server, chain, check }: Stage, team: Team, rollout: Rollout): Steps => {
   const { layout, oracle } = scene
   const { random, work, giveWork, overlap, startBeside, end, roll, needDeclaration, releaseDuties } = rollout
 
@@ -61,8 +61,18 @@ export const makeDeploys = (scene: Scene, { server, check }: Stage, team: Team, 
     return monitors
   }
 
-  /** Adds the partner's monitors, and drops them. In between, it may rename them there and back. */
-  const passMonitors = async ({ hasOwnActions = false, renames = false }) => {
+  /** Rolls back the release that has added the partner's monitors, and deploys it again. The deposits in between stay due. */
+  const rollBackAndRedeploy = async ({ partner }: Lineup) => {
+    layout.passing = []
+    await roll(USUAL_LINEUP)
+    await overlap(server.instance)
+    declareMonitors("partner")
+    await roll({ partner })
+    team.monitorsReturnedAt = oracle.head
+  }
+
+  /** Adds the partner's monitors, and drops them. In between, it may rename them there and back, or roll them back once. */
+  const passMonitors = async ({ hasOwnActions = false, renames = false, rollsBack = false }) => {
     needDeclaration()
     allowPartner()
     const ids = declareMonitors("partner")
@@ -71,6 +81,7 @@ export const makeDeploys = (scene: Scene, { server, check }: Stage, team: Team, 
       await sleep(SYNC_MS)
       oracle.memberships.set(PARTNER, { ...ALWAYS, dueFrom: oracle.head + 1 })
     })
+    if (rollsBack) await rollBackAndRedeploy(team.lineup)
     if (renames) ids.push(...(await renameMonitors(team.lineup)))
     else await check()
     // What is dropped owes nothing more, but `credit` must still revert what it has applied.
@@ -84,6 +95,13 @@ export const makeDeploys = (scene: Scene, { server, check }: Stage, team: Team, 
         await server.insist(Resources.use(({ deleteMonitor }) => deleteMonitor(id, { discard: true })))
     for (const name of [...retired, ...ids.map((id) => `match:${id}`)]) team.dropped.add(name)
     if (hasOwnActions) oracle.excuseOrphans(PARTNER)
+  }
+
+  const addAndRollBack = async () => {
+    // A repair leaves a deposit that is older than every credit to be entered by hand, which this operator cannot do.
+    chain.pay(0)
+    await check()
+    await passMonitors({ rollsBack: true })
   }
 
   const renameAction = async () => {
@@ -113,5 +131,6 @@ export const makeDeploys = (scene: Scene, { server, check }: Stage, team: Team, 
     "roll: rename a monitor": () => passMonitors({ renames: true }),
     "roll: rename a monitor with its action": () => passMonitors({ hasOwnActions: true, renames: true }),
     "roll: rename an action": renameAction,
+    "roll: add a monitor, roll it back and add it again": addAndRollBack,
   }
 }

@@ -26,6 +26,7 @@ import { ENTITIES, readBooks, TABLES } from "./books.ts"
 import { asksForIntent, cleanUpAfterDeploy, describeFault } from "./clean-up.ts"
 import { makeCustomers } from "./customers.ts"
 import { makeDeploys } from "./deploys.ts"
+import { repairMissedMatches } from "./missed-matches.ts"
 import { makeRollout } from "./rollout.ts"
 import { makeServiceDeploys } from "./services.ts"
 import { Team } from "./team.ts"
@@ -62,8 +63,8 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
   let stumblingShare = 0
   let release: ExchangeOptions["release"] = "usual"
   let wasMistakeDeployed = false
-  /** The faults of the last review that asked what the team intends. */
-  let questions: ReadonlyArray<Fault> = []
+  /** The faults of the last review that asked what the team intends, or told of missed matches. */
+  let faultsToMend: ReadonlyArray<Fault> = []
 
   const bank: Effect.Success<ReturnType<typeof startBank>> = yield* startBank(scene, demandsUuids, (order) => {
     log(`the bank pays ${order.payout}`)
@@ -161,8 +162,14 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
     const unfinished = counts.filter(({ state }) => state !== "succeeded" && state !== "cancelled")
     // Reading the faults costs much, and without a deploy only unfinished deliveries can need the operator.
     const shown = team.hasDeployed || unfinished.length > 0 ? yield* faults : []
-    questions = shown.filter(asksForIntent)
+    const questions = shown.filter(asksForIntent)
+    const losses = shown.filter(({ code }) => code === "action_matches_missed")
+    faultsToMend = [...questions, ...losses]
     if (!team.hasLeftOut) for (const fault of questions) report(`needless: ${describeFault(fault)}`)
+    for (const fault of losses) {
+      if (team.monitorsReturnedAt === null) report(`needless: ${describeFault(fault)}`)
+      else yield* repairMissedMatches(scene, fault, team.monitorsReturnedAt)
+    }
     for (const fault of shown) {
       if (team.hasLeftOut) yield* cleanUpAfterDeploy(scene, team, fault)
       yield* followFault(fault)
@@ -250,7 +257,7 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
         ...missingReturns(requests, books),
         ...acknowledgementDifferences(requests, team.toAcknowledge, books),
         ...noticeDifferences(team.toNotify, books),
-        ...questions.map((fault) => `not mended: ${describeFault(fault)}`),
+        ...faultsToMend.map((fault) => `not mended: ${describeFault(fault)}`),
       ]
     },
   } satisfies Ledger

@@ -81,10 +81,27 @@ export const makeServiceDeploys = ({ server, check }: Stage, team: Team, rollout
     await roll({ retired: ["acknowledge"] })
   }
 
+  /** Moves the payouts to another service, which restarts after the program has retired them. Then it takes them back. */
+  const retireMoved = async () => {
+    needDeclaration()
+    const moved = WAYS.map((way) => `pay.${way}`)
+    const payouts = { service: "payouts", part: { only: moved }, retired: [] }
+    const worker = await startBeside(payouts)
+    await roll({ part: { except: moved }, retired: moved })
+    await end(worker)
+    await overlap(server.instance)
+    const restarted = await startBeside(payouts)
+    await overlap(restarted, server.instance)
+    await roll({ part: null, retired: [] })
+    await end(restarted)
+    await check()
+  }
+
   return {
     "services: an owner without actions": ownWithoutActions,
     "services: split the actions": split,
     "services: a sleeping worker": letWorkerSleep,
     "services: a one-off script": runScript,
+    "services: retire what another service runs": retireMoved,
   }
 }
