@@ -4,7 +4,7 @@
  * Suppose that a monitor began in block 100, the action's first credit is from block 120, and a deposit of block 90 is
  * missing. Before block 120, the action may have been an `Action.make`, which records nothing, and it may have got the
  * deposit from a monitor or database that is gone. Only the ledger's owner can tell. `mayHaveRun` in
- * `core/actions/repair/named.ts` is the repair's side of this rule.
+ * `core/actions/repair/named-unapplied.ts` is the repair's side of this rule.
  */
 import { Effect, Stream } from "effect"
 import { nextOf } from "../../../../core/model/cursor.ts"
