@@ -2,7 +2,7 @@
 import { Effect } from "effect"
 import type { CommandFailed } from "../../client/command-failed.ts"
 import { type Found, isWithin, scan, type Scan } from "./chain.ts"
-import type { ChainReading } from "./compare.ts"
+import type { ChainReading } from "./evidence.ts"
 import { readFates } from "./fates.ts"
 import type { Blocks } from "./report.ts"
 import type { Setting } from "./setting.ts"
