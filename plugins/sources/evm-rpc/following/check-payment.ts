@@ -30,7 +30,7 @@ import { noteHead, type RpcNode } from "../rpc/nodes.ts"
 import type { Selector } from "../selectors/selector.ts"
 import { Bloom } from "../wire/bloom.ts"
 import type { Header } from "../wire/header.ts"
-import { encodedOf, type Log, readLogs, transactionOf } from "../wire/logs.ts"
+import { encodedOf, type Log, readLogs, transactionHashOf } from "../wire/logs.ts"
 import { paymentsOfLogs } from "../wire/payments.ts"
 import { TRANSFER_TOPIC, transferIn } from "../wire/token-transfer.ts"
 import { readTransactions } from "../wire/transactions.ts"
@@ -132,7 +132,7 @@ const judgeCompleteness = Effect.fnUntraced(function* (
   const readOfToken = node.client
     .batch([getLogs({ address: [address], topics: [] }, onlyBlock(header.number))])
     .pipe(Effect.flatMap((answers) => readAnswers(node, answers, header.number, header.number)))
-  const listed = (ofBlock ?? (yield* readOfToken)).filter((log) => transactionOf(log)?.hash === transaction.hash)
+  const listed = (ofBlock ?? (yield* readOfToken)).filter((log) => transactionHashOf(log) === transaction.hash)
   const continuesReceipt = ({ index }: Log) => index + 1 === logs[0]?.index || index - 1 === logs.at(-1)?.index
   if (listed.some(continuesReceipt)) return "doubted"
   const comparable = ofBlock === null ? logs.filter((log) => log.address === address) : logs

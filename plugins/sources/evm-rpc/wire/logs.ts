@@ -209,14 +209,15 @@ const readData = (raw: unknown): string => {
   throw new MalformedAnswer("the data of a log should be bytes in hex")
 }
 
+/** The hash of a log's transaction; null if it has none or the hash is unreadable. */
+export const transactionHashOf = ({ transactionHash }: Log): string | null =>
+  isWordHex(transactionHash) && transactionHash !== ZERO_HASH ? transactionHash.toLowerCase() : null
+
 /** The transaction of a log; null if it has none or the fields are unreadable. The log is an event either way. */
-export const transactionOf = ({
-  transactionHash,
-  transactionIndex,
-}: Log): { readonly hash: string; readonly index: number } | null => {
-  const index = optionalQuantity(transactionIndex)
-  if (index === null || !isWordHex(transactionHash) || transactionHash === ZERO_HASH) return null
-  return { hash: transactionHash.toLowerCase(), index }
+export const transactionOf = (log: Log): { readonly hash: string; readonly index: number } | null => {
+  const hash = transactionHashOf(log)
+  const index = optionalQuantity(log.transactionIndex)
+  return hash === null || index === null ? null : { hash, index }
 }
 
 /** Equal for logs of one contract with the same topics and data. */

@@ -7,7 +7,7 @@
  */
 import { type Payment, paymentOf } from "../../../shared/payment.ts"
 import { ARC_TOKEN, BOOTLOADER, POLYGON_TOKEN, SYSTEM_ADDRESS, WEI_PER_ARC_UNIT, ZK_BASE_TOKEN } from "./coin-logs.ts"
-import { type Log, transactionOf } from "./logs.ts"
+import { type Log, transactionHashOf } from "./logs.ts"
 import { TRANSFER_TOPIC } from "./token-transfer.ts"
 import { DEPLOYER } from "./transactions.ts"
 import { HASH_LENGTH, isWordHex } from "./values.ts"
@@ -105,7 +105,7 @@ export const counter = () => {
 }
 
 /** Equal for the logs of one emitter in one transaction. */
-const keyOf = (log: Log) => `${log.block} ${transactionOf(log)?.hash} ${log.address}`
+const keyOf = (log: Log) => `${log.block} ${transactionHashOf(log)} ${log.address}`
 
 export type PaymentOfLog = (log: Log) => Payment | null
 
@@ -118,7 +118,7 @@ export const paymentsOfLogs = (chainId: number, logs: ReadonlyArray<Log>): Payme
   const payments = new Map<Log, Payment | null>()
   return (wanted) => {
     if (!payments.has(wanted)) {
-      const place = { chainId, blockHash: wanted.blockHash, transaction: transactionOf(wanted)?.hash ?? null }
+      const place = { chainId, blockHash: wanted.blockHash, transaction: transactionHashOf(wanted) }
       const count = counter()
       for (const log of (byEmitter ??= Map.groupBy(logs, keyOf)).get(keyOf(wanted))!) {
         const moved = movementIn(chainId, log)

@@ -7,7 +7,7 @@ import type { Nodes, RpcNode } from "../../rpc/nodes.ts"
 import { Bloom, bloomBitsOnce, readBloom } from "../../wire/bloom.ts"
 import type { Header } from "../../wire/header.ts"
 import { identityOf, newLogs } from "../../wire/log-identity.ts"
-import { encodedOf, type Log, readLogs, transactionOf } from "../../wire/logs.ts"
+import { encodedOf, type Log, readLogs, transactionHashOf } from "../../wire/logs.ts"
 import type { TransactionReceipt } from "../../wire/receipt.ts"
 import { areDigits, MalformedAnswer } from "../../wire/values.ts"
 import { blockByNumber, headerOrNull, lacks } from "../block-reads.ts"
@@ -36,7 +36,7 @@ const logsIn = (receipt: TransactionReceipt, { number, hash: blockHash }: BlockI
   const { logs } = readLogs(receipt.logs, number, number)
   const refuse = (what: string) => new MalformedAnswer(`the receipt of transaction ${hash} ${what}`)
   for (const [i, log] of logs.entries()) {
-    if (log.blockHash !== blockHash || (transactionOf(log)?.hash ?? hash) !== hash)
+    if (log.blockHash !== blockHash || (transactionHashOf(log) ?? hash) !== hash)
       throw refuse("has a log of another block or transaction")
     if (![...log.topics, log.data].every((hex) => areDigits(hex, 2))) throw refuse("has a log that is not hex")
     if (log.index !== logs[0]!.index + i) throw refuse(`lacks log ${logs[0]!.index + i}`)
@@ -80,7 +80,7 @@ export const provenLogs = Effect.fnUntraced(function* (
   if (open.length === 0 || receipt.status === "reverted") return logs
   const answers = yield* node.client.batch(open.map((filter) => getLogs(filter, { blockHash: header.hash })))
   const answered = yield* readAnswers(node, answers, header.number, header.number)
-  const own = answered.filter((log) => transactionOf(log)?.hash === hash)
+  const own = answered.filter((log) => transactionHashOf(log) === hash)
   if (newLogs(logs.map(identityOf), own).length > 0) return yield* missing("lacks logs that eth_getLogs returns")
   return logs
 })

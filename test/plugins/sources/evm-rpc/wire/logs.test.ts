@@ -5,6 +5,8 @@ import {
   readLogs,
   transactionOf,
 } from "../../../../../plugins/sources/evm-rpc/wire/logs.ts"
+import { paymentsOfLogs } from "../../../../../plugins/sources/evm-rpc/wire/payments.ts"
+import { TRANSFER_TOPIC } from "../../../../../plugins/sources/evm-rpc/wire/token-transfer.ts"
 
 const hash = (digit: string): string => `0x${digit.repeat(64)}`
 
@@ -72,6 +74,17 @@ describe("reading logs", () => {
       assert.strictEqual(transactionOf(read(raw(over)).logs[0]!), null)
     assert.strictEqual(read(raw({ blockTimestamp: "0x0" })).logs[0]!.timestamp, null)
     assert.deepStrictEqual(read(raw({ topics: [], data: "0x" })).logs[0]!.topics, [])
+  })
+
+  it("gives a payment the same id whether or not the node sends the index of its transaction", () => {
+    const word = (digit: string) => `0x${digit.padStart(64, "0")}`
+    const transfer = { topics: [TRANSFER_TOPIC, word("1"), word("2")], data: word("5") }
+    const paymentOf = (over: object) => {
+      const { logs } = read(raw({ ...transfer, ...over }))
+      return paymentsOfLogs(1, logs)(logs[0]!)
+    }
+    assert.include(paymentOf({}), { transaction: hash("c") })
+    assert.deepStrictEqual(paymentOf({ transactionIndex: undefined }), paymentOf({}))
   })
 
   const malformed: ReadonlyArray<readonly [string, unknown]> = [
