@@ -34,7 +34,7 @@ const ADVICE: Readonly<Record<Cause, string>> = {
   cannot_resend:
     "The ledger lacks these payments, but a backfill could repeat other credits or calls. Enter them yourself.",
   dropped:
-    "The ledger has accepted these payments, but has no rows for them. Check your export, and then enter them yourself.",
+    "The action has handled these payments, but your table has no rows for them. Check your export, and then enter them yourself.",
   doubled:
     "These payments are credited more than once. Check your table, and undo the surplus yourself. If two monitors book a debit and its credit, keep both.",
   wrong: "These rows differ from their payments. Correct them yourself.",
