@@ -90,7 +90,8 @@ const endSecondsOf = Effect.fnUntraced(function* (
   const ids = parked.map(({ pk }) => shownId(store.name, pk))
   yield* Effect.logWarning(
     `action ${action} may have called a provider under two of its names for the same event; ` +
-      `ask the provider whether it has paid twice, and then cancel these parked deliveries: ${firstFew(ids, NAMED)}`,
+      `ask the provider how often it has paid these parked deliveries: ${firstFew(ids, NAMED)}; ` +
+      "if no delivery of an event has succeeded, retry one of them by its id (the one that was paid, if any), and cancel the rest",
   )
 })
 

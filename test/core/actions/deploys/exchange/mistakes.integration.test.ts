@@ -223,6 +223,29 @@ describe("an action that has moved to another service under a new name, without 
     assert.include(declared.warnings.join("\n"), parked!.id)
     assert.include((yield* declared.faults)[0]!.remedy, "`blockwatcher actions list --action pay --state parked`")
   })
+
+  test("advises a retry for a withdrawal that both names have sent, and that the bank has not paid", function* (team) {
+    const old = yield* team.launch({ service: "web", payers: PAY })
+    const moved = yield* team.launch(MOVED)
+    const api = yield* team.start({ service: "api" })
+    yield* api.withdraw(1)
+    for (const process of [old, moved]) yield* process.untilPrinted("the bank has got payout 1")
+    for (const process of [old, moved]) yield* process.kill
+
+    const declared = yield* team.start(DECLARED)
+    const { deliveries } = yield* declared.actions.list({ state: "parked" })
+    assert.lengthOf(deliveries, 2)
+    const remedies = (yield* declared.faults).map(({ remedy }) => remedy)
+    assert.isNotEmpty(remedies)
+    for (const advice of [declared.warnings.join("\n"), ...remedies]) {
+      assert.include(advice, "has succeeded, retry one of them by its id")
+    }
+    yield* declared.actions.retry(deliveries[0]!.id)
+    yield* declared.actions.cancel(deliveries[1]!.id)
+    yield* declared.untilIdle
+    assert.deepStrictEqual(team.orders, ["payout 1"])
+    assert.isEmpty(yield* declared.faults)
+  })
 })
 
 test("a process without actions counts the calls in which a worker was killed, once their leases have expired", function* (team) {
