@@ -22,6 +22,17 @@ export interface ResumedNote {
   readonly meanwhile: ReadonlyArray<string>
 }
 
+/**
+ * A monitor that an action got before any process had defined it, as when a worker is deployed first. Its absence is no gap,
+ * because it has had no matches yet. The note lasts until a start finds that the monitor reaches the action.
+ */
+export interface AwaitedNote {
+  readonly action: string
+  readonly monitor: string
+}
+
+export const awaitedNotes = notesUnder<AwaitedNote>("monitor awaited ")
+
 export const reachedNotes = notesUnder<ReachedNote>("monitor reached ")
 
 export const resumedNotes = notesUnder<ResumedNote>("monitor resumed ")

@@ -7,6 +7,8 @@ import { storageErrorOf } from "../../actions/store/failure.ts"
 import { type CutOffNote, type LossNote, lossNotes } from "../../actions/store/loss-notes.ts"
 import type { Session } from "../../actions/store/session.ts"
 import {
+  type AwaitedNote,
+  awaitedNotes,
   type ReachedNote,
   reachedNotes,
   type ResumedNote,
@@ -109,6 +111,22 @@ const planNotes = (earlier: EarlierSubscriptions, all: Notes, change: Change) =>
   }
 }
 
+/** The monitors that are new to an action, and that do not reach it yet. */
+const awaitedBy = (earlier: EarlierSubscriptions, { after }: Change): ReadonlyArray<AwaitedNote> => {
+  const { action, monitors, familiar, previous } = earlier
+  const newMonitors = monitors.filter((monitor) => !familiar.includes(monitor) && !previous.includes(monitor))
+  return newMonitors.filter((monitor) => !after.has(monitor)).map((monitor) => ({ action, monitor }))
+}
+
+/** Notes the monitors that did not reach their actions before the start, except those that never have. */
+const noteUnreached = async (session: Session, unreached: ReadonlyArray<ResumedNote>) => {
+  const awaited = await awaitedNotes.read(session)
+  const isAwaited = ({ action, monitor }: ResumedNote) =>
+    awaited.some((note) => note.action === action && note.monitor === monitor)
+  const interrupted = unreached.filter((note) => !isAwaited(note))
+  await resumedNotes.add(session, interrupted)
+}
+
 const updateNotes = async (session: Session, earlier: ReadonlyArray<EarlierSubscriptions>, change: Change) => {
   const notes = {
     reached: await reachedNotes.read(session),
@@ -120,7 +138,11 @@ const updateNotes = async (session: Session, earlier: ReadonlyArray<EarlierSubsc
   const decided = plans.flatMap((plan) => plan.decided)
   const outdated = plans.flatMap((plan) => plan.outdated)
   const marks = plans.flatMap((plan) => plan.marks)
+  const stillAwaited = earlier.flatMap((action) => awaitedBy(action, change))
+  const arrived = (await awaitedNotes.read(session)).filter(({ monitor }) => change.after.has(monitor))
   // Each call sorts its rows, so processes that start together lock them in the same order.
+  await awaitedNotes.remove(session, arrived)
+  await awaitedNotes.add(session, stillAwaited)
   await lossNotes.add(session, cuts)
   await resumedNotes.remove(session, decided)
   await reachedNotes.remove(session, outdated)
@@ -146,7 +168,7 @@ export const notingMissedMatches = Effect.fnUntraced(function* <E, R>(
   const before = reachingAmong(catalog, catalog.monitors.keys())
   // The start restores these monitors and so hides the gap, even if it then fails.
   const unreached = earlier.flatMap((action) => resumedIn(action, (monitor) => before.has(monitor)))
-  if (unreached.length > 0) yield* writeNotes((session) => resumedNotes.add(session, unreached))
+  if (unreached.length > 0) yield* writeNotes((session) => noteUnreached(session, unreached))
   const blocks = new Map<string, Blocks>()
   for (const network of catalog.networks.keys()) blocks.set(network, yield* readBlocks(network))
 

@@ -82,6 +82,15 @@ describe("a monitor that returns to a ledger", () => {
     assert.include(fault!.text, 'monitor "dai"')
   })
 
+  test("leaves no fault if a worker has started before the process that first defines the monitor", function* (team) {
+    for (const release of [BEFORE, ADDED]) {
+      yield* team.start({ ...release, isWorker: true })
+      const defining = yield* team.start(release)
+      const faults = yield* defining.faults
+      assert.isEmpty(faults.filter(({ code }) => code === "action_matches_missed"))
+    }
+  })
+
   test("leaves no fault if a process with the monitor has run all the time", function* (team) {
     yield* team.start(ADDED)
     yield* (yield* team.start(BEFORE)).stop

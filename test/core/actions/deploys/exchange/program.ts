@@ -24,6 +24,8 @@ export interface Release extends Pick<ScriptedRelease, "service" | "retired" | "
   readonly payers?: Readonly<Record<string, ReadonlyArray<string>>>
   /** Whether its monitors name a network that does not exist, so that its start fails. */
   readonly hasTypo?: boolean
+  /** Whether it only runs the actions, and leaves the network and the monitors to another process. */
+  readonly isWorker?: boolean
 }
 
 export interface Surroundings {
@@ -51,7 +53,7 @@ const monitorOf = (token: Token, network: string) => ({
 const Deposit = Schema.Struct({ payment: Schema.Struct({ amount: Schema.String }) })
 
 export const layerOf = ({ databaseUrl, nodeUrl, bank }: Surroundings, release: Release) => {
-  const { ledgers = {}, payers = {}, formerly = {}, hasTypo, ...options } = release
+  const { ledgers = {}, payers = {}, formerly = {}, hasTypo, isWorker, ...options } = release
   const send = Provider.operation({
     name: "send",
     repeat: "keyed",
@@ -91,18 +93,17 @@ export const layerOf = ({ databaseUrl, nodeUrl, bank }: Surroundings, release: R
     abi_services: false,
     poll_interval_ms: 20,
   }
+  const resources = {
+    networks: [{ id: "eth", module: evmRpc.name, config }],
+    monitors: Array.from(new Set(Object.values(ledgers).flat()), (token) => monitorOf(token, hasTypo ? "eht" : "eth")),
+  }
   return Blockwatcher.layer({
     ...options,
     storage: layerPostgres({ url: databaseUrl }),
     eventStore: EventStore.layerRuntime({ entities, prepare }),
     plugins: [evmRpc],
     actions: [...credits, ...payouts],
-    resources: {
-      networks: [{ id: "eth", module: evmRpc.name, config }],
-      monitors: Array.from(new Set(Object.values(ledgers).flat()), (token) =>
-        monitorOf(token, hasTypo ? "eht" : "eth"),
-      ),
-    },
+    ...(isWorker ? {} : { resources }),
   })
 }
 
