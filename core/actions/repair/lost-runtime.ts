@@ -85,7 +85,8 @@ export const watchForLostRuntime = Effect.fnUntraced(function* (
   all: ReadonlyArray<Action>,
   namesOf: (action: string) => ReadonlyArray<string>,
 ): Effect.fn.Return<LostRuntime, StoreFailed, Storage | Scope.Scope> {
-  const [storage, networkOf] = [yield* Storage, yield* MonitorNetworks]
+  const storage = yield* Storage
+  const networkOf = yield* MonitorNetworks
   const actions = all.filter(({ standing }) => standing)
   if (networkOf === null || written === ofRuntime || actions.length === 0)
     return { faults: Effect.succeed([]), dismiss: () => Effect.succeed(false) }

@@ -68,7 +68,8 @@ export const readDispatch = async (session: Session, pk: number) => {
 
 /** Whether one match is certainly from an earlier block than another. Only times can be compared across chains. */
 const precedes = (a: Match, b: Match): boolean => {
-  const [first, second] = [placeOf(a.event), placeOf(b.event)]
+  const first = placeOf(a.event)
+  const second = placeOf(b.event)
   if (first === null || second === null) return false
   return a.network === b.network || a.monitor === b.monitor || (first.chain !== null && first.chain === second.chain)
     ? first.primary < second.primary

@@ -208,7 +208,8 @@ const wrapMethods = (prototype: Methods<EntityManager>): void => {
 const resolveToRuns = ({ config, em }: MikroORM): void => {
   const ofRequest = config.get("context")
   config.set("context", (name: string) => {
-    const [run, request] = [currentRun(), ofRequest(name)]
+    const run = currentRun()
+    const request = ofRequest(name)
     if (run?.em.config !== config) return request
     return request !== undefined && run.programForks.has(request) ? request : run.em
   })

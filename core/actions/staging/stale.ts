@@ -30,7 +30,8 @@ const readsOf = (em: EntityManager): ReadonlyArray<Read> =>
   changedEntities(em).flatMap((entity) => {
     const { __meta: meta, __originalEntityData: original, __schema: schema } = helper(entity)
     if (original === undefined || !isPlain(meta)) return []
-    const [id, version] = [original[meta.primaryKeys[0]!], entity[meta.versionProperty]]
+    const id = original[meta.primaryKeys[0]!]
+    const version = entity[meta.versionProperty]
     return typeof id !== "object" && typeof version === "number" ? [{ meta, schema, id, version }] : []
   })
 
@@ -51,7 +52,8 @@ export const findStale = async (
   const versions = new Map<string, number>()
   for (const [table, own] of Map.groupBy(reads.flat(), tableOf)) {
     const { meta, schema } = own[0]!
-    const [key, version] = [meta.primaryKeys[0]!, meta.versionProperty]
+    const key = meta.primaryKeys[0]!
+    const version = meta.versionProperty
     const where = { [key]: { $in: own.map(({ id }) => id) } }
     const rows = await reader
       .getDriver()

@@ -68,7 +68,8 @@ export class Directory implements OtherProcesses {
     }
     const marked = (mark: string) =>
       new Map(rows.filter(([kind]) => kind === mark).map(([, holder, time]) => [holder, Number(time)]))
-    const [stopped, replaced] = [marked(PROCESS_ROWS.stopped), marked(PROCESS_ROWS.replaced)]
+    const stopped = marked(PROCESS_ROWS.stopped)
+    const replaced = marked(PROCESS_ROWS.replaced)
     return rows.flatMap(([kind, holder, until]): ReadonlyArray<Announcement> => {
       const declaration = this.#declarations.get(holder)
       if (kind !== PROCESS_ROWS.lease || declaration === undefined || declaration === this.own) return []

@@ -94,7 +94,8 @@ export const endWork = Effect.fnUntraced(function* (
       let ended = page.filter((_, i) => !calls.get(keys[i]!)?.some((call) => ["intent", "done"].includes(call.state)))
       work.spared += page.length - ended.length
       if (!dryRun && state !== "running" && ended.length > 0) {
-        const [pks, now] = [ended.map(({ pk }) => pk), yield* Clock.currentTimeMillis]
+        const pks = ended.map(({ pk }) => pk)
+        const now = yield* Clock.currentTimeMillis
         const codes = yield* store.write("cancel deliveries", (session) => cancelAsRetired(session, pks, state, now))
         ended = ended.filter(({ pk }) => codes.has(pk))
         for (const claimed of ended) yield* changed({ store, claimed }, "cancelled", codes.get(claimed.pk) as Code)

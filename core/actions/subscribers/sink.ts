@@ -142,7 +142,8 @@ export const withOutbox = (
   Layer.effect(
     Storage,
     Effect.gen(function* () {
-      const [storage, plugins] = [yield* Storage, yield* Plugins]
+      const storage = yield* Storage
+      const plugins = yield* Plugins
       const shared = { others, mayShareChain: areSiblings.bind(undefined, plugins) }
       const standIn = isStandIn ? makeStandIn(storage, plugins, others) : undefined
       const isIdle = () => standIn?.isActive() === false

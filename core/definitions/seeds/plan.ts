@@ -198,7 +198,8 @@ const recordsFor = Effect.fnUntraced(function* (
   const recordOf = recordsOf(yield* (yield* Storage).seeds)
   const records: Array<SeedRecord> = []
   for (const seed of seeds) {
-    const [{ kind, path }, id] = [seed, idOf(seed)]
+    const { kind, path } = seed
+    const id = idOf(seed)
     if (origins.isLeft(kind, id)) records.push({ kind, id, path, hash: "" })
     else if (origins.fileOf(kind, id) !== fileOf(path))
       records.push({ kind, id, path, hash: recordOf(kind, id)?.hash ?? "" })

@@ -71,7 +71,8 @@ export const notingCutOffActions = Effect.fnUntraced(function* <A, E, R>(
   change: Effect.Effect<A, E, R>,
   findRenames?: () => ReadonlyMap<string, string>,
 ) {
-  const [{ catalog }, directory] = [yield* Engine, yield* RuntimeDirectory]
+  const { catalog } = yield* Engine
+  const directory = yield* RuntimeDirectory
   const drafts = yield* draftNotes
   return yield* Effect.onExit(change, (exit) => {
     const renames = Exit.isSuccess(exit) ? findRenames?.() : undefined

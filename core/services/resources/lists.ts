@@ -176,7 +176,8 @@ export const makeListCommands = Effect.fnUntraced(function* (
     ]
     const problems = firstProblems(refusalsOf(found, true))
     if (problems.length > 0) return yield* refuse(...problems)
-    const [added, removed] = [new Set(add.map(readValue)), [...new Set(remove.map(readValue))]]
+    const added = new Set(add.map(readValue))
+    const removed = [...new Set(remove.map(readValue))]
     const both = removed.filter((value) => added.has(value))
     if (both.length > 0)
       return yield* refuse({ path: "remove", message: `${quoted(both)} cannot be both added and removed` })

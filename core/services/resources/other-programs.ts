@@ -20,7 +20,8 @@ interface OtherAction {
 
 /** Reads the other actions whose monitors reach them now, once for each of those monitors. */
 export const readOtherActions = Effect.gen(function* () {
-  const [{ catalog, sinks }, directory] = [yield* Engine, yield* RuntimeDirectory]
+  const { catalog, sinks } = yield* Engine
+  const directory = yield* RuntimeDirectory
   if (directory === undefined || sinks.get(OUTBOX_SINK) === undefined) return []
   // This refreshes `directory.latest`.
   yield* (yield* Storage).routing(directory)

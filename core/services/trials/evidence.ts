@@ -94,7 +94,8 @@ export const makeOpenEvidence = Effect.gen(function* () {
 
     const ask = Effect.fnUntraced(
       function* (network: NetworkDefinition, place: EventPlace, depth?: number) {
-        const [source, end] = [yield* sourceOf(network), yield* endOf(network.id)]
+        const source = yield* sourceOf(network)
+        const end = yield* endOf(network.id)
         if (source.askNodes !== undefined) return yield* fateOn(source, end, place, depth)
         const fate = yield* fateByHash(source, end, place)
         return fate.kind === "unsure" ? ({ kind: "unsupported" } as const) : fate
@@ -205,7 +206,8 @@ export const makeBlockFates = Effect.map(makeOpenEvidence, (open): BlockFates =>
       const { networks, sourceOf, endOf, fateOf } = yield* open
       const network = networks.get(id)
       if (network === undefined) return yield* new NotFound({ resource: `network "${id}"` })
-      const [source, end] = [yield* sourceOf(network), yield* endOf(id)]
+      const source = yield* sourceOf(network)
+      const end = yield* endOf(id)
       const byHash = yield* Cache.make({
         capacity: Infinity,
         lookup: (block: Anchor) => fateByHash(source, end, block),

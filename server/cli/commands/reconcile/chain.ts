@@ -108,7 +108,8 @@ export const scan = Effect.fnUntraced(
     })
     if (last === undefined || last.scanned !== last.total)
       return yield* failed("the server stopped before it had read all blocks; run it again")
-    const [from, to] = [Number(last.from), Number(last.to)]
+    const from = Number(last.from)
+    const to = Number(last.to)
     if (last.isCut)
       unread.push({
         from: from - 1,

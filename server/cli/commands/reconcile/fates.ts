@@ -39,7 +39,8 @@ const keyOf = ({ block, hash, credit, equalBefore }: Question): string =>
   `${block} ${hash} ${credit?.match} ${credit?.paymentId} ${equalBefore}`
 
 function* pagesOf(questions: Iterable<Question>): Generator<ReadonlyArray<Question>> {
-  let [page, characters] = [new Array<Question>(), 0]
+  let page = new Array<Question>()
+  let characters = 0
   for (const question of questions) {
     const length = question.credit?.payload?.length ?? 0
     if (page.length === PAGE.questions || (page.length > 0 && characters + length > PAGE.characters)) {

@@ -44,7 +44,8 @@ export const readNamedColumns = (values: ReadonlyArray<string>): Result.Result<N
   const named: Partial<Record<Column, string>> = {}
   for (const pair of values.flatMap((value) => value.split(","))) {
     const [key = "", ...rest] = pair.split("=")
-    const [column, heading] = [COLUMNS.find((one) => one === key.trim().toLowerCase()), rest.join("=").trim()]
+    const column = COLUMNS.find((one) => one === key.trim().toLowerCase())
+    const heading = rest.join("=").trim()
     if (column === undefined || heading === "")
       return Result.fail(
         `--columns has "${oneLine(pair, 80)}"; write one of ${COLUMNS.join(", ")}, and then its heading in your file, as in amount=value`,

@@ -31,7 +31,7 @@ export const isJsonRows = (text: string): boolean => START.test(text.slice(0, 10
 /** The text of the object that opens at this index, or null if none closes. */
 const objectAt = (text: string, start: number): string | null => {
   const end = Math.min(text.length, start + MAX_OBJECT_LENGTH)
-  for (let [at, depth, isInString] = [start, 0, false]; at < end; at++) {
+  for (let at = start, depth = 0, isInString = false; at < end; at++) {
     const character = text[at]
     if (character === "\\") at++
     else if (character === '"') isInString = !isInString
@@ -59,7 +59,8 @@ const textOf = (value: unknown): string => (typeof value === "string" ? value.tr
 const makeObjectReader = (named: NamedColumns) => {
   let last: { readonly keys: string; readonly heading: Heading | null } | undefined
   return (object: Record<string, unknown>, line: number): WrittenRow => {
-    const [names, values] = [Object.keys(object), Object.values(object)]
+    const names = Object.keys(object)
+    const values = Object.values(object)
     const keys = JSON.stringify(names)
     if (keys !== last?.keys) last = { keys, heading: headingOf(names, named) }
     const { heading } = last
@@ -75,7 +76,10 @@ const makeObjectReader = (named: NamedColumns) => {
 
 export function* jsonRows(text: string, named: NamedColumns): Generator<WrittenRow> {
   const readObject = makeObjectReader(named)
-  let [at, line, isInArray, isWrapped] = [0, 1, false, false]
+  let at = 0
+  let line = 1
+  let isInArray = false
+  let isWrapped = false
   const pass = (part: string) => {
     at += part.length
     for (let index = part.indexOf("\n"); index >= 0; index = part.indexOf("\n", index + 1)) line++
