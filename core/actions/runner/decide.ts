@@ -14,6 +14,7 @@ import type { JobResult } from "./result.ts"
 import { eventOf } from "./run-action.ts"
 import { failedRun, type RunEvent } from "./run-once.ts"
 import type { Running } from "./running.ts"
+import { checkSecondDelivery } from "./second-delivery.ts"
 import { isStanding, stepOf } from "./standing.ts"
 import { CRASH_LIMIT } from "./suspects.ts"
 
@@ -55,6 +56,9 @@ export const decide = Effect.fnUntraced(function* (
     return { kind: "fail", code: "event_chain_limit", reason, usesAttempt: false }
   }
   const action = registry.actions.get(claimed.action)!
+  // An `Action.whileStanding` applies a match once under all its names.
+  const asSecondDelivery = action.standing ? undefined : yield* checkSecondDelivery(job, running)
+  if (asSecondDelivery !== undefined) return asSecondDelivery
   const decided = yield* Effect.exit(isCorrection(claimed) ? correctionStepOf(claimed, running) : stepOf(job, running))
   if (Exit.isFailure(decided)) return yield* failedRun([job], decided.cause)
   const step = decided.value

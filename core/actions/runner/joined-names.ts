@@ -1,6 +1,6 @@
 /*
  * If an action moves to another service under a new name, both names get each event until `formerly` joins them. The start
- * then leaves one delivery of each event, before it runs any.
+ * then leaves one delivery of each event, before it runs any. `second-delivery.ts` catches those that turn up later.
  */
 import { Clock, Effect } from "effect"
 import { counted } from "../../base/format.ts"
@@ -10,11 +10,14 @@ import { deliveryKey } from "../model/keys.ts"
 import type { Subscriptions } from "../model/subscriptions.ts"
 import { shownId } from "./job.ts"
 import { releaseAbandoned } from "./recovery.ts"
+import { mayHaveTakenEffect } from "./second-delivery.ts"
 import { readCalls } from "../store/calls.ts"
 import { RUNTIME } from "../store/name.ts"
 import {
   dropSecondUnconfirmed,
   endAsDuplicates,
+  joinedLateNotes,
+  parkedDuplicateNotes,
   readTwinPairs,
   type Twin,
   type TwinPair,
@@ -48,16 +51,20 @@ const endPage = Effect.fnUntraced(function* (
 ) {
   const keys = pairs.flatMap(({ delivery, twin }) => [deliveryKey(store.name, delivery), deliveryKey(store.name, twin)])
   const calls = yield* written.read("read calls", (session) => readCalls(session, keys))
-  const hasCalled = (delivery: Twin) =>
-    (calls.get(deliveryKey(store.name, delivery)) ?? []).some(({ state }) => state === "intent" || state === "done")
+  const hasCalled = (delivery: Twin) => mayHaveTakenEffect(calls.get(deliveryKey(store.name, delivery)))
   const now = yield* Clock.currentTimeMillis
   const ended: Array<Twin> = []
   for (const [state, group] of Map.groupBy(pairs, (pair) => fateOf(pair, hasCalled))) {
     if (state === "kept") continue
     const deliveries = new Map(group.map(({ delivery }) => [delivery.pk, delivery]))
-    const pks = yield* store.write("end duplicates", (session) =>
-      endAsDuplicates(session, [...deliveries.keys()], state, now),
-    )
+    const pks = yield* store.write("end duplicates", async (session) => {
+      const changedPks = await endAsDuplicates(session, [...deliveries.keys()], state, now)
+      if (state === "parked") {
+        const notes = Array.from(changedPks, (pk) => ({ delivery: deliveryKey(store.name, deliveries.get(pk)!) }))
+        await parkedDuplicateNotes.add(session, notes)
+      }
+      return changedPks
+    })
     for (const pk of pks) ended.push({ ...deliveries.get(pk)!, state })
   }
   for (const claimed of ended) yield* changed({ store, claimed }, claimed.state, MAYBE_DUPLICATE.code)
@@ -108,4 +115,11 @@ export const endSecondDeliveries = Effect.fnUntraced(function* (
   if (renamed.length === 0) return
   yield* releaseAbandoned(store)
   for (const { name } of renamed) yield* endSecondsOf(store, name, namesOf(name), parts)
+})
+
+/** Reads the names that `formerly` has joined late. A program without a renamed action needs no query. */
+export const readNamesJoinedLate = Effect.fnUntraced(function* (runtime: Store, { registry }: ProcessParts) {
+  const hasRenamed = registry.declared.some(({ name }) => registry.namesOf(name).length > 1)
+  const notes = hasRenamed ? yield* runtime.read("read joined names", joinedLateNotes.read) : []
+  return new Set(notes.map(({ name }) => name))
 })

@@ -2,12 +2,22 @@
 import { MAYBE_DUPLICATE, recipientOfAction } from "../../storage/events.ts"
 import { DROPPED_STATE } from "../../storage/operations/recipients.ts"
 import type { DeliveryName } from "../model/keys.ts"
+import { notesUnder } from "./notes.ts"
 import { IN_LIST, places, type Session } from "./session.ts"
 import type { DeliveryState } from "./views.ts"
 
 /** The reason of a possible duplicate that only an operator may cancel. */
 export const BOTH_NAMES_HAVE_CALLED =
   "it has called a provider, and so may the same event's delivery under the action's other name; ask whether both took effect"
+
+/** The reason of a duplicate that has called no provider. */
+export const GOT_UNDER_OTHER_NAME = "its action has got the same event under another name"
+
+/** The names of actions that got each event under two names, until `formerly` joined them. */
+export const joinedLateNotes = notesUnder<{ readonly name: string }>("joined late ")
+
+/** The keys of the deliveries that were parked because of a twin. If one waits again, an operator has decided that it runs. */
+export const parkedDuplicateNotes = notesUnder<{ readonly delivery: string }>("duplicate parked ")
 
 export interface Twin extends DeliveryName {
   readonly state: DeliveryState
@@ -54,6 +64,26 @@ export const readTwinPairs = async (
   }))
 }
 
+/** Reads the other deliveries of a delivery's event under these names, and whether each has been ended as a possible duplicate. */
+export const readTwinsOf = async (
+  session: Session,
+  { pk, event }: DeliveryName,
+  names: ReadonlyArray<string>,
+): Promise<ReadonlyArray<Twin & { readonly isDuplicate: boolean }>> => {
+  const rows = await session.all<Omit<Twin, "event"> & { readonly code: string | null }>(
+    `select pk, action, state, code from blockwatcher_action_deliveries
+      where event_seq = (select event_seq from blockwatcher_action_deliveries where pk = ?)
+        and pk <> ? and action || '' ${IN_LIST[session.database]}`,
+    [pk, pk, names],
+  )
+  return rows.map(({ code, ...row }) => ({
+    ...row,
+    pk: Number(row.pk),
+    event,
+    isDuplicate: code === MAYBE_DUPLICATE.code,
+  }))
+}
+
 /** Cancels or parks deliveries as possible duplicates, unless they have begun to run. Returns the `pk` of those that it changed. */
 export const endAsDuplicates = async (
   session: Session,
@@ -61,7 +91,7 @@ export const endAsDuplicates = async (
   state: "cancelled" | "parked",
   now: number,
 ): Promise<ReadonlySet<number>> => {
-  const reason = state === "parked" ? BOTH_NAMES_HAVE_CALLED : "its action has got the same event under another name"
+  const reason = state === "parked" ? BOTH_NAMES_HAVE_CALLED : GOT_UNDER_OTHER_NAME
   const rows = await session.all<{ readonly pk: number | string }>(
     `update blockwatcher_action_deliveries set state = ?, code = '${MAYBE_DUPLICATE.code}', reason = ?, settled_at = ?
       where pk ${IN_LIST[session.database]} and state || '' in ('waiting', 'failed', 'parked') returning pk`,

@@ -12,10 +12,11 @@ import { startFailed } from "../store/failure.ts"
 import { markKnown } from "../store/known-actions.ts"
 import { RUNTIME } from "../store/name.ts"
 import { NO_ENTITIES } from "../store/no-entities.ts"
+import { joinedLateNotes } from "../store/second-deliveries.ts"
 import { sessionsOf } from "../store/session.ts"
 import type { Store } from "../store/store.ts"
 import { makeTransactions, type Transactions } from "../store/transactions.ts"
-import { checkNames, checkRenames } from "./check-names.ts"
+import { checkNames, checkRenames, namesJoinedLateBy } from "./check-names.ts"
 import { Directory } from "./directory.ts"
 import { type Registry, typeOf } from "./registry.ts"
 import { noteResumedMonitors } from "./resumed.ts"
@@ -77,6 +78,12 @@ const prepareStart = Effect.fnUntraced(function* (store: Transactions, directory
   const { announcements } = yield* Effect.mapError(readSubscriptions(store, directory), startFailed)
   const before = subscriptionsOf(announcements.filter(({ holder }) => holder !== own.holder))
   yield* checkRenames(own, before)
+  // The announcement links the names, after which no start could tell that they were joined late.
+  const joinedLate = namesJoinedLateBy(own, before).map((name) => ({ name }))
+  if (joinedLate.length > 0) {
+    const note = store.write(OPERATION, (session) => joinedLateNotes.add(session, joinedLate))
+    yield* Effect.mapError(note, startFailed)
+  }
   const spared = new Set(sparedBy(own, before).map(({ process }) => process.holder))
   if (spared.size > 0) directory.declareSpared([...spared])
   return before

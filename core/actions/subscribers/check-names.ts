@@ -43,6 +43,21 @@ const HOW_TO_MERGE =
 const HOW_TO_MOVE =
   "if you have moved and renamed the action, stop every process that has one of these names, and start this release again"
 
+/** The pairs among these names that both get each event, because two services have them and no `formerly` links them yet. */
+const pairsInTwoServices = (names: ReadonlyArray<string>, { actions, namesOf }: Subscriptions) => {
+  const named = actions.filter(({ name }) => names.includes(name))
+  return named.flatMap((a) =>
+    named.filter((b) => areTwoServices(a.process, b.process) && !namesOf(a.name).includes(b.name)).map((b) => [a, b]),
+  )
+}
+
+/** The names that a starting program joins late: until now, each event has had a delivery for two of them. */
+export const namesJoinedLateBy = (own: Declaration, before: Subscriptions): ReadonlyArray<string> =>
+  own.actions
+    .map(({ name, formerly = [] }) => [name, ...formerly])
+    .filter((names) => pairsInTwoServices(names, before).length > 0)
+    .flat()
+
 /**
  * Why an action cannot take its former names: each event has had a delivery for two of them, because one process had both, or
  * they are in force in two services. The exception is an action that has moved to another service under its new name. While
@@ -60,12 +75,7 @@ const mergeProblem = ({ name, formerly }: AnnouncedAction, before: Subscriptions
     .find(({ length }) => length > 1)
   if (inOneProcess !== undefined) return problemOf(inOneProcess, HOW_TO_MERGE)
 
-  const joined = before.actions.filter(isJoined)
-  const inTwoServices = joined.flatMap((a) =>
-    joined
-      .filter((b) => areTwoServices(a.process, b.process) && !before.namesOf(a.name).includes(b.name))
-      .map((b) => [a, b]),
-  )
+  const inTwoServices = pairsInTwoServices([name, ...formerly], before)
   const twoFormerNames = inTwoServices.find((pair) => pair.every((action) => action.name !== name))
   if (twoFormerNames !== undefined) return problemOf(twoFormerNames, HOW_TO_MERGE)
   const running = inTwoServices.find((pair) => pair.some(({ process }) => process.state === "running"))

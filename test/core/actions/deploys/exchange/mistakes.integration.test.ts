@@ -1,9 +1,11 @@
 /* Ordinary deploys that could lose or double a payment. Each must be safe, or end in advice that makes it so. */
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, type Scope } from "effect"
+import { Context, Effect, type Scope } from "effect"
+import { EventStore } from "../../../../../core/index.ts"
 import { postgresServer } from "../../../../support/postgres-server.ts"
 import { resourcesOf } from "../../../../support/runtime.ts"
-import { waitFor } from "../../../../support/wait.ts"
+import { wait, waitFor } from "../../../../support/wait.ts"
+import { Withdrawal } from "../release.ts"
 import type { Release } from "./program.ts"
 import { startTeam } from "./team.ts"
 
@@ -254,6 +256,75 @@ describe("an action that has moved to another service under a new name, without 
     yield* declared.untilIdle
     assert.deepStrictEqual(team.orders, ["payout 1"])
     assert.isEmpty(yield* declared.faults)
+  })
+
+  test("parks a second delivery that a worker on another host was killed in, once its lease expires", function* (team) {
+    const old = yield* team.launch({ service: "web", payers: PAY })
+    const moved = yield* team.start(MOVED)
+    yield* moved.withdraw(1)
+    yield* old.untilPrinted("the bank has got payout 1")
+    yield* waitFor("the new name has paid", moved.actions.count({ state: "succeeded" }), (count) => count === 1)
+    yield* moved.sql("update blockwatcher_action_deliveries set holder = 'another-host' where state = 'running'")
+    yield* Effect.andThen(old.kill, moved.stop)
+
+    const declared = yield* team.start(DECLARED)
+    assert.strictEqual(yield* declared.actions.count({ state: "running" }), 1)
+    yield* declared.passHour
+    yield* declared.untilIdle
+    assert.deepStrictEqual(team.orders, ["payout 1"])
+    assert.strictEqual(yield* declared.actions.count({ action: "pay", state: "parked" }), 1)
+  })
+
+  test("forwards a deposit once that one name has handled while the other waited for confirmations", function* (team) {
+    yield* (yield* team.start({ service: "web", forwarders: { forward: 5 } })).stop
+    const release = { service: "worker", forwarders: { sweep: 0 } }
+    const moved = yield* team.start(release)
+    team.deposit("usdc", 7)
+    yield* waitFor("the new name has run", moved.actions.count({ state: "succeeded" }), (count) => count === 1)
+    yield* moved.stop
+
+    const declared = yield* team.start({ ...release, formerly: { sweep: ["forward"] } })
+    team.chain.mine(6)
+    yield* waitFor("the old name has its delivery", declared.actions.count({}), (count) => count === 2)
+    yield* declared.untilIdle
+    assert.deepStrictEqual(team.orders, ["forward 7"])
+  })
+
+  test("pays a withdrawal once whose transaction was open during the start", function* (team) {
+    yield* (yield* team.start({ service: "web", payers: PAY })).stop
+    yield* (yield* team.start(MOVED)).stop
+    const api = yield* team.start({ service: "api" })
+    const em = Context.get(api.runtime, EventStore).orm.em.fork()
+    yield* wait(() => em.begin())
+    yield* api.actions.emit(Withdrawal, 1, { em })
+
+    // A later start must also know that the names were joined late.
+    yield* (yield* team.start(DECLARED)).stop
+    const declared = yield* team.start(DECLARED)
+    yield* wait(() => em.commit())
+    yield* declared.untilIdle
+    assert.strictEqual(yield* declared.actions.count({}), 2)
+    assert.deepStrictEqual(team.orders, ["payout 1"])
+  })
+
+  test("parks a withdrawal that was cancelled under the new name only, until the operator retries it", function* (team) {
+    yield* (yield* team.start({ service: "web", payers: PAY })).stop
+    const idle = yield* team.start({ ...MOVED, ...IDLE })
+    yield* idle.withdraw(1)
+    const [unwanted] = (yield* idle.actions.list({ action: "payout" })).deliveries
+    yield* idle.actions.cancel(unwanted!.id)
+    yield* idle.stop
+
+    const declared = yield* team.start(DECLARED)
+    yield* declared.untilIdle
+    assert.isEmpty(team.orders)
+    const [parked] = (yield* declared.actions.list({ state: "parked" })).deliveries
+    assert.include(parked!.reason, "was cancelled")
+    assert.include((yield* declared.faults)[0]!.remedy, "cancelled on purpose")
+
+    yield* declared.actions.retry(parked!.id)
+    yield* declared.untilIdle
+    assert.deepStrictEqual(team.orders, ["payout 1"])
   })
 })
 

@@ -22,6 +22,8 @@ export interface Release extends Pick<ScriptedRelease, "service" | "retired" | "
   readonly ledgers?: Readonly<Record<string, ReadonlyArray<Token>>>
   /** The actions on withdrawals, each with the orders that it sends to the bank, such as "payout" and "fee". */
   readonly payers?: Readonly<Record<string, ReadonlyArray<string>>>
+  /** The actions that have the bank forward each deposit of USDC, each with the confirmations that it waits for. */
+  readonly forwarders?: Readonly<Record<string, number>>
   /** Whether its monitors name a network that does not exist, so that its start fails. */
   readonly hasTypo?: boolean
   /** Whether it only runs the actions, and leaves the network and the monitors to another process. */
@@ -53,7 +55,7 @@ const monitorOf = (token: Token, network: string) => ({
 const Deposit = Schema.Struct({ payment: Schema.Struct({ amount: Schema.String }) })
 
 export const layerOf = ({ databaseUrl, nodeUrl, bank }: Surroundings, release: Release) => {
-  const { ledgers = {}, payers = {}, formerly = {}, hasTypo, isWorker, ...options } = release
+  const { ledgers = {}, payers = {}, forwarders = {}, formerly = {}, hasTypo, isWorker, ...options } = release
   const send = Provider.operation({
     name: "send",
     repeat: "keyed",
@@ -65,11 +67,11 @@ export const layerOf = ({ databaseUrl, nodeUrl, bank }: Surroundings, release: R
   })
   // A row has no key that could hide a repeat.
   const rowOf = (amount: string) => ({ id: randomUUID(), amount })
-  const credits = Object.entries(ledgers).map(([name, tokens]) =>
+  const credits = Object.entries(ledgers).map(([name, monitors]) =>
     Action.whileStanding({
       name,
       formerly: formerly[name],
-      on: tokens.map((token) => Match.of(token, Deposit)),
+      on: monitors.map((token) => Match.of(token, Deposit)),
       apply: async ({ em, event }) => void em.create(Credit, rowOf(event.payload.payment.amount)),
       revert: async ({ em, event }) => void em.create(Credit, rowOf(`-${event.payload.payment.amount}`)),
     }),
@@ -85,6 +87,18 @@ export const layerOf = ({ databaseUrl, nodeUrl, bank }: Surroundings, release: R
       },
     }),
   )
+  const forwards = Object.entries(forwarders).map(([name, confirmations]) =>
+    Action.async({
+      name,
+      formerly: formerly[name],
+      on: Match.of("usdc", Deposit),
+      confirmations,
+      calls: { send },
+      run: async ({ calls, event }) => void (await calls.send(`forward ${event.payload.payment.amount}`)),
+    }),
+  )
+  const tokens = new Set(Object.values(ledgers).flat())
+  if (forwards.length > 0) tokens.add("usdc")
   const config = {
     chain_id: 31337,
     url: nodeUrl,
@@ -95,14 +109,14 @@ export const layerOf = ({ databaseUrl, nodeUrl, bank }: Surroundings, release: R
   }
   const resources = {
     networks: [{ id: "eth", module: evmRpc.name, config }],
-    monitors: Array.from(new Set(Object.values(ledgers).flat()), (token) => monitorOf(token, hasTypo ? "eht" : "eth")),
+    monitors: Array.from(tokens, (token) => monitorOf(token, hasTypo ? "eht" : "eth")),
   }
   return Blockwatcher.layer({
     ...options,
     storage: layerPostgres({ url: databaseUrl }),
     eventStore: EventStore.layerRuntime({ entities, prepare }),
     plugins: [evmRpc],
-    actions: [...credits, ...payouts],
+    actions: [...credits, ...payouts, ...forwards],
     ...(isWorker ? {} : { resources }),
   })
 }
