@@ -5,7 +5,7 @@
  * updates those rows, and runs none of the action's code.
  *
  * 1. Read what is stored about each id (`named-matches.ts`), and what the action has applied beside them.
- * 2. Leave a match alone while one of its deliveries is under way.
+ * 2. Leave a match alone while one of its deliveries is under way. With `--by-hand`, that refuses the whole repair.
  * 3. Decide about each other match with the nodes' help: `named-applied.ts` may revert one that the action has applied, and
  *    `named-unapplied.ts` may apply one that it has not.
  * 4. Return the plan. If there is any doubt about one match, as when the nodes disagree, refuse the whole repair instead.

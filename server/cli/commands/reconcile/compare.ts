@@ -27,7 +27,10 @@ import type { Setting } from "./setting.ts"
 import { judgeSurplus } from "./surplus.ts"
 import type { Judged } from "./verdict.ts"
 
-/** The blocks whose stored matches are needed to judge a pairing. */
+/**
+ * The blocks whose stored matches are needed to judge a pairing. The chain's payments are judged within `range`, and the
+ * ledger's entries within `booked`.
+ */
 const blocksToRead = (
   setting: Setting,
   { range, booked }: Sides,
