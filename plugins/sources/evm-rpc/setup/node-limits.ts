@@ -97,12 +97,15 @@ const servesTraces = Effect.fnUntraced(function* (ask: Ask, { number, hash, tran
   })
 })
 
+/** Base's public node refuses all logs in the words of a rate limit. A real limit would have hit the earlier calls too. */
+const refusesLogs = (failure: RpcFailure): boolean => says(failure, "noLogs")
+
 const tryNode = Effect.fnUntraced(function* (ask: Ask, { head, blockMs }: Intent) {
   // One URL may lead to several machines, of which some lack the newest block.
   const recent = Math.max(0, head.number - 2)
   const depth = Math.max(LEAST_OLD_BLOCKS, blockMs > 0 ? Math.round(OLD_MS / blockMs) : 0)
   const old = Math.min(recent, Math.max(1, head.number - depth))
-  const logs = yield* serves(logsOf(ask, recent))
+  const logs = yield* serves(Effect.catchIf(logsOf(ask, recent), refusesLogs, () => Effect.succeed(null)))
   const oldLogs = logs ? yield* serves(logsOf(ask, old)) : undefined
   const code = `0x6001${RETURN_WORD}`
   const [range, served] = yield* Effect.all([
