@@ -73,6 +73,7 @@ export const makeLayoutSteps = (scene: Scene, { server, chain, check }: Stage): 
     const { head } = oracle
     await check()
     if ((await server.ask(storedNetworks))!.includes(id)) {
+      layout.deletions++
       for (const monitor of layout.formerMonitors)
         await server.ask(Resources.use(({ deleteMonitor }) => deleteMonitor(monitor)))
       const deletion = Resources.use(({ deleteNetwork }) => deleteNetwork(id))

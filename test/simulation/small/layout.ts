@@ -23,6 +23,8 @@ export class Layout {
   passing: ReadonlyArray<Omit<Monitor, "isSpare">> = []
   /** The ids of the monitors that were renamed or dropped. An action stays subscribed, for their waiting matches. */
   readonly formerMonitors: Array<string> = []
+  /** How often the operator has deleted the former monitors through the API. */
+  deletions = 0
   /** From when the selectors include `payment`. */
   readonly plan: "never" | "later" | "always"
   includesPayment: boolean

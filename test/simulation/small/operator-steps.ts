@@ -51,6 +51,7 @@ export const makeOperatorSteps = (scene: Scene, server: Server, ledger: Ledger, 
     readonly file: string
     readonly noteLoss: ((networks: number) => void) | undefined
     readonly networks: ReadonlyArray<string>
+    readonly deletions: number
     readonly joined: Array<number>
     readonly left: Array<number>
   } | null = null
@@ -115,11 +116,18 @@ export const makeOperatorSteps = (scene: Scene, server: Server, ledger: Ledger, 
 
   const backUp = async () => {
     const file = `${scene.database}.backup-${++backups}`
-    backup = { file, noteLoss: ledger.noteBackup?.(), networks: server.stored, joined: [], left: [] }
+    backup = {
+      file,
+      noteLoss: ledger.noteBackup?.(),
+      networks: server.stored,
+      deletions: layout.deletions,
+      joined: [],
+      left: [],
+    }
     await Effect.runPromise(database.backUp(file, { beforeUpgrade: false }))
   }
 
-  const restoreBackup = async ({ file, noteLoss, networks, joined, left }: NonNullable<typeof backup>) => {
+  const restoreBackup = async ({ file, noteLoss, networks, deletions, joined, left }: NonNullable<typeof backup>) => {
     backup = null
     server.process.kill()
     await sleep(LONGEST_DELAY_MS + STEP_MS)
@@ -132,6 +140,7 @@ export const makeOperatorSteps = (scene: Scene, server: Server, ledger: Ledger, 
     const { isNewGeneration, takenOver, forgotten } = await Effect.runPromise(restore(database, file, mode))
     const later = server.stored.filter((id) => !networks.includes(id))
     server.stored = takenOver === null ? networks : [...networks, ...later]
+    if (way !== "lost file" && layout.deletions > deletions) ledger.noteReturnedMonitors?.()
     if (!isNewGeneration) return
     // Taking over keeps the list and the books. Only a network that was deleted after the backup starts a new generation.
     if (takenOver !== null) return

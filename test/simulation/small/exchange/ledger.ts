@@ -249,6 +249,9 @@ export const startExchange = Effect.fnUntraced(function* (scene: Scene) {
       await server.start()
     },
     noteBackup,
+    noteReturnedMonitors: () => {
+      team.monitorsReturnedAt = oracle.head
+    },
     differences: () => {
       const books = readBooks(path)
       return [

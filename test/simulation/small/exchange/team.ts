@@ -22,7 +22,7 @@ export class Team {
   readonly matchedTwice = new Set<string>()
   /** The actions and event types that were dropped on purpose. */
   readonly dropped = new Set<string>()
-  /** The chain's head when a release brought back the monitors that a rollback had removed. Until then, nothing may be missed. */
+  /** The chain's head when a release or a restore brought back monitors that were removed. Until then, nothing may be missed. */
   monitorsReturnedAt: number | null = null
   /** Whether a fault has made the team declare `formerNames` after all. */
   declaresLate = false
