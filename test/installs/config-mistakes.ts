@@ -55,7 +55,7 @@ const OF_USERS: Readonly<Record<string, Example>> = {
   myDestination: { define: "defineSink", ...OWN_CONFIG },
   mySource: { define: "defineNetwork", ...OWN_CONFIG },
   myEvents: { define: "defineNetwork", ...OWN_CONFIG },
-  myBlocks: { define: "defineNetwork", required: 0, config: { url: "", confirmations: 1 } },
+  myBlocks: { define: "defineNetwork", required: 1, config: { chain: "", url: "", confirmations: 1 } },
 }
 
 /** A call with a mistake. The error must be on the line of `key`, or name it. */
