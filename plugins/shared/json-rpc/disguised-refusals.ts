@@ -3,9 +3,9 @@
  * `eth_getLogs` with HTTP 429, so waiting never helps, while the same logs are to be had from receipts.
  *
  * 1. Each such failure starts or extends the method's streak, and any result of the method ends it.
- * 2. Once the streak has lasted as long as the dialect asks, the call is tried twice more, between calls of other
+ * 2. Once the streak has lasted as long as the dialect asks, the method is tried twice more, between calls of other
  *    methods. A rate limit, a spent quota or an outage would hit one of those too.
- * 3. If only the call itself fails, the method's failures have the kind `unsupported` until it returns a result.
+ * 3. If only that method fails, the method's failures have the kind `unsupported` until it returns a result.
  *
  * This wraps the transport, so the batcher does not slow the other calls down for a rate limit that does not exist.
  */
@@ -69,12 +69,16 @@ export const withDisguisedRefusals = (
   })
 
   /** Whether the call keeps failing while the witnesses work. */
-  const failsAlone = Effect.fnUntraced(function* (call: Call, failure: RpcFailure, { witnesses }: RefusalCheck) {
+  const failsAlone = Effect.fnUntraced(function* (
+    call: Call,
+    failure: RpcFailure,
+    { witnesses, simplest }: RefusalCheck,
+  ) {
     yield* respectRetryAfter(failure)
     if (!wasHandled(yield* sendAlone(witnesses[0]))) return false
     // Two trials in a row, because a rate limit may refuse exactly every second call.
     for (let trial = 0; trial < 2; trial++) {
-      const answer = yield* sendAlone(call)
+      const answer = yield* sendAlone(simplest ?? call)
       if (Result.isSuccess(answer)) noteResult(call.method)
       if (Result.isSuccess(answer) || !mayBeDisguised(answer.failure)) return false
       yield* respectRetryAfter(answer.failure)

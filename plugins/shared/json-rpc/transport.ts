@@ -57,6 +57,8 @@ export interface RefusalCheck {
   readonly afterMs: number
   /** How often it must have failed. */
   readonly afterFailures: number
+  /** The simplest call of the method, if the failure may be due to the parameters of the one that has failed. */
+  readonly simplest?: Call
   /** Calls of other methods that must work. The first is sent before the trial, and all are sent after it. */
   readonly witnesses: readonly [Call, ...ReadonlyArray<Call>]
 }

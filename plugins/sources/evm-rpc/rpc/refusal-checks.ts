@@ -9,6 +9,12 @@ const HEADER: Call = { method: "eth_getBlockByNumber", params: ["latest", false]
 /** Receipts replace refused logs. A node that is too busy for them as well has only run out of quota. */
 const RECEIPTS: Call = { method: "eth_getBlockReceipts", params: ["latest"] }
 
+/** One search for logs can keep failing while the node serves others, so the method is tried with the cheapest filter. */
+const NEWEST_LOGS: Call = {
+  method: "eth_getLogs",
+  params: [{ address: `0x${"b1".repeat(20)}`, fromBlock: "latest", toBlock: "latest" }],
+}
+
 const AT_ONCE = { afterMs: 0, afterFailures: 1 }
 const SOON = { afterMs: 20_000, afterFailures: 5 }
 /** Longer than a rate limit that is counted by the minute. */
@@ -20,7 +26,7 @@ export const refusalCheckOf: RefusalCheckOf = (method, failure, wasServed) => {
   const usual = wasServed ? LATE : SOON
   if (method === "eth_getLogs") {
     const ifKnownWords = wasServed ? SOON : AT_ONCE
-    return { ...(says(failure, "noLogs") ? ifKnownWords : usual), witnesses: [HEADER, RECEIPTS] }
+    return { ...(says(failure, "noLogs") ? ifKnownWords : usual), simplest: NEWEST_LOGS, witnesses: [HEADER, RECEIPTS] }
   }
   if (method === "eth_getBlockReceipts") return { ...usual, witnesses: [HEADER] }
   // Blocks that no node traces are skipped, so a tracer that has worked, or is merely down, is waited for.
