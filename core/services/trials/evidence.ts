@@ -71,6 +71,8 @@ const checkIn = Effect.fnUntraced(function* (
     onFailure: ({ reason }) => unchecked(reason),
   })
   if (fate.kind === "paid" || fate.kind === "disproved") return fate
+  // The scan has just found the payment, and no receipt or trace denies it. Some nodes hide the chain's own transactions.
+  if (isScanned && fate.kind === "unchecked") return fate
   const transaction = placeOf(match.event)?.transaction
   if (transaction == null || source.lacksTransaction === undefined) return fate
   const isAbsent = yield* Effect.orElseSucceed(source.lacksTransaction(block, transaction), () => false)

@@ -1,4 +1,11 @@
-/* Checks a payment without `eth_getLogs`, whose answers nothing proves: a log in its receipt, and the coin in traces. */
+/*
+ * Checks a credited payment for `reconcile` and `actions repair`. It does not rely on `eth_getLogs`, because nothing
+ * proves those answers: it looks for a token transfer in the transaction's receipt, and for the native token in traces.
+ *
+ * For example, a node's logs report a transfer of 7,000, and the receipt has one of 700. If that receipt is complete,
+ * the payment is `unpaid`. If it may have been cut short, the payment is only `doubted` until a second node agrees,
+ * because an operator reverses an `unpaid` credit. If no node serves the receipt, the check fails, and accuses nobody.
+ */
 import { Effect, Result, Schema, SchemaTransformation } from "effect"
 import {
   type Anchor,
@@ -32,6 +39,7 @@ import { Bloom } from "../wire/bloom.ts"
 import type { Header } from "../wire/header.ts"
 import { encodedOf, type Log, readLogs, transactionHashOf } from "../wire/logs.ts"
 import { paymentsOfLogs } from "../wire/payments.ts"
+import { transactionReceipt } from "../wire/receipt.ts"
 import { TRANSFER_TOPIC, transferIn } from "../wire/token-transfer.ts"
 import { readTransactions } from "../wire/transactions.ts"
 import { makeQuickReads, paysInCalls, type QuickReads } from "./quick-checks.ts"
@@ -104,6 +112,21 @@ export const lacksTransaction = Effect.fnUntraced(function* ({ nodes }: Chain, b
     isLacking = true
   }
   return isLacking
+})
+
+/**
+ * Whether some node serves the receipts of a block, so that one missing receipt is not explained by pruning. It asks for
+ * that of the block's last transaction. A block without transactions has none, so there any answer counts.
+ */
+const servesReceiptsOf = Effect.fnUntraced(function* ({ nodes }: Chain, block: Anchor, missing: string) {
+  const serves = Effect.fnUntraced(function* (node: RpcNode) {
+    const last = (yield* transactionHashes(node, { number: block.primary, hash: block.hash })).at(-1)
+    const hasReceipt = yield* node.client.getWith(transactionReceipt(last ?? missing), (answer) => answer !== null)
+    return hasReceipt || last === undefined
+  })
+  for (const node of inOrderOfHealth(nodes.list))
+    if (yield* Effect.orElseSucceed(serves(node), () => false)) return true
+  return false
 })
 
 /**
@@ -180,7 +203,8 @@ const checkReceipt = Effect.fnUntraced(function* (
 const WITNESSES = 2
 
 /** Asks one node after the other until a receipt has the payment, so that one node's wrong receipt accuses nobody. */
-const checkLog = Effect.fnUntraced(function* ({ nodes, chainId }: Chain, quick: QuickReads, claim: PaymentClaim) {
+const checkLog = Effect.fnUntraced(function* (chain: Chain, quick: QuickReads, claim: PaymentClaim) {
+  const { nodes, chainId } = chain
   const logged = yield* readClaim(claim, Logged)
   const count = yield* countOf(chainId, claim)
   if (claim.isScanned) {
@@ -195,7 +219,14 @@ const checkLog = Effect.fnUntraced(function* ({ nodes, chainId }: Chain, quick: 
     else if (check.success === "paid") return "paid"
     else checks.push(check.success)
   }
-  if (checks.length === 0) return yield* new SourceUnavailable({ reason: reasons.join("; ") })
+  if (checks.length === 0) {
+    const { hash } = logged.transaction
+    const mayBeInvented =
+      claim.isScanned &&
+      (yield* lacksTransaction(chain, claim.block, hash)) &&
+      (yield* servesReceiptsOf(chain, claim.block, hash))
+    return mayBeInvented ? "doubted" : yield* new SourceUnavailable({ reason: reasons.join("; ") })
+  }
   if (checks.includes("unpaid")) return "unpaid"
   if (checks.filter((check) => check === "unconfirmed").length >= WITNESSES) return "unpaid"
   // A pruned receipt casts no doubt on what the scan has found.

@@ -85,6 +85,23 @@ const PRUNED_STATE: NodeFault = {
       : answer(),
 }
 
+const PRUNED_RECEIPTS: NodeFault = {
+  name: "pruned-receipts",
+  says: "answers null for every receipt",
+  answer: ({ method }, _, answer) => (method.includes("Receipt") ? { result: null } : answer()),
+}
+
+const HIDES_FIRST_TRANSACTION: NodeFault = {
+  name: "hides-first-transaction",
+  says: "leaves the first of several transactions out of a block, as some nodes do with a chain's own transactions",
+  answer: onObjects((object) => {
+    const { transactions } = object
+    return Array.isArray(transactions) && transactions.length > 1
+      ? { ...object, transactions: transactions.slice(1) }
+      : object
+  }),
+}
+
 /** Adds a transfer of 7,000 beside that of 700, in a transaction that does not exist. */
 const INVENTS_TRANSACTION = lies(invents(700, 7000, { transactionHash: pad("0xabc"), transactionIndex: "0x9" }))
 
@@ -173,6 +190,21 @@ describe("--strict", () => {
       const databases = { database: yield* newDatabase, programDatabase: yield* newDatabase }
       const coins = yield* deploy({ on: COINS, ...databases })
       for (const fault of [PRUNED_STATE, noTraces()]) yield* assertPasses(coins, [fault], /^1 credit was not checked/)
+    }),
+  )
+
+  it.live("passes a sound ledger with a note if the node serves no receipts and hides a transaction", () =>
+    Effect.gen(function* () {
+      const { deploy, node, chain } = yield* makeExchange
+      chain.mine(1, depositsAtOnce(20))
+      const { check } = yield* deploy({ on: TOKENS })
+      for (const faults of [NO_RECEIPTS, [PRUNED_RECEIPTS]]) {
+        const mend = node.misbehave(...faults, HIDES_FIRST_TRANSACTION)
+        const report = yield* check("action", STRICT)
+        assert.deepInclude(report, { clean: true, findings: [], unchecked: [] }, JSON.stringify(report))
+        assert.match(report.notes.join(), /^2 credits were not checked against a receipt/)
+        mend()
+      }
     }),
   )
 
