@@ -41,7 +41,8 @@ const ADVICE: Readonly<Record<Cause, string>> = {
   undecided: "These could not be decided. Look each one up on the chain before you change the ledger.",
 }
 
-const ONLY_STORES = "This backfill only stores matches and runs no action, so it repeats nothing."
+const ONLY_STORES =
+  "This backfill only stores matches and runs no action, so it repeats nothing. If the repair cannot rule out an earlier credit, it refuses that payment and prints other steps."
 
 const THEN_BY_HAND =
   "For an Action.whileStanding, then record that with `actions repair ACTION ID --by-hand`, so that it does not revert them again."
