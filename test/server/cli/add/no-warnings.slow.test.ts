@@ -1,0 +1,37 @@
+/* The files that `init`, `add` and `watch` write must not make a mistake that `check` warns of. */
+import { readFileSync, writeFileSync } from "node:fs"
+import { join } from "node:path"
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { parseDocument } from "yaml"
+import { anvil } from "../../../support/anvil.ts"
+import { temporaryFolder, writeFiles } from "../../../support/process.ts"
+import { run } from "../../../support/setup.ts"
+import { StandardContracts } from "../../../support/standard-contracts.ts"
+
+/** Keeps the commands from asking a public service for ABIs. */
+const turnOffAbiServices = (file: string) => {
+  const network = parseDocument(readFileSync(file, "utf8"))
+  network.setIn(["config", "abi_services"], false)
+  writeFileSync(file, network.toString())
+}
+
+it.live.each(["alerts", "deposits"])("a project for %s passes check --strict with no word about payments", (purpose) =>
+  Effect.gen(function* () {
+    // The warning about `confirmations: 0` concerns only public chains, so the node claims to be Ethereum.
+    const node = yield* anvil(["--chain-id", "1"])
+    const token = yield* Effect.promise(() => new StandardContracts(node).token())
+    const cwd = yield* temporaryFolder
+    const succeed = Effect.fnUntraced(function* (command: string) {
+      const { code, text } = yield* run(cwd, ...command.split(" "))
+      assert.strictEqual(code, 0, text)
+      return text
+    })
+    yield* succeed(`init --rpc-url ${node.url} --for ${purpose} --network eth --yes`)
+    turnOffAbiServices(join(cwd, "my-seeds/networks/eth.yaml"))
+    yield* writeFiles(cwd, { "my-seeds/lists/customers.json": { id: "customers", values: [] } })
+    yield* succeed(`add ${token} --preset deposits --set payments=true --set list=customers --yes`)
+    yield* succeed(`watch ${token}`)
+    assert.notMatch(yield* succeed("check --strict"), /payment/)
+  }),
+)
