@@ -1,14 +1,14 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Fiber } from "effect"
 import { Transient } from "../../../../../core/index.ts"
 import { waitForLetters } from "../../../../support/dead-letters.ts"
 import { Gate } from "../../../../support/gate.ts"
 import { receiver } from "../../../../support/host-sinks.ts"
 import { waitForCheckpoint, waitForInFlight } from "../../../../support/network.ts"
-import { resourcesOf, startRuntime } from "../../../../support/runtime.ts"
+import { databaseFile, networkNow, resourcesOf, startProcess, startRuntime } from "../../../../support/runtime.ts"
 import { definitions, transfer } from "../../../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../../../support/scripted-source.ts"
-import { waitUntil } from "../../../../support/wait.ts"
+import { waitFor, waitUntil } from "../../../../support/wait.ts"
 
 const range = (from: number, to: number) => Array.from({ length: to - from + 1 }, (_, i) => from + i)
 
@@ -141,6 +141,36 @@ describe("a sink that takes several deliveries at once", () => {
         range(1, 6).map((value) => `+${value}`),
       )
     }),
+  )
+
+  it.live(
+    "gets nothing more once a delivery gives up in a drain, also if its worker was waiting for the database",
+    () =>
+      Effect.gen(function* () {
+        const feed = new ScriptedFeed()
+        feed.append(range(1, 70).map(transfer))
+        const a = receiver("a", {
+          buffer: "DURABLE",
+          concurrency: 64,
+          retry: { maxAttempts: 3, initialBackoffMs: 600_000, maxBackoffMs: 600_000 },
+          before: (what) => (what === "+1" ? new Transient({ reason: "down" }) : Effect.void),
+        })
+        // The worker reads the age of its buffer before each chunk of 64 rows. It waits here before the second chunk.
+        const reading = new Gate("closed")
+        const { runtime, close } = yield* startProcess(
+          yield* databaseFile,
+          { plugins: [scriptedSource(feed)], resources: definitions([a.sink]) },
+          () => ({ oldestOwed: () => Effect.as(a.attempts.length > 0 ? reading.pass : Effect.void, null) }),
+        )
+        yield* reading.reached
+        yield* waitUntil("the first chunk was tried", () => a.attempts.length === 64)
+
+        const closing = yield* Effect.forkChild(close)
+        yield* waitFor("the network drains", networkNow(runtime, "test"), ({ state }) => state === "DRAINING")
+        yield* reading.open
+        yield* Fiber.join(closing)
+        assert.lengthOf(a.attempts, 64)
+      }),
   )
 
   it.live("has the budget of its throttle reserved by what is under way, and returned by what fails", () =>
