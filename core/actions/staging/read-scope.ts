@@ -1,8 +1,13 @@
 // oxlint-disable no-underscore-dangle -- MikroORM's names
 /*
- * Works out which rows a read through MikroORM depends on. Only plain reads are understood: a condition on an entity's own
- * columns, and the entities that its foreign keys point to. Any other read, such as one with a join to a collection, a
- * formula or raw SQL, is taken to depend on every table.
+ * Works out which rows a read through MikroORM depends on, so that batch-reads.ts can tell whether the earlier events of a
+ * batch have changed them.
+ *
+ * For example, `em.findOne(Account, 7)` depends on one row, and `em.find(Entry, { account: 7 })` on the table of entries.
+ * So a batch that has added an entry may still make the first read, but must be split for the second.
+ *
+ * Only plain reads are understood: a condition on an entity's own columns, and the entities that its foreign keys point
+ * to. Any other read, such as one with a join to a collection, a formula or raw SQL, is taken to depend on every table.
  */
 import {
   type EntityManager,

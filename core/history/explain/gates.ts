@@ -1,4 +1,13 @@
-/* Why a gate made no match of a hit. The stored rows say what it did, and its real session what it would do. */
+/*
+ * The part of `explain` that says why a gate produced no match for a *hit*, which is an event that passed the predicate.
+ *
+ * For example, a threshold needs 3 transfers within 10 minutes, and the user asks about the second. The gate has stored
+ * two hits in that window, so the answer is "The gate holds it: 2 of 3 hits".
+ *
+ * If the gate has a row for the hit, that row says what happened. If it has none, for example because the monitor was
+ * created later, the hit is given to a real gate session with the earlier stored hits, to see what would have happened.
+ * Old rows are pruned, so a missing row proves nothing, and the answer then says what is no longer known.
+ */
 import { Effect } from "effect"
 import { formatDuration, formatTime } from "../../base/format.ts"
 import { defang } from "../../base/defang.ts"

@@ -1,4 +1,13 @@
-/* Makes a test of what a backtest sees. */
+/*
+ * Saves what a backtest sees as a monitor test, which can then run without a node.
+ *
+ * For example, a backtest selects 300 transfers, of which 2 pass the predicate. The test gets those 2, and the first 50
+ * of the others (`MAX_MISSES`), each with its time. The recorder then plays the test, and writes each result into it as
+ * the expectation. If that gives another number of matches than the chain did, no test is saved, because it would
+ * describe something that did not happen.
+ *
+ * A test that would exceed a limit ends early, and the result says in which block and why.
+ */
 import { Effect, Predicate, Record, Result } from "effect"
 import { counted } from "../../base/format.ts"
 import { readSelector } from "../../definitions/compile/monitor.ts"

@@ -1,4 +1,12 @@
-/* What earlier releases can store, but not run. If one would not even start with it, list it in unreadable.ts too. */
+/*
+ * Finds the definitions in a backup that an earlier release can store, but cannot run, so that `downgrade` can name them.
+ *
+ * For example, a monitor's predicate calls `abs()`. Its row fits the tables of a release from before that function, but
+ * that release cannot compile the predicate, so the monitor would see nothing after the downgrade.
+ *
+ * Each earlier format has a list of what its release lacks. Add a new key, function or source to those lists. If the
+ * release would not even start with it, list it in unreadable.ts too.
+ */
 import { Effect, Predicate } from "effect"
 import type { MonitorDefinition, NetworkDefinition, ResourceKind, SinkDefinition } from "../../model/resource.ts"
 import type { RouteDefinition } from "../../model/routing.ts"

@@ -1,4 +1,16 @@
-/* Decides which sinks of a backfill provably lack a match. */
+/*
+ * Decides which sinks get a match that a backfill has found. Sending it to a sink that already has it could credit a
+ * deposit twice, so by default it goes only to a sink that provably lacks it.
+ *
+ * For example, a backfill of blocks 100 to 200 finds three matches for the sink `ledger`:
+ *
+ * - The match in block 190 has a stored delivery to `ledger`, so the sink has it, and nothing is sent.
+ * - The match in block 180 has no delivery, and nothing of that block was pruned. The sink lacks it, so it is sent.
+ * - The match in block 110 has no delivery, but the deliveries up to block 150 were pruned. That is a *doubt*: the match
+ *   is withheld and reported, unless the operator has asked for such matches.
+ *
+ * A restore, an edit of the monitor and a rename cause doubts too. withheld-matches.ts lists them all.
+ */
 import { Struct } from "effect"
 import { type Emission, emissionOf, type NewMatch, type OpenedMatch } from "../../rules/gates/emission.ts"
 import { type Cursor, formatCursor, isAfter } from "../../model/cursor.ts"

@@ -1,4 +1,14 @@
-/* Finds the holders of a contract's roles, as its standards declare them. */
+/*
+ * Finds who holds a contract's roles. Most contracts cannot list their holders, and only answer whether one address has
+ * one role. So we collect candidates, and ask the contract about each.
+ *
+ * The candidates come from the contract's own lists if it has any, from its logs of grants, and from the last inspection.
+ * For example, the logs show that 3 addresses were made admins, and `hasRole` confirms 2. Those 2 are the members. The
+ * third is remembered as a former holder, and is checked again next time.
+ *
+ * A node may have pruned old logs, and the work for one contract has limits (`MAX`). If either may hide a holder, the
+ * result says so in `hidesRoles` or `hidesMembers`, so that the watch does not claim more than it has seen.
+ */
 import { Effect, Result } from "effect"
 import type { Hex } from "viem"
 import { decodeEventLog, parseAbi, toEventSelector, toHex } from "viem/utils"

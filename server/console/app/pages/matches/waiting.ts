@@ -1,4 +1,12 @@
-/* Reads the stages, the time left and the effects of a waiting call from its events. */
+/*
+ * Turns the events of a *waiting call* into what the console's panel shows: its stages, the time left, and its effects.
+ * A waiting call has been proposed or scheduled in a Safe, a governor or a timelock, and has not run yet.
+ *
+ * For example, a Safe that needs 3 signatures has a proposal with 2, which would schedule an upgrade with a delay of two
+ * days. The panel shows the stages "In the Safe's queue" (reached), "At least 2 of 3 signatures", "In the timelock",
+ * "Ready" and "Run". An event describes only the call's state at that time, so the time at which a stage was reached
+ * comes from the call's earlier matches, which are its *story*.
+ */
 import { formatAmount } from "../../../../../core/base/format.ts"
 import { capitalised } from "../../ui/badge.tsx"
 import { counted, formatDuration, formatInteger } from "../../ui/values.tsx"
