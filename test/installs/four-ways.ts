@@ -1,15 +1,8 @@
 /* Follows the README's first program, its section "Four ways to use it", and the API's example of graphql-ws, as they are printed. */
 import { assert, vi } from "vitest"
-import { codeBlocks } from "../support/code-blocks.ts"
+import { printed } from "../support/code-blocks.ts"
 import { graphql } from "../support/graphql.ts"
 import type { Project } from "./project.ts"
-
-/** The only block of a page that contains a text. */
-export const printed = (page: string, language: string, text: string): string => {
-  const found = codeBlocks(language).filter(({ place, code }) => place.startsWith(`${page}:`) && code.includes(text))
-  assert.lengthOf(found, 1, `the blocks of ${page} with ${text}`)
-  return found[0]!.code
-}
 
 const SET_UP = printed("README.md", "sh", "npm init").trim().split("\n")
 

@@ -3,9 +3,9 @@ import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import manifest from "../../package.json" with { type: "json" }
-import { printed } from "../installs/four-ways.ts"
 import { root } from "../installs/project.ts"
 import { startNode } from "../released/chain.ts"
+import { printed } from "../support/code-blocks.ts"
 import { launchProgram, temporaryFolder, writeFiles } from "../support/process.ts"
 
 /** A checkout with these further files, after the script that `npm ci` runs in it. */

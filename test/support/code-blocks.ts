@@ -28,6 +28,25 @@ const CODE_BLOCKS = globSync(["README.md", "{docs,examples}/**/*.md"], { cwd: ro
 export const codeBlocks = (...languages: ReadonlyArray<string>): Array<CodeBlock> =>
   CODE_BLOCKS.filter(({ language }) => languages.includes(language))
 
+const blocksOn = (page: string) => CODE_BLOCKS.filter(({ place }) => place.startsWith(`${page}:`))
+
+/** The only block of a page that has this language and contains a text. */
+export const printed = (page: string, language: string, text: string): string => {
+  const found = blocksOn(page).filter((block) => block.language === language && block.code.includes(text))
+  if (found.length !== 1) throw new Error(`${page} has ${found.length} ${language} blocks that contain ${text}`)
+  return found[0]!.code
+}
+
+/** A first line that names a file, as in `// main.ts`, `# seeds/sinks/shop.yaml` or `-- schema.sql`. */
+const FILE_NAME = /^(?:\/\/|#|--) ([\w./-]*\.\w+)\n/
+
+/** The files that a page tells its reader to save. */
+export const filesOf = (page: string): Array<CodeBlock & { readonly file: string }> =>
+  blocksOn(page).flatMap((block) => {
+    const file = FILE_NAME.exec(block.code)?.[1]
+    return file === undefined ? [] : [{ ...block, file }]
+  })
+
 const MAX_EXAMPLE_LINES = 15
 
 /** The only network or monitor with this id in the JSON and YAML blocks. It must be short. */
