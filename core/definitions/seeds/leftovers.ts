@@ -37,7 +37,7 @@ const wordingOf = ({ kind, path, keptBecause }: LeftRecord): readonly [fact: str
   const remedy =
     keptBecause === undefined ? "Start the program with `prune: true` to delete it." : "Delete it through the API."
   const ifShared = "If an action of another program needs it, give each program a `service` instead."
-  return ["it has left the program's `resources`", kind === "monitor" ? `${remedy} ${ifShared}` : remedy]
+  return ["it is no longer in the program's `resources`", kind === "monitor" ? `${remedy} ${ifShared}` : remedy]
 }
 
 /** Whether a monitor runs, and a ledger may count its payments a second time under the id that it was renamed to. */
