@@ -3,6 +3,9 @@ import * as NodeServices from "@effect/platform-node/NodeServices"
 import { assert, describe, it } from "@effect/vitest"
 import { ConfigProvider, Effect, type Schema } from "effect"
 import { jsonSchemaOf, type Shape } from "../../core/plugin/config/json-schema.ts"
+import type { EngineSettings } from "../../core/runtime/engine/settings.ts"
+import type { RuntimeOptions } from "../../core/services/blockwatcher.ts"
+import manifest from "../../package.json" with { type: "json" }
 import { readEnvironment } from "../../server/environment.ts"
 import { stalePages } from "../../tools/docs/pages.ts"
 
@@ -74,4 +77,53 @@ describe("the written part of the manual names", () => {
       )
     }),
   )
+})
+
+describe("the TypeScript reference", () => {
+  // The compiler keeps these two lists complete.
+  const options: Record<keyof RuntimeOptions<never>, true> = {
+    storage: true,
+    resources: true,
+    prune: true,
+    seeds: true,
+    plugins: true,
+    pluginDirectories: true,
+    reloadPlugins: true,
+    actions: true,
+    eventStore: true,
+    service: true,
+    retired: true,
+    egress: true,
+    cluster: true,
+    publicUrl: true,
+    startAfter: true,
+    heartbeat: true,
+    settings: true,
+  }
+  const settings: Record<keyof EngineSettings, true> = {
+    journalDepth: true,
+    feedRetention: true,
+    drainTimeoutMs: true,
+    actionConcurrency: true,
+    actionRetentionMs: true,
+    auditRetentionMs: true,
+    unknownActionTimeoutMs: true,
+  }
+
+  it("has a row for each option and setting of the runtime, and for nothing else", () => {
+    const rows = [...textAt("typescript#Options").matchAll(/^\| `(\w+)` \|/gm)].map(([, name]) => name)
+    assert.sameMembers(rows, Object.keys({ ...options, ...settings }))
+  })
+
+  it("names every entry point of the package", () => {
+    // Built-in plugins are listed by name, below their common prefix.
+    const names = Object.keys(manifest.exports)
+      .filter((path) => path !== "./package.json")
+      .map((path) => path.replace("./plugins/", "").replace(/^\./, manifest.name))
+    assertNamed(names, "typescript#Entry points")
+  })
+
+  it("installs the version of MikroORM that the package depends on", () => {
+    assert.include(textAt("typescript#MikroORM"), `@mikro-orm/core@${manifest.dependencies["@mikro-orm/core"]}\n`)
+  })
 })

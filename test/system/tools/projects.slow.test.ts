@@ -5,7 +5,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { pad, toEventSelector, toHex } from "viem"
 import { Anvil } from "../../support/anvil.ts"
-import { codeBlocks } from "../../support/code-blocks.ts"
+import { printed } from "../../support/code-blocks.ts"
 import { freePort } from "../../support/free-port.ts"
 import { launchProgram, temporaryFolder, writeFiles } from "../../support/process.ts"
 import { programPath } from "../../support/programs.ts"
@@ -17,9 +17,7 @@ const NEXT = [process.execPath, "--require", "./offline.cjs", "node_modules/next
 const NO_TELEMETRY = { NEXT_TELEMETRY_DISABLED: "1" }
 const CUSTOMER = `0x${"22".repeat(20)}` as const
 
-const printed = (text: string): string =>
-  codeBlocks("javascript", "json").find(({ place, code }) => place.includes("embedding.md") && code.includes(text))!
-    .code
+const TSCONFIG = printed("docs/guides/embedding.md", "json", "compilerOptions")
 
 const SERVICE = readFileSync(join(root, "examples/deposit-service.ts"), "utf8")
   .replace("chain_id: 1,", "chain_id: 31337,")
@@ -74,13 +72,13 @@ const makeProject = Effect.fnUntraced(function* ({ hasTypes }: { readonly hasTyp
 })
 
 it.live(
-  "the guide's recipe keeps one runtime under next dev with an edit, and under next start",
+  "the manual's recipe keeps one runtime under next dev with an edit, and under next start",
   () =>
     Effect.gen(function* () {
       const cwd = yield* makeProject({ hasTypes: false })
       yield* copyInto(cwd, dirname(programPath("next")), "node_modules")
       for (const file of ["load-deposits.js", "instrumentation.js", "next.config.mjs"])
-        yield* writeFiles(cwd, { [file]: printed(`// ${file}`) })
+        yield* writeFiles(cwd, { [file]: printed("docs/reference/typescript.md", "javascript", `// ${file}`) })
       yield* writeFiles(cwd, { "deposits.ts": SERVICE, "app/route.js": ROUTE, "offline.cjs": OFFLINE })
       const anvil = yield* Effect.acquireRelease(
         wait(() => Anvil.start()),
@@ -118,7 +116,7 @@ it.live(
         "app/route.js": ROUTE.replace("amounts", "edited"),
       })
       yield* dev.shows("edited: 1")
-      // As the guide warns, the action's old code runs until a restart.
+      // As the manual warns, the action's old code runs until a restart.
       yield* pay(2)
       yield* dev.shows("edited: 1,2")
       yield* dev.stop
@@ -142,7 +140,7 @@ it.live(
     Effect.gen(function* () {
       const project = yield* makeProject({ hasTypes: true })
       const cwd = join(project, "program")
-      yield* writeFiles(cwd, { "deposits.ts": SERVICE, "tsconfig.json": printed("compilerOptions") })
+      yield* writeFiles(cwd, { "deposits.ts": SERVICE, "tsconfig.json": TSCONFIG })
       yield* succeed(cwd, ...TSC)
       yield* copyInto(cwd, programPath("mikro-orm-other"), "node_modules/@mikro-orm/core")
       const guide = readFileSync(join(root, "docs/guides/troubleshooting.md"), "utf8")
