@@ -84,8 +84,10 @@ const reorganise = Effect.fnUntraced(function* (wallet: Wallet, holders: Readonl
   // The node's clock went back with the blocks.
   const now = yield* Clock.currentTimeMillis
   yield* wallet.attempt((client) => client.request<SetTime>({ method: "anvil_setTime", params: [now] }))
-  const blocks = depth === 1 ? `block ${head} was` : `blocks ${first} to ${head} were`
-  yield* Effect.logInfo(`devnet: ${blocks} reorganised; ${again.length} of ${old.length} transactions were mined again`)
+  const blocks = depth === 1 ? `block ${head}` : `blocks ${first} to ${head}`
+  yield* Effect.logInfo(
+    `devnet: a reorg replaced ${blocks}; ${again.length} of ${old.length} transactions were mined again`,
+  )
 })
 
 /**
@@ -104,9 +106,7 @@ export const keepReorganising = Effect.fnUntraced(function* (
     yield* Effect.sleep(waitMs)
     yield* wallet.mining
       .withPermit(reorganise(wallet, holders, above))
-      .pipe(
-        Effect.catchTag("DevnetError", ({ message }) => Effect.logWarning(`${message}; the reorganisation is skipped`)),
-      )
+      .pipe(Effect.catchTag("DevnetError", ({ message }) => Effect.logWarning(`${message}; the reorg is skipped`)))
   })
   return yield* backgroundJob("reorganise the devnet", next)
 })

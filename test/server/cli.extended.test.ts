@@ -194,7 +194,7 @@ describe("blockwatcher check", () => {
     assert.strictEqual(await ended, 0, output.stderr)
     for (const text of ["cannot render a retraction", "will get digests", "byteLength"])
       assert.include(output.stdout, text)
-    assert.notInclude(output.stdout, "puts the new")
+    assert.notInclude(output.stdout, "creates the")
     assert.match(output.stdout, /\nFound \d+ warnings in the environment and 3 seed files in .*\n$/)
   })
 

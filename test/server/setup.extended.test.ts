@@ -75,11 +75,11 @@ describe("init and add", () => {
 
       // The server started before these variables were in its .env.
       assert.strictEqual((yield* run(cwd, "init", "--rpc-url", url, "--network", "second")).code, 0)
-      yield* server.waitUntil("the network is put", () => server.output.stdout.includes("puts the new network second"))
+      yield* server.waitUntil("the network is put", () => server.output.stdout.includes("creates the network second"))
       yield* writeFiles(cwd, { "my-seeds/sinks/hook.yaml": "{ id: hook, module: webhook, config: { url: env:HOOK } }" })
       yield* server.waitUntil("the sink is refused", () => JSON.stringify(server.output).includes("HOOK is not set"))
       yield* writeFiles(cwd, { ".env": `${read(".env")}HOOK=${ping}\n` })
-      yield* server.waitUntil("the sink is put", () => server.output.stdout.includes("puts the new sink hook"))
+      yield* server.waitUntil("the sink is put", () => server.output.stdout.includes("creates the sink hook"))
     }),
   )
 })

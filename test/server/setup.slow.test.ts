@@ -316,7 +316,7 @@ describe("the demo", () => {
   it.live("leaves the seeds and the database of a real server's .env alone", () =>
     Effect.gen(function* () {
       const { text, databases } = yield* startWith("env:NODE_URL")
-      assert.match(text, /the demo ignores the settings in \.env[^]*puts the new network devnet/)
+      assert.match(text, /the demo ignores the settings in \.env[^]*creates the network devnet/)
       assert.isEmpty(databases)
     }),
   )
@@ -325,14 +325,14 @@ describe("the demo", () => {
     Effect.gen(function* () {
       const { text, databases } = yield* startWith("env:NODE_URL", { BLOCKWATCHER_SEEDS_DIR: "demo" })
       assert.isEmpty(databases)
-      assert.match(text, /the demo ignores the settings in \.env[^]*puts the new sink hook/)
+      assert.match(text, /the demo ignores the settings in \.env[^]*creates the sink hook/)
     }),
   )
 
   it.live("runs the seeds of .env if they read its chain", () =>
     Effect.gen(function* () {
       const { text, databases } = yield* startWith("env:BLOCKWATCHER_DEVNET_URL")
-      assert.include(text, "puts the new network local")
+      assert.include(text, "creates the network local")
       assert.deepStrictEqual(databases, ["mine.db"])
     }),
   )

@@ -16,7 +16,7 @@ export const describeRollback = (from: Cursor): string => `rolling back to ${for
 /** Stores the invalidation for a reorganisation that the source found. Returns the last cursor that still holds. */
 export const storeInvalidation = Effect.fnUntraced(function* ({ from, cause }: NewInvalidation) {
   const { owner, storage } = yield* OwnedNetwork
-  yield* logRollback(`the source invalidates everything after ${formatCursor(from)}: ${cause}`, "Warn")
+  yield* logRollback(`everything after ${formatCursor(from)} is no longer canonical: ${cause}`, "Warn")
   yield* storage.invalidate(owner, { from, cause })
   return from
 })
@@ -47,9 +47,7 @@ export const makeRollback = Effect.fnUntraced(function* (
       yield* Effect.yieldNow
     }
     if (ended > 0)
-      yield* logRollback(
-        `${counted(ended, "match is", "matches are")} retracted; sending retractions to the sinks concerned`,
-      )
+      yield* logRollback(`retracted ${counted(ended, "match", "matches")}; sending the retractions to the sinks`)
   })
 
   const run = Effect.gen(function* () {
@@ -92,6 +90,6 @@ const report = Effect.fnUntraced(function* (
         `journal depth prevents it`,
     )
   }
-  if (!moved) yield* logRollback(`the checkpoint stays where it is: it is not after ${formatCursor(from)}`)
+  if (!moved) yield* logRollback(`the checkpoint had not passed ${formatCursor(from)}, so it does not move`)
   yield* logRollback(`rolled back to ${formatCursor(from)}${to === null ? "" : `; resuming from ${formatCursor(to)}`}`)
 })

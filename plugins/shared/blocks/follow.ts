@@ -134,8 +134,8 @@ class Follower<Selector> {
     const reach =
       kept === -1
         ? "no recorded block is on the chain any more"
-        : `block ${from} is the newest recorded one that still is on the chain`
-    const cause = `reorganisation: block ${primary} (${hash}) was replaced; ${reach}`
+        : `block ${from} is the newest recorded block that is still canonical`
+    const cause = `reorg: block ${primary} (${hash}) was replaced; ${reach}`
     return { _tag: "Invalidated", from: endOf(from), cause } satisfies SourceOutcome
   })
 

@@ -104,7 +104,7 @@ const reorganise = Effect.fnUntraced(function* (chain: SimulatedChain, depth: nu
     ])
   chain.reorg(depth, { logs: (number) => blocks[number - first]! })
   yield* Effect.logInfo(
-    `devnet: ${depth === 1 ? `block ${first} was` : `blocks ${first} to ${first + depth - 1} were`} reorganised`,
+    `devnet: a reorg replaced ${depth === 1 ? `block ${first}` : `blocks ${first} to ${first + depth - 1}`}`,
   )
 })
 

@@ -57,8 +57,8 @@ describe("seed files", () => {
         logger,
       )
       assert.deepStrictEqual(
-        log.filter((line) => line.includes(" new ")),
-        ["networks/test.json: puts the new network test", "the seeds put 7 new sinks: a, b, c, d, e and 2 more"],
+        log.filter((line) => line.includes(" create")),
+        ["networks/test.json: creates the network test", "the seed files create 7 sinks: a, b, c, d, e and 2 more"],
       )
     }),
   )

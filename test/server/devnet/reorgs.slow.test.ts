@@ -11,7 +11,7 @@ import { makeWallet, type Wallet } from "../../../server/devnet/wallet.ts"
 import { waitFor, waitUntil } from "../../support/wait.ts"
 
 const REORGANISED =
-  /^devnet: blocks? (\d+)(?: to (\d+))? w\w+ reorganised; (\d+) of (\d+) transactions were mined again$/
+  /^devnet: a reorg replaced blocks? (\d+)(?: to (\d+))?; (\d+) of (\d+) transactions were mined again$/
 
 /** Lines as they are logged. */
 const capture = () => {
@@ -145,7 +145,7 @@ describe("a devnet's reorganisations", () => {
         Effect.sync(() => failures),
         (left) => left < -3,
       )
-      assert.deepStrictEqual(lines, Array(2).fill("devnet: it is away; the reorganisation is skipped"))
+      assert.deepStrictEqual(lines, Array(2).fill("devnet: it is away; the reorg is skipped"))
       yield* wallet.attempt((node) => node.request<any>({ method: "anvil_mine", params: ["0x1"] }))
       yield* waitFor(
         "the next reorganisation is logged",

@@ -31,7 +31,7 @@ const startDemo = Effect.fnUntraced(function* (cwd: string, variables: Readonly<
   const demo = yield* launchNode([BIN, "devnet"], { cwd, env: { ...ENV, BLOCKWATCHER_PORT: `${port}`, ...variables } })
   const { output } = demo
   yield* demo.waitUntil("it is up", () => /npx blockwatcher backtest.*\n/.test(output.stdout))
-  assert.include(output.stdout, `in messages lead to http://127.0.0.1:${port}/`)
+  assert.include(output.stdout, `messages link to http://127.0.0.1:${port}/`)
   const commands = Array.from(output.stdout.matchAll(/^ +npx blockwatcher (.+)/gm), ([, command]) => command!)
   return {
     ...demo,
@@ -177,8 +177,8 @@ describe("the demo", () => {
         /Removed by a reorganisation[^]*my.transfers: (?!Removed).*\n/i.test(output.stdout),
       )
       assert.match(output.stdout, /my.transfers: .*\d DEVD from/i)
-      assert.match(output.stdout, /devnet: blocks \d+ to \d+ were reorganised/)
-      assert.notMatch(output.stdout, /invalidates|roll(ing|ed) back|retracted;/)
+      assert.match(output.stdout, /devnet: a reorg replaced blocks \d+ to \d+/)
+      assert.notMatch(output.stdout, /no longer canonical|roll(ing|ed) back|retracted \d+ match/)
       yield* assertRunsNoAction(demo)
     }),
   )

@@ -59,10 +59,10 @@ export const makeTrial = Effect.fnUntraced(function* ({ url, chainId, protocol, 
   const seeds = `--seeds ${shellWord(directory)}`
   return {
     contracts: [
-      `  gold     owned, upgradeable token ${gold}`,
+      `  gold     ${gold}, an upgradeable token with an owner`,
       `  vault    ${vault}`,
       `  feed     ${feed}`,
-      `  reserve  ${RESERVE_ADDRESS}, which the theft robs`,
+      `  reserve  ${RESERVE_ADDRESS}, which devnet-theft steals from`,
     ],
     commands: [
       `npx blockwatcher devnet-theft --port ${new URL(url).port}`,

@@ -112,10 +112,10 @@ export const banner = (input: {
     ...(devnet?.trial?.contracts ?? []),
     ...(devnet?.startDeposits === undefined
       ? []
-      : ["  action   credit, which books deposits; see Actions in the console"]),
+      : ['  action   "credit" adds deposits to a ledger; see Actions in the console']),
     environment.publicUrl === null
-      ? "  links    from messages to the console need BLOCKWATCHER_PUBLIC_URL"
-      : `  links    in messages lead to ${environment.publicUrl}/`,
+      ? "  links    set BLOCKWATCHER_PUBLIC_URL to link messages to the console"
+      : `  links    messages link to ${environment.publicUrl}/`,
     ...(tracing === null ? [] : [`  traces   ${tracing.endpoint.origin}${tracing.endpoint.pathname}`]),
     ...(access.length === 0 ? [] : [`  access   by ${access.join(" and ")}`]),
     ...(access.length === 0 && !isLoopback(environment.host)

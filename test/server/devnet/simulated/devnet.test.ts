@@ -31,7 +31,7 @@ describe("a simulated devnet", () => {
       const servers = (listen.mock.contexts as Array<Server>).filter(({ listening }) => listening)
       listen.mockRestore()
       assert.strictEqual(chainId, 31_337)
-      yield* logged(lines, /^devnet: blocks? \d+ .*reorganised$/)
+      yield* logged(lines, /^devnet: a reorg replaced blocks? \d+( to \d+)?$/)
       const heads = yield* Effect.forEach(urls, (url) => Effect.promise(() => call(url, "eth_blockNumber")))
       assert.strictEqual(heads.length, 3)
       assert.strictEqual(new Set(heads.map(({ result }) => result)).size, 1)

@@ -49,8 +49,8 @@ const invalidation = (found: ReadonlyArray<Divergence>, known: HashWindow): Inva
   const proof = `block ${primary} was ${ours} and is now ${theirs}`
   const reach = found.some(({ common }) => common === undefined)
     ? `none of the recorded blocks down to ${oldest.primary} is on the chain any more`
-    : `block ${from} is the newest recorded one that still is on the chain`
-  return { _tag: "Invalidated", from: endOf(from), cause: `reorganisation: ${proof}; ${reach}` }
+    : `block ${from} is the newest recorded block that is still canonical`
+  return { _tag: "Invalidated", from: endOf(from), cause: `reorg: ${proof}; ${reach}` }
 }
 
 /**

@@ -26,7 +26,7 @@ describe("a fork that cuts into what was handed over", () => {
         yield* waitUntil("the run ends", () => driven.exit !== undefined)
         assert.strictEqual(driven.outcome?._tag, "Invalidated")
         assert.deepStrictEqual((driven.outcome as any).from, endOf(100 - depth))
-        assert.match((driven.outcome as any).cause, /reorganisation: block \d+ was 0x[0-9a-f]{64} and is now 0x/)
+        assert.match((driven.outcome as any).cause, /reorg: block \d+ was 0x[0-9a-f]{64} and is now 0x/)
       }),
     )
 
