@@ -27,7 +27,7 @@ export const VARIABLES = {
   TOKENS_FILE: { meaning: "A file of named tokens.", page: "guides/deployment.md#named-tokens" },
   PUBLIC_URL: {
     meaning: "The console's address, for links in messages.",
-    page: "guides/console.md#link-to-it-from-messages",
+    page: "reference/console.md#links",
   },
   HEARTBEAT_URL: {
     meaning: "A URL that the server requests once a minute while it is healthy.",

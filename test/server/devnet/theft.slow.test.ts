@@ -7,23 +7,37 @@ import { stageTheft } from "../../../server/devnet/theft.ts"
 import { deployToken } from "../../../server/devnet/token.ts"
 import { makeWallet } from "../../../server/devnet/wallet.ts"
 import { ACCOUNT, anvil } from "../../support/anvil.ts"
+import { printed } from "../../support/code-blocks.ts"
 import { freePort } from "../../support/free-port.ts"
 import { graphql } from "../../support/graphql.ts"
 import { BIN, launchNode, temporaryFolder, writeFiles } from "../../support/process.ts"
 import { ENV, run } from "../../support/setup.ts"
 import { waitFor } from "../../support/wait.ts"
 
-const TUTORIAL = readFileSync(new URL("../../../docs/tutorial.md", import.meta.url), "utf8")
+const PAGE = "docs/reference/console.md"
 
 const withoutDuration = (line: string) => line.replace(/ in \d[^,]*,/, ",")
 
-const ALARM = withoutDuration(/^\[critical\] .+/m.exec(TUTORIAL)![0])
+const ALARM = withoutDuration(printed(PAGE, "text", "[critical]").trim())
 
 const ENDING = /Resolved|reorganisation/
 
 const BOOKING = /^The ledger (credits|reverts) (\d+) DEVD; (\S+) now has (\S+) DEVD/gm
 
 const WATCHES = "{ watches { addresses { address inspectedAt error } } }"
+
+const MY_TRANSFERS = {
+  id: "my-transfers",
+  network: "devnet",
+  selector: {
+    kind: "event",
+    address: "0x5FbDB2315678afecb367f032d93F642f64180aa3",
+    event: "event Transfer(address indexed from, address indexed to, uint256 value)",
+    include: ["token"],
+  },
+  predicate: "args.value > units('100', 6)",
+  sinks: [],
+}
 
 /** Starts the demo, and returns as soon as it has printed its banner. */
 const startDemo = Effect.fnUntraced(function* (cwd: string, variables: Readonly<Record<string, string>> = {}) {
@@ -51,7 +65,7 @@ const startDemo = Effect.fnUntraced(function* (cwd: string, variables: Readonly<
 
 type Demo = Effect.Success<ReturnType<typeof startDemo>>
 
-/** Waits for the tutorial's alarm, after the message `from`. It must be in the terminal, and open in the console. */
+/** Waits for the documented alarm, after the message `from`. It must be in the terminal, and open in the console. */
 const assertPages = Effect.fnUntraced(function* (demo: Demo, from: () => number = () => 0) {
   const alarm = () =>
     from() < 0
@@ -89,10 +103,10 @@ describe("the demo", () => {
         Effect.map(demo.query(WATCHES), ({ watches }) => watches[0].addresses as Array<Record<string, unknown>>),
         (all) => all.every(({ inspectedAt }) => inspectedAt !== null),
       )
-      const printed = demo.output.stdout.matchAll(/^ {2}(?:token|vault|feed|reserve) .*?(0x\w{40})/gm)
+      const listed = demo.output.stdout.matchAll(/^ {2}(?:token|vault|feed|reserve) .*?(0x\w{40})/gm)
       assert.sameDeepMembers(
         addresses.map(({ address, error }) => ({ address, error })),
-        Array.from(printed, ([, address]) => ({ address, error: null })),
+        Array.from(listed, ([, address]) => ({ address, error: null })),
       )
 
       assert.notMatch(demo.output.stdout, /^\[(warning|critical)\] (?!DEVD is leaving Devnet Reserve)/m)
@@ -142,7 +156,7 @@ describe("the demo", () => {
     }),
   )
 
-  it.live("prints the tutorial's commands, watch before add, and runs what they write", () =>
+  it.live("prints the documented commands, watch before add, and runs what they write", () =>
     Effect.gen(function* () {
       const demo = yield* startDemo(yield* temporaryFolder)
       const taught = demo.commands.slice(0, 3).map((line) => line.replace(/ --(seeds|port).*/, ""))
@@ -150,7 +164,7 @@ describe("the demo", () => {
         taught.map((line) => line.split(" ")[0]),
         ["devnet-theft", "watch", "add"],
       )
-      for (const line of taught) assert.include(TUTORIAL, `npx blockwatcher ${line} --`)
+      for (const line of taught) assert.include(printed(PAGE, "sh", "devnet-theft"), `npx blockwatcher ${line} --`)
 
       yield* demo.runPrinted("watch")
       assert.match(yield* demo.runPrinted("add"), /large-mint/)
@@ -165,12 +179,11 @@ describe("the demo", () => {
     }),
   )
 
-  it.live("prints the tutorial's monitor in tokens, and logs one line for a reorganisation", () =>
+  it.live("prints the amounts of a user's monitor in tokens, and logs one line for a reorganisation", () =>
     Effect.gen(function* () {
       const cwd = yield* temporaryFolder
       cpSync(new URL("../../../seeds", import.meta.url), join(cwd, "mine"), { recursive: true })
-      const monitor = JSON.parse(/my-transfers\.json <<'JSON'\n(.*?)\nJSON/s.exec(TUTORIAL)![1]!)
-      yield* writeFiles(cwd, { "mine/monitors/my-transfers.json": { ...monitor, sinks: [] } })
+      yield* writeFiles(cwd, { "mine/monitors/my-transfers.json": MY_TRANSFERS })
       const demo = yield* startDemo(cwd, { BLOCKWATCHER_SEEDS_DIR: "mine" })
       const { output, waitUntil } = demo
       yield* waitUntil("a match follows a retraction", () =>
@@ -183,13 +196,13 @@ describe("the demo", () => {
     }),
   )
 
-  it.live("credits deposits and reverts dropped ones, so that the tutorial's reconcile is clean", () =>
+  it.live("credits deposits and reverts dropped ones, so that the documented reconcile is clean", () =>
     Effect.gen(function* () {
       const cwd = yield* temporaryFolder
       const { output, port, query, waitUntil } = yield* startDemo(cwd)
       yield* waitUntil("a credit follows a revert", () => /ledger reverts[^]*ledger credits/.test(output.stdout))
 
-      const taught = /^npx blockwatcher (reconcile .+)/m.exec(TUTORIAL)![1]!
+      const taught = /^npx blockwatcher (reconcile .+)/m.exec(printed(PAGE, "sh", "reconcile"))![1]!
       const { code, text } = yield* run(cwd, ...taught.split(" "), "--url", `http://127.0.0.1:${port}`)
       assert.strictEqual(code, 0, text)
       assert.match(text, /: [1-9]\d* payments?,[^]*What the action was given equals the chain/)
