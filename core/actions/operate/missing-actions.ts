@@ -13,7 +13,7 @@ import { countExpired } from "../store/unfinished.ts"
 import { COUNTED, countWithCode } from "../store/views.ts"
 import type { ProcessParts } from "../subscribers/parts.ts"
 
-const NOT_REVERTED = "applied matches that are not reverted after a reorganisation"
+const NOT_REVERTED = "applied matches that nothing would revert after a reorg"
 
 const readUndeclaredAppliers = Effect.fnUntraced(function* ({ written, registry }: ProcessParts) {
   if (registry.declared.length === 0) return []

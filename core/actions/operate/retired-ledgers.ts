@@ -16,7 +16,7 @@ export const retirementWarning = (hasApplied: boolean, retractions: number): str
   ]
   if (open.length === 0) return null
   return (
-    `it has ${open.join(" and ")}, and a retired action reverts nothing after a reorganisation; if you have renamed it, ` +
+    `it has ${open.join(" and ")}, and a retired action reverts nothing after a reorg; if you have renamed it, ` +
     "list its name in the new action's formerly instead, or a payment that is mined again can be credited twice"
   )
 }

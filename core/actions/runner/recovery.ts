@@ -1,4 +1,5 @@
 import { Clock, Effect, Result } from "effect"
+import { counted } from "../../base/format.ts"
 import { isGone } from "../../storage/holder.ts"
 import { forgetAwaitedKeys, releaseExpired, releaseHeldBy, holders } from "../store/claim.ts"
 import type { StoreFailed } from "../store/error.ts"
@@ -16,7 +17,9 @@ export const releaseAbandoned = Effect.fnUntraced(function* (store: Store): Effe
     return gone.length === 0 ? expired : expired + (await releaseHeldBy(session, gone, now))
   })
   if (given > 0)
-    yield* Effect.logInfo(`deliveries were cut off by a crash, a kill or an expired lease (${given}); they run again`)
+    yield* Effect.logInfo(
+      `retrying ${counted(given, "delivery", "deliveries")} that a crash or an expired lease interrupted`,
+    )
   return given > 0
 })
 

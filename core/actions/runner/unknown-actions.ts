@@ -40,7 +40,7 @@ export const makeFailUnknown = (
         yield* endRetiredWork(store, action, parts)
     }
     for (const [what, deliveries] of Map.groupBy(unknown, ({ action, type }) => `action ${action} on ${type}`)) {
-      const reason = `no process has had ${what} for ${Duration.format(Duration.millis(timeoutMs))}; add it and retry, or cancel`
+      const reason = `no running process has declared ${what} for ${Duration.format(Duration.millis(timeoutMs))}; deploy the action and retry the delivery, or cancel it`
       const pks = deliveries.map(({ pk }) => pk)
       const failed = yield* store.write("fail deliveries", (session) =>
         failUnknown(session, pks, { reason, before, now }),

@@ -22,7 +22,7 @@ type Note = MissedNote | CutOffNote
 const textOf = (note: Note): string =>
   note.kind === "missed"
     ? "it got no deliveries of the matches that another process stored while no process had this action"
-    : `it may have missed matches, because it was cut off from monitor "${note.monitor}"`
+    : `it may have missed matches, because it was disconnected from monitor "${note.monitor}" for a time`
 
 const faultOf = (action: string, notes: ReadonlyArray<Note>): StuckAction => {
   const cuts = Map.groupBy(

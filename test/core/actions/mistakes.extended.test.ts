@@ -79,7 +79,7 @@ describe("a mistake in a program is reported:", () => {
       }).pipe(Effect.scoped)
       yield* Effect.gen(function* () {
         const renamed = yield* start(path, feed, credit("new"))
-        expect(renamed.log()).toMatch(/action old: .*not reverted.*formerly/)
+        expect(renamed.log()).toMatch(/action old: .*nothing would revert.*formerly/)
         expect(yield* renamed.untilFault("action_missing")).toMatchObject({ resource: "old" })
         feed.append([transfer(2)])
         yield* renamed.untilCredits(2)
@@ -89,7 +89,7 @@ describe("a mistake in a program is reported:", () => {
         expect(yield* renamed.fault("action_failed")).toBeUndefined()
       }).pipe(Effect.scoped)
       const repaired = yield* start(path, feed, { ...credit("new"), formerly: ["old"] })
-      expect(repaired.log()).not.toContain("not reverted")
+      expect(repaired.log()).not.toContain("nothing would revert")
       expect(yield* repaired.fault("action_missing")).toBeUndefined()
       yield* repaired.actions.retryAll({ states: ["failed"] })
       yield* repaired.untilCredits(0)

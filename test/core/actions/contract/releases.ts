@@ -37,7 +37,8 @@ export const releases = (test: Test): void => {
       yield* sql("update blockwatcher_known_actions set known_until = known_until - 660000 where type = 'deposited'")
       assert.deepInclude(yield* until("failed", "kept"), {
         code: "unknown_action",
-        reason: "no process has had action kept on deposited for 10m; add it and retry, or cancel",
+        reason:
+          "no running process has declared action kept on deposited for 10m; deploy the action and retry the delivery, or cancel it",
       })
       assert.strictEqual(yield* actions.count({ state: "waiting", action: "added" }), 1)
     }))
