@@ -1,6 +1,8 @@
 /*
  * A shop that refunds overpayments, and whose invoices expire by the chain's time.
  * Each invoice has its own address. Insert the invoice, and then add that address to the list `invoices`.
+ * Only the amount above the price is refunded, even if the invoice has expired.
+ * To ship an order once, emit an event that is keyed by its invoice, because a rewind applies its payments again.
  */
 import { Pool } from "pg"
 import { Action, Blockwatcher, defineNetwork, EventType, fromPg, layerPostgres, Provider, Schema } from "blockwatcher"

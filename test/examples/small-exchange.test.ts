@@ -55,10 +55,10 @@ const programs = {
 }
 
 describe.each(["small-exchange", "small-exchange-async"] as const)("examples/%s.ts", (name) => {
-  it("is in docs/guides/actions.md", () => {
+  it("is linked from the manual, which says whether it uses Effect", () => {
     const source = readFileSync(new URL(`../../examples/${name}.ts`, import.meta.url), "utf8")
-    const page = readFileSync(new URL("../../docs/guides/actions.md", import.meta.url), "utf8")
-    assert.include(page, name === "small-exchange" ? `\`\`\`ts\n${source}\`\`\`` : `](../../examples/${name}.ts)`)
+    const page = readFileSync(new URL("../../docs/reference/database-clients.md", import.meta.url), "utf8")
+    assert.include(page, `](../../examples/${name}.ts)`)
     assert.strictEqual(/effect/i.test(source), name === "small-exchange")
   })
 

@@ -1,4 +1,4 @@
-/* The examples of `batch` in the guide to actions, on the test kit. */
+/* The examples of `batch` in the reference of actions, on the test kit. */
 import { compileFunction } from "node:vm"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -6,20 +6,18 @@ import { Pool } from "pg"
 import { Action, fromPg } from "blockwatcher"
 import evmRpc, { evmDeposits } from "blockwatcher/plugins/evm-rpc"
 import { startTest } from "blockwatcher/testing"
-import { codeBlocks } from "../../../support/code-blocks.ts"
+import { printed } from "../../../support/code-blocks.ts"
 import { newDatabase } from "../../../support/shared-postgres.ts"
 import { wait } from "../../../support/wait.ts"
 
 const TOKEN = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
 const ALICE = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 
-const printed = (language: string, text: string): string =>
-  codeBlocks(language).find(({ place, code }) => place.startsWith("docs/guides/actions.md") && code.includes(text))!
-    .code
+const PAGE = "docs/reference/actions.md"
 
-const LOOP = printed("javascript", "batch: 1000")
-const ONE_STATEMENT = printed("javascript", "group by") + LOOP.slice(LOOP.indexOf("const credit"))
-const WRONG_UPDATE = ONE_STATEMENT.replace(/`[^`]+`/, () => `\`${printed("sql", "update accounts")}\``)
+const LOOP = printed(PAGE, "javascript", "batch: 1000")
+const ONE_STATEMENT = printed(PAGE, "javascript", "group by") + LOOP.slice(LOOP.indexOf("const credit"))
+const WRONG_UPDATE = ONE_STATEMENT.replace(/`[^`]+`/, () => `\`${printed(PAGE, "sql", "update accounts")}\``)
 
 /** Runs the action of an example. Returns Alice's balance after she gets 3 and 5 in one block, and after its reorg. */
 const balancesWith = async (example: string, database: string) => {
@@ -51,10 +49,10 @@ const run = (example: string) => Effect.flatMap(newDatabase, (url) => wait(() =>
 it.live.each([
   ["loop", LOOP],
   ["single statement", ONE_STATEMENT],
-])("the guide's %s credits two payments to one account, and reverts both", ([, example]) =>
+])("the manual's %s credits two payments to one account, and reverts both", ([, example]) =>
   Effect.map(run(example!), (balances) => assert.deepStrictEqual(balances, [8, 0])),
 )
 
-it.live("the test kit shows that the guide's wrong update loses one of the two", () =>
+it.live("the test kit shows that the manual's wrong update loses one of the two", () =>
   Effect.map(run(WRONG_UPDATE), ([credited]) => assert.oneOf(credited, [3, 5])),
 )

@@ -4,7 +4,7 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { pad, toEventSelector, toHex } from "viem"
 import { Anvil } from "../../../support/anvil.ts"
-import { codeBlocks } from "../../../support/code-blocks.ts"
+import { printed } from "../../../support/code-blocks.ts"
 import { postgresServer } from "../../../support/postgres-server.ts"
 import { nameIn } from "../../../support/postgres.ts"
 import { launchNode, launchProgram, temporaryFolder, writeFiles } from "../../../support/process.ts"
@@ -15,8 +15,7 @@ const postgres = postgresServer()
 
 const WALLET = pad("0x22", { size: 20 })
 
-const printed = (file: string): string =>
-  codeBlocks("ts").find(({ place, code }) => place.includes("actions.md") && code.startsWith(`// ${file}\n`))!.code
+const PAGE = "docs/reference/database-clients.md"
 
 it.live("the manual's ledger on Drizzle credits exactly, and reverts after drizzle-kit push", () =>
   Effect.gen(function* () {
@@ -32,8 +31,10 @@ it.live("the manual's ledger on Drizzle credits exactly, and reverts after drizz
     linkLibraries(cwd)
     symlinkSync(join(import.meta.dirname, "../../../.."), join(cwd, "node_modules/blockwatcher"))
     yield* writeFiles(cwd, {
-      "schema.ts": printed("schema.ts"),
-      "ledger.ts": printed("ledger.ts").replace("chain_id: 1", "chain_id: 31337, start: 0").replace(": 12", ": 0"),
+      "schema.ts": printed(PAGE, "ts", "// schema.ts"),
+      "ledger.ts": printed(PAGE, "ts", "// ledger.ts")
+        .replace("chain_id: 1", "chain_id: 31337, start: 0")
+        .replace(": 12", ": 0"),
     })
     const push = Effect.gen(function* () {
       const flags = ["--dialect=postgresql", "--schema=schema.ts", `--url=${url}`, "--force"]

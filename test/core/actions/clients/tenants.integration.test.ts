@@ -18,7 +18,7 @@ const POLICY = codeBlocks("sql").find(({ code }) => code.includes("blockwatcher.
 const ODD_NAME = "O'Brien \\'; -- $1 ? \"Café\""
 
 it.live.each(["pg", "Prisma", "MikroORM"] as const)(
-  "the guide's policy limits an action on %s to its tenant",
+  "the manual's policy limits an action on %s to its tenant",
   (library) =>
     Effect.gen(function* () {
       const { url, sql, balances } = yield* open(library)
