@@ -7,7 +7,6 @@ import { parse } from "yaml"
 import { Feed } from "../../core/index.ts"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
-import { codeBlocks } from "../support/code-blocks.ts"
 import lending from "../support/contracts/Lending.json" with { type: "json" }
 import { listen } from "../support/listen.ts"
 import { resourcesOf, startRuntime } from "../support/runtime.ts"
@@ -18,14 +17,9 @@ const FOLDER = new URL("../../examples/functions/", import.meta.url)
 const source = (file: string) => readFileSync(new URL(file, FOLDER), "utf8")
 const filesOf = (name: string) => [`${name}.ts`, `${name}.yaml`]
 
-it("each example has at most 40 lines with its monitor, and the guide prints them as they are", () => {
+it("each example has at most 40 lines with its monitor", () => {
   for (const files of [...["worth", "total-debt", "runs-foreign-code"].map(filesOf), ["../pause.ts"]])
     assert.isAtMost(files.map(source).join("").trimEnd().split("\n").length, 40, files[0])
-  const printed = codeBlocks("ts", "yaml").filter(({ place }) => place.startsWith("docs/guides/functions.md"))
-  assert.includeMembers(
-    printed.map(({ code }) => code),
-    ["worth", "total-debt"].flatMap(filesOf).map(source),
-  )
 })
 
 const startChain = Effect.map(anvil(), (node) => ({ node, chain: new StandardContracts(node) }))

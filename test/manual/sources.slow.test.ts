@@ -60,7 +60,7 @@ it.live("the guide to sources works as printed", () =>
   }),
 )
 
-it.live("a source that does not follow the links loses an order, as the guide warns", () =>
+it.live("a source that does not follow the links passes its checks but loses an order, as the guide warns", () =>
   Effect.gen(function* () {
     const shop = yield* startShop
     const { run } = yield* projectFor(shop.url, (code) => code.replace("path = listing.next", "path = null"))

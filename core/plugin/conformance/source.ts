@@ -73,6 +73,9 @@ export interface SourceConformance<R = never, Given = Egress | Secrets> {
  * events must fit `describe` and keep their ids, and `scan` must agree with `run`. A run must resume exactly after its
  * cursor, wait while `emit` waits, and stop promptly. A source that is not resumable is never asked for the past.
  *
+ * The checks compare the plugin with itself, so they cannot see an event that it never returns, for example because it
+ * reads only the first page of an API's response. Also compare a backtest with events that you know.
+ *
  * The checks call `run` without the optional members of its argument, so `run` must not need them. They need a real
  * clock, so use `it.live` with `@effect/vitest`.
  *

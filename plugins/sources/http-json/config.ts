@@ -43,11 +43,11 @@ export const Config = Schema.Struct({
     description: "The time between polls, such as 30s or 5m, up to a day.",
   }),
   items: Schema.optionalKey(Path).annotateKey({
-    description: 'The path of the elements in the answer; "" if they are the whole answer.',
+    description: 'The path of the elements in the response; "" if they are the whole response.',
   }),
   // An array is always several paths, so a single array of keys is written inside one.
   id: Schema.optionalKey(Schema.Union([DottedPath, Schema.Array(Path).check(Schema.isMinLength(1))])).annotateKey({
-    description: "The path, within an element, of what identifies it; or several paths.",
+    description: "The path of an element's ID, or several paths that together identify it.",
   }),
   next: Schema.optionalKey(Path).annotateKey({ description: "The path of the next page's URL." }),
   next_link: Schema.optionalKey(Schema.Boolean).annotateKey({

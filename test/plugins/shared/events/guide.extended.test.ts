@@ -1,4 +1,4 @@
-/* The sources of docs/guides/plugins.md that read an HTTP API. */
+/* The sources of docs/reference/plugins.md that read an HTTP API. */
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { parse } from "yaml"

@@ -1,4 +1,4 @@
-/* Runs the sources of docs/guides/plugins.md, loaded as printed from a folder without packages. */
+/* Runs the sources of the plugin reference, loaded as printed from a folder without packages. */
 import { Effect } from "effect"
 import type { EgressPolicy } from "../../../../core/index.ts"
 import { codeBlocks } from "../../../support/code-blocks.ts"
@@ -7,15 +7,17 @@ import { networkNow, startRuntime } from "../../../support/runtime.ts"
 import { waitFor } from "../../../support/wait.ts"
 import { Ledger } from "./harness.ts"
 
-/** The guide's code block that begins with a text. */
+const PAGES = ["docs/reference/plugins.md", "docs/reference/outbox.md"]
+
+/** The reference's code block that begins with a text. */
 export const printed = (language: string, beginning: string): string =>
   codeBlocks(language).find(
-    ({ place, code }) => place.startsWith("docs/guides/plugins.md") && code.startsWith(beginning),
+    ({ place, code }) => PAGES.some((page) => place.startsWith(page)) && code.startsWith(beginning),
   )!.code
 
 interface Options {
   readonly egress?: EgressPolicy
-  /** The files of the folder of plugins. By default, the guide's file that is named after the module. */
+  /** The files of the folder of plugins. By default, the reference's file that is named after the module. */
   readonly files?: Record<string, string>
 }
 

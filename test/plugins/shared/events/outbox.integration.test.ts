@@ -1,4 +1,4 @@
-/* The guide's source for PostgreSQL, against real servers. */
+/* The source of docs/reference/outbox.md, against real servers. */
 import { execFile } from "node:child_process"
 import { once } from "node:events"
 import { type AddressInfo, connect, createServer, type Socket } from "node:net"
@@ -68,7 +68,7 @@ const silentProxy = Effect.fnUntraced(function* (port: number) {
   }
 })
 
-/** The outbox with a single client that has no timeouts, which the guide's `reconnecting` must replace. */
+/** The outbox with a single client that has no timeouts, which the manual's `reconnecting` must replace. */
 const WITH_ONE_CLIENT = `import { Schema } from "effect"
 import { Client } from "pg"
 import { EventsPlugin } from "blockwatcher/plugin/events"
@@ -178,7 +178,7 @@ const beforeMove = Effect.gen(function* () {
   }
   const shell = (command: string) => wait(() => promisify(execFile)("sh", ["-c", command], { env }))
 
-  /** Follows the last steps of the guide, and checks that each row is delivered once. */
+  /** Follows the last steps of the manual, and checks that each row is delivered once. */
   const readWithNewNetwork = Effect.gen(function* () {
     yield* resources.deleteMonitor(ALL.id)
     yield* resources.deleteNetwork("test")
@@ -194,7 +194,7 @@ const beforeMove = Effect.gen(function* () {
   return { ...following, resources, newServer, config, lastId: newest!["last_id"], shell, readWithNewNetwork }
 })
 
-it.live("the guide's steps move the outbox to another server, and each row is delivered once", () =>
+it.live("the manual's steps move the outbox to another server, and each row is delivered once", () =>
   Effect.gen(function* () {
     const { newServer, shell, readWithNewNetwork } = yield* beforeMove
     yield* shell(printed("sh", "pg_dump"))
@@ -203,7 +203,7 @@ it.live("the guide's steps move the outbox to another server, and each row is de
   }),
 )
 
-it.live("an outbox that was copied with its rows has a true error, and the guide's repair loses nothing", () =>
+it.live("an outbox that was copied with its rows has a true error, and the manual's repair loses nothing", () =>
   Effect.gen(function* () {
     const { runtime, resources, network, newServer, config, lastId, shell, readWithNewNetwork } = yield* beforeMove
     yield* shell('pg_dump "$OLD_URL" | psql "$NEW_URL"')
