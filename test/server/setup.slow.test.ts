@@ -100,7 +100,7 @@ describe("init", () => {
       yield* writeFiles(cwd, { "my-seeds/networks/local.json": networkAt(origin) })
       assert.match(
         yield* succeeds(cwd, withPing),
-        /HEARTBEAT_URL[^]*Nobody is told of faults.*init --destination slack/,
+        /HEARTBEAT_URL[^]*No destination receives faults.*init --destination slack/,
       )
       assert.notInclude(yield* succeeds(cwd, `init --destination slack --set url=${slack.config["url"]}`), "Nobody")
       const written = parse(route())
@@ -130,7 +130,7 @@ describe("init", () => {
       const settings = `--set routing_key=${config.routing_key} --set api_url=${config.api_url}`
       assert.match(
         yield* succeeds(cwd, `init --destination pagerduty ${settings}`),
-        /pagerduty gets only what is critical. Warnings appear only in the console.*init --destination slack.*\nCritical faults, /,
+        /pagerduty receives only critical alarms. Warnings appear only in the console.*init --destination slack.*\nCritical faults, /,
       )
       const route = parse(readFileSync(join(cwd, "my-seeds/routes/all-to-pagerduty.yaml"), "utf8"))
       assert.deepInclude(route, { match: { severity: ["critical"] }, faults: true, fault_severity: ["critical"] })

@@ -41,7 +41,7 @@ export const chooseHeartbeat = Effect.fnUntraced(function* (
     return inFile.get(NAME) ? [] : variables
   }
   if (!mayAsk || hasHeartbeat(inFile)) return []
-  yield* Console.log("A server that is down cannot say so. A service such as Healthchecks.io can, when its pings stop.")
+  yield* Console.log("The server can ping a service such as Healthchecks.io, which alerts you when the pings stop.")
   return yield* askUntilAccepted(
     askText("The heartbeat's ping URL (hidden; Enter skips)", { isSecret: true, isOptional: true }),
     (url) => (url === "" ? Effect.succeed<ReadonlyArray<Variable>>([]) : checked(url)),

@@ -26,7 +26,7 @@ export const pagerNote = (seeds: ReadSeeds, pager: string, init: string): string
     others.length > 0
       ? ""
       : ` Warnings appear only in the console and in ${PROGRAM} tail. To get them in a chat, run: ${init} --destination slack`
-  return `${pager} gets only what is critical.${rest}`
+  return `${pager} receives only critical alarms.${rest}`
 }
 
 export const routeFile = (sink: { readonly id: string; readonly module: string }): NewFile =>
@@ -41,11 +41,11 @@ export const routeFile = (sink: { readonly id: string; readonly module: string }
     },
     comments: {
       match: isPager(sink.module)
-        ? "A pager gets only what is critical. To be paged for warnings too, write { severity: [critical, warning] }."
+        ? "Only critical alarms page. To be paged for warnings too, write { severity: [critical, warning] }."
         : "Selects every monitor. To narrow it, write for example { severity: [critical, warning] }.",
       ...(takesFaults(sink.module) && { faults: FAULTS }),
       ...(isPager(sink.module) && {
-        faultSeverity: "Every critical fault pages, also if it only blinds monitors that never page.",
+        faultSeverity: "Every critical fault pages, even if it affects only monitors that never page.",
       }),
     },
   })
@@ -78,11 +78,11 @@ export const sendFaultsFrom = Effect.fnUntraced(function* (seeds: ReadSeeds, ini
   for (const sink of destinations) {
     const route = seeds.all("route").find((one) => idOf(one) === routeOf(sink))
     if (route !== undefined && (yield* addFaultsKey(seeds, route, sink)))
-      return `Added faults: true to ${seeds.locationOf(route)}, so that ${sink} is also told of faults.`
+      return `Added faults: true to ${seeds.locationOf(route)}, so that ${sink} also receives faults.`
   }
   const fix =
     destinations.length === 0
       ? `Add a destination with: ${init} --destination slack`
       : `Add faults: true to a route that sends to ${destinations[0]}.`
-  return `Nobody is told of faults, such as a node that does not answer. ${fix}`
+  return `No destination receives faults, such as a node that does not answer. ${fix}`
 })

@@ -61,8 +61,8 @@ const askPurpose = ask(
   Prompt.Select<NetworkPurpose>({
     message: "What is the network for?",
     choices: [
-      { value: "alerts", title: "Alerts", description: "Messages come at once; a reorganisation retracts them" },
-      { value: "deposits", title: "Deposits", description: "Messages come when their block is final" },
+      { value: "alerts", title: "Alerts", description: "Messages are sent immediately, and retracted after a reorg" },
+      { value: "deposits", title: "Deposits", description: "Messages are sent once their block is finalized" },
     ],
   }),
 )
@@ -128,7 +128,7 @@ const nextCommands = Effect.fnUntraced(function* (
   const rows = [
     ...(network === null
       ? []
-      : [["  say what you own", `npx blockwatcher watch ADDRESS --network ${network.id}${seeds}`]]),
+      : [["  watch an address", `npx blockwatcher watch ADDRESS --network ${network.id}${seeds}`]]),
     ...(network?.purpose === "deposits" ? depositSteps(directory, `--network ${network.id}${seeds}`) : []),
     [
       isUp || network === null ? "  start or restart the server" : "  run the server",
@@ -206,7 +206,7 @@ export const runInit = Effect.fnUntraced(
       heartbeat.length > 0
         ? "From its next start, the server sends a heartbeat every minute. Let the service allow a minute of grace."
         : !hasHeartbeat(inFile) &&
-          `Without a heartbeat, nobody is told if the server itself is down. Add one with: ${init} --heartbeat-url URL`,
+          `Without a heartbeat, you get no alert if the server itself goes down. Add one with: ${init} --heartbeat-url URL`,
     ].filter((note) => typeof note === "string")
     if (notes.length > 0) yield* Console.log(`${notes.join("\n")}\n`)
     yield* Console.log(yield* nextCommands(directory, configured ?? directory, network, sink?.definition.id))

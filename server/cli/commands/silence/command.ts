@@ -41,8 +41,8 @@ export const silence = Command.make(
   }),
 ).pipe(
   withHelp({
-    summary: "Keeps matches from destinations for a while.",
-    details: "It also lists and ends such silences.",
+    summary: "Mutes alarms for a while, such as during planned work.",
+    details: "It applies only to destinations, such as Slack. It also lists and ends silences.",
     examples: ["silence large-usdc --for 2h --comment Rebalancing", "silence --list"],
   }),
 )

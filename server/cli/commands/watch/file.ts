@@ -208,10 +208,10 @@ export const replacementOf = Effect.fnUntraced(function* (seeds: ReadSeeds, { id
 export const newWatchFile = (id: string, added: ReadonlyArray<WatchedAddress>): NewFile => {
   const { path, text } = seedFileWithSchema("watch", {
     header: [
-      "A watch says what you own. The server derives the monitors, and keeps them current.",
+      "A watch lists your addresses. The server derives monitors for them, and keeps those up to date.",
       "To change a limit, add presets to an address, or to the watch for all of them:",
       "presets: { funds-leaving: { percent: 70 }, safe-executed: false }",
-      "By default a fall of 20 % warns and 50 % pages. That percent replaces both: only a fall of 70 % is reported, and pages.",
+      "By default a fall of 20 % warns and 50 % pages. With percent: 70, a fall of 70 % pages and a smaller one is not reported.",
     ],
     definition: { id, addresses: [] },
   })

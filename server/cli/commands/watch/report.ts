@@ -58,7 +58,7 @@ const lineOf = (one: Surveyed): string => {
 
 const presetsOf = (one: Surveyed): ReadonlyArray<string> => {
   const presets = previewOf(one)?.monitors.map(({ origin }) => origin.preset)
-  return presets === undefined ? [] : [`  It gets ${inWords(new Set(presets)) || "nothing"}.`]
+  return presets === undefined ? [] : [`  Presets: ${inWords(new Set(presets)) || "none"}.`]
 }
 
 /** The most addresses that are named before a blind spot that they share. */
@@ -91,7 +91,7 @@ const blindSpotsOf = (all: ReadonlyArray<Surveyed>): ReadonlyArray<string> => {
     ...(all.length === 1 ? [] : [`${nameSome(group[0]!.some, inspected)}:`]),
     ...group.map(({ text }) => `- ${text}`),
   ])
-  return section("Not watched, among other things. The console's page Contracts has the details", lines)
+  return section("Not watched (the list is not complete; see the Contracts page of the console)", lines)
 }
 
 const HOW_TO_LIST =
@@ -149,7 +149,7 @@ export const report = Effect.fnUntraced(function* (
   })
   return [
     all.flatMap((one) => [lineOf(one), ...(all.length <= FEW ? presetsOf(one) : [])]).join("\n"),
-    table(["network", "addresses", "monitors", "calls a day"], rows, outputWidth()),
+    table(["network", "addresses", "monitors", "RPC calls a day"], rows, outputWidth()),
     ...section(
       `${counted(failed.length, "address", "addresses")} could not be inspected. The server tries again, and reports a fault until it can`,
       firstLines(byText(all, ({ result }) => (Result.isFailure(result) ? [result.failure] : []))),

@@ -144,7 +144,7 @@ describe("watch", () => {
         /^Gold .*: an ERC-20 token named "GOLD".*; holds nothing that was found; controlled by the Safe 0x\S+ \(owner, needs /m,
         /^Paymaster .*: a contract; holds nothing that was found; no controller was found$/m,
         /^Friend .*: an account; holds 10,000 ETH; obeys a single key$/m,
-        /^Not watched, among other things/m,
+        /^Not watched \(the list is not complete/m,
         /^ {2}Gold, Paymaster:\n(?: {2}- .*\n)* {2}- Changes of its settings.* are not seen.*--abi /m,
         /^ {2}Paymaster:\n(?: {2}- .*\n)* {2}- No controller was found/m,
         /^ {2}Paymaster:\n(?: {2}- .*\n)* {2}- Its deposit and stake at the ERC-4337 EntryPoint/m,
