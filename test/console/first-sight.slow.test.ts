@@ -96,7 +96,7 @@ describe("the overview's newest matches", () => {
     const input = { id: "planned", match: {}, from, until }
     await app.api("mutation ($input: SilenceInput!) { putSilence(input: $input) { id } }", { input })
     const page = await app.open("/")
-    const hint = page.getByText("Nobody is told of faults")
+    const hint = page.getByText("No destination receives faults")
     await assertOrder(newest(page), page.getByRole("region", { name: "Coming up" }), hint)
     await app.api(`mutation { pauseNetwork(id: "test") { id } }`)
     await assertOrder(page.getByRole("region", { name: "Needs attention" }), newest(page), hint)

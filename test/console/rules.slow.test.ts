@@ -160,7 +160,7 @@ describe("silences, routes and lists in the console", () => {
 
   it("hints until a route sends faults, and keeps the key of routes and silences through an edit", async () => {
     const page = await app.open("/")
-    await sees(page, "Nobody is told of faults")
+    await sees(page, "No destination receives faults")
     await assertAccessible(page)
     await press(page, "link", "Add a route")
     await fill(page, "Name", "all")
@@ -170,7 +170,7 @@ describe("silences, routes and lists in the console", () => {
     await press(page, "checkbox", "hook")
     await press(page, "button", "Save")
     await page.getByRole("row", { name: /pager and hook.*Also sends faults/ }).waitFor()
-    await page.getByText("Nobody is told of faults").waitFor({ state: "detached" })
+    await page.getByText("No destination receives faults").waitFor({ state: "detached" })
 
     await app.api(
       `mutation { putSilence(input: { id: "work", match: { networks: ["test"] }, until: "2099-01-01T00:00:00Z", faults: true }) { id } }`,

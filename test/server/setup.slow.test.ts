@@ -102,7 +102,10 @@ describe("init", () => {
         yield* succeeds(cwd, withPing),
         /HEARTBEAT_URL[^]*No destination receives faults.*init --destination slack/,
       )
-      assert.notInclude(yield* succeeds(cwd, `init --destination slack --set url=${slack.config["url"]}`), "Nobody")
+      assert.notInclude(
+        yield* succeeds(cwd, `init --destination slack --set url=${slack.config["url"]}`),
+        "No destination",
+      )
       const written = parse(route())
       assert.isTrue(written.faults)
 

@@ -165,12 +165,12 @@ const describe = ({ headFirst, audits, client }: Intent, { range, served }: Node
       `It serves the logs of only ${range} ${range === 1 ? "block" : "blocks"} at once, so catching up is slow and costly.`,
     lacks("old logs") &&
       (headFirst
-        ? "It has no old logs, so events during a long stop are missed. New owners, and losses of the coin and of watched tokens, still give an alarm."
+        ? "It has no old logs, so events during a long stop are missed. New owners, and losses of the native token and of watched tokens, still give an alarm."
         : "It has no old logs, so the network cannot go on after a long stop. Add an archive node."),
     lacks("old state") && "It has no old state, so a change that is undone during a long stop is not seen.",
     lacks("block receipts") && audits && "It serves no block receipts, so its logs cannot be audited.",
     lacks("traces") &&
-      `It serves no traces, so calls and coin transfers that contracts make are not seen as events.${/^(geth|reth|erigon)\b/i.test(client) ? " If the node is yours, add debug to its --http.api." : ""}`,
+      `It serves no traces, so internal calls and native token transfers made by contracts are not seen as events.${/^(geth|reth|erigon)\b/i.test(client) ? " If the node is yours, add debug to its --http.api." : ""}`,
     lacks("state overrides") && "It takes no state overrides, so each storage slot costs a call of its own.",
     unclear.length > 0 && `It gave no clear answer when it was asked for ${unclear.join(", ")}.`,
   ].filter(Predicate.isString)

@@ -65,7 +65,7 @@ const fixOf = (routing: Routing) => {
   return { text, label: "Open the route", href: paths.editRoute(route.id) }
 }
 
-/** Says that nobody is told of faults, until a route sends them to a destination. */
+/** A notice that is shown until a route sends faults to a destination. */
 export const FaultsHint = () => {
   const { data } = useApi(FAULT_ROUTING, {})
   if (data === undefined || sendsFaults(data)) return null
@@ -73,7 +73,7 @@ export const FaultsHint = () => {
   return (
     <Notice
       tone="neutral"
-      title="Nobody is told of faults"
+      title="No destination receives faults"
       action={
         <WithScope scope="ADMIN">
           <LinkButton href={href}>{label}</LinkButton>
