@@ -20,7 +20,12 @@ it.live("the guide to tuning quiets a sweep and planned work, and a theft still 
     yield* follow("--rpc-url", ALARMS)
     yield* follow("--destination pagerduty", ALARMS)
     yield* guide.serve
-    yield* guide.monitoring("5fbd0aa3-funds-leaving", "709979c8-funds-leaving", "safe-changed")
+    yield* guide.monitoring(
+      "5fbd0aa3-funds-leaving",
+      "709979c8-funds-leaving",
+      "cf7e0fc9-funds-leaving",
+      "safe-changed",
+    )
     assert.notInclude(yield* follow("blockwatcher check"), "safe-executed")
 
     yield* guide.pay(HOT_WALLET, treasury, "900")

@@ -16,8 +16,8 @@ const read = (path: string) => readRowsFile(path, () => false)
 const withFiles = Effect.provide(NodeServices.layer)
 
 describe("the manual's line for Foundry", () => {
-  const guide = readFileSync(join(import.meta.dirname, "../../../../docs/guides/watches.md"), "utf8")
-  const command = /^jq (?:.+\n)*?.*broadcast\/.*$/m.exec(guide)![0]
+  const page = readFileSync(join(import.meta.dirname, "../../../../docs/reference/watches.md"), "utf8")
+  const command = /^jq (?:.+\n)*?.*broadcast\/.*$/m.exec(page)![0]
 
   /** A call to a factory names the factory as its contract, and what that creates may have no name. */
   const byFactory = (address: string) => ({
