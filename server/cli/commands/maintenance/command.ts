@@ -89,7 +89,10 @@ export const restore = Command.make(
   {
     file: fileArgument("The backup file, or - for standard input."),
     move: flag("move", "Confirms that no server has run since the backup, so that ids and feed positions stay valid."),
-    newGeneration: flag("new-generation", "Takes over nothing from the database that is replaced."),
+    newGeneration: flag(
+      "new-generation",
+      "Ignores the progress and lists of the database that is replaced, as if it were lost.",
+    ),
   },
   Effect.fnUntraced(function* ({ file, move, newGeneration }) {
     if (move && newGeneration) return yield* new CommandFailed({ reason: "use --move or --new-generation, not both" })
@@ -118,8 +121,8 @@ export const downgrade = Command.make(
     const database = yield* loadDatabase
     const migration = yield* database.downgrade(file)
     yield* Console.log(
-      `Downgraded ${database.name} to migration ${migration}.\n` +
-        `What that release cannot store is now only in the backup ${file}.` +
+      `Downgraded ${database.name} to the previous format (migration ${migration}).\n` +
+        `Data that this format cannot store is now only in the backup ${file}.` +
         (migration === "0007-rules"
           ? " That includes the title, severity, labels and message of monitors, the names and explorer of networks, and the format of log sinks."
           : ""),
@@ -132,27 +135,27 @@ export const downgrade = Command.make(
     )
     const { lack, ids: deleted } = yield* deletedSilencesAt(migration, file)
     if (deleted.length > 0) {
-      const warning = `Warning: that release cannot ${lack}, so these silences were deleted, and the alerts that they held will be sent. Remove their seed files too:`
+      const warning = `Warning: the older release cannot ${lack}, so these silences were deleted, and the alerts that they held will be sent. Remove their seed files too:`
       yield* Console.log([warning, ...deleted.map((id) => `silence "${id}"`)].join("\n  "))
     }
     const unsupported = yield* unsupportedAt(migration, file)
     if (unsupported.length > 0) {
       const warning =
-        "Warning: that release does not know the following. Remove each from its seed file first, or that release will not start. " +
+        "Warning: the older release does not know the following. Remove each from its seed file first, or that release will not start. " +
         "A network, monitor or sink that no file corrects keeps its sink or its whole network FAILED until you remove it there. " +
         "A watch gets no new monitors of a preset with an unknown value:"
       yield* Console.log([warning, ...unsupported].join("\n  "))
     }
     yield* Console.log(
-      "Start the previous release now: this version would upgrade the database again. " +
-        "If you have seed files, the `blockwatcher check` of that release names those that it would not start with.",
+      "Now start the older release that uses this format. Starting this version would upgrade the database again. " +
+        "If you have seed files, first run `blockwatcher check` with the older release.",
     )
   }),
 ).pipe(
   withHelp({
-    summary: "Returns the database to the previous release's format.",
+    summary: "Returns the database to its previous format.",
     details:
-      "It writes a backup before that, and refuses if that release would not start, or would send matches early. Stop the server first.",
+      "Use it only to go back to a release with a different format. It writes a backup first, and refuses if the older release would not start, or would send matches early. Stop the server first.",
     examples: ["downgrade before-downgrade.db"],
   }),
 )

@@ -67,7 +67,7 @@ const REWIND_REPEATS =
   "  A rewind also repeats what receivers and actions did for all later matches, so a payout without a key is paid twice. Try it with --dry-run first."
 
 export const describeTime = (time: string): string =>
-  `The backup's time is ${time}, that of its last checkpoint or change.`
+  `The backup's time is ${time}. Later changes may be missing from it.`
 
 /** What an operator must know after a restore, as lines. */
 export function* describeRestore(restored: Restored): Iterable<string> {
@@ -81,7 +81,7 @@ export function* describeRestore(restored: Restored): Iterable<string> {
     const { id, cursor, isLost } = network
     yield `Network ${id} ${describeNetwork(network, restored)}`
     if (isLost)
-      yield `  To check a ledger once the server has caught up, give its --action, or its --sink and --rows, to: ${PROGRAM} reconcile --network ${id} --from ${cursor === null ? "BLOCK" : nextOf(cursor)}`
+      yield `  When the server has caught up, check each ledger with this command, adding --action, or --sink and --rows: ${PROGRAM} reconcile --network ${id} --from ${cursor === null ? "BLOCK" : nextOf(cursor)}`
   }
   if (takenOver !== null && takenOver.added.length > 0) {
     yield `Resources that were created after the backup are kept: ${takenOver.added.join(", ")}.`
@@ -93,7 +93,7 @@ export function* describeRestore(restored: Restored): Iterable<string> {
   yield* describeConsequences(restored)
   yield* describePaymentWebhooks(restored)
   for (const { network, after, start } of forgotten) {
-    yield `Warning: since the backup, a rewind, reorganisation or reset made receivers forget the matches of ${network} from block ${nextOf(after)} on.`
+    yield `Warning: since the backup, a rewind, reorg or reset has made receivers undo the matches of ${network} from block ${nextOf(after)} on.`
     yield `  To deliver them again, start the server and run: ${rewindCommand(network, after, start)}`
   }
   if (forgotten.length > 0) yield REWIND_REPEATS
@@ -102,21 +102,21 @@ export function* describeRestore(restored: Restored): Iterable<string> {
     yield "  before you start, move a new backup of the stopped server, or restore this one with --new-generation."
   }
   if (!isNewGeneration) return
-  yield "What was delivered after the backup is unknown, so a new generation starts:"
-  yield "  Matches that still hold are delivered again, with the same match id and a new delivery id."
-  yield '  Matches that were orphaned since are not retracted. Sinks with "resets": true get a reset.'
+  yield "The backup does not know what was delivered after it was made, so the database starts a new generation:"
+  yield "  Later matches that are still canonical are delivered again, with the same match id and a new delivery id."
+  yield '  Later matches that a reorg has removed are not retracted. Sinks with "resets": true get a reset, which undoes them.'
   if (takenOver === null) {
     // A block's timestamp can be earlier than the server's clock.
     const since =
       time === null ? "an earlier time as `since`" : `\`since: "${new Date(Date.parse(time) - 60_000).toISOString()}"\``
-    yield "  Resources, lists and the audit log are as in the backup. Repeat later changes: an address that was added since is not watched."
-    yield `  Add such addresses with changeList, and pass ${since}, or their payments in the meantime are missed.`
+    yield "  Resources, lists and the audit log are back to their state in the backup, so repeat any later changes."
+    yield `  Addresses that were added later are no longer watched. Add them with changeList, and pass ${since} to find their past payments.`
     yield "  If you rewound a network after the backup, repeat that rewind, or receivers may lack the matches that it retracted."
     if (forgotten.length === 0) yield REWIND_REPEATS
-    yield "  Networks that were created after the backup get no reset. Receivers must check all their matches, as reconcile does."
+    yield "  Networks that were created after the backup get no reset. Check all their matches at each receiver, for example with reconcile."
   }
   yield "  Alerts that fired after the backup may never be resolved. Before you start the server, close all open alerts at each receiver"
   yield `  that gets no reset${takenOver === null ? "" : ", for the networks that read again"}. The server then sends again every alert that is firing.`
-  yield "  Subscribers get STALE_POSITION for their old positions. Those that use `follow` get a reset and continue."
-  yield '  If your program has actions, their deliveries that could repeat a provider call are parked as "restored".'
+  yield "  Feed subscribers get the error STALE_POSITION when they resume. Those that use `follow` get a reset instead, and continue."
+  yield '  Deliveries to actions that could repeat a provider call, such as a payout, are parked with the code "restored" until you retry or cancel them.'
 }
