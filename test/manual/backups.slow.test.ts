@@ -1,0 +1,72 @@
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { printed } from "../support/code-blocks.ts"
+import { graphqlData } from "../support/graphql.ts"
+import { waitForCheckpoint } from "../support/network.ts"
+import { newDatabase } from "../support/shared-postgres.ts"
+import { wait } from "../support/wait.ts"
+import { assertShows } from "./guide.ts"
+import { ALICE, BOB, makeLedgerProject, untilShown } from "./webhook-ledger.ts"
+
+const PAGE = "docs/guides/backups.md"
+const CAROL = "0x90F79bf6EB2c4f870365E785982E1f101E93b906"
+const SINCE = /since: "[^"]+"/
+
+const command = (text: string) => printed(PAGE, "sh", text)
+const shown = (text: string) => printed(PAGE, "text", text)
+
+it.live(
+  "the guide's ledger equals the chain after a lost database, a takeover and a move to PostgreSQL",
+  () =>
+    Effect.gen(function* () {
+      const { run, url, startLedger, startServer, deposit, reorg, amounts } = yield* makeLedgerProject(PAGE)
+      const addCarol = (since: string) =>
+        wait(() => graphqlData(url, printed(PAGE, "graphql", "changeList").replace(SINCE, since)))
+      const ledger = yield* startLedger
+      const lost = yield* startServer()
+
+      yield* deposit(ALICE, 400n, 100)
+      yield* untilShown(ledger, "in block 100")
+      assertShows(yield* run(command("backup nightly.db")), shown("Backed up"))
+
+      yield* deposit(BOB, 75n, 120)
+      yield* addCarol("")
+      yield* deposit(CAROL, 60n, 140)
+      yield* deposit(ALICE, 100n, 160)
+      yield* untilShown(ledger, "in block 160")
+      yield* lost.kill
+      yield* run("rm -r data")
+      yield* reorg
+      assert.deepStrictEqual(yield* amounts, [400, 75, 60, 100])
+
+      const report = yield* run(command("restore nightly.db"))
+      assertShows(report, shown("Restored nightly.db"))
+      const restored = yield* startServer()
+      yield* untilShown(ledger, shown("reset eth"))
+      yield* waitForCheckpoint(url, "eth", 161)
+      assert.deepStrictEqual(yield* amounts, [400, 75])
+
+      yield* addCarol(SINCE.exec(report)![0])
+      yield* untilShown(ledger, shown("reset eth") + shown("in block 140"))
+      assertShows(yield* run(command("reconcile")), shown("equals the chain"))
+
+      yield* restored.stop
+      const takeover = yield* run(command("restore nightly.db"))
+      assertShows(takeover, shown("replaced database"))
+
+      const postgres = yield* newDatabase
+      const move = yield* run(command("--move").replace(/postgres:\S+/, `'${postgres}'`))
+      assert.notMatch(move, /Warning|generation/)
+      const env = { BLOCKWATCHER_DATABASE_URL: postgres }
+      const before = ledger.output.stdout.length
+      const moved = yield* startServer(env)
+      yield* deposit(CAROL, 5n, 180)
+      yield* untilShown(ledger, "in block 180")
+      assert.match(ledger.output.stdout.slice(before), /^apply .* in block 180\n$/)
+      assert.deepStrictEqual(yield* amounts, [400, 75, 60, 5])
+
+      yield* moved.stop
+      assert.include(yield* run(command("--new-generation"), { env }), "starts a new generation")
+    }),
+  400_000,
+)
