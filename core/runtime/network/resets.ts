@@ -29,7 +29,9 @@ const resetSink = Effect.fnUntraced(function* (sink: string, event: ResetEvent) 
     const { changed, runtime } = sinkHandle(sink)
     const failure = yield* sender.reset(event, attempt)
     if (failure === null)
-      return yield* Effect.logInfo(`sink ${sink} accepted the reset after ${formatCursor(event.after)}`)
+      return yield* Effect.logInfo(
+        `sink ${sink} accepted the reset, which undoes its matches after block ${formatCursor(event.after)}`,
+      )
     const detail = reasonOf(failure)
     status.refusedResets.set(sink, detail)
     if (attempt === 1) yield* Effect.logWarning(`the network ${textOf({ code: "reset_refused", sink, detail })}`)

@@ -11,8 +11,8 @@ import { selectedBy } from "../silence/scope.ts"
 const describeNetwork = ({ id, cursor, isLost }: RestoredNetwork, { takenOver }: Restored): string => {
   if (isLost) {
     return cursor === null
-      ? 'had not started in the backup. Receivers must check all its matches. If its start is "latest", set a block.'
-      : `reads again from block ${nextOf(cursor)}. Receivers must check their matches from block ${nextOf(cursor)} on.`
+      ? 'had not started in the backup. Receivers may already have its matches, including some that a reorg has removed. If its start is "latest", set a block.'
+      : `reads again from block ${nextOf(cursor)}. Receivers may already have matches from block ${nextOf(cursor)} on, including some that a reorg has removed.`
   }
   if (takenOver === null) return cursor === null ? "has not started." : `continues at block ${nextOf(cursor)}.`
   const continues = "continues where the replaced database stopped."
