@@ -32,8 +32,12 @@ const templateOf = ({ body_template, body_secrets = {} }: Config) =>
 export type WebhookConfig = Input<typeof Config.Encoded>
 
 /**
- * Posts each event to a URL. A receiver deduplicates on `Idempotency-Key` (or `webhook-id`, the same value), verifies
- * `webhook-signature` if signing secrets are set, and answers 2xx once it has the event.
+ * Posts each event to a URL. A receiver verifies `webhook-signature` if signing secrets are set, and answers 2xx once
+ * it has committed the event.
+ *
+ * Remembering each `Idempotency-Key` (or `webhook-id`, the same value) drops retries, but is not enough for a ledger.
+ * After a restore, a match comes again with a new key, and a delayed match can arrive after its own retraction. Use
+ * `receive` from `blockwatcher/client`, or follow the rules in docs/reference/guarantees.md.
  *
  * @example
  * ```ts
