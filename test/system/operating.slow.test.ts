@@ -6,6 +6,7 @@ import { Effect } from "effect"
 import { sql } from "../core/storage/backup/databases.ts"
 import { logs, makeInstallation } from "../core/storage/backup/installation.ts"
 import { DOWNGRADE_ONCE } from "../core/storage/downgrade.ts"
+import { printed } from "../support/code-blocks.ts"
 import { postgresServer } from "../support/postgres-server.ts"
 import { graphql } from "../support/graphql.ts"
 import { checkpointOf, networkAt } from "../support/network.ts"
@@ -24,11 +25,25 @@ const stepsOf = (guide: string) =>
     })
     .filter(([, lines]) => lines.length > 0)
 
+const STOP = "systemctl stop blockwatcher"
+const START = "systemctl start blockwatcher"
+
+/** The commands of the block that contains a text. */
+const commandsOf = (page: string, text: string) =>
+  printed(`docs/${page}`, "sh", text)
+    .replaceAll(/^npx /gm, "")
+    .replace("# Stop the server here.", STOP)
+    .trim()
+    .split("\n")
+
 const readSteps = () =>
-  new Map([
-    // container-backups.integration.test.ts runs the steps for containers.
-    ...stepsOf("backups.md").filter(([heading]) => !["Compose", "Kubernetes"].includes(heading)),
-    ...stepsOf("upgrading.md"),
+  new Map<string, ReadonlyArray<string>>([
+    ["Back up", commandsOf("guides/backups.md", "backup nightly.db")],
+    ["Restore", [STOP, ...commandsOf("guides/backups.md", "restore nightly.db"), START]],
+    ["Move", [STOP, ...commandsOf("guides/backups.md", "--move"), START]],
+    ["Upgrading", [...commandsOf("guides/upgrading.md", "npm install"), START]],
+    ["Return to the data from before the upgrade", [STOP, ...commandsOf("reference/backups.md", "rollback"), START]],
+    ["Going back", [STOP, ...commandsOf("guides/upgrading.md", "downgrade"), "npm install OLD", START]],
     ...stepsOf("deployment.md").filter(([heading]) => heading === "Rotate a secret"),
     // The guides give these steps in sentences.
     ["Start", ["blockwatcher check", "systemctl start blockwatcher"]],
@@ -74,7 +89,7 @@ it.live(
         else if (line === "systemctl stop blockwatcher") assert.oneOf(yield* server.stop, [0, "SIGKILL"])
         else if (line.startsWith("export BLOCKWATCHER_DATABASE_URL=postgres:"))
           env["BLOCKWATCHER_DATABASE_URL"] = yield* postgres.database
-        else if (/^npm install .*NEW/.test(line)) sql(path, DOWNGRADE_ONCE)
+        else if (/^npm install .*\.tgz/.test(line)) sql(path, DOWNGRADE_ONCE)
         else if (/^npm install .*OLD/.test(line)) {
           assert.lengthOf(sql(path, "SELECT * FROM mikro_orm_migrations"), 28)
         } else if (command === "printf" || command === "mv")
@@ -84,9 +99,9 @@ it.live(
       })
 
       const follow = Effect.fnUntraced(function* (heading: string) {
-        const printed = yield* Effect.forEach(steps.get(heading)!, runLine)
+        const outputs = yield* Effect.forEach(steps.get(heading)!, runLine)
         steps.delete(heading)
-        return printed.join("")
+        return outputs.join("")
       })
 
       const mine = Effect.fnUntraced(function* (blocks: number) {
@@ -109,7 +124,7 @@ it.live(
       yield* server!.kill
       rmSync(path)
       chain.reorg(20, { logs })
-      assert.match(yield* follow("Restore"), /Network net .* must check their matches from block 11 on/)
+      assert.match(yield* follow("Restore"), /Network net .* may already have matches from block 11 on/)
       yield* mine(1)
       assert.include(JSON.stringify((yield* pageAfter(lostPosition)).errors), "STALE_POSITION")
       assert.isEmpty(messages("plain", "reset"))
