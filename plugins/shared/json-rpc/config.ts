@@ -30,14 +30,17 @@ export const nodeFields = {
     description: "user:password for every URL without a login, or a secret reference such as a node's cookie file.",
   }),
   headers: Schema.optionalKey(headersSchema(["content-type", "accept", "accept-encoding"])).annotateKey({
-    description: "HTTP headers that every node gets, whoever runs it. A value may be a secret reference.",
+    description:
+      "HTTP headers to send to every node, even if the nodes belong to different providers. A value may be a secret reference.",
   }),
   timeout_ms: Schema.optionalKey(between(100, 600_000)).annotateKey({
     description: "The longest wait for a node's answer, in ms; 30000 by default.",
   }),
   requests_per_second: Schema.optionalKey(
     Schema.Finite.check(Schema.isGreaterThan(0), Schema.isLessThanOrEqualTo(100_000)),
-  ).annotateKey({ description: "The most calls per second to each node. By default it is learned from refusals." }),
+  ).annotateKey({
+    description: "The maximum calls per second to each node. By default, it adapts to the node's rate limit errors.",
+  }),
 }
 
 /** The keys of `nodeFields` that can hold secrets. List them in the plugin's `sensitive`, so that they are masked. */

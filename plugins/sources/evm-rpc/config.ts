@@ -27,7 +27,7 @@ const AbiServices = Schema.Union([
       description: "An Etherscan API, instead of the public one.",
     }),
     etherscan_key: Schema.optionalKey(Schema.NonEmptyString).annotateKey({
-      description: "The key with which Etherscan is asked too.",
+      description: "An Etherscan API key. If set, ABIs are also looked up on Etherscan.",
     }),
   }),
 ])
@@ -35,14 +35,14 @@ const AbiServices = Schema.Union([
 /** Where the transactions that wait for a Safe's signatures are read. */
 const SafeService = Schema.Struct({
   api_key: Schema.optionalKey(Schema.NonEmptyString).annotateKey({
-    description: "The key of Safe's API, with which the service may be asked ten times as often.",
+    description: "A Safe API key, which allows ten times as many requests.",
   }),
   queue_url: Schema.optionalKey(urlOrReference(HTTP)).annotateKey({
     description:
-      "The base URL of a Queue Service, before /api/v1. If this or url is set, only what they name is asked.",
+      "The base URL of a Queue Service, before /api/v1. If you set this or url, only the URLs that you set are used.",
   }),
   url: Schema.optionalKey(urlOrReference(HTTP)).annotateKey({
-    description: "The chain's base URL at a Transaction Service, before /api/v2, which has the old list of proposals.",
+    description: "The chain's base URL at a Transaction Service, the older API for proposals, before /api/v2.",
   }),
 })
 
@@ -57,7 +57,7 @@ export const Config = Schema.Struct({
   url: nodeFields.url,
   urls: nodeFields.urls,
   ws_url: Schema.optionalKey(urlOrReference(WEB_SOCKET)).annotateKey({
-    description: "The WebSocket URL of a node, which announces news between polls.",
+    description: "The WebSocket URL of a node, for notifications between polls.",
   }),
   confirmations: Confirmations.pipe(orElse<number | "safe" | "finalized">(12)).annotateKey({
     description: "How deep a block must be before it is read: a number of blocks, safe or finalized.",
@@ -66,7 +66,7 @@ export const Config = Schema.Struct({
   poll_interval_ms: pollIntervalField(1000),
   max_block_range: between(1, 1_000_000)
     .pipe(orElse(1000))
-    .annotateKey({ description: "The most blocks in one request for logs." }),
+    .annotateKey({ description: "The maximum number of blocks in one eth_getLogs request." }),
   requests_per_second: nodeFields.requests_per_second,
   audit: Schema.optionalKey(Schema.Literal("receipts").annotate({ message: 'expected "receipts"' })).annotateKey({
     description: "Compares logs with their blocks' receipts, to find those that a node omits.",
@@ -77,14 +77,14 @@ export const Config = Schema.Struct({
   }),
   head_first: Schema.optionalKey(Schema.Boolean).annotateKey({
     description:
-      "Goes on at the head when the network cannot catch up in half a minute, and reads the gap later if it can. Never use it for a ledger.",
+      "Jumps to the newest block if the network cannot catch up in half a minute, and reads the skipped blocks later if it can. Never use it for a ledger.",
   }),
   abi_services: Schema.optionalKey(AbiServices).annotateKey({
-    description: "Where inspections look ABIs up; Sourcify by default, or false for nowhere.",
+    description:
+      "Where to look up a contract's ABI when an address is inspected. The default is Sourcify, and false turns lookups off.",
   }),
   safe_service: Schema.optionalKey(SafeService).annotateKey({
-    description:
-      "Where the proposals to Safes are read; by default at Safe's own services. Without this key, none is asked.",
+    description: "Turns on reading proposed Safe transactions, from Safe's own services unless you set a URL.",
   }),
 }).check(hasNodeUrl)
 export type Config = typeof Config.Type

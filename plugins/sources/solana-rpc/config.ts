@@ -28,7 +28,7 @@ export const Config = Schema.Struct({
   start: startField(/^[1-9A-HJ-NP-Za-km-z]{32,44}$/),
   poll_interval_ms: pollIntervalField(1000),
   whole_blocks: Schema.optionalKey(Schema.Boolean).annotateKey({
-    description: "Reads every block, even if a node's index of a few addresses could choose them.",
+    description: "Reads every block, instead of asking the node's address index which blocks to read.",
   }),
 }).check(hasNodeUrl)
 export type Config = typeof Config.Type
