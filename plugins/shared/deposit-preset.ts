@@ -7,16 +7,21 @@ import { draftsFrom, type Values } from "./preset-values.ts"
 
 const PAYMENTS: PresetParameter = {
   name: "payments",
-  description: "true writes the monitors for a new ledger of the deposits to list, which give each payment one id",
+  description:
+    "set it to true for a new ledger; each deposit to an address in list then has a payment id that survives reorgs",
   type: "text",
 }
 
 /** The parameters that need `payments` on every chain. */
 const NARROWING: ReadonlyArray<PresetParameter> = [
-  { name: "predicate", description: "with payments, a further condition that each deposit must meet", type: "text" },
+  {
+    name: "predicate",
+    description: "with payments=true, an extra condition that each deposit must meet",
+    type: "text",
+  },
   {
     name: "include",
-    description: "with payments, what the monitors include besides payment, separated by commas",
+    description: "with payments=true, extra values for the selectors' include option, separated by commas",
     type: "text",
   },
 ]
@@ -26,16 +31,16 @@ const OF_ACCOUNTS: ReadonlyArray<PresetParameter> = [
   {
     // `add --set tokens=…` goes to every preset that has a parameter of that name, and is meant for `funds-leaving`.
     name: "assets",
-    description: "with payments, the tokens to credit besides the address, separated by commas",
+    description: "with payments=true, more tokens to credit, separated by commas",
     type: "address",
     many: true,
   },
   {
     name: "own",
-    description: "with payments, the ids of the lists of your other wallets, whose payments are no deposits",
+    description: "with payments=true, the ids of lists of your own wallets; transfers from them are not deposits",
     type: "text",
   },
-  { name: "coin", description: "with payments, false leaves out the chain's coin", type: "text" },
+  { name: "coin", description: "with payments=true, set it to false to ignore the native token", type: "text" },
 ]
 
 interface PresetChain<Facts> extends DepositChain {

@@ -73,7 +73,7 @@ export const windowParameters = (what: Move, percent: string): ReadonlyArray<Pre
   },
   {
     name: "window",
-    description: "the time within which it happens",
+    description: "the period over which the change is measured",
     type: "duration",
     default: "1h",
     range: upToDays(7),
@@ -88,7 +88,7 @@ export const windowParameters = (what: Move, percent: string): ReadonlyArray<Pre
 export const levelParameters = (what: Move, formerDefault: string, usual: string): ReadonlyArray<PresetParameter> => [
   {
     name: "percent",
-    description: `the smallest ${what} that is critical, in percent; without it, ${usual}`,
+    description: `the smallest ${what} that is critical, in percent; by default, ${usual}`,
     type: "number",
     formerDefault,
     range: percentsOf(what),
@@ -191,7 +191,7 @@ export const INCIDENT_COMMENT =
 /** The parameter of `funds-leaving` that leaves tokens out. It wins over `tokens`, which a whole watch may share. */
 export const EXCLUDE: PresetParameter = {
   name: "exclude",
-  description: "tokens that are not to be watched, separated by commas",
+  description: "tokens to ignore, separated by commas",
   type: "address",
   many: true,
 }

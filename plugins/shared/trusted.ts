@@ -6,7 +6,7 @@ const MAX_LISTED = 5
 
 export const TRUSTED: PresetParameter = {
   name: "trusted",
-  description: "your own wallets, to which transfers do not count, separated by commas",
+  description: "your own wallets, separated by commas; transfers to them do not count as losses",
   type: "address",
   many: true,
 }

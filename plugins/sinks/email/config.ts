@@ -9,7 +9,9 @@ const OAuth2 = Schema.Struct({
   refresh_token: Text.annotateKey({
     description: "A user's grant, as for Google. Without it, the app logs in as itself.",
   }),
-  scope: Text.annotateKey({ description: "Without refresh_token, that of Microsoft 365 by default." }),
+  scope: Text.annotateKey({
+    description: "The scope to request. Without refresh_token, it defaults to the Microsoft 365 scope.",
+  }),
 })
 export type OAuth2 = typeof OAuth2.Type
 

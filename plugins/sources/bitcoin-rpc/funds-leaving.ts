@@ -42,7 +42,7 @@ export const fundsLeaving: Preset<Chain> = {
     {
       name: "percent",
       type: "number",
-      description: `the smallest share of the spent coins whose loss is critical, in percent; without it, ${LEVELS.critical}, or 0 with amount`,
+      description: `the smallest loss that is critical, in percent of the coins that the transaction spends; by default ${LEVELS.critical}, or 0 if amount is set`,
       formerDefault: "0",
       range: TOLERANCES,
     },

@@ -24,7 +24,12 @@ const largeTransfer: Preset<Facts> = {
   name: "large-transfer",
   description: "An account receives at least an amount of a token, or a wallet's balance changes by that much.",
   parameters: [
-    { name: "amount", description: "the smallest to report, in whole tokens or SOL", type: "amount", required: true },
+    {
+      name: "amount",
+      description: "the smallest amount to report, in whole tokens or SOL",
+      type: "amount",
+      required: true,
+    },
   ],
   misfit: ({ address, facts }) => (facts.kind === "program" ? `${address} is a program, not a mint or a wallet` : null),
   generate: (subject, written) =>
@@ -64,12 +69,13 @@ const plainDeposits: Preset<Facts> = {
   parameters: [
     {
       name: "token",
-      description: "the mint of the only token to watch; without it and amount, SOL and all tokens are watched",
+      description:
+        "the mint of the only token to watch; if neither token nor amount is set, SOL and all tokens are watched",
       type: "address",
     },
     {
       name: "amount",
-      description: "the smallest deposit to report, in SOL, or in whole tokens with token",
+      description: "the smallest deposit to report, in SOL, or in whole tokens if token is set",
       type: "amount",
     },
     { name: "list", description: "the id of a list of wallets; the address is then the mint", type: "text" },

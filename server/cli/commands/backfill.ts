@@ -114,24 +114,28 @@ export const backfill = Command.make(
       Flag.optional,
     ),
     sinks: Flag.String("sink").pipe(
-      Flag.withDescription("A sink that gets the matches. Repeat it for more. Without any, only the feed does."),
+      Flag.withDescription(
+        "A sink that gets the matches. Repeat it for more. Without it, matches are only stored and published on the feed.",
+      ),
       Flag.atLeast(0),
     ),
     again: Flag.Boolean("again").pipe(
       Flag.withDescription(
-        "Also sends the matches and retractions that the sinks have already got, for a receiver that has lost them.",
+        "Also resends matches and retractions that were already delivered, for a receiver that has lost them.",
       ),
       Flag.withDefault(false),
     ),
     cancel: Flag.Boolean("cancel").pipe(Flag.withDescription("Stops the running backfill."), Flag.withDefault(false)),
     sendUnknown: Flag.Boolean("send-unknown").pipe(
       Flag.withDescription(
-        "Also sends the matches that a sink may have under the same id. Only for receivers that key on a match's id.",
+        "Also sends matches that may already have been delivered. Use it only if the receiver deduplicates by match id.",
       ),
       Flag.withDefault(false),
     ),
     sendMatches: Flag.String("send-match").pipe(
-      Flag.withDescription("The id of an unknown match that the receiver's records lack. Repeat it for more."),
+      Flag.withDescription(
+        "Sends this match, which a backfill listed as unknown. First check that the receiver does not have it. Repeat it for more.",
+      ),
       Flag.atLeast(0),
     ),
     ...common,
@@ -177,9 +181,9 @@ export const backfill = Command.make(
   }),
 ).pipe(
   withHelp({
-    summary: "Sends sinks the past matches of a monitor that they lack.",
+    summary: "Scans past blocks for a monitor, and sends sinks the matches they missed.",
     details:
-      "The server goes on if this command is interrupted. Without --from or --last, it shows the monitor's last backfill.",
+      "The server continues if this command is interrupted. Without --from or --last, it shows the monitor's last backfill.",
     examples: ["backfill deposits --from 19000000 --sink ledger", "backfill deposits --last 2d --sink ledger --again"],
   }),
 )

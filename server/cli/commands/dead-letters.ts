@@ -29,7 +29,9 @@ const selection = {
     Flag.optional,
   ),
   ended: Flag.Boolean("ended").pipe(
-    Flag.withDescription("Only dead letters of retracted matches; --no-ended: only of matches that still hold."),
+    Flag.withDescription(
+      "Only dead letters of retracted matches; --no-ended: only of matches that were not retracted.",
+    ),
     Flag.optional,
   ),
 }
@@ -231,7 +233,7 @@ const replay = Command.make(
     ),
     sendUnjudged: Flag.Boolean("send-unjudged").pipe(
       Flag.withDescription(
-        "Without ids: sends events on which the monitor failed as they are, instead of judging them.",
+        "Without ids: sends events that the monitor failed to evaluate, without checking whether they match.",
       ),
       Flag.optional,
     ),
@@ -353,7 +355,7 @@ const offerRetractions = Command.make(
   }),
 ).pipe(
   withHelp({
-    summary: "Queues a sink's dead retractions for delivery again.",
+    summary: "Queues a sink's failed retractions for delivery again.",
     examples: ["dead-letters offer-retractions --network ethereum --sink ledger"],
   }),
 )

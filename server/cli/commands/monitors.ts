@@ -89,11 +89,11 @@ export const monitors = Command.make(
   {
     words: Argument.String("WORD").pipe(
       Argument.withDescription(
-        "Only those with these words in their id, title, labels or selector, such as an address.",
+        "Only monitors with these words in their id, title, labels or selector, such as an address.",
       ),
       Argument.variadic(),
     ),
-    network: Flag.String("network").pipe(Flag.withDescription("Only those of this network."), Flag.optional),
+    network: Flag.String("network").pipe(Flag.withDescription("Only monitors on this network."), Flag.optional),
     ...common,
   },
   Effect.fnUntraced(function* ({ words, network, url, json }) {

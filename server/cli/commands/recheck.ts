@@ -104,7 +104,7 @@ export const recheck = Command.make(
 ).pipe(
   withHelp({
     summary: "Reads blocks again, and delivers the matches that were missed.",
-    details: "The server reads them with their receipts, and goes on if this command is interrupted.",
+    details: "The server reads them with their receipts, and continues if this command is interrupted.",
     examples: ["recheck --network ethereum --last 1000", "recheck --network ethereum --last 2h"],
   }),
 )

@@ -31,7 +31,7 @@ export const failedCalls = preset({
     { name: "count", description: "how many must fail within window", type: "number", default: "1", range: [1, 1000] },
     {
       name: "window",
-      description: "the time in which they are counted",
+      description: "the period over which failures are counted",
       type: "duration",
       default: "10m",
       range: upToDays(24),

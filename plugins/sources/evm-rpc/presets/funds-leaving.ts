@@ -72,7 +72,7 @@ const advise: Preset<Facts>["advise"] = ({ facts }, fired, inspected) => {
 
 export const fundsLeaving = preset({
   name: "funds-leaving",
-  description: "A wallet or contract loses a large part of its coin or of a token.",
+  description: "A wallet or contract loses a large part of its balance of the native token or another token.",
   parameters: [
     ...levelParameters("fall", PERCENT, "20 warns and 50 is critical"),
     OFTEN,

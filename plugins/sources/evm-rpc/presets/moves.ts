@@ -84,7 +84,14 @@ const WIDER = [{ percent: "25" }, { percent: "50" }, { percent: "90" }]
 export const supplyChanged = preset({
   name: "supply-changed",
   description: "The supply of a token rises or falls sharply.",
-  parameters: [...levelParameters("change", PERCENT, "10, but more for a supply that follows deposits"), OFTEN],
+  parameters: [
+    ...levelParameters(
+      "change",
+      PERCENT,
+      "10, or a rise of 25 or a fall of 50 for a token that is minted against deposits",
+    ),
+    OFTEN,
+  ],
   wider: WIDER,
   // A vault's supply follows its deposits. Shares that are minted for nothing lower their price.
   misfit: (subject) =>

@@ -32,7 +32,7 @@ export const feedStale = preset({
   parameters: [
     {
       name: "max_age",
-      description: "the oldest that its answer may be: a little more than the feed's heartbeat",
+      description: "the maximum age of the feed's answer; set it a little above the feed's heartbeat",
       type: "duration",
       default: "25h",
     },

@@ -12,11 +12,11 @@ const controllingSafes = ({ facts }: Inspected) => facts.controllers.filter((one
 /** Follows the queue of a Safe, and those of the Safes that control an address. One choice of a watch applies to them all. */
 export const safeQueued: Preset<Facts> = {
   name: NAME,
-  description: "A transaction waits for the signatures of a Safe, or of one that controls the address.",
+  description: "A transaction is waiting for signatures in a Safe, or in a Safe that controls the address.",
   parameters: [
     {
       name: "trusted",
-      description: "contracts to which delegate calls do not page, separated by commas",
+      description: "contracts that the Safe may delegatecall without a critical alert, separated by commas",
       type: "address",
       many: true,
       inSelector: ["each", "trusted"],

@@ -31,7 +31,7 @@ export const balanceBelow = preset({
   parameters: [
     {
       name: "amount",
-      description: "the lowest balance that is fine, in whole coins, or in whole tokens with token",
+      description: "the minimum balance, in whole tokens (of the native token, unless token is set)",
       type: "amount",
       required: true,
     },
@@ -150,18 +150,22 @@ const tokenDeposits = (token: Inspected, path: string, to: string | JsonObject, 
 
 const plainDeposits = preset({
   name: "deposits",
-  description: "A wallet receives the chain's coin or a token.",
+  description: "A wallet receives the native token or another token.",
   parameters: [
-    { ...TOKEN, description: "the only token to watch; without it and amount, the coin and all tokens are watched" },
+    {
+      ...TOKEN,
+      description:
+        "the only token to watch; if neither token nor amount is set, the native token and all others are watched",
+    },
     {
       name: "amount",
-      description: "the smallest deposit to report, in whole coins, or in whole tokens with token",
+      description: "the smallest deposit to report, in whole tokens (of the native token, unless token is set)",
       type: "amount",
     },
     {
       name: "depth",
       description:
-        "any also finds coin that contracts pay, and needs a node with call traces; payments always uses any",
+        "set it to any to also find native tokens sent by contracts, which needs call traces; payments=true always does this",
       type: "text",
       default: "transaction",
     },

@@ -17,7 +17,7 @@ const state = <const States extends ReadonlyArray<string>>(states: States, descr
 const filter = {
   action: Flag.String("action").pipe(Flag.withDescription("Only deliveries to this action."), Flag.optional),
   store: Flag.String("store").pipe(
-    Flag.withDescription("Only deliveries in this store: runtime, or the name of the program's own event store."),
+    Flag.withDescription("Only deliveries in this event store: runtime, or the name of your program's own store."),
     Flag.optional,
   ),
 }
@@ -132,7 +132,7 @@ const list = Command.make(
   withHelp({
     summary: "Lists deliveries to actions, oldest first.",
     details:
-      "An admin also sees the payloads of those that are not done. --json includes all payloads for an admin, and the provider calls.",
+      "With an admin token, it also shows the payloads of unfinished deliveries. --json adds the provider calls and, for an admin, all payloads.",
     examples: ["actions list --state parked"],
   }),
 )
@@ -176,7 +176,7 @@ const printMany = (
 }
 
 const onlyCode = Flag.String("code").pipe(
-  Flag.withDescription("Skips the deliveries with another code."),
+  Flag.withDescription("Only deliveries with this code, as shown by list."),
   Flag.optional,
 )
 
@@ -255,7 +255,7 @@ const resolve = Command.make(
   }),
 ).pipe(
   withHelp({
-    summary: "Resolves a call whose outcome is unknown, so that its delivery goes on.",
+    summary: "Records the outcome of a provider call, so that its delivery can continue.",
     examples: ["actions resolve ID --done", "actions resolve ID --no-done"],
   }),
 )
@@ -298,8 +298,8 @@ const dismiss = Command.make(
     ),
 ).pipe(
   withHelp({
-    summary:
-      "Ends the fault of refused repeats, skipped blocks, lost writes or keys in another store that you have checked.",
+    summary: "Clears an action's fault once you have dealt with it.",
+    details: "Use it when the fault's remedy says to.",
     examples: ["actions dismiss ID"],
   }),
 )

@@ -43,7 +43,7 @@ export const repair = Command.make(
     action: Argument.String("ACTION").pipe(Argument.withDescription("The name of an Action.whileStanding.")),
     matches: Argument.String("MATCH").pipe(
       Argument.withDescription(
-        "Ids of matches or payments, as reconcile prints them. Without any, it repairs what a restore of the program's database has undone.",
+        "Ids of matches or payments, as reconcile prints them. Without ids, it repairs the writes that were lost when your program's database was restored.",
       ),
       Argument.variadic(),
     ),

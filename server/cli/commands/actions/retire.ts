@@ -53,7 +53,7 @@ export const retire = Command.make(
     dryRun: switchOf("dry-run", "Shows what it would cancel, and changes nothing."),
     force: switchOf(
       "force",
-      "Also retires an action with applied matches or pending retractions, which nothing then reverts.",
+      "Retires the action even if it has applied matches or pending retractions. Those matches will never be reverted.",
     ),
     yes: yesFlag("Retires without asking."),
     ...common,
@@ -80,8 +80,8 @@ export const retire = Command.make(
   }),
 ).pipe(
   withHelp({
-    summary: "Ends the subscriptions of a dropped action, and cancels its unfinished deliveries.",
-    details: "If the action only has a new name, give it the option formerly in your program instead.",
+    summary: "Unsubscribes an action that you removed, and cancels its unfinished deliveries.",
+    details: "If you only renamed the action, set its formerly option instead.",
     examples: ["actions retire mail --dry-run", "actions retire mail"],
   }),
 )

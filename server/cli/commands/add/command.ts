@@ -13,9 +13,11 @@ export const add = Command.make(
       Argument.withDescription("A contract or wallet: 0x…, eth:0x…, or a link to it in an explorer or in Safe."),
       Argument.optional,
     ),
-    preset: optional("preset", "Writes this preset instead of offering those that fit."),
+    preset: optional("preset", "Uses this preset instead of offering a choice."),
     set: setFlag("A preset's value, such as trusted=ADDRESS,ADDRESS or amount=250000. Repeat it for more."),
-    yes: yesFlag("Asks nothing, and takes every preset that fits, needs no further value and is not noisy."),
+    yes: yesFlag(
+      "Skips the prompts, and uses every preset that fits, except those that need a value or would match too often.",
+    ),
     network: optional("network", "The network's id. Not needed if the seeds have only one."),
     seeds: optional("seeds", "The seeds directory. By default BLOCKWATCHER_SEEDS_DIR."),
     address: optional("address", "The same as ADDRESS."),

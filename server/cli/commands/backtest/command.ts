@@ -16,10 +16,13 @@ export const backtest = Command.make(
     last: optional(Flag.String("last"), "The newest confirmed blocks: a time (1w, 3d, 12h, 30m) or a number (5000)."),
     from: optional(Flag.String("from"), "Instead of --last: the first block, day (2026-01-31) or time, in UTC."),
     to: optional(Flag.String("to"), "With --from: the last block, day or time. By default the newest confirmed block."),
-    seeds: optional(Flag.String("seeds"), "Needs no server: takes the networks and lists from this seeds directory."),
+    seeds: optional(
+      Flag.String("seeds"),
+      "Runs without a server, using the networks and lists in this seeds directory.",
+    ),
     saveTest: optional(
       onDisk(Flag.String("save-test")),
-      "Writes what it saw to this new file, as a test for the command test.",
+      "Saves the results to this new file, as a test that blockwatcher test can run.",
     ),
     url: common.url,
     json: Flag.Boolean("json").pipe(Flag.withDescription("Prints one match per line."), Flag.withDefault(false)),

@@ -6,7 +6,9 @@ import { withHelp } from "../../terminal/help.ts"
 const openZeppelinMonitor = Command.make(
   "openzeppelin-monitor",
   {
-    dir: Argument.String("DIR").pipe(Argument.withDescription("Its project, or the config folder in it.")),
+    dir: Argument.String("DIR").pipe(
+      Argument.withDescription("The OpenZeppelin Monitor project, or its config folder."),
+    ),
     out: onDisk(Flag.String("out")).pipe(
       Flag.withDescription("The seeds directory to write. No file in it is replaced."),
     ),
@@ -19,7 +21,7 @@ const openZeppelinMonitor = Command.make(
 ).pipe(
   withHelp({
     summary: "Converts the configuration of OpenZeppelin Monitor to seed files.",
-    details: "It reads networks, monitors and triggers, and lists what has no equal.",
+    details: "It reads networks, monitors and triggers, and lists whatever it cannot convert.",
     examples: ["import openzeppelin-monitor ../monitor --out my-seeds"],
   }),
 )

@@ -51,7 +51,7 @@ export const backup = Command.make(
   "backup",
   {
     file: fileArgument("The backup file, or - for standard output."),
-    beforeUpgrade: flag("before-upgrade", "Writes the backup that the last upgrade kept."),
+    beforeUpgrade: flag("before-upgrade", "Writes the backup that was saved automatically before the last upgrade."),
   },
   Effect.fnUntraced(
     function* ({ file, beforeUpgrade }) {

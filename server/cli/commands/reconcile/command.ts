@@ -21,12 +21,12 @@ export const reconcile = Command.make(
     network: Flag.String("network").pipe(Flag.withDescription("The network whose chain is read.")),
     action: optional(
       "action",
-      "The action that keeps the ledger. Without --rows, only what it was given is compared, not its table.",
+      "The action that keeps the ledger. Without --rows, this checks the payments passed to the action, not your table.",
     ),
     sink: optional("sink", "Instead of --action: the sink that sends to the ledger. It needs --rows."),
     rows: optional("rows", ROWS_HELP),
     columns: Flag.String("columns").pipe(
-      Flag.withDescription("The columns of --rows that have other headings, as in amount=value,address=to_address."),
+      Flag.withDescription("Maps fields to the column names in --rows, as in amount=value,address=to_address."),
       Flag.atLeast(0),
     ),
     last: optional("last", "The newest confirmed blocks: a time (1w, 3d, 12h, 30m) or a number (5000)."),
@@ -34,10 +34,10 @@ export const reconcile = Command.make(
     to: optional("to", "With --from: the last block, day or time. By default the newest confirmed block."),
     grace: optional(
       "grace",
-      "How many seconds a delivery may take to show in the ledger. A difference is read again after that time. By default 60.",
+      "How many seconds a delivery may take to show in the ledger. A difference is checked again after that time. By default 60.",
     ),
     receipts: Flag.Boolean("receipts").pipe(
-      Flag.withDescription("Reads every block as a recheck does, and so finds the logs that a node still omits."),
+      Flag.withDescription("Also reads every block's receipts, to find logs that the RPC endpoint omits."),
       Flag.withDefault(false),
     ),
     strict: Flag.Boolean("strict").pipe(
@@ -91,7 +91,7 @@ export const reconcile = Command.make(
   }),
 ).pipe(
   withHelp({
-    summary: "Compares a ledger with the chain, and names the repairs.",
+    summary: "Compares a ledger with the chain, and suggests repairs.",
     details: "It changes nothing. It exits with 0 only if it has read the whole range and found no difference.",
     examples: [
       "reconcile --network eth --action credit --last 2d",

@@ -18,7 +18,7 @@ export const test = Command.make(
 ).pipe(
   withHelp({
     summary: "Runs the tests of monitors.",
-    details: "They are in the seeds' folder tests/, and need no node, secret or database.",
+    details: "They are in tests/ in the seeds directory, and need no node, secret or database.",
     examples: ["test"],
   }),
 )

@@ -46,7 +46,9 @@ export const watch = Command.make(
 export const unwatch = Command.make(
   "unwatch",
   {
-    address: Argument.String("ADDRESS").pipe(Argument.withDescription("A watched address, as watch takes it.")),
+    address: Argument.String("ADDRESS").pipe(
+      Argument.withDescription("A watched address, in any form that blockwatcher watch accepts."),
+    ),
     ...places,
     yes: yesFlag("Does not ask for confirmation."),
   },
