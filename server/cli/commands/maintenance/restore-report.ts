@@ -63,6 +63,14 @@ function* describePaymentWebhooks({ paymentWebhooks, isNewGeneration }: Restored
   }
 }
 
+function* describeLostRecords({ ledgersWithLostRecords, keptAs }: Restored): Iterable<string> {
+  if (ledgersWithLostRecords.length === 0) return
+  yield `Warning: the records of what these actions have credited are back to their state in the backup: ${ledgersWithLostRecords.join(", ")}.`
+  yield "  Before you start the server, make sure that your own tables are from the same moment. If they still have later credits,"
+  yield "  apply runs for those deposits again, and credits them twice unless it finds the payment's id in your table."
+  if (keptAs !== null) yield `  The later records are still in ${keptAs}. To get them back, restore that file.`
+}
+
 const REWIND_REPEATS =
   "  A rewind also repeats what receivers and actions did for all later matches, so a payout without a key is paid twice. Try it with --dry-run first."
 
@@ -92,6 +100,7 @@ export function* describeRestore(restored: Restored): Iterable<string> {
   if (leftOut.length > 0) yield `Tables of other programs were not restored: ${leftOut.join(", ")}.`
   yield* describeConsequences(restored)
   yield* describePaymentWebhooks(restored)
+  yield* describeLostRecords(restored)
   for (const { network, after, start } of forgotten) {
     yield `Warning: since the backup, a rewind, reorg or reset has made receivers undo the matches of ${network} from block ${nextOf(after)} on.`
     yield `  To deliver them again, start the server and run: ${rewindCommand(network, after, start)}`
