@@ -2,11 +2,9 @@ import { globSync, readFileSync } from "node:fs"
 import { rm } from "node:fs/promises"
 import { basename, delimiter, join } from "node:path"
 import { pathToFileURL } from "node:url"
-import { it } from "@effect/vitest"
-import { Effect } from "effect"
 import { API } from "typescript/unstable/async"
-import { type Address, pad, toEventSelector, toHex } from "viem"
-import { assert, beforeAll, describe, vi } from "vitest"
+import { pad, toEventSelector, toHex } from "viem"
+import { assert, beforeAll, describe, it, vi } from "vitest"
 import { LEDGER_TESTS } from "../core/testing/ledgers.ts"
 import { generatePrisma, linkLibraries } from "../core/actions/clients/libraries.ts"
 import { COMMITS, RELEASES } from "../released/releases.ts"
@@ -14,8 +12,6 @@ import { Anvil } from "../support/anvil.ts"
 import { codeBlocks, printed } from "../support/code-blocks.ts"
 import { assertServesConsole } from "../support/console-files.ts"
 import { programPath } from "../support/programs.ts"
-import { startReceiver } from "../support/receiver.ts"
-import { waitUntil } from "../support/wait.ts"
 import { configMistakes } from "./config-mistakes.ts"
 import { installAsPrinted, tryFourWays } from "./four-ways.ts"
 import { clone, installFromGit, installTarball, installWithPnpm, OLDEST_EFFECT, pack } from "./install.ts"
@@ -34,21 +30,30 @@ const pnpm = new Project("pnpm")
 const IS_TARBALL_ONLY = process.env["BLOCKWATCHER_TEST_TARBALL_ONLY"] === "1"
 
 /** Programs that the manual links to instead of printing them. */
-const LINKED = ["examples/actions.ts", "examples/deposit-service.ts", "examples/small-exchange-async.ts"].map(
-  (place) => ({
-    place,
-    language: "ts",
-    code: readFileSync(join(root, place), "utf8"),
-  }),
-)
+const LINKED = ["actions", "deposit-service", "small-exchange", "small-exchange-async"].map((name) => {
+  const place = `examples/${name}.ts`
+  return { place, language: "ts", code: readFileSync(join(root, place), "utf8") }
+})
 
-/** The documented programs. A comment in the first line names a file that others import. */
-const ALL_PROGRAMS = [...codeBlocks("ts", "js"), ...LINKED].map(({ place, language, code }) => ({
-  place,
-  // These projects have the client as a part of the whole package.
-  code: code.replace('"blockwatcher-client"', '"blockwatcher/client"'),
-  file: /^\/\/ ([\w.-]+\.[jt]s)\n/.exec(code)?.[1] ?? `${place.replaceAll(/\W/g, "-")}.${language}`,
-}))
+/** The guides that import the files of an earlier guide. */
+const CONTINUED: Readonly<Record<string, string>> = {
+  "docs/guides/addresses.md": "docs/guides/deposits.md",
+  "docs/guides/backups.md": "docs/guides/webhooks.md",
+}
+
+const slugOf = (text: string) => text.replaceAll(/\W/g, "-")
+
+/** The documented programs, in a folder for each page. A comment in the first line names a file that others import. */
+const ALL_PROGRAMS = [...codeBlocks("ts", "js"), ...LINKED].map(({ place, language, code }) => {
+  const page = place.split(":")[0]!
+  const name = /^\/\/ ([\w./-]+\.[jt]s)\n/.exec(code)?.[1] ?? `${slugOf(place)}.${language}`
+  return {
+    place,
+    // These projects have the client as a part of the whole package.
+    code: code.replace('"blockwatcher-client"', '"blockwatcher/client"'),
+    file: `manual/${slugOf(CONTINUED[page] ?? page)}/${name}`,
+  }
+})
 
 /** These need PostgreSQL, so test/core/actions/clients/guide.integration.test.ts runs them. */
 const ON_DRIZZLE = ALL_PROGRAMS.filter(({ code }) => code.includes('from "drizzle-orm'))
@@ -72,7 +77,6 @@ const tsconfigOf = (include: ReadonlyArray<string>, moduleResolution = "nodenext
 let repository: Project
 let packed: Promise<string>
 let anvil: Anvil
-let emitter: Address
 
 const installs = new Map<Project, Promise<unknown>>()
 
@@ -106,7 +110,7 @@ const afterInstalling = (project: Project) => beforeAll(() => installs.get(proje
 beforeAll(async () => {
   anvil = await Anvil.start()
   // As the first contract, it gets the address of the demo's token, which the examples name.
-  emitter = await anvil.deployEmitter()
+  const emitter = await anvil.deployEmitter()
   const topics = [toEventSelector("Transfer(address,address,uint256)"), pad("0x11"), pad("0x22")]
   let sent: Promise<unknown> = Promise.resolve()
   const timer = setInterval(() => {
@@ -234,7 +238,7 @@ describe("the package's declarations", () => {
   it("give an action's tx the type of its library", async () => {
     generatePrisma(tarball.path("clients"))
     tarball.copy("test/installs/clients.types.txt", "clients/types.ts")
-    for (const { file, code } of ON_DRIZZLE) tarball.write(`clients/${file}`, code)
+    for (const { file, code } of ON_DRIZZLE) tarball.write(`clients/${basename(file)}`, code)
     tarball.write("clients.json", tsconfigOf(["clients/*.ts"]))
     const strictest = ["--exactOptionalPropertyTypes", "--noUncheckedIndexedAccess"]
     assert.strictEqual(await tarball.run([TSC, "-p", "clients.json", ...strictest]), "")
@@ -250,12 +254,12 @@ describe("the package's declarations", () => {
       export const used: [HostSink?, ...Array<unknown>] = [undefined, Permanent, Repeated, SinkPlugin, Transient]`,
     )
     tarball.copy("examples", "editor/examples")
-    tarball.write("editor.json", tsconfigOf(["*.ts", "editor"]))
+    tarball.write("editor.json", tsconfigOf(["*.ts", "manual", "editor"]))
     const api = new API({ cwd: tarball.folder })
     onTestFinished(() => api.close())
     const { program } = (await api.updateSnapshot({ openProject: tarball.path("editor.json") })).getProjects()[0]!
     const struck = new Set<string>()
-    for (const file of globSync(["*.ts", "editor/**/*.ts"], { cwd: tarball.folder })) {
+    for (const file of globSync(["*.ts", "{manual,editor}/**/*.ts"], { cwd: tarball.folder })) {
       const code = readFileSync(tarball.path(file), "utf8")
       for (const { reportsDeprecated, pos, end } of await program.getSuggestionDiagnostics(tarball.path(file)))
         if (reportsDeprecated) struck.add(`${file}: ${/\w+$/.exec(code.slice(pos, end))}`)
@@ -311,43 +315,24 @@ describe("the test kit", () => {
   })
 })
 
-describe("the manual's first monitor", () => {
-  afterInstalling(tarball)
-
-  it.live("posts a large transfer to Slack", () =>
-    Effect.gen(function* () {
-      const receiver = yield* startReceiver()
-      const script = codeBlocks("sh")
-        .find(({ place, code }) => place.startsWith("docs/guides/monitors.md") && code.includes("mkdir"))!
-        .code.replace(/0x\w{40}/, emitter)
-        .replace(/RPC_URL=\S+/, `RPC_URL=${anvil.url}`)
-        .replace(/WEBHOOK_URL=\S+/, `WEBHOOK_URL=${receiver.origin}`)
-        .replace("npm run", `exec "${tarball.path(COMMAND)}"`)
-      const server = new Project("first-monitor").start(["bash", "-ec", forTestChain(script)])
-      yield* Effect.promise(() => server.until(GRAPHQL_URL))
-      yield* waitUntil("Slack's webhook is called", () => receiver.requests.length > 0)
-      const { text } = JSON.parse(String(receiver.requests[0]!.body))
-      assert.include(text, "Large USDC transfer")
-      assert.include(text, BigInt(AMOUNT).toLocaleString("en-US"))
-      assert.strictEqual(yield* Effect.promise(server.stop), 0)
-    }),
-  )
-})
-
 describe("the documented program", () => {
   afterInstalling(tarball)
 
+  // The programs of a guide need each other, so test/manual/ runs them in the guide's order.
   // The exchanges need PostgreSQL and a bank, so test/examples/small-exchange.test.ts runs them.
   // The subscriber needs a server, so test/client/follow/follow.extended.test.ts runs it.
   // The deposit service prints nothing, so test/examples/deposit-service.slow.test.ts runs it.
   // The clients of graphql-ws need the demo, so four-ways.ts runs them.
   const standalone = PROGRAMS.filter(
-    ({ code, file }) => file !== "subscriber.ts" && !/BANK_URL = ""|export const addCustomer|"graphql-ws"/.test(code),
+    ({ place, code, file }) =>
+      !place.startsWith("docs/guides/") &&
+      basename(file) !== "subscriber.ts" &&
+      !/BANK_URL = ""|export const addCustomer|"graphql-ws"/.test(code),
   )
 
   it.concurrent.for(standalone)("at $place runs", async ({ file, code }) => {
     // Each has a working directory of its own, for its database.
-    const program = new Project(file).start(["node", tarball.path(file), anvil.url], {
+    const program = new Project(slugOf(file)).start(["node", tarball.path(file), anvil.url], {
       RPC_URL: anvil.url,
       BLOCKWATCHER_API_TOKEN: "a-token-for-the-examples",
     })
@@ -433,7 +418,7 @@ describe.each(WAYS.filter(([, project]) => project === tarball || !IS_TARBALL_ON
     it.concurrent.for(["nodenext", "bundler"])(
       "type-checks the examples and the docs under %s",
       async (moduleResolution) => {
-        project.write(`${moduleResolution}.json`, tsconfigOf(["*.ts"], moduleResolution))
+        project.write(`${moduleResolution}.json`, tsconfigOf(["*.ts", "manual"], moduleResolution))
         assert.strictEqual(await project.run([TSC, "-p", `${moduleResolution}.json`]), "")
       },
     )
