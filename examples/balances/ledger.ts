@@ -18,6 +18,9 @@ type CountedTransfer = { token: string; sender: string; recipient: string; amoun
 
 export type Balance = { token: string; holder: string; amount: string }
 
+/** A mint is logged as a transfer from this address, and a burn as one to it. It holds nothing. */
+const ZERO_ADDRESS = "0x0000000000000000000000000000000000000000"
+
 const TABLES = `
   create table if not exists balances (token text, holder text, amount text not null, primary key (token, holder));
   create table if not exists counted (
@@ -82,8 +85,8 @@ export class Ledger {
   }
 
   #move(token: string, from: string, to: string, amount: bigint): void {
-    this.#add(token, from, -amount)
-    this.#add(token, to, amount)
+    if (from !== ZERO_ADDRESS) this.#add(token, from, -amount)
+    if (to !== ZERO_ADDRESS) this.#add(token, to, amount)
   }
 
   #add(token: string, holder: string, amount: bigint): void {
