@@ -42,7 +42,7 @@ const ADVICE: Readonly<Record<Cause, string>> = {
 }
 
 const ONLY_STORES =
-  "This backfill only stores matches and runs no action, so it repeats nothing. If the repair cannot rule out an earlier credit, it refuses that payment and prints other steps."
+  "This backfill only stores matches and runs no action, so it repeats nothing. The `actions repair` after it credits the payments, or prints other steps if it cannot rule out an earlier credit."
 
 const THEN_BY_HAND =
   "For an Action.whileStanding, then record that with `actions repair ACTION ID --by-hand`, so that it does not revert them again."
