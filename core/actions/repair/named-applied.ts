@@ -53,7 +53,8 @@ const retractionOf = ({ id: matchId, network, monitor }: Match, row: AppliedRow,
 /** Decides about a match whose source cannot look for its transaction. It only repeats a retraction of the runtime. */
 const followRuntime = (known: KnownMatch, row: AppliedRow, fate: MatchFate, { registry }: Request): Decision => {
   const { match, stored, deliveries } = known
-  const advice = fate.kind === "replaced" ? `; if its payment stands in no other block, ${UNDO_BY_HAND}` : ""
+  const advice =
+    fate.kind === "replaced" ? `; if its payment was not mined again in another block, ${UNDO_BY_HAND}` : ""
   const isNameDeclared = registry.actions.has(row.action)
   const canRevert = stored?.isRetracted === true && isNameDeclared
   if (!canRevert) {

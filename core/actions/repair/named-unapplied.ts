@@ -235,5 +235,5 @@ export const decideUnapplied = Effect.fnUntraced(function* (
   if (isPaymentApplied) return { step: "record", reason: "another match has applied its payment", correction }
   // Later decisions count this credit, so that an equal event is not applied too.
   background.survey.add(match)
-  return { step: "apply", reason: "it stands, and is not applied", correction }
+  return { step: "apply", reason: "the match is valid, and the action has not applied it", correction }
 })

@@ -45,7 +45,7 @@ const WORDINGS = {
   BEFORE_EFFECTIVE_FROM: (matches, sinks) =>
     `will also read blocks from before it took effect: ${matches} will be sent to ${sinks}`,
   LIST_GREW: (matches, sinks) =>
-    `uses a list with values that were added later: for these too, ${matches} will be sent to ${sinks}`,
+    `uses a list that has grown since these blocks were read: ${matches} will be sent to ${sinks}, including new ones for the added values`,
   NOT_STORED: (matches, sinks) =>
     `has matches that are no longer stored: ${matches} cannot be retracted, so ${sinks} may get them twice, or keep orphaned ones, which the command \`reconcile\` finds`,
   CALLS_REPEATED: (matches, sinks) =>

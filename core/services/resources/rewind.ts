@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import { readWaitingEvents } from "../../flow/ownership/waiting-events.ts"
-import { type Cursor, formatCursor, isAfter } from "../../model/cursor.ts"
+import { type Cursor, formatCursor, isAfter, nextOf } from "../../model/cursor.ts"
 import type { NetworkDefinition } from "../../model/resource.ts"
 import { Plugins } from "../../plugin/registry.ts"
 import { BY_OPERATOR } from "../../storage/operations/journal-gaps.ts"
@@ -50,7 +50,9 @@ export const makeCheckRewind = Effect.fnUntraced(function* () {
         to.primary <= 1
           ? `. To deliver earlier matches, run \`blockwatcher backfill\`. If its chain was restarted, move its start there: ${rewindCommand(id, to, start)}`
           : ""
-      return yield* refuse(`it started after ${formatCursor(start)}${remedy}`)
+      return yield* refuse(
+        `it started reading at ${nextOf(start)}, so it can go back only as far as ${formatCursor(start)}${remedy}`,
+      )
     }
     if (moveStart && to.primary < -1) return yield* refuse("that is not a valid cursor")
     return { from: to, cause: BY_OPERATOR, moveStart }

@@ -44,7 +44,7 @@ export const judgeFlight = (stored: ReadonlyArray<Stored>, asOf: number): Verdic
   }
   if (waitedMs.some((ms) => ms >= MAX_AGE_MS))
     return undecided(
-      "its delivery, or one before it, has waited for hours; mend what holds it up, and do not enter it yourself",
+      "its delivery, or one before it, has waited for hours; fix what is holding it up, and do not enter it yourself",
     )
   if (waitedMs.length > 0) return IN_FLIGHT
   if (arrivedLaterMs.length === 0) return null
@@ -75,9 +75,11 @@ export const judgeColumns = (entry: Entry, transfer: Transfer | null, matches?: 
 
   const differsOnlyInAsset = wrong.every((column) => column === "asset")
   if (differsOnlyInAsset && isSymbol(entry.asset) && !isSymbol(transfer.asset))
-    return undecided(`its asset "${entry.asset}" is a symbol; export the token's address, and nothing for the coin`)
+    return undecided(
+      `its asset "${entry.asset}" is a symbol; export the token's address, or nothing for the native token`,
+    )
 
-  const corrections = wrong.map((column) => `${column} ${transfer[column] ?? "coin"}`).join(", ")
+  const corrections = wrong.map((column) => `${column} ${transfer[column] ?? "native"}`).join(", ")
   const rounding = roundingOf(entry.amount ?? transfer.amount, transfer.amount)
   const hint = rounding ? `; ${rounding}` : ""
   return { kind: "wrong", cause: "wrong", detail: `the chain has ${corrections}${hint}` }
@@ -144,7 +146,7 @@ const judgeByOwnMatch = (entry: Entry, { credit }: BlockFate): Verdict => {
 
 const judgeInStandingBlock = ({ entry, fate }: Unmatched): Verdict => {
   if (entry.facts === undefined)
-    return undecided("its block stands, but no monitor matches it, and no stored match has its id")
+    return undecided("its block is canonical, but no monitor matches it, and no stored match has its id")
   if (fate.credit?.verdict === "DISPROVED") return disproved(fate.credit.reason!)
   return judgeByOwnMatch(entry, fate)
 }

@@ -21,7 +21,7 @@ const reversalsIn = ({ entries }: Snapshot, differing: ReadonlyArray<Entry>): Re
     .filter((entry) => entry.amount?.startsWith("-") && keysOf(entry).some((key) => key !== null && keys.has(key)))
     .map(
       ({ amount, line }) =>
-        `the amount "${oneLine(amount!, 80)}" is negative, as that of a reversal; export only the standing credits, without reversals and the credits that they undo (line ${line})`,
+        `the amount "${oneLine(amount!, 80)}" is negative, as that of a reversal; leave reversals out of the export, along with the credits that they undo (line ${line})`,
     )
 }
 
@@ -33,7 +33,7 @@ function* nonAddressesIn({ payment, entry, verdict }: Judged): Generator<string>
   const paysAddress = transfer.asset === null || isAddress(transfer.asset)
   const place = `and use \`psql -X\`, because a .psqlrc can change how null is written (line ${entry.line})`
   if (wrong.includes("asset") && entry.asset && !isAddress(entry.asset) && paysAddress)
-    yield `the asset "${oneLine(entry.asset, 80)}" is no address; export the token's address, or nothing for the coin, ${place}`
+    yield `the asset "${oneLine(entry.asset, 80)}" is no address; export the token's address, or nothing for the native token, ${place}`
   if (wrong.includes("address") && /\W/.test(entry.address!) && !/\W/.test(transfer.address))
     yield `the address "${oneLine(entry.address!, 80)}" is no address; export the receiver's, ${place}`
 }

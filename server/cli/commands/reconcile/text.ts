@@ -17,7 +17,7 @@ const findingText = ({
   detail,
 }: UncheckedCredit & { readonly kind: string }): string => {
   const paid = [
-    amount && `${amount} (${asset ?? "coin"})`,
+    amount && `${amount} (${asset ?? "native token"})`,
     address && `to ${address}`,
     block !== null && `in block ${block}`,
   ]
@@ -59,7 +59,7 @@ export const reportText = (report: Report, hasRows: boolean): string => {
   const { network, from, to, totals, findings, unchecked, remedies, unread, notes } = report
   const compared = hasRows ? "The ledger" : "What the action was given"
   const sums = totals.map(({ asset, chain, ledger, inFlight }) => [
-    asset ?? "coin",
+    asset ?? "native",
     chain,
     ledger ?? "not read",
     inFlight,

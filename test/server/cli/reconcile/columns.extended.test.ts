@@ -80,7 +80,7 @@ it.live("reads a column token of addresses as the asset, and the placeholders of
         assert.isNull(yield* failureOf(write(edited("300", { asset })), "--strict"), `${asset}`)
         const { failure, output } = yield* reconcile(write(edited("20", { asset })))
         assert.strictEqual(failure, ONE_WRONG)
-        assert.match(output, /^coin +300 +320 +0$/m)
+        assert.match(output, /^native +300 +320 +0$/m)
       }
     }
     const symbols = rows.map((row) => ({ ...row, asset: row.asset && "USDC" }))

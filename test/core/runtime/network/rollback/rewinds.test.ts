@@ -56,7 +56,7 @@ describe("a network that is rewound", () => {
         assert.strictEqual(error.message, `network "${id}" cannot be rewound to ${to}: ${why}`)
       })
       yield* refused("test", 7, "its checkpoint is 6")
-      yield* refused("test", 2, "it started after 3")
+      yield* refused("test", 2, "it started reading at 4, so it can go back only as far as 3")
       yield* resources.putNetwork({ id: "idle", module: "scripted", config: {} })
       yield* refused("idle", 0, "it has not begun yet")
       assert.instanceOf(yield* Effect.flip(resources.rewindNetwork("none", endOf(1))), NotFound)
