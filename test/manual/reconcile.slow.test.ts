@@ -1,0 +1,85 @@
+import { assert, it } from "@effect/vitest"
+import { Effect } from "effect"
+import { printed } from "../support/code-blocks.ts"
+import { waitFor } from "../support/wait.ts"
+import { ADD_CAROL, ADDRESSES, makeDepositService, usdc } from "./deposit-service.ts"
+import { assertShows } from "./guide.ts"
+
+const PAGE = "docs/guides/reconcile.md"
+const { ALICE, BOB, CAROL } = ADDRESSES
+
+const command = (text: string) => printed(PAGE, "sh", text)
+const shown = (text: string) => printed(PAGE, "text", text)
+
+it.live("reconcile finds a missing and a wrong credit, and passes once they are repaired", () =>
+  Effect.gen(function* () {
+    const { chain, query, run, start, waitForDeposits, waitUntilRead } = yield* makeDepositService()
+    const service = yield* start
+    const payments = [
+      [200, ALICE, 400],
+      [213, BOB, 75],
+      [240, ALICE, 100],
+      [260, CAROL, 60],
+    ] as const
+    for (const [block, to, amount] of payments) {
+      yield* chain.mineTo(block - 1)
+      yield* chain.pay(to, usdc(amount))
+    }
+    yield* chain.mineTo(280)
+    yield* waitUntilRead(268)
+    const credited = ["alice 400000000", "bob 75000000", "alice 100000000"]
+    yield* waitForDeposits(...credited)
+    yield* service.runFragment(ADD_CAROL)
+
+    const report = yield* run(command("--from 200\n"), { exitCode: 1 })
+    assertShows(report, shown("1 missing"))
+
+    const match = /actions repair credit (\w+)/.exec(report)![1]!
+    yield* run(command("blockwatcher backfill"))
+    yield* waitForDeposits(...credited)
+    assertShows(yield* run(command("actions repair").replace(/\w+…/, match)), shown("1 applied"))
+    yield* waitForDeposits(...credited, "carol 60000000")
+
+    yield* query("update deposits set amount = 57000000 where customer = 'bob'")
+    assertShows(yield* run(command("--rows"), { exitCode: 1 }), shown("These rows differ"))
+    yield* query("update deposits set amount = 75000000 where customer = 'bob'")
+    assertShows(yield* run(command("--rows")), shown("The ledger equals"))
+    assert.include(yield* run(command("--rows").replace(", amount", ""), { exitCode: 1 }), "no `amount`")
+
+    // A rewind deletes the rows of its blocks and writes them anew, so they lose this mark.
+    assertShows(yield* run(command("rewind")), shown("this rewind retracts"))
+    yield* query("alter table deposits add column is_old boolean; update deposits set is_old = true")
+    yield* run(command("rewind").replace("--dry-run", "--yes"))
+    yield* waitFor(
+      "two rows are new",
+      query("select 1 from deposits where is_old is null"),
+      (rows) => rows.length === 2,
+    )
+    yield* waitForDeposits(...credited, "carol 60000000")
+  }),
+)
+
+it.live("a replay by group runs the predicate again, and a replay by id does not", () =>
+  Effect.gen(function* () {
+    const { chain, edit, run, start, waitForDeposits, waitUntilRead } = yield* makeDepositService()
+    const dividesByZero = "1 / (payment.amount % 2) == 1"
+    edit("credit.ts", "coin: false,", `coin: false, predicate: "${dividesByZero}",`)
+    const broken = yield* start
+    for (const amount of [2n, 4n, usdc(400)]) yield* chain.pay(ALICE, amount)
+    yield* chain.mine(12)
+    yield* waitUntilRead(202)
+    yield* broken.stop
+    edit("credit.ts", dividesByZero, "payment.amount >= 1000000")
+    yield* start
+
+    const letters = yield* run("npx blockwatcher dead-letters list")
+    yield* run(`npx blockwatcher dead-letters replay ${/^(\S+) .* unjudged /m.exec(letters)![1]}`)
+    yield* waitForDeposits("alice 2")
+
+    const [listGroups, replayGroup] = command("--group").split("\n")
+    const groups = yield* run(`${listGroups} --json`)
+    const [{ id }] = (JSON.parse(groups) as { groups: [{ id: string }] }).groups
+    assert.include(yield* run(replayGroup!.replace("GROUP", '"$GROUP"'), { env: { GROUP: id } }), "1 do not")
+    yield* waitForDeposits("alice 2", "alice 400000000")
+  }),
+)
