@@ -1,5 +1,5 @@
 /*
- * Runs `serve` with the ledger of the guide to deposits, far behind chains of real sizes. It times 64 to 192 blocks
+ * Runs `serve` with the ledger of examples/webhook-ledger, far behind chains of real sizes. It times 64 to 192 blocks
  * after a warm-up of 32, and scales that to an hour. It leaves out the newest 256 blocks, which a network traces first.
  *
  * `node bench/ledger.ts --beside ../release base bnb` also runs another checkout, and fails unless both deliver the same.

@@ -1,5 +1,4 @@
-import { readFileSync } from "node:fs"
-import { assert, it } from "@effect/vitest"
+import { it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { Blockwatcher, EventStore, layerSqlite } from "../../core/index.ts"
 import { credit, Deposit, eventStore } from "../../examples/credit.ts"
@@ -7,18 +6,11 @@ import bitcoinRpc from "../../plugins/sources/bitcoin-rpc/index.ts"
 import evmRpc from "../../plugins/sources/evm-rpc/index.ts"
 import solanaRpc from "../../plugins/sources/solana-rpc/index.ts"
 import { anvil } from "../support/anvil.ts"
-import { codeBlocks } from "../support/code-blocks.ts"
 import { startLitecoind } from "../support/regtest-nodes.ts"
 import { temporaryFolder } from "../support/process.ts"
 import { addressOf, SOL, SolanaLedger, transferSol } from "../support/solana-ledger.ts"
 import { solanaNode } from "../support/solana-node.ts"
 import { waitFor } from "../support/wait.ts"
-
-const inGuide = (language: string) =>
-  codeBlocks(language).find(({ place }) => place.startsWith("docs/guides/deposits.md"))!.code
-
-it("examples/credit.ts is the action of the guide to deposits", () =>
-  assert.strictEqual(inGuide("ts"), readFileSync(new URL("../../examples/credit.ts", import.meta.url), "utf8")))
 
 it.live(
   "one action credits deposits on three families of chains, and follows their forks",

@@ -11,7 +11,7 @@ const [GAS_WALLET, BATCH] = [addressOf(0x2001), addressOf(0x2002)]
 
 const PLUGIN = JSON.stringify(`${import.meta.dirname}/../../plugins/sources/evm-rpc/index.ts`)
 
-it.live("the guide's rules leave out small deposits and own gas, and their ledger reconciles", () =>
+it.live("the documented rules leave out small deposits and own gas, and their ledger reconciles", () =>
   Effect.gen(function* () {
     const { deploy, chain, folder } = yield* makeEvmService
     const { code } = codeBlocks("ts").find((block) => block.code.startsWith("// rules.ts\n"))!

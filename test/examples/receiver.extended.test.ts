@@ -35,7 +35,7 @@ const matchOf = (id: string, amount: unknown = "5") => {
   return JSON.stringify({ type: "match", id, monitor: "m", network: "net", payment_id: id, event: { payment } })
 }
 
-describe("the receiver of the guide to deposits", () => {
+describe("the receiver of the webhook ledger example", () => {
   it.live.each([
     { what: "a match", policies: {} },
     { what: "a digest", policies: { aggregate: { maxBatch: 2, windowMs: 60_000 } } },

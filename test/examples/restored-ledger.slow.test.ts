@@ -11,21 +11,21 @@ import { waitForCheckpoint } from "../support/network.ts"
 import { BIN, launchNode, startServe, temporaryFolder } from "../support/process.ts"
 import { waitFor } from "../support/wait.ts"
 
-const inGuide = (page: string, text: string) =>
-  codeBlocks("sh").find(({ place, code }) => place.startsWith(`docs/guides/${page}`) && code.includes(text))!.code
+const inPage = (page: string, text: string) =>
+  codeBlocks("sh").find(({ place, code }) => place.startsWith(page) && code.includes(text))!.code
 
 const CUSTOMER = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 
 const TRANSFER = parseAbiItem("event Transfer(address indexed from, address indexed to, uint256 value)")
 
 it.live(
-  "the guide's ledger is set back by a day with a fork in it, and equals the chain after the guide's steps",
+  "the example ledger is set back by a day with a fork in it, and equals the chain after the documented steps",
   () =>
     Effect.gen(function* () {
       const [evm, ledger, cwd] = yield* Effect.all([anvil(), startGuideReceiver, temporaryFolder])
-      // The first contract of the first account has the address of the guide's token.
+      // The first contract of the first account has the address of the example's token.
       const token: Address = yield* Effect.promise(() => evm.deployEmitter())
-      const seeds = inGuide("deposits.md", "mkdir -p deposit-seeds")
+      const seeds = inPage("examples/webhook-ledger/README.md", "mkdir -p deposit-seeds")
         .replace("http://127.0.0.1:9000", ledger.url)
         .replace('"confirmations"', '"poll_interval_ms": 100, $&')
         .replace(/whsec_\$\(.*\)/, `${LEDGER_SECRET}\nBLOCKWATCHER_DEVNET_URL=${evm.url}`)
@@ -81,7 +81,7 @@ it.live(
       assert.deepStrictEqual(yield* held, [10, 11, 20, 21, 30, 31])
       yield* pay(0, 60)
 
-      const steps = inGuide("repairing.md", "--again").trim().split("\n")
+      const steps = inPage("docs/reference/repairs.md", "--again").trim().split("\n")
       assert.lengthOf(steps, 2)
       for (const step of steps) {
         const args = step.replace("npx blockwatcher ", "").split(" ")

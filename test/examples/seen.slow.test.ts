@@ -11,14 +11,16 @@ import { codeBlocks } from "../support/code-blocks.ts"
 import payments from "../support/contracts/Payments.json" with { type: "json" }
 import { freePort } from "../support/free-port.ts"
 import { graphqlData } from "../support/graphql.ts"
-import { printed } from "../support/guide-receiver.ts"
+import { ledgerProgram } from "../support/guide-receiver.ts"
 import { payTwice, startLitecoind } from "../support/regtest-nodes.ts"
 import { launchProgram, startServe, temporaryFolder, writeFiles } from "../support/process.ts"
 import { programPath } from "../support/programs.ts"
 import { waitFor } from "../support/wait.ts"
 
-const inGuide = (language: string) =>
-  codeBlocks(language).flatMap(({ place, code }) => (place.startsWith("docs/guides/deposits.md") ? [code] : []))
+const inReadme = (language: string) =>
+  codeBlocks(language).flatMap(({ place, code }) =>
+    place.startsWith("examples/webhook-ledger/README.md") ? [code] : [],
+  )
 
 const CUSTOMER = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
 
@@ -43,7 +45,7 @@ const startReceiver = Effect.fnUntraced(function* (cwd: string, name: string, pr
 })
 
 it.live(
-  "the guide to deposits shows a double payment that is mined again as seen, and credits it once when confirmed",
+  "the webhook ledger example shows a double payment that is mined again as seen, and credits it once when confirmed",
   () =>
     Effect.gen(function* () {
       const [evm, litecoin, cwd] = yield* Effect.all([anvil(), startLitecoind(), temporaryFolder])
@@ -54,10 +56,10 @@ it.live(
         return evm.client.waitForTransactionReceipt({ hash, pollingInterval: 20 })
       })
       yield* writeFiles(cwd, {
-        "ledger.js": printed("ledger.js"),
+        "ledger.js": ledgerProgram(),
         ".env": `BLOCKWATCHER_DEVNET_URL=${evm.url}\nBITCOIN_RPC_URL=${litecoin.url}\n`,
       })
-      const input = inGuide("sh")
+      const input = inReadme("sh")
         .filter((code) => /^(cat|sed) /m.test(code))
         .join("")
         .replaceAll('"chain": "bitcoin"', '"chain": "litecoin-regtest"')
@@ -73,7 +75,7 @@ it.live(
         networks.every(({ head }: { head: unknown }) => head !== null),
       )
 
-      const [attach, select] = inGuide("sql")[0]!.split(";")
+      const [attach, select] = inReadme("sql")[0]!.split(";")
       const rows = Effect.sync(() => {
         using db = new DatabaseSync(join(cwd, "ledger.db"), { readOnly: true, timeout: 60_000 })
         db.exec(attach!.replace("seen.db", join(cwd, "seen.db")))
@@ -120,9 +122,9 @@ it.live(
         [...hashes, ...hashes],
       )
 
-      // The guide adds a customer, who pays and is retired before the payment is confirmed.
-      const [add, retire] = inGuide("graphql")
-      const commandWith = (word: string) => inGuide("sh").find((code) => code.includes(word))!
+      // The README adds a customer, who pays and is retired before the payment is confirmed.
+      const [add, retire] = inReadme("graphql")
+      const commandWith = (word: string) => inReadme("sh").find((code) => code.includes(word))!
       const payment = JSON.parse(/-d '([^']+)'/.exec(commandWith("curl"))![1]!)
       yield* ask(add!)
       const hash = (yield* Effect.promise(() => evm.client.request(payment))) as Hex

@@ -18,6 +18,11 @@ export const documented = (file: string): string =>
 /** A program of the manual, made to run outside the checkout. */
 export const printed = (file: string): string => documented(file).replace(/blockwatcher[/-]client/, CLIENT)
 
+const LEDGER = new URL("../../examples/webhook-ledger/ledger.js", import.meta.url)
+
+/** The receiver of the webhook ledger example, made to run outside the checkout. */
+export const ledgerProgram = (): string => readFileSync(LEDGER, "utf8").replace("blockwatcher/client", CLIENT)
+
 /** A request as the webhook sink would sign it now. */
 export const signed = (id: string, body: string, context: string | null = null, sentAt = Date.now()) => {
   const content = { id, body, context, timestamp: Math.floor(sentAt / 1000) }
@@ -70,8 +75,8 @@ const startLedger = Effect.fnUntraced(function* (program: () => string, table: s
   }
 })
 
-/** Runs the ledger of the manual as it is printed there. Its rows have the ids of payments. */
-export const startGuideReceiver = startLedger(() => printed("ledger.js"), "deposits")
+/** Runs the receiver of the webhook ledger example. Its rows have the ids of payments. */
+export const startGuideReceiver = startLedger(ledgerProgram, "deposits")
 
 const RELEASED = new URL("../released/ledger-0.9.0.js", import.meta.url)
 

@@ -35,7 +35,7 @@ const readGuide = ({ repairs, receivers }: Simulation) =>
     }
   })
 
-/** Sets the guide's ledger back to its last backup. A backfill with `again` must make it equal to the chain. */
+/** Sets the example ledger back to its last backup. A backfill with `again` must make it equal to the chain. */
 const restoreGuide = Effect.fnUntraced(function* (simulation: Simulation, driver: Driver) {
   const { guide, prunesMatches } = simulation.repairs!
   // Pruned retractions cannot be repeated.

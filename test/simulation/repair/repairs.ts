@@ -7,7 +7,7 @@ import type { GuideReceiver } from "../../support/guide-receiver.ts"
 /*
  * `--repairs` has one monitor of deposits, which a route sends to three ledgers:
  *
- * - the receiver of the guide to deposits, as it is printed there. It gets digests, and failed requests reach it much
+ * - the receiver of examples/webhook-ledger. It gets digests, and failed requests reach it much
  *   later, in any order;
  * - an action like that of the same guide;
  * - a simulated receiver, which notices a match that comes twice.
@@ -21,7 +21,7 @@ import type { GuideReceiver } from "../../support/guide-receiver.ts"
  *
  * One seed in three has a feed so short that matches are pruned, and no rewind beyond the journal. A payment may then be
  * missing only where the backfill lists unknown matches. After `sendUnknown`, the guide's receiver and the action must be
- * complete. In the other seeds, the guide's ledger is last set back to an earlier backup, and repaired with `again`.
+ * complete. In the other seeds, the example ledger is last set back to an earlier backup, and repaired with `again`.
  */
 
 /** The state of a simulation whose operator makes mistakes and repairs them. */

@@ -10,7 +10,7 @@ const repaired = (id: string, policies: SinkSetup["policies"]): SinkSetup => ({
   holdsCheckpoint: false,
 })
 
-/** Its receiver is the program that the guide to deposits prints. */
+/** Its receiver is examples/webhook-ledger/ledger.js. */
 export const GUIDE = "guide"
 
 /** Its receiver takes each delivery id for a payment, so it notices a match that is sent twice. */

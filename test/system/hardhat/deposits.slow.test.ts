@@ -1,4 +1,4 @@
-/* The guide's ledger on a real Hardhat node, which traces only single transactions and has no receipts of whole blocks. */
+/* The example ledger on a real Hardhat node, which traces only single transactions and has no receipts of whole blocks. */
 import { execFileSync } from "node:child_process"
 import { rmSync } from "node:fs"
 import { join } from "node:path"
@@ -22,9 +22,9 @@ const OF_PRESET = "0x2222222222222222222222222222222222222222"
 const OF_TRACING_PRESET = "0x3333333333333333333333333333333333333333"
 const OF_OLD_PRESET = "0x4444444444444444444444444444444444444444"
 
-/** Writes the guide's seeds, with a network from `init`, and routes all monitors to the ledger. */
+/** Writes the example's seeds, with a network from `init`, and routes all monitors to the ledger. */
 const writeSeeds = Effect.fnUntraced(function* (cwd: string, chain: Hardhat, ledgerUrl: string) {
-  const { code } = codeBlocks("sh").find(({ place }) => place.startsWith("docs/guides/deposits.md"))!
+  const { code } = codeBlocks("sh").find(({ place }) => place.startsWith("examples/webhook-ledger/README.md"))!
   const input = code.replace("http://127.0.0.1:9000", ledgerUrl).replace(/whsec_\$\(.*\)/, LEDGER_SECRET)
   execFileSync("sh", ["-e"], { cwd, input })
   rmSync(join(cwd, "deposit-seeds/networks/devnet.json"))
@@ -47,7 +47,7 @@ it.live.each(CHAINS)(
       const chain = yield* startHardhat(firstRules)
       const [cwd, ledger] = yield* Effect.all([temporaryFolder, startReleasedReceiver])
       const { contracts } = chain
-      // The guide's monitor names the first contract of the first account.
+      // The example's monitor names the first contract of the first account.
       const token = yield* Effect.promise(() => contracts.token())
       const safe = yield* Effect.promise(() => contracts.safe("1.4.1"))
       const { payer, run } = yield* deployPayer(contracts)

@@ -19,10 +19,10 @@ const RISK = /payment/
 
 const emptyLists = (...ids: ReadonlyArray<string>) => ids.map((id) => ({ id, values: [] }))
 
-/** The seed files that the guide to deposits writes, after each of its shell blocks that writes some. */
-const stagesOfGuide = (): ReadonlyArray<ReadonlyArray<SeedFile>> => {
+/** The seed files that the webhook ledger example writes, after each of its shell blocks that writes some. */
+const stagesOfExample = (): ReadonlyArray<ReadonlyArray<SeedFile>> => {
   const files = new Map<string, SeedFile>()
-  const blocks = codeBlocks("sh").filter(({ place }) => place.startsWith("docs/guides/deposits.md"))
+  const blocks = codeBlocks("sh").filter(({ place }) => place.startsWith("examples/webhook-ledger/README.md"))
   return blocks.flatMap(({ code }) => {
     const written = [...code.matchAll(/cat > deposit-seeds\/((\w+)s\/\S+) <<'JSON'\n([^]*?)\nJSON$/gm)]
     for (const [, path, kind, text] of written)
@@ -32,7 +32,7 @@ const stagesOfGuide = (): ReadonlyArray<ReadonlyArray<SeedFile>> => {
 }
 
 it.live(
-  "the seeds of the guide to deposits have no risk",
+  "the seeds of the webhook ledger example have no risk",
   scenario(function* ({ start, folder, eth, logged }) {
     const secret = readFileSync(join(folder, "secret"), "utf8")
     const url = eth().config.urls[0]!
@@ -42,7 +42,7 @@ it.live(
       LEDGER_SIGNING_SECRET: secret,
       SEEN_SIGNING_SECRET: secret,
     })
-    const stages = stagesOfGuide()
+    const stages = stagesOfExample()
     assert.lengthOf(stages, 2)
     for (const seeds of stages) {
       const resources = { lists: emptyLists("deposits", "wallets", "btc-deposits") }

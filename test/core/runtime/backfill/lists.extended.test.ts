@@ -11,7 +11,7 @@ const [STRANGER, RETIRED, KEPT, OTHER] = [100, 101, 102, 103]
 
 const REPAIR = { from: 41, sinks: ["live"] }
 
-/** The monitor of the guide to deposits. */
+/** The monitor of the webhook ledger example. */
 const deposits = (...tokens: ReadonlyArray<number>) => ({
   selector: { ...transfers.selector, address: tokens.map(addressOf), args: { to: { list: "deposits" } } },
   predicate: "!(args.from in list('deposits'))",

@@ -47,9 +47,9 @@ const releasedMonitors = (release: Release, shape: Shape, wallet: Address): Arra
   return JSON.parse(moved.replaceAll(/evm-\w{8}-/g, `${release}-${shape}-`))
 }
 
-/** The two monitors of the guide to deposits, for another token. */
+/** The two monitors of the webhook ledger example, for another token. */
 const guideMonitors = (token: Address): Array<any> => {
-  const { code } = codeBlocks("sh").find(({ place }) => place.startsWith("docs/guides/deposits.md"))!
+  const { code } = codeBlocks("sh").find(({ place }) => place.startsWith("examples/webhook-ledger/README.md"))!
   const [, written] = /monitors\/deposits\.json <<'JSON'\n([^]*?)\nJSON/.exec(code)!
   return JSON.parse(written!.replace(/0x\w{40}/, token))
 }
