@@ -15,7 +15,7 @@ export interface Hint {
 }
 
 const unrouted = (remedy: string): ReadonlyArray<Hint> => [
-  { cause: "faults_unrouted", text: "nobody is told of faults, such as a node that does not answer", remedy },
+  { cause: "faults_unrouted", text: "no route sends faults, such as a node that does not answer", remedy },
 ]
 
 export const hintsOf = ({ routes, sinks, plugins }: ResultOf<typeof ROUTING>): ReadonlyArray<Hint> => {

@@ -253,7 +253,7 @@ describe.concurrent("a cluster", () => {
       for (const { database } of [noAddress, noSession]) database.set("open")
       mine(2)
       yield* delivered
-      yield* noAddress.logs("another process took the network over")
+      yield* noAddress.logs("another process took over the network")
       assert.deepStrictEqual(violations, [])
     }),
   )
