@@ -1,4 +1,4 @@
-# blockwatcher on an existing PostgreSQL database. docs/guides/deployment.md creates the Secret and the ConfigMap.
+# blockwatcher on an existing PostgreSQL database. docs/reference/containers.md creates the Secret and the ConfigMap.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

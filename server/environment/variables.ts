@@ -19,7 +19,7 @@ export const VARIABLES = {
   DATABASE_URL: {
     meaning: "`sqlite:PATH`, `postgres://USER:PASSWORD@HOST:PORT/DATABASE` or `memory:`.",
     byDefault: "sqlite:data/blockwatcher.db",
-    page: "guides/deployment.md#postgresql",
+    page: "guides/deployment.md#choose-a-database",
   },
   HOST: { meaning: "The address to listen on.", byDefault: "127.0.0.1" },
   PORT: { meaning: "The port to listen on. `0` picks a free one.", byDefault: "4000" },
@@ -45,7 +45,7 @@ export const VARIABLES = {
   },
   ALLOWED_ORIGINS: {
     meaning: "The origins whose pages may call the API, comma-separated, or `*`. It needs a token.",
-    page: "guides/deployment.md#call-the-api-from-a-browser",
+    page: "reference/api.md",
   },
   PLUGINS_DIR: { meaning: "A directory of additional plugins.", page: "guides/plugins.md" },
   PLUGINS_RELOAD: {
