@@ -1,4 +1,4 @@
-# blockwatcher with PostgreSQL. See docs/guides/deployment.md.
+# blockwatcher with PostgreSQL. See docs/reference/containers.md.
 services:
   blockwatcher:
     build: ..

@@ -48,7 +48,7 @@ export const NetworkDefinition = Schema.Struct({
   config: PluginJson.annotateKey({ description: "The settings of that plugin." }),
   journalDepth: Schema.NullOr(positiveInt).pipe(orElse<number | null>(null)).annotateKey({
     description:
-      "For how many blocks before the checkpoint a reorganisation is followed. The default is the source's own, or else `BLOCKWATCHER_JOURNAL_DEPTH`.",
+      "The deepest reorg that can be handled, in blocks before the checkpoint. The default is the source's own, or else `BLOCKWATCHER_JOURNAL_DEPTH`.",
   }),
   ...networkWording,
 })

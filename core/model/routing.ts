@@ -41,8 +41,7 @@ export const RouteDefinition = Schema.Struct({
     description: "The ids of the sinks that get those matches.",
   }),
   faults: Schema.optionalKey(Schema.Boolean).annotateKey({
-    description:
-      "Whether the destinations among those sinks are also told of faults, such as a node that does not answer.",
+    description: "Whether the destinations among those sinks also receive faults, such as a node that does not answer.",
     default: false,
   }),
   faultSeverity: anyOf(WrittenSeverity, SEVERITIES).annotateKey({
@@ -131,7 +130,7 @@ export const SilenceDefinition = Schema.Struct({
       "so the silence would do nothing; name a destination, or remove the key to silence all",
     ),
   ).annotateKey({
-    description: "The ids of the destinations to silence; all by default. A sink that is no destination is refused.",
+    description: "The ids of the destinations to silence; all by default. Other kinds of sink are refused.",
   }),
   faults: Schema.optionalKey(Schema.Boolean).annotateKey({
     description: "Whether the silence also holds back messages about faults.",

@@ -45,7 +45,7 @@ export const VARIABLES = {
   },
   ALLOWED_ORIGINS: {
     meaning: "The origins whose pages may call the API, comma-separated, or `*`. It needs a token.",
-    page: "reference/api.md",
+    page: "reference/server.md#call-the-api-from-a-browser",
   },
   PLUGINS_DIR: { meaning: "A directory of additional plugins.", page: "guides/plugins.md" },
   PLUGINS_RELOAD: {
@@ -56,7 +56,7 @@ export const VARIABLES = {
   SCRIPTS_DIR: { meaning: "The only directory whose files script sinks may run.", page: "reference/sinks.md#script" },
   JOURNAL_DEPTH: {
     meaning:
-      "For how many blocks a reorganisation is followed and every match is kept, counted back from the checkpoint. `solana-rpc` has its own default.",
+      "The deepest reorg that can be handled, in blocks before the checkpoint. All matches in those blocks are kept. `solana-rpc` has its own default.",
     byDefault: "1024",
   },
   FEED_RETENTION: {
@@ -70,15 +70,19 @@ export const VARIABLES = {
     page: "reference/api.md#audit-log",
   },
   DRAIN_TIMEOUT_MS: {
-    meaning: "How long a stop may take.",
+    meaning: "How long a shutdown may take.",
     byDefault: "20000",
     page: "reference/configuration.md#stopping",
   },
   CLUSTER_ADDRESS: {
-    meaning: "The `host:port` at which other servers reach this one. It joins a cluster, and needs PostgreSQL.",
+    meaning:
+      "The `host:port` at which other servers reach this one. Setting it joins a cluster, which needs PostgreSQL.",
     page: "guides/deployment.md#run-a-cluster",
   },
-  CLUSTER_LISTEN: { meaning: "The `host:port` on which it listens for them.", otherwise: "the cluster address" },
+  CLUSTER_LISTEN: {
+    meaning: "The `host:port` on which this server listens for the others.",
+    otherwise: "the cluster address",
+  },
   CLUSTER_SECRET: {
     meaning: "The secret that all servers of a cluster share: at least 32 random characters, or `file:PATH`.",
   },

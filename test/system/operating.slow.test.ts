@@ -1,5 +1,5 @@
 import { execSync } from "node:child_process"
-import { readFileSync, rmSync } from "node:fs"
+import { rmSync } from "node:fs"
 import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
@@ -14,16 +14,6 @@ import { launchNode, type StartedServer, startServe, temporaryFolder, writeFiles
 import { waitFor } from "../support/wait.ts"
 
 const ROOT = join(import.meta.dirname, "../..")
-
-/** The commands of each section that has some, by its heading. */
-const stepsOf = (guide: string) =>
-  readFileSync(join(ROOT, "docs/guides", guide), "utf8")
-    .split(/^#{1,3} /m)
-    .map((section) => {
-      const blocks = [...section.matchAll(/^```sh\n(.*?)\n```/gms)]
-      return [section.split("\n", 1)[0]!, blocks.flatMap(([, block]) => block!.split("\n"))] as const
-    })
-    .filter(([, lines]) => lines.length > 0)
 
 const STOP = "systemctl stop blockwatcher"
 const START = "systemctl start blockwatcher"
@@ -44,7 +34,7 @@ const readSteps = () =>
     ["Upgrading", [...commandsOf("guides/upgrading.md", "npm install"), START]],
     ["Return to the data from before the upgrade", [STOP, ...commandsOf("reference/backups.md", "rollback"), START]],
     ["Going back", [STOP, ...commandsOf("guides/upgrading.md", "downgrade"), "npm install OLD", START]],
-    ...stepsOf("deployment.md").filter(([heading]) => heading === "Rotate a secret"),
+    ["Rotate a secret", commandsOf("reference/server.md", "NEW_SECRET")],
     // The guides give these steps in sentences.
     ["Start", ["blockwatcher check", "systemctl start blockwatcher"]],
     ["Disk space", ["systemctl stop blockwatcher", "blockwatcher vacuum", "systemctl start blockwatcher"]],

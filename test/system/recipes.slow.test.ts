@@ -1,5 +1,5 @@
 /*
- * Runs the commands of the deployment guide on what `init` and `watch --abi` write. No container engine or systemd runs here:
+ * Runs the recipes of containers.md on what `init` and `watch --abi` write. No container engine or systemd runs here:
  * a folder stands in for the server's file system, and each recipe's file is read as its system documents.
  */
 import { cpSync, mkdirSync, readFileSync } from "node:fs"
@@ -33,7 +33,7 @@ const within = (root: string, text: string) =>
 const literally = (text: string): Variables =>
   Object.fromEntries(Array.from(text.matchAll(/^(\w+)=(.*)/gm), ([, name, value]) => [name!, value!]))
 
-/** Stand-ins for the guide's programs. They keep what kubectl would store in files of the checkout. */
+/** Stand-ins for the recipes' programs. They keep what kubectl would store in files of the checkout. */
 const PROGRAMS = `
 openssl() { echo 0123456789abcdef0123456789abcdef; }
 docker() { :; }
@@ -89,9 +89,10 @@ const systemd: System = (root) => {
   return { env: { ...own, ...inFile } }
 }
 
-/** The first commands of the guide that contain a text. */
+/** The first commands of the page that contain a text. */
 const stepsWith = (text: string) =>
-  codeBlocks("sh").find(({ place, code }) => place.startsWith("docs/guides/deployment.md") && code.includes(text))!.code
+  codeBlocks("sh").find(({ place, code }) => place.startsWith("docs/reference/containers.md") && code.includes(text))!
+    .code
 
 it.live.each([
   ["docker compose", compose],

@@ -11,7 +11,7 @@ export interface PutInputs {
     readonly module?: string | undefined
     /** Required. The settings of that plugin. */
     readonly config?: Record<string, unknown> | undefined
-    /** For how many blocks before the checkpoint a reorganisation is followed. The default is the source's own, or else `BLOCKWATCHER_JOURNAL_DEPTH`. */
+    /** The deepest reorg that can be handled, in blocks before the checkpoint. The default is the source's own, or else `BLOCKWATCHER_JOURNAL_DEPTH`. */
     readonly journalDepth?: number | bigint | null | undefined
     /** What messages call addresses, such as `{ "0x…": Treasury }`. */
     readonly names?: Record<string, unknown> | null | undefined
@@ -185,7 +185,7 @@ export interface PutInputs {
     } | undefined
     /** Required. The ids of the sinks that get those matches. */
     readonly sinks?: ReadonlyArray<string> | string | undefined
-    /** Whether the destinations among those sinks are also told of faults, such as a node that does not answer. Default: `false`. */
+    /** Whether the destinations among those sinks also receive faults, such as a node that does not answer. Default: `false`. */
     readonly faults?: boolean | undefined
     /** With `faults`: only the faults of these severities are sent, whatever `match.severity` and the severities of the monitors are. */
     readonly faultSeverity?: ReadonlyArray<"info" | "warning" | "critical" | (string & {})> | "info" | "warning" | "critical" | (string & {}) | undefined
@@ -218,7 +218,7 @@ export interface PutInputs {
     readonly until?: string | undefined
     /** Why the silence exists. */
     readonly comment?: string | number | bigint | boolean | null | undefined
-    /** The ids of the destinations to silence; all by default. A sink that is no destination is refused. */
+    /** The ids of the destinations to silence; all by default. Other kinds of sink are refused. */
     readonly sinks?: ReadonlyArray<string> | string | undefined
     /** Whether the silence also holds back messages about faults. Default: `false`. */
     readonly faults?: boolean | undefined

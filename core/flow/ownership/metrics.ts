@@ -21,7 +21,7 @@ const counters = {
   throttled: ["blockwatcher_deliveries_throttled_total", "Deliveries that a throttle refused."],
   digests: ["blockwatcher_digests_total", "Digests that were delivered."],
   gateHits: ["blockwatcher_gate_hits_total", "Hits of gated monitors: their gate decides which become matches."],
-  invalidations: ["blockwatcher_invalidations_total", "Rollbacks after reorganisations and rewinds."],
+  invalidations: ["blockwatcher_invalidations_total", "Rollbacks after reorgs and rewinds."],
   ended: ["blockwatcher_matches_ended_total", "Matches that were retracted."],
   checkpointKept: ["blockwatcher_rewinds_refused_total", "Rollbacks that left the checkpoint where it was."],
   journalGap: [

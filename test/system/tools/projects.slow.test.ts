@@ -135,7 +135,7 @@ it.live(
 )
 
 it.live(
-  "troubleshooting quotes what the compiler says of a second MikroORM, and one copy compiles",
+  "the manual quotes what the compiler says of a second MikroORM, and one copy compiles",
   () =>
     Effect.gen(function* () {
       const project = yield* makeProject({ hasTypes: true })
@@ -143,8 +143,8 @@ it.live(
       yield* writeFiles(cwd, { "deposits.ts": SERVICE, "tsconfig.json": TSCONFIG })
       yield* succeed(cwd, ...TSC)
       yield* copyInto(cwd, programPath("mikro-orm-other"), "node_modules/@mikro-orm/core")
-      const guide = readFileSync(join(root, "docs/guides/troubleshooting.md"), "utf8")
-      assert.include((yield* run(cwd, ...TSC)).text, /The compiler reports "(.+)"/.exec(guide)![1]!)
+      const page = readFileSync(join(root, "docs/reference/server.md"), "utf8")
+      assert.include((yield* run(cwd, ...TSC)).text, /the compiler reports "(.+)"/.exec(page)![1]!)
     }),
   900_000,
 )

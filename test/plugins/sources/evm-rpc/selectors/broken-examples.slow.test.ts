@@ -102,7 +102,7 @@ const MISTAKES = {
   indexed: (text: string) => text.replace(/(.*) indexed/, "$1"),
 }
 
-/** The cases of "What the chain cannot reveal" in docs/guides/troubleshooting.md. */
+/** The cases of "What the chain cannot reveal" in docs/reference/metrics.md. */
 const cannotBeRevealed = ({ selector }: Example, mistake: string, path: string): boolean => {
   if (mistake === "chain") return selector.address === undefined && !JSON.stringify(selector).includes('"function"')
   if (mistake === "address") return /^\.(from|to|args)\b|\.(balance|storage|(args|trusted)\.\d+)$/.test(path)
