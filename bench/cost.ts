@@ -3,6 +3,7 @@
  * Then what it adds to keep a watch current; the argument `refresh` prints only that.
  * It runs in virtual time, so the counts do not depend on the machine. Arguments choose among the plans, the chains,
  * and the rows `watch` and `viem`. The argument `cost` prints only the first table, and `start` only the cost of a start.
+ * The argument `deposits` prints only the calls per block of the network in docs/guides/rpc-providers.md.
  *
  * The commands and the engine run against the models of the plans, with real contracts on anvil, a token that is
  * transferred in every block, and 60 ms for each request. Ten minutes are counted once the watch has settled, and scaled
@@ -14,7 +15,7 @@
  * The monitors of `setting-changed` share the calls of the others, and add nothing measurable. A daily inspection takes
  * about 30 calls without access controllers, and a fall of a balance that is no alarm takes about six.
  */
-import { writeFileSync } from "node:fs"
+import { mkdirSync, writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { mock } from "node:test"
 import { isDeepStrictEqual } from "node:util"
@@ -133,7 +134,7 @@ const howLong = ({ max, days }: NonNullable<Plan["quota"]>, daily: number) => {
 const chosen = <Name extends string>(all: ReadonlyArray<Name>) =>
   all.some((name) => process.argv.includes(name)) ? all.filter((name) => process.argv.includes(name)) : all
 const [plans, chains, kinds] = [chosen(PRICED), chosen(Object.keys(PACES)), chosen(["watch", "viem"])]
-const tables = chosen(["cost", "start", "refresh"])
+const tables = chosen(["cost", "start", "refresh", "deposits"])
 const row = (cells: ReadonlyArray<string>) => console.log(`| ${cells.join(" | ")} |`)
 
 const report = Effect.fnUntraced(function* ([name, what, watched]: Case, deployment: Deployment) {
@@ -199,6 +200,32 @@ const reportRefresh = Effect.fnUntraced(function* ([name, what]: Case, deploymen
   ])
 }, Effect.scoped)
 
+/** A plan that refuses nothing, not even traces. */
+const WITH_TRACES: Plan = { ...UNLIMITED, lacks: { ...UNLIMITED.lacks, methods: /^$/ } }
+
+/** Counts the calls for deposits of one token and of ETH, with finalized blocks and the audit. */
+const reportDeposits = Effect.fnUntraced(function* (deployment: Deployment) {
+  const { url, meter } = yield* startNode(time, WITH_TRACES, "Ethereum", deployment)
+  yield* setUp(url, [])
+  const withoutSavings = { trust_logs: undefined, head_first: undefined, poll_interval_ms: undefined }
+  configureNetwork({ ...withoutSavings, confirmations: "finalized", audit: "receipts" })
+  const customer = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
+  const selectors = {
+    token: { kind: "event", address: [deployment.token], event: TRANSFER, args: { to: customer } },
+    eth: { kind: "native_transfer", depth: "any", to: [customer] },
+  }
+  const monitors = Object.entries(selectors).map(([id, selector]) => ({ id, network: "ethereum", selector }))
+  mkdirSync("my-seeds/monitors", { recursive: true })
+  writeFileSync("my-seeds/monitors/deposits.json", JSON.stringify(monitors))
+  yield* serve(time, url)
+  // The network starts at the head, and its first block takes 13 minutes to be finalized.
+  yield* Effect.sleep(20 * MINUTE)
+  meter.reset()
+  yield* Effect.sleep(MEASURED_MS)
+  const blocks = MEASURED_MS / PACES.Ethereum.blockMs
+  for (const [method, count] of meter.counts) row([method, (count / blocks).toFixed(1)])
+}, Effect.scoped)
+
 const inDeployment = async ([name, , watched]: Case, use: (deployment: Deployment) => Promise<unknown>) => {
   const node = await Anvil.start()
   try {
@@ -248,4 +275,11 @@ if (tables.includes("refresh")) {
       )
       await time.run(reportRefresh(one, deployment, fall))
     })
+}
+
+if (tables.includes("deposits")) {
+  table("deposits: one token and ETH on Ethereum", ["method", "calls per block"])
+  await inDeployment(["Ethereum", "deposits", { safes: 0, vaults: 0 }], (deployment) =>
+    time.run(reportDeposits(deployment)),
+  )
 }
