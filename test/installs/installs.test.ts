@@ -1,6 +1,6 @@
 import { globSync, readFileSync } from "node:fs"
 import { rm } from "node:fs/promises"
-import { basename, delimiter, join } from "node:path"
+import { basename, delimiter, extname, join } from "node:path"
 import { pathToFileURL } from "node:url"
 import { API } from "typescript/unstable/async"
 import { pad, toEventSelector, toHex } from "viem"
@@ -30,10 +30,14 @@ const pnpm = new Project("pnpm")
 const IS_TARBALL_ONLY = process.env["BLOCKWATCHER_TEST_TARBALL_ONLY"] === "1"
 
 /** Programs that the manual links to instead of printing them. */
-const LINKED = ["actions", "deposit-service", "small-exchange", "small-exchange-async"].map((name) => {
-  const place = `examples/${name}.ts`
-  return { place, language: "ts", code: readFileSync(join(root, place), "utf8") }
-})
+const LINKED = [
+  "examples/actions.ts",
+  "examples/credit.ts",
+  "examples/deposit-service.ts",
+  "examples/small-exchange.ts",
+  "examples/small-exchange-async.ts",
+  "examples/webhook-ledger/ledger.js",
+].map((place) => ({ place, language: extname(place).slice(1), code: readFileSync(join(root, place), "utf8") }))
 
 /** The guides that import the files of an earlier guide. */
 const CONTINUED: Readonly<Record<string, string>> = {
