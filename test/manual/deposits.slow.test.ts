@@ -64,3 +64,30 @@ it.live("the service credits each deposit once, through a crash and a reorg", ()
     assert.strictEqual(yield* second.stop, 0)
   }),
 )
+
+it.live("the service credits nothing twice after blockwatcher's tables alone are restored", () =>
+  Effect.gen(function* () {
+    const { chain, query, run, start, waitForDeposits, waitUntilRead } = yield* makeDepositService()
+    const setUrl = printed("docs/guides/backups.md", "sh", "?schema=blockwatcher")
+    const first = yield* start
+    yield* chain.pay(ALICE, usdc(400))
+    yield* chain.mine(12)
+    yield* waitForDeposits("alice 400000000")
+    yield* run(`${setUrl}npx blockwatcher backup nightly.db`)
+    yield* chain.pay(BOB, usdc(75))
+    yield* chain.mine(12)
+    yield* waitForDeposits("alice 400000000", "bob 75000000")
+    yield* first.stop
+
+    yield* query("drop schema blockwatcher cascade")
+    assert.include(yield* run(`${setUrl}npx blockwatcher restore nightly.db`), "have credited are back to their state")
+    yield* start
+    yield* waitUntilRead(213)
+    const records = query("select 1 from blockwatcher.blockwatcher_applied_matches")
+    yield* waitFor("apply has run for Bob again", records, (rows) => rows.length === 2)
+    assert.deepStrictEqual(yield* query(LIST_BALANCES), [
+      { customer: "alice", amount: "400000000" },
+      { customer: "bob", amount: "75000000" },
+    ])
+  }),
+)
