@@ -108,17 +108,6 @@ export const readConsequences = (
   }
 }
 
-const recordsIn = (database: DatabaseName) => `SELECT action, match_id FROM ${database}.blockwatcher_applied_matches`
-
-/**
- * The ledgers whose records of credits a new generation may have lost. If the program's tables still have those credits,
- * the rescan makes them again. Without a replaced database to compare with, that is every ledger with records here.
- */
-export const ledgersWithLostRecords = (native: Native, hasReplaced: boolean): ReadonlyArray<string> => {
-  const lost = hasReplaced ? `${recordsIn("replaced")} EXCEPT ${recordsIn("main")}` : recordsIn("main")
-  return column(native, `SELECT DISTINCT action FROM (${lost}) ORDER BY action`)
-}
-
 /** How many names of each kind the audit log keeps. */
 const MAX_NAMES = 100
 

@@ -5,13 +5,8 @@ import { firstNumber, GENERATION, generationAt, restoredAt } from "../generation
 import { unknownMigration } from "../migrations/index.ts"
 import { type Native, rows } from "../sqlite/native.ts"
 import { makeRunner } from "../sqlite/queries/runner.ts"
-import {
-  auditRestore,
-  type Consequences,
-  ledgersWithLostRecords,
-  readConsequences,
-  rereadingIn,
-} from "./consequences.ts"
+import { auditRestore, type Consequences, readConsequences, rereadingIn } from "./consequences.ts"
+import { type LostCreditRecords, NO_LOST_RECORDS, readLostCreditRecords } from "./credit-records.ts"
 import type { Database } from "./database.ts"
 import { attempt, isDamage, MaintenanceFailed } from "./error.ts"
 import { checksumHolds, isStandardInput, openablePath, workFile } from "./file.ts"
@@ -49,8 +44,7 @@ export interface Restored extends Consequences {
   /** Where a reset, rewind or reorganisation has taken receivers back to since the backup, if that is before its end. */
   readonly forgotten: ReadonlyArray<{ readonly network: string; readonly after: Cursor; readonly start: Cursor | null }>
   readonly paymentWebhooks: PaymentWebhooks
-  /** The actions that may credit a deposit again, because their records went back and the program's tables may not have. */
-  readonly ledgersWithLostRecords: ReadonlyArray<string>
+  readonly lostCreditRecords: LostCreditRecords
   /** The file that holds the replaced database. */
   readonly keptAs: string | null
   /** An embedding program's tables that are in the backup and were not restored. */
@@ -125,6 +119,7 @@ const prepare = (native: Native, replaced: string | null, { file, mode, fixed, n
     ].filter((after) => after !== null)
     return cursors.length === 0 ? [] : [{ network: id, after: cursors.reduce(minCursor), start: startIn(native, id) }]
   })
+  const lostCreditRecords = isAllLost ? readLostCreditRecords(native, replaced !== null) : NO_LOST_RECORDS
   const isNewGeneration = isAllLost || lost.length > 0
   if (isNewGeneration) {
     const last = counterOf(native, GENERATION) ?? 0
@@ -152,7 +147,7 @@ const prepare = (native: Native, replaced: string | null, { file, mode, fixed, n
     forgotten,
     ...consequences,
     paymentWebhooks: readPaymentWebhooks(native),
-    ledgersWithLostRecords: isAllLost ? ledgersWithLostRecords(native, replaced !== null) : [],
+    lostCreditRecords,
     isUnsafeMove: hasOwners && takenOver === null && !isAllLost,
   }
 }

@@ -63,12 +63,13 @@ function* describePaymentWebhooks({ paymentWebhooks, isNewGeneration }: Restored
   }
 }
 
-function* describeLostRecords({ ledgersWithLostRecords, keptAs }: Restored): Iterable<string> {
-  if (ledgersWithLostRecords.length === 0) return
-  yield `Warning: the records of what these actions have credited are back to their state in the backup: ${ledgersWithLostRecords.join(", ")}.`
-  yield "  Before you start the server, make sure that your own tables are from the same moment. If they still have later credits,"
-  yield "  apply runs for those deposits again, and credits them twice unless it finds the payment's id in your table."
-  if (keptAs !== null) yield `  The later records are still in ${keptAs}. To get them back, restore that file.`
+function* describeLostRecords({ lostCreditRecords, keptAs }: Restored): Iterable<string> {
+  const { actions, areInReplaced } = lostCreditRecords
+  if (actions.length === 0) return
+  yield `Warning: the records of what these actions have credited are back to their state in the backup: ${actions.join(", ")}.`
+  yield "  Their apply will run again for later deposits. Before you start the server, check that it skips a payment whose id is"
+  yield "  already in your table, or else recover your tables to the backup's time. Otherwise those deposits are credited twice."
+  if (areInReplaced) yield `  The later records are still in ${keptAs}. To get them back, restore that file.`
 }
 
 const REWIND_REPEATS =

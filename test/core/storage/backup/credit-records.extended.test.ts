@@ -52,12 +52,21 @@ describeEachDatabase("a restore on %s", (name) => {
       assert.notMatch(yield* reportOf(database, newest, "new-generation"), WARNING)
       assert.notMatch(yield* reportOf(yield* newDatabase, newest, "move"), WARNING)
       assert.match(yield* reportOf(yield* newDatabase, older, "auto"), WARNING)
+
+      // Someone has started the program on an empty database. That has none of the lost records, so it is no way back.
+      const recreated = yield* newDatabase
+      yield* Effect.scoped(Layer.build(Blockwatcher.layer({ storage: recreated.storage })))
+      const overRecreated = yield* reportOf(recreated, older, "auto")
+      assert.match(overRecreated, WARNING)
+      assert.notInclude(overRecreated, "records are still in")
+
       const report = yield* reportOf(database, older, "new-generation")
       assert.match(report, WARNING)
-
-      // After the printed way back, the same restore has the same records to lose.
-      yield* restore(database, /records are still in (\S+)\. /.exec(report)![1]!, "auto")
       assert.match(yield* reportOf(database, older, "new-generation"), WARNING)
+
+      // After the printed way back, the same restore has the same records to lose again.
+      yield* restore(database, /records are still in (\S+)\. /.exec(report)![1]!, "auto")
+      assert.include(yield* reportOf(database, older, "new-generation"), "records are still in")
     }),
   )
 })
