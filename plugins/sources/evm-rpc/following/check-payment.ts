@@ -32,7 +32,7 @@ import { getLogs, readAnswers } from "../reading/logs/get-logs.ts"
 import { onlyBlock, unfilteredLogs } from "../reading/logs/whole-blocks.ts"
 import { receiptsOf } from "../reading/receipts.ts"
 import { Tracer } from "../reading/traces/tracer.ts"
-import type { RpcFailure } from "../rpc/errors.ts"
+import { mayBeUnsupported, type RpcFailure } from "../rpc/errors.ts"
 import { noteHead, type RpcNode } from "../rpc/nodes.ts"
 import type { Selector } from "../selectors/selector.ts"
 import { Bloom } from "../wire/bloom.ts"
@@ -115,18 +115,22 @@ export const lacksTransaction = Effect.fnUntraced(function* ({ nodes }: Chain, b
 })
 
 /**
- * Whether some node serves the receipts of a block, so that one missing receipt is not explained by pruning. It asks for
- * that of the block's last transaction. A block without transactions has none, so there any answer counts.
+ * Whether every node shows that it has no receipts of a block, which then explains a missing one. Each is asked for that
+ * of the block's last transaction. An outage shows nothing, and neither does a block without transactions.
  */
-const servesReceiptsOf = Effect.fnUntraced(function* ({ nodes }: Chain, block: Anchor, missing: string) {
-  const serves = Effect.fnUntraced(function* (node: RpcNode) {
+const lackReceiptsOf = Effect.fnUntraced(function* ({ nodes }: Chain, block: Anchor, missing: string) {
+  const lacksThem = Effect.fnUntraced(function* (node: RpcNode) {
     const last = (yield* transactionHashes(node, { number: block.primary, hash: block.hash })).at(-1)
-    const hasReceipt = yield* node.client.getWith(transactionReceipt(last ?? missing), (answer) => answer !== null)
-    return hasReceipt || last === undefined
+    const isNull = yield* node.client.getWith(transactionReceipt(last ?? missing), (answer) => answer === null)
+    return isNull && last !== undefined
   })
-  for (const node of inOrderOfHealth(nodes.list))
-    if (yield* Effect.orElseSucceed(serves(node), () => false)) return true
-  return false
+  for (const node of inOrderOfHealth(nodes.list)) {
+    const isLacking = yield* lacksThem(node).pipe(
+      Effect.catch((failure) => Effect.succeed(mayBeUnsupported(failure) || failure.kind === "missing")),
+    )
+    if (!isLacking) return false
+  }
+  return true
 })
 
 /**
@@ -224,7 +228,7 @@ const checkLog = Effect.fnUntraced(function* (chain: Chain, quick: QuickReads, c
     const mayBeInvented =
       claim.isScanned &&
       (yield* lacksTransaction(chain, claim.block, hash)) &&
-      (yield* servesReceiptsOf(chain, claim.block, hash))
+      !(yield* lackReceiptsOf(chain, claim.block, hash))
     return mayBeInvented ? "doubted" : yield* new SourceUnavailable({ reason: reasons.join("; ") })
   }
   if (checks.includes("unpaid")) return "unpaid"

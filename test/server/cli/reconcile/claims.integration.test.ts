@@ -91,6 +91,13 @@ const PRUNED_RECEIPTS: NodeFault = {
   answer: ({ method }, _, answer) => (method.includes("Receipt") ? { result: null } : answer()),
 }
 
+const BUSY_FOR_RECEIPTS: NodeFault = {
+  name: "busy-for-receipts",
+  says: "is too busy to serve receipts",
+  answer: ({ method }, _, answer) =>
+    method.includes("Receipt") ? { error: { code: -32000, message: "server is busy" } } : answer(),
+}
+
 const HIDES_FIRST_TRANSACTION: NodeFault = {
   name: "hides-first-transaction",
   says: "leaves the first of several transactions out of a block, as some nodes do with a chain's own transactions",
@@ -205,6 +212,18 @@ describe("--strict", () => {
         assert.match(report.notes.join(), /^2 credits were not checked against a receipt/)
         mend()
       }
+    }),
+  )
+
+  it.live("does not pass a transaction that its block lacks merely because the receipts fail for now", () =>
+    Effect.gen(function* () {
+      const { deploy, node, chain } = yield* makeExchange
+      chain.mine(1, deposits(700))
+      node.misbehave(INVENTS_TRANSACTION)
+      const { check } = yield* deploy({ on: monitorsOf(false), config: { trust_logs: true } })
+      node.misbehave(BUSY_FOR_RECEIPTS)
+      const report = yield* check("action", STRICT)
+      assert.deepStrictEqual([report.clean, uncheckedIn(report)], [false, ["7000"]])
     }),
   )
 
