@@ -79,7 +79,7 @@ export const judgeColumns = (entry: Entry, transfer: Transfer | null, matches?: 
       `its asset "${entry.asset}" is a symbol; export the token's address, or nothing for the native token`,
     )
 
-  const corrections = wrong.map((column) => `${column} ${transfer[column] ?? "native"}`).join(", ")
+  const corrections = wrong.map((column) => `${column} ${transfer[column] ?? "coin"}`).join(", ")
   const rounding = roundingOf(entry.amount ?? transfer.amount, transfer.amount)
   const hint = rounding ? `; ${rounding}` : ""
   return { kind: "wrong", cause: "wrong", detail: `the chain has ${corrections}${hint}` }
