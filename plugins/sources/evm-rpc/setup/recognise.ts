@@ -172,7 +172,8 @@ export const recogniseEvm = Effect.fnUntraced(function* (written: string, purpos
   const trades = [
     isThrifty && `To save calls, the node is polled every ${formatDuration(pollMs)}.`,
     trustsLogs && "Its logs are trusted, so one that it omits goes unnoticed.",
-    headFirst && "After a long stop, new blocks are read first, and those between only as far as the node allows.",
+    headFirst &&
+      "After long downtime, the server jumps to the newest block, and reads the skipped ones in the background. An alarm for an event in those blocks comes late, or not at all if the node is too limited.",
   ].filter(Predicate.isString)
   const [transaction] = Array.isArray(head.transactions) ? head.transactions.filter(Predicate.isString) : []
   const { limits, lacksBlockReceipts } = yield* findLimits(
