@@ -3,11 +3,13 @@ import { Effect } from "effect"
 import { parseEther } from "viem"
 import { printed } from "../support/code-blocks.ts"
 import { wait, waitFor } from "../support/wait.ts"
-import { ADDRESSES, makeDepositService, usdc } from "./deposit-service.ts"
-import { assertShows } from "./guide.ts"
+import { assertShows, replaced } from "./guide.ts"
+import { ALICE, BOB, CAROL, DAI, HOT_WALLET } from "./support/addresses.ts"
+import { makeDepositService, usdc } from "./support/deposit-service.ts"
+import { pageBlocks } from "./support/page-blocks.ts"
 
 const PAGE = "docs/guides/addresses.md"
-const { ALICE, BOB, CAROL, DAI, HOT_WALLET } = ADDRESSES
+const { shown } = pageBlocks(PAGE)
 
 const fragment = (text: string) => printed(PAGE, "typescript", text)
 
@@ -26,7 +28,7 @@ it.live("addresses are added, retired and moved without losing a deposit", () =>
     yield* waitUntilRead(217)
     yield* first.runFragment(fragment("since:"))
     yield* waitForDeposits("carol 60000000")
-    yield* first.runFragment(fragment("since:").replace(/.*insert into.*/, ""))
+    yield* first.runFragment(replaced(fragment("since:"), /.*insert into.*/, ""))
 
     yield* chain.pay(BOB, usdc(75))
     yield* chain.mineTo(235)
@@ -47,7 +49,7 @@ it.live("addresses are added, retired and moved without losing a deposit", () =>
     yield* second.stop
     yield* query("update deposit_addresses set retired = true where customer = 'alice'")
     const third = yield* start
-    assertShows(third.log(), printed(PAGE, "text", "no longer watches"))
+    assertShows(third.log(), shown("no longer watches"))
   }),
 )
 
@@ -108,7 +110,7 @@ it.live("a deposit is seen at once, and confirmed 12 blocks later", () =>
 
     yield* chain.pay(ALICE, usdc(400))
     yield* waitUntilSeen(1)
-    assertShows(yield* psql(statuses), printed(PAGE, "text", "| seen"))
+    assertShows(yield* psql(statuses), shown("| seen"))
     assert.notMatch(service.log(), /WARN|ERROR/)
 
     yield* chain.pay(BOB, usdc(75))
@@ -120,6 +122,6 @@ it.live("a deposit is seen at once, and confirmed 12 blocks later", () =>
     yield* waitForDeposits()
     yield* chain.mineTo(212)
     yield* waitForDeposits("alice 400000000")
-    assertShows(yield* psql(statuses), printed(PAGE, "text", "| confirmed"))
+    assertShows(yield* psql(statuses), shown("| confirmed"))
   }),
 )

@@ -6,21 +6,18 @@ import { parse } from "yaml"
 import { printed } from "../support/code-blocks.ts"
 import { writeFiles } from "../support/process.ts"
 import { wait, waitUntil } from "../support/wait.ts"
-import { ALARMS, startAlarms, THIEF } from "./alarm-setup.ts"
 import { assertShows } from "./guide.ts"
+import { ALARMS, startAlarms, THIEF } from "./support/alarm-setup.ts"
 
 it.live("the guide to alarms reports a takeover in Slack, and pages for a drain until it is acknowledged", () =>
   Effect.gen(function* () {
     const guide = yield* startAlarms(ALARMS)
-    const { cwd, follow, shown, pager } = guide
+    const { cwd, edit, follow, shown, pager } = guide
     const vault = yield* guide.deployVault
 
     assertShows(yield* follow("--rpc-url"), shown("The credentials"))
-    const network = "my-seeds/networks/local.yaml"
-    yield* writeFiles(cwd, {
-      [network]: readFileSync(join(cwd, network), "utf8") + printed(ALARMS, "yaml", "abi_services"),
-      "addresses.csv": printed(ALARMS, "csv", "Vault"),
-    })
+    edit("my-seeds/networks/local.yaml", /$/, printed(ALARMS, "yaml", "abi_services"))
+    yield* writeFiles(cwd, { "addresses.csv": printed(ALARMS, "csv", "Vault") })
     assertShows(yield* follow("watch --from"), shown("Wrote 1 address"))
 
     const server = yield* guide.serve

@@ -5,25 +5,25 @@ import { graphqlData } from "../support/graphql.ts"
 import { waitForCheckpoint } from "../support/network.ts"
 import { newDatabase } from "../support/shared-postgres.ts"
 import { wait } from "../support/wait.ts"
-import { assertShows } from "./guide.ts"
-import { ALICE, BOB, makeLedgerProject, untilShown } from "./webhook-ledger.ts"
+import { assertShows, replaced } from "./guide.ts"
+import { ALICE, BOB, CAROL } from "./support/addresses.ts"
+import { pageBlocks } from "./support/page-blocks.ts"
+import { untilShown } from "./support/program-output.ts"
+import { makeLedgerProject } from "./support/webhook-ledger.ts"
 
 const PAGE = "docs/guides/backups.md"
-const CAROL = "0x90F79bf6EB2c4f870365E785982E1f101E93b906"
+const { command, shown } = pageBlocks(PAGE)
 const SINCE = /since: "[^"]+"/
-
-const command = (text: string) => printed(PAGE, "sh", text)
-const shown = (text: string) => printed(PAGE, "text", text)
 
 it.live(
   "the guide's ledger equals the chain after a lost database, a takeover and a move to PostgreSQL",
   () =>
     Effect.gen(function* () {
-      const { run, url, startLedger, startServer, deposit, reorg, amounts } = yield* makeLedgerProject(PAGE)
+      const { run, url, startLedger, serve, deposit, reorg, amounts } = yield* makeLedgerProject(PAGE)
       const addCarol = (since: string) =>
-        wait(() => graphqlData(url, printed(PAGE, "graphql", "changeList").replace(SINCE, since)))
+        wait(() => graphqlData(url, replaced(printed(PAGE, "graphql", "changeList"), SINCE, since)))
       const ledger = yield* startLedger
-      const lost = yield* startServer()
+      const lost = yield* serve()
 
       yield* deposit(ALICE, 400n, 100)
       yield* untilShown(ledger, "in block 100")
@@ -41,7 +41,7 @@ it.live(
 
       const report = yield* run(command("restore nightly.db"))
       assertShows(report, shown("Restored nightly.db"))
-      const restored = yield* startServer()
+      const restored = yield* serve()
       yield* untilShown(ledger, shown("reset eth"))
       yield* waitForCheckpoint(url, "eth", 161)
       assert.deepStrictEqual(yield* amounts, [400, 75])
@@ -55,11 +55,11 @@ it.live(
       assertShows(takeover, shown("replaced database"))
 
       const postgres = yield* newDatabase
-      const move = yield* run(command("--move").replace(/postgres:\S+/, `'${postgres}'`))
+      const move = yield* run(replaced(command("--move"), /postgres:\S+/, `'${postgres}'`))
       assert.notMatch(move, /Warning|generation/)
       const env = { BLOCKWATCHER_DATABASE_URL: postgres }
       const before = ledger.output.stdout.length
-      const moved = yield* startServer(env)
+      const moved = yield* serve(env)
       yield* deposit(CAROL, 5n, 180)
       yield* untilShown(ledger, "in block 180")
       assert.match(ledger.output.stdout.slice(before), /^apply .* in block 180\n$/)

@@ -1,18 +1,15 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { anvil } from "../support/anvil.ts"
-import { printed } from "../support/code-blocks.ts"
-import type { Process } from "../support/process.ts"
 import { callData, StandardContracts } from "../support/standard-contracts.ts"
 import { wait } from "../support/wait.ts"
 import { assertShows, makeProject } from "./guide.ts"
+import { ALICE, BOB } from "./support/addresses.ts"
+import { pageBlocks } from "./support/page-blocks.ts"
+import { untilPrinted } from "./support/program-output.ts"
 
 const PAGE = "docs/guides/consuming.md"
-const ALICE = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
-const BOB = "0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC"
-
-const untilPrinted = (program: Process, text: string) =>
-  program.waitUntil(text, () => program.output.stdout.includes(text))
+const { shown } = pageBlocks(PAGE)
 
 /** The page's project, and a chain on which Alice has 1,000 units of the page's token. */
 const setUp = Effect.gen(function* () {
@@ -38,7 +35,7 @@ it.live("the balances stay right through a kill, a reorg and a restore", () =>
     const first = yield* startMain
     yield* untilPrinted(first, "now has 400")
     yield* first.kill
-    assertShows(first.output.stdout, printed(PAGE, "text", "match: 1000"))
+    assertShows(first.output.stdout, shown("match: 1000"))
     assert.notMatch(first.output.stdout, /WARN|ERROR/)
 
     yield* payBob(100n)
@@ -46,7 +43,7 @@ it.live("the balances stay right through a kill, a reorg and a restore", () =>
     yield* untilPrinted(second, "now has 500")
     yield* reorg
     yield* untilPrinted(second, "retracted: 100")
-    assertShows(second.output.stdout, printed(PAGE, "text", "retracted: 100"))
+    assertShows(second.output.stdout, shown("retracted: 100"))
     assert.notInclude(second.output.stdout, "match: 400")
 
     // The backup knows neither transfer. A reorg removes the second while the program is down.
@@ -74,6 +71,6 @@ it.live("the function sink gets a match and its retraction", () =>
     yield* reorg
     yield* untilPrinted(program, "removed by a reorg")
     assert.strictEqual(yield* program.stop, 0)
-    assertShows(program.output.stdout, printed(PAGE, "text", "received 50"))
+    assertShows(program.output.stdout, shown("received 50"))
   }),
 )

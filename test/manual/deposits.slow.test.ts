@@ -2,10 +2,12 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { printed } from "../support/code-blocks.ts"
 import { wait, waitFor } from "../support/wait.ts"
-import { ADD_CAROL, ADDRESSES, DEPOSITS, makeDepositService, usdc } from "./deposit-service.ts"
 import { assertShows } from "./guide.ts"
+import { ALICE, BOB, CAROL } from "./support/addresses.ts"
+import { ADD_CAROL, DEPOSITS, makeDepositService, usdc } from "./support/deposit-service.ts"
+import { pageBlocks } from "./support/page-blocks.ts"
 
-const { ALICE, BOB, CAROL } = ADDRESSES
+const { shown } = pageBlocks(DEPOSITS)
 
 const LIST_DEPOSITS = printed(DEPOSITS, "sql", "select left(id, 8)")
 const LIST_BALANCES = printed(DEPOSITS, "sql", "from balances order by")
@@ -24,7 +26,7 @@ it.live("the service credits each deposit once, through a crash and a reorg", ()
     assert.isEmpty(yield* query(LIST_DEPOSITS))
     yield* chain.mineTo(212)
     yield* waitForDeposits("alice 400000000")
-    assertShows(yield* psql(LIST_DEPOSITS), printed(DEPOSITS, "text", "200\n(1 row)"))
+    assertShows(yield* psql(LIST_DEPOSITS), shown("200\n(1 row)"))
     assert.notMatch(first.log(), /WARN|ERROR/)
 
     // A lock on the balances holds `apply` between its two writes.
@@ -38,7 +40,7 @@ it.live("the service credits each deposit once, through a crash and a reorg", ()
     const second = yield* start
     const credited = ["alice 400000000", "bob 75000000"]
     yield* waitForDeposits(...credited)
-    const balances = printed(DEPOSITS, "text", "bob      |  75000000\n")
+    const balances = shown("bob      |  75000000\n")
     assertShows(yield* psql(LIST_BALANCES), balances)
 
     yield* chain.pay(ALICE, usdc(100))
@@ -53,8 +55,8 @@ it.live("the service credits each deposit once, through a crash and a reorg", ()
     yield* chain.pay(ALICE, usdc(100))
     yield* chain.mineTo(252)
     yield* waitForDeposits(...credited, "alice 100000000")
-    assertShows(second.log(), printed(DEPOSITS, "text", "rolled back"))
-    assertShows(yield* psql(LIST_DEPOSITS), printed(DEPOSITS, "text", "|   240"))
+    assertShows(second.log(), shown("rolled back"))
+    assertShows(yield* psql(LIST_DEPOSITS), shown("|   240"))
     assert.deepStrictEqual(yield* query("select id from deposits order by block"), idsBefore)
 
     yield* second.runFragment(ADD_CAROL)

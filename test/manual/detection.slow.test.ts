@@ -1,18 +1,15 @@
-import { readFileSync } from "node:fs"
-import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { zeroHash } from "viem"
-import { writeFiles } from "../support/process.ts"
 import { callData } from "../support/standard-contracts.ts"
 import { wait } from "../support/wait.ts"
-import { ALARMS, startAlarms, THIEF } from "./alarm-setup.ts"
 import { assertShows } from "./guide.ts"
+import { ALARMS, startAlarms, THIEF } from "./support/alarm-setup.ts"
 
 it.live("the guide to detection pages for a scheduled takeover, and at the thresholds that it names", () =>
   Effect.gen(function* () {
     const guide = yield* startAlarms("docs/guides/detection.md")
-    const { cwd, contracts, follow, shown } = guide
+    const { contracts, edit, follow, shown } = guide
     const timelock = yield* wait(() => contracts.timelock())
     const vault = yield* guide.deployVault
     yield* wait(() => contracts.send(vault, "transferOwnership(address)", timelock))
@@ -20,8 +17,7 @@ it.live("the guide to detection pages for a scheduled takeover, and at the thres
     yield* follow("--rpc-url", ALARMS)
     yield* follow("--destination pagerduty", ALARMS)
     assertShows(yield* follow("blockwatcher watch"), shown("Presets:"))
-    const watch = "my-seeds/watches/protocol.yaml"
-    yield* writeFiles(cwd, { [watch]: readFileSync(join(cwd, watch), "utf8").replace(`${vault}"`, "$&, name: Vault") })
+    edit("my-seeds/watches/protocol.yaml", `${vault}"`, `${vault}", name: Vault`)
     yield* guide.serve
     yield* guide.monitoring("timelock-scheduled")
 

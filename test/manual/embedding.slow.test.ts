@@ -1,51 +1,42 @@
-import { readFileSync } from "node:fs"
-import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import type { Address } from "viem"
 import { anvil } from "../support/anvil.ts"
-import { printed } from "../support/code-blocks.ts"
 import { freePort } from "../support/free-port.ts"
-import { type Process, writeFiles } from "../support/process.ts"
+import { writeFiles } from "../support/process.ts"
 import { startReceiver } from "../support/receiver.ts"
 import { newDatabase } from "../support/shared-postgres.ts"
 import { StandardContracts } from "../support/standard-contracts.ts"
 import { wait, waitFor } from "../support/wait.ts"
-import { assertShows, makeProject } from "./guide.ts"
+import { assertShows, makeProject, NO_SOURCIFY } from "./guide.ts"
+import { ALICE, BOB, USDC } from "./support/addresses.ts"
+import { pageBlocks } from "./support/page-blocks.ts"
+import { logOf, untilPrinted } from "./support/program-output.ts"
+import { placeToken } from "./support/token.ts"
 
 const PAGE = "docs/guides/embedding.md"
-const USDC = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
-const ALICE = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
-const BOB = "0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC"
+const { shown } = pageBlocks(PAGE)
 const LARGE = 2_500_000_000_000n
-
-const logOf = ({ output }: Process) => output.stdout + output.stderr
-
-const untilPrinted = (program: Process, text: string) => program.waitUntil(text, () => logOf(program).includes(text))
 
 /** The page's project, with a chain that has a token at USDC's address, and a receiver for the webhook. */
 const setUp = Effect.gen(function* () {
   const node = yield* anvil(["--chain-id", "1"])
   const contracts = new StandardContracts(node)
-  yield* wait(async () => {
-    const bytecode = await node.client.getCode({ address: await contracts.token() })
-    await node.client.setCode({ address: USDC, bytecode: bytecode! })
-    await node.mine(20)
-  })
+  yield* placeToken(node, USDC)
+  yield* wait(() => node.mine(20))
   const receiver = yield* startReceiver()
   const port = yield* wait(freePort)
   const project = yield* makeProject([PAGE], {
     env: { RPC_URL: node.url, WEBHOOK_URL: `${receiver.origin}/transfers` },
-    adapt: (code) => code.replace("chain_id: 1,", "chain_id: 1, abi_services: false,").replace("4000", String(port)),
+    port,
+    adapt: [NO_SOURCIFY, ["port: 4000", `port: ${port}`]],
   })
   const pay = (to: Address, amount: bigint) =>
     wait(async () => {
       await contracts.send(USDC, "mint(address,uint256)", to, amount)
       await node.mine(12)
     })
-  const edit = (file: string, from: string, to: string) =>
-    writeFiles(project.cwd, { [file]: readFileSync(join(project.cwd, file), "utf8").replace(from, to) })
-  return { ...project, receiver, port, pay, edit }
+  return { ...project, receiver, pay }
 })
 
 it.live.each(["main.ts", "main-async.ts"])("%s prints a large transfer and posts it", (file) =>
@@ -57,7 +48,7 @@ it.live.each(["main.ts", "main-async.ts"])("%s prints a large transfer and posts
     yield* waitFor("a transfer is printed", pay(ALICE, LARGE), isOver)
     yield* receiver.waitUntil(({ length }) => length > 0)
     assert.oneOf(yield* program.stop, [0, 130])
-    assertShows(logOf(program), printed(PAGE, "text", "match 25"))
+    assertShows(logOf(program), shown("match 25"))
     assert.notMatch(logOf(program), /WARN|ERROR/)
   }),
 )
@@ -76,15 +67,15 @@ it.live("a renamed monitor stays until it is pruned, and one that was added whil
     })
     assert.notMatch(yield* run("node add.ts"), /WARN|ERROR/)
 
-    yield* edit("resources.ts", '"large-transfers"', '"whales"')
+    edit("resources.ts", '"large-transfers"', '"whales"')
     const renamed = yield* start("exec node main.ts")
     yield* untilPrinted(renamed, "WARN")
     yield* pay(ALICE, LARGE)
     yield* receiver.waitUntil((requests) => requests.length === 2)
     yield* renamed.stop
-    assertShows(logOf(renamed), printed(PAGE, "text", "WARN"))
+    assertShows(logOf(renamed), shown("WARN"))
 
-    yield* edit("main.ts", "resources })", "resources, prune: true })")
+    edit("main.ts", "resources })", "resources, prune: true })")
     const pruned = yield* start("exec node main.ts")
     yield* untilPrinted(pruned, "deleted")
     yield* pay(ALICE, LARGE)
@@ -92,18 +83,18 @@ it.live("a renamed monitor stays until it is pruned, and one that was added whil
     const requests = yield* receiver.waitUntil(({ length }) => length >= 4)
     const monitors = requests.slice(2).map(({ body }) => JSON.parse(body.toString()).monitor)
     assert.deepStrictEqual(monitors, ["whales", "to-bob"])
-    assertShows(logOf(pruned), printed(PAGE, "text", "INFO"))
+    assertShows(logOf(pruned), shown("INFO"))
   }),
 )
 
 it.live("server.ts serves the API from PostgreSQL", () =>
   Effect.gen(function* () {
-    const { start, port } = yield* setUp
+    const { start, origin } = yield* setUp
     const token = "a-token-that-is-long-enough-for-the-api"
     const env = { DATABASE_URL: yield* newDatabase, BLOCKWATCHER_API_TOKEN: token }
     const program = yield* start("exec node server.ts", env)
     const ask = Effect.tryPromise(async () => {
-      const response = await fetch(`http://127.0.0.1:${port}/graphql`, {
+      const response = await fetch(`${origin}/graphql`, {
         method: "POST",
         headers: { authorization: `Bearer ${token}`, "content-type": "application/json" },
         body: JSON.stringify({ query: "{ networks { id config } }" }),

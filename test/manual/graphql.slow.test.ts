@@ -4,8 +4,9 @@ import { createClient } from "graphql-ws"
 import { WebSocket } from "ws"
 import { printed } from "../support/code-blocks.ts"
 import { wait, waitFor, waitUntil } from "../support/wait.ts"
-import { startDemo, withAnyTraffic } from "./demo.ts"
-import { assertShows, makeProject } from "./guide.ts"
+import { assertShows, makeProject, replaced } from "./guide.ts"
+import { startDemo, withAnyTraffic } from "./support/demo.ts"
+import { pageBlocks } from "./support/page-blocks.ts"
 
 const PAGE = "docs/guides/graphql.md"
 
@@ -23,9 +24,11 @@ interface Item {
   readonly matchId?: string
 }
 
+const { command, shown } = pageBlocks(PAGE, withAnyTraffic)
+
 const operation = (name: string) => printed(PAGE, "graphql", name)
 
-const assertAnswers = (answer: string, text: string) => assertShows(answer, withAnyTraffic(printed(PAGE, "text", text)))
+const assertAnswers = (answer: string, text: string) => assertShows(answer, shown(text))
 
 /** Runs the page's subscription over WebSocket, and collects its items until the scope ends. */
 const subscribe = Effect.fnUntraced(function* (url: string, after: string) {
@@ -51,13 +54,12 @@ it.live("the guide's operations add a monitor, page through its matches and resu
         return (await fetch(apiUrl, { method: "POST", headers, body: JSON.stringify({ query, variables }) })).text()
       })
 
-    const adapt = (code: string) => code.replace("http://127.0.0.1:4000/graphql", apiUrl)
-    const project = yield* makeProject([PAGE], { env, adapt })
-    assertAnswers(yield* project.run(printed(PAGE, "sh", "curl")), '"me"')
+    const project = yield* makeProject([PAGE], { env, adapt: [["http://127.0.0.1:4000/graphql", apiUrl]] })
+    assertAnswers(yield* project.run(command("curl")), '"me"')
 
     const addMonitor = operation("AddMonitor")
     assertAnswers(yield* send(addMonitor), '"warning"')
-    assertAnswers(yield* send(addMonitor.replace("args.value", "args.amount")), '"errors"')
+    assertAnswers(yield* send(replaced(addMonitor, "args.value", "args.amount")), '"errors"')
 
     const readPage = (after?: string) => send(operation("query Page"), { after })
     const pageOf = (answer: string): Page => JSON.parse(answer).data.matches

@@ -4,22 +4,25 @@ import { pad, toEventSelector, toHex } from "viem"
 import { receive } from "../../client/index.ts"
 import { anvil } from "../support/anvil.ts"
 import { printed } from "../support/code-blocks.ts"
-import { freePort } from "../support/free-port.ts"
 import { graphql } from "../support/graphql.ts"
 import { type Received, respond, startReceiver } from "../support/receiver.ts"
 import { wait, waitFor } from "../support/wait.ts"
 import { assertShows, makeProject } from "./guide.ts"
+import { ALICE, USDC } from "./support/addresses.ts"
+import { pageBlocks } from "./support/page-blocks.ts"
+import { logOf } from "./support/program-output.ts"
+import { placeToken } from "./support/token.ts"
 
 const PAGE = "docs/how-it-works.md"
+const { command } = pageBlocks(PAGE)
 
-const USDC = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
 const SECRET = `whsec_${Buffer.alloc(32, "secret").toString("base64")}`
 
 const TRANSFER = {
   topics: [
     toEventSelector("Transfer(address,address,uint256)"),
     pad("0x9965507D1a55bcC2695C58ba16FB37d819B0A4dc"),
-    pad("0x70997970C51812dc3A010C7d01b50e0d17dc79C8"),
+    pad(ALICE),
   ],
   data: pad(toHex(250_000_000)),
 }
@@ -29,8 +32,8 @@ const keyOf = ({ headers }: Received) => headers["idempotency-key"]!
 /** Compares a request with the page, which indents the JSON and leaves out fields. */
 const assertPosted = (request: Received, text: string) => {
   const body = JSON.stringify(JSON.parse(request.body.toString()), null, 1)
-  const shown = printed(PAGE, "http", text).replaceAll(/ },?$/gm, "")
-  assertShows(`${request.method} ${request.path} Idempotency-Key: ${keyOf(request)} ${body}`, shown)
+  const expected = printed(PAGE, "http", text).replaceAll(/ },?$/gm, "")
+  assertShows(`${request.method} ${request.path} Idempotency-Key: ${keyOf(request)} ${body}`, expected)
 }
 
 /** The types of the changes that `receive` returns if requests arrive in this order. */
@@ -49,20 +52,17 @@ it.live("Alice's transfer meets a crash, a reorg, a rewind and a dead letter", (
   Effect.gen(function* () {
     const node = yield* anvil()
     const receiver = yield* startReceiver()
-    const port = yield* wait(freePort)
     const emitter = yield* wait(() => node.deployEmitter())
-    const bytecode = yield* wait(() => node.client.getCode({ address: emitter }))
-    yield* wait(() => node.client.setCode({ address: USDC, bytecode: bytecode! }))
+    yield* placeToken(node, USDC, emitter)
     yield* wait(() => node.mine(298))
 
     const project = yield* makeProject([PAGE], {
-      adapt: (code) => code.replace("chain_id: 1,", "chain_id: 31337,"),
+      adapt: [["chain_id: 1,", "chain_id: 31337,"]],
       env: {
         RPC_URL: node.url,
         WEBHOOK_URL: `${receiver.origin}/hook`,
         SIGNING_SECRET: SECRET,
         BLOCKWATCHER_SEEDS_DIR: "seeds",
-        BLOCKWATCHER_PORT: `${port}`,
       },
     })
     const arrival = (count: number) =>
@@ -73,7 +73,7 @@ it.live("Alice's transfer meets a crash, a reorg, a rewind and a dead letter", (
     const untilAnswerHas = (query: string, text: string) =>
       waitFor(
         `the API answers ${text}`,
-        wait(() => graphql(`http://127.0.0.1:${port}/graphql`, query).then(JSON.stringify, String)),
+        wait(() => graphql(`${project.origin}/graphql`, query).then(JSON.stringify, String)),
         (answer) => answer.includes(text),
       )
     const untilCheckpoint = (block: number) =>
@@ -81,7 +81,7 @@ it.live("Alice's transfer meets a crash, a reorg, a rewind and a dead letter", (
 
     const server = yield* project.start("exec npx blockwatcher serve")
     yield* untilCheckpoint(298)
-    assert.notMatch(server.output.stdout + server.output.stderr, /WARN|ERROR/i)
+    assert.notMatch(logOf(server), /WARN|ERROR/i)
     receiver.next({ kind: "hang" })
     yield* wait(() => node.emit(USDC, [TRANSFER]))
     yield* wait(() => node.mine(2))
@@ -111,7 +111,7 @@ it.live("Alice's transfer meets a crash, a reorg, a rewind and a dead letter", (
     const secondLife = yield* arrival(6)
     assert.strictEqual(keyOf(secondLife), `${keyOf(minedAgain)}-2`)
     yield* untilAnswerHas("{ deadLetters { nodes { kind } } }", "MATCH")
-    yield* project.run(printed(PAGE, "sh", "dead-letters"))
+    yield* project.run(command("dead-letters"))
     assert.strictEqual(keyOf(yield* arrival(7)), keyOf(secondLife))
 
     assert.deepStrictEqual(yield* changesFrom([match, repeat, retraction, repeat]), ["apply", "revert"])

@@ -6,8 +6,11 @@ import { printed } from "../support/code-blocks.ts"
 import { callData, StandardContracts } from "../support/standard-contracts.ts"
 import { wait } from "../support/wait.ts"
 import { assertShows, makeProject } from "./guide.ts"
+import { pageBlocks } from "./support/page-blocks.ts"
+import { untilPrinted } from "./support/program-output.ts"
 
 const PAGE = "docs/guides/lifecycle.md"
+const { shown } = pageBlocks(PAGE)
 
 it.live("SIGTERM lets the queued deliveries finish before the program's service is released", () =>
   Effect.gen(function* () {
@@ -16,17 +19,16 @@ it.live("SIGTERM lets the queued deliveries finish before the program's service 
     const { start } = yield* makeProject([PAGE], {
       env: { RPC_URL: node.url },
       // The transfers may be mined before the program has started.
-      adapt: (code) => code.replace("confirmations: 0", "confirmations: 0, start: 1"),
+      adapt: [["confirmations: 0", "confirmations: 0, start: 1"]],
     })
     const program = yield* start("exec node main.ts 2>&1")
-    const untilPrinted = (text: string) => program.waitUntil(text, () => program.output.stdout.includes(text))
 
     const mint = (amount: bigint) => ({ to: token, data: callData("mint(address,uint256)", ACCOUNT, amount) })
     yield* wait(() => node.send([mint(100n), mint(250n)]))
-    yield* untilPrinted("sending transfer of 100")
+    yield* untilPrinted(program, "sending transfer of 100")
     yield* program.stop
 
-    assertShows(program.output.stdout, printed(PAGE, "text", "mailer opened"))
+    assertShows(program.output.stdout, shown("mailer opened"))
     assert.notMatch(program.output.stdout, /WARN|ERROR/)
   }),
 )

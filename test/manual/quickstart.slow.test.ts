@@ -1,21 +1,24 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { printed } from "../support/code-blocks.ts"
-import { startDemo, withAnyTraffic } from "./demo.ts"
 import { assertShows, makeProject } from "./guide.ts"
+import { startDemo, withAnyTraffic } from "./support/demo.ts"
+import { pageBlocks } from "./support/page-blocks.ts"
 
 const PAGE = "docs/quickstart.md"
 
-const shown = (text: string) => withAnyTraffic(printed(PAGE, "text", text))
+const { command, shown } = pageBlocks(PAGE, withAnyTraffic)
 
 it.live("the demo and a server with the quickstart's files show a match and its retraction", () =>
   Effect.gen(function* () {
     const demo = yield* startDemo()
     const project = yield* makeProject([PAGE], {
       env: { BLOCKWATCHER_LOG_FORMAT: "pretty" },
-      adapt: (code) => code.replace("http://127.0.0.1:8545", demo.rpcUrl).replace("PORT=4001", "PORT=0"),
+      adapt: [
+        ["http://127.0.0.1:8545", demo.rpcUrl],
+        ["PORT=4001", "PORT=0"],
+      ],
     })
-    const server = yield* project.start(printed(PAGE, "sh", "blockwatcher serve"))
+    const server = yield* project.start(command("blockwatcher serve"))
 
     yield* server.waitUntil("a match is retracted", () => /"type":"retracted".*\n/.test(server.output.stdout))
     const log = server.output.stdout

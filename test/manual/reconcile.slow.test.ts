@@ -1,15 +1,17 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { printed } from "../support/code-blocks.ts"
 import { waitFor } from "../support/wait.ts"
-import { ADD_CAROL, ADDRESSES, makeDepositService, usdc } from "./deposit-service.ts"
-import { assertShows } from "./guide.ts"
+import { assertShows, replaced } from "./guide.ts"
+import { ALICE, BOB, CAROL } from "./support/addresses.ts"
+import { ADD_CAROL, makeDepositService, usdc } from "./support/deposit-service.ts"
+import { pageBlocks } from "./support/page-blocks.ts"
 
 const PAGE = "docs/guides/reconcile.md"
-const { ALICE, BOB, CAROL } = ADDRESSES
+const { command, shown } = pageBlocks(PAGE)
 
-const command = (text: string) => printed(PAGE, "sh", text)
-const shown = (text: string) => printed(PAGE, "text", text)
+/** One of the page's `reconcile` commands, without its grace period. */
+const reconcile = (text: string) =>
+  replaced(command(text), "blockwatcher reconcile", "blockwatcher reconcile --grace 0")
 
 it.live("reconcile finds a missing and a wrong credit, and passes once they are repaired", () =>
   Effect.gen(function* () {
@@ -31,25 +33,25 @@ it.live("reconcile finds a missing and a wrong credit, and passes once they are 
     yield* waitForDeposits(...credited)
     yield* service.runFragment(ADD_CAROL)
 
-    const report = yield* run(command("--from 200\n"), { exitCode: 1 })
+    const report = yield* run(reconcile("--from 200\n"), { exitCode: 1 })
     assertShows(report, shown("1 missing"))
 
     const match = /actions repair credit (\w+)/.exec(report)![1]!
     yield* run(command("blockwatcher backfill"))
     yield* waitForDeposits(...credited)
-    assertShows(yield* run(command("actions repair").replace(/\w+…/, match)), shown("1 applied"))
+    assertShows(yield* run(replaced(command("actions repair"), /\w+…/, match)), shown("1 applied"))
     yield* waitForDeposits(...credited, "carol 60000000")
 
     yield* query("update deposits set amount = 57000000 where customer = 'bob'")
-    assertShows(yield* run(command("--rows"), { exitCode: 1 }), shown("These rows differ"))
+    assertShows(yield* run(reconcile("--rows"), { exitCode: 1 }), shown("These rows differ"))
     yield* query("update deposits set amount = 75000000 where customer = 'bob'")
-    assertShows(yield* run(command("--rows")), shown("The ledger equals"))
-    assert.include(yield* run(command("--rows").replace(", amount", ""), { exitCode: 1 }), "no `amount`")
+    assertShows(yield* run(reconcile("--rows")), shown("The ledger equals"))
+    assert.include(yield* run(replaced(reconcile("--rows"), ", amount", ""), { exitCode: 1 }), "no `amount`")
 
     // A rewind deletes the rows of its blocks and writes them anew, so they lose this mark.
     assertShows(yield* run(command("rewind")), shown("this rewind retracts"))
     yield* query("alter table deposits add column is_old boolean; update deposits set is_old = true")
-    yield* run(command("rewind").replace("--dry-run", "--yes"))
+    yield* run(replaced(command("rewind"), "--dry-run", "--yes"))
     yield* waitFor(
       "two rows are new",
       query("select 1 from deposits where is_old is null"),
@@ -79,7 +81,7 @@ it.live("a replay by group runs the predicate again, and a replay by id does not
     const [listGroups, replayGroup] = command("--group").split("\n")
     const groups = yield* run(`${listGroups} --json`)
     const [{ id }] = (JSON.parse(groups) as { groups: [{ id: string }] }).groups
-    assert.include(yield* run(replayGroup!.replace("GROUP", '"$GROUP"'), { env: { GROUP: id } }), "1 do not")
+    assert.include(yield* run(replaced(replayGroup!, "GROUP", '"$GROUP"'), { env: { GROUP: id } }), "1 do not")
     yield* waitForDeposits("alice 2", "alice 400000000")
   }),
 )

@@ -1,15 +1,15 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { printed } from "../support/code-blocks.ts"
 import { type Answer, type Arrived, respond, startReceiver } from "../support/receiver.ts"
 import { assertShows, makeProject } from "./guide.ts"
-import { servePage } from "./serve-page.ts"
+import { pageBlocks } from "./support/page-blocks.ts"
+import { untilPrinted, untilShown } from "./support/program-output.ts"
+import { startServer, untilStatusShows } from "./support/server.ts"
 
 const PAGE = "docs/guides/sources.md"
+const { command, shown } = pageBlocks(PAGE)
 const START = 1_767_225_600
 const ORDERS_PER_RESPONSE = 2
-
-const shown = (text: string) => printed(PAGE, "text", text)
 
 const order = (id: number, second: number, cents: string) => ({ id, paid_at: START + second, country: "DE", cents })
 
@@ -36,35 +36,35 @@ const startShop = Effect.gen(function* () {
   return shop
 })
 
-const projectFor = (url: string, edit = (code: string) => code) =>
-  makeProject([PAGE], { adapt: (code) => edit(code.replace("http://127.0.0.1:8080", url)) })
+const projectFor = (url: string) => makeProject([PAGE], { adapt: [["http://127.0.0.1:8080", url]] })
 
 it.live("the guide to sources works as printed", () =>
   Effect.gen(function* () {
     const shop = yield* startShop
     const project = yield* projectFor(shop.url)
-    assertShows(yield* project.run(printed(PAGE, "sh", "plugin test")), shown("4 events"))
+    assertShows(yield* project.run(command("plugin test")), shown("4 events"))
 
-    const server = yield* servePage(PAGE, project)
-    yield* server.waitForLog("Order 4")
+    const server = yield* startServer(project, `exec 2>&1\n${command("serve")}`)
+    yield* untilShown(server, shown("Order 4"))
     assert.notInclude(server.output.stdout, "level=WARN")
 
     shop.isDown = true
-    yield* server.waitForOutput("npx blockwatcher status", shown("503"))
+    yield* untilStatusShows(project, shown("503"))
 
     shop.orders.push(order(5, 61, "not a number"), order(6, 62, "70000"))
     shop.now += 10
     shop.isDown = false
-    yield* server.waitForOutput("npx blockwatcher status", "did not decode and was skipped\nblockwatcher recheck")
-    yield* server.waitForText("Order 6 is worth 700 EUR")
+    yield* untilStatusShows(project, "did not decode and was skipped\nblockwatcher recheck")
+    yield* untilPrinted(server, "Order 6 is worth 700 EUR")
   }),
 )
 
 it.live("a source that does not follow the links passes its checks but loses an order, as the guide warns", () =>
   Effect.gen(function* () {
     const shop = yield* startShop
-    const { run } = yield* projectFor(shop.url, (code) => code.replace("path = listing.next", "path = null"))
-    const output = yield* run(printed(PAGE, "sh", "plugin test"))
+    const { run, edit } = yield* projectFor(shop.url)
+    edit("my-plugins/orders/index.ts", "path = listing.next", "path = null")
+    const output = yield* run(command("plugin test"))
     assert.include(output, "3 events, 3 hits, 3 matches")
     assert.notInclude(output, "Order 4")
   }),

@@ -1,23 +1,25 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { printed } from "../support/code-blocks.ts"
+import { freePort } from "../support/free-port.ts"
 import { writeFiles } from "../support/process.ts"
 import { newDatabase } from "../support/shared-postgres.ts"
+import { wait } from "../support/wait.ts"
 import { assertShows, makeProject } from "./guide.ts"
+import { pageBlocks } from "./support/page-blocks.ts"
 
 const PAGE = "docs/guides/testing.md"
+const { command, shown } = pageBlocks(PAGE)
 
 describe(PAGE, () => {
   it.live("passes the right ledger, and catches the wrong one", () =>
     Effect.gen(function* () {
-      const { cwd, run } = yield* makeProject([PAGE])
-      const command = printed(PAGE, "sh", "node --test")
-      assertShows(yield* run(command), printed(PAGE, "text", "pass 1"))
+      const { run, edit } = yield* makeProject([PAGE])
+      const runTests = command("node --test")
+      assertShows(yield* run(runTests), shown("pass 1"))
 
-      const emptyRevert = printed(PAGE, "typescript", "revert:")
-      const wrong = printed(PAGE, "ts", "// options.ts").replace(/^ {2}revert:[^]*?^ {2}},\n/m, emptyRevert)
-      yield* writeFiles(cwd, { "options.ts": wrong })
-      assertShows(yield* run(command, { exitCode: 1 }), printed(PAGE, "text", "AssertionError"))
+      edit("options.ts", /^ {2}revert:[^]*?^ {2}},\n/m, printed(PAGE, "typescript", "revert:"))
+      assertShows(yield* run(runTests, { exitCode: 1 }), shown("AssertionError"))
     }),
   )
 
@@ -25,7 +27,9 @@ describe(PAGE, () => {
     Effect.gen(function* () {
       const url = yield* newDatabase
       const env = { DATABASE_URL: url, TEST_DATABASE_URL: url }
-      const { cwd, run } = yield* makeProject(["docs/guides/payouts.md"], { env })
+      // The test starts neither the service nor the bank, so one unused port can replace all three.
+      const unusedPort = [/\b(?:3000|4000|5001)\b/g, `${yield* wait(freePort)}`] as const
+      const { cwd, run } = yield* makeProject(["docs/guides/payouts.md"], { env, adapt: [unusedPort] })
       const program = `
         import assert from "node:assert/strict"
         import { startTest } from "blockwatcher/testing"

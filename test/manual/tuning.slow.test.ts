@@ -2,10 +2,15 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { callData } from "../support/standard-contracts.ts"
 import { wait, waitFor } from "../support/wait.ts"
-import { ALARMS, startAlarms, THIEF } from "./alarm-setup.ts"
 import { assertShows } from "./guide.ts"
+import { ALICE } from "./support/addresses.ts"
+import { ALARMS, startAlarms, THIEF } from "./support/alarm-setup.ts"
 
-const HOT_WALLET = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
+const HOT_WALLET = ALICE
+const OWNER_CHANGED = "local-5fbd0aa3-owner-changed"
+
+const DELIVERIES = `{ matches(monitor: "${OWNER_CHANGED}") { nodes { deliveries { sink state } } } }`
+type Deliveries = { matches: { nodes: Array<{ deliveries: Array<{ sink: string; state: string }> }> } }
 
 it.live("the guide to tuning quiets a sweep and planned work, and a theft still pages", () =>
   Effect.gen(function* () {
@@ -42,9 +47,22 @@ it.live("the guide to tuning quiets a sweep and planned work, and a theft still 
     assertShows(silenced, shown("Silenced"))
     yield* wait(() => contracts.send(vault, "transferOwnership(address)", treasury))
     yield* guide.messageWith("Owner of Vault")
-    yield* guide.acknowledge("local-5fbd0aa3-owner-changed")
+    yield* guide.acknowledge(OWNER_CHANGED)
     yield* wait(() => contracts.execute(treasury, vault, callData("transferOwnership(address)", THIEF)))
     yield* guide.messageWith(`newOwner: ${THIEF}`)
+
+    // A page could arrive after the message in Slack, so wait until both changes have an outcome at the pager.
+    const statesAtPager = Effect.map(guide.ask<Deliveries>(DELIVERIES), ({ matches }) =>
+      matches.nodes
+        .flatMap(({ deliveries }) => deliveries.filter(({ sink }) => sink === "pagerduty"))
+        .map(({ state }) => state),
+    )
+    const outcomes = yield* waitFor(
+      "no page is on its way",
+      statesAtPager,
+      (states) => states.length >= 2 && !states.includes("WAITING"),
+    )
+    assert.deepStrictEqual(new Set(outcomes), new Set(["SILENCED"]))
     const ownerPages = () => guide.pages().filter((page) => page.includes("Owner of Vault"))
     assert.isEmpty(ownerPages())
     yield* run(`npx ${/blockwatcher silence --end \S+/.exec(silenced)![0]}`)

@@ -4,12 +4,13 @@ import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { migrations, RELEASED } from "../../core/storage/migrations/index.ts"
 import { hasTodaysTables, postgresDump } from "../released/tables.ts"
-import { printed } from "../support/code-blocks.ts"
-import { assertShows, makeProject } from "./guide.ts"
+import { assertShows, makeProject, replaced } from "./guide.ts"
+import { pageBlocks } from "./support/page-blocks.ts"
+import { logOf } from "./support/program-output.ts"
+import { startServer } from "./support/server.ts"
 
 const PAGE = "docs/guides/upgrading.md"
-
-const command = (text: string) => printed(PAGE, "sh", text)
+const { command, shown } = pageBlocks(PAGE)
 
 it("the releases have the formats that the guide names", () => {
   assert.isTrue(hasTodaysTables("0.10.0") && hasTodaysTables("0.11.0"))
@@ -21,20 +22,20 @@ it.live(
   "the guide's commands downgrade a database, upgrade it again, and export the automatic backup",
   () =>
     Effect.gen(function* () {
-      const { cwd, run, start } = yield* makeProject([PAGE], { env: { BLOCKWATCHER_PORT: "0" } })
+      const project = yield* makeProject([PAGE])
+      const { cwd, run } = project
       const serveAndStop = Effect.gen(function* () {
-        const { output, waitUntil, stop } = yield* start(command("blockwatcher serve"))
-        yield* waitUntil("the server is up", () => output.stdout.includes("open http"))
-        yield* stop
-        return output.stdout + output.stderr
+        const server = yield* startServer(project, command("blockwatcher serve"))
+        yield* server.stop
+        return logOf(server)
       })
 
       yield* run("mkdir seeds")
       yield* serveAndStop
-      yield* run(command("npm install").replace(/^npm install.*/m, ""))
+      yield* run(replaced(command("npm install"), /^npm install.*/m, ""))
 
-      assertShows(yield* run(command("downgrade")), printed(PAGE, "text", "Downgraded"))
-      assertShows(yield* serveAndStop, printed(PAGE, "text", "backing up"))
+      assertShows(yield* run(command("downgrade")), shown("Downgraded"))
+      assertShows(yield* serveAndStop, shown("backing up"))
       assert.isTrue(existsSync(join(cwd, "data/blockwatcher.db.before-upgrade")))
       assert.include(yield* run(command("--before-upgrade")), "to old-format.db")
     }),

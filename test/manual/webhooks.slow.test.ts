@@ -1,24 +1,26 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { printed } from "../support/code-blocks.ts"
 import { wait } from "../support/wait.ts"
-import { ALICE, BOB, makeLedgerProject, untilShown, WEBHOOKS } from "./webhook-ledger.ts"
+import { ALICE, BOB } from "./support/addresses.ts"
+import { pageBlocks } from "./support/page-blocks.ts"
+import { logOf, untilShown } from "./support/program-output.ts"
+import { makeLedgerProject, WEBHOOKS } from "./support/webhook-ledger.ts"
 
-const shown = (text: string) => printed(WEBHOOKS, "text", text)
+const { command, shown } = pageBlocks(WEBHOOKS)
 
 it.live(
   "the guide's ledger counts each deposit once through a repeat, an outage and a reorg, and so does follow",
   () =>
     Effect.gen(function* () {
-      const { run, start, startLedger, startServer, deposit, reorg, amounts, ledgerUrl } = yield* makeLedgerProject()
+      const { run, start, startLedger, serve, deposit, reorg, amounts, ledgerUrl } = yield* makeLedgerProject()
       const ledger = yield* startLedger
-      const server = yield* startServer()
+      const server = yield* serve()
 
       yield* deposit(ALICE, 400n, 100)
       yield* untilShown(ledger, shown("in block 100"))
-      assert.notMatch(server.output.stdout + server.output.stderr, /WARN|ERROR/)
+      assert.notMatch(logOf(server), /WARN|ERROR/)
 
-      yield* run(printed(WEBHOOKS, "sh", "--again"))
+      yield* run(command("--again"))
       yield* untilShown(ledger, shown("no changes"))
 
       const unsigned = yield* wait(() => fetch(ledgerUrl, { method: "POST", body: "{}" }))

@@ -1,32 +1,23 @@
 /* Runs the service of the guide "Credit deposits", which two other guides build on. */
-import { readFileSync, writeFileSync } from "node:fs"
+import { writeFileSync } from "node:fs"
 import { join } from "node:path"
 import { Effect } from "effect"
 import type { Address } from "viem"
-import { assert } from "vitest"
-import { ACCOUNT, anvil } from "../support/anvil.ts"
-import { printed } from "../support/code-blocks.ts"
-import { freePort } from "../support/free-port.ts"
-import { graphqlData } from "../support/graphql.ts"
-import { Client } from "../support/postgres.ts"
-import { postgresTool } from "../support/programs.ts"
-import { newDatabase } from "../support/shared-postgres.ts"
-import { callData, StandardContracts } from "../support/standard-contracts.ts"
-import { wait, waitFor } from "../support/wait.ts"
-import { makeProject } from "./guide.ts"
+import { ACCOUNT, anvil } from "../../support/anvil.ts"
+import { printed } from "../../support/code-blocks.ts"
+import { freePort } from "../../support/free-port.ts"
+import { graphqlData } from "../../support/graphql.ts"
+import { Client } from "../../support/postgres.ts"
+import { postgresTool } from "../../support/programs.ts"
+import { newDatabase } from "../../support/shared-postgres.ts"
+import { callData, StandardContracts } from "../../support/standard-contracts.ts"
+import { wait, waitFor } from "../../support/wait.ts"
+import { FAST_POLLING, makeProject, NO_SOURCIFY } from "../guide.ts"
+import { ALICE, BOB, CAROL, DAI, HOT_WALLET, USDC } from "./addresses.ts"
+import { untilPrinted } from "./program-output.ts"
+import { placeToken } from "./token.ts"
 
 export const DEPOSITS = "docs/guides/deposits.md"
-
-export const ADDRESSES = {
-  ALICE: "0x70997970C51812dc3A010C7d01b50e0d17dc79C8",
-  BOB: "0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC",
-  CAROL: "0x90F79bf6EB2c4f870365E785982E1f101E93b906",
-  HOT_WALLET: "0x15d34AAf54267DB7D7c367839AAf71A00a2C6A65",
-  USDC: "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48",
-  DAI: "0x6B175474E89094C44Da98b954EedeAC495271d0F",
-} as const
-
-const { USDC, DAI } = ADDRESSES
 
 export const usdc = (amount: number): bigint => BigInt(amount * 1e6)
 
@@ -53,10 +44,9 @@ const makeChain = Effect.gen(function* () {
   const mine = (blocks: number) => wait(() => node.mine(blocks))
 
   const forgedToken = yield* wait(() => contracts.token("USDC"))
-  const bytecode = (yield* wait(() => node.client.getCode({ address: forgedToken })))!
-  for (const address of [USDC, DAI]) yield* wait(() => node.client.setCode({ address, bytecode }))
-  for (const token of [USDC, DAI, forgedToken])
-    for (const holder of [ACCOUNT, ADDRESSES.HOT_WALLET])
+  for (const address of [USDC, DAI] as const) yield* placeToken(node, address, forgedToken)
+  for (const token of [USDC, DAI, forgedToken] as const)
+    for (const holder of [ACCOUNT, HOT_WALLET])
       yield* wait(() => contracts.send(token, "mint(address,uint256)", holder, 10n ** 24n))
   yield* mineTo(199)
 
@@ -85,26 +75,17 @@ export const makeDepositService = Effect.fnUntraced(function* (...laterPages: Re
       DATABASE_URL: databaseUrl,
       RPC_URL: chain.node.url,
       BLOCKWATCHER_API_TOKEN: API_TOKEN,
-      BLOCKWATCHER_PORT: `${port}`,
     },
-    adapt: (code) =>
-      code
-        .replace("port: 4000", `port: ${port}`)
-        .replace("chain_id: 1,", "chain_id: 1, abi_services: false, poll_interval_ms: 100,")
-        .replace("blockwatcher reconcile", "$& --grace 0")
-        .replaceAll(/^psql/gm, postgresTool("psql")),
+    port,
+    adapt: [["port: 4000", `port: ${port}`], NO_SOURCIFY, FAST_POLLING, [/^psql/gm, postgresTool("psql")]],
   })
 
-  /** Replaces a text in one of the project's files. */
-  const edit = (file: string, before: string | RegExp, after: string) => {
-    const path = join(project.cwd, file)
-    const code = readFileSync(path, "utf8")
-    const edited = code.replace(before, () => after)
-    assert.notStrictEqual(edited, code, `${file} lacks ${before}`)
-    writeFileSync(path, edited)
-  }
-  edit("main.ts", /$/, FRAGMENT_RUNNER)
-  edit("credit.ts", /^/, `Object.assign(globalThis, ${JSON.stringify(ADDRESSES)})\n`)
+  project.edit("main.ts", /$/, FRAGMENT_RUNNER)
+  project.edit(
+    "credit.ts",
+    /^/,
+    `Object.assign(globalThis, ${JSON.stringify({ ALICE, BOB, CAROL, HOT_WALLET, USDC, DAI })})\n`,
+  )
 
   const connect = Effect.acquireRelease(
     Effect.tap(
@@ -129,7 +110,7 @@ export const makeDepositService = Effect.fnUntraced(function* (...laterPages: Re
 
   const checkpoint = wait(async () => {
     const headers = { authorization: `Bearer ${API_TOKEN}` }
-    const { network } = await graphqlData<Checkpoint>(`http://127.0.0.1:${port}/graphql`, CHECKPOINT, {}, headers)
+    const { network } = await graphqlData<Checkpoint>(`${project.origin}/graphql`, CHECKPOINT, {}, headers)
     return Number(network.checkpoint?.cursor.primary)
   })
   const waitUntilRead = (block: number) => waitFor(`block ${block} is read`, checkpoint, (read) => read >= block)
@@ -137,7 +118,7 @@ export const makeDepositService = Effect.fnUntraced(function* (...laterPages: Re
   const start = Effect.gen(function* () {
     const service = yield* project.start("exec node main.ts 2>&1")
     const log = () => service.output.stdout
-    yield* service.waitUntil("it has started", () => log().includes(STARTED))
+    yield* untilPrinted(service, STARTED)
     const runFragment = Effect.fnUntraced(function* (code: string) {
       const { length } = log()
       writeFileSync(join(project.cwd, "fragment.ts"), code)
@@ -147,7 +128,7 @@ export const makeDepositService = Effect.fnUntraced(function* (...laterPages: Re
     return { ...service, log, runFragment }
   })
 
-  return { ...project, chain, connect, edit, psql, query, start, waitForDeposits, waitUntilRead }
+  return { ...project, chain, connect, psql, query, start, waitForDeposits, waitUntilRead }
 })
 
 /** The guide's code that signs up a customer, for Carol. */

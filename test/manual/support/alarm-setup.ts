@@ -1,19 +1,20 @@
 /* What the tests of the three guides to alarms share: a chain, mocks of Slack and PagerDuty, and a project. */
 import { Effect } from "effect"
 import { type Address, parseEther } from "viem"
-import { anvil } from "../support/anvil.ts"
-import { printed } from "../support/code-blocks.ts"
-import { startPagerDuty } from "../support/destinations/pagerduty.ts"
-import { freePort } from "../support/free-port.ts"
-import { graphqlData } from "../support/graphql.ts"
-import { respond, startReceiver } from "../support/receiver.ts"
-import { StandardContracts } from "../support/standard-contracts.ts"
-import { wait, waitFor } from "../support/wait.ts"
-import { makeProject } from "./guide.ts"
+import { anvil } from "../../support/anvil.ts"
+import { startPagerDuty } from "../../support/destinations/pagerduty.ts"
+import { graphqlData } from "../../support/graphql.ts"
+import { respond, startReceiver } from "../../support/receiver.ts"
+import { StandardContracts } from "../../support/standard-contracts.ts"
+import { wait, waitFor } from "../../support/wait.ts"
+import { makeProject } from "../guide.ts"
+import { BOB } from "./addresses.ts"
+import { pageBlocks } from "./page-blocks.ts"
+import { startServer } from "./server.ts"
 
 export const ALARMS = "docs/guides/alarms.md"
 
-export const THIEF = "0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC"
+export const THIEF = BOB
 
 export const startAlarms = Effect.fnUntraced(function* (page: string) {
   const node = yield* anvil()
@@ -23,18 +24,16 @@ export const startAlarms = Effect.fnUntraced(function* (page: string) {
     JSON.parse(body.toString()).text === "" ? respond(400, { body: "no_text" }) : respond(200, { body: "ok" }),
   )
   const pager = yield* startPagerDuty()
-  const port = yield* wait(freePort)
-  const project = yield* makeProject([page], {
+  const project = yield* makeProject([ALARMS, page], {
     env: {
-      BLOCKWATCHER_PORT: `${port}`,
       RPC_URL: node.url,
       SLACK_WEBHOOK: `${slack.origin}/hook`,
       PAGERDUTY_KEY: pager.config.routing_key,
     },
-    adapt: (code) => code.replace("--destination pagerduty", `$& --set api_url=${pager.config.api_url}`),
+    adapt: [["--destination pagerduty", `--destination pagerduty --set api_url=${pager.config.api_url}`]],
   })
 
-  const ask = (query: string) => wait(() => graphqlData(`http://127.0.0.1:${port}/graphql`, query))
+  const ask = <Data>(query: string) => wait(() => graphqlData<Data>(`${project.origin}/graphql`, query))
 
   /** Mines a block that is late enough for the monitors to read their values again. */
   const nextReading = wait(async () => {
@@ -42,11 +41,7 @@ export const startAlarms = Effect.fnUntraced(function* (page: string) {
     await node.mine(1)
   })
 
-  const serve = Effect.gen(function* () {
-    const server = yield* project.start(`exec ${printed(ALARMS, "sh", "blockwatcher serve")}`)
-    yield* server.waitUntil("the server is up", () => /is up/.test(server.output.stdout + server.output.stderr))
-    return server
-  })
+  const serve = startServer(project, `exec ${pageBlocks(ALARMS).command("blockwatcher serve")}`)
 
   /** Waits until the monitors with these ids exist, and every monitor has its first reading. */
   const monitoring = (...ids: ReadonlyArray<string>) =>
@@ -87,6 +82,7 @@ export const startAlarms = Effect.fnUntraced(function* (page: string) {
     ...project,
     contracts,
     pager,
+    ask,
     acknowledge: (monitor: string) => ask(`mutation { acknowledge(monitor: "${monitor}") }`),
     serve,
     monitoring,
@@ -99,7 +95,7 @@ export const startAlarms = Effect.fnUntraced(function* (page: string) {
     deployVault,
     pay,
     /** Runs the page's only shell block that contains a text. */
-    follow: (text: string, from = page) => project.run(printed(from, "sh", text)),
-    shown: (text: string) => printed(page, "text", text),
+    follow: (text: string, from = page) => project.run(pageBlocks(from).command(text)),
+    shown: pageBlocks(page).shown,
   }
 })

@@ -4,52 +4,38 @@ import { join } from "node:path"
 import { DatabaseSync } from "node:sqlite"
 import { Effect } from "effect"
 import type { Address } from "viem"
-import { ACCOUNT, anvil } from "../support/anvil.ts"
-import { printed } from "../support/code-blocks.ts"
-import { freePort } from "../support/free-port.ts"
-import { waitForCheckpoint } from "../support/network.ts"
-import type { Process } from "../support/process.ts"
-import { StandardContracts } from "../support/standard-contracts.ts"
-import { wait, waitFor } from "../support/wait.ts"
-import { firstMissingLine, makeProject } from "./guide.ts"
+import { ACCOUNT, anvil } from "../../support/anvil.ts"
+import { freePort } from "../../support/free-port.ts"
+import { waitForCheckpoint } from "../../support/network.ts"
+import { StandardContracts } from "../../support/standard-contracts.ts"
+import { wait } from "../../support/wait.ts"
+import { FAST_POLLING, makeProject, NO_SOURCIFY, type Variables } from "../guide.ts"
+import { USDC } from "./addresses.ts"
+import { pageBlocks } from "./page-blocks.ts"
+import { untilShown } from "./program-output.ts"
+import { startServer } from "./server.ts"
+import { placeToken } from "./token.ts"
 
 export const WEBHOOKS = "docs/guides/webhooks.md"
 
-export const ALICE = "0x70997970C51812dc3A010C7d01b50e0d17dc79C8"
-export const BOB = "0x3C44CdDdB6a900fa2b585dd299e03d12FA4293BC"
+const { command } = pageBlocks(WEBHOOKS)
 
-const USDC = "0xA0b86991c6218b36c1d19D4a2e9Eb0cE3606eB48"
 const CONFIRMATIONS = 12
-
-/** Waits until a program has printed the output that a page shows. */
-export const untilShown = ({ output }: Process, shown: string) =>
-  waitFor(
-    `a program prints ${shown}`,
-    Effect.sync(() => output.stdout + output.stderr),
-    (text) => firstMissingLine(text, shown) === undefined,
-  )
 
 /** Saves the files of the guide to webhooks and of these later pages, and starts a chain that has USDC. */
 export const makeLedgerProject = Effect.fnUntraced(function* (...laterPages: ReadonlyArray<string>) {
   const chain = yield* anvil(["--chain-id", "1"])
   const contracts = new StandardContracts(chain)
-  yield* wait(async () => {
-    const bytecode = await chain.client.getCode({ address: await contracts.token() })
-    await chain.client.setCode({ address: USDC, bytecode: bytecode! })
-    await contracts.send(USDC, "mint(address,uint256)", ACCOUNT, 10n ** 12n)
-  })
+  yield* placeToken(chain, USDC)
+  yield* wait(() => contracts.send(USDC, "mint(address,uint256)", ACCOUNT, 10n ** 12n))
 
   const [apiPort, ledgerPort] = [yield* wait(freePort), yield* wait(freePort)]
   const url = `http://127.0.0.1:${apiPort}/graphql`
   const project = yield* makeProject([WEBHOOKS, ...laterPages], {
-    env: { BLOCKWATCHER_PORT: `${apiPort}` },
-    adapt: (code) =>
-      code
-        .replace(/\b9000\b/, `${ledgerPort}`)
-        .replace(":4000", `:${apiPort}`)
-        .replace("confirmations: 12", "$&, abi_services: false, poll_interval_ms: 100"),
+    port: apiPort,
+    adapt: [[/\b9000\b/g, `${ledgerPort}`], [":4000", `:${apiPort}`], NO_SOURCIFY, FAST_POLLING],
   })
-  yield* project.run(printed(WEBHOOKS, "sh", "whsec_"))
+  yield* project.run(command("whsec_"))
   appendFileSync(join(project.cwd, ".env"), `RPC_URL=${chain.url}\n`)
 
   const mineTo = (block: number) =>
@@ -63,15 +49,9 @@ export const makeLedgerProject = Effect.fnUntraced(function* (...laterPages: Rea
     ...project,
     url,
     mineTo,
-    startLedger: Effect.tap(project.start(printed(WEBHOOKS, "sh", "receiver.ts")), (ledger) =>
-      untilShown(ledger, "listening"),
-    ),
-    startServer: Effect.fnUntraced(function* (env: Readonly<Record<string, string>> = {}) {
-      const server = yield* project.start(printed(WEBHOOKS, "sh", "blockwatcher serve"), env)
-      yield* server.waitUntil("the server is up", () => server.output.stdout.includes("open http"))
-      yield* waitForCheckpoint(url, "eth", 0)
-      return server
-    }),
+    startLedger: Effect.tap(project.start(command("receiver.ts")), (ledger) => untilShown(ledger, "listening")),
+    serve: (env: Variables = {}) =>
+      Effect.tap(startServer(project, command("blockwatcher serve"), env), () => waitForCheckpoint(url, "eth", 0)),
     /** Pays USDC in a block, and waits until the server has read it. */
     deposit: Effect.fnUntraced(function* (to: Address, usdc: bigint, block: number) {
       yield* mineTo(block - 1)
