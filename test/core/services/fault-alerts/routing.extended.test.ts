@@ -17,7 +17,10 @@ describe("a fault", () => {
       broken.add("net")
       assert.isEmpty(yield* after(59))
       assert.deepStrictEqual(yield* after(15), [`chat firing: ${BLIND}`])
-      assert.match(arrivals[0]!.text, /^Network net: see https\[:\]\/\/evil\[\.\]com \[@\]everyone\. It keeps trying/)
+      assert.match(
+        arrivals[0]!.text,
+        /^Network net: see https\[:\]\/\/evil\[\.\]com \[@\]everyone\. The network keeps retrying/,
+      )
       assert.include(arrivals[0], { severity: "critical", network: "net" })
       said.byNode = "another error"
       assert.isEmpty(yield* after(130))
