@@ -1,26 +1,32 @@
 import { randomBytes } from "node:crypto"
+import { opensIncidents } from "../../flow/sinks/sink-handle.ts"
 import type { Notice, OwedNotice } from "../../model/notice.ts"
 import { sinksOfRoutes } from "../../model/routing.ts"
 import type { Catalog } from "../catalog/catalog.ts"
+import type { SinkRegistry } from "../sinks/sink-registry.ts"
 
 /**
  * The destinations that get notices: those that get faults, or else those of any route. A route that selects only what
  * is critical does not count.
+ *
+ * A pager is sent only critical notices. So if faults go to pagers alone, the other routes get notices too.
  */
-export const noticeDestinations = (catalog: Catalog): ReadonlyArray<string> => {
+export const noticeDestinations = (catalog: Catalog, sinks: SinkRegistry): ReadonlyArray<string> => {
   const routes = Array.from(catalog.routes.all.values(), ({ definition }) => definition).filter(
     ({ match }) => match.severity?.some((severity) => severity !== "critical") ?? true,
   )
   const ofFaults = sinksOfRoutes(routes.filter(({ faults }) => faults === true)).filter(catalog.isDestination)
-  return ofFaults.length > 0 ? ofFaults : sinksOfRoutes(routes).filter(catalog.isDestination)
+  const reachesChat = ofFaults.some((sink) => !opensIncidents(sinks.handle(sink)))
+  return reachesChat ? ofFaults : sinksOfRoutes(routes).filter(catalog.isDestination)
 }
 
 /** What to store with the change that these notices tell of, at a time in ms. */
 export const owedNotices = (
   catalog: Catalog,
+  sinks: SinkRegistry,
   notices: ReadonlyArray<Notice>,
   time: number,
 ): ReadonlyArray<OwedNotice> =>
   notices.flatMap((notice) =>
-    noticeDestinations(catalog).map((sink) => ({ id: randomBytes(32).toString("hex"), sink, time, notice })),
+    noticeDestinations(catalog, sinks).map((sink) => ({ id: randomBytes(32).toString("hex"), sink, time, notice })),
   )

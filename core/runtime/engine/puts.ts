@@ -90,7 +90,7 @@ export const put = Effect.fnUntraced(function* <E>(
       putDerivations: derivations,
       deleteDerivations,
       seeds: [...seeds, ...derived.seeds, ...moves.notes, ...(yield* notesOfDeleted(parts, deleted.network))],
-      notices: owedNotices(catalog, notices, yield* Clock.currentTimeMillis),
+      notices: owedNotices(catalog, parts.sinks, notices, yield* Clock.currentTimeMillis),
     })
     for (const { tracked, skipped } of moves.gaps) if (tracked) loadSkipped(tracked, skipped)
     for (const [id, text] of moves.unfinal) catalog.unfinalNetworks.set(id, text)

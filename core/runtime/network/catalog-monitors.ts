@@ -49,7 +49,7 @@ export const catalogMonitors = ({ catalog, sinks, network, interests, waits }: S
     isDestination: catalog.isDestination,
     destinations: {
       all: () => Array.from(sinks.all(), ({ definition }) => definition.id).filter(catalog.isDestination),
-      ofNotices: () => noticeDestinations(catalog),
+      ofNotices: () => noticeDestinations(catalog, sinks),
       onNotices: () => void catalog.noticeChanges++,
     },
     silencesAt: (now) => (catalog.silences.all.size === 0 ? null : silencedAt(now)),

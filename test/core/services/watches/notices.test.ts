@@ -5,13 +5,14 @@ import { openStorage, resourcesOf, runOver } from "../../../support/runtime.ts"
 import { pass } from "../fault-alerts/fault-alerting.ts"
 import { A, B, C, destination, makePlugins, NETWORK, watchOf } from "./stored.ts"
 
-const makeNotifier = Effect.fnUntraced(function* (faults: boolean) {
+const usualRoutes = (faults: boolean) => [
+  { id: "all", match: {}, sinks: ["chat", "pager"], faults },
+  { id: "night", match: { severity: "critical" }, sinks: ["phone"], faults },
+]
+
+const makeNotifier = Effect.fnUntraced(function* (routes: ReturnType<typeof usualRoutes>) {
   const { plugins, messages, down } = makePlugins()
   const storage = yield* openStorage(":memory:")
-  const routes = [
-    { id: "all", match: {}, sinks: ["chat", "pager"], faults },
-    { id: "night", match: { severity: "critical" }, sinks: ["phone"], faults },
-  ]
   const start = Effect.gen(function* () {
     const scope = yield* Scope.make()
     const resources = { networks: [NETWORK], sinks: ["chat", "pager", "phone"].map(destination), routes }
@@ -34,7 +35,7 @@ const makeNotifier = Effect.fnUntraced(function* (faults: boolean) {
 
 it.effect.each([true, false])("of two servers, one tells the chat what is no longer watched; faults: %s", (faults) =>
   Effect.gen(function* () {
-    const { start, after, storage } = yield* makeNotifier(faults)
+    const { start, after, storage } = yield* makeNotifier(usualRoutes(faults))
     const [server] = [yield* start, yield* start]
     yield* server.putWatch({
       id: "w",
@@ -50,9 +51,24 @@ it.effect.each([true, false])("of two servers, one tells the chat what is no lon
   }),
 )
 
+it.effect("the chat gets a notice although only a pager gets faults", () =>
+  Effect.gen(function* () {
+    const { start, after } = yield* makeNotifier([
+      { id: "matches", match: {}, sinks: ["chat"], faults: false },
+      { id: "faults", match: {}, sinks: ["pager"], faults: true },
+    ])
+    const server = yield* start
+    yield* server.putWatch({ id: "w", addresses: [{ network: "test", address: A, name: "Vault" }] })
+    yield* server.deleteWatch("w")
+    assert.deepStrictEqual(yield* after(16), [
+      `chat info match: Vault is no longer watched. The watch w was deleted, and no longer covers Vault (${A}) on test.`,
+    ])
+  }),
+)
+
 it.effect("a notice outlasts a failing chat and its server", () =>
   Effect.gen(function* () {
-    const { start, after, down } = yield* makeNotifier(true)
+    const { start, after, down } = yield* makeNotifier(usualRoutes(true))
     const first = yield* start
     down.add("chat")
     yield* first.putWatch(watchOf("w", A))
