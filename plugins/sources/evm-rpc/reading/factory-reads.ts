@@ -1,6 +1,6 @@
-import { Effect, Metric } from "effect"
+import { Effect } from "effect"
 import type { SourceRecord, SourceRefused } from "../../../../core/plugin/index.ts"
-import { undecodableCreations } from "../routing/creations.ts"
+import { reportUndecodable } from "../routing/creations.ts"
 import type { LogRouting } from "../routing/log-routing.ts"
 import type { TransactionRouting } from "../routing/transaction-routing.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
@@ -29,10 +29,7 @@ const discover = Effect.fnUntraced(function* (chain: Chain, routing: LogRouting,
   if (routing.creations === null) return []
   yield* checkIndexes(chain.nodes, routing, { logs, by })
   const { records, undecodable } = routing.creations.discover(logs)
-  if (undecodable > 0) {
-    yield* Metric.update(undecodableCreations, undecodable)
-    yield* Effect.logWarning(`${undecodable} factory logs name no contract and were skipped`)
-  }
+  yield* reportUndecodable(undecodable)
   return records
 })
 

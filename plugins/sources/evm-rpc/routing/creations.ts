@@ -1,5 +1,5 @@
-import { Metric } from "effect"
-import type { Fields, SourceRecord } from "../../../../core/plugin/index.ts"
+import { Effect, Metric } from "effect"
+import { counted, type Fields, type SourceRecord } from "../../../../core/plugin/index.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
 import { recordedKey, textOfKey } from "../selectors/keys.ts"
 import { type Log, transactionOf } from "../wire/logs.ts"
@@ -8,9 +8,18 @@ import { type Child, type Children, type Factories, nameOf, NO_ANNOUNCEMENT, rec
 import type { ListedEvent } from "./log-bucket.ts"
 import { LogMatcher, makeShapes } from "./log-matcher.ts"
 
-export const undecodableCreations = Metric.counter("blockwatcher_undecodable_creations_total", {
+const undecodableCreations = Metric.counter("blockwatcher_undecodable_creations_total", {
   description: "Factory logs that name no contract: they did not decode, or contain the zero address",
   incremental: true,
+})
+
+/** Counts and logs the creation events that name no contract, because each may leave a contract unwatched. */
+export const reportUndecodable = Effect.fnUntraced(function* (count: number) {
+  if (count === 0) return
+  yield* Metric.update(undecodableCreations, count)
+  yield* Effect.logWarning(
+    `skipped ${counted(count, "factory log")} without a contract address; if contracts are missing, check the factory's "event" and "param"`,
+  )
 })
 
 /** The creation events of factories, each listed under its factory's key. */

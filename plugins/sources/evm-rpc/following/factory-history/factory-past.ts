@@ -1,4 +1,4 @@
-import { Clock, Effect, Metric, Result, type Scope } from "effect"
+import { Clock, Effect, Result, type Scope } from "effect"
 import type { Anchor, Cursor, SourceBatch, SourceRefused } from "../../../../../core/plugin/index.ts"
 import { compareCursors, minCursor, nextOf, startOf } from "../../../../../core/plugin/index.ts"
 import { waitAfter } from "../../../../shared/json-rpc/index.ts"
@@ -7,7 +7,7 @@ import { deepBatch, nearBatch } from "../../reading/batches.ts"
 import { chainChanged } from "../../reading/block-reads.ts"
 import type { Chain } from "../../reading/chain.ts"
 import { RangesAhead } from "../../reading/ranges-ahead.ts"
-import { announcedBy, undecodableCreations } from "../../routing/creations.ts"
+import { announcedBy, reportUndecodable } from "../../routing/creations.ts"
 import { Factories } from "../../routing/factories.ts"
 import { MAX_FILTER_ENTRIES } from "../../routing/log-filter.ts"
 import { Routing } from "../../routing/routing.ts"
@@ -207,7 +207,7 @@ const readPast = Effect.fnUntraced(function* (
       }
     }
     for (const { children } of byKey.values()) factories.scannedTo(children, upTo.primary)
-    return undecodable === 0 ? Effect.void : Metric.update(undecodableCreations, undecodable)
+    return reportUndecodable(undecodable)
   }
   if (from > extent.deepEnd) {
     const { batch } = yield* readNear(

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect } from "effect"
+import { Effect, Logger } from "effect"
 import { endOf, startOf } from "../../../../../../core/model/cursor.ts"
 import { decodeConfig } from "../../../../../../core/plugin/config/decode-config.ts"
 import evmRpc from "../../../../../../plugins/sources/evm-rpc/index.ts"
@@ -210,6 +210,37 @@ describe("a contract whose logs could not be read at once", () => {
         assert.isAbove(failures, 1)
         assert.deepStrictEqual(positions(driven.events), ["1:1"])
         assert.deepStrictEqual(childrenOf(recordsOf(driven)), { "20": "1:0" })
+      }),
+    )
+})
+
+describe("a factory's event that cannot be decoded", () => {
+  for (const [where, firstBlock] of [
+    ["in the blocks that the network reads", 1],
+    ["before the network's first block", 190],
+  ] as const)
+    live(
+      `is reported with a warning, ${where}`,
+      Effect.gen(function* () {
+        const withoutAddress = { ...created(20), data: "0x" }
+        const chain = new SimulatedChain()
+          .mine(10)
+          .mine(1, [withoutAddress, created(21)])
+          .mine(200)
+        const evm = yield* source(yield* simulatedNode(chain))
+        const warnings: Array<string> = []
+        const logger = Logger.make(({ logLevel, message }) => {
+          if (logLevel === "Warn") warnings.push(String(message))
+        })
+        const start = startOf(firstBlock)
+        const interests = watching(ofChildren({ start: 5 }))
+        const { driven } = yield* drive(evm, { interests, cursor: start, start }).pipe(
+          Effect.provide(Logger.layer([logger])),
+        )
+        yield* waitUntil("the head is reached", () => driven.upTo === 211)
+        assert.deepStrictEqual(childrenOf(recordsOf(driven)), { "21": "11:1" })
+        assert.lengthOf(warnings, 1)
+        assert.match(warnings[0]!, /factory/)
       }),
     )
 })
