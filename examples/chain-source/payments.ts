@@ -25,6 +25,11 @@ const Selector = Schema.Struct({ to: Schema.NonEmptyString })
 const getChain = { method: "getChain", params: [] }
 const heightAt = (client: Rpc.RpcClient) => client.get(Schema.Int, { method: "getHeight", params: [] })
 
+const readBlock = Effect.fnUntraced(function* (client: Rpc.RpcClient, height: number) {
+  const block = yield* client.get(Block, { method: "getBlock", params: [height] })
+  return block.height === height ? block : yield* client.failure("malformed", "it sent another block")
+})
+
 const batchOf = (
   { height, hash, time, payments }: typeof Block.Type,
   { interests, version }: InterestSet<typeof Selector.Type>,
@@ -64,20 +69,25 @@ export default SourcePlugin.make({
       { id: config.chain, identify: (client) => client.get(Schema.String, getChain), head: heightAt },
     )
     const latest = nodes.use(({ client }) => heightAt(client))
-    const blockAt = (height: number) =>
+    const blockAt = (height: number) => nodes.use(({ client }) => readBlock(client, height))
+
+    const isReplaced = ({ primary, hash }: Anchor) =>
       nodes.use(
-        Effect.fnUntraced(function* ({ client }) {
-          const block = yield* client.get(Block, { method: "getBlock", params: [height] })
-          return block.height === height ? block : yield* client.failure("malformed", "it sent another block")
+        Effect.fnUntraced(function* (node) {
+          const block = yield* readBlock(node.client, primary)
+          if (block.hash === hash) return false
+          // The hash also differs if the node's URL now leads to another chain, which must not retract anything.
+          yield* nodes.confirmChain(node)
+          return true
         }),
       )
 
     /** The oldest of these blocks, given newest first, that the chain has replaced. */
     const oldestReplaced = Effect.fnUntraced(function* (anchors: ReadonlyArray<Anchor>) {
       let replaced: number | null = null
-      for (const { primary, hash } of anchors) {
-        if ((yield* blockAt(primary)).hash === hash) break
-        replaced = primary
+      for (const anchor of anchors) {
+        if (!(yield* isReplaced(anchor))) break
+        replaced = anchor.primary
       }
       return replaced
     })

@@ -1,11 +1,15 @@
 import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect, Layer } from "effect"
+import type { SinkEvent } from "../../core/model/sink-event.ts"
 import { Secrets, sourceConformance } from "../../core/plugin/index.ts"
 import { loadDirectory } from "../../core/plugin/loader.ts"
+import paymentsSource from "../../examples/chain-source/payments.ts"
 import { ledgerNode, result } from "../plugins/shared/json-rpc/ledger-node.ts"
 import { outside, secretsFrom } from "../plugins/sources/evm-rpc/driver.ts"
 import { recorded } from "../released/releases.ts"
+import { networkNow, startRuntime } from "../support/runtime.ts"
+import { waitFor, waitUntil } from "../support/wait.ts"
 
 const FOLDERS = [
   ["today", join(import.meta.dirname, "../../examples/chain-source")],
@@ -46,5 +50,36 @@ it.live.each(FOLDERS)("the example source of a chain conforms, also through reor
     })
     for (const { effect } of checks) yield* effect
     assert.isNotEmpty(forks)
+  }),
+)
+
+it.live("the example source retracts nothing if its URL comes to serve another chain", () =>
+  Effect.gen(function* () {
+    const node = yield* ledgerNode()
+    const hashAt = (height: number) => `${node.chain}-${height}`
+    const payments = [{ to: "alice", amount: "5" }]
+    node.fault = ({ method, params: [height = 0] }) =>
+      method === "getBlock"
+        ? result({ height, hash: hashAt(height), parent: hashAt(height - 1), time: height * 1000, payments })
+        : undefined
+
+    const received: Array<SinkEvent["type"]> = []
+    const runtime = yield* startRuntime({
+      plugins: [paymentsSource],
+      resources: {
+        networks: [{ id: "own", module: "payments", config: { chain: "main", url: node.url, poll_interval_ms: 10 } }],
+        monitors: [{ id: "alice", network: "own", selector: { to: "alice" }, sinks: ["all"] }],
+        sinks: [{ id: "all", deliver: async (event: SinkEvent) => received.push(event.type) }],
+      },
+    })
+    const network = networkNow(runtime, "own")
+    yield* waitFor("the network has started", network, ({ checkpoint }) => checkpoint !== null)
+    node.height++
+    yield* waitUntil("the payment is delivered", () => received.length > 0)
+
+    node.chain = "test"
+    const { error } = yield* waitFor("the network has an error", network, ({ error }) => error !== null)
+    assert.include(error, "test")
+    assert.deepStrictEqual(received, ["match"])
   }),
 )
