@@ -61,7 +61,7 @@ const sinkText = ({ sinkTrouble, waits }: Explained, delivery: MatchDelivery, no
     case "WAITING":
       return `Waiting for "${sink}"${tries}${sinkTrouble(sink) === null ? "" : `, which is ${sinkTrouble(sink)}`}.`
     case "DEAD":
-      return `Dead at "${sink}"${tries}${why}.`
+      return `Failed for "${sink}"${tries}${why}, and is now a dead letter.`
     case "SILENCED":
       return `Silenced for "${sink}", and so not sent there.`
     case "RETRACTED":

@@ -198,7 +198,7 @@ describe("explain, on anvil", () => {
       yield* resources.pauseSink("slow")
       yield* resources.putSilence({ id: "night", match: {}, until: FAR_FUTURE })
       const paid = yield* pay(5n)
-      const { deliveries } = yield* says("all", paid, "MATCHED", 'Dead at "broken"', "no such hook")
+      const { deliveries } = yield* says("all", paid, "MATCHED", 'Failed for "broken"', "no such hook")
       assert.deepStrictEqual(Object.fromEntries(deliveries.map(({ sink, state }) => [sink, state])), {
         ok: "DELIVERED",
         broken: "DEAD",
