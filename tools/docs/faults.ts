@@ -32,7 +32,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   events_overdue: "its events have waited too long for a contract read or other lookup",
   events_unjudged: "it failed on earlier events",
   monitor_warning: "its definition probably has a mistake",
-  service_unread: "the Safe Transaction Service has not returned the whole queue",
+  service_unread: "the service that holds a Safe's queue has not returned all of it",
   message_late: "its message template was not rendered in time",
 
   gap: "a network has skipped blocks",
