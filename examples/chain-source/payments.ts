@@ -71,6 +71,10 @@ export default SourcePlugin.make({
     const latest = nodes.use(({ client }) => heightAt(client))
     const blockAt = (height: number) => nodes.use(({ client }) => readBlock(client, height))
 
+    /** Reads a block that no earlier hash ties to the configured chain, so the node must confirm its chain. */
+    const firstBlockAt = (height: number) =>
+      nodes.use((node) => Effect.tap(readBlock(node.client, height), nodes.confirmChain(node)))
+
     const isReplaced = ({ primary, hash }: Anchor) =>
       nodes.use(
         Effect.fnUntraced(function* (node) {
@@ -112,7 +116,7 @@ export default SourcePlugin.make({
           const next = nextOf(cursor)
           if (next > head) return "idle"
           const interests = yield* run.interests
-          const block = yield* blockAt(next)
+          const block = yield* anchors.length === 0 ? firstBlockAt(next) : blockAt(next)
           // The chain can fork between two requests. The next step then finds where.
           const conflicts = ({ primary, hash }: Anchor) =>
             (primary === next - 1 && hash !== block.parent) || (primary === next && hash !== block.hash)

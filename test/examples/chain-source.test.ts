@@ -53,33 +53,49 @@ it.live.each(FOLDERS)("the example source of a chain conforms, also through reor
   }),
 )
 
+/** Runs the example source against a node that pays Alice in every block, and waits until the network has started. */
+const startExample = Effect.gen(function* () {
+  const node = yield* ledgerNode()
+  const hashAt = (height: number) => `${node.chain}-${height}`
+  const payments = [{ to: "alice", amount: "5" }]
+  node.fault = ({ method, params: [height = 0] }) =>
+    method === "getBlock"
+      ? result({ height, hash: hashAt(height), parent: hashAt(height - 1), time: height * 1000, payments })
+      : undefined
+
+  const received: Array<SinkEvent["type"]> = []
+  const runtime = yield* startRuntime({
+    plugins: [paymentsSource],
+    resources: {
+      networks: [{ id: "own", module: "payments", config: { chain: "main", url: node.url, poll_interval_ms: 10 } }],
+      monitors: [{ id: "alice", network: "own", selector: { to: "alice" }, sinks: ["all"] }],
+      sinks: [{ id: "all", deliver: async (event: SinkEvent) => received.push(event.type) }],
+    },
+  })
+  const network = networkNow(runtime, "own")
+  yield* waitFor("the network has started", network, ({ checkpoint }) => checkpoint !== null)
+  const untilError = waitFor("the network has an error", network, ({ error }) => error !== null)
+  return { node, received, untilError }
+})
+
 it.live("the example source retracts nothing if its URL comes to serve another chain", () =>
   Effect.gen(function* () {
-    const node = yield* ledgerNode()
-    const hashAt = (height: number) => `${node.chain}-${height}`
-    const payments = [{ to: "alice", amount: "5" }]
-    node.fault = ({ method, params: [height = 0] }) =>
-      method === "getBlock"
-        ? result({ height, hash: hashAt(height), parent: hashAt(height - 1), time: height * 1000, payments })
-        : undefined
-
-    const received: Array<SinkEvent["type"]> = []
-    const runtime = yield* startRuntime({
-      plugins: [paymentsSource],
-      resources: {
-        networks: [{ id: "own", module: "payments", config: { chain: "main", url: node.url, poll_interval_ms: 10 } }],
-        monitors: [{ id: "alice", network: "own", selector: { to: "alice" }, sinks: ["all"] }],
-        sinks: [{ id: "all", deliver: async (event: SinkEvent) => received.push(event.type) }],
-      },
-    })
-    const network = networkNow(runtime, "own")
-    yield* waitFor("the network has started", network, ({ checkpoint }) => checkpoint !== null)
+    const { node, received, untilError } = yield* startExample
     node.height++
     yield* waitUntil("the payment is delivered", () => received.length > 0)
 
     node.chain = "test"
-    const { error } = yield* waitFor("the network has an error", network, ({ error }) => error !== null)
-    assert.include(error, "test")
+    assert.include((yield* untilError).error, "test")
     assert.deepStrictEqual(received, ["match"])
+  }),
+)
+
+it.live("the example source does not take its first block from another chain", () =>
+  Effect.gen(function* () {
+    const { node, received, untilError } = yield* startExample
+    node.chain = "test"
+    node.height++
+    assert.include((yield* untilError).error, "test")
+    assert.isEmpty(received)
   }),
 )
