@@ -16,8 +16,12 @@ export const noticeDestinations = (catalog: Catalog, sinks: SinkRegistry): Reado
     ({ match }) => match.severity?.some((severity) => severity !== "critical") ?? true,
   )
   const ofFaults = sinksOfRoutes(routes.filter(({ faults }) => faults === true)).filter(catalog.isDestination)
-  const reachesChat = ofFaults.some((sink) => !opensIncidents(sinks.handle(sink)))
-  return reachesChat ? ofFaults : sinksOfRoutes(routes).filter(catalog.isDestination)
+  const isChat = (sink: string) => {
+    const handle = sinks.handle(sink)
+    // A sink that could not be built may be a pager.
+    return handle.runtime !== null && !opensIncidents(handle)
+  }
+  return ofFaults.some(isChat) ? ofFaults : sinksOfRoutes(routes).filter(catalog.isDestination)
 }
 
 /** What to store with the change that these notices tell of, at a time in ms. */
