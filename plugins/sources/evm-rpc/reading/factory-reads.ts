@@ -29,7 +29,8 @@ const discover = Effect.fnUntraced(function* (chain: Chain, routing: LogRouting,
   if (routing.creations === null) return []
   yield* checkIndexes(chain.nodes, routing, { logs, by })
   const { records, undecodable } = routing.creations.discover(logs)
-  yield* reportUndecodable(undecodable)
+  const factories = undecodable.map(({ address }) => address)
+  yield* reportUndecodable(undecodable.length, factories)
   return records
 })
 

@@ -1,5 +1,5 @@
 import { Effect, Metric } from "effect"
-import { counted, type Fields, type SourceRecord } from "../../../../core/plugin/index.ts"
+import { counted, type Fields, firstFew, type SourceRecord } from "../../../../core/plugin/index.ts"
 import type { WatchedFactory } from "../selectors/factory.ts"
 import { recordedKey, textOfKey } from "../selectors/keys.ts"
 import { type Log, transactionOf } from "../wire/logs.ts"
@@ -13,12 +13,16 @@ const undecodableCreations = Metric.counter("blockwatcher_undecodable_creations_
   incremental: true,
 })
 
-/** Counts and logs the creation events that name no contract, because each may leave a contract unwatched. */
-export const reportUndecodable = Effect.fnUntraced(function* (count: number) {
+/**
+ * Counts and logs the creation events that name no contract, because each may leave a contract unwatched.
+ * @param factories the addresses that may have emitted them
+ */
+export const reportUndecodable = Effect.fnUntraced(function* (count: number, factories: ReadonlyArray<string>) {
   if (count === 0) return
   yield* Metric.update(undecodableCreations, count)
+  const logs = `${counted(count, "log")} of the factory ${firstFew([...new Set(factories)], 3)}`
   yield* Effect.logWarning(
-    `skipped ${counted(count, "factory log")} without a contract address; if contracts are missing, check the factory's "event" and "param"`,
+    `skipped ${logs}, because no contract address could be decoded; check the factory's "event" and "param"`,
   )
 })
 
@@ -49,12 +53,18 @@ export class Creations {
     for (const factory of used) this.#made.set(factory.key, { children: factories.of(factory), factory })
   }
 
-  /** Adds the children that these ordered logs announce. Returns the records of the new ones. */
-  discover(logs: ReadonlyArray<Log>): { readonly records: ReadonlyArray<SourceRecord>; readonly undecodable: number } {
+  /**
+   * Adds the children that these ordered logs announce. Returns the records of the new ones, and the logs that name no
+   * contract.
+   */
+  discover(logs: ReadonlyArray<Log>): {
+    readonly records: ReadonlyArray<SourceRecord>
+    readonly undecodable: ReadonlyArray<Log>
+  } {
     const records: Array<SourceRecord> = []
-    let undecodable = 0
-    for (const { children, child } of this.#childrenIn(logs)) {
-      if (child === null) undecodable++
+    const undecodable: Array<Log> = []
+    for (const { log, children, child } of this.#childrenIn(logs)) {
+      if (child === null) undecodable.push(log)
       else if (this.#factories.add(children, child)) records.push(recordOf(children, child))
     }
     return { records, undecodable }
@@ -77,7 +87,9 @@ export class Creations {
   }
 
   /** The children that the logs announce. `child` is null for a log without a usable address. */
-  *#childrenIn(logs: ReadonlyArray<Log>): Iterable<{ readonly children: Children; readonly child: Child | null }> {
+  *#childrenIn(
+    logs: ReadonlyArray<Log>,
+  ): Iterable<{ readonly log: Log; readonly children: Children; readonly child: Child | null }> {
     const aligned = new Set<string>()
     let rawTopic: string | undefined
     let topic0: string | undefined
@@ -101,7 +113,7 @@ export class Creations {
             aligned.add(key + nameOf(child))
             this.#factories.align(children, child)
           }
-          yield { children, child }
+          yield { log, children, child }
         }
       }
     }

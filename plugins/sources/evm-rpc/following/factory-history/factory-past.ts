@@ -196,8 +196,11 @@ const readPast = Effect.fnUntraced(function* (
   )
   const from = Math.max(extent.start, (factories.of(group[0]!).scanned ?? -1) + 1)
   if (from > extent.end) return []
-  const take = ({ events, upTo }: SourceBatch) => {
-    let undecodable = 0
+  const factoryAddresses = group.flatMap(({ addresses }) => addresses)
+  const take = (batch: SourceBatch) => {
+    const { events, upTo } = batch
+    // A log whose arguments are indexed differently is not among the events. The batch has only counted it.
+    let undecodable = batch.undecodable ?? 0
     for (const event of events) {
       for (const key of event.interests) {
         const { factory, children } = byKey.get(key)!
@@ -207,7 +210,7 @@ const readPast = Effect.fnUntraced(function* (
       }
     }
     for (const { children } of byKey.values()) factories.scannedTo(children, upTo.primary)
-    return reportUndecodable(undecodable)
+    return reportUndecodable(undecodable, factoryAddresses)
   }
   if (from > extent.deepEnd) {
     const { batch } = yield* readNear(

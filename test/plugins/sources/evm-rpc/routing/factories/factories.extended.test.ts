@@ -215,17 +215,20 @@ describe("a contract whose logs could not be read at once", () => {
 })
 
 describe("a factory's event that cannot be decoded", () => {
-  for (const [where, firstBlock] of [
-    ["in the blocks that the network reads", 1],
-    ["before the network's first block", 190],
+  const truncated = { ...created(20), data: "0x" }
+  const withFewerTopics = { ...created(20), topics: created(20).topics.slice(0, 1) }
+
+  for (const [what, log, firstBlock] of [
+    ["truncated, in the blocks that the network reads", truncated, 1],
+    ["truncated, before the network's first block", truncated, 190],
+    ["indexed differently, before the network's first block", withFewerTopics, 190],
   ] as const)
     live(
-      `is reported with a warning, ${where}`,
+      `is reported with a warning if it is ${what}`,
       Effect.gen(function* () {
-        const withoutAddress = { ...created(20), data: "0x" }
         const chain = new SimulatedChain()
           .mine(10)
-          .mine(1, [withoutAddress, created(21)])
+          .mine(1, [log, created(21)])
           .mine(200)
         const evm = yield* source(yield* simulatedNode(chain))
         const warnings: Array<string> = []
@@ -240,7 +243,7 @@ describe("a factory's event that cannot be decoded", () => {
         yield* waitUntil("the head is reached", () => driven.upTo === 211)
         assert.deepStrictEqual(childrenOf(recordsOf(driven)), { "21": "11:1" })
         assert.lengthOf(warnings, 1)
-        assert.match(warnings[0]!, /factory/)
+        assert.include(warnings[0], `skipped 1 log of the factory ${FACTORY}`)
       }),
     )
 })
