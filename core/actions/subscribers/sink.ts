@@ -101,7 +101,8 @@ export const idConflicts = (stored: SinkDefinition | undefined): ReadonlyArray<P
 /** The reasons for refusing to pause or delete the built-in sink. */
 export const unpausable =
   `sink "${OUTBOX_SINK}" cannot be paused: its deliveries commit with the match; ` +
-  `pause the networks with pauseNetwork, or remove it from the sinks of their monitors and routes`
+  `pause the networks with pauseNetwork, or remove it from the sinks of their monitors and routes. ` +
+  "Neither stops the deliveries that are already queued, such as payouts: for that, restart with actionConcurrency: 0"
 
 export const undeletable = `sink "${OUTBOX_SINK}" is built in and cannot be deleted while the program has actions`
 

@@ -90,7 +90,7 @@ export function* describeRestore(restored: Restored): Iterable<string> {
     const { id, cursor, isLost } = network
     yield `Network ${id} ${describeNetwork(network, restored)}`
     if (isLost)
-      yield `  When the server has caught up, check each ledger with this command, adding --action, or --sink and --rows: ${PROGRAM} reconcile --network ${id} --from ${cursor === null ? "BLOCK" : nextOf(cursor)}`
+      yield `  When the server has caught up, check each ledger with this command, adding --action or --sink, and --rows with an export of its table: ${PROGRAM} reconcile --network ${id} --from ${cursor === null ? "BLOCK" : nextOf(cursor)}`
   }
   if (takenOver !== null && takenOver.added.length > 0) {
     yield `Resources that were created after the backup are kept: ${takenOver.added.join(", ")}.`
