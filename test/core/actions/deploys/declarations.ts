@@ -1,7 +1,7 @@
 import { assert } from "@effect/vitest"
 import { Context, Effect, Fiber, Latch, Logger } from "effect"
 import { endOf, type Fault, Resources, Seeds } from "../../../../core/index.ts"
-import { waitFor } from "../../../support/wait.ts"
+import { waitFor, waitUntil } from "../../../support/wait.ts"
 import { type NewStorage, testsOn } from "./fixture.ts"
 import type { Release } from "./release.ts"
 
@@ -160,7 +160,7 @@ export const declarations = (newStorage: NewStorage): void => {
     const release = { ledgers: { credit: ["usdc"] } }
     const [isStoring, mayStore] = [yield* Latch.make(), yield* Latch.make()]
     const starting = yield* Effect.forkScoped(
-      start({ watched: ["dai"], prune: true }, Effect.andThen(isStoring.open, mayStore.await)),
+      start({ watched: ["dai"], prune: true }, { beforeChange: Effect.andThen(isStoring.open, mayStore.await) }),
     )
     yield* isStoring.await
     yield* (yield* start(release)).stop
@@ -463,6 +463,32 @@ export const declarations = (newStorage: NewStorage): void => {
       Effect.sync(() => mined.pollUnsafe()),
       Boolean,
     )
+    assert.isEmpty(yield* web.allFaults)
+  })
+
+  test("a match that such a process commits while the subscriber is gone reaches the action once it is back", function* (start, feed) {
+    const isCommitting = yield* Latch.make()
+    const mayCommit = yield* Latch.make(true)
+    const web = yield* start({ readsAhead: true }, { beforeMint: Effect.andThen(isCommitting.open, mayCommit.await) })
+    const worker = { ledgers: { credit: ["usdc"] } }
+    yield* Effect.andThen((yield* start(worker)).stop, web.untilWatching)
+
+    // The commit of an empty block is held, so that the deposit is still in the pipeline when the sink fails.
+    yield* mayCommit.close
+    yield* isCommitting.close
+    const { emitted } = feed
+    feed.append([])
+    yield* isCommitting.await
+    feed.append([{ name: "usdc", value: 1n }])
+    yield* waitUntil("the deposit is read", () => feed.emitted === emitted + 2)
+    yield* web.sql("delete from blockwatcher_known_actions")
+    yield* waitFor("the sink fails", web.allFaults, (all) => all.some(({ kind }) => kind === "sink"))
+    yield* mayCommit.open
+    yield* waitFor("the match is stored", web.sql("select id from matches"), ({ length }) => length === 1)
+    assert.isEmpty(yield* web.deliveries)
+
+    yield* start(worker)
+    yield* web.untilCount("succeeded", 1)
     assert.isEmpty(yield* web.allFaults)
   })
 

@@ -65,14 +65,28 @@ export const startRelease = Effect.fnUntraced(function* (
   }
 })
 
-/** Starts a release. `beforeChange` runs whenever the release is about to store definitions. */
-type Start = (release: Release, beforeChange?: Effect.Effect<unknown>) => ReturnType<typeof startRelease>
+/** Lets a test hold a release's writes. */
+interface StorageHooks {
+  /** Runs whenever the release is about to store definitions. */
+  readonly beforeChange?: Effect.Effect<unknown>
+  /** Runs whenever the release is about to commit a batch. */
+  readonly beforeMint?: Effect.Effect<unknown>
+}
 
-const withBeforeChange = (storage: Layer.Layer<Storage, unknown>, before: Effect.Effect<unknown>) =>
+type Start = (release: Release, hooks?: StorageHooks) => ReturnType<typeof startRelease>
+
+const withHooks = (
+  storage: Layer.Layer<Storage, unknown>,
+  { beforeChange = Effect.void, beforeMint = Effect.void }: StorageHooks,
+) =>
   Layer.effect(
     Storage,
     Effect.map(Storage, (real) =>
-      Storage.of({ ...real, change: (changes) => Effect.andThen(before, real.change(changes)) }),
+      Storage.of({
+        ...real,
+        change: (changes) => Effect.andThen(beforeChange, real.change(changes)),
+        mint: (owner, input) => Effect.andThen(beforeMint, real.mint(owner, input)),
+      }),
     ),
   ).pipe(Layer.provide(storage))
 
@@ -85,8 +99,8 @@ export const testsOn =
     it.live(name, () =>
       Effect.gen(function* () {
         const [storage, feed] = [yield* newStorage, new ScriptedFeed()]
-        const start: Start = (release, beforeChange) =>
-          startRelease(beforeChange ? withBeforeChange(storage, beforeChange) : storage, feed, release)
+        const start: Start = (release, hooks) =>
+          startRelease(hooks ? withHooks(storage, hooks) : storage, feed, release)
         yield* body(start, feed)
       }),
     )

@@ -6,7 +6,7 @@ import type { DeclaredConfirmations } from "../../../../core/model/confirmations
 import type { EngineSettings } from "../../../../core/runtime/engine/settings.ts"
 import type { Storage } from "../../../../core/storage/storage.ts"
 import { sourceThatRuns } from "../../../support/scripted-network.ts"
-import { ScriptedFeed } from "../../../support/scripted-source.ts"
+import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.ts"
 import { Credit, entities, prepare } from "../program.ts"
 
 export const Withdrawal = EventType.make({ name: "withdrawal", version: 1, schema: Schema.Number })
@@ -21,6 +21,8 @@ export interface Release {
   readonly secondNetwork?: object
   /** Monitors that are in `resources` without a ledger, and so without the sink `actions`. */
   readonly watched?: ReadonlyArray<string>
+  /** Whether the source reads on without waiting for each commit. It then counts no confirmations. */
+  readonly readsAhead?: boolean
   readonly prune?: boolean
   readonly service?: string
   readonly retired?: ReadonlyArray<string>
@@ -58,6 +60,7 @@ export const layerOf = (
     ledgers = {},
     payers = [],
     watched = [],
+    readsAhead = false,
     prune = false,
     secondNetwork,
     service,
@@ -70,7 +73,7 @@ export const layerOf = (
   Blockwatcher.layer({
     storage,
     eventStore: EventStore.layerRuntime({ entities, prepare }),
-    plugins: [confirmingSource(feed)],
+    plugins: [readsAhead ? scriptedSource(feed) : confirmingSource(feed)],
     service,
     retired,
     settings,
