@@ -80,13 +80,15 @@ it.live("the service credits nothing twice after blockwatcher's tables alone are
     yield* chain.mine(12)
     yield* waitForDeposits("alice 400000000", "bob 75000000")
     yield* first.stop
+    const records = query("select 1 from blockwatcher.blockwatcher_applied_matches")
+    const countWithBob = (yield* records).length
 
     yield* query("drop schema blockwatcher cascade")
     assert.include(yield* run(`${setUrl}npx blockwatcher restore nightly.db`), "have credited are back to their state")
+    assert.isBelow((yield* records).length, countWithBob)
     yield* start
     yield* waitUntilRead(213)
-    const records = query("select 1 from blockwatcher.blockwatcher_applied_matches")
-    yield* waitFor("apply has run for Bob again", records, (rows) => rows.length === 2)
+    yield* waitFor("apply has run for Bob again", records, (rows) => rows.length === countWithBob)
     assert.deepStrictEqual(yield* query(LIST_BALANCES), [
       { customer: "alice", amount: "400000000" },
       { customer: "bob", amount: "75000000" },
