@@ -1,6 +1,6 @@
 import { Effect } from "effect"
 import type { SourceRecord, SourceRefused } from "../../../../core/plugin/index.ts"
-import { reportUndecodable } from "../routing/creations.ts"
+import { reportUndecodableCreations } from "../routing/creations.ts"
 import type { LogRouting } from "../routing/log-routing.ts"
 import type { TransactionRouting } from "../routing/transaction-routing.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
@@ -30,7 +30,7 @@ const discover = Effect.fnUntraced(function* (chain: Chain, routing: LogRouting,
   yield* checkIndexes(chain.nodes, routing, { logs, by })
   const { records, undecodable } = routing.creations.discover(logs)
   const factories = undecodable.map(({ address }) => address)
-  yield* reportUndecodable(undecodable.length, factories)
+  yield* reportUndecodableCreations(undecodable.length, factories)
   return records
 })
 

@@ -17,7 +17,10 @@ const undecodableCreations = Metric.counter("blockwatcher_undecodable_creations_
  * Counts and logs the creation events that name no contract, because each may leave a contract unwatched.
  * @param factories the addresses that may have emitted them
  */
-export const reportUndecodable = Effect.fnUntraced(function* (count: number, factories: ReadonlyArray<string>) {
+export const reportUndecodableCreations = Effect.fnUntraced(function* (
+  count: number,
+  factories: ReadonlyArray<string>,
+) {
   if (count === 0) return
   yield* Metric.update(undecodableCreations, count)
   const logs = `${counted(count, "log")} of the factory ${firstFew([...new Set(factories)], 3)}`

@@ -7,7 +7,7 @@ import { deepBatch, nearBatch } from "../../reading/batches.ts"
 import { chainChanged } from "../../reading/block-reads.ts"
 import type { Chain } from "../../reading/chain.ts"
 import { RangesAhead } from "../../reading/ranges-ahead.ts"
-import { announcedBy, reportUndecodable } from "../../routing/creations.ts"
+import { announcedBy, reportUndecodableCreations } from "../../routing/creations.ts"
 import { Factories } from "../../routing/factories.ts"
 import { MAX_FILTER_ENTRIES } from "../../routing/log-filter.ts"
 import { Routing } from "../../routing/routing.ts"
@@ -210,7 +210,7 @@ const readPast = Effect.fnUntraced(function* (
       }
     }
     for (const { children } of byKey.values()) factories.scannedTo(children, upTo.primary)
-    return reportUndecodable(undecodable, factoryAddresses)
+    return reportUndecodableCreations(undecodable, factoryAddresses)
   }
   if (from > extent.deepEnd) {
     const { batch } = yield* readNear(
