@@ -466,7 +466,7 @@ export const declarations = (newStorage: NewStorage): void => {
     assert.isEmpty(yield* web.allFaults)
   })
 
-  test("a match that such a process commits while the subscriber is gone reaches the action once it is back", function* (start, feed) {
+  test("a match that a process without actions commits while its sink is FAILED reaches the action later", function* (start, feed) {
     const isCommitting = yield* Latch.make()
     const mayCommit = yield* Latch.make(true)
     const web = yield* start({ readsAhead: true }, { beforeMint: Effect.andThen(isCommitting.open, mayCommit.await) })

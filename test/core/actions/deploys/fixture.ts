@@ -73,6 +73,7 @@ interface StorageHooks {
   readonly beforeMint?: Effect.Effect<unknown>
 }
 
+/** Starts a release on the test's database. */
 type Start = (release: Release, hooks?: StorageHooks) => ReturnType<typeof startRelease>
 
 const withHooks = (
