@@ -1,7 +1,0 @@
-export type {
-  HttpJsonConfig,
-  HttpJsonEvent,
-  HttpJsonSelector,
-  default,
-  httpJsonFields,
-} from "blockwatcher/plugins/http-json"

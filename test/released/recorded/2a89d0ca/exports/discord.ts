@@ -1,1 +1,0 @@
-export type { DiscordConfig, default } from "blockwatcher/plugins/discord"

@@ -1,1 +1,0 @@
-export type { ScriptConfig, ScriptsDirectory, default } from "blockwatcher/plugins/script"

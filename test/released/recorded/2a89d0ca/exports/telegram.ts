@@ -1,1 +1,0 @@
-export type { TelegramConfig, default } from "blockwatcher/plugins/telegram"

@@ -1,9 +1,0 @@
-export type {
-  Card,
-  Destination,
-  DestinationPlugin,
-  DestinationTools,
-  defanged,
-  fitted,
-  plainText,
-} from "blockwatcher/plugin/destination"

@@ -1,1 +1,0 @@
-export type { SlackConfig, default } from "blockwatcher/plugins/slack"

@@ -1,1 +1,0 @@
-export type { WebhookConfig, default } from "blockwatcher/plugins/webhook"

@@ -1,9 +1,0 @@
-export type {
-  Caller,
-  GraphqlHandlers,
-  GraphqlServer,
-  GraphqlServerOptions,
-  ListenError,
-  MountOptions,
-  Scope,
-} from "blockwatcher/server"

@@ -1,9 +1,0 @@
-export type {
-  CrashPoint,
-  StartedTest,
-  TestChain,
-  TestKit,
-  TestOptions,
-  assertShapes,
-  startTest,
-} from "blockwatcher/testing"

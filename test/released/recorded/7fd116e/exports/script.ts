@@ -1,1 +1,0 @@
-export type { ScriptsDirectory, default } from "blockwatcher/plugins/script"

@@ -1,1 +1,0 @@
-export type { GraphqlServer, GraphqlServerOptions, ListenError } from "blockwatcher/server"

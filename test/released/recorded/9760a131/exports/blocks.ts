@@ -1,1 +1,0 @@
-export type { Block, BlocksDefinition, BlocksPlugin, CallNode } from "blockwatcher/plugin/blocks"

@@ -1,1 +1,0 @@
-export type { LogConfig, default } from "blockwatcher/plugins/log"

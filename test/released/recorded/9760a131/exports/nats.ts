@@ -1,1 +1,0 @@
-export type { NatsConfig, default } from "blockwatcher/plugins/nats"

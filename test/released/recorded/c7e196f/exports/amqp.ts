@@ -1,1 +1,0 @@
-export type { AmqpConfig, default } from "blockwatcher/plugins/amqp"

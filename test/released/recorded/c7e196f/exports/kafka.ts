@@ -1,1 +1,0 @@
-export type { KafkaConfig, default } from "blockwatcher/plugins/kafka"

@@ -1,1 +1,0 @@
-export type { TeamsConfig, default } from "blockwatcher/plugins/teams"

@@ -1,1 +1,0 @@
-export type { default } from "blockwatcher/plugins/log"

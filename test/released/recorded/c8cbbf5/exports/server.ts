@@ -1,1 +1,0 @@
-export type { Caller, GraphqlServer, GraphqlServerOptions, ListenError, Scope } from "blockwatcher/server"

@@ -1,1 +1,0 @@
-export type { Address, EventOf, EventReader, EventsDefinition, EventsPlugin, Page } from "blockwatcher/plugin/events"

@@ -1,1 +1,0 @@
-export type { AlertmanagerConfig, default } from "blockwatcher/plugins/alertmanager"

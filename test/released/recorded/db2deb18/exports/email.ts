@@ -1,1 +1,0 @@
-export type { EmailConfig, default } from "blockwatcher/plugins/email"

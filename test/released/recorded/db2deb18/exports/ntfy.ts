@@ -1,1 +1,0 @@
-export type { NtfyConfig, default } from "blockwatcher/plugins/ntfy"

@@ -1,1 +1,0 @@
-export type { PagerDutyConfig, default } from "blockwatcher/plugins/pagerduty"
