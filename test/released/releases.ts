@@ -17,6 +17,7 @@ export const COMMITS = {
   "0.9.0": "012c0734",
   "0.10.0": "6fa3cab4",
   "0.11.0": "d77f71e8",
+  "0.12.0": "00bb70c1",
 } as const
 
 export type Release = keyof typeof COMMITS
