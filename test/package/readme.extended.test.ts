@@ -4,7 +4,7 @@ import { describe, it } from "vitest"
 import { tryFourWays } from "../installs/four-ways.ts"
 import { Project, root } from "../installs/project.ts"
 
-// test/installs/installs.test.ts does the same after installing from a tarball and from a git URL.
+// test/installs/installs.extended.test.ts does the same after installing from a tarball and from a git URL.
 
 describe("the README's four ways", () => {
   it("work as printed, on the sources", async () => {

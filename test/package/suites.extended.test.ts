@@ -49,7 +49,7 @@ describe("the suites", () => {
   })
 
   it("give a long file a shard with fewer others", () => {
-    const long = "test/simulation/mutants.test.ts"
+    const long = "test/simulation/mutants.slow.test.ts"
     assert.deepStrictEqual(shardsOf(["a", "b", long], 2), [[long], ["a", "b"]])
   })
 })

@@ -57,7 +57,7 @@ const ALL_PROGRAMS = [...codeBlocks("ts", "js"), ...LINKED].map(({ place, langua
   }
 })
 
-/** These need PostgreSQL, so test/core/actions/clients/guide.integration.test.ts runs them. */
+/** These need PostgreSQL, so test/core/actions/clients/guide.extended.test.ts runs them. */
 const ON_DRIZZLE = ALL_PROGRAMS.filter(({ code }) => code.includes('from "drizzle-orm'))
 const PROGRAMS = ALL_PROGRAMS.filter((program) => !ON_DRIZZLE.includes(program))
 
@@ -285,9 +285,9 @@ describe("the documented program", () => {
   afterInstalling(tarball)
 
   // The programs of a guide need each other, so test/manual/ runs them in the guide's order.
-  // The exchanges need PostgreSQL and a bank, so test/examples/small-exchange.test.ts runs them.
+  // The exchanges need PostgreSQL and a bank, so test/examples/small-exchange.extended.test.ts runs them.
   // The subscriber needs a server, so test/client/follow/follow.extended.test.ts runs it.
-  // The deposit service prints nothing, so test/examples/deposit-service.slow.test.ts runs it.
+  // The deposit service prints nothing, so test/examples/deposit-service.extended.test.ts runs it.
   // The clients of graphql-ws need the demo, so four-ways.ts runs them.
   const standalone = PROGRAMS.filter(
     ({ place, code, file }) =>

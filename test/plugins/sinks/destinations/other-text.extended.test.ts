@@ -1,4 +1,4 @@
-/* The property test of text.extended.scaled.test.ts, for the destinations that are not chats. */
+/* The property test of text.extended.test.ts, for the destinations that are not chats. */
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { TestClock } from "effect/testing"
