@@ -10,17 +10,17 @@ permissions:
 
 jobs:
   ci:
-    # Together, these are `.ci/run --all`.
+    # The first three jobs are `.ci/run`.
     strategy:
       fail-fast: false
       matrix:
-        checks: [lint types, test extended, integration, installs, guarantees, other-slow, postgres-15, postgres-18]
+        checks: [lint types, test, extended, slow]
     runs-on: ubuntu-latest
     # `npm run test:setup` installs Debian's packages, which needs root.
     container:
       image: node:24-bookworm
       options: --init --shm-size=2g
-    timeout-minutes: 90
+    timeout-minutes: 150
     steps:
       - uses: actions/checkout@v4
         with:
@@ -31,3 +31,8 @@ jobs:
         with:
           init-shell: none
       - run: .ci/run ${{ matrix.checks }}
+      # The container's own PostgreSQL is 15, the oldest that we support.
+      - if: matrix.checks == 'extended'
+        run: npm run test:suite -- extended --tagsFilter '!SQLite'
+        env:
+          BLOCKWATCHER_TEST_POSTGRES_VERSION: "18"

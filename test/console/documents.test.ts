@@ -1,9 +1,17 @@
-import { readFileSync } from "node:fs"
+import { globSync, readFileSync } from "node:fs"
+import { join } from "node:path"
 import { buildSchema, type DefinitionNode, type FragmentDefinitionNode, Kind, parse, validate, visit } from "graphql"
 import { assert, describe, it } from "vitest"
-import { sourcesIn } from "../support/suites/files.ts"
 
 const schema = buildSchema(readFileSync(new URL("../../schema.graphql", import.meta.url), "utf8"))
+
+const root = join(import.meta.dirname, "../..")
+
+/** The text of each TypeScript file in a folder of the repository, by its path. */
+const sourcesIn = (folder: string): ReadonlyMap<string, string> =>
+  new Map(
+    globSync(`${folder}/**/*.{ts,tsx}`, { cwd: root }).map((file) => [file, readFileSync(join(root, file), "utf8")]),
+  )
 
 /** What is wrong with the operations in these sources. A fragment is checked with the operations that use it. */
 const problemsIn = (sources: ReadonlyMap<string, string>): ReadonlyArray<string> => {

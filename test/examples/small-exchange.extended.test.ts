@@ -104,6 +104,5 @@ describe.each(["small-exchange", "small-exchange-async"] as const)("examples/%s.
           [0, 0, 2],
         )
       }),
-    { tags: ["integration"] },
   )
 })

@@ -9,6 +9,7 @@ import { generatePrisma } from "../core/actions/clients/libraries.ts"
 import { Anvil } from "../support/anvil.ts"
 import { codeBlocks, printed } from "../support/code-blocks.ts"
 import { assertServesConsole } from "../support/console-files.ts"
+import { isLong } from "../support/seed.ts"
 import { programPath } from "../support/programs.ts"
 import { configMistakes } from "./config-mistakes.ts"
 import { installAsPrinted, tryFourWays } from "./four-ways.ts"
@@ -24,8 +25,8 @@ const tarball = new Project("tarball")
 const git = new Project("git")
 const pnpm = new Project("pnpm")
 
-/** Set by `npm run test:suite tarball`. */
-const IS_TARBALL_ONLY = process.env["BLOCKWATCHER_TEST_TARBALL_ONLY"] === "1"
+/** Only installs.slow.test.ts also installs from git and with pnpm. */
+const IS_TARBALL_ONLY = !isLong
 
 /** Programs that the manual links to instead of printing them. */
 const LINKED = [

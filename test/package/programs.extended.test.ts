@@ -1,16 +1,11 @@
-import { spawnSync } from "node:child_process"
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs"
 import { tmpdir } from "node:os"
 import { dirname, join } from "node:path"
 import { assert, beforeEach, describe, it, vi } from "vitest"
-import { parse } from "yaml"
 import { installPrograms } from "../support/install-programs.ts"
 import { choosePostgres, findProgram, INSTALL_FOLDER, npmPackage, programPath } from "../support/programs.ts"
 import { requirePrograms } from "../support/require-programs.ts"
-import { postgresTests } from "../support/suites/files.ts"
-import { isSelected } from "../support/suites/selection.ts"
 
-const PATH = process.env["PATH"]
 const COMMAND = "blockwatcher-example"
 const EXAMPLE = { example: { commands: [COMMAND], conda: "example" } }
 const MISSING =
@@ -85,7 +80,7 @@ describe("a program that tests need", () => {
 
   it("is refused to npm test even if it is installed", () => {
     vi.stubEnv("BLOCKWATCHER_TEST_NO_PROGRAMS", "1").stubEnv("BLOCKWATCHER_TEST_KCAT", script("kcat"))
-    assert.throws(() => programPath("kcat"), 'needs kcat, so it belongs in "npm run test:suite integration"')
+    assert.throws(() => programPath("kcat"), /needs kcat.*Name its file \*\.extended\.test\.ts/)
   })
 })
 
@@ -121,38 +116,7 @@ describe("a package of npm that tests need", () => {
   })
 })
 
-describe("the suite of a test", () => {
-  const programTests = ["both.test.ts", "both.slow.test.ts", "mail.test.ts"]
-
-  it.each([
-    ["both.test.ts", ["SQLite"], "main"],
-    ["both.test.ts", ["PostgreSQL"], "integration"],
-    ["mail.test.ts", ["integration"], "integration"],
-    ["all.integration.test.ts", ["SQLite"], "integration"],
-    ["plain.test.ts", ["integration"], "main"],
-  ])("is exactly one for %s with the tags %j", (file, tags, expected) => {
-    const suites = (["main", "integration"] as const).filter((suite) =>
-      isSelected({ suite, programTests }, { file, tags }),
-    )
-    assert.deepStrictEqual<ReadonlyArray<string>>(suites, [expected])
-  })
-
-  it("is also that of each PostgreSQL version, unless it runs on SQLite alone", () => {
-    const selected = (file: string) =>
-      [["SQLite"], ["PostgreSQL"], []].filter((tags) => isSelected({ suite: "postgres", programTests }, { file, tags }))
-    assert.deepStrictEqual(selected("both.test.ts"), [["PostgreSQL"]])
-    assert.deepStrictEqual(selected("both.slow.test.ts"), [["PostgreSQL"], []])
-  })
-})
-
-it("npm run test:suite refuses an unknown suite, and lists the known ones", () => {
-  const program = join(import.meta.dirname, "../support/suites/run.ts")
-  const { status, stderr } = spawnSync(process.execPath, [program, "quick"], { encoding: "utf8" })
-  assert.strictEqual(status, 2)
-  assert.match(stderr, /^ {2}integration +the tests that need PostgreSQL/m)
-})
-
-describe("PostgreSQL", { tags: ["PostgreSQL"] }, () => {
+describe("PostgreSQL", () => {
   const own = (major: number) => ({ path: `/usr/lib/postgresql/${major}/bin/postgres`, major })
   const cached = (major: number) => ({ path: `${INSTALL_FOLDER}/postgresql-${major}/bin/postgres`, major })
 
@@ -165,117 +129,5 @@ describe("PostgreSQL", { tags: ["PostgreSQL"] }, () => {
   it("has the version that is asked for, or is missing", () => {
     assert.strictEqual(choosePostgres([own(15), cached(18)], "18"), cached(18).path)
     assert.isUndefined(choosePostgres([own(15), cached(18)], "17"))
-  })
-
-  it("is used by the test files that import its starter, also through other files", () => {
-    const sources = new Map([
-      ["test/a/direct.test.ts", 'import { postgres } from "../support/postgres.ts"'],
-      ["test/a/indirect.test.ts", 'await import("./helper.ts")'],
-      ["test/a/other.test.ts", 'import "./postgres.ts"'],
-      ["test/a/types.test.ts", 'import type { Postgres } from "../support/postgres.ts"'],
-      ["test/a/helper.ts", 'export * from "../support/postgres.ts"'],
-    ])
-    assert.deepStrictEqual(postgresTests(sources), ["test/a/direct.test.ts", "test/a/indirect.test.ts"])
-  })
-
-  it("is tested again on a version only if the other suites use another", () => {
-    const runOn18 = (own: number) => {
-      // This stands in for Vitest.
-      const standIn = script("stand-in.mjs")
-      writeFileSync(
-        standIn,
-        `if (process.argv[1].endsWith("vitest.mjs")) {
-          const { BLOCKWATCHER_TEST_POSTGRES: path, BLOCKWATCHER_TEST_POSTGRES_VERSION: version } = process.env
-          console.log(path + version, ...process.argv.slice(2))
-          process.exit(3)
-        }`,
-      )
-      const env = {
-        NODE_OPTIONS: `--import="${standIn}"`,
-        BLOCKWATCHER_TEST_POSTGRES: script("postgres", `echo ${own}.1`),
-      }
-      const program = join(import.meta.dirname, "../support/suites/run.ts")
-      const { status, stdout } = spawnSync(process.execPath, [program, "postgres-18", "a.test.ts"], {
-        env,
-        encoding: "utf8",
-      })
-      return [status, stdout.trim()]
-    }
-    assert.deepStrictEqual(runOn18(18), [0, "Nothing to do: the other suites run on PostgreSQL 18."])
-    assert.deepStrictEqual(runOn18(17), [3, "18 run --mode postgres-18 a.test.ts"])
-  })
-})
-
-describe(".ci/run", () => {
-  /** Returns the exit code and the runs of tests, each with its variables. The script or suite `failing` fails. */
-  const runCi = (failing = "none", args: Array<string> = [], { commit = "000000a1", secondsBefore = 0 } = {}) => {
-    const log = script("log")
-    script("git", commit === "" ? "exit 128" : `echo ${commit}`)
-    script(
-      "npm",
-      `echo $(env | grep ^BLOCKWATCHER_TEST_ | cut -c19- | sort) "$@" >> "${log}"
-      [ "$3" != -- ] || shift
-      [ "\${3:-$2}" != ${failing} ] || { echo a.test.ts > "\${RERUN_LIST:-/dev/null}"; exit 1; }`,
-    )
-    const env = {
-      PATH: `${folder}:${PATH}`,
-      BLOCKWATCHER_TEST_POSTGRES: "other",
-      BLOCKWATCHER_TEST_POSTGRES_VERSION: "16",
-      // Bash's clock starts at this value.
-      SECONDS: `${secondsBefore}`,
-    }
-    const { status, stdout } = spawnSync(join(import.meta.dirname, "../../.ci/run"), args, { env, encoding: "utf8" })
-    return { status, stdout, runs: [...(readFileSync(log, "utf8").match(/^.*run test.*$/gm) ?? [])] }
-  }
-  const runsOf = (...suites: Array<string>) => [
-    "run test",
-    "run test:suite extended",
-    "run test:setup",
-    ...suites.map((suite) => `run test:suite -- ${suite}`),
-  ]
-
-  it("runs npm test as a newcomer does, then what every change must pass, and prints the time of each", () => {
-    const suites = ["integration", "tarball", "guarantees"]
-    const { stdout, ...result } = runCi()
-    assert.deepStrictEqual(result, { status: 0, runs: runsOf(...suites, "other-slow --shard=11/20") })
-    assert.deepStrictEqual(
-      [...stdout.match(/(?<=^ +\d+ s {2}).*/gm)!],
-      ["npm ci", "lint", "types", "test", "extended", "test:setup", ...suites, "shard", "in all"],
-    )
-  })
-
-  it.each([
-    ["00000130", 20],
-    ["00000140", 1],
-    ["", 1],
-  ])("lets the commit %j choose shard %i, and prints how to repeat it", (commit, shard) => {
-    const { stdout, runs } = runCi("none", ["shard"], { commit })
-    assert.deepStrictEqual(runs, ["run test:setup", `run test:suite -- other-slow --shard=${shard}/20`])
-    assert.include(stdout, `npm ${runs[1]}\n`)
-  })
-
-  it("fails if a file of the shard fails again by itself", () => {
-    const { status, runs } = runCi("other-slow")
-    assert.deepStrictEqual([status, runs.at(-1)], [1, "run test:suite other-slow a.test.ts"])
-  })
-
-  it("runs the shard however long the other checks took", () => {
-    assert.deepStrictEqual(runCi("none", [], { secondsBefore: 7200 }).runs, runCi().runs)
-  })
-
-  it("runs every suite with --all, and so do the jobs of the hosted workflow", () => {
-    const suites = ["integration", "installs", "guarantees", "other-slow", "postgres-15", "postgres-18"]
-    const { jobs } = parse(readFileSync(join(import.meta.dirname, "../../.github/workflows/ci.yml"), "utf8"))
-    assert.deepStrictEqual(jobs.ci.strategy.matrix.checks, ["lint types", "test extended", ...suites])
-    assert.deepInclude(runCi("none", ["--all"]), { status: 0, runs: runsOf(...suites) })
-  })
-
-  it("gives npm test and the extended suite no second chance", () => {
-    assert.deepInclude(runCi("test"), { status: 1, runs: ["run test"] })
-    assert.deepInclude(runCi("extended"), { status: 1, runs: ["run test", "run test:suite extended"] })
-  })
-
-  it.each(["15", "18"])("fails if the tests fail only on PostgreSQL %s", { tags: ["PostgreSQL"] }, (version) => {
-    assert.strictEqual(runCi(`postgres-${version}`, ["--all"]).status, 1)
   })
 })

@@ -155,28 +155,20 @@ describe("blockwatcher rewind", () => {
     }),
   )
 
-  it.live(
-    "asks on a terminal",
-    () =>
-      Effect.gen(function* () {
-        const { ledger, cwd, args } = yield* serve
-        const words = [process.execPath, ...fromBundle(), ...args].map(shellWord)
-        const inTerminal = [
-          programPath("script"),
-          "-qec",
-          `stty cols 120 rows 40; exec ${words.join(" ")}`,
-          "/dev/null",
-        ]
-        for (const [answer, code] of Object.entries({ n: 1, y: 0 })) {
-          const terminal = yield* launchProgram(inTerminal, { cwd, env: { TERM: "xterm" }, hasInput: true })
-          yield* terminal.waitUntil("it asks", () => terminal.output.stdout.includes("Rewind anyway?"))
-          assert.match(terminal.output.stdout, WARNING)
-          assert.lengthOf(ledger.told, 3)
-          yield* terminal.type(answer)
-          assert.strictEqual(yield* terminal.ended, code)
-        }
-        yield* waitForWords(ledger, ["+1", "+2", "+3", "-2", "-3"])
-      }),
-    { tags: ["integration"] },
+  it.live("asks on a terminal", () =>
+    Effect.gen(function* () {
+      const { ledger, cwd, args } = yield* serve
+      const words = [process.execPath, ...fromBundle(), ...args].map(shellWord)
+      const inTerminal = [programPath("script"), "-qec", `stty cols 120 rows 40; exec ${words.join(" ")}`, "/dev/null"]
+      for (const [answer, code] of Object.entries({ n: 1, y: 0 })) {
+        const terminal = yield* launchProgram(inTerminal, { cwd, env: { TERM: "xterm" }, hasInput: true })
+        yield* terminal.waitUntil("it asks", () => terminal.output.stdout.includes("Rewind anyway?"))
+        assert.match(terminal.output.stdout, WARNING)
+        assert.lengthOf(ledger.told, 3)
+        yield* terminal.type(answer)
+        assert.strictEqual(yield* terminal.ended, code)
+      }
+      yield* waitForWords(ledger, ["+1", "+2", "+3", "-2", "-3"])
+    }),
   )
 })

@@ -1,6 +1,5 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { casesOf } from "../support/seed.ts"
 import { playWebhooks } from "./restore/webhooks.ts"
 
 /*
@@ -9,7 +8,7 @@ import { playWebhooks } from "./restore/webhooks.ts"
  * must equal the oracle after each round, and may never apply a match that they hold or revert one that they lack.
  */
 
-it.live.each(casesOf([1], [2, 3, 4, 5, 6]))(
+it.live.each([1, 2, 3, 4, 5, 6])(
   "receive ends equal to the chain, with repeats, late requests, digests, forks and a restore (seed %i)",
   (seed) =>
     Effect.gen(function* () {

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { casesOf, isLong, isSoak } from "../support/seed.ts"
+import { isSoak } from "../support/seed.ts"
 import { happen, mine } from "./chain-events.ts"
 import type { Driver } from "./drive.ts"
 import { SENT_UNKNOWN } from "./repair/checks.ts"
@@ -22,16 +22,13 @@ const play = async (seed: number, options: Options = {}): Promise<boolean> => {
 }
 
 describe("an operator who edits monitors, drops routes and repairs by backfill", { timeout: 900_000 }, () => {
-  for (const seed of casesOf([6], isSoak ? [PRUNING, 7, 8] : [PRUNING])) {
+  for (const seed of [6, PRUNING, ...(isSoak ? [7, 8] : [])]) {
     it(`leaves each ledger with each canonical payment once (seed ${seed})`, async () => {
       const sentUnknown = await play(seed)
       // In the pruning seed, timing decides whether a match is stored while the route lacks the action.
       if (seed !== PRUNING) assert.isFalse(sentUnknown)
     })
   }
-
-  // The scripts have no larger size.
-  if (isLong && !isSoak) return
 
   it("sends the payments that were delivered and pruned only on request", async () => {
     const script = Effect.fnUntraced(function* (simulation: Simulation, driver: Driver) {

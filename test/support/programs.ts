@@ -253,8 +253,8 @@ export const isMissing = (name: ProgramName): boolean =>
 export const programPath = (name: ProgramName): string => {
   if (!areProgramsAllowed())
     throw new Error(
-      `This test needs ${name}, so it belongs in "npm run test:suite integration". ` +
-        'Give it the option { tags: ["integration"] }, or name its file *.integration.test.ts.',
+      `This test needs ${name}, which "npm test" does not use. Name its file *.extended.test.ts. ` +
+        'A test that needs only PostgreSQL can have the option { tags: ["PostgreSQL"] } instead.',
     )
   const path = findProgram(name, PROGRAMS[name])
   if (path === undefined) throw new Error(`${RUN_SETUP}\n${howToInstall(name, PROGRAMS[name])}`)

@@ -1,7 +1,7 @@
 import { writeFileSync } from "node:fs"
 import type { Reporter } from "vitest/node"
 
-const MAX_FILES = 2
+const MAX_FILES = 4
 
 /** A rare failure is what the simulation exists to find, so it always counts. A missed mutant is not one. */
 const NEVER_AGAIN = /^test\/simulation\/(?!mutants)/

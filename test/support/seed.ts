@@ -1,12 +1,12 @@
-/** Whether this is the suite `soak`, which takes as long as it needs. */
+/** Whether this is a soak run, which takes as long as it needs. */
 export const isSoak = process.env["BLOCKWATCHER_TEST_SOAK"] !== undefined
 
-/** Whether this is the soak, or the suite `slow`, which runs only `*.scaled.test.ts` and `*.slow.test.ts`. */
-export const isLong = isSoak || process.env["BLOCKWATCHER_TEST_LONG"] !== undefined
+/** Whether the running file belongs to the suite `slow`. Such a file may import another, to run its tests at a larger size. */
+export const isLong = process.env["BLOCKWATCHER_TEST_LONG"] !== undefined
 
-/** The cases of a scaled file: the `first` by default, the `further` ones in the suite `slow`, and all in the soak. */
+/** The cases of a file that has two sizes: the `first` in its own suite, and the `further` ones in the suite `slow`. */
 export const casesOf = <A>(first: ReadonlyArray<A>, further: ReadonlyArray<A>): ReadonlyArray<A> =>
-  isSoak ? [...first, ...further] : isLong ? further : first
+  isLong ? further : first
 
 /** The seed of a run's random choices. Only the soak tries a new one each time. */
 export const seed = Number(process.env["BLOCKWATCHER_TEST_SEED"] ?? (isSoak ? Date.now() % 1_000_000 : 1))

@@ -21,7 +21,7 @@ export class SharedPostgres extends PostgresClient {
     // Fails with advice if this run has no PostgreSQL.
     programPath("postgres")
     if (process.env[PORT] === undefined)
-      throw new Error("this suite starts no PostgreSQL: run the test with npm run test:suite integration")
+      throw new Error("this suite starts no PostgreSQL: run the test with npm run test:suite extended")
     super(Number(process.env[PORT]))
   }
 

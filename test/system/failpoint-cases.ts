@@ -7,7 +7,7 @@ import type { DATABASES } from "../support/suites/databases.ts"
 import type { Server } from "../support/process.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
 import { arm, launchWithFailpoint } from "./failpoint-launch.ts"
-import { isLong, isSoak } from "../support/seed.ts"
+import { isSoak } from "../support/seed.ts"
 import {
   mutate,
   PATHS,
@@ -190,20 +190,12 @@ const failpointsOf = (side: "before" | "after"): ReadonlyArray<Failpoint> =>
     })),
   )
 
-/** The steps by turns, so that two pipelines go through them at the same time: before and after each, or one of the two. */
-const failpointsByTurns = (() => {
-  const before = failpointsOf("before")
-  const after = failpointsOf("after")
-  if (isLong) return [before, after]
-  const each = before.map((failpoint, i) => (i % 2 === 0 ? failpoint : after[i]!))
-  return [each.filter((_, i) => i % 2 === 0), each.filter((_, i) => i % 2 === 1)]
-})()
+/** Two pipelines go through the steps at the same time. One is killed before each step, and the other after it. */
+const failpointsByTurns = [failpointsOf("before"), failpointsOf("after")]
 
 const both = (names: ReadonlyArray<string>) => names.flatMap((step) => [`${step}:before`, `${step}:after`])
 const FLOW = both(["mint", "offer", "settle", "checkpoint", "invalidate", "retract", "rewind"])
-// On the other versions of PostgreSQL, the run is not long.
-const FROZEN = isLong ? FLOW : []
-const HANGING = isLong ? [...FLOW, ...both(["deliver"])] : ["settle:before"]
+const HANGING = [...FLOW, ...both(["deliver"])]
 
 /** Declares the tests that kill, freeze and hang a server at its durable steps, on one database. */
 export const describeFailpoints = (name: (typeof DATABASES)[number]): void => {
@@ -216,7 +208,7 @@ export const describeFailpoints = (name: (typeof DATABASES)[number]): void => {
         TIMEOUT_MS,
       )
     }
-    for (const point of FROZEN) {
+    for (const point of FLOW) {
       it.live(
         `while its server is frozen at ${point} and another takes over: nothing is lost and nothing untrue stays`,
         () => Effect.flatMap(database, (url) => freezeAt({ point, passing: 1, fate: "freeze" }, url)),

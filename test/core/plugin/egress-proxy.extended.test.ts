@@ -17,9 +17,6 @@ import { respond, startReceiver } from "../../support/receiver.ts"
 const test = (name: string, body: () => Effect.gen.Return<void, unknown, Scope.Scope>) =>
   it.live(name, () => Effect.gen(body))
 
-/** Certificates need openssl. */
-const tlsTest: typeof test = (name, body) => it.live(name, () => Effect.gen(body), { tags: ["integration"] })
-
 const under = (...settings: Parameters<typeof pluginServices>) => Effect.provide(pluginServices(...settings))
 
 const get = (url: string, timeoutMs = 30_000) =>
@@ -54,7 +51,7 @@ describe("Egress behind a proxy", () => {
   afterEach(() => void vi.restoreAllMocks())
 
   for (const scheme of ["http", "https"]) {
-    tlsTest(`reaches names that only a private ${scheme} proxy knows, by HTTP, WebSocket and SMTP`, function* () {
+    test(`reaches names that only a private ${scheme} proxy knows, by HTTP, WebSocket and SMTP`, function* () {
       const certificate = yield* makeCertificateFor("DNS:far.test,IP:127.0.0.1")
       yield* trust(certificate.cert)
       const proxy = yield* startHttpProxy(scheme === "https" ? certificate : undefined)
@@ -83,7 +80,7 @@ describe("Egress behind a proxy", () => {
     })
   }
 
-  tlsTest("verifies the certificate against the target's name, not the proxy's", function* () {
+  test("verifies the certificate against the target's name, not the proxy's", function* () {
     const [certificate, proxy] = [yield* makeCertificate, yield* startHttpProxy()]
     yield* trust(certificate.cert)
     const port = yield* listen(createTlsServer(certificate))

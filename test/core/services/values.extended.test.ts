@@ -126,21 +126,18 @@ describe("the values of a monitor", () => {
     }),
   )
 
-  it.live(
-    "survive a backup, and a restore into the other database",
-    () =>
-      Effect.gen(function* () {
-        const [database, restored, feed] = [onSqlite(yield* newPath), yield* onNewPostgres, new ScriptedFeed()]
-        feed.append(...blocks(1, 2, 3))
-        const first = yield* start(database.storage, sampling(feed))
-        yield* first.until(/^1 2 3$/)
-        yield* first.close
-        yield* restore(restored, yield* backUp(database), "new-generation")
-        feed.append(...blocks(4))
-        const second = yield* start(restored.storage, { plugins: sampling(feed).plugins })
-        yield* second.until(/^1 2 3 4$/)
-      }),
-    { tags: ["integration"] },
+  it.live("survive a backup, and a restore into the other database", () =>
+    Effect.gen(function* () {
+      const [database, restored, feed] = [onSqlite(yield* newPath), yield* onNewPostgres, new ScriptedFeed()]
+      feed.append(...blocks(1, 2, 3))
+      const first = yield* start(database.storage, sampling(feed))
+      yield* first.until(/^1 2 3$/)
+      yield* first.close
+      yield* restore(restored, yield* backUp(database), "new-generation")
+      feed.append(...blocks(4))
+      const second = yield* start(restored.storage, { plugins: sampling(feed).plugins })
+      yield* second.until(/^1 2 3 4$/)
+    }),
   )
 
   it.live("hold up nothing while they cannot be stored, and are thinned meanwhile", () =>

@@ -191,21 +191,18 @@ describe("a server with a tokens file", () => {
     }),
   )
 
-  it.effect(
-    "raises its alert while the file is refused",
-    () =>
-      Effect.gen(function* () {
-        const { write, metrics } = yield* startWithFile("[]")
-        for (const [text, alerts] of [
-          ["[", ["TokensRefused"]],
-          [entry("ann", "read"), []],
-        ] as const) {
-          yield* Effect.andThen(write(text), twoSeconds)
-          const troubles = (yield* metrics("root")).match(/^blockwatcher_trouble.*/gm)?.join("\n") ?? ""
-          assert.isNull(yield* checkAlerts([troubles, troubles], alerts))
-        }
-      }),
-    { tags: ["integration"] },
+  it.effect("raises its alert while the file is refused", () =>
+    Effect.gen(function* () {
+      const { write, metrics } = yield* startWithFile("[]")
+      for (const [text, alerts] of [
+        ["[", ["TokensRefused"]],
+        [entry("ann", "read"), []],
+      ] as const) {
+        yield* Effect.andThen(write(text), twoSeconds)
+        const troubles = (yield* metrics("root")).match(/^blockwatcher_trouble.*/gm)?.join("\n") ?? ""
+        assert.isNull(yield* checkAlerts([troubles, troubles], alerts))
+      }
+    }),
   )
 
   it.effect("needs a token even if the file has none, and only counts the requests without one", () =>

@@ -62,20 +62,17 @@ it.live("a subscription yields a result before its response ends, and fails when
   }),
 )
 
-it.live(
-  "a command reaches a gateway that speaks only HTTP/2, once its authority is trusted",
-  () =>
-    Effect.gen(function* () {
-      const { key, cert } = yield* makeCertificate
-      const server = createSecureServer({ key, cert }, (_, response) => response.end(ANSWER))
-      yield* Effect.acquireRelease(
-        Effect.promise(() => once(server.listen(0, "127.0.0.1"), "listening")),
-        () => Effect.sync(() => server.close()),
-      )
-      const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`
-      assert.include(yield* reasonAt(url), "self-signed certificate")
-      yield* trust(cert)
-      assert.deepStrictEqual(yield* ask({ url, token: null }, PROBE, {}), { __typename: "Query" })
-    }),
-  { tags: ["integration"] },
+it.live("a command reaches a gateway that speaks only HTTP/2, once its authority is trusted", () =>
+  Effect.gen(function* () {
+    const { key, cert } = yield* makeCertificate
+    const server = createSecureServer({ key, cert }, (_, response) => response.end(ANSWER))
+    yield* Effect.acquireRelease(
+      Effect.promise(() => once(server.listen(0, "127.0.0.1"), "listening")),
+      () => Effect.sync(() => server.close()),
+    )
+    const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`
+    assert.include(yield* reasonAt(url), "self-signed certificate")
+    yield* trust(cert)
+    assert.deepStrictEqual(yield* ask({ url, token: null }, PROBE, {}), { __typename: "Query" })
+  }),
 )

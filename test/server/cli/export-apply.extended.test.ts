@@ -349,47 +349,44 @@ describe("the commands", () => {
     }),
   )
 
-  it.live(
-    "ask before they delete, and apply nothing if the server changed meanwhile",
-    () =>
-      Effect.gen(function* () {
-        const [{ url, resources }, cwd] = [yield* serve(), yield* temporaryFolder]
-        yield* resources.putNetwork(network)
-        yield* resources.putMonitor(monitor("old"))
-        yield* writeFiles(cwd, {
-          "networks/n.json": { ...network, config: { key: `new ${SECRET}` } },
-          "lists/names.txt": "a\nb\n",
-        })
-        const args = [BIN, "apply", ".", "--prune", "--url", url]
-        const piped = yield* launchNode(args, { cwd, env: {} })
-        assert.strictEqual(yield* piped.ended, 1)
-        assert.deepStrictEqual(piped.output, {
-          stdout:
-            "~ network n: config.key\n+ list names: adds 2 values\n- monitor old\n" +
-            "warning: the folder has no monitors, so pruning deletes them all and nothing is watched any more\n" +
-            "" +
-            "1 to create, 1 to change, 1 to delete, 0 unchanged\n",
-          stderr: "blockwatcher: nothing was changed: pass --yes to confirm the deletion of 1 resource\n",
-        })
+  it.live("ask before they delete, and apply nothing if the server changed meanwhile", () =>
+    Effect.gen(function* () {
+      const [{ url, resources }, cwd] = [yield* serve(), yield* temporaryFolder]
+      yield* resources.putNetwork(network)
+      yield* resources.putMonitor(monitor("old"))
+      yield* writeFiles(cwd, {
+        "networks/n.json": { ...network, config: { key: `new ${SECRET}` } },
+        "lists/names.txt": "a\nb\n",
+      })
+      const args = [BIN, "apply", ".", "--prune", "--url", url]
+      const piped = yield* launchNode(args, { cwd, env: {} })
+      assert.strictEqual(yield* piped.ended, 1)
+      assert.deepStrictEqual(piped.output, {
+        stdout:
+          "~ network n: config.key\n+ list names: adds 2 values\n- monitor old\n" +
+          "warning: the folder has no monitors, so pruning deletes them all and nothing is watched any more\n" +
+          "" +
+          "1 to create, 1 to change, 1 to delete, 0 unchanged\n",
+        stderr: "blockwatcher: nothing was changed: pass --yes to confirm the deletion of 1 resource\n",
+      })
 
-        const confirmAfter = Effect.fnUntraced(function* (meanwhile: Effect.Effect<unknown, unknown>) {
-          const command = `stty cols 120 rows 40; exec ${[process.execPath, ...fromBundle(), ...args].map(shellWord).join(" ")}`
-          const options = { cwd, env: { TERM: "xterm" }, hasInput: true }
-          const terminal = yield* launchProgram([programPath("script"), "-qec", command, "/dev/null"], options)
-          yield* terminal.waitUntil("it asks", () => terminal.output.stdout.includes("Delete "))
-          yield* meanwhile
-          yield* terminal.type("y")
-          return { code: yield* terminal.ended, text: terminal.output.stdout }
-        })
-        const late = yield* confirmAfter(resources.putMonitor(monitor("new")))
-        assert.strictEqual(late.code, 1)
-        assert.include(late.text, "\u001b[31m- monitor old")
-        assert.include(late.text, "changed since the plan was made")
-        assert.isEmpty(yield* resources.lists)
-        assert.include((yield* confirmAfter(Effect.void)).text, "1 created, 1 changed, 2 deleted")
-        assert.isEmpty(yield* resources.monitors)
-      }),
-    { tags: ["integration"] },
+      const confirmAfter = Effect.fnUntraced(function* (meanwhile: Effect.Effect<unknown, unknown>) {
+        const command = `stty cols 120 rows 40; exec ${[process.execPath, ...fromBundle(), ...args].map(shellWord).join(" ")}`
+        const options = { cwd, env: { TERM: "xterm" }, hasInput: true }
+        const terminal = yield* launchProgram([programPath("script"), "-qec", command, "/dev/null"], options)
+        yield* terminal.waitUntil("it asks", () => terminal.output.stdout.includes("Delete "))
+        yield* meanwhile
+        yield* terminal.type("y")
+        return { code: yield* terminal.ended, text: terminal.output.stdout }
+      })
+      const late = yield* confirmAfter(resources.putMonitor(monitor("new")))
+      assert.strictEqual(late.code, 1)
+      assert.include(late.text, "\u001b[31m- monitor old")
+      assert.include(late.text, "changed since the plan was made")
+      assert.isEmpty(yield* resources.lists)
+      assert.include((yield* confirmAfter(Effect.void)).text, "1 created, 1 changed, 2 deleted")
+      assert.isEmpty(yield* resources.monitors)
+    }),
   )
 })
 

@@ -12,7 +12,6 @@ import { startFront } from "../../client/follow/support.ts"
 import { newPath, onSqlite } from "../../core/storage/backup/databases.ts"
 import { waitForCheckpoint } from "../../support/network.ts"
 import type { Runtime } from "../../support/runtime.ts"
-import { casesOf } from "../../support/seed.ts"
 import { waitFor } from "../../support/wait.ts"
 import { Subscriber } from "./subscriber.ts"
 
@@ -107,7 +106,7 @@ const play = Effect.fnUntraced(function* (seed: number) {
   )
 })
 
-it.live.each(casesOf([1], [2, 3, 4, 5, 6]))(
+it.live.each([1, 2, 3, 4, 5, 6])(
   "subscribers end equal to the chain, after cut connections, crashes, forks and two restores (seed %i)",
   (seed) => play(seed),
 )

@@ -1,14 +1,7 @@
 import { assert, it } from "@effect/vitest"
-import { casesOf, isLong } from "../../support/seed.ts"
 import { expectToPass, seedsFrom } from "../command.ts"
 
-/** These play each of `DEPLOYS`, in that order. Some of them declare: 101 and 145 play the same one without and with that. */
-const WITH_DEPLOYS = [179, 139, 11, 101, 145, 105, 21, 25, 29, 123, 37, 43]
-
-/** With those, these play each ledger on each chain. */
-const WITHOUT_DEPLOYS = [1, 2, 4, 6, 8, 9, 10, 12, 14, 16, 17, 18, 20]
-
-const SEEDS = casesOf([...WITHOUT_DEPLOYS, ...WITH_DEPLOYS], seedsFrom(26, 250))
+const SEEDS = seedsFrom(1, 275)
 
 const DEPLOYS = [
   "roll: add and drop a monitor",
@@ -24,7 +17,8 @@ const DEPLOYS = [
   "services: retire what another service runs",
 ]
 
-const ALWAYS_REACHED = [
+/** The situations that some seed must reach. */
+const REACHED = [
   ...DEPLOYS,
   "a deploy while matches wait for confirmations",
   "a rolling change of overlapping monitors",
@@ -40,25 +34,18 @@ const ALWAYS_REACHED = [
   "a batch of several events",
   "an action that starts using batches",
   "an action that stops using batches",
-]
-
-/** Only many seeds are sure to reach these, some of which depend on the product's timing. */
-const RARE = [
   ...DEPLOYS.flatMap((name) => [`${name}, declared`, `${name}, undeclared`]),
   "a rejected repeat of a paid call",
   "a rejected repeat of an unpaid call",
   "a returned deposit that is applied again",
 ]
 
-const TITLE = `${SEEDS.length} small seeds lose, invent, double or hasten no payment or payout`
-
 it(
-  isLong ? `${TITLE}, and 20 repeat exactly in another process and order` : TITLE,
+  `${SEEDS.length} small seeds lose, invent, double or hasten no payment or payout, and 20 repeat exactly in another process and order`,
   { timeout: 2_400_000 },
   async () => {
-    const traces = await expectToPass(["--small"], SEEDS, [...ALWAYS_REACHED, ...(isLong ? RARE : [])])
+    const traces = await expectToPass(["--small"], SEEDS, REACHED)
     assert.strictEqual(new Set(traces.values()).size, SEEDS.length)
-    if (!isLong) return
     for (const [seed, trace] of await expectToPass(["--small"], SEEDS.slice(-20).toReversed()))
       assert.strictEqual(trace, traces.get(seed), `the trace of seed ${seed}`)
   },

@@ -45,98 +45,89 @@ const setUp = Effect.gen(function* () {
 })
 
 describe("a monitor that cannot see", () => {
-  it.live(
-    "gets a warning for a named contract's log of another form, and no fault for a factory's child",
-    () =>
-      Effect.gen(function* () {
-        const { node, ask, put, read } = yield* setUp
-        const [factory, child] = yield* Effect.promise(async () => [
-          await node.deployEmitter(),
-          await node.deployEmitter(),
-        ])
-        const [created, event] = ["event Created(address child)", "event Noted(uint256 a, uint256 b)"]
-        yield* put("named", { kind: "event", address: child, event })
-        yield* put("children", {
-          kind: "event",
-          address: { factory: { address: factory, event: created, param: "child" } },
-          event,
-        })
-        yield* read(() => node.emit(factory!, [{ topics: [toEventSelector(created)], data: pad(child!) }]))
-        const topics = [toEventSelector(event)]
-        yield* read(() => node.emit(child!, [{ topics, data: pad("0x01", { size: 64 }) }]))
-        yield* read(() => node.emit(child!, [{ topics, data: pad("0x01") }]))
-        const faults = Effect.map(ask("{ faults { resource code severity } }"), (data) =>
-          data.faults.filter(({ code }: { code: string }) => code !== "monitor_warning"),
-        )
-        assert.deepStrictEqual(yield* faults, [{ resource: "named", code: "events_mismatched", severity: "WARNING" }])
-        yield* put("named", { kind: "event", address: child, event: "*" })
-        assert.deepInclude((yield* faults)[0], { resource: "named", code: "past_unread" })
-      }),
-    { tags: ["integration"] },
+  it.live("gets a warning for a named contract's log of another form, and no fault for a factory's child", () =>
+    Effect.gen(function* () {
+      const { node, ask, put, read } = yield* setUp
+      const [factory, child] = yield* Effect.promise(async () => [
+        await node.deployEmitter(),
+        await node.deployEmitter(),
+      ])
+      const [created, event] = ["event Created(address child)", "event Noted(uint256 a, uint256 b)"]
+      yield* put("named", { kind: "event", address: child, event })
+      yield* put("children", {
+        kind: "event",
+        address: { factory: { address: factory, event: created, param: "child" } },
+        event,
+      })
+      yield* read(() => node.emit(factory!, [{ topics: [toEventSelector(created)], data: pad(child!) }]))
+      const topics = [toEventSelector(event)]
+      yield* read(() => node.emit(child!, [{ topics, data: pad("0x01", { size: 64 }) }]))
+      yield* read(() => node.emit(child!, [{ topics, data: pad("0x01") }]))
+      const faults = Effect.map(ask("{ faults { resource code severity } }"), (data) =>
+        data.faults.filter(({ code }: { code: string }) => code !== "monitor_warning"),
+      )
+      assert.deepStrictEqual(yield* faults, [{ resource: "named", code: "events_mismatched", severity: "WARNING" }])
+      yield* put("named", { kind: "event", address: child, event: "*" })
+      assert.deepInclude((yield* faults)[0], { resource: "named", code: "past_unread" })
+    }),
   )
 
-  it.live(
-    "says so for each address, in its error, the log, health and metrics, and in a recheck afterwards",
-    () =>
-      Effect.gen(function* () {
-        const { node, folder, server, put, monitor, read, get } = yield* setUp
-        const [newer, older] = yield* Effect.promise(async () => [
-          await node.deployEmitter(),
-          await node.deployEmitter(),
-        ])
-        const safes = { kind: "event", address: [newer, older] }
-        yield* put("owners", { ...safes, event: INDEXED })
-        yield* put("both", { ...safes, event: [INDEXED, PLAIN] })
-        yield* put("waits", { kind: "state", every: 1_000_000, reads: { coin: { balance: ACCOUNT } } })
+  it.live("says so for each address, in its error, the log, health and metrics, and in a recheck afterwards", () =>
+    Effect.gen(function* () {
+      const { node, folder, server, put, monitor, read, get } = yield* setUp
+      const [newer, older] = yield* Effect.promise(async () => [await node.deployEmitter(), await node.deployEmitter()])
+      const safes = { kind: "event", address: [newer, older] }
+      yield* put("owners", { ...safes, event: INDEXED })
+      yield* put("both", { ...safes, event: [INDEXED, PLAIN] })
+      yield* put("waits", { kind: "state", every: 1_000_000, reads: { coin: { balance: ACCOUNT } } })
 
-        yield* read(() => node.emit(newer!, [indexedLog]))
-        yield* read(() => node.emit(older!, [plainLog, plainLog, plainLog, plainLog]))
-        const block = yield* read(() => node.emit(newer!, [indexedLog]))
+      yield* read(() => node.emit(newer!, [indexedLog]))
+      yield* read(() => node.emit(older!, [plainLog, plainLog, plainLog, plainLog]))
+      const block = yield* read(() => node.emit(newer!, [indexedLog]))
 
-        const { error } = yield* monitor("owners")
-        assert.include(error, getAddress(older!))
-        assert.include(error, `would fit: ${PLAIN}`)
-        assert.notInclude(error, getAddress(newer!))
-        assert.deepStrictEqual(yield* monitor("both"), { error: null, warning: null })
-        assert.isNotNull((yield* monitor("waits")).error)
-        yield* server.waitUntil("the error is logged", () => /ERROR.*owners.*do not decode/.test(server.output.stdout))
+      const { error } = yield* monitor("owners")
+      assert.include(error, getAddress(older!))
+      assert.include(error, `would fit: ${PLAIN}`)
+      assert.notInclude(error, getAddress(newer!))
+      assert.deepStrictEqual(yield* monitor("both"), { error: null, warning: null })
+      assert.isNotNull((yield* monitor("waits")).error)
+      yield* server.waitUntil("the error is logged", () => /ERROR.*owners.*do not decode/.test(server.output.stdout))
 
-        for (const path of ["/healthz", "/readyz"]) {
-          const { status, body } = yield* get(path)
-          assert.strictEqual(status, 200)
-          assert.deepStrictEqual(JSON.parse(body).networks[0].monitorErrors, [{ monitor: "owners", error }])
-          assert.strictEqual(JSON.parse(body).status, "degraded")
-        }
-        const { body } = yield* get("/metrics")
-        const series = (name: string) => [...samplesOf(body)].filter(([one]) => one.startsWith(`${name}{`))
-        assert.deepStrictEqual(series("blockwatcher_monitor_error"), [
-          ['blockwatcher_monitor_error{network="net",monitor="owners"}', 1],
-        ])
-        assert.deepStrictEqual(series("blockwatcher_undecodable_events_total"), [
-          ['blockwatcher_undecodable_events_total{network="net"}', 4],
-        ])
-        assert.isNull(yield* checkAlerts([body, body], ["MonitorError"]))
-        const past = `${body}\nblockwatcher_monitor_gap{network="net",monitor="owners"} 1\n`
-        assert.isNull(yield* checkAlerts([past, past], ["MonitorGap"]))
+      for (const path of ["/healthz", "/readyz"]) {
+        const { status, body } = yield* get(path)
+        assert.strictEqual(status, 200)
+        assert.deepStrictEqual(JSON.parse(body).networks[0].monitorErrors, [{ monitor: "owners", error }])
+        assert.strictEqual(JSON.parse(body).status, "degraded")
+      }
+      const { body } = yield* get("/metrics")
+      const series = (name: string) => [...samplesOf(body)].filter(([one]) => one.startsWith(`${name}{`))
+      assert.deepStrictEqual(series("blockwatcher_monitor_error"), [
+        ['blockwatcher_monitor_error{network="net",monitor="owners"}', 1],
+      ])
+      assert.deepStrictEqual(series("blockwatcher_undecodable_events_total"), [
+        ['blockwatcher_undecodable_events_total{network="net"}', 4],
+      ])
+      assert.isNull(yield* checkAlerts([body, body], ["MonitorError"]))
+      const past = `${body}\nblockwatcher_monitor_gap{network="net",monitor="owners"} 1\n`
+      assert.isNull(yield* checkAlerts([past, past], ["MonitorGap"]))
 
-        yield* put("owners", { ...safes, event: [INDEXED, PLAIN] })
-        yield* read(() => node.emit(older!, [plainLog]))
-        assert.notInclude((yield* get("/metrics")).body, "blockwatcher_monitor_error")
-        assert.strictEqual(JSON.parse((yield* get("/healthz")).body).status, "ok")
+      yield* put("owners", { ...safes, event: [INDEXED, PLAIN] })
+      yield* read(() => node.emit(older!, [plainLog]))
+      assert.notInclude((yield* get("/metrics")).body, "blockwatcher_monitor_error")
+      assert.strictEqual(JSON.parse((yield* get("/healthz")).body).status, "ok")
 
-        const args = ["recheck", "--url", server.url, "--network", "net", "--from", `${block - 1}`]
-        const recheck = yield* launchNode([BIN, ...args], { cwd: folder, env: {} })
-        yield* recheck.ended
-        assert.match(recheck.output.stdout, new RegExp(`^owners +${block + 1}$`, "m"))
-        assert.match(recheck.output.stdout, new RegExp(`^blocks ${block - 1} to `))
-        assert.notMatch(recheck.output.stdout, /^both /m, "a monitor that is checked throughout needs no line")
-        assert.match(recheck.output.stdout, /^waits +not checked$/m)
-        assert.include(recheck.output.stdout, "backfill")
-        const cancel = yield* launchNode([BIN, ...args.slice(0, -2), "--cancel"], { cwd: folder, env: {} })
-        yield* cancel.ended
-        assert.match(cancel.output.stdout, /^done before block \d+: 0 missed matches found$/m)
-      }),
-    { tags: ["integration"] },
+      const args = ["recheck", "--url", server.url, "--network", "net", "--from", `${block - 1}`]
+      const recheck = yield* launchNode([BIN, ...args], { cwd: folder, env: {} })
+      yield* recheck.ended
+      assert.match(recheck.output.stdout, new RegExp(`^owners +${block + 1}$`, "m"))
+      assert.match(recheck.output.stdout, new RegExp(`^blocks ${block - 1} to `))
+      assert.notMatch(recheck.output.stdout, /^both /m, "a monitor that is checked throughout needs no line")
+      assert.match(recheck.output.stdout, /^waits +not checked$/m)
+      assert.include(recheck.output.stdout, "backfill")
+      const cancel = yield* launchNode([BIN, ...args.slice(0, -2), "--cancel"], { cwd: folder, env: {} })
+      yield* cancel.ended
+      assert.match(cancel.output.stdout, /^done before block \d+: 0 missed matches found$/m)
+    }),
   )
 
   it.live("still says so after a restart, until a log of that contract decodes", () =>

@@ -157,43 +157,40 @@ it.live("it applies a match that no action got only once that is confirmed, and 
   }),
 )
 
-it.live(
-  "the command previews, asks on a terminal and is audited, also for the orphan of a former name",
-  () =>
-    Effect.gen(function* () {
-      const { deploy, chain, pay, folder } = yield* makeEvmService
-      const on = monitorsOf(true)
-      pay([20])
-      yield* (yield* deploy({ on, name: "former" })).close
-      chain.reorg(1, { length: 3 })
-      const service = yield* deploy({ on })
-      const { url } = service
-      const args = ["actions", "repair", "credit", ...(yield* appliedIds(service)), "--url", url]
-      const run = (flags: string) => runCommand(`blockwatcher ${args.join(" ")} ${flags}`)
-      assert.match((yield* run("--dry-run")).output, /revert +its block has left.*"former".*1 to revert/s)
-      assert.match((yield* run("--dry-run --by-hand")).output, /0 to revert, 1 only to record/)
-      assert.match((yield* runCommand(`blockwatcher actions repair notify --url ${url}`)).failure!, /whileStanding/)
-      const words = [process.execPath, ...fromBundle(), BIN, ...args].map(shellWord)
-      const inTerminal = [programPath("script"), "-qec", `stty cols 200 rows 40; exec ${words.join(" ")}`, "/dev/null"]
-      for (const [answer, code] of Object.entries({ n: 1, y: 0 })) {
-        const terminal = yield* launchProgram(inTerminal, { cwd: folder, env: { TERM: "xterm" }, hasInput: true })
-        yield* terminal.waitUntil("it asks", () => terminal.output.stdout.includes("Repair credit?"))
-        assert.lengthOf(yield* service.table, 2)
-        yield* terminal.type(answer)
-        assert.strictEqual(yield* terminal.ended, code)
-      }
-      yield* untilHolds(service, 1)
-      assert.match((yield* run("--yes")).output, /nothing to repair/)
-      const { auditLog } = yield* wait(() =>
-        graphqlData(url, "{ auditLog(last: 1) { edges { node { operation resource arguments } } } }"),
-      )
-      assert.deepNestedInclude(auditLog.edges[0].node, {
-        operation: "repairAction",
-        resource: "credit",
-        "arguments.matches": args.slice(3, -2),
-      })
-    }),
-  { tags: ["integration"] },
+it.live("the command previews, asks on a terminal and is audited, also for the orphan of a former name", () =>
+  Effect.gen(function* () {
+    const { deploy, chain, pay, folder } = yield* makeEvmService
+    const on = monitorsOf(true)
+    pay([20])
+    yield* (yield* deploy({ on, name: "former" })).close
+    chain.reorg(1, { length: 3 })
+    const service = yield* deploy({ on })
+    const { url } = service
+    const args = ["actions", "repair", "credit", ...(yield* appliedIds(service)), "--url", url]
+    const run = (flags: string) => runCommand(`blockwatcher ${args.join(" ")} ${flags}`)
+    assert.match((yield* run("--dry-run")).output, /revert +its block has left.*"former".*1 to revert/s)
+    assert.match((yield* run("--dry-run --by-hand")).output, /0 to revert, 1 only to record/)
+    assert.match((yield* runCommand(`blockwatcher actions repair notify --url ${url}`)).failure!, /whileStanding/)
+    const words = [process.execPath, ...fromBundle(), BIN, ...args].map(shellWord)
+    const inTerminal = [programPath("script"), "-qec", `stty cols 200 rows 40; exec ${words.join(" ")}`, "/dev/null"]
+    for (const [answer, code] of Object.entries({ n: 1, y: 0 })) {
+      const terminal = yield* launchProgram(inTerminal, { cwd: folder, env: { TERM: "xterm" }, hasInput: true })
+      yield* terminal.waitUntil("it asks", () => terminal.output.stdout.includes("Repair credit?"))
+      assert.lengthOf(yield* service.table, 2)
+      yield* terminal.type(answer)
+      assert.strictEqual(yield* terminal.ended, code)
+    }
+    yield* untilHolds(service, 1)
+    assert.match((yield* run("--yes")).output, /nothing to repair/)
+    const { auditLog } = yield* wait(() =>
+      graphqlData(url, "{ auditLog(last: 1) { edges { node { operation resource arguments } } } }"),
+    )
+    assert.deepNestedInclude(auditLog.edges[0].node, {
+      operation: "repairAction",
+      resource: "credit",
+      "arguments.matches": args.slice(3, -2),
+    })
+  }),
 )
 
 it.live("on Bitcoin, it reverts an orphan and keeps a payment that was mined again", () =>

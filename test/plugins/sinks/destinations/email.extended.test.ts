@@ -79,44 +79,38 @@ describe("the email sink", () => {
     }),
   )
 
-  it.live(
-    "fits a phone's screen, and loads nothing",
-    () =>
-      Effect.gen(function* () {
-        const { mails, deliver } = yield* start()
-        const text = `<img src="pixel.png"> ${MAX_UINT}`
-        yield* deliver(["a", { title: MAX_UINT, text, fields: [{ name: text, value: text, url: TRANSACTION_URL }] }])
-        const { context } = yield* launchBrowser
-        yield* Effect.promise(async () => {
-          const page = await context.newPage()
-          await page.setViewportSize({ width: 320, height: 640 })
-          await page.setContent(mails[0]!.html)
-          assert.strictEqual(await page.evaluate("document.documentElement.scrollWidth"), 320)
-          assert.strictEqual(await page.locator("[src], link, script").count(), 0)
-          assert.include(await page.innerText("body"), text)
-        })
-      }),
-    { tags: ["integration"] },
+  it.live("fits a phone's screen, and loads nothing", () =>
+    Effect.gen(function* () {
+      const { mails, deliver } = yield* start()
+      const text = `<img src="pixel.png"> ${MAX_UINT}`
+      yield* deliver(["a", { title: MAX_UINT, text, fields: [{ name: text, value: text, url: TRANSACTION_URL }] }])
+      const { context } = yield* launchBrowser
+      yield* Effect.promise(async () => {
+        const page = await context.newPage()
+        await page.setViewportSize({ width: 320, height: 640 })
+        await page.setContent(mails[0]!.html)
+        assert.strictEqual(await page.evaluate("document.documentElement.scrollWidth"), 320)
+        assert.strictEqual(await page.locator("[src], link, script").count(), 0)
+        assert.include(await page.innerText("body"), text)
+      })
+    }),
   )
 
-  it.live(
-    "uses STARTTLS when it is offered, and smtps only with a certificate that it trusts",
-    () =>
-      Effect.gen(function* () {
-        const certificate = yield* makeCertificate
-        const [upgrading, secure] = [yield* start(certificate), yield* start({ ...certificate, secure: true })]
-        yield* upgrading.deliver(["a"])
-        yield* assertBlocked(secure.deliver(["a"]), "NODE_EXTRA_CA_CERTS")
-        yield* assertBlocked((yield* startRemote(upgrading.config)).deliver(["a"]), "NODE_EXTRA_CA_CERTS")
-        yield* trust(certificate.cert)
-        yield* secure.deliver(["a"])
-        yield* assertBlocked((yield* startRemote(secure.config)).deliver(["a"]), "the name on the server's certificate")
-        assert.deepStrictEqual([...upgrading.logins, ...secure.logins], [true, true])
-        const url = upgrading.config.url.replace("smtp:", "smtps:")
-        const mistaken = yield* startDestination(email, { ...upgrading.config, url })
-        yield* assertBlocked(mistaken.deliver(["a"]), "write smtp://")
-      }),
-    { tags: ["integration"] },
+  it.live("uses STARTTLS when it is offered, and smtps only with a certificate that it trusts", () =>
+    Effect.gen(function* () {
+      const certificate = yield* makeCertificate
+      const [upgrading, secure] = [yield* start(certificate), yield* start({ ...certificate, secure: true })]
+      yield* upgrading.deliver(["a"])
+      yield* assertBlocked(secure.deliver(["a"]), "NODE_EXTRA_CA_CERTS")
+      yield* assertBlocked((yield* startRemote(upgrading.config)).deliver(["a"]), "NODE_EXTRA_CA_CERTS")
+      yield* trust(certificate.cert)
+      yield* secure.deliver(["a"])
+      yield* assertBlocked((yield* startRemote(secure.config)).deliver(["a"]), "the name on the server's certificate")
+      assert.deepStrictEqual([...upgrading.logins, ...secure.logins], [true, true])
+      const url = upgrading.config.url.replace("smtp:", "smtps:")
+      const mistaken = yield* startDestination(email, { ...upgrading.config, url })
+      yield* assertBlocked(mistaken.deliver(["a"]), "write smtp://")
+    }),
   )
 
   it.live("sends a login to another host in clear text only if the URL says so", () =>

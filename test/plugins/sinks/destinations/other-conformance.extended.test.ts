@@ -21,23 +21,20 @@ const CASES = [
 ]
 
 describe.each(CASES)("the $plugin.name sink", ({ plugin, start, at }) => {
-  it.live(
-    "keeps the contract of sinks",
-    () =>
-      Effect.gen(function* () {
-        const { config } = yield* start
-        const stalled = yield* startReceiver()
-        stalled.always({ kind: "hang" })
-        const checks = sinkConformance({
-          plugin,
-          environment: pluginServices(),
-          config,
-          refusedConfigs: [{}, { ...config, x: 1 }, { ...config, ...at("not a host") }],
-          failures: [],
-          stalled: { ...config, ...at(`127.0.0.1:${stalled.port}`) },
-        })
-        for (const { effect } of checks) yield* effect
-      }),
-    { tags: plugin === alertmanager || plugin === ntfy ? ["integration"] : [] },
+  it.live("keeps the contract of sinks", () =>
+    Effect.gen(function* () {
+      const { config } = yield* start
+      const stalled = yield* startReceiver()
+      stalled.always({ kind: "hang" })
+      const checks = sinkConformance({
+        plugin,
+        environment: pluginServices(),
+        config,
+        refusedConfigs: [{}, { ...config, x: 1 }, { ...config, ...at("not a host") }],
+        failures: [],
+        stalled: { ...config, ...at(`127.0.0.1:${stalled.port}`) },
+      })
+      for (const { effect } of checks) yield* effect
+    }),
   )
 })

@@ -70,38 +70,32 @@ describe("any text arrives exactly or shortened, within the service's sizes, and
     }),
   )
 
-  it.effect(
-    "alertmanager",
-    () =>
-      Effect.gen(function* () {
-        const { config, find } = yield* startAlertmanager()
-        const look = (key: string) =>
-          Effect.map(find(key), ([alert]) => {
-            const { labels, annotations, generatorURL } = alert!
-            assert.containsAllKeys(annotations, ["summary", "description"])
-            return { text: textsIn([labels, annotations]), links: generatorURL ? [generatorURL] : [] }
-          })
-        yield* holdsFor(alertmanager, config, { look })
-      }),
-    { tags: ["integration"] },
+  it.effect("alertmanager", () =>
+    Effect.gen(function* () {
+      const { config, find } = yield* startAlertmanager()
+      const look = (key: string) =>
+        Effect.map(find(key), ([alert]) => {
+          const { labels, annotations, generatorURL } = alert!
+          assert.containsAllKeys(annotations, ["summary", "description"])
+          return { text: textsIn([labels, annotations]), links: generatorURL ? [generatorURL] : [] }
+        })
+      yield* holdsFor(alertmanager, config, { look })
+    }),
   )
 
-  it.effect(
-    "ntfy",
-    () =>
-      Effect.gen(function* () {
-        const { config, published } = yield* startNtfy()
-        const look = () =>
-          Effect.map(published, (all) => {
-            const { title, message, click, actions = [], attachment, content_type } = all.at(-1)!
-            assert.deepStrictEqual([attachment, content_type], [undefined, undefined])
-            assert.isAtMost(Buffer.byteLength(message), 4_095)
-            const links = [...(click ? [click] : []), ...actions.map(({ url }) => url)]
-            return { text: `${title}\n${message}`, links }
-          })
-        yield* holdsFor(ntfy, config, { look, combines: true })
-      }),
-    { tags: ["integration"] },
+  it.effect("ntfy", () =>
+    Effect.gen(function* () {
+      const { config, published } = yield* startNtfy()
+      const look = () =>
+        Effect.map(published, (all) => {
+          const { title, message, click, actions = [], attachment, content_type } = all.at(-1)!
+          assert.deepStrictEqual([attachment, content_type], [undefined, undefined])
+          assert.isAtMost(Buffer.byteLength(message), 4_095)
+          const links = [...(click ? [click] : []), ...actions.map(({ url }) => url)]
+          return { text: `${title}\n${message}`, links }
+        })
+      yield* holdsFor(ntfy, config, { look, combines: true })
+    }),
   )
 
   it.effect("email", () =>

@@ -1,6 +1,6 @@
 import { assert, describe, it } from "@effect/vitest"
 import { Effect } from "effect"
-import { casesOf, isSoak } from "../../../support/seed.ts"
+import { isSoak } from "../../../support/seed.ts"
 import { playMisbehaving } from "./misbehaving.ts"
 
 /** Seeds that found faults once. */
@@ -12,7 +12,7 @@ const { BLOCKWATCHER_TEST_SEED: FIRST, BLOCKWATCHER_TEST_SEEDS: COUNT } = proces
 
 const seeds =
   (FIRST ?? COUNT) === undefined
-    ? casesOf([111], [...KEPT, ...from(112, 7)])
+    ? [...KEPT, ...from(111, 8)]
     : from(Number(FIRST ?? 111), Number(COUNT ?? (isSoak ? 8 : 1)))
 
 describe.concurrent("three providers of which two at most misbehave, each in its own way", () => {

@@ -14,13 +14,6 @@ import {
 } from "../../../../support/standard-contracts.ts"
 import type { Case } from "./case.ts"
 
-/** Returns the options of a standard's tests. Some deploy a package that `npm run test:setup` installs. */
-export const optionsFor = (kind: string) => ({
-  tags: ["safe", "smart-account", "roles-authority", "ownable-roles", "aragon-dao"].includes(kind)
-    ? ["integration"]
-    : [],
-})
-
 const role = (name: string) => keccak256(toHex(name))
 const SWEEP = toFunctionSelector("sweep()")
 

@@ -11,7 +11,6 @@ import { networkOf } from "../../../../support/watch-harness.ts"
 import { makeSource, outside, secretsFrom } from "../driver.ts"
 import { type Case, takeStep } from "./case.ts"
 import { CASES } from "./cases.ts"
-import { optionsFor } from "./library-cases.ts"
 
 const STRANGER = `0x${"5a".repeat(20)}` as const
 
@@ -84,35 +83,32 @@ const findActors = async (
 }
 
 for (const [kind, cases] of Object.entries(CASES).filter(([, { length }]) => length > 0))
-  it.live(
-    `${kind}: the map has whoever can run a guarded function, or says that its list is incomplete`,
-    () =>
-      Effect.gen(function* () {
-        const chain = yield* anvil()
-        const { inspect } = yield* makeSource(networkOf(chain.url).config)
-        let found = 0
-        for (const deploy of cases) {
-          const deployed = yield* wait(() => deploy(new StandardContracts(chain), chain))
-          const { address, governed = address, steps, hasHiddenActors } = deployed
-          for (const step of [undefined, ...steps]) {
-            if (step) yield* wait(() => takeStep(chain, address, step))
-            const { parties = [] } = yield* inspect!(governed.toLowerCase(), { brief: false })
-            const party = parties.find((one) => one.address === address)
-            assert.isDefined(party, "the controller is on the map")
-            const { powers, signers, threshold, mayObeyOthers } = party!
-            const alone = [...powers, ...(threshold === 1 ? signers.map((holder) => ({ holder, delay: 0 })) : [])]
-            for (const [actor, trueDelay] of yield* wait(() => findActors(chain, deployed, kind === "timelock"))) {
-              const isShown = alone.some(({ holder, delay }) => holder === actor && (delay ?? 0) <= trueDelay)
-              assert.isTrue(
-                hasHiddenActors ? mayObeyOthers : isShown,
-                `${actor} can act after ${step?.[0] ?? "the deployment"}`,
-              )
-              found++
-            }
+  it.live(`${kind}: the map has whoever can run a guarded function, or says that its list is incomplete`, () =>
+    Effect.gen(function* () {
+      const chain = yield* anvil()
+      const { inspect } = yield* makeSource(networkOf(chain.url).config)
+      let found = 0
+      for (const deploy of cases) {
+        const deployed = yield* wait(() => deploy(new StandardContracts(chain), chain))
+        const { address, governed = address, steps, hasHiddenActors } = deployed
+        for (const step of [undefined, ...steps]) {
+          if (step) yield* wait(() => takeStep(chain, address, step))
+          const { parties = [] } = yield* inspect!(governed.toLowerCase(), { brief: false })
+          const party = parties.find((one) => one.address === address)
+          assert.isDefined(party, "the controller is on the map")
+          const { powers, signers, threshold, mayObeyOthers } = party!
+          const alone = [...powers, ...(threshold === 1 ? signers.map((holder) => ({ holder, delay: 0 })) : [])]
+          for (const [actor, trueDelay] of yield* wait(() => findActors(chain, deployed, kind === "timelock"))) {
+            const isShown = alone.some(({ holder, delay }) => holder === actor && (delay ?? 0) <= trueDelay)
+            assert.isTrue(
+              hasHiddenActors ? mayObeyOthers : isShown,
+              `${actor} can act after ${step?.[0] ?? "the deployment"}`,
+            )
+            found++
           }
         }
-        // An account obeys only its own key, and a governor only votes.
-        if (kind !== "account" && kind !== "governor") assert.isAbove(found, 0)
-      }).pipe(Effect.provide(outside), Effect.provideService(Secrets, secretsFrom({}))),
-    optionsFor(kind),
+      }
+      // An account obeys only its own key, and a governor only votes.
+      if (kind !== "account" && kind !== "governor") assert.isAbove(found, 0)
+    }).pipe(Effect.provide(outside), Effect.provideService(Secrets, secretsFrom({}))),
   )

@@ -15,7 +15,7 @@ import { startWatchHarness } from "../../../../support/watch-harness.ts"
 import { deployDelay, deployTimelock } from "../queues/queues.ts"
 import { type Case, takeStep } from "./case.ts"
 import { CASES, safeLookalike } from "./cases.ts"
-import { LIBRARY_CASES, optionsFor } from "./library-cases.ts"
+import { LIBRARY_CASES } from "./library-cases.ts"
 
 /** Watches a contract that a case's controller owns, and checks that each step pages. */
 const play = Effect.fnUntraced(function* (deploy: Case) {
@@ -60,47 +60,41 @@ it("exactly the standards that can control a contract have cases", () => {
 })
 
 for (const kind of KINDS.filter((name) => CASES[name].length > 0))
-  it.live(
-    `${kind}: each declared change of control pages, and its blind spot is named`,
-    () =>
-      Effect.gen(function* () {
-        const results = yield* Effect.forEach(CASES[kind], (deploy) => play(deploy))
-        for (const { kinds } of results) assert.include(kinds, kind)
-        const paged = results.flatMap(({ texts }) => texts).join("\n")
-        assert.isNotEmpty(paged)
-        const { control, controlEvents = {} } = STANDARDS[kind]
-        for (const { events, value } of [...changesOf({ kinds: [kind] }), { events: controlEvents }]) {
-          const names = Object.keys(events).map((form) => form.split("(")[0])
-          for (const name of names) assert.match(paged, new RegExp(`\\b${name} on `), `no step has caused ${name}`)
-          if (value === undefined) continue
-          assert.include(
-            results.flatMap(({ reads }) => reads),
-            value.name,
-          )
-          if (names.length === 0) assert.include(paged, value.name, `no step has changed ${value.name}`)
-        }
-        const unseen = results.flatMap(({ blindSpots }) => blindSpots).join("\n")
-        for (const part of control?.blindSpot?.text("\n").split("\n") ?? []) assert.include(unseen, part)
-      }),
-    optionsFor(kind),
+  it.live(`${kind}: each declared change of control pages, and its blind spot is named`, () =>
+    Effect.gen(function* () {
+      const results = yield* Effect.forEach(CASES[kind], (deploy) => play(deploy))
+      for (const { kinds } of results) assert.include(kinds, kind)
+      const paged = results.flatMap(({ texts }) => texts).join("\n")
+      assert.isNotEmpty(paged)
+      const { control, controlEvents = {} } = STANDARDS[kind]
+      for (const { events, value } of [...changesOf({ kinds: [kind] }), { events: controlEvents }]) {
+        const names = Object.keys(events).map((form) => form.split("(")[0])
+        for (const name of names) assert.match(paged, new RegExp(`\\b${name} on `), `no step has caused ${name}`)
+        if (value === undefined) continue
+        assert.include(
+          results.flatMap(({ reads }) => reads),
+          value.name,
+        )
+        if (names.length === 0) assert.include(paged, value.name, `no step has changed ${value.name}`)
+      }
+      const unseen = results.flatMap(({ blindSpots }) => blindSpots).join("\n")
+      for (const part of control?.blindSpot?.text("\n").split("\n") ?? []) assert.include(unseen, part)
+    }),
   )
 
 for (const [kind, [deploy]] of Object.entries<ReadonlyArray<Case>>(LIBRARY_CASES))
-  it.live(
-    `${kind}: a thief's role pages while it waits in a timelock`,
-    () =>
-      Effect.gen(function* () {
-        const { chain, contracts, watch, expectPage, monitorsOf } = yield* startWatchHarness()
-        const { address, governed = address, steps, empower } = yield* wait(() => deploy!(contracts, chain))
-        const timelock = yield* wait(() => deployTimelock(chain))
-        yield* wait(() => empower!(timelock.address))
-        yield* watch([governed])
-        assert.isNotEmpty(yield* monitorsOf(timelock.address))
-        const [, , signature, ...args] = steps[0]!
-        yield* wait(() => timelock.schedule({ to: address, data: callData(signature!, ...args) }))
-        yield* expectPage(/0x90F7…b906/)
-      }),
-    optionsFor(kind),
+  it.live(`${kind}: a thief's role pages while it waits in a timelock`, () =>
+    Effect.gen(function* () {
+      const { chain, contracts, watch, expectPage, monitorsOf } = yield* startWatchHarness()
+      const { address, governed = address, steps, empower } = yield* wait(() => deploy!(contracts, chain))
+      const timelock = yield* wait(() => deployTimelock(chain))
+      yield* wait(() => empower!(timelock.address))
+      yield* watch([governed])
+      assert.isNotEmpty(yield* monitorsOf(timelock.address))
+      const [, , signature, ...args] = steps[0]!
+      yield* wait(() => timelock.schedule({ to: address, data: callData(signature!, ...args) }))
+      yield* expectPage(/0x90F7…b906/)
+    }),
   )
 
 it.live("the modules and the threshold of a multisig that is no Safe are watched too", () => play(safeLookalike))
