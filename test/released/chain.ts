@@ -4,7 +4,7 @@ import { respond, startReceiver } from "../support/receiver.ts"
 
 // The recorded databases hold this chain's hashes, so it shares no code with the simulated node and must not change.
 
-const address = (digit: string): Hex => `0x${digit.repeat(40)}`
+export const address = (digit: string): Hex => `0x${digit.repeat(40)}`
 const word = (value: number) => toHex(value, { size: 32 })
 const hashOf = (text: string) => keccak256(toHex(text))
 
@@ -35,7 +35,22 @@ const bloomOf = (items: ReadonlyArray<Hex>) => {
   return toHex(bloom, { size: 256 })
 }
 
-const makeBlock = (label: number, number: number, parent: number | undefined) => {
+/** The sender and the recipient of a block's token transfer. */
+export interface Parties {
+  readonly from: Hex
+  readonly to: Hex
+}
+
+interface Options {
+  /** The parties by label. Any other block's transfer goes from `SENDER` to `RECIPIENT`. */
+  readonly transfers?: ReadonlyMap<number, Parties>
+  /** The time of block 0, in seconds since 1970. Each block is one second later. */
+  readonly genesisTime?: number
+}
+
+const makeBlock = (label: number, number: number, parent: number | undefined, options: Options) => {
+  const { transfers, genesisTime = 1_700_000_000 } = options
+  const { from, to } = transfers?.get(label) ?? { from: SENDER, to: RECIPIENT }
   const place = { blockHash: blockHash(label), blockNumber: toHex(number), transactionIndex: "0x0" }
   const value = Math.trunc(label)
   const transactionHash = hashOf(`transaction ${value}`)
@@ -51,11 +66,11 @@ const makeBlock = (label: number, number: number, parent: number | undefined) =>
   const logs = [
     ...(created === undefined ? [] : [log(FACTORY, POOL_CREATED, [created], "0x")]),
     ...(number % 2 === 0 ? [...POOLS.values()].map((pool) => log(pool, SWAP, [], word(value))) : []),
-    log(TOKEN, TRANSFER, [SENDER, RECIPIENT], word(value)),
+    log(TOKEN, TRANSFER, [from, to], word(value)),
   ].map((one, index) => Object.assign(one, { logIndex: toHex(index) }))
   const logsBloom = bloomOf(logs.flatMap(({ address, topics }) => topics.concat(address)))
-  const call = { ...place, from: SENDER, to: TOKEN, type: "0x0" }
-  const input = concat(["0xa9059cbb", pad(RECIPIENT), word(value)])
+  const call = { ...place, from, to: TOKEN, type: "0x0" }
+  const input = concat(["0xa9059cbb", pad(to), word(value)])
   const gasUsed = "0xc350"
   const frame = { type: "CALL", gas: gasUsed, gasUsed }
   const payment = { ...frame, from: TOKEN, to: RECIPIENT, value: toHex(value), input: "0x" }
@@ -63,13 +78,13 @@ const makeBlock = (label: number, number: number, parent: number | undefined) =>
     label: value,
     trace: {
       txHash: transactionHash,
-      result: { ...frame, from: SENDER, to: TOKEN, value: "0x0", input, calls: [payment] },
+      result: { ...frame, from, to: TOKEN, value: "0x0", input, calls: [payment] },
     },
     header: {
       number: place.blockNumber,
       hash: place.blockHash,
       parentHash: parent === undefined ? word(0) : blockHash(parent),
-      timestamp: toHex(1_700_000_000 + number),
+      timestamp: toHex(genesisTime + number),
       miner: address("e"),
       gasUsed,
       gasLimit: "0x1c9c380",
@@ -178,13 +193,13 @@ const answer = (blocks: ReadonlyArray<Block>, droppedState: number, { method, pa
   }
 }
 
-const makeBlocks = (labels: ReadonlyArray<number>) => labels.map((label, i) => makeBlock(label, i, labels[i - 1]))
-
 /**
  * A node whose chain is a list of labels. A label decides a block's hash, its state, and the value of its one transfer.
  * A fraction changes only the hash, so the block 3.1 mines the transaction of the block 3 again.
  */
-export const startNode = Effect.fnUntraced(function* (labels: ReadonlyArray<number>) {
+export const startNode = Effect.fnUntraced(function* (labels: ReadonlyArray<number>, options: Options = {}) {
+  const makeBlocks = (chain: ReadonlyArray<number>) =>
+    chain.map((label, i) => makeBlock(label, i, chain[i - 1], options))
   let blocks = makeBlocks(labels)
   let droppedState = -1
   let callsHang = false

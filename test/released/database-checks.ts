@@ -1,29 +1,20 @@
 /* What today's code must show and send when it continues from the database of a release. */
-import { readFileSync, writeFileSync } from "node:fs"
-import { join } from "node:path"
-import { gunzipSync } from "node:zlib"
+import { readFileSync } from "node:fs"
+import { isDeepStrictEqual } from "node:util"
 import { assert, beforeAll, describe, it } from "@effect/vitest"
 import { layerPostgres, layerSqlite } from "blockwatcher"
 import { Effect } from "effect"
 import { nameIn } from "../support/postgres.ts"
-import { temporaryFolder } from "../support/process.ts"
 import { sharedPostgres } from "../support/shared-postgres.ts"
 import { type AfterUpgrade, afterUpgrade, FINAL_CHAIN } from "./after-upgrade.ts"
 import type { BeforeUpgrade } from "./before-upgrade.ts"
+import { runCommand, TODAY } from "./command.ts"
 import { bodyOf } from "./receivers.ts"
-import { isSince, recorded, type Release } from "./releases.ts"
+import { isSince, recorded, type Release, RELEASES } from "./releases.ts"
 import { TRANSFER_SINKS } from "./resources.ts"
 import { isLasting, missing } from "./shapes.ts"
-import { runCommand } from "./surface.ts"
+import { unpack, unpackToFile } from "./unpack.ts"
 import type { StoredMatch } from "./watches/questions.ts"
-
-const unpack = (release: Release, name: string) => gunzipSync(readFileSync(recorded(release, `${name}.gz`)))
-
-const unpackToFile = Effect.fnUntraced(function* (release: Release, name: string) {
-  const path = join(yield* temporaryFolder, name)
-  writeFileSync(path, unpack(release, name))
-  return path
-})
 
 const OPEN = {
   "sqlite database": (release: Release) =>
@@ -37,8 +28,7 @@ const OPEN = {
   "sqlite backup": Effect.fnUntraced(function* (release: Release) {
     const backup = yield* unpackToFile(release, "sqlite.backup")
     const path = `${backup}.db`
-    const root = join(import.meta.dirname, "../..")
-    yield* runCommand(root, ["restore", "--move", backup], { BLOCKWATCHER_DATABASE_URL: `sqlite:${path}` }, 0)
+    yield* runCommand(TODAY, ["restore", "--move", backup], { BLOCKWATCHER_DATABASE_URL: `sqlite:${path}` }, 0)
     return layerSqlite({ path })
   }),
 }
@@ -63,7 +53,7 @@ const withReceived = (delivery: string): string => delivery.replace(/"value":("\
 /** Each release adds steps, and on a busy machine those of the latest take over five minutes. */
 const UPGRADE_TIMEOUT_MS = 900_000
 
-export type Case = readonly [name: keyof typeof OPEN, release: Release]
+type Case = readonly [name: keyof typeof OPEN, release: Release]
 
 const declareChecks = ([name, release]: Case) => {
   const recording = readFileSync(recorded(release, `${name.split(" ")[0]}.json`), "utf8")
@@ -318,11 +308,21 @@ const declareChecks = ([name, release]: Case) => {
 }
 
 /** The databases that a release has recorded. */
-export const databasesOf = (release: Release): ReadonlyArray<Case> => [
+const databasesOf = (release: Release): ReadonlyArray<Case> => [
   ["sqlite database", release],
   ["postgres database", release],
   ...(isSince(release, "b9a265bb") ? [["sqlite backup", release] as const] : []),
 ]
+
+/** It needs migrations, and has fewer steps than the databases of later releases. */
+export const QUICK_CASE: Case = ["sqlite database", "0.5.0"]
+
+/** Those of the oldest release pass every migration, and those of the latest hold the most. */
+export const EXTENDED_CASES = [...databasesOf("7fd116e"), ...databasesOf("0.12.0")]
+
+export const SLOW_CASES = RELEASES.flatMap(databasesOf).filter(
+  (one) => ![QUICK_CASE, ...EXTENDED_CASES].some((other) => isDeepStrictEqual(one, other)),
+)
 
 export const describeDatabases = (cases: ReadonlyArray<Case>): void => {
   for (const [name, release] of cases) {

@@ -28,12 +28,6 @@ export const RELEASES = Object.keys(COMMITS) as ReadonlyArray<Release>
 export const isSince = (release: Release, first: Release): boolean =>
   RELEASES.indexOf(release) >= RELEASES.indexOf(first)
 
-/** Whether a release's slowest tests take turns in CI, because a later release has the same tables and the same steps. */
-export const takesTurns = (release: Release): boolean => isSince(release, "0.7.0") && !isSince(release, "0.11.0")
-
-/** The releases whose databases each run of CI opens. That of the oldest passes every migration. The others take turns. */
-export const ALWAYS_OPENED: ReadonlyArray<Release> = ["7fd116e", "0.5.0", "0.11.0"]
-
 /** The path of a file or folder in the recording of a release. */
 export const recorded = (release: Release, path = ""): string =>
   join(import.meta.dirname, "recorded", COMMITS[release], path)

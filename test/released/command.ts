@@ -7,6 +7,9 @@ import { distinct } from "./shapes.ts"
 
 type Variables = Readonly<Record<string, string>>
 
+/** The root of today's checkout. */
+export const TODAY = join(import.meta.dirname, "../..")
+
 const readManifest = (root: string): { bin: { blockwatcher: string }; exports: object; scripts: object } =>
   JSON.parse(readFileSync(join(root, "package.json"), "utf8"))
 

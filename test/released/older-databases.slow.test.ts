@@ -1,4 +1,0 @@
-import { databasesOf, describeDatabases } from "./database-checks.ts"
-import { RELEASES, takesTurns } from "./releases.ts"
-
-describeDatabases(RELEASES.filter(takesTurns).flatMap(databasesOf))
