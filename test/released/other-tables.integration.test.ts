@@ -5,16 +5,12 @@ import { layerPostgres } from "blockwatcher"
 import { nameIn } from "../support/postgres.ts"
 import { newDatabase, sharedPostgres } from "../support/shared-postgres.ts"
 import { isSince, RELEASES } from "./releases.ts"
-import { hasTodaysTables, postgresDump } from "./tables.ts"
+import { postgresDump } from "./tables.ts"
 
 const RENEW_LEASES = `UPDATE pipelines SET lease_owner = 'old-host boot namespace 4242 1 id cluster=old-host:1',
   lease_until = extract(epoch FROM clock_timestamp()) * 1000 + 600000`
 
-it("only 0.7.0 to 0.11.0 have today's tables", () => {
-  assert.deepStrictEqual(RELEASES.filter(hasTodaysTables), ["0.7.0", "0.8.0", "0.9.0", "0.10.0", "0.11.0"])
-})
-
-it.live.each(RELEASES.filter((release) => isSince(release, "b9a265bb") && !hasTodaysTables(release)))(
+it.live.each(RELEASES.filter((release) => isSince(release, "b9a265bb")))(
   "a server does not start while one of %s renews its leases",
   (release) =>
     Effect.gen(function* () {

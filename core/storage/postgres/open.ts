@@ -5,7 +5,7 @@ import { keepBeforeUpgrade } from "../backup/postgres-client.ts"
 import { managedEntities } from "../entities/index.ts"
 import { assignDatabaseId } from "../generation.ts"
 import { migrations, needsUpgrade, tooNew, unknownMigration } from "../migrations/index.ts"
-import { type SignOfLife, withoutOlderServers } from "../migrations/older-servers.ts"
+import { type Attempted, type IsAlive, refusalFor, withoutOlderServers } from "../migrations/older-servers.ts"
 import { logUpgrade } from "../migrations/progress.ts"
 import { DatabaseTooNew, DatabaseUnusable, type OpenError } from "../open-error.ts"
 import { CONTEXT_NAME } from "../orm.ts"
@@ -63,7 +63,8 @@ export const connect = (
 const migrate = async (
   { orm, pool, url }: Opened,
   context: Context.Context<never>,
-): Promise<ReadonlyArray<SignOfLife>> => {
+  isAlive: IsAlive,
+): Promise<Attempted> => {
   const database = shownAddress(Redacted.value(url))
   const lockHolder = await pool.connect()
   try {
@@ -76,14 +77,14 @@ const migrate = async (
     }
     if (found !== undefined) throw tooNew(database, found)
     const isUpgrade = needsUpgrade(executed)
-    const signs = isUpgrade ? await signsOfLife(lockHolder) : []
-    if (signs.length > 0) return signs
+    const signs = isUpgrade ? (await signsOfLife(lockHolder, executed)).filter(isAlive) : []
+    if (signs.length > 0) return { signs }
     const logEnd = isUpgrade ? logUpgrade(context, database, orm.migrator, executed) : undefined
     if (isUpgrade) await keepBeforeUpgrade(lockHolder)
     await orm.migrator.up()
     await lockHolder.query({ text: assignDatabaseId() })
     logEnd?.()
-    return []
+    return { signs: [] }
   } finally {
     // Closing the connection releases the lock.
     lockHolder.release(true)
@@ -96,6 +97,7 @@ const migrate = async (
  */
 const migrated = Effect.fnUntraced(function* (endpoint: Endpoint) {
   const { url } = endpoint
+  const database = shownAddress(Redacted.value(url))
   const context = yield* Effect.context<never>()
   const clients = new Set<NativeClient>()
   let isGivenUp = false
@@ -106,14 +108,16 @@ const migrated = Effect.fnUntraced(function* (endpoint: Endpoint) {
   yield* connect(endpoint, "migrations", takeNote).pipe(
     Effect.flatMap((opened) =>
       withoutOlderServers(
-        shownAddress(Redacted.value(url)),
-        Effect.tryPromise({
-          try: () => migrate(opened, context),
-          catch: (cause) =>
-            cause instanceof DatabaseTooNew || cause instanceof DatabaseUnusable
-              ? cause
-              : unusable(Redacted.value(url), cause),
-        }),
+        database,
+        (isAlive) =>
+          Effect.tryPromise({
+            try: () => migrate(opened, context, isAlive),
+            catch: (cause) =>
+              cause instanceof DatabaseTooNew || cause instanceof DatabaseUnusable
+                ? cause
+                : unusable(Redacted.value(url), cause),
+          }),
+        (renewed) => new DatabaseUnusable({ database, ...refusalFor(renewed) }),
       ),
     ),
     Effect.onInterrupt(() =>

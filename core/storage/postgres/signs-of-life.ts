@@ -1,4 +1,13 @@
-import { currentLeases, type LeaseRow, type SignOfLife, signsIn } from "../migrations/older-servers.ts"
+import {
+  ANNOUNCEMENTS,
+  currentLeases,
+  FIRST_WITH_ANNOUNCEMENTS,
+  type KnownActionRow,
+  type LeaseRow,
+  type SignOfLife,
+  signsIn,
+  signsInAnnouncements,
+} from "../migrations/older-servers.ts"
 import type { NativeClient, NativeResult } from "./native.ts"
 import { SERVER_SESSIONS } from "./schema.ts"
 
@@ -20,14 +29,19 @@ const LISTENERS = `SELECT pid, until FROM (
     WHERE pid IN (${SERVER_SESSIONS}) AND (query = 'SELECT 1' OR query LIKE 'LISTEN blockwatcher%')) AS sessions
   WHERE until > ${NOW_MS}`
 
-/** What shows that servers use this database. */
-export const signsOfLife = async (client: NativeClient): Promise<ReadonlyArray<SignOfLife>> => {
+/** What shows that servers use this database, which has had the migrations `executed`. */
+export const signsOfLife = async (
+  client: NativeClient,
+  executed: ReadonlyArray<string>,
+): Promise<ReadonlyArray<SignOfLife>> => {
   const read = async <Row>(text: string) =>
     ((await client.query({ text, rowMode: "array" })) as NativeResult).rows as Array<Row>
   const leases = await read<LeaseRow>(currentLeases(NOW_MS))
   const listeners = await read<readonly [pid: number, until: number]>(LISTENERS)
+  const announcements = executed.includes(FIRST_WITH_ANNOUNCEMENTS) ? await read<KnownActionRow>(ANNOUNCEMENTS) : []
   return [
     ...signsIn(leases),
+    ...signsInAnnouncements(announcements),
     ...listeners.map(([pid, until]) => ({ text: `it is connected as the session ${pid} of pg_stat_activity`, until })),
   ]
 }

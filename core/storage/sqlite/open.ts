@@ -5,7 +5,18 @@ import { dirname } from "node:path"
 import { codeOf } from "../error.ts"
 import { assignDatabaseId } from "../generation.ts"
 import { migrations, needsUpgrade, tooNew, unknownMigration } from "../migrations/index.ts"
-import { currentLeases, type LeaseRow, signsIn, withoutOlderServers } from "../migrations/older-servers.ts"
+import {
+  ANNOUNCEMENTS,
+  currentLeases,
+  FIRST_WITH_ANNOUNCEMENTS,
+  type IsAlive,
+  type KnownActionRow,
+  type LeaseRow,
+  refusalFor,
+  signsIn,
+  signsInAnnouncements,
+  withoutOlderServers,
+} from "../migrations/older-servers.ts"
 import { logUpgrade } from "../migrations/progress.ts"
 import { eventTablesExist, SHARED_DATABASE_ADVICE } from "../event-tables.ts"
 import { DatabaseUnusable, type OpenError } from "../open-error.ts"
@@ -103,11 +114,17 @@ const backUp = (path: string): Effect.Effect<void, DatabaseUnusable> =>
     ),
   )
 
-/** What shows that servers use this database. */
-const signsOfLife = (native: Native) => signsIn(rows<LeaseRow>(native, currentLeases(`${Date.now()}`)).all())
+/** What shows that servers use this database, which has had the migrations `executed`. */
+const signsOfLife = (native: Native, executed: ReadonlyArray<string>) => {
+  const leases = rows<LeaseRow>(native, currentLeases(`${Date.now()}`)).all()
+  const announcements = executed.includes(FIRST_WITH_ANNOUNCEMENTS)
+    ? rows<KnownActionRow>(native, ANNOUNCEMENTS).all()
+    : []
+  return [...signsIn(leases), ...signsInAnnouncements(announcements)]
+}
 
 /** Migrates the tables, unless there are signs that an older server uses them, which it then returns. */
-const migrate = ({ orm, native }: Opened, path: string) => {
+const migrate = ({ orm, native }: Opened, path: string, isAlive: IsAlive) => {
   const step = <A>(work: () => Promise<A>) =>
     Effect.tryPromise({
       try: work,
@@ -126,8 +143,8 @@ const migrate = ({ orm, native }: Opened, path: string) => {
     const found = unknownMigration(executed)
     if (found !== undefined) return yield* tooNew(path, found)
     const isUpgrade = needsUpgrade(executed)
-    const signs = isUpgrade ? yield* step(async () => signsOfLife(native)) : []
-    if (signs.length > 0) return signs
+    const signs = isUpgrade ? yield* step(async () => signsOfLife(native, executed).filter(isAlive)) : []
+    if (signs.length > 0) return { signs }
     const logEnd = isUpgrade ? logUpgrade(yield* Effect.context<never>(), path, orm.migrator, executed) : undefined
     if (isUpgrade) yield* backUp(path)
     yield* step(async () => {
@@ -135,7 +152,7 @@ const migrate = ({ orm, native }: Opened, path: string) => {
       native.exec(`${assignDatabaseId()}; COMMIT`)
     })
     logEnd?.()
-    return []
+    return { signs: [] }
   }).pipe(
     Effect.ensuring(Effect.sync(() => void (native.inTransaction && native.exec("ROLLBACK")))),
     forgettingMigratorEntities,
@@ -150,14 +167,21 @@ export const open = Effect.fn("Storage.open")(function* (
   const opened = yield* connect(path)
   // Each step takes many ms without I/O, and a backtest opens a database while networks run.
   yield* Effect.yieldNow
-  const attempt = migrate(opened, path).pipe(
-    whileLocked("open"),
-    Effect.catchTag("StorageError", (cause) =>
-      Effect.fail(new DatabaseUnusable({ database: path, reason: cause.reason, advice: advise("SQLITE_BUSY"), cause })),
-    ),
-    Effect.uninterruptible,
+  const attempt = (isAlive: IsAlive) =>
+    migrate(opened, path, isAlive).pipe(
+      whileLocked("open"),
+      Effect.catchTag("StorageError", (cause) =>
+        Effect.fail(
+          new DatabaseUnusable({ database: path, reason: cause.reason, advice: advise("SQLITE_BUSY"), cause }),
+        ),
+      ),
+      Effect.uninterruptible,
+    )
+  yield* withoutOlderServers(
+    path,
+    attempt,
+    (renewed) => new DatabaseUnusable({ database: path, ...refusalFor(renewed) }),
   )
-  yield* withoutOlderServers(path, attempt)
   yield* Effect.yieldNow
   return opened
 })
