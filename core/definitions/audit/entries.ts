@@ -2,12 +2,11 @@ import { Clock, Effect, Struct } from "effect"
 import { backgroundJob } from "../../plugin/background-job.ts"
 import { InvalidPosition, Refused } from "../error.ts"
 import type { Json, JsonObject } from "../../model/fields.ts"
-import { isPlainObject } from "../../model/input.ts"
 import type { Plugins } from "../../plugin/registry.ts"
-import { shownConfig } from "../../plugin/secrets/mask.ts"
 import type { StorageError } from "../../storage/error.ts"
 import type { AuditFilter, AuditOutcome, AuditRow } from "../../storage/operations/audit.ts"
 import type { Storage } from "../../storage/storage.ts"
+import { maskedAgain } from "./mask-again.ts"
 import { errorOf } from "./outcome.ts"
 
 /** One entry of the audit log: who asked for which operation, when, and what came of it. */
@@ -67,19 +66,6 @@ const entryOf = ({ seq, details, code, ...row }: AuditRow & { readonly seq: numb
   cursor: cursorOf(seq),
   error: errorOf({ outcome: row.outcome, code }),
 })
-
-/**
- * Masks the configs in an entry again, because releases up to 0.7.0 stored the `Redacted` values of plugins, and 0.8.0
- * the hosts of such URLs.
- */
-const maskedAgain = (plugins: Plugins["Service"], entry: AuditEntry): AuditEntry => {
-  const masked = (definition: unknown) => {
-    if (!isPlainObject(definition) || !isPlainObject(definition["config"])) return definition
-    const plugin = plugins[entry.kind === "sink" ? "sink" : "source"](String(definition["module"]))
-    return { ...definition, config: shownConfig(definition["config"], plugin) }
-  }
-  return { ...entry, before: masked(entry.before) as Json, after: masked(entry.after) as Json }
-}
 
 const filterOf = ({ actor, resource }: AuditPageRequest): AuditFilter["by"] => {
   if (actor !== undefined) return { column: "actor", value: actor }

@@ -13,6 +13,7 @@
  */
 import { Context, Effect, Fiber, Layer, Scope } from "effect"
 import { pruneAuditLog } from "../../definitions/audit/entries.ts"
+import { maskAuditLog } from "../../definitions/audit/mask-again.ts"
 import type { ResourceKind } from "../../model/resource.ts"
 import type { Egress } from "../../plugin/egress.ts"
 import { Plugins } from "../../plugin/registry.ts"
@@ -210,6 +211,7 @@ const makeEngine = Effect.fnUntraced(function* (settings: EngineSettings, public
   const deletions = yield* makeDeletions(parts, writer)
   for (const job of engineJobs(parts, writer, deletions)) yield* Effect.forkIn(job, scope)
   yield* Effect.forkIn(pruneAuditLog(storage, settings.auditRetentionMs ?? AUDIT_RETENTION_MS), scope)
+  yield* Effect.forkIn(maskAuditLog(storage, plugins), scope)
 
   const putOnly = (set: CheckedSet, seeds: ReadonlyArray<SeedRecord>) =>
     put(parts, writer, set, seeds, NOTHING_DELETED, (take) => take([]))

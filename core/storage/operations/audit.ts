@@ -4,7 +4,7 @@ import { columnsOf, rowOf, type RowOf } from "../columns.ts"
 import { AuditEntity } from "../entities/changes.ts"
 import type { StorageError } from "../error.ts"
 import { execute } from "../orm.ts"
-import { type Database, type Queries, type Read, run } from "../queries.ts"
+import { all, type Database, type Queries, type Read, run } from "../queries.ts"
 import { among, indexedBy, type Sql, sql, unindexed } from "../sql.ts"
 
 /** How an audited operation ended. `REFUSED` changed nothing, and `FAILED` may have done a part of its work. */
@@ -34,6 +34,12 @@ export interface AuditFilter {
   readonly changesOnly: boolean
 }
 
+/** A row of the audit log. It has `details` only if it is about a network or a sink, whose configs can hold secrets. */
+export interface AuditedConfig extends Pick<AuditRow, "id" | "kind"> {
+  readonly seq: number
+  readonly details: string | null
+}
+
 export interface AuditOperations {
   /** Adds a row, or completes the one with its id. An outcome that is known stays. */
   readonly putAuditRow: (row: AuditRow) => Effect.Effect<void, StorageError>
@@ -42,6 +48,10 @@ export interface AuditOperations {
     filter: AuditFilter,
     page: { readonly before: number; readonly limit: number },
   ) => Read<ReadonlyArray<AuditRow & { readonly seq: number }>>
+  /** The `limit` rows after a `seq`, oldest first. */
+  readonly auditedConfigs: (after: number, limit: number) => Read<ReadonlyArray<AuditedConfig>>
+  /** Replaces the `details` of a row with a version that has fewer secrets, unless they have changed meanwhile. */
+  readonly maskAuditRow: (id: string, details: string, masked: string) => Effect.Effect<void, StorageError>
   /** Among the oldest `limit` rows, deletes those from before a time. Returns their number. */
   readonly pruneAudit: (before: number, limit: number) => Effect.Effect<number, StorageError>
   /** Deletes up to `limit` of an actor's rows without effect, but not the newest `keep`. */
@@ -89,6 +99,9 @@ export const auditSql = {
   auditRows: newest("effect", NO_EFFECT),
   auditRowsOfActor: newest("actor", "actor = $4 AND no_effect"),
   auditRowsOfResource: newest("resource", "resource = $4 AND no_effect"),
+  auditedConfigs: sql`SELECT seq, id, kind, CASE WHEN kind IN ('network', 'sink') THEN details END
+    FROM blockwatcher_audit WHERE seq > $1 ORDER BY seq LIMIT $2`,
+  maskAuditRow: sql`UPDATE blockwatcher_audit SET details = $3 WHERE id = $1 AND details = $2`,
   pruneAudit: sql`DELETE FROM blockwatcher_audit
     WHERE seq ${among(sql`SELECT seq FROM blockwatcher_audit WHERE seq > 0 ORDER BY seq LIMIT $2`)} AND created_at < $1`,
   trimAudit: sql`DELETE FROM blockwatcher_audit WHERE seq ${among(sql`SELECT seq
@@ -128,6 +141,17 @@ export const auditOperations = ({ read }: Database): AuditOperations => ({
         found.push(...(yield* ROW.all(statement, noEffect, before, limit, ...values)))
       }
       return found.toSorted((a, b) => b.seq - a.seq).slice(0, limit)
+    }),
+
+  auditedConfigs: (after, limit) =>
+    read("auditedConfigs", function* () {
+      const rows = yield* all<[number, string, string | null, string | null]>(auditSql.auditedConfigs, after, limit)
+      return rows.map(([seq, id, kind, details]) => ({ seq, id, kind, details }))
+    }),
+
+  maskAuditRow: (id, details, masked) =>
+    read("maskAuditRow", function* () {
+      yield* run(auditSql.maskAuditRow, id, details, masked)
     }),
 
   pruneAudit: (before, limit) => read("pruneAudit", () => run(auditSql.pruneAudit, before, limit)),

@@ -58,6 +58,22 @@ export const audit = (test: Test): void => {
       assert.deepStrictEqual([(yield* storage.resources).monitors.length, (yield* rowsOf()).length], [1, 250])
     }))
 
+  test("the details of networks and sinks are read in steps, and masked unless they have changed", () =>
+    Effect.gen(function* () {
+      const storage = yield* Storage
+      const rows = [row("a", { kind: "sink" }), row("b"), row("c", { kind: "network" })]
+      for (const one of rows) yield* storage.putAuditRow(one)
+      const { details } = row("a")
+      yield* storage.maskAuditRow("a", details, "masked")
+      yield* storage.maskAuditRow("c", "other details", "masked")
+      const first = yield* storage.auditedConfigs(0, 2)
+      const second = yield* storage.auditedConfigs(first.at(-1)!.seq, 2)
+      assert.deepStrictEqual(
+        [first, second].map((page) => page.map((one) => one.details)),
+        [["masked", null], [details]],
+      )
+    }))
+
   test("rows are filtered, trimmed by actor and pruned in steps", () =>
     Effect.gen(function* () {
       const storage = yield* Storage

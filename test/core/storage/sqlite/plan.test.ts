@@ -88,6 +88,7 @@ describe("hot statements", () => {
     "auditRows",
     "auditRowsOfActor",
     "auditRowsOfResource",
+    "auditedConfigs",
     "pruneAudit",
     "trimAudit",
   ]
