@@ -23,8 +23,8 @@ export interface EventStoreOptions {
   /** The entity property that holds the tenant. Entities without it are shared. Default: `tenant`. */
   readonly tenantProperty?: string
   /**
-   * Whether `orm.em` stands for the action's `em` during a run. Default: true. With false, it is MikroORM's plain manager,
-   * as in 0.8.0: its writes commit by themselves, and every rerun repeats them.
+   * Whether `orm.em` stands for the action's `em` during a run. Default: true. With false, it is MikroORM's plain manager:
+   * its writes commit by themselves, and every rerun repeats them.
    */
   readonly joinRuns?: boolean
 }

@@ -67,7 +67,7 @@ export const stampOf = async (em: EntityManager, version: number): Promise<strin
 
 /**
  * The stamp of the latest version, and what changed after a known one. `ids` is null if the log cannot tell: the known
- * version is too old or was undone by a restore, or a release before c8cbbf5 made one of the changes.
+ * version is too old, or was undone by a restore.
  */
 export const readLog = async (
   em: EntityManager,

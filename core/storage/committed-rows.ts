@@ -72,7 +72,7 @@ export interface WaitTerms {
   readonly mustWait: (recipient: string) => boolean
 }
 
-/** The `WaitTerms` of a write. A program that calls `Storage` itself may give none, as 0.7.0 allows, and then nothing waits. */
+/** The `WaitTerms` of a write. If its caller gives none, nothing waits. */
 export const waitTermsOf = ({
   mustWait = () => false,
 }: {

@@ -15,10 +15,7 @@ export const recipientOfAction = (action: string): string => OF_ACTION + action
 
 const TO_PARK = "/parked"
 
-/**
- * The name for an action's unconfirmed deliveries that are parked when they are released, so that no retry runs them early.
- * Release 0.9.0 takes it for an unknown action, and lets them wait.
- */
+/** The name for an action's unconfirmed deliveries that are parked when they are released, so that no retry runs them early. */
 export const parkingRecipientOf = (action: string): string => recipientOfAction(action) + TO_PARK
 
 export const isParking = (recipient: string): boolean => recipient.slice(OF_ACTION.length).endsWith(TO_PARK)
@@ -39,9 +36,6 @@ export const codeAndReasonSql = (state: string): string =>
 /** The action that a recipient stands for, or null if it is a sink. */
 export const actionOf = (recipient: string): string | null =>
   recipient.startsWith(OF_ACTION) ? recipient.split("/")[1]! : null
-
-/** The type under which a process announces that an action has `confirmations`, so that a downgrade knows it. */
-export const WAITS_FOR_CONFIRMATIONS = "waits for confirmations"
 
 /** The type under which a process announces that an action has a call that is not `safe`, so that a rewind can warn. */
 export const MAKES_CHANGING_CALLS = "makes changing calls"

@@ -1,7 +1,4 @@
-/*
- * What restores did to a network's feed. Each is the value of a source record that every release since b9a265bb hides
- * from sources.
- */
+/* What restores did to a network's feed. Each is the value of a source record that is hidden from sources. */
 import { type Cursor, minCursor } from "../model/cursor.ts"
 import type { SourceRecord } from "../plugin/contract/source.ts"
 import { RESET_RECORD, RESTORED_RECORD } from "./generation.ts"

@@ -101,7 +101,7 @@ export const checkClient = (
     }
     const denied = yield* attempt(() => findDeniedByPolicies(client, tx, { schema, role, rights: NEEDED }))
     if (denied?.stopsEveryRun) return yield* unusable({ problem: denied.problem, advice: denied.advice })
-    // Release 0.10.0 accepted such a client, and its actions may never use those tables.
+    // Its actions may never use those tables, so this is no reason to refuse it.
     if (denied) yield* Effect.logWarning(`the client of action "${action}" ${denied.problem}. ${denied.advice}`)
     if (client.schemaTool !== undefined && home === schema) {
       yield* Effect.logWarning(

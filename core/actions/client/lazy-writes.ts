@@ -38,7 +38,7 @@ export const refusingLazyKysely = async <Tx>(tx: Tx, work: (tx: Tx) => Promise<v
   let hasEnded = false
   const counting = (tx as { withPlugin(plugin: object): Tx }).withPlugin({
     transformQuery: ({ node }: { node: { kind: string } }) => {
-      // Older versions would send the query after the rollback, where it commits by itself.
+      // Older versions of Kysely would send the query after the rollback, where it commits by itself.
       if (hasEnded) throw new Error(RUN_HAS_ENDED)
       if (KYSELY_WRITES.has(node.kind)) writes.noteRun(1)
       return node

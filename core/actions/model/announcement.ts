@@ -37,7 +37,7 @@ export interface Declaration extends DeployOptions {
   readonly actions: ReadonlyArray<AnnouncedAction>
   /**
    * The processes of other services that were running one of its retired names when it started. If one of them is killed
-   * before its next renewal, nothing else shows that it was still alive then. 0.11.0 does not record them.
+   * before its next renewal, nothing else shows that it was still alive then. 0.11.0 did not record them.
    */
   readonly spares?: ReadonlyArray<string>
 }

@@ -4,7 +4,7 @@ import { counted } from "../../base/format.ts"
 import { CAUSES } from "../../model/causes.ts"
 import { MAYBE_DUPLICATE } from "../../storage/events.ts"
 import type { StuckAction } from "../model/stuck-action.ts"
-import { actionsNamed, processRunning } from "../model/subscriptions.ts"
+import { processRunning } from "../model/subscriptions.ts"
 import { readAppliers } from "../store/applied.ts"
 import type { StoreFailed } from "../store/error.ts"
 import { readKnownUntil } from "../store/known-actions.ts"
@@ -83,8 +83,6 @@ export const findMissingActions = Effect.fnUntraced(function* (
       store.read("read known actions", (session) => readKnownUntil(session, name)),
     )
     const isOverdue = Math.max(...knownUntil) <= now
-    // 0.9.0 announces only until when it knows a name.
-    if (!isOverdue && actionsNamed(subscriptions, name).length === 0) continue
     const parked = yield* countInStores(stores, name, "parked", MAYBE_DUPLICATE.code)
     const failed = yield* countInStores(stores, name, "failed", "unknown_action")
     // Only a process that runs actions fails them, and none may be left.

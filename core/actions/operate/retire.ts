@@ -7,7 +7,6 @@ import { actionsNamed, processRunning, type Subscriptions } from "../model/subsc
 import { markStopped, writeAnnouncement } from "../store/announcements.ts"
 import { readAppliers } from "../store/applied.ts"
 import type { StoreFailed } from "../store/error.ts"
-import { readKnownUntil } from "../store/known-actions.ts"
 import type { Store } from "../store/store.ts"
 import { readActions } from "../store/views.ts"
 import { type EndedWork, endWork, otherStoreOf } from "../subscribers/ended-names.ts"
@@ -49,11 +48,6 @@ const findObstacle = Effect.fnUntraced(function* (
   const [latest] = actionsNamed(subscriptions, action)
   if (latest !== undefined && latest.name !== action)
     return `it is another name of the action "${latest.name}", which runs its deliveries`
-  const isAnnounced = subscriptions.announcements.some(({ actions }) => actions.some(({ name }) => name === action))
-  const knownUntil = yield* store.read("read known actions", (session) => readKnownUntil(session, action))
-  // 0.9.0 announces only until when it knows a name.
-  if (!isAnnounced && !subscriptions.retired.has(action) && knownUntil > (yield* Clock.currentTimeMillis))
-    return `a process may still have it; try again after ${new Date(knownUntil).toISOString()}`
   const other = yield* otherStoreOf(store, written, action)
   if (other === undefined) return undefined
   return `it records its calls in the event store "${other}", but this process has "${written.name}"; retire it at a process with that eventStore`

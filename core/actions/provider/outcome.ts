@@ -1,7 +1,4 @@
-/*
- * Converts between the outcome of a call and its record. A failure is stored as `KIND JSON`. That is not valid JSON, so
- * a process of release 7fd116e cannot mistake it for a result.
- */
+/* Converts between the outcome of a call and its record. A failure is stored as `KIND JSON`. */
 import { Cause, Effect, Result, Schema } from "effect"
 import { problemsText } from "../../model/problem.ts"
 import { effectOf } from "../../plugin/guard/call.ts"

@@ -1,7 +1,6 @@
-import { Clock, Effect } from "effect"
+import { Effect } from "effect"
 import { isOtherAction, processRunning } from "../model/subscriptions.ts"
 import { readAppliers } from "../store/applied.ts"
-import { readKnownUntil } from "../store/known-actions.ts"
 import type { Store } from "../store/store.ts"
 import { makeReader, readSubscriptions } from "../subscribers/announce.ts"
 import type { Registry } from "../subscribers/registry.ts"
@@ -12,17 +11,13 @@ import type { Registry } from "../subscribers/registry.ts"
  * service, or that has applied one of the action's matches too.
  */
 export const readUndeclaredNames = Effect.fnUntraced(function* (written: Store, { actions }: Registry, action: string) {
-  const now = yield* Clock.currentTimeMillis
   const subscriptions = yield* readSubscriptions(written, yield* makeReader)
-  const announced = new Set(subscriptions.announcements.flatMap((one) => one.actions.map(({ name }) => name)))
   const isRuledOut = (name: string) =>
     isOtherAction(subscriptions, name, action) || processRunning(subscriptions, name) !== undefined
   return yield* written.read("read the actions that have applied matches", async (session) => {
     const undeclared = (await readAppliers(session)).filter((name) => !actions.has(name))
     const former: Array<string> = []
     for (const name of undeclared.filter((one) => !isRuledOut(one))) {
-      // 0.9.0 announces only until when it knows a name.
-      if (!announced.has(name) && (await readKnownUntil(session, name)) > now) continue
       const shared = await session.all(
         `select 1 as found from blockwatcher_applied_matches a join blockwatcher_applied_matches b on b.match_id = a.match_id
           where a.action = ? and b.action = ? and a.match_id not like 'payment:%' limit 1`,

@@ -1,6 +1,6 @@
 /*
  * Counts the crashes that have cut off a delivery since its last result. The counts are the digits of a negative number
- * in the column `reader`, which 0.9.0 reads only for an unreadable payload. For example, -121 means
+ * in the column `reader`, which otherwise has a value only for an unreadable payload. For example, -121 means
  * one crash among other deliveries, two alone, and that the latest run is alone too.
  */
 import type { Session } from "./session.ts"

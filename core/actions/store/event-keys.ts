@@ -1,6 +1,6 @@
 /*
  * Stores each keyed event once. Its key is the row `event:<id>` among the handled deliveries. The row stays for ever,
- * because the sweeps of all releases delete only the rows that they can name by a delivery.
+ * because the sweep deletes only the rows that it can name by a delivery.
  */
 import { Iterable } from "effect"
 import { canonicalJson } from "../../model/canonical.ts"

@@ -38,7 +38,7 @@ export const eventStoreMark = (action: string, store: string): Subscriber => ({
   type: store,
 })
 
-/** The event stores that these actions have written to, and until when a process has announced each. 0.10.0 announces none. */
+/** The event stores that these actions have written to, and until when a process has announced each. 0.10.0 announced none. */
 export const readEventStores = async (
   session: Session,
   actions: ReadonlyArray<string>,

@@ -1,6 +1,6 @@
 /*
  * Notes are small facts that outlast a process. Each is a row of `blockwatcher_runs` under a subject that no run has, so no
- * sweep takes it and earlier releases ignore it. A note never changes, so processes need no lock to write the same one.
+ * sweep takes it. A note never changes, so processes need no lock to write the same one.
  */
 import type { Session } from "./session.ts"
 

@@ -1,5 +1,5 @@
 import { Schema } from "effect"
-import { MAKES_CHANGING_CALLS, matchType, WAITS_FOR_CONFIRMATIONS } from "../../storage/events.ts"
+import { MAKES_CHANGING_CALLS, matchType } from "../../storage/events.ts"
 import type { Action, Subscription } from "../define/action.ts"
 import { type Reader, readerOf } from "../define/payload.ts"
 import { type Subscriptions, subscriptionsOf } from "../model/subscriptions.ts"
@@ -75,7 +75,6 @@ export const makeRegistry = (
     ...Array.from(readers.get(action)!, ([type, { onlyRetractions }]) =>
       onlyRetractions ? retractionsOf(type) : type,
     ),
-    ...(action.confirmations ? [WAITS_FOR_CONFIRMATIONS] : []),
     ...(makesChangingCalls(action) ? [MAKES_CHANGING_CALLS] : []),
   ]
   const subscribers = Map.groupBy(

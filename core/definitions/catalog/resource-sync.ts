@@ -19,8 +19,8 @@ import { whyMissing } from "../../plugin/loader/missing.ts"
 
 /*
  * Catches up with the changes of other processes. It reads only the resources that the log of changes names, unless the
- * process is too far behind, a release before c8cbbf5 made a version without logging it, or a restore undid the version
- * that it knows. Each version has a random stamp for that, because its number can come again.
+ * process is too far behind, or a restore undid the version that it knows. Each version has a random stamp for that,
+ * because its number can come again.
  */
 
 interface Local {

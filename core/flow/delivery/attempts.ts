@@ -55,10 +55,7 @@ export const outcomeOf = (seq: number, attempts: number, end: Death | Delivered 
   return receipt === undefined ? outcome : { ...outcome, receipt }
 }
 
-/**
- * The dead-letter reason for an error, prefixed with its class. After a downgrade, the releases up to b9a265bb
- * decide by that prefix, because they store no cause.
- */
+/** The dead-letter reason for an error, prefixed with its class, by which dead letters are grouped. */
 export const reasonOf = (error: DeliveryError): string => {
   switch (error._tag) {
     case "Transient":

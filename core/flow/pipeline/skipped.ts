@@ -40,8 +40,8 @@ const STREAK_MS = 30_000
 const KEPT_GAPS = 24
 
 /**
- * The reasons of the ranges that release 0.4.0 stored without a code. It knows them by these texts, so they must not
- * change.
+ * The reasons of two kinds of range. Release 0.4.0 stored such ranges without a code, so `withCode` knows them by these
+ * texts, which must not change.
  */
 export const REASONS = {
   plugin_missing:

@@ -4,7 +4,7 @@ import type { DeadCause } from "../../storage/dead-letter.ts"
 /** How long deliveries wait for a new secret after the receiver has refused the current one. */
 const WAIT_MS = 60_000
 
-/** Ends the reason of a refusal, followed by a time. After a downgrade, release b9a265bb finds its dead letters by it. */
+/** Ends the reason of a refusal, followed by a time. It tells an operator that the dead letter needs no replay. */
 const MARK = "; sent again when the secret changes, which was read at "
 
 export const isUnauthorized = (error: DeliveryError): boolean =>

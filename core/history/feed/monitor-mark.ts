@@ -5,8 +5,8 @@
  * passes that position to the stream of "transfers", which had only reached item 40. The transfers in between would be
  * skipped. So the position also names its monitor, and the stream of another monitor refuses it.
  *
- * The name is kept among the positions of the networks, as a mark that no network can be called. `feed.open`, GraphQL
- * and earlier releases therefore accept such a position like any other.
+ * The name is kept among the positions of the networks, as a mark that no network can be called. `feed.open` and GraphQL
+ * therefore accept such a position like any other.
  */
 import { InvalidPosition } from "../../definitions/error.ts"
 import type { Positions } from "./position.ts"

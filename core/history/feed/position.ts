@@ -10,7 +10,8 @@
  *   2. the network that the request named, or null for all networks
  *   3. the last position read in each network, and the database's id under the name "@"
  *   4. the positions at which paging ends. It may be null only if the fifth part follows
- *   5. the network of the item that the token points at, which must be one of those in the third part
+ *   5. the network of the item that the token points at, which must be one of those in the third part. It may be
+ *      left out if that has only one
  *
  * For example, a reader of all networks of database 7 has read mainnet up to 120 and base up to 45. Its token is
  * `[1, null, { "mainnet": 120, "base": 45, "@": 7 }]`. A server of database 8 refuses it, because its item 120 is another one.
@@ -51,11 +52,7 @@ export interface TokenScope {
 
 const VERSION = 1
 
-/**
- * The database's id is written among the positions, under a name that no network can have. Releases before 0.4.0 take
- * it for a deleted network, so tokens also work after a downgrade, and at a server of a cluster that is not upgraded
- * yet.
- */
+/** The database's id is written among the positions, under a name that no network can have. */
 const DATABASE = "@"
 
 const START_AGAIN = 'start again from null (now) or "0" (the oldest kept)'
@@ -86,12 +83,10 @@ export const encodePosition = (
   item?: string,
 ): string => {
   const parts: Array<unknown> = [VERSION, network ?? null, { ...Object.fromEntries(positions), [DATABASE]: database }]
-  // A token with one network points at an item of that network. Releases before 0.4.0 take the database's id for a second
-  // network, so they need the fifth part to know that.
-  const impliedNetwork = database === undefined ? undefined : onlyNetwork(positions)
-  const itemNetwork = impliedNetwork ?? item
+  // A token with one network can only point at an item of that network, so it need not name it.
+  const namesItem = item !== undefined && item !== onlyNetwork(positions)
   const boundPart = bound === undefined ? null : Object.fromEntries(bound)
-  if (itemNetwork !== undefined) parts.push(boundPart, itemNetwork)
+  if (namesItem) parts.push(boundPart, item)
   else if (boundPart !== null) parts.push(boundPart)
   return Buffer.from(JSON.stringify(parts)).toString("base64url")
 }
@@ -187,11 +182,10 @@ const parsePositions = (json: unknown): Map<string, number> | null => {
 
 /** The positions just before the item that a token points at. Only the position of that item's network moves back. */
 export const positionsBefore = ({ positions, item }: Token): Positions => {
+  const itemNetwork = item ?? onlyNetwork(positions)
   const before = new Map<string, number>()
-  for (const [network, position] of positions) {
-    const hasTheItem = network === item || positions.size === 1
-    before.set(network, hasTheItem ? Math.max(0, position - 1) : position)
-  }
+  for (const [network, position] of positions)
+    before.set(network, network === itemNetwork ? Math.max(0, position - 1) : position)
   return before
 }
 

@@ -36,7 +36,7 @@ export type Report = typeof Report.Type
 /** Why a request was not carried out; null if it was. */
 const Refusal = Schema.NullOr(Schema.String)
 
-/** The refusal of a move that will soon be possible. Released servers compare it, so it is a code and cannot be reworded. */
+/** The refusal of a move that will soon be possible. Other servers compare it, so it is a code and cannot be reworded. */
 export const BETWEEN_OWNERS = "it is changing its owner; try again"
 
 export const GetReport = { topic: "cluster.report.v1", request: Schema.Struct({}), answer: Report }

@@ -1,7 +1,7 @@
 /*
  * Lets a process without actions store the matches of the sink `actions` for the processes that have them. That is safe only
- * while an announced action subscribes to each monitor of that sink, because a worker of 0.9.0 announces nothing. Otherwise
- * the sink is FAILED, and its networks wait.
+ * while an announced action subscribes to each monitor of that sink, because no action would get the others' matches.
+ * Otherwise the sink is FAILED, and its networks wait.
  */
 import { Effect } from "effect"
 import { firstFew } from "../../base/text.ts"

@@ -40,8 +40,6 @@ const activity = {
   checkpoint: Schema.NullOr(Schema.Struct({ network: Schema.String, cursor: Cursor, updatedAt: Schema.Finite })),
   head: Schema.NullOr(Cursor),
   inFlightEvents: Schema.Int,
-  lagSeconds: optional(Schema.NullOr(Schema.Finite)),
-  isLate: optional(Schema.Boolean),
   waits: optional(Waits),
 }
 
@@ -55,6 +53,8 @@ const Network = Schema.Struct({
   revision: Schema.String,
   ...activity,
   lag: Schema.NullOr(Schema.Int),
+  lagSeconds: optional(Schema.NullOr(Schema.Finite)),
+  isLate: optional(Schema.Boolean),
   deadLetterCount: Schema.Int,
   errorCode: optional(Text),
 })
@@ -74,8 +74,10 @@ export const NetworkReport = Schema.Struct({
   activity: Schema.Struct({
     ...activity,
     idle: Schema.Boolean,
-    isHeadStale: optional(Schema.Boolean),
-    conditions: Schema.optionalKey(Schema.Array(Condition)),
+    isHeadStale: Schema.Boolean,
+    lagSeconds: Schema.NullOr(Schema.Finite),
+    isLate: Schema.Boolean,
+    conditions: Schema.Array(Condition),
     backlogs: Schema.Array(Schema.Struct({ sink: Schema.String, deliveries: Schema.Int, since: Schema.Finite })),
     orphans: Schema.Array(
       Schema.Struct({ sink: Schema.String, matches: Schema.Int, needOfferRetractions: Schema.Int }),

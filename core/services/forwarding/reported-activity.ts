@@ -17,7 +17,7 @@ export const writeActivity = (activity: NetworkActivity): ReportedActivity => ({
 
 /** Reads a reported activity. If a newer release has sent an unknown code, a general code with its text replaces it. */
 export const readActivity = ({ error, idle, conditions, ...rest }: ReportedActivity): NetworkActivity => {
-  if (conditions?.every(isKnown)) return { ...rest, conditions }
+  if (conditions.every(isKnown)) return { ...rest, conditions }
   if (idle) return { ...rest, conditions: [{ code: "network_idle" }] }
   return { ...rest, conditions: because(rest.state === "FAILED" ? "network_failed" : "network_error", error) }
 }

@@ -24,6 +24,9 @@ export const notStarted: NetworkActivity = {
   warning: null,
   checkpoint: null,
   head: null,
+  isHeadStale: false,
+  lagSeconds: null,
+  isLate: false,
   inFlightEvents: 0,
   backlogs: [],
   orphans: [],
@@ -35,20 +38,11 @@ export const errorView = (conditions: ReadonlyArray<Condition>) => ({
 })
 
 export const activityView = (activity: NetworkActivity) => {
-  const {
-    conditions,
-    backlogs: _,
-    orphans: __,
-    gaps = [],
-    isHeadStale,
-    lagSeconds = null,
-    isLate = false,
-    ...shownActivity
-  } = activity
+  const { conditions, backlogs: _, orphans: __, gaps = [], isHeadStale, ...shownActivity } = activity
   const { head, checkpoint } = activity
   const lag = lagInBlocks(head, checkpoint?.cursor, isHeadStale)
   const warning = joined([activity.warning, ...gaps.flatMap(({ id, text }) => (id === UNSAMPLED ? [] : text))])
-  return { ...shownActivity, ...errorView(conditions), warning, lag, lagSeconds, isLate }
+  return { ...shownActivity, ...errorView(conditions), warning, lag }
 }
 
 export const networkView = (

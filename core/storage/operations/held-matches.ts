@@ -1,8 +1,7 @@
 /*
  * The silenced deliveries that must be looked at again when their silence ends: those of critical matches, and of the
  * matches that fire or update an alert. No index of `deliveries` finds them, so each has a note in `receipts`, which is
- * stored with its match. Like a receipt, a note is backed up, and goes with its sink or network. Releases up to 0.5.0
- * ignore the notes, and prune them.
+ * stored with its match. Like a receipt, a note is backed up, and goes with its sink or network.
  *
  * The end of a silence removes a note, unless a newer match of its alert takes its place. Then the note stays and names
  * that match, because a reorganisation may retract it.

@@ -5,7 +5,7 @@
  * `pruned_matches` has the primaries of a monitor's pruned matches, by sink. It has one row for each `period`, which is
  * the `effectiveFrom` under which they matched, so a time in which the monitor was disabled stays free.
  *
- * `pruned_ranges` names no sinks. Releases up to c8cbbf5 write it when they prune, which they do to the deliveries
+ * `pruned_ranges` names no sinks. Releases up to c8cbbf5 wrote it when they pruned, which they did to the deliveries
  * of stored matches too. A restore writes it when it loses data, and so does the deletion of a network.
  *
  * Both outlast the monitor, because one with the same id gives its matches the same ids.

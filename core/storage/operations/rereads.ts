@@ -44,7 +44,7 @@ export interface RecheckPlan {
   readonly monitors: ReadonlyArray<{ readonly id: string; readonly checkedFrom: number | null }>
 }
 
-/** A recheck that reads cheaply, beside the network. Releases before 0.5.0 run it like any other. */
+/** A recheck that reads cheaply, beside the network. */
 export interface SpareRecheck {
   readonly monitors: ReadonlyArray<string>
   /** The calls that were spent on its blocks, also by earlier rechecks. */

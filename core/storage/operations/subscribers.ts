@@ -7,13 +7,13 @@ import { anyOf, sql } from "../sql.ts"
 
 /**
  * The rows of `blockwatcher_known_actions` in which processes announce their subscriptions, by their column `action`. No
- * action has such a name, so 0.9.0 and earlier releases ignore them. The column `type` begins with the process's holder.
+ * action has such a name. The column `type` begins with the process's holder.
  */
 export const PROCESS_ROWS = {
   /** Says until when deliveries wait for the process. */
   lease: "process lease",
   stopped: "process stopped",
-  /** Only 0.10.0 writes this mark, for a stopped process whose actions it drops. */
+  /** Only 0.10.0 wrote this mark, for a stopped process whose actions it dropped. */
   replaced: "process replaced",
   /** Holds a numbered piece of the JSON of the process's actions. */
   declaration: "process declaration",

@@ -24,8 +24,8 @@ const giveUp = ({ reason }: Refusal) => Effect.logError(`${reason}; ${TO_ADVICE}
 const reportUnsent = ({ reason }: Refusal) =>
   Effect.logError(`${reason}; the sink has stopped, so forward the mail to that address yourself`)
 
-/** A sent mail, as its receipt holds it. Only release c8cbbf5 uses `subject`, and needs it after a downgrade. */
-const Thread = Schema.Struct({ id: Schema.String, subject: Schema.String })
+/** A sent mail, as its receipt holds it. */
+const Thread = Schema.Struct({ id: Schema.String })
 type Thread = typeof Thread.Type
 
 export const make = Effect.fnUntraced(function* (config: Config) {
@@ -72,7 +72,7 @@ export const make = Effect.fnUntraced(function* (config: Config) {
     // A test is not repeated, and must show a mistyped address.
     const reasons = refusals.filter(({ isTemporary }) => !isTemporary).map(({ reason }) => reason)
     if (item?.message.test && reasons.length > 0) return yield* blocked(reasons.join(". "), TO_ADVICE)
-    return { id: messageId, subject }
+    return { id: messageId }
   })
 
   return channelSink({

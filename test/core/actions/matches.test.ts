@@ -228,7 +228,7 @@ describe("matches for a program's actions", () => {
       feed.append([transfer(1)])
       yield* Effect.scoped(Effect.flatMap(db.start(watching(feed)), (runtime) => waitForEnd(runtime, 1)))
       feed.append([transfer(2)])
-      // A program of 0.9.0 leaves no announcement.
+      // A database of 0.9.0 has no announcements.
       yield* db.execute("delete from blockwatcher_known_actions where action like 'process %'")
       yield* Effect.scoped(
         Effect.gen(function* () {

@@ -3,16 +3,16 @@ import type { NetworkStatus } from "../../../flow/ownership/status.ts"
 import type { Lateness } from "./judge.ts"
 import type { SourceReports } from "./reports.ts"
 
-/** What a network's owner reports about its lag. A server of release c8cbbf5 reports none of these fields. */
+/** What a network's owner reports about its lag. */
 export interface LagActivity {
   /** Set if the head that is shown is not the chain's, so that no lag in blocks follows from it. */
-  readonly isHeadStale?: boolean
+  readonly isHeadStale: boolean
   /** The lag in the chain's time. If the nodes are behind the chain, it includes the age of their newest block. */
-  readonly lagSeconds?: number | null
-  readonly isLate?: boolean
+  readonly lagSeconds: number | null
+  readonly isLate: boolean
 }
 
-export const lagInBlocks = (head: Cursor | null, checkpoint: Cursor | undefined, isHeadStale = false): number | null =>
+export const lagInBlocks = (head: Cursor | null, checkpoint: Cursor | undefined, isHeadStale: boolean): number | null =>
   isHeadStale || head === null || checkpoint === undefined ? null : Math.max(0, head.primary - checkpoint.primary)
 
 export const lagActivity = (

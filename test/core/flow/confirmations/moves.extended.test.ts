@@ -97,7 +97,7 @@ describeEachDatabase("a late find by a process without actions, after the wait h
     const moved = yield* startWith(0, WAIT, { plugins: [plugin] })
     yield* Effect.all([pay(node, 1), pay(node, 2), hasKeptBack(2), moved.stop])
     yield* (yield* startWith(WAIT)).stop
-    // A program of 0.9.0 leaves no announcement, so the next process cannot store matches for its action.
+    // A database of 0.9.0 has no announcements, so the next process cannot store matches for its action.
     yield* Effect.gen(function* () {
       const { em } = yield* (yield* Storage).orm(NO_ENTITIES)
       const forget = "delete from blockwatcher_known_actions where action like 'process %'"

@@ -38,7 +38,7 @@ const shownBy = Effect.fnUntraced(function* ({ resources }: Process) {
 }, Effect.orDie)
 
 describe.concurrent("a process that follows the changes of others", () => {
-  it.live("ends with what a full read gives, after any changes, restarts, older releases and restores", () =>
+  it.live("ends with what a full read gives, after any changes, restarts, gaps in the log and restores", () =>
     Effect.gen(function* () {
       const path = yield* databaseFile
       const { between, chance } = choices(36)
@@ -99,7 +99,7 @@ describe.concurrent("a process that follows the changes of others", () => {
         () => changeSome(40, processes),
         // The others learn of many changes at once.
         () => changeSome(40, [pick(processes)]),
-        // An earlier release logs nothing.
+        // A change that is missing from the log.
         Effect.fnUntraced(function* () {
           yield* execute(`DELETE FROM monitors WHERE id = (SELECT min(id) FROM monitors);
             UPDATE counters SET value = value + 1 WHERE name = 'resources'`)

@@ -1,6 +1,12 @@
 import { assert, describe, it } from "@effect/vitest"
 import { InvalidPosition } from "../../../../core/definitions/error.ts"
-import { aheadOf, decodePosition, encodePosition } from "../../../../core/history/feed/position.ts"
+import {
+  aheadOf,
+  decodePosition,
+  encodePosition,
+  positionsBefore,
+  type Token,
+} from "../../../../core/history/feed/position.ts"
 import { staleness } from "../../../../core/history/feed/staleness.ts"
 
 const json = (value: unknown): string => Buffer.from(JSON.stringify(value)).toString("base64url")
@@ -73,9 +79,9 @@ describe("a position token", () => {
     assert.strictEqual(encodePosition({ network: "a" }, positions), released)
   })
 
-  it("names its database in a form that earlier releases read and pass on", () => {
+  it("names its database", () => {
     const origin = { network: "a", database: 7 }
-    assert.strictEqual(encodePosition(origin, new Map([["a", 5]])), json([1, "a", { a: 5, "@": 7 }, null, "a"]))
+    assert.strictEqual(encodePosition(origin, new Map([["a", 5]])), json([1, "a", { a: 5, "@": 7 }]))
     const passedOn = json([1, "a", { a: 6, "@": 7 }])
     assert.deepStrictEqual(decodePosition(passedOn, origin), {
       positions: new Map([["a", 6]]),
@@ -83,6 +89,14 @@ describe("a position token", () => {
       database: 7,
     })
     assert.match(reason(decodePosition(passedOn, { ...origin, database: 8 })), /another database/)
+  })
+
+  it.each([
+    ["names it, as up to 0.12.0", [1, "a", { a: 5, "@@@m": 0, "@": 7 }, null, "a"]],
+    ["does not name it", [1, "a", { a: 5, "@@@m": 0, "@": 7 }]],
+  ])("with one network points at an item of that network if it %s", (_, parts) => {
+    const token = decodePosition(json(parts), { network: "a", database: 7 }) as Token
+    assert.deepStrictEqual(Object.fromEntries(positionsBefore(token)), { a: 4, "@@@m": 0 })
   })
 
   it("survives network ids that are names of object properties", () => {
