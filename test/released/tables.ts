@@ -1,6 +1,5 @@
 import { readFileSync } from "node:fs"
 import { gunzipSync } from "node:zlib"
-import { migrations } from "../../core/storage/migrations/index.ts"
 import { nameIn, type PostgresClient } from "../support/postgres.ts"
 import { wait } from "../support/wait.ts"
 import { recorded, type Release } from "./releases.ts"
@@ -16,6 +15,3 @@ export const restorePostgres = (server: PostgresClient, release: Release, name: 
     await server.execute(nameIn(url), postgresDump(release, name))
     return url
   })
-
-/** Whether a release has today's last migration, and so may share a cluster with today's code. */
-export const hasTodaysTables = (release: Release): boolean => postgresDump(release).includes(migrations.at(-1)!.name)

@@ -129,7 +129,7 @@ export const launchNode = (
 ): Effect.Effect<Process, never, Scope.Scope> =>
   Effect.suspend(() =>
     launchProgram([...(options.wrapper ?? []), process.execPath, ...fromBundle(), ...args], {
-      cwd: options.cwd,
+      ...options,
       env: { NODE_COMPILE_CACHE: COMPILE_CACHE, ...options.env },
     }),
   )

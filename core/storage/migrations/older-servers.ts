@@ -59,12 +59,14 @@ export const signsInAnnouncements = (rows: ReadonlyArray<KnownActionRow>): Reado
   // Releases up to 0.9.0 renew only the rows of their actions, whose names have no space. Later releases give those rows
   // the same time as the row of their process.
   const lastOfProcesses = Math.max(0, ...processes.map(({ until }) => until))
-  const ofNames = rows
-    .filter(([action, , until]) => !action.includes(" ") && Number(until) > lastOfProcesses)
-    .map(([action, type, until]) => ({
-      text: `a process runs the action "${action}" on "${type}"`,
-      until: Number(until),
-    }))
+  const later = rows.filter(([action, , until]) => !action.includes(" ") && Number(until) > lastOfProcesses)
+  const ofNames = Array.from(
+    Map.groupBy(later, ([action]) => action),
+    ([action, own]) => ({
+      text: `a process runs the action "${action}"`,
+      until: Math.max(...own.map(([, , until]) => Number(until))),
+    }),
+  )
   return [...ofProcesses, ...ofNames]
     .filter(({ until }) => until + ANNOUNCEMENT_SILENCE_MS > Date.now())
     .map((sign) => ({ ...sign, silenceMs: ANNOUNCEMENT_SILENCE_MS }))
