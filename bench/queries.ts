@@ -51,7 +51,7 @@ const QUERIES: Readonly<Record<string, string>> = {
   "matches: alerts of a monitor": `{ alerts(monitor: "monitor-7") { totalCount ${MATCHES} } }`,
   "matches: dead letters": `{ deadLetters { ${LETTERS} } }`,
   "matches: dead letters of a group": `{ deadLetters(group: "sink-0:permanent: HTTP 400", first: 10) { ${LETTERS} } }`,
-  "matches: groups of dead letters": "{ deadLetterGroups { id count oldestAt newestAt reason } }",
+  "matches: groups of dead letters": "{ deadLetterGroups { group count oldestAt newestAt reason } }",
   "triage: faults": "{ faults { kind text } }",
   "triage: networks": "{ networks { state lag error warning deadLetterCount } }",
   "triage: firing": "{ firing(first: 20) { totalCount groups { count } } }",

@@ -161,7 +161,7 @@ it("silences a contract for tomorrow, also its monitors that are derived later",
   const [planned] = await read()
   assert.deepEqual(planned.match, { addresses: [tokens[1]], networks: ["local"] })
   const silenced = async (): Promise<Array<string>> =>
-    (await app.api("{ monitors { id silences { id } } }")).monitors.flatMap((one: any) =>
+    (await app.api("{ monitors { id silences { id: silence } } }")).monitors.flatMap((one: any) =>
       one.silences[0] ? one.id : [],
     )
   assert.isEmpty(await silenced())

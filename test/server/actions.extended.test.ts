@@ -379,7 +379,7 @@ describe("actions", () => {
 })
 
 const CHANGES = `subscription ($state: ActionDeliveryState, $action: ID) {
-  actionDeliveryChanges(state: $state, action: $action) { id store action event state code delivery { reason } } }`
+  actionDeliveryChanges(state: $state, action: $action) { id: deliveryId store action event state code delivery { reason } } }`
 
 describe("changes of deliveries", () => {
   it.live("are told as they come, over WebSocket and as an event stream", () =>

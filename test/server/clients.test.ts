@@ -96,14 +96,14 @@ describe("a GraphQL client", () => {
   })
 
   // Apollo, urql and Relay merge the objects of one type that have one `id`.
-  it("is offered an id only where that identifies the object", async () => {
+  it("is offered an id only where that identifies the object, and for an alert", async () => {
     const response = await post({ query: "{ schema: __schema { types { name fields { name } } } }" })
     const types: Array<{ name: string; fields: Array<{ name: string }> | null }> = JSON.parse(await response.text())
       .data.schema.types
     const resources = ["List", "Monitor", "Network", "Route", "Silence", "Sink", "Watch"]
     assert.sameMembers(
       types.filter(({ fields }) => fields?.some(({ name }) => name === "id")).map(({ name }) => name),
-      [...resources, "ActionDelivery", "ActionEvent", "ActionOutcome", "AuditEntry", "DeadLetter", "Match"],
+      [...resources, "ActionDelivery", "ActionEvent", "ActionOutcome", "Alert", "AuditEntry", "DeadLetter", "Match"],
     )
   })
 

@@ -262,7 +262,7 @@ layer(server, { excludeTestServices: true })("what a console asks", (it) => {
   })
 
   test("a subscription reports changes", async (url) => {
-    const changes = subscribe(url, "subscription { changes { kind id what } }")
+    const changes = subscribe(url, "subscription { changes { kind id: resource what } }")
     try {
       assert.deepStrictEqual(await changes.next(), { changes: [] })
       await graphqlData(url, `mutation { deleteMonitor(id: "m0") }`)

@@ -94,11 +94,6 @@ const recordReads = () => {
 const testMonitor = (block: string) =>
   `{ testMonitor(block: ${block}, input: { id: "t", network: "test", selector: { name: "Transfer" }, predicate: null, sinks: [] }) { event } }`
 
-it("a deprecated id has the value of the field that replaces it", async () => {
-  const { exportSeeds } = await dataOf("{ exportSeeds { seeds { id resource } } }")
-  assert.deepInclude(exportSeeds.seeds, { id: "alerts", resource: "alerts" })
-})
-
 describe("queries", () => {
   it("answer networks with their monitors and sinks, in three reads", async () => {
     await refuseTwo()

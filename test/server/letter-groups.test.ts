@@ -49,7 +49,7 @@ describe("dead letters of all networks", () => {
     Effect.gen(function* () {
       const { a, ask, counts } = yield* serve
       const { deadLetterGroups: groups, ofMonitor } = yield* ask(`{
-        deadLetterGroups { id count canonical networks reason oldestAt newestAt }
+        deadLetterGroups { id: group count canonical networks reason oldestAt newestAt }
         ofMonitor: deadLetterGroups(monitor: "of-two", first: 1) { count networks } }`)
       assert.deepInclude(groups[0], { id: UNAUTHORISED, count: 6, canonical: 6, networks: NETWORKS })
       assert.deepInclude(groups[1], { id: REFUSED, count: 4 })

@@ -120,7 +120,7 @@ describe("matches in GraphQL", () => {
       for (const id of ["chat", "pager"]) yield* resources.putSink({ id, module: "chat", config: {} })
       yield* resources.putRoute({ id: "people", match: { severity: "critical" }, sinks: ["chat", "pager"] })
       yield* resources.putSilence({ id: "night", match: {}, until: FAR_FUTURE, sinks: ["pager"] })
-      const sent = `{ matches(monitor: "all", last: 1) { edges { node { silences { id sinks } deliveries { sink state } } } } }`
+      const sent = `{ matches(monitor: "all", last: 1) { edges { node { silences { id: silence sinks } deliveries { sink state } } } } }`
       // A batch that began before the changes does not see them.
       let block = 0
       const next = Effect.gen(function* () {
@@ -142,7 +142,7 @@ describe("matches in GraphQL", () => {
       yield* waitForCheckpoint(runtime, "test", 0)
       feed.append([transfer(1)], [transfer(2)])
       yield* waitForCheckpoint(runtime, "test", 2)
-      const fields = "id retracted silences { id } deliveries { sink state attempts deadLetter }"
+      const fields = "id retracted silences { id: silence } deliveries { sink state attempts deadLetter }"
       const { matches, deadLetters } = yield* ask(`{
         matches(monitor: "all", last: 5) { totalCount edges { node { ${fields} } } }
         deadLetters(network: "test") { edges { node { id } } } }`)

@@ -36,7 +36,7 @@ it.live("a server ignores other tools' files, follows routes/, and offers routes
     const routed = yield* waitFor("the route applies", monitor, (data) => data.monitor.warning === null)
     assert.deepStrictEqual(routed.monitor, { sinks: [], effectiveSinks: [{ id: "log" }], warning: null })
 
-    const rules = `{ monitor(id: "blocks") { routes { id } silences { id } warning(silences: false) } }`
+    const rules = `{ monitor(id: "blocks") { routes { id } silences { id: silence } warning(silences: false) } }`
     assert.deepStrictEqual((yield* ask(rules)).monitor, { routes: [{ id: "all" }], silences: [], warning: null })
 
     const put = yield* ask(`mutation {

@@ -13,7 +13,7 @@ import { askPositionNoun } from "../client/position-noun.ts"
 
 const FIELDS = `network { state }
   backfill { state sinks from to fromTime toTime next matches again retractions waitingFor error skipped { from to reason } problems
-    unknown { id block sink reason } unknownCount notes }`
+    unknown { id: matchId block sink reason } unknownCount notes }`
 
 const START = operation(`mutation (
     $id: ID!, $from: BigInt, $to: BigInt, $since: DateTime, $until: DateTime, $last: String,

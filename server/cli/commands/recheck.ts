@@ -15,7 +15,7 @@ import { countChecked } from "../../../core/runtime/network/rereads/recheck/repo
 const RECHECK =
   operation(`mutation ($id: ID!, $last: String, $from: BigInt, $to: BigInt, $since: DateTime, $until: DateTime) {
     recheckNetwork(id: $id, duration: $last, from: $from, to: $to, since: $since, until: $until) {
-      from to checked found unchecked { from to monitor reason } monitors { id checkedFrom }
+      from to checked found unchecked { from to monitor reason } monitors { id: monitor checkedFrom }
     }
   }`)
 

@@ -5,7 +5,6 @@ import { builder } from "../builder.ts"
 import { run, subscribe } from "../run.ts"
 import type { WithServices } from "../services.ts"
 import { ActionDeliveryStateType, ActionDeliveryType, shownOne } from "./action-delivery.ts"
-import { formerId } from "./former-id.ts"
 
 const ActionSubscriptionType = builder.objectRef<ActionView["subscriptions"][number]>("ActionSubscription").implement({
   description: "An event type that an action subscribes to.",
@@ -109,7 +108,6 @@ builder.queryField("actions", (t) =>
 const ActionDeliveryChangeType = builder.objectRef<DeliveryChange>("ActionDeliveryChange").implement({
   description: "A change of a delivery's state.",
   fields: (t) => ({
-    id: t.exposeID("id", formerId("deliveryId")),
     deliveryId: t.exposeID("id", { description: "The delivery's id." }),
     store: t.exposeID("store", { description: "The store that holds it." }),
     action: t.exposeID("action", { description: "The action's name." }),

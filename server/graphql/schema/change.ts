@@ -3,7 +3,6 @@ import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { subscribe } from "../run.ts"
 import { ResourceKindType } from "./resource-kind.ts"
-import { formerId } from "./former-id.ts"
 
 const ChangeTypeType = builder.enumType("ChangeType", {
   description: "What has changed about a resource.",
@@ -19,7 +18,6 @@ const Change = builder.objectRef<ResourceChange>("Change").implement({
   description: "A change of a resource. Query the resource to see how it is now.",
   fields: (t) => ({
     kind: t.expose("kind", { type: ResourceKindType, description: "The kind of the resource." }),
-    id: t.exposeID("id", formerId("resource")),
     resource: t.exposeID("id", { description: "The id of the resource." }),
     what: t.expose("what", { type: ChangeTypeType, description: "What has changed." }),
   }),

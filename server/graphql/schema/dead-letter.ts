@@ -15,7 +15,6 @@ import { pacedList } from "../paced.ts"
 import { readPage } from "../run.ts"
 import { CursorType } from "./cursor.ts"
 import { NODES, nodesOf, PageInfoType } from "./page-info.ts"
-import { formerId } from "./former-id.ts"
 
 export const DeliveryKindType = builder.enumType("DeliveryKind", {
   description: "What a delivery contains.",
@@ -136,7 +135,6 @@ const DeadLetterConnectionType = builder.objectRef<DeadLetterPage>("DeadLetterCo
 const DeadLetterGroupType = builder.objectRef<DeadLetterGroup>("DeadLetterGroup").implement({
   description: "The dead letters of one sink that have one cause.",
   fields: (t) => ({
-    id: t.exposeID("id", formerId("group")),
     group: t.exposeID("id", { description: "Pass it as `group` to list, replay or discard them." }),
     sink: t.exposeID("sink", { description: "The sink that they were meant for." }),
     cause: t.exposeString("summary", { description: "How their reasons start, such as `permanent: HTTP 401 from …`." }),

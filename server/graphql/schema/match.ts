@@ -13,7 +13,6 @@ import { CursorType } from "./cursor.ts"
 import { DeliveryType } from "./delivery.ts"
 import { MessageType, readDetail } from "./message.ts"
 import { MonitorInput } from "./monitor.ts"
-import { formerId } from "./former-id.ts"
 
 const AlertStatusType = builder.enumType("AlertStatus", {
   description: "Whether a match begins or ends an alert.",
@@ -33,7 +32,10 @@ const AlertType = builder.objectRef<Alert>("Alert").implement({
       description: "When the predicate began to hold, or the absence began.",
       resolve: ({ since }) => since * 1000,
     }),
-    id: t.exposeID("id", formerId("firingMatchId")),
+    id: t.exposeID("id", {
+      description:
+        "The same as `firingMatchId`. A firing and its resolution share it, so turn off merging for this type in a normalising cache, as with `keyFields: false` in Apollo.",
+    }),
     firingMatchId: t.exposeID("id", { description: "The id of the firing match. Sinks get it as `alert.id`." }),
     reminder: t.exposeInt("reminder", {
       nullable: true,
@@ -64,7 +66,6 @@ const AlertType = builder.objectRef<Alert>("Alert").implement({
 export const HoldingSilenceType = builder.objectRef<HoldingSilence>("HoldingSilence").implement({
   description: "A silence that holds for a monitor now.",
   fields: (t) => ({
-    id: t.exposeID("id", formerId("silence")),
     silence: t.exposeID("id", { description: "The silence's id." }),
     until: t.expose("until", { type: "DateTime", description: "When it ends." }),
     sinks: t.exposeIDList("sinks", {

@@ -10,7 +10,6 @@ import { builder } from "../builder.ts"
 import { toMonitorInput } from "../input.ts"
 import { readPage, run } from "../run.ts"
 import { needs } from "../scopes.ts"
-import { formerId } from "./former-id.ts"
 
 const ParameterType = builder.objectRef<PresetParameter>("PresetParameter").implement({
   description: "A value that a preset takes, as text.",
@@ -41,7 +40,6 @@ export const PresetType = builder.objectRef<PresetView>("Preset").implement({
 const GeneratedMonitorType = builder.objectRef<GeneratedMonitor>("GeneratedMonitor").implement({
   description: "A monitor from a preset. It is not stored, and names no sinks.",
   fields: (t) => ({
-    id: t.id({ ...formerId("monitor"), resolve: ({ definition }) => definition.id }),
     monitor: t.id({
       description: "The monitor's id, which is the same for the same network, address and preset.",
       resolve: ({ definition }) => definition.id,

@@ -9,7 +9,6 @@ import { builder } from "../builder.ts"
 import { invalid } from "../errors.ts"
 import { defined } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
-import { formerId } from "./former-id.ts"
 
 const UncheckedRangeType = builder.objectRef<UncheckedRange>("UncheckedRange").implement({
   description: "Blocks in which matches may still be missing after a recheck.",
@@ -24,7 +23,6 @@ const UncheckedRangeType = builder.objectRef<UncheckedRange>("UncheckedRange").i
 const RecheckedMonitorType = builder.objectRef<RecheckedMonitor>("RecheckedMonitor").implement({
   description: "A monitor in a recheck. It is never checked in blocks before its `effectiveFrom`.",
   fields: (t) => ({
-    id: t.exposeID("id", formerId("monitor")),
     monitor: t.exposeID("id", { description: "The monitor's id." }),
     checkedFrom: t.expose("checkedFrom", {
       type: "BigInt",

@@ -3,12 +3,10 @@ import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
 import { readPage } from "../run.ts"
 import { needs } from "../scopes.ts"
-import { formerId } from "./former-id.ts"
 
 const RecognisedNodeType = builder.objectRef<RecognisedNode>("RecognisedNode").implement({
   description: "What a node serves, and the network that suits it.",
   fields: (t) => ({
-    id: t.exposeID("id", formerId("suggestedId")),
     suggestedId: t.exposeID("id", { description: "An id that suits the chain, such as `ethereum`. It may be taken." }),
     summary: t.exposeString("summary", { description: "Its chain, its newest block, and when blocks will be read." }),
     limits: t.stringList({

@@ -6,7 +6,6 @@ import { builder } from "../builder.ts"
 import { defined } from "../input.ts"
 import { arg, mutation } from "../mutation.ts"
 import { MonitorType, NetworkType } from "./refs.ts"
-import { formerId } from "./former-id.ts"
 
 const RereadStateType = builder.enumType("RereadState", {
   description: "Whether a reread runs, or how it has ended.",
@@ -45,7 +44,6 @@ const UnknownReasonType = builder.enumType("UnknownReason", {
 const UnknownMatchType = builder.objectRef<RereadView["unknown"][number]>("UnknownMatch").implement({
   description: "A match that a backfill did not send to a sink, because the sink may have it already.",
   fields: (t) => ({
-    id: t.exposeID("id", formerId("matchId")),
     matchId: t.exposeID("id", { description: "The match's id." }),
     block: t.expose("block", { type: "BigInt", description: "Its block." }),
     sink: t.exposeID("sink", { description: "The sink's id." }),

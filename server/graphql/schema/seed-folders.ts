@@ -22,7 +22,6 @@ import { ResourceKindType } from "./resource-kind.ts"
 import { RouteType, SilenceType } from "./routing.ts"
 import { SinkType } from "./sink.ts"
 import { WatchType } from "./watch.ts"
-import { formerId } from "./former-id.ts"
 
 const seedField = (kind: ResourceKind) => ({
   nullable: true as const,
@@ -51,7 +50,6 @@ const SeedType = builder.objectRef<ExportedSeed>("Seed").implement({
   description: "A resource as a seed, with references in place of its literal secrets.",
   fields: (t) => ({
     kind: t.expose("kind", { type: ResourceKindType, description: "It decides the seed's folder." }),
-    id: t.exposeID("id", formerId("resource")),
     resource: t.exposeID("id", { description: "The resource's id." }),
     definition: t.expose("definition", { type: "JSON", description: "In camelCase, without default values." }),
     variables: t.expose("variables", { type: [SecretVariableType], description: "What must be set to apply it." }),
@@ -164,7 +162,6 @@ const SeedChangeType = builder.objectRef<SeedChange>("SeedChange").implement({
   description: "What happens to one resource.",
   fields: (t) => ({
     kind: t.expose("kind", { type: ResourceKindType, description: "The resource's kind." }),
-    id: t.exposeID("id", formerId("resource")),
     resource: t.exposeID("id", { description: "The resource's id." }),
     action: t.expose("action", { type: SeedActionType, description: "What happens to it." }),
     keys: t.exposeStringList("keys", { description: "The keys that change, such as `config.url`." }),
@@ -179,7 +176,6 @@ const SeedChangeType = builder.objectRef<SeedChange>("SeedChange").implement({
 const SeedPlanType = builder.objectRef<SeedPlan>("SeedPlan").implement({
   description: "The difference between seed files and the stored resources.",
   fields: (t) => ({
-    id: t.exposeID("id", formerId("fingerprint")),
     fingerprint: t.exposeID("id", { description: "Equal for the same changes to the same revisions; see `ifPlan`." }),
     changes: t.expose("changes", { type: [SeedChangeType], description: "Deletions come last." }),
     unchanged: t.exposeInt("unchanged", { description: "How many resources are as their seeds define them." }),

@@ -260,7 +260,7 @@ layer(Layer.effect(Shared, shared), { excludeTestServices: true })("a cluster of
       answers["action"] = respond(503)
       const changes = yield* followOverWebSocket(
         idle.url,
-        "subscription { actionDeliveryChanges(state: SUCCEEDED) { id } }",
+        "subscription { actionDeliveryChanges(state: SUCCEEDED) { id: deliveryId } }",
       )
       yield* idle.ask(PUT_MONITOR, { input: monitorOf("acted", "a", ["actions"]) })
       chain.mine(3, transfers())

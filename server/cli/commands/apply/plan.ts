@@ -6,7 +6,7 @@ import { oneLine } from "../../terminal/table.ts"
 export const APPLY =
   operation(`mutation ($files: [SeedFileInput!]!, $abis: JSON, $prune: Boolean, $pruneLists: Boolean, $dryRun: Boolean, $ifPlan: ID) {
     applySeeds(files: $files, abis: $abis, prune: $prune, pruneLists: $pruneLists, dryRun: $dryRun, ifPlan: $ifPlan) {
-      id changes { kind id action keys differences { key before after } values { added removed adopted } } unchanged warnings
+      id: fingerprint changes { kind id: resource action keys differences { key before after } values { added removed adopted } } unchanged warnings
     }
   }`)
 

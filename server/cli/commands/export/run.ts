@@ -19,7 +19,7 @@ type Url = Option.Option<string>
 const hasSafePath = Schema.is(Schema.Struct({ kind: Schema.Literals(RESOURCE_KINDS), id: ResourceId }))
 
 const SEEDS = operation(
-  `query ($after: String) { exportSeeds(after: $after) { seeds { kind id definition variables { name path } } next } }`,
+  `query ($after: String) { exportSeeds(after: $after) { seeds { kind id: resource definition variables { name path } } next } }`,
 )
 
 const LISTS = operation(`{ lists { id } }`)

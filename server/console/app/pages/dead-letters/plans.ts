@@ -17,7 +17,7 @@ export const GROUPS = graphql(`
       totalCount
     }
     deadLetterGroups(network: $network, sink: $sink, monitor: $monitor, group: $group, first: 1000) {
-      id
+      id: group
       sink
       cause
       code

@@ -43,7 +43,7 @@ export const MatchDeliveries = graphql(`
       }
     }
     silences {
-      id
+      id: silence
       until
       sinks
     }

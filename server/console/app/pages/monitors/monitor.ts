@@ -71,7 +71,7 @@ export const MONITOR = graphql(
           problems
           notes
           unknown {
-            id
+            id: matchId
             block
             sink
             reason

@@ -24,7 +24,7 @@ export const MonitorState = graphql(`
       isLate
     }
     silences {
-      id
+      id: silence
       until
       sinks
     }

@@ -19,7 +19,7 @@ import { NETWORKS } from "./state.tsx"
 const RECOGNISE = graphql(`
   query RecogniseNode($module: String!, $url: String!, $purpose: NetworkPurpose) {
     recogniseNode(module: $module, url: $url, purpose: $purpose) {
-      id
+      id: suggestedId
       summary
       limits
       config

@@ -222,7 +222,7 @@ it.live("GraphQL offers presets and inspections, whose monitors putMonitor takes
     const query = `query ($address: String!) {
       presets { name parameters { name required default } }
       inspectAddress(network: "local", address: $address) {
-        summary abi suggestions { preset { name } missing { name } monitors { id } }
+        summary abi suggestions { preset { name } missing { name } monitors { id: monitor } }
         monitors(preset: "failed-calls", values: { count: 3 }) { input yaml }
       }
     }`
