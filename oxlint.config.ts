@@ -8,7 +8,7 @@ export default defineConfig({
     suspicious: "error",
     perf: "error",
   },
-  ignorePatterns: ["dist", "node_modules"],
+  ignorePatterns: ["dist", "node_modules", "test/released/recorded/*/manual"],
   rules: {
     "no-await-in-loop": "off",
     "no-shadow": "off",

@@ -1,12 +1,12 @@
-import { join } from "node:path"
 import { it } from "@effect/vitest"
 import { Effect } from "effect"
 import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { transfer } from "../../server/devnet/simulated/transfer.ts"
 import { launchNode, temporaryFolder } from "../support/process.ts"
+import { examplePath } from "../support/user-files.ts"
 
-const MAIN = join(import.meta.dirname, "../../examples/balances/main.ts")
+const MAIN = examplePath("balances/main.ts")
 
 it.live("the program continues where it was killed, and takes back what a reorg has dropped meanwhile", () =>
   Effect.gen(function* () {

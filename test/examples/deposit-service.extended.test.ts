@@ -5,8 +5,9 @@ import { pad, toEventSelector, toHex } from "viem"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
 import { emitterCall, EMITTER_BYTECODE } from "../support/emitter.ts"
 import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
+import { examplePath } from "../support/user-files.ts"
 
-const EXAMPLE = new URL("../../examples/deposit-service.ts", import.meta.url)
+const EXAMPLE = examplePath("deposit-service.ts")
 
 /** Adds a customer once the network has processed the block `ADD_AT`, if that is set. It keeps printing the table. */
 const DRIVER = `import { setTimeout } from "node:timers/promises"

@@ -1,6 +1,5 @@
 import { execFile, spawn } from "node:child_process"
 import { once } from "node:events"
-import { join } from "node:path"
 import { promisify } from "node:util"
 import { Effect } from "effect"
 import { getAddress, pad, toEventSelector } from "viem"
@@ -10,6 +9,7 @@ import { fromBundle } from "../support/bundle/bundled.ts"
 import { emitterCall } from "../support/emitter.ts"
 import { freePort } from "../support/free-port.ts"
 import { postgresServer } from "../support/postgres-server.ts"
+import { examplePath } from "../support/user-files.ts"
 import { PATIENCE_MS } from "../support/wait.ts"
 
 const postgres = postgresServer()
@@ -20,7 +20,7 @@ const API_TOKEN = "a-token-for-the-examples"
 const argumentsFor = (file: string) => [
   "--conditions=blockwatcher-source",
   ...fromBundle(),
-  join(import.meta.dirname, "../../examples/deposits", file),
+  examplePath(`deposits/${file}`),
 ]
 
 it("the test of examples/deposits passes", async () => {

@@ -11,10 +11,11 @@ import lending from "../support/contracts/Lending.json" with { type: "json" }
 import { listen } from "../support/listen.ts"
 import { resourcesOf, startRuntime } from "../support/runtime.ts"
 import { callData, StandardContracts } from "../support/standard-contracts.ts"
+import { examplePath } from "../support/user-files.ts"
 import { waitFor } from "../support/wait.ts"
 
-const FOLDER = new URL("../../examples/functions/", import.meta.url)
-const source = (file: string) => readFileSync(new URL(file, FOLDER), "utf8")
+const FOLDER = examplePath("functions")
+const source = (file: string) => readFileSync(examplePath(`functions/${file}`), "utf8")
 const filesOf = (name: string) => [`${name}.ts`, `${name}.yaml`]
 
 it("each example has at most 40 lines with its monitor", () => {

@@ -1,4 +1,3 @@
-import { join } from "node:path"
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { Client } from "pg"
@@ -9,11 +8,12 @@ import { nameIn } from "../support/postgres.ts"
 import { ACTION_RISKS } from "../support/payment-risks.ts"
 import { launchNode, temporaryFolder, writeFiles } from "../support/process.ts"
 import { startReceiver } from "../support/receiver.ts"
+import { examplePath } from "../support/user-files.ts"
 import { wait, waitFor, waitUntil } from "../support/wait.ts"
 
 const postgres = postgresServer()
 
-const EXAMPLE = join(import.meta.dirname, "../../examples/invoices.ts")
+const EXAMPLE = examplePath("invoices.ts")
 const addressOf = (number: number) => toHex(0xab00 + number, { size: 20 })
 const [LATE, UNPAID, HELD] = [addressOf(0), addressOf(1), addressOf(2)]
 const PAID = [HELD, ...Array.from({ length: 49 }, (_, i) => addressOf(3 + i))]

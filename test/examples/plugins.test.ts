@@ -7,10 +7,11 @@ import { sinkConformance, sourceConformance } from "../../core/plugin/index.ts"
 import { denyAll } from "../support/deny-all.ts"
 import { Plugins } from "../../core/plugin/registry.ts"
 import type { Sink } from "../../core/plugin/contract/sink.ts"
+import { examplePath } from "../support/user-files.ts"
 
 // Loaded as a user's folder is: by node, with imports of `effect` and `blockwatcher/plugin` from outside.
 const plugins = await Effect.runPromise(
-  Layer.build(Plugins.layer({ plugins: [], directories: [new URL("../../examples/plugins/", import.meta.url)] })).pipe(
+  Layer.build(Plugins.layer({ plugins: [], directories: [examplePath("plugins")] })).pipe(
     Effect.flatMap((context) => Effect.provide(Plugins, context)),
     Effect.scoped,
   ),

@@ -1,16 +1,16 @@
 import { readFileSync } from "node:fs"
-import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Layer } from "effect"
 import { pad, toEventSelector, toHex } from "viem"
 import { afterEach, vi } from "vitest"
-import { Actions, EventStore } from "../../core/index.ts"
+import { EventStore } from "../../core/index.ts"
 import { WALLET } from "../support/constants.ts"
 import { postgresServer } from "../support/postgres-server.ts"
 import { databaseFiles } from "../core/storage/sqlite/files.ts"
 import { ACCOUNT, anvil } from "../support/anvil.ts"
 import { ACTION_RISKS, makeLog } from "../support/payment-risks.ts"
 import { respond, startReceiver } from "../support/receiver.ts"
+import { examplePath } from "../support/user-files.ts"
 import { waitUntil } from "../support/wait.ts"
 
 const postgres = postgresServer()
@@ -21,31 +21,24 @@ const topics = [toEventSelector("Transfer(address,address,uint256)"), pad(ACCOUN
 /** More than a 64-bit column holds. */
 const UNIT = 10n ** 30n + 1n
 
-const FOLDERS = {
-  today: join(import.meta.dirname, "../../examples"),
-}
-
 const programs = {
   "small-exchange": Effect.fnUntraced(function* (path: string) {
-    const { exchange, Withdrawal, withdraw } = yield* Effect.promise(
+    const { exchange, withdraw } = yield* Effect.promise(
       (): Promise<typeof import("../../examples/small-exchange.ts")> => import(path),
     )
     const log = makeLog()
     const services = yield* log.recorded(Layer.build(exchange))
-    if (path.startsWith(FOLDERS.today)) assert.isEmpty(log.take(ACTION_RISKS))
-    const emit = (value: bigint) =>
-      Effect.orDie(Context.get(services, Actions).emit(Withdrawal, { from: ACCOUNT, value }))
+    assert.isEmpty(log.take(ACTION_RISKS))
     const click = (value: bigint) => withdraw(`${value}`, ACCOUNT, value).pipe(Effect.provide(services), Effect.orDie)
-    return { orm: Context.get(services, EventStore).orm, emit, click }
+    return { orm: Context.get(services, EventStore).orm, click }
   }),
   "small-exchange-async": Effect.fnUntraced(function* (path: string) {
-    const { exchange, Withdrawal, withdraw } = yield* Effect.promise(
+    const { exchange, withdraw } = yield* Effect.promise(
       (): Promise<typeof import("../../examples/small-exchange-async.ts")> => import(path),
     )
     yield* Effect.addFinalizer(() => Effect.promise(exchange.stop))
-    const emit = (value: bigint) => Effect.promise(() => exchange.emit(Withdrawal, { from: ACCOUNT, value }))
     const click = (value: bigint) => Effect.promise(() => withdraw(`${value}`, ACCOUNT, value))
-    return { orm: exchange.orm, emit, click }
+    return { orm: exchange.orm, click }
   }),
 }
 
@@ -57,52 +50,49 @@ describe.each(["small-exchange", "small-exchange-async"] as const)("examples/%s.
     assert.strictEqual(/effect/i.test(source), name === "small-exchange")
   })
 
-  it.live.each(["today"] as const)(
-    "credits deposits, reverts an orphaned one, pays withdrawals once and refunds a refused one (%s)",
-    (version) =>
-      Effect.gen(function* () {
-        const node = yield* anvil()
-        const bank = yield* startReceiver()
-        const TOKEN = yield* Effect.promise(() => node.deployEmitter())
-        const DATABASE_URL = yield* postgres.database
-        const variables = {
-          DATABASE_URL,
-          TOKEN,
-          WALLET,
-          BANK_URL: bank.origin,
-          RPC_URL: node.url,
-          DATA: file(`${name}-${version}`),
-        }
-        for (const [variable, value] of Object.entries(variables)) vi.stubEnv(variable, value)
-        for (const units of [10n, 5n]) {
-          yield* Effect.promise(() => node.emit(TOKEN, [{ topics, data: toHex(units * UNIT, { size: 32 }) }]))
-        }
-        const { orm, emit, click } = yield* programs[name](join(FOLDERS[version], `${name}.ts`))
-        const settlesAt = (units: bigint) => {
-          const query = `select 1 from account where balance = '${units * UNIT}'
+  it.live("credits deposits, reverts an orphaned one, pays withdrawals once and refunds a refused one", () =>
+    Effect.gen(function* () {
+      const node = yield* anvil()
+      const bank = yield* startReceiver()
+      const TOKEN = yield* Effect.promise(() => node.deployEmitter())
+      const DATABASE_URL = yield* postgres.database
+      const variables = {
+        DATABASE_URL,
+        TOKEN,
+        WALLET,
+        BANK_URL: bank.origin,
+        RPC_URL: node.url,
+        DATA: file(name),
+      }
+      for (const [variable, value] of Object.entries(variables)) vi.stubEnv(variable, value)
+      for (const units of [10n, 5n]) {
+        yield* Effect.promise(() => node.emit(TOKEN, [{ topics, data: toHex(units * UNIT, { size: 32 }) }]))
+      }
+      const { orm, click } = yield* programs[name](examplePath(`${name}.ts`))
+      const settlesAt = (units: bigint) => {
+        const query = `select 1 from account where balance = '${units * UNIT}'
           and not exists (select 1 from blockwatcher_action_deliveries where state <> 'succeeded')`
-          return waitUntil(
-            `the balance is ${units}`,
-            Effect.promise(async () => (await orm.em.getConnection().execute(query)).length === 1),
-          )
-        }
-        yield* settlesAt(15n)
-        yield* Effect.promise(() => node.reorg(1).then(() => node.mine(1)))
-        yield* settlesAt(10n)
-
-        bank.next(respond(503), respond(200), respond(402))
-        for (const units of [3n, 2n, 8n]) {
-          const hasKeys = version === "today" || version === "0.11.0"
-          yield* hasKeys ? Effect.replicateEffect(click(units * UNIT), 2) : emit(units * UNIT)
-          yield* settlesAt(7n)
-        }
-        const amounts = bank.requests.map(({ body }) => BigInt(JSON.parse(body.toString()).value) / UNIT)
-        assert.deepStrictEqual(amounts, [3n, 3n, 2n])
-        const keys = bank.requests.map(({ headers }) => headers["idempotency-key"])
-        assert.deepStrictEqual(
-          keys.map((key) => keys.indexOf(key)),
-          [0, 0, 2],
+        return waitUntil(
+          `the balance is ${units}`,
+          Effect.promise(async () => (await orm.em.getConnection().execute(query)).length === 1),
         )
-      }),
+      }
+      yield* settlesAt(15n)
+      yield* Effect.promise(() => node.reorg(1).then(() => node.mine(1)))
+      yield* settlesAt(10n)
+
+      bank.next(respond(503), respond(200), respond(402))
+      for (const units of [3n, 2n, 8n]) {
+        yield* Effect.replicateEffect(click(units * UNIT), 2)
+        yield* settlesAt(7n)
+      }
+      const amounts = bank.requests.map(({ body }) => BigInt(JSON.parse(body.toString()).value) / UNIT)
+      assert.deepStrictEqual(amounts, [3n, 3n, 2n])
+      const keys = bank.requests.map(({ headers }) => headers["idempotency-key"])
+      assert.deepStrictEqual(
+        keys.map((key) => keys.indexOf(key)),
+        [0, 0, 2],
+      )
+    }),
   )
 })

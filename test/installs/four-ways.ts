@@ -2,6 +2,7 @@
 import { assert, vi } from "vitest"
 import { printed } from "../support/code-blocks.ts"
 import { graphql } from "../support/graphql.ts"
+import { projectFiles } from "../support/user-files.ts"
 import type { Project } from "./project.ts"
 
 const SET_UP = printed("README.md", "sh", "npm init").trim().split("\n")
@@ -26,8 +27,10 @@ export const tryFourWays = async (project: Project, env: NodeJS.ProcessEnv = {})
   const url = await demo.until(/http:\S+\/graphql/)
   const nodeUrl = await demo.until(/(?<=devnet +)http:\S+(?=\n)/)
 
-  const save = (page: string, file: string) =>
-    project.write(file, printed(page, "ts", `// ${file}\n`).replace("127.0.0.1:4000", new URL(url).host))
+  const save = (page: string, file: string) => {
+    const { code } = projectFiles(page).find((one) => one.file === file)!
+    project.write(file, code.replace("127.0.0.1:4000", new URL(url).host))
+  }
   const start = (page: string, file: string) => {
     save(page, file)
     return project.start(["node", file], { ...env, RPC_URL: nodeUrl })

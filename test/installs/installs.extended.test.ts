@@ -1,16 +1,18 @@
 import { globSync, readFileSync } from "node:fs"
 import { rm } from "node:fs/promises"
-import { basename, delimiter, extname, join } from "node:path"
+import { basename, delimiter, extname, join, relative } from "node:path"
 import { pathToFileURL } from "node:url"
 import { pad, toEventSelector, toHex } from "viem"
 import { assert, beforeAll, describe, it, vi } from "vitest"
 import { LEDGER_TESTS } from "../core/testing/ledgers.ts"
 import { generatePrisma } from "../core/actions/clients/libraries.ts"
+import { recorded } from "../released/releases.ts"
 import { Anvil } from "../support/anvil.ts"
 import { codeBlocks, printed } from "../support/code-blocks.ts"
 import { assertServesConsole } from "../support/console-files.ts"
 import { isLong } from "../support/seed.ts"
 import { programPath } from "../support/programs.ts"
+import { CONTINUED } from "../support/user-files.ts"
 import { configMistakes } from "./config-mistakes.ts"
 import { installAsPrinted, tryFourWays } from "./four-ways.ts"
 import { clone, installFromGit, installTarball, installWithPnpm, OLDEST_EFFECT, pack } from "./install.ts"
@@ -37,12 +39,6 @@ const LINKED = [
   "examples/small-exchange-async.ts",
   "examples/webhook-ledger/ledger.js",
 ].map((place) => ({ place, language: extname(place).slice(1), code: readFileSync(join(root, place), "utf8") }))
-
-/** The guides that import the files of an earlier guide. */
-const CONTINUED: Readonly<Record<string, string>> = {
-  "docs/guides/addresses.md": "docs/guides/deposits.md",
-  "docs/guides/backups.md": "docs/guides/webhooks.md",
-}
 
 const slugOf = (text: string) => text.replaceAll(/\W/g, "-")
 
@@ -199,6 +195,12 @@ describe("the package's declarations", () => {
     tarball.copy("examples/shop/shop.ts", "services/shop.ts")
     tarball.write("services.json", tsconfigOf(["services"]))
     assert.strictEqual(await tarball.run([TSC, "-p", "services.json"]), "")
+  })
+
+  it("compile the programs of the guides of 0.12.0", async () => {
+    tarball.copy(relative(root, recorded("0.12.0", "manual")), "released")
+    tarball.write("released.json", tsconfigOf(["released"]))
+    assert.strictEqual(await tarball.run([TSC, "-p", "released.json"]), "")
   })
 
   it("name the mistake of a source from a Schema in the first line of each error", async () => {

@@ -7,9 +7,10 @@ import { delimiter, dirname, join } from "node:path"
 import { Effect } from "effect"
 import { assert } from "vitest"
 import { COMPILE_CACHE, fromBundle } from "../support/bundle/bundled.ts"
-import { codeBlocks, filesOf } from "../support/code-blocks.ts"
+import { codeBlocks } from "../support/code-blocks.ts"
 import { freePort } from "../support/free-port.ts"
 import { BIN, launchProgram, temporaryFolder, writeFiles } from "../support/process.ts"
+import { projectFiles } from "../support/user-files.ts"
 
 const root = join(import.meta.dirname, "../..")
 
@@ -65,7 +66,7 @@ export const makeProject = Effect.fnUntraced(function* (
   pages: ReadonlyArray<string>,
   { env = {}, port, adapt = [] }: ProjectOptions = {},
 ) {
-  const files = pages.flatMap(filesOf)
+  const files = pages.flatMap(projectFiles)
   const scripts = codeBlocks("sh").filter(({ place }) => pages.some((page) => place.startsWith(`${page}:`)))
   for (const [before] of adapt) {
     const isFound = [...files, ...scripts].some(({ code }) => contains(code, before))

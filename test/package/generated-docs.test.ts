@@ -1,13 +1,13 @@
 import { readdirSync, readFileSync } from "node:fs"
-import * as NodeServices from "@effect/platform-node/NodeServices"
+import { join } from "node:path"
 import { assert, describe, it } from "@effect/vitest"
-import { ConfigProvider, Effect, type Schema } from "effect"
+import { Effect, type Schema } from "effect"
 import { jsonSchemaOf, type Shape } from "../../core/plugin/config/json-schema.ts"
 import type { EngineSettings } from "../../core/runtime/engine/settings.ts"
 import type { RuntimeOptions } from "../../core/services/blockwatcher.ts"
 import manifest from "../../package.json" with { type: "json" }
-import { readEnvironment } from "../../server/environment.ts"
 import { stalePages } from "../../tools/docs/pages.ts"
+import { variables } from "../released/names.ts"
 
 it("the manual has the flags of every command, the keys of every resource and built-in plugin, the presets, the faults and the metrics", async () => {
   assert.deepEqual([...(await stalePages()).keys()], [], "run npm run docs")
@@ -57,17 +57,7 @@ describe("the written part of the manual names", () => {
 
   it.effect("every variable that the server reads", () =>
     Effect.gen(function* () {
-      const asked: Array<string> = []
-      // The other OTEL_ variables are read only if tracing is on.
-      const tracing = ConfigProvider.fromEnv({ env: { OTEL_TRACES_EXPORTER: "otlp" } })
-      const recording = ConfigProvider.make((path) => {
-        asked.push(path.join("_"))
-        return tracing.load(path)
-      })
-      yield* readEnvironment().pipe(
-        Effect.provideService(ConfigProvider.ConfigProvider, recording),
-        Effect.provide(NodeServices.layer),
-      )
+      const asked = yield* variables(join(import.meta.dirname, "../.."))
       const startingWith = (prefix: string) => asked.filter((name) => name.startsWith(prefix))
       assertNamed(startingWith("BLOCKWATCHER_"), "keys#Environment variables")
       // One sentence covers the variants for traces alone.

@@ -13,7 +13,8 @@ export const TODAY = join(import.meta.dirname, "../..")
 const readManifest = (root: string): { bin: { blockwatcher: string }; exports: object; scripts: object } =>
   JSON.parse(readFileSync(join(root, "package.json"), "utf8"))
 
-const launch = Effect.fnUntraced(function* (root: string, args: ReadonlyArray<string>, env: Variables) {
+/** Starts the command of the checkout at `root`. */
+export const launch = Effect.fnUntraced(function* (root: string, args: ReadonlyArray<string>, env: Variables) {
   return yield* launchNode([join(root, readManifest(root).bin.blockwatcher), ...args], {
     cwd: yield* temporaryFolder,
     env,

@@ -13,8 +13,8 @@ export interface CodeBlock {
 
 const FENCED = /^( *)```(\w*).*\n([^]*?)^\1```$/gm
 
-const blocksOf = (page: string): Array<CodeBlock> => {
-  const text = readFileSync(join(root, page), "utf8")
+const blocksOf = (checkout: string, page: string): Array<CodeBlock> => {
+  const text = readFileSync(join(checkout, page), "utf8")
   return [...text.matchAll(FENCED)].map(({ 1: indent, 2: language, 3: code, index }) => ({
     place: `${page}:${text.slice(0, index).split("\n").length}`,
     language: language!,
@@ -23,7 +23,9 @@ const blocksOf = (page: string): Array<CodeBlock> => {
 }
 
 /** The code blocks of the README, the docs and the examples. */
-const CODE_BLOCKS = globSync(["README.md", "{docs,examples}/**/*.md"], { cwd: root }).toSorted().flatMap(blocksOf)
+const CODE_BLOCKS = globSync(["README.md", "{docs,examples}/**/*.md"], { cwd: root })
+  .toSorted()
+  .flatMap((page) => blocksOf(root, page))
 
 export const codeBlocks = (...languages: ReadonlyArray<string>): Array<CodeBlock> =>
   CODE_BLOCKS.filter(({ language }) => languages.includes(language))
@@ -41,8 +43,8 @@ export const printed = (page: string, language: string, text: string): string =>
 const FILE_NAME = /^(?:\/\/|#|--) ([\w./-]*\.\w+)\n/
 
 /** The files that a page tells its reader to save. */
-export const filesOf = (page: string): Array<CodeBlock & { readonly file: string }> =>
-  blocksOn(page).flatMap((block) => {
+export const filesOf = (page: string, checkout = root): Array<CodeBlock & { readonly file: string }> =>
+  blocksOf(checkout, page).flatMap((block) => {
     const file = FILE_NAME.exec(block.code)?.[1]
     return file === undefined ? [] : [{ ...block, file }]
   })

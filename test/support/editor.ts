@@ -4,19 +4,23 @@ import { tmpdir } from "node:os"
 import { join, relative } from "node:path"
 import { getTextOfJSDocComment, isJSDoc, type Node } from "typescript/unstable/ast"
 import { API, type Project, type Symbol, SymbolFlags } from "typescript/unstable/sync"
-import manifest from "../../package.json" with { type: "json" }
 
 const root = join(import.meta.dirname, "../..")
 
+const entryPointsOf = (checkout: string): ReadonlyMap<string, string> => {
+  const manifest: typeof import("../../package.json") = JSON.parse(readFileSync(join(checkout, "package.json"), "utf8"))
+  return new Map([
+    ...Object.entries(manifest.exports).flatMap(([path, target]) =>
+      typeof target === "string"
+        ? []
+        : [[`blockwatcher${path.slice(1)}`, join(checkout, target["blockwatcher-source"])] as const],
+    ),
+    ["blockwatcher-client", join(checkout, "client/index.ts")],
+  ])
+}
+
 /** The source file of each specifier that a program can import. */
-export const ENTRY_POINTS: ReadonlyMap<string, string> = new Map([
-  ...Object.entries(manifest.exports).flatMap(([path, target]) =>
-    typeof target === "string"
-      ? []
-      : [[`blockwatcher${path.slice(1)}`, join(root, target["blockwatcher-source"])] as const],
-  ),
-  ["blockwatcher-client", join(root, "client/index.ts")],
-])
+export const ENTRY_POINTS = entryPointsOf(root)
 
 /** What an editor shows when the pointer rests on a name. */
 export interface Hover {
@@ -38,20 +42,40 @@ const isOwnFile = (file: string): boolean => !relative(root, file).includes("nod
 
 /** Close it after use, because it runs the compiler in another process. */
 export class Editor {
+  readonly entryPoints: ReadonlyMap<string, string>
   private readonly folder = realpathSync(mkdtempSync(join(tmpdir(), "blockwatcher-editor-")))
   private readonly api = new API({ cwd: this.folder })
   private readonly library: Project
   private programs = 0
 
-  constructor() {
+  constructor(checkout = root) {
+    this.entryPoints = entryPointsOf(checkout)
     symlinkSync(join(root, "node_modules"), join(this.folder, "node_modules"))
     writeFileSync(join(this.folder, "package.json"), JSON.stringify({ type: "module" }))
-    this.library = this.openProject("library.json", [...ENTRY_POINTS.values()])
+    this.library = this.openProject("library.json", [...this.entryPoints.values()])
   }
 
   /** The names that an entry point exports. */
   exportsOf(entry: string): Array<string> {
     return this.library.checker.getExportsOfModule(this.moduleOf(entry)).map(({ name }) => name)
+  }
+
+  /** The members that this package declares for an export: those of its value, of its type, and of its service. */
+  membersOf(entry: string, name: string): Array<string> {
+    const { checker } = this.library
+    const exported = checker.getExportsOfModule(this.moduleOf(entry)).find((one) => one.name === name)!
+    const symbol = this.aliasChainOf(exported).at(-1)!
+    const value = symbol.flags & SymbolFlags.Value ? checker.getTypeOfSymbol(symbol) : undefined
+    const service = value && checker.getPropertyOfType(value, "Service")
+    const types = [
+      value,
+      service && checker.getTypeOfSymbol(service),
+      symbol.flags & SymbolFlags.Type ? checker.getDeclaredTypeOfSymbol(symbol) : undefined,
+    ]
+    return types
+      .flatMap((type) => (type === undefined ? [] : checker.getPropertiesOfType(type)))
+      .filter(({ declarations }) => declarations.some(({ path }) => isOwnFile(path)))
+      .map((member) => member.name)
   }
 
   /** The hover of an export such as `layerSqlite`, or of one of its members such as `Action.make`. */
@@ -105,7 +129,7 @@ export class Editor {
 
   private openProject(name: string, files: ReadonlyArray<string>): Project {
     const config = join(this.folder, name)
-    const paths = Object.fromEntries([...ENTRY_POINTS].map(([entry, file]) => [entry, [file]]))
+    const paths = Object.fromEntries([...this.entryPoints].map(([entry, file]) => [entry, [file]]))
     const compilerOptions = { paths, noUnusedLocals: false }
     writeFileSync(config, JSON.stringify({ extends: join(root, "tsconfig.json"), compilerOptions, include: [], files }))
     return this.api.updateSnapshot({ openProject: config }).getProject(config)!
@@ -113,7 +137,7 @@ export class Editor {
 
   private moduleOf(entry: string): Symbol {
     const { checker, program } = this.library
-    return checker.getSymbolAtLocation(program.getSourceFile(ENTRY_POINTS.get(entry)!)!)!
+    return checker.getSymbolAtLocation(program.getSourceFile(this.entryPoints.get(entry)!)!)!
   }
 
   /** A symbol, each export through which it passes, and at last its declaration. Any of them can be deprecated. */

@@ -6,6 +6,7 @@ import { signedHeaders, signingKey } from "../../plugins/sinks/webhook/signature
 import { codeBlocks } from "./code-blocks.ts"
 import { freePort } from "./free-port.ts"
 import { launchProgram, temporaryFolder, writeFiles } from "./process.ts"
+import { examplePath } from "./user-files.ts"
 
 export const LEDGER_SECRET = `whsec_${Buffer.alloc(32, 7).toString("base64")}`
 
@@ -18,7 +19,7 @@ export const documented = (file: string): string =>
 /** A program of the manual, made to run outside the checkout. */
 export const printed = (file: string): string => documented(file).replace(/blockwatcher[/-]client/, CLIENT)
 
-const LEDGER = new URL("../../examples/webhook-ledger/ledger.js", import.meta.url)
+const LEDGER = examplePath("webhook-ledger/ledger.js")
 
 /** The receiver of the webhook ledger example, made to run outside the checkout. */
 export const ledgerProgram = (): string => readFileSync(LEDGER, "utf8").replace("blockwatcher/client", CLIENT)

@@ -2,7 +2,7 @@ import { once } from "node:events"
 import { createServer as createHttpServer, type RequestListener } from "node:http"
 import { type AddressInfo, connect, createServer, type Socket } from "node:net"
 import { Context, Effect, Layer, Redacted } from "effect"
-import { type FeedChange, follow, FollowError, type FollowOptions } from "../../../client/index.ts"
+import { type Change, type FeedChange, follow, FollowError, type FollowOptions } from "../../../client/index.ts"
 import { GraphqlServer } from "../../../server/http.ts"
 import type { Runtime } from "../../support/runtime.ts"
 
@@ -77,7 +77,7 @@ export const failureOf = (options: FollowOptions) =>
   })
 
 /** A change of a scripted network, in short. */
-export const wordsOf = (change: FeedChange): string => {
+export const wordsOf = (change: Change | FeedChange): string => {
   if (change.type === "apply") return `${change.match.network} ${change.match.event.args.value}`
   return change.type === "reset" ? `reset ${change.network} ${change.after.primary}` : "revert"
 }

@@ -1,0 +1,30 @@
+/* The examples and guides of 0.12.0 that programs.extended.test.ts leaves out. */
+import { rerunFor } from "./rerun.ts"
+
+rerunFor("0.12.0", [
+  "examples/balances-program.slow.test.ts",
+  "examples/balances.extended.test.ts",
+  "examples/deposit-service.extended.test.ts",
+  "examples/deposits.extended.test.ts",
+  "examples/exchange.extended.test.ts",
+  "examples/functions.extended.test.ts",
+  "examples/invoices.extended.test.ts",
+  "examples/pause.extended.test.ts",
+  "examples/receiver.extended.test.ts",
+  "manual/actions.slow.test.ts",
+  "manual/addresses.slow.test.ts",
+  "manual/backups.slow.test.ts",
+  "manual/consuming.slow.test.ts",
+  "manual/deployment.slow.test.ts",
+  "manual/how-it-works.slow.test.ts",
+  "manual/lifecycle.slow.test.ts",
+  "manual/monitoring.slow.test.ts",
+  "manual/monitors.slow.test.ts",
+  "manual/plugins.slow.test.ts",
+  "manual/quickstart.slow.test.ts",
+  "manual/sources.slow.test.ts",
+  "manual/testing.slow.test.ts",
+  "manual/tuning.slow.test.ts",
+  "manual/webhooks.slow.test.ts",
+  "package/readme.extended.test.ts",
+])

@@ -1,0 +1,9 @@
+import { evmEvent } from "blockwatcher/plugins/evm-rpc"
+
+/** The transfers of every ERC-20 token. Add `address` to follow one token. It needs no sink, because the feed has every match. */
+export const transfers = evmEvent({
+  id: "transfers",
+  network: "local",
+  event: "event Transfer(address indexed from, address indexed to, uint256 value)",
+  sinks: [],
+})

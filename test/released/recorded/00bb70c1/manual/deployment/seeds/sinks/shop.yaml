@@ -1,0 +1,4 @@
+# seeds/sinks/shop.yaml
+id: shop
+module: webhook
+config: { url: "env:SHOP_URL" }

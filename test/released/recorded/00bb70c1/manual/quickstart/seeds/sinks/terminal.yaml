@@ -1,0 +1,4 @@
+# seeds/sinks/terminal.yaml
+id: terminal
+module: log
+config: { format: json }

@@ -1,0 +1,4 @@
+# seeds/sinks/console.yaml
+id: console
+module: log
+config: { format: message }

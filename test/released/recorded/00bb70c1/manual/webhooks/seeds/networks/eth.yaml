@@ -1,0 +1,4 @@
+# seeds/networks/eth.yaml
+id: eth
+module: evm-rpc
+config: { chain_id: 1, url: "env:RPC_URL", confirmations: 12 }
