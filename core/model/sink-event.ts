@@ -71,7 +71,7 @@ export const isEscalation = ({ id, alert }: { readonly id: string; readonly aler
 const inStoredOrder = (alert: Alert | undefined) =>
   alert?.severity === undefined ? alert : { ...Struct.omit(alert, ["severity"]), severity: alert.severity }
 
-/** @internal The stored form of a match: its JSON, byte for byte what every attempt sends. */
+/** The stored form of a match: its JSON, byte for byte what every attempt sends. */
 export const encodePayload = ({
   id,
   monitor,
@@ -105,7 +105,7 @@ export const matchBody = (payload: string): string => `{"type":"match",${payload
 /** The wire body of a retraction. */
 export const retractedBody = (matchId: string): string => JSON.stringify({ type: "retracted", match_id: matchId })
 
-/** @internal The wire body of a digest, from the stored payloads of its members. */
+/** The wire body of a digest, from the stored payloads of its members. */
 export const digestBody = (payloads: ReadonlyArray<string>): string =>
   `{"type":"digest","matches":[${payloads.join(",")}]}`
 

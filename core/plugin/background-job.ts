@@ -11,7 +11,7 @@ import { Cause, Clock, Context, type Duration, Effect, Metric, Scope } from "eff
 import { isOfDatabase } from "../model/causes.ts"
 import { currentTroubles, makeTrouble, type SetTrouble } from "./trouble.ts"
 
-/** @internal The waits of a job. They are kept out of its work, so that a success ends the trouble at once. */
+/** The waits of a job. They are kept out of its work, so that a success ends the trouble at once. */
 export interface JobWaits<A, R> {
   /** The wait before every run, also the first. */
   readonly before?: Duration.Input | (() => Effect.Effect<unknown, never, R>)

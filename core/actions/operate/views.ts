@@ -2,7 +2,6 @@ import type { Json, JsonObject } from "../../model/fields.ts"
 import type { DeliveryCount, DeliveryRow, DeliveryState } from "../store/views.ts"
 
 export type { DeliveryState } from "../store/views.ts"
-export { deliveryStates } from "../store/views.ts"
 
 /** A delivery of an event to an action, as operators see it. */
 export interface DeliveryView extends Omit<DeliveryRow, "pk"> {

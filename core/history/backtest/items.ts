@@ -3,7 +3,7 @@ import type { MonitorTest } from "../../model/monitor-test.ts"
 import type { MonitorDefinition } from "../../model/resource.ts"
 import type { MemberValues } from "../values/describe.ts"
 
-/** @internal The `resource` of a refusal that is about the range, not the monitor. */
+/** The `resource` of a refusal that is about the range, not the monitor. */
 export const RANGE = "the range"
 
 /** What a backtest reports, in the order of the chain. The first and the last item are a `BacktestProgress`. */

@@ -23,6 +23,6 @@ export {
 } from "./errors.ts"
 export { type ChainCheck, type Choice, type Nodes, noteHead, type RpcNode } from "./nodes.ts"
 export { spareRequestsOf, type Step } from "./source.ts"
-export { configuredStart, type StartReads } from "./start.ts"
+export { configuredStart } from "./start.ts"
 export type { Answer, Call, Dialect } from "./transport.ts"
-export { type ConnectedNodes, connectNodes, findEarliest, findStart, pollNodes, retryBriefly } from "./written.ts"
+export { type ConnectedNodes, connectNodes, findStart, pollNodes, retryBriefly } from "./written.ts"

@@ -89,12 +89,6 @@ export const pollNodes = <R = never>(
 ): Effect.Effect<SourceOutcome, SourceRefused, R> =>
   source.pollNodes(nodes, run, intervalMs, valueOf<source.Step>("step", step), () => immediate("trouble", trouble()))
 
-/** The lowest block that any node has. */
-export const findEarliest = <Node>(
-  nodes: Pick<Nodes<Node>, "list" | "use" | "on">,
-  oldestAt: Ask<Node, start.Oldest>,
-) => start.findEarliest(nodes, asking<Node, start.Oldest>("oldestAt", oldestAt))
-
 /** Checks the chain of the nodes, and resolves `start` to the cursor before the first block that is watched. */
 export const findStart = (
   nodes: Pick<Nodes, "verify">,
