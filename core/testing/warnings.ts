@@ -11,7 +11,6 @@ const OF_WRONG_ACTIONS = [
   "action_write_in_doubt",
   "action_refusal_caught",
   "action_protection_ignored",
-  "action_client_leaves_transaction",
 ] as const
 
 const warned = new WeakSet<Trouble>()

@@ -24,8 +24,6 @@ export interface CheckedClient {
   /** Whether an action's statements are refused once its transaction has ended. */
   readonly revokesTransactions: boolean
   readonly isolation: Isolation
-  /** A model whose queries the client runs outside their transaction, if there is one. */
-  readonly leavingModel: string | undefined
 }
 
 /** The rights that a run's last statements need. */
@@ -125,7 +123,14 @@ export const checkClient = (
       )
     }
     const leavingModel = client.findLeavingModel && (yield* tryOut(client.findLeavingModel))
-    return { schema, revokesTransactions, isolation, leavingModel }
+    if (leavingModel !== undefined) {
+      return yield* unusable({
+        problem: `has an extension of Prisma that runs the queries of the model ${leavingModel} outside their transaction, so a rerun would repeat their writes`,
+        advice:
+          "Give fromPrisma the client without that extension, and let your policies of row-level security read blockwatcher.tenant.",
+      })
+    }
+    return { schema, revokesTransactions, isolation }
   }).pipe(
     Effect.scoped,
     Effect.catchTag("StoreFailed", (cause) =>

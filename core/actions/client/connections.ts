@@ -1,6 +1,5 @@
 /* Shares the connections of the program's clients among the runs of actions. */
 import { Effect, Exit, Schema, Scope, Semaphore } from "effect"
-import { CAUSES } from "../../model/causes.ts"
 import { makeTrouble } from "../../plugin/trouble.ts"
 import type { Action } from "../define/action.ts"
 import type { DatabaseClient } from "../define/database-client.ts"
@@ -86,15 +85,6 @@ const makeBegin = Effect.fnUntraced(function* (
     })
 })
 
-/** Shows a fault instead of refusing the client, because 0.9.0 accepted it, and its actions may not use that model. */
-const reportLeavingModel = Effect.fnUntraced(function* (action: string, model: string) {
-  const { text, remedy } = CAUSES.action_client_leaves_transaction
-  const detail = `an extension of Prisma does so for the model ${model}`
-  const setTrouble = yield* makeTrouble({ action })
-  setTrouble("action_client_leaves_transaction", detail)
-  yield* Effect.logError(`action ${action}: ${text}: ${detail}. ${remedy}`)
-})
-
 /**
  * Checks the clients of actions, and returns how each such action begins a transaction. Several clients may share a pool,
  * so all runs together take half of the smallest. With a pool of 10, that is five runs, of which one action gets four if
@@ -112,8 +102,6 @@ export const openClients = Effect.fnUntraced(function* (
   const begins = new Map<string, Begin>()
   for (const { action, client } of users) {
     if (!checked.has(client)) checked.set(client, yield* checkClient(store, action.name, client))
-    const { leavingModel } = checked.get(client)!
-    if (leavingModel !== undefined) yield* reportLeavingModel(action.name, leavingModel)
     const limits = users.length === 1 ? [ofAll] : [Semaphore.makeUnsafe(Math.max(1, share - 1)), ofAll]
     begins.set(action.name, yield* makeBegin(store, action, client, checked.get(client)!, limits))
   }

@@ -1,9 +1,7 @@
 /* The ways in which a library could send an action's write outside its transaction. */
 import { assert, it } from "@effect/vitest"
-import { Effect, Metric } from "effect"
+import { Cause, Effect } from "effect"
 import { fromPrisma } from "../../../../core/index.ts"
-import { CAUSES } from "../../../../core/model/causes.ts"
-import { currentTroubles } from "../../../../core/plugin/trouble.ts"
 import { wait } from "../../../support/wait.ts"
 import { Noted } from "../contract/fixtures.ts"
 import { start } from "../program.ts"
@@ -60,7 +58,7 @@ it.live.each(["Drizzle on postgres.js 3", "an older Kysely", "Prisma", "MikroORM
     }),
 )
 
-it.live("only an extension of Prisma that gives a query its own transaction is a critical fault", () =>
+it.live("only an extension of Prisma that gives a query its own transaction is refused", () =>
   Effect.gen(function* () {
     const { ledger, url } = yield* open("Prisma")
     const prisma = ledger.orm
@@ -71,13 +69,12 @@ it.live("only an extension of Prisma that gives a query its own transaction is a
     yield* start(storeAt(url), [
       extended("passing", ({ args, query }) => query(args)),
       extended("refusing", () => Promise.reject(new Error("nobody is signed in"))),
-      extended("batching", async ({ args, query }) => {
-        const batch = [prisma.$executeRaw`select set_config('app.tenant', 'acme', true)`, query(args)]
-        return (await prisma.$transaction(batch, { maxWait: 60_000, timeout: 60_000 }))[1]
-      }),
     ])
-    const troubles = (yield* currentTroubles).map(({ cause, labels }) => [labels["action"], cause])
-    assert.deepStrictEqual(troubles, [["batching", "action_client_leaves_transaction"]])
-    assert.strictEqual(CAUSES.action_client_leaves_transaction.severity, "critical")
-  }).pipe(Effect.provideService(Metric.MetricRegistry, new Map())),
+    const batching = extended("batching", async ({ args, query }) => {
+      const batch = [prisma.$executeRaw`select set_config('app.tenant', 'acme', true)`, query(args)]
+      return (await prisma.$transaction(batch, { maxWait: 60_000, timeout: 60_000 }))[1]
+    })
+    const message = Cause.pretty(yield* Effect.flip(Effect.sandbox(start(storeAt(url), [batching]))))
+    assert.match(message, /action "batching".*the model accounts.*fromPrisma the client without that extension/s)
+  }),
 )
