@@ -215,13 +215,6 @@ groups:
           summary: "The database of {{ $labels.instance }} has lost commits, as after a failover."
           description: "Repeat the last changes of definitions and lists. `blockwatcher status` says since when."
 
-      - alert: BlockwatcherSchemaIgnored
-        expr: blockwatcher_trouble_start_time_seconds{cause="schema_ignored"}
-        labels: { severity: critical }
-        annotations:
-          summary: "{{ $labels.instance }} does not use the schema that its database URL names."
-          description: "It may share its data with another installation. `blockwatcher status` says what to do."
-
       - alert: BlockwatcherSettingIgnored
         expr: blockwatcher_trouble_start_time_seconds{cause="setting_ignored"}
         labels: { severity: warning }

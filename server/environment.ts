@@ -5,7 +5,7 @@ import { readProxySettings, unusableProxy } from "../core/plugin/egress/proxy/se
 import { SkipsSecrets } from "../core/plugin/secrets.ts"
 import { readTokens } from "./access/tokens-file.ts"
 import { readCluster } from "./environment/cluster.ts"
-import { formerDatabase } from "./environment/former-database.ts"
+import { otherDatabaseProblem } from "./environment/other-database.ts"
 import { readVariable, type Variable } from "./environment/reader.ts"
 import { EnvironmentRefused } from "./environment/refused.ts"
 import { readSecret } from "./environment/secret-file.ts"
@@ -126,9 +126,10 @@ export const readEnvironment = Effect.fnUntraced(function* (
       return path
     })
 
-  const former = defaults.opensDatabase ? yield* formerDatabase(problems, ignored, defaults.database) : null
+  const otherDatabase = defaults.opensDatabase ? yield* otherDatabaseProblem(defaults.database) : null
+  if (otherDatabase !== null) problems.push(otherDatabase)
   const environment: Environment = {
-    database: former ?? (yield* read("DATABASE_URL", parseDatabase, defaults.database)),
+    database: yield* read("DATABASE_URL", parseDatabase, defaults.database),
     host: yield* withDefault("HOST", parseHost),
     port: yield* withDefault("PORT", parseInteger(0, 65_535)),
     pluginsDir: yield* directory("PLUGINS_DIR", null),

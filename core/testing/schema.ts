@@ -25,7 +25,7 @@ export const temporarySchema = Effect.fnUntraced(function* (url: Redacted.Redact
     Effect.orDie(execute(`drop schema ${schema} cascade`)),
   )
   const address = parseAddress(Redacted.value(url))!
-  // The parameter `schema` would give way to tables of ours in the default schema.
+  // The parameter `schema` would be refused if the default schema has tables of ours.
   address.searchParams.delete("schema")
   address.searchParams.set("options", `${address.searchParams.get("options") ?? ""} -c search_path=${schema}`.trim())
   const inSchema = Redacted.make(address.href)

@@ -78,17 +78,20 @@ it.live("a .env that cannot be read stops a server without a token, and is a fau
   }),
 )
 
-it.live("DATABASE_URL_FILE is obeyed once the database that was used without it has been moved", () =>
+it.live("DATABASE_URL_FILE is refused until the database that was used without it has been moved", () =>
   Effect.gen(function* () {
-    const cwd = yield* temporaryFolder
-    yield* writeFiles(cwd, { ...SEEDS, url: `${yield* newDatabase}\n` })
+    const [cwd, url] = [yield* temporaryFolder, yield* newDatabase]
+    yield* writeFiles(cwd, { ...SEEDS, url: `${url}\n` })
     yield* stateOf(cwd, { DATABASE_URL: "sqlite:image.db", SEEDS_DIR: "seeds" })
     yield* writeFiles(cwd, { ".env": "BLOCKWATCHER_DATABASE_URL=sqlite:image.db\nBLOCKWATCHER_DATABASE_URL_FILE=url" })
-    assert.deepEqual(yield* stateOf(cwd, {}), { sinks: [{ id: "ledger" }], faults: [IGNORED] })
+    const namesBoth = new RegExp(`${nameIn(url)}.*image\\.db.*unset BLOCKWATCHER_DATABASE_URL_FILE.*restore --move`)
+    assert.match(yield* refusalOf(cwd, {}), namesBoth)
 
-    yield* succeeds(cwd, {}, "backup", "move.backup")
+    const backup = join(cwd, "move.backup")
+    const withoutFile = { BLOCKWATCHER_DATABASE_URL: `sqlite:${cwd}/image.db` }
+    yield* succeeds(yield* temporaryFolder, withoutFile, "backup", backup)
     renameSync(join(cwd, "image.db"), join(cwd, "old.db"))
-    yield* succeeds(cwd, {}, "restore", "--move", "move.backup")
+    yield* succeeds(cwd, {}, "restore", "--move", backup)
     assert.deepEqual(yield* stateOf(cwd, {}), { sinks: [{ id: "ledger" }], faults: [] })
     assert.isFalse(existsSync(join(cwd, "image.db")))
   }),
@@ -118,7 +121,7 @@ it.live("after one start without DATABASE_URL_FILE, the server and the commands 
   }),
 )
 
-it.live("the plain variable's database is used only if that of DATABASE_URL_FILE is known to be empty", () =>
+it.live("DATABASE_URL_FILE is refused if the plain variable names another database with definitions", () =>
   Effect.gen(function* () {
     const [cwd, url] = [yield* temporaryFolder, yield* newDatabase]
     const [sqlite, inSchema] = [`sqlite:${cwd}/image.db`, `${url}?schema=own`]
@@ -130,7 +133,7 @@ it.live("the plain variable's database is used only if that of DATABASE_URL_FILE
       return yield* readEnvironment().pipe(
         Effect.match({
           onFailure: ({ message }) => message,
-          onSuccess: ({ ignored }) => (ignored?.has("BLOCKWATCHER_DATABASE_URL_FILE") ? "plain" : "file"),
+          onSuccess: () => "file",
         }),
         Effect.provide([NodeServices.layer, ConfigProvider.layer(ConfigProvider.fromEnv({ env })), Logger.layer([])]),
       )
@@ -141,7 +144,8 @@ it.live("the plain variable's database is used only if that of DATABASE_URL_FILE
     const stopped = `postgres://127.0.0.1:${yield* Effect.promise(freePort)}/real`
     assert.match(yield* outcomeOf(sqlite, stopped), /image\.db.*\/real.*ECONNREFUSED/)
     assert.match(yield* outcomeOf(url, inSchema), /both/)
-    assert.strictEqual(yield* outcomeOf(sqlite, `${url}_not_created`), "plain")
+    for (const empty of [`${url}_not_created`, "memory:"])
+      assert.match(yield* outcomeOf(sqlite, empty), /has no definitions, but .*image\.db.* has/)
 
     // One database under two addresses is no conflict.
     symlinkSync("image.db", join(cwd, "link.db"))
@@ -161,13 +165,9 @@ it.live.each([
   }),
 )
 
-it.live("a PostgreSQL database with definitions stays in use, and each ignored setting is a fault", () =>
+it.live("a URL's parameter that is not obeyed is a fault", () =>
   Effect.gen(function* () {
-    const [cwd, url] = [yield* temporaryFolder, yield* newDatabase]
-    yield* writeFiles(cwd, { ...SEEDS, url: "memory:" })
-    yield* stateOf(cwd, { DATABASE_URL: url, SEEDS_DIR: "seeds" })
-    const state = yield* stateOf(cwd, { DATABASE_URL: `${url}?schema=production&sslcrl=a`, DATABASE_URL_FILE: "url" })
-    assert.deepEqual(state.sinks, [{ id: "ledger" }])
-    assert.sameDeepMembers(state.faults, [{ cause: "schema_ignored", severity: "CRITICAL" }, IGNORED, IGNORED])
+    const state = yield* stateOf(yield* temporaryFolder, { DATABASE_URL: `${yield* newDatabase}?sslcrl=a` })
+    assert.deepEqual(state.faults, [IGNORED])
   }),
 )

@@ -4,8 +4,8 @@ import { Effect, Redacted, Result, type Scope } from "effect"
 import { Client, type ClientConfig } from "pg"
 import { DatabaseUnusable } from "../open-error.ts"
 import { onExpiry } from "../../base/shutdown.ts"
-import { makeTrouble, type TroubleCause } from "../../plugin/trouble.ts"
-import { databaseName, parseAddress, shownAddress, withHost } from "./address.ts"
+import { makeTrouble } from "../../plugin/trouble.ts"
+import { databaseName, optionsForSchema, parseAddress, shownAddress, withHost } from "./address.ts"
 import { QueryFailed, queryFailed } from "./error.ts"
 import { ignoredSettings } from "./ignored-settings.ts"
 import { chooseSchema, connectingTo, createSchema } from "./named-schema.ts"
@@ -19,8 +19,6 @@ export interface Endpoint {
   readonly url: Redacted.Redacted
   /** The schema that holds the tables, or will hold them. */
   readonly schema: string
-  /** The schema that the URL names, if the tables of the default schema are used instead. */
-  readonly ignoredSchema?: string | undefined
   /** The driver's client, bound to the address and its TLS settings. */
   readonly Client: new (options: ClientConfig) => Client
 }
@@ -54,8 +52,10 @@ const connect = (Bound: Endpoint["Client"]): Effect.Effect<Client, QueryFailed, 
 const ask = <A>(work: () => Promise<A>) => Effect.tryPromise({ try: work, catch: queryFailed })
 
 /** Logs that a setting is not obeyed, and shows that as a fault until the scope closes. */
-const report = (setting: string, message: string, cause: TroubleCause = "setting_ignored") =>
-  Effect.map(Effect.andThen(Effect.logWarning(message), makeTrouble({ setting })), (set) => set(cause, message))
+const report = (setting: string, message: string) =>
+  Effect.map(Effect.andThen(Effect.logWarning(message), makeTrouble({ setting })), (set) =>
+    set("setting_ignored", message),
+  )
 
 /** Whether the other choice of TLS could succeed. PgBouncer refuses every login with 08P01. */
 const dependsOnTls = (failed: QueryFailed): boolean =>
@@ -136,7 +136,13 @@ export const openEndpoint = Effect.fnUntraced(function* (
       `Use the direct address, probably ${directAddress(address, backend)}, or a pooler in session mode.`,
     )
   }
-  const { schema, needsSearchPath, ignored, passedOver, lookalike } = choice
+  const { schema, needsSearchPath, rival, passedOver, lookalike } = choice
+  if (rival !== undefined) {
+    return yield* refuse(
+      `the URL names the schema "${schema}", which has no tables of blockwatcher, but the default schema "${rival}" has`,
+      `To use the tables in "${rival}", remove the schema from the URL. To begin anew in "${schema}", write ${optionsForSchema(schema)} instead, and connect without a pooler.`,
+    )
+  }
   if (lookalike !== undefined) {
     return yield* refuse(
       `the schema "${schema}" does not exist, but "${lookalike}" holds an installation`,
@@ -151,11 +157,5 @@ export const openEndpoint = Effect.fnUntraced(function* (
   for (const [setting, message] of ignoredSettings(address)) yield* report(setting, message)
   if (shared.enableChannelBinding && !offersBinding)
     yield* report("channel_binding", "channel_binding is not in effect: it needs TLS and a login by SCRAM-SHA-256-PLUS")
-  if (ignored !== undefined)
-    yield* report(
-      "schema",
-      `the tables in the schema "${schema}" stay in use, because "${ignored}" has none`,
-      "schema_ignored",
-    )
-  return { url, schema, ignoredSchema: ignored, Client: Bound }
+  return { url, schema, Client: Bound }
 })

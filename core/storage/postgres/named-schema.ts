@@ -9,8 +9,8 @@ export interface SchemaChoice {
   /** Set if a connection does not find the schema by itself. */
   readonly needsSearchPath?: true
   readonly isMissing?: boolean
-  /** The schema that the URL names, if the tables of the default schema are used instead. */
-  readonly ignored?: string
+  /** The default schema, if it has our tables and the named one has none. Nothing tells whose they are. */
+  readonly rival?: string
   /** The default schema, if it has our tables too. They may be another installation's, so this is no fault. */
   readonly passedOver?: string | undefined
   /** A schema with our tables whose name differs from the missing one only in case. */
@@ -31,10 +31,7 @@ type Facts = {
   installed: ReadonlyArray<string>
 }
 
-/**
- * Chooses the schema that `options` or else Prisma's `schema` names. 0.7.0 ignored `schema`, and a pooler may
- * drop `options`. Tables that were therefore made in the default schema stay in use until the named schema has its own.
- */
+/** Chooses the schema that `options` or else Prisma's `schema` names, also if a pooler drops `options`. */
 export const chooseSchema = async (client: Client, address: URL): Promise<SchemaChoice> => {
   const inOptions = schemaInOptions(address)
   const named = inOptions ?? address.searchParams.get("schema")
@@ -45,7 +42,7 @@ export const chooseSchema = async (client: Client, address: URL): Promise<Schema
   // Also if the role may not read them: the start then fails, instead of going on with stale tables.
   if (hasTables) return { schema: named, needsSearchPath: true, passedOver: inDefault }
   if (found !== null && inOptions !== undefined && hasOptions) return { schema: found }
-  if (inDefault !== undefined) return { schema: inDefault, ignored: named }
+  if (inDefault !== undefined) return { schema: named, rival: inDefault }
   const lookalike = isMissing ? installed.find((name) => name.toLowerCase() === named.toLowerCase()) : undefined
   if (lookalike !== undefined) return { schema: named, lookalike }
   return { schema: named, needsSearchPath: true, isMissing }

@@ -33,11 +33,12 @@ it.live("servers that start together create the schemas that their URLs name", (
   }),
 )
 
-it.live("tables that are only in the default schema stay in use, unless options names the schema", () =>
+it.live("a schema is refused if only the default one has tables, unless options names it", () =>
   Effect.gen(function* () {
     const url = yield* newDatabase
     assert.isEmpty(yield* open(`${url}?schema=public`))
-    assert.deepEqual(yield* open(`${url}?schema=staging`), ["schema_ignored"])
+    const { message } = yield* Effect.flip(open(`${url}?schema=staging`))
+    assert.match(message, /"staging".*"public".*remove the schema.*options=-csearch_path%3Dstaging/s)
     assert.deepEqual(yield* schemasIn(url), ["public"])
     assert.deepEqual(yield* open(`${url}?schema=other&options=-c%20search_path%3DStaging`), ["setting_ignored"])
     assert.isEmpty(yield* open(`${url}?schema=staging`))
@@ -50,8 +51,8 @@ it.live("restore refuses to change another schema than the URL names", () =>
     const url = yield* newDatabase
     yield* open(url)
     const staging = onPostgres(`${url}?schema=staging`)
-    const file = yield* backUp(staging)
-    const remedy = /Nothing was changed.*remove the schema.*options=-csearch_path%3Dstaging/
+    const file = yield* backUp(onPostgres(url))
+    const remedy = /remove the schema.*options=-csearch_path%3Dstaging/
     assert.match((yield* Effect.flip(restore(staging, file, "new-generation"))).message, remedy)
     yield* restore(onPostgres(`${url}?options=-csearch_path%3Dstaging`), file, "new-generation")
     assert.deepEqual(yield* schemasIn(url), ["public", "staging"])
