@@ -13,6 +13,7 @@ import { Storage } from "../storage/storage.ts"
 import { testFailed } from "./failure.ts"
 import { isSendingModule } from "./plugins.ts"
 import { TestState } from "./state.ts"
+import { takeFaultsOfActions } from "./wrong-actions.ts"
 
 /** How long a step waits without any progress before it fails. It is longer than the default timeout of a run. */
 const PATIENCE_SECONDS = 60
@@ -124,7 +125,7 @@ export const makeSettle = Effect.gen(function* () {
     while (!(yield* checkOnce)) continue
     const failures = (yield* readFailures).filter(({ id }) => !reported.has(id))
     for (const { id } of failures) reported.add(id)
-    const messages = new Set([...mistakes, ...failures.map(({ text }) => text)])
+    const messages = new Set([...mistakes, ...(yield* takeFaultsOfActions), ...failures.map(({ text }) => text)])
     mistakes.clear()
     if (messages.size > 0) return yield* testFailed(...messages)
   })

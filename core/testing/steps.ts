@@ -9,7 +9,7 @@ import { mineEvent } from "./events.ts"
 import { TestFailed, testFailed } from "./failure.ts"
 import { makeSettle } from "./settle.ts"
 import { TestState } from "./state.ts"
-import { warnOfFaults } from "./warnings.ts"
+import { takeFaultsOfActions } from "./wrong-actions.ts"
 
 /** Some of the fields of an event, at any depth. A plain string may stand for an address. */
 export type SomeFields<A> = A extends `0x${string}`
@@ -27,7 +27,7 @@ interface Steps<A> {
 
 /**
  * A chain that a test drives. Each step ends when all that follows from it is settled. It fails with `TestFailed` if a
- * delivery has failed or is parked.
+ * delivery has failed or is parked, or if an action has written outside its transaction.
  */
 export interface TestChain<Style extends keyof Steps<unknown> = "promise"> {
   /**
@@ -129,14 +129,19 @@ const finalize = forEachChain((chain) => {
   chain.safe = chain.finalized = chain.head.primary
 })
 
+/** Fails the stop of a test for a wrong action that has run after its last step. */
+const failOnLastFaults = Effect.flatMap(takeFaultsOfActions, (faults) =>
+  faults.length === 0 ? Effect.void : Effect.die(testFailed(...faults)),
+)
+
 export const makeControls = Effect.gen(function* () {
   const settle = yield* makeSettle
   const services = yield* Effect.context<Effect.Services<typeof settle>>()
   const turn = yield* Semaphore.make(1)
   const { activity } = yield* TestState
   const beginStep = Effect.sync(() => (activity.idleSince = Infinity))
-  const endStep = Effect.map(warnOfFaults, () => (activity.idleSince = performance.now()))
-  yield* Effect.addFinalizer(() => Effect.andThen(beginStep, warnOfFaults))
+  const endStep = Effect.sync(() => (activity.idleSince = performance.now()))
+  yield* Effect.addFinalizer(() => Effect.andThen(beginStep, failOnLastFaults))
   /** Runs steps one at a time, with the runtime's clock. */
   const inTurn = <A>(work: Effect.Effect<A, unknown, Effect.Services<typeof settle>>) =>
     Effect.andThen(beginStep, work).pipe(

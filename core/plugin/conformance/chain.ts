@@ -3,7 +3,7 @@ import { Effect, Stream } from "effect"
 import type { BlockTime } from "../../model/block-time.ts"
 import { type Cursor, endOf, formatCursor, isAfter, startOf } from "../../model/cursor.ts"
 import { broken, check, type ConformanceCheck, type ConformanceEnvironment, must } from "./check.ts"
-import { sameEvents, warnOfTimeUnit } from "./feed.ts"
+import { checkTimeUnit, sameEvents } from "./feed.ts"
 import {
   fresh,
   type Prepare,
@@ -80,7 +80,7 @@ export const timeCheck = (environment: ConformanceEnvironment, prepare: Prepare,
         latest = block.time ?? latest
         blocks.set(primary, block)
       }
-      yield* warnOfTimeUnit([...blocks.values()])
+      yield* checkTimeUnit([...blocks.values()])
       const batches = yield* Stream.runCollect(source.scan({ ...range, interests: set }))
       for (const { primary, hash, time } of batches.flatMap(({ times }) => times ?? [])) {
         const block = blocks.get(primary) ?? { hash, time }

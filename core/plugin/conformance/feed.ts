@@ -92,10 +92,10 @@ export const see = (event: SourceEvent, shapes: Shapes): Effect.Effect<SeenEvent
     catch: (error) => broken(`the event at ${formatCursor(event.cursor)}: ${(error as Error).message}`),
   })
 
-/** Logs a warning if times seem not to be in milliseconds. It is no failure, because such plugins passed in 0.6.0. */
-export const warnOfTimeUnit = (timed: Timed): Effect.Effect<void> => {
-  const warning = timeUnitWarning(timed)
-  return warning === null ? Effect.void : Effect.logWarning(warning)
+/** Fails if times seem not to be in milliseconds. */
+export const checkTimeUnit = (timed: Timed) => {
+  const problem = timeUnitWarning(timed)
+  return problem === null ? Effect.void : Effect.fail(broken(problem))
 }
 
 /** Fails at the first difference between two reads of the same range. */

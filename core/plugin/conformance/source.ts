@@ -18,7 +18,7 @@ import {
 } from "./check.ts"
 import { forkChecks, gapCheck, type Growth, timeCheck } from "./chain.ts"
 import { correctionCheck } from "./correction.ts"
-import { eventsOf, sameEvents, type SeenEvent, shapesOf, warnOfTimeUnit } from "./feed.ts"
+import { checkTimeUnit, eventsOf, sameEvents, type SeenEvent, shapesOf } from "./feed.ts"
 import {
   fresh,
   type Prepare,
@@ -172,7 +172,7 @@ const liveChecks = (environment: ConformanceEnvironment, prepare: Prepare): Read
     const start = yield* source.start
     const resumed = earlier ?? fresh(start)
     const { batches } = yield* record(source, set, { ...resumed, until: "an event" })
-    yield* warnOfTimeUnit(yield* eventsOf(batches, resumed.after, shapes))
+    yield* checkTimeUnit(yield* eventsOf(batches, resumed.after, shapes))
     return { ...resumed, after: batches.at(-1)!.upTo, records: batches.flatMap(({ records }) => records ?? []) }
   }, Effect.scoped)
 
@@ -215,7 +215,7 @@ const resumableChecks = (
         const { source, set, shapes } = yield* prepare
         const events = yield* scanned({ source, set, shapes }, range)
         yield* must(events.length > 0, "the range holds no event: the suite needs at least one")
-        yield* warnOfTimeUnit(events)
+        yield* checkTimeUnit(events)
       }),
     ),
     check(

@@ -1,5 +1,5 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Effect, Layer, Logger, Result, Schema, Stream } from "effect"
+import { Effect, Layer, Result, Schema, Stream } from "effect"
 import {
   type ConformanceCheck,
   ConformanceFailure,
@@ -121,19 +121,16 @@ let readings = 0
 
 describe("sourceConformance", () => {
   it.live.each([
-    { time: 1_800_000_000, unit: "seconds", passes: true },
-    { time: 1_800_000_000.5, unit: "seconds", passes: false },
-    { time: 1.8e15, unit: "microseconds", passes: true },
-    { time: 1.8e18, unit: "nanoseconds", passes: false },
+    { time: 1_800_000_000, unit: "seconds" },
+    { time: 1_800_000_000.5, unit: "seconds" },
+    { time: 1.8e15, unit: "microseconds" },
+    { time: 1.8e18, unit: "nanoseconds" },
   ])(
-    "says that the time $time is in $unit",
-    ({ time, unit, passes }) =>
+    "fails a source whose time $time is in $unit",
+    ({ time, unit }) =>
       Effect.gen(function* () {
-        const warnings: Array<string> = []
-        const logger = Logger.layer([Logger.make(({ message }) => void warnings.push(String(message)))])
-        const failures = yield* Effect.provide(checkSource(counter(mapEvents((event) => ({ ...event, time })))), logger)
-        assert.strictEqual(failures.length === 0, passes)
-        assert.match((passes ? warnings : failures).join(), new RegExp(`looks like ${unit}.*milliseconds`))
+        const failures = yield* checkSource(counter(mapEvents((event) => ({ ...event, time }))))
+        assert.match(failures.join(), new RegExp(`looks like ${unit}.*milliseconds`))
       }),
     { concurrent: true },
   )

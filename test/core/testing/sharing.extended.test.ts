@@ -154,11 +154,19 @@ describe.each(["SQLite", "PostgreSQL"])("on %s,", (kind) => {
     expect(await execute("select * from blockwatcher_applied_matches")).toEqual([])
   })
 
-  check("a write outside the transaction is one warning", async ({ test, execute }) => {
+  check("a write outside the transaction fails one step", async ({ test, execute }) => {
     await execute("create table sent (id int)")
     await using app = await test(paying(async () => void (await execute("insert into sent values (1)"))))
     await app.emit(Withdrawal, null)
+    await expect(app.settled()).rejects.toThrow(/action pay has the fault action_writes_outside.*Use the action's `em`/)
     await app.chain.mine()
-    expect(warnings.match(/action pay has the fault action_writes_outside/g)).toHaveLength(1)
+  })
+
+  check("a write outside the transaction that no step follows fails the stop", async ({ test, execute }) => {
+    await execute("create table sent (id int)")
+    const app = await test(paying(async () => void (await execute("insert into sent values (1)"))))
+    await app.emit(Withdrawal, null)
+    await expect.poll(() => app.actions.count({ state: "succeeded" }), PATIENCE).toBe(1)
+    await expect(app.stop()).rejects.toThrow("action pay has the fault action_writes_outside")
   })
 })
