@@ -1,7 +1,6 @@
 import type { Cursor, Match } from "../change.ts"
-import { type Context, impliedCursor, type Run } from "./context.ts"
+import { type Context, CONTEXT_HEADER, impliedCursor, type Run } from "./context.ts"
 import { ReceiveError } from "./error.ts"
-import { utf8 } from "./request.ts"
 import type { Verified } from "./verify.ts"
 
 export interface Member {
@@ -23,7 +22,7 @@ export interface Retraction extends Pick<Context, "database" | "payment" | "netw
 /** When a request was sent, and by which database. */
 export interface RequestOrigin {
   readonly timestamp: number
-  /** The generation of the database. Null if it was never restored, or the request had no context. */
+  /** The generation of the database. Null if it was never restored, and in a reset that was stored without one. */
   readonly generation: number | null
 }
 
@@ -56,20 +55,6 @@ const isMatch = (value: unknown): value is SentMatch => {
   return [id, monitor, network].every((name) => typeof name === "string") && typeof event === "object" && event !== null
 }
 
-const lifeIn = (id: string, matchId: string): number =>
-  Number(/-(\d+)(?:-r)?$/.exec(id.slice(matchId.length))?.[1] ?? 1)
-
-/**
- * Infers the lives of a delivery's matches from its id, because a server before 0.4.0 sends no context. The id of a
- * digest proves them only if all matches are in their first life.
- */
-const runsFromId = async (id: string, matches: ReadonlyArray<SentMatch>): Promise<Context["matches"]> => {
-  if (matches.length === 1) return [[1, lifeIn(id, matches[0]!.id)]]
-  const hash = await crypto.subtle.digest("SHA-256", utf8(matches.map((match) => match.id).join(" ")))
-  const hex = Array.from(new Uint8Array(hash), (byte) => byte.toString(16).padStart(2, "0")).join("")
-  return hex === id ? [[matches.length, 1]] : undefined
-}
-
 const membersOf = (
   matches: ReadonlyArray<SentMatch>,
   runs: ReadonlyArray<Run>,
@@ -85,26 +70,37 @@ const membersOf = (
   )
 }
 
-export const readDelivery = async ({ id, timestamp, ...texts }: Verified): Promise<Delivery> => {
+/** Reads the context, without which the order of deliveries and the reach of a reset could only be guessed. */
+const parseContext = (text: string | null): Context => {
+  if (text !== null) return parse(text)
+  throw new ReceiveError(
+    "UNSIGNED",
+    `the header ${CONTEXT_HEADER} is missing; let proxies pass the sink's headers on, and give the sink no body_template`,
+  )
+}
+
+export const readDelivery = ({ id, timestamp, ...texts }: Verified): Delivery => {
   const { type, ...body } = parse(texts.body)
-  const context: Context | null = texts.context === null ? null : parse(texts.context)
-  const origin = { timestamp, generation: context?.generation ?? null }
-  if (type === "retracted" && typeof body.match_id === "string") {
-    return { ...context, type, timestamp, matchId: body.match_id, life: context?.life ?? lifeIn(id, body.match_id) }
+  if (!["match", "digest", "retracted", "reset"].includes(type)) throw malformed()
+  const context = parseContext(texts.context)
+  const origin = { timestamp, generation: context.generation ?? null }
+  if (type === "retracted") {
+    if (typeof body.match_id !== "string" || context.life === undefined) throw malformed()
+    return { ...context, type, timestamp, matchId: body.match_id, life: context.life }
   }
   if (type === "reset") {
     const { network, after } = body
     if (typeof network !== "string" || ![after?.primary, after?.secondary].every(Number.isInteger)) throw malformed()
     return { type, network, reset: { id, after, ...origin } }
   }
-  const matches: unknown = type === "match" ? [body] : type === "digest" && body.matches
+  const matches: unknown = type === "match" ? [body] : body.matches
   if (!Array.isArray(matches) || !matches.every(isMatch)) throw malformed()
-  const runs = context === null ? await runsFromId(id, matches) : context.matches
-  if (runs === undefined) {
+  if (context.matches === undefined) {
     throw new ReceiveError(
       "TOO_LARGE",
       "the digest is too large for its headers to describe each match; answer 413, and the sink sends it in parts",
     )
   }
-  return { type: "matches", members: membersOf(matches, runs, { database: context?.database, timestamp }), origin }
+  const members = membersOf(matches, context.matches, { database: context.database, timestamp })
+  return { type: "matches", members, origin }
 }

@@ -54,7 +54,7 @@ export const receive = async <Event = AnyEvent>(
   if (typeof store?.get !== "function" || typeof store.set !== "function") {
     throw new ReceiveError("BAD_STORE", "receive needs a store with get(key) and set(key, value), such as a Map")
   }
-  const delivery = await readDelivery(await verify(request, secrets))
+  const delivery = readDelivery(await verify(request, secrets))
   // From here on, only the store is waited for. A synchronous database thus holds its lock within one task.
   const result = Promise.resolve(turns.get(store)).then(async () => {
     const records = new Records(store, holds)

@@ -11,9 +11,10 @@ const match = (id: string, number: number, value = "5") =>
   signed(
     id,
     JSON.stringify({ type: "match", id, monitor: "m", network: "net", event: { block: { number }, args: { value } } }),
+    '{"matches":[[1,1]]}',
   )
 
-const retraction = (id: string) => signed(`${id}-r`, JSON.stringify({ type: "retracted", match_id: id }))
+const retraction = (id: string) => signed(`${id}-r`, JSON.stringify({ type: "retracted", match_id: id }), '{"life":1}')
 
 const DEPOSITS = "create table deposits (id text primary key, block bigint, amount numeric)"
 
@@ -38,7 +39,13 @@ it.live("the guide's store on PostgreSQL keeps simultaneous requests apart, and 
       assert.include(await send(match("kept", 9, "no number")).then(String, String), "numeric")
       const racing = [..."abcdefgh"].flatMap((id) => [match(id, 1), retraction(id), match(id, 1)])
       await Promise.all([...racing, match("kept", 9), match("kept", 9), match("lost", 10)].map(send))
-      await send(signed("reset", '{"type":"reset","network":"net","after":{"primary":9,"secondary":2147483647}}'))
+      await send(
+        signed(
+          "reset",
+          '{"type":"reset","network":"net","after":{"primary":9,"secondary":2147483647}}',
+          '{"generation":60}',
+        ),
+      )
       assert.deepStrictEqual((await pool.query("select id from deposits")).rows, [{ id: "kept" }])
     })
   }),

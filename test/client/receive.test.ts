@@ -102,6 +102,17 @@ describe("receive", () => {
     assert.include(warn.mock.calls.join(), "match a ")
   })
 
+  it("rejects a request whose context a proxy has dropped, and stores nothing", async () => {
+    const store = new Map()
+    const reset = '{"type":"reset","network":"net","after":{"primary":9,"secondary":0}}'
+    for (const body of [aRequest().body, '{"type":"retracted","match_id":"a"}', reset]) {
+      const error = await receive(signed("a", body, null), { secrets: SECRET, store }).catch((refusal) => refusal)
+      assert.include(error, { code: "UNSIGNED", status: 401 })
+      assert.match(error.message, /blockwatcher-context.*let proxies pass/)
+    }
+    assert.isEmpty(store)
+  })
+
   it("stops reading an endless body", async () => {
     const chunk = new Uint8Array(2 ** 20)
     const body = new ReadableStream({ pull: (controller) => controller.enqueue(chunk) })

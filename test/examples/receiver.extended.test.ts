@@ -8,9 +8,14 @@ import { SimulatedChain } from "../../server/devnet/simulated/chain.ts"
 import { simulatedNode } from "../../server/devnet/simulated/node.ts"
 import { Random } from "../../server/devnet/simulated/random.ts"
 import { addressOf, TRANSFER, transfer } from "../../server/devnet/simulated/transfer.ts"
-import { type GuideReceiver, startGuideReceiver, startReleasedReceiver } from "../support/guide-receiver.ts"
+import {
+  type GuideReceiver,
+  LEDGER_SECRET,
+  startGuideReceiver,
+  startReleasedReceiver,
+} from "../support/guide-receiver.ts"
 import { listen } from "../support/listen.ts"
-import { temporaryFolder } from "../support/process.ts"
+import { temporaryFolder, writeFiles } from "../support/process.ts"
 import { waitFor, waitUntil } from "../support/wait.ts"
 
 /** A proxy that holds the payments of 1 and 2 back until `release`, and answers for them with 504. */
@@ -20,13 +25,20 @@ const startProxy = Effect.fnUntraced(function* (receiver: GuideReceiver) {
   const url = yield* listen(async (request, response) => {
     const body = await text(request).catch(() => null)
     if (body === null) return
-    const forward = receiver.post(String(request.headers["webhook-id"]), body)
+    const forward = receiver.post(
+      String(request.headers["webhook-id"]),
+      body,
+      String(request.headers["blockwatcher-context"]),
+    )
     const isHeld = proxy.isHolding && /"value":"[12]"/.test(body)
     if (isHeld) held.push(forward)
     response.writeHead(isHeld ? 504 : await Effect.runPromise(forward)).end()
   })
   return Object.assign(proxy, { url })
 })
+
+/** The context of a match in its first life, or of its retraction. */
+const FIRST_LIFE = '{"matches":[[1,1]],"life":1}'
 
 const payments = (...values: ReadonlyArray<number>) => values.map((value) => transfer(1, 2, 3, value))
 
@@ -50,13 +62,23 @@ describe("the receiver of the webhook ledger example", () => {
       const { url } = yield* simulatedNode(chain)
       const config = { chain_id: 1, urls: [url], confirmations: 0, start: 1, poll_interval_ms: 20 }
       const selector = { kind: "event", address: addressOf(1), event: TRANSFER, include: ["payment"] }
+      const folder = yield* temporaryFolder
+      yield* writeFiles(folder, { secret: LEDGER_SECRET })
       yield* Layer.build(
         Blockwatcher.layer({
-          storage: layerSqlite({ path: `${yield* temporaryFolder}/watcher.db` }),
+          storage: layerSqlite({ path: `${folder}/watcher.db` }),
           plugins: [evmRpc, webhook],
           resources: {
             networks: [{ id: "net", module: "evm-rpc", config }],
-            sinks: [{ id: "ledger", module: "webhook", buffer: "DURABLE", config: { url: proxy.url }, ...policies }],
+            sinks: [
+              {
+                id: "ledger",
+                module: "webhook",
+                buffer: "DURABLE",
+                config: { url: proxy.url, signing_secrets: [`file:${folder}/secret`] },
+                ...policies,
+              },
+            ],
             monitors: [{ id: "deposits", network: "net", selector, sinks: ["ledger"] }],
           },
         }),
@@ -88,8 +110,11 @@ describe("the receiver of the webhook ledger example", () => {
         const id = String(i).padStart(64, "0")
         const sent = history.slice(0, 1 + (i % history.length))
         for (const suffix of random.shuffle([...sent, random.pick(sent)])) {
-          const body = suffix.endsWith("-r") ? JSON.stringify({ type: "retracted", match_id: id }) : matchOf(id)
-          assert.strictEqual(yield* receiver.post(id + suffix, body), 200)
+          const life = Number(suffix.match(/\d+/g)?.at(-1) ?? 1)
+          const [body, context] = suffix.endsWith("-r")
+            ? [JSON.stringify({ type: "retracted", match_id: id }), { life }]
+            : [matchOf(id), { matches: [[1, life]] }]
+          assert.strictEqual(yield* receiver.post(id + suffix, body, JSON.stringify(context)), 200)
         }
         const isCredited = (yield* receiver.deposits).some((row) => row.id === id)
         assert.strictEqual(isCredited, !sent.at(-1)!.endsWith("-r"), sent.join())
@@ -102,8 +127,8 @@ describe("the receiver of the webhook ledger example", () => {
       const receiver = yield* startGuideReceiver
       const unsigned = yield* Effect.promise(() => fetch(receiver.url, { method: "POST", body: matchOf("a") }))
       assert.strictEqual(unsigned.status, 401)
-      assert.strictEqual(yield* receiver.post("b", matchOf("b", {})), 500)
-      assert.strictEqual(yield* receiver.post("b", matchOf("b")), 200)
+      assert.strictEqual(yield* receiver.post("b", matchOf("b", {}), FIRST_LIFE), 500)
+      assert.strictEqual(yield* receiver.post("b", matchOf("b"), FIRST_LIFE), 200)
       assert.deepStrictEqual(yield* receiver.deposits, [{ id: "b", amount: "5" }])
     }),
   )
@@ -115,7 +140,7 @@ it.live("the ledger takes simultaneous requests, and follows a reset", () =>
     const send = (block: number) => post(`m${block}`, matchOf(`m${block}`), `{"matches":[[1,1,${block},0]]}`)
     const statuses = yield* Effect.forEach([8, 8, 8, 9, 9, 10, 10, 11], send, { concurrency: "unbounded" })
     assert.deepStrictEqual([...new Set(statuses)], [200])
-    yield* post("m8-r", '{"type":"retracted","match_id":"m8"}')
+    yield* post("m8-r", '{"type":"retracted","match_id":"m8"}', FIRST_LIFE)
     yield* post("reset", '{"type":"reset","network":"net","after":{"primary":9,"secondary":0}}', '{"generation":60}')
     yield* post("m11-61", matchOf("m11"), '{"matches":[[1,61,11,0]]}')
     assert.sameMembers(
@@ -139,7 +164,7 @@ it.live(
         logOfOtherSender: { address, args: { ...payment, from: "0x3" }, transaction },
       }
       const after = Effect.fnUntraced(function* (id: string, body: object) {
-        assert.strictEqual(yield* post(id, JSON.stringify(body)), 200)
+        assert.strictEqual(yield* post(id, JSON.stringify(body), FIRST_LIFE), 200)
         return Object.fromEntries((yield* totals).balances)
       })
       const report = (id: string, form: keyof typeof events) =>
@@ -164,8 +189,8 @@ it.live(
 it.live("the ledger keeps a payment whose matches and retractions arrive at once, until the last is retracted", () =>
   Effect.gen(function* () {
     const { post, deposits } = yield* startGuideReceiver
-    const report = (id: string) => post(id, JSON.stringify({ ...JSON.parse(matchOf("paid")), id }))
-    const retract = (id: string) => post(`${id}-r`, JSON.stringify({ type: "retracted", match_id: id }))
+    const report = (id: string) => post(id, JSON.stringify({ ...JSON.parse(matchOf("paid")), id }), FIRST_LIFE)
+    const retract = (id: string) => post(`${id}-r`, JSON.stringify({ type: "retracted", match_id: id }), FIRST_LIFE)
     const requests = [...["a", "b", "c", "d"].map(report), ...["a", "b", "d"].map(retract)]
     assert.deepStrictEqual([...new Set(yield* Effect.all(requests, { concurrency: "unbounded" }))], [200])
     assert.deepStrictEqual(yield* deposits, [{ id: "paid", amount: "5" }])

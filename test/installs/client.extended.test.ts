@@ -69,7 +69,7 @@ describe("the client's package, in an empty project under Node 20,", () => {
 
     const match = { id: "m1", monitor: "deposits", network: "eth", event: { args: { value: "5" } } }
     const delivery = signed("m1", JSON.stringify({ type: "match", ...match }), '{"matches":[[1,1,7,2]]}')
-    const retraction = signed("m1-r", '{"type":"retracted","match_id":"m1"}')
+    const retraction = signed("m1-r", '{"type":"retracted","match_id":"m1"}', '{"life":1}')
     const forgery = { ...delivery, body: delivery.body.replace('"5"', '"500"') }
     const statuses = []
     for (const request of [forgery, delivery, delivery, retraction, delivery])

@@ -25,7 +25,7 @@ const LEDGER = examplePath("webhook-ledger/ledger.js")
 export const ledgerProgram = (): string => readFileSync(LEDGER, "utf8").replace("blockwatcher/client", CLIENT)
 
 /** A request as the webhook sink would sign it now. */
-export const signed = (id: string, body: string, context: string | null = null, sentAt = Date.now()) => {
+export const signed = (id: string, body: string, context: string | null, sentAt = Date.now()) => {
   const content = { id, body, context, timestamp: Math.floor(sentAt / 1000) }
   return {
     method: "POST",
