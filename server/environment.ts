@@ -1,4 +1,5 @@
 import { Config, ConfigProvider, Effect, FileSystem, Option, type Redacted, Result } from "effect"
+import { editDistance } from "../client/spelling.ts"
 import type { ClusterOptions } from "../core/runtime/cluster/options.ts"
 import { parsePublicUrl } from "../core/flow/message/console-links.ts"
 import { readProxySettings, unusableProxy } from "../core/plugin/egress/proxy/settings.ts"
@@ -176,22 +177,10 @@ export const readEnvironment = Effect.fnUntraced(function* (
   return complete
 })
 
-const distance = (a: string, b: string): number => {
-  let row = Array.from({ length: b.length + 1 }, (_, index) => index)
-  for (let i = 1; i <= a.length; i++) {
-    const next = [i]
-    for (let j = 1; j <= b.length; j++) {
-      next.push(Math.min(row[j]! + 1, next[j - 1]! + 1, row[j - 1]! + (a[i - 1] === b[j - 1] ? 0 : 1)))
-    }
-    row = next
-  }
-  return row[b.length]!
-}
-
 /** The candidate that a mistyped name most likely meant, or null if none is near. */
 const closest = (name: string, candidates: ReadonlyArray<string>): string | null => {
   const [best] = candidates
-    .map((candidate) => ({ candidate, edits: distance(name, candidate) }))
+    .map((candidate) => ({ candidate, edits: editDistance(name, candidate) }))
     .toSorted((a, b) => a.edits - b.edits)
   return best !== undefined && best.edits <= 4 ? best.candidate : null
 }

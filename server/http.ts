@@ -3,6 +3,7 @@ import type { AddressInfo } from "node:net"
 import { Context, Effect, Layer, Redacted, Schema } from "effect"
 import type { HttpRouter } from "effect/http"
 import { replaceMessage } from "../core/base/replace-message.ts"
+import { type OptionKeys, refuseUnknownOptions } from "../core/plugin/config/unknown-options.ts"
 import type { Started } from "../core/services/blockwatcher.ts"
 import { DeadLetters } from "../core/services/dead-letters.ts"
 import type { AccessOptions } from "./access/access.ts"
@@ -50,6 +51,16 @@ export interface GraphqlServerOptions extends AccessOptions {
   readonly closeTimeoutMs?: number | undefined
 }
 
+const KEYS: OptionKeys<GraphqlServerOptions> = {
+  host: true,
+  port: true,
+  token: true,
+  tokensFile: true,
+  authenticate: true,
+  allowedOrigins: true,
+  closeTimeoutMs: true,
+}
+
 /**
  * A server for the GraphQL API of a runtime, over HTTP and WebSocket. It also serves the console, GraphiQL and the
  * health checks.
@@ -83,8 +94,10 @@ export class GraphqlServer extends Context.Service<
    * })
    * ```
    */
-  static readonly layer = (options: GraphqlServerOptions): Layer.Layer<GraphqlServer, ListenError, Services> =>
-    Layer.effect(GraphqlServer, make(options))
+  static readonly layer = (options: GraphqlServerOptions): Layer.Layer<GraphqlServer, ListenError, Services> => {
+    refuseUnknownOptions("GraphqlServer", options, KEYS)
+    return Layer.effect(GraphqlServer, make(options))
+  }
 
   /**
    * Serves the API of a runtime from `Blockwatcher.start` on a port of its own, until the runtime stops. Rejects with

@@ -3,7 +3,7 @@ export class FollowError extends Error {
   override readonly name = "FollowError"
   /**
    * One of these, or another of the API's error codes:
-   * - `INVALID`: `url`, `token` or `timeoutMs` is malformed.
+   * - `INVALID`: `url`, `token` or `timeoutMs` is malformed, or an option is unknown.
    * - `WRONG_URL`: something answers at `url`, but not with a feed. Once a connection has succeeded, this is retried.
    * - `UNAUTHENTICATED`: the token is missing, wrong or revoked.
    * - `NOT_FOUND`: the monitor or network does not exist, or the monitor watches another network than `network`.

@@ -3,6 +3,7 @@
  * letter after the others.
  */
 const STATUS = {
+  BAD_OPTION: 500,
   BAD_SECRET: 500,
   BAD_STORE: 500,
   BODY_CONSUMED: 500,

@@ -1,4 +1,5 @@
 import type { AnyEvent, Change } from "../change.ts"
+import { type OptionKeys, unknownOptionsText } from "../unknown-options.ts"
 import { changesOf } from "./changes.ts"
 import { readDelivery } from "./delivery.ts"
 import { ReceiveError } from "./error.ts"
@@ -18,6 +19,8 @@ export interface ReceiveOptions {
   /** Whether your own data has a match now. Pass it if other code counted matches before this store was first used. */
   readonly holds?: Holds | undefined
 }
+
+const KEYS: OptionKeys<ReceiveOptions> = { secrets: true, store: true, holds: true }
 
 /** The end of the last call with each store. A `Map` has no transactions that would keep requests apart. */
 const turns = new WeakMap<Store, Promise<unknown>>()
@@ -49,8 +52,11 @@ const turns = new WeakMap<Store, Promise<unknown>>()
  */
 export const receive = async <Event = AnyEvent>(
   request: WebhookRequest,
-  { secrets, store, holds }: ReceiveOptions,
+  options: ReceiveOptions,
 ): Promise<Array<Change<Event>>> => {
+  const unknown = unknownOptionsText("receive", options, KEYS)
+  if (unknown !== null) throw new ReceiveError("BAD_OPTION", unknown)
+  const { secrets, store, holds } = options
   if (typeof store?.get !== "function" || typeof store.set !== "function") {
     throw new ReceiveError("BAD_STORE", "receive needs a store with get(key) and set(key, value), such as a Map")
   }

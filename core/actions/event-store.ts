@@ -2,7 +2,8 @@ import type { MikroORM } from "@mikro-orm/core"
 import { Context, Effect, Layer, Redacted, Schema } from "effect"
 import { replaceMessage } from "../base/replace-message.ts"
 import { errorText } from "../base/error-text.ts"
-import { type OptionKeys, reportOptions, unknownOptions } from "../plugin/config/unknown-options.ts"
+import type { Problem } from "../model/problem.ts"
+import { type OptionKeys, unknownOptions } from "../plugin/config/unknown-options.ts"
 import { effectOf } from "../plugin/guard/call.ts"
 import { isForeign } from "../storage/backup/tables.ts"
 import type { StorageError } from "../storage/error.ts"
@@ -31,12 +32,12 @@ export interface EventStoreOptions {
 
 const KEYS: OptionKeys<EventStoreOptions> = { name: true, tenantProperty: true, joinRuns: true }
 
-/** Refuses a value such as the text "false", which would count as true. */
-const checkJoinRuns = (joinRuns: unknown): void =>
-  refuseInvalid(
-    "the event store",
-    typeof joinRuns === "boolean" ? [] : [{ path: "joinRuns", message: "must be true or false" }],
-  )
+/** Refuses unknown options, and a `joinRuns` such as the text "false", which would count as true. */
+const checkOptions = (joinRuns: unknown, unknown: ReadonlyArray<Problem>): void =>
+  refuseInvalid("the event store", [
+    ...unknown,
+    ...(typeof joinRuns === "boolean" ? [] : [{ path: "joinRuns", message: "must be true or false" }]),
+  ])
 
 const checkName = (name: string): Effect.Effect<void, DefinitionInvalid> => {
   const problems = [...nameProblems(name)]
@@ -122,14 +123,13 @@ export class EventStore extends Context.Service<
     options: EventStoreOptions = {},
   ): Layer.Layer<EventStore, EventTablesError | DefinitionInvalid> => {
     const { name = "program", tenantProperty = "tenant", joinRuns = true } = options
-    checkJoinRuns(joinRuns)
+    checkOptions(joinRuns, unknownOptions(options, KEYS))
     const isProtected = hidesStoreTables(orm)
     hideTables(orm, [STORE_TABLES])
     return layerOf(
       { _tag: "Orm", orm },
       Effect.gen(function* () {
         yield* checkName(name)
-        yield* reportOptions(unknownOptions("the event store", options, KEYS))
         const { createEventTables } = yield* Effect.promise(() => import("./store/create-tables.ts"))
         const { database, created } = yield* createEventTables(name, orm)
         if (created && !isProtected) {
@@ -164,12 +164,11 @@ export class EventStore extends Context.Service<
     options: EventStoreOptions = {},
   ): Layer.Layer<EventStore, EventTablesError | DatabaseUnusable | DefinitionInvalid> => {
     const { name = "program", tenantProperty = "tenant", joinRuns = true } = options
-    checkJoinRuns(joinRuns)
+    checkOptions(joinRuns, unknownOptions(options, KEYS))
     return layerOf(
       { _tag: "Postgres", entities, options },
       Effect.gen(function* () {
         yield* checkName(name)
-        yield* reportOptions(unknownOptions("the event store", options, KEYS))
         // The driver is slow to load.
         const { openPostgres } = yield* Effect.promise(() => import("./store/postgres.ts"))
         const orm = yield* openPostgres(name, Redacted.isRedacted(url) ? url : Redacted.make(url), entities)
@@ -208,13 +207,12 @@ export class EventStore extends Context.Service<
     Omit<EventStoreOptions, "name"> & {
       readonly prepare?: (orm: MikroORM) => Promise<unknown>
     }): Layer.Layer<EventStore, StorageError | PrepareFailed, Storage> => {
-    checkJoinRuns(joinRuns)
+    // The other keys are MikroORM's.
+    const keys = { ...KEYS, name: false, prepare: true, entities: true, entitiesTs: false }
+    checkOptions(joinRuns, unknownOptions(options, keys, { hasOtherKeys: true }))
     return layerOf(
       { _tag: "Runtime" },
       Effect.gen(function* () {
-        // The other keys are MikroORM's.
-        const keys = { ...KEYS, name: false, prepare: true, entities: true, entitiesTs: false }
-        yield* reportOptions(unknownOptions("the event store", options, keys, { hasOtherKeys: true }))
         const storage = yield* Storage
         const migrations = { tableName: "program_migrations", ...options.migrations }
         const orm = yield* storage.orm({ ...options, migrations })

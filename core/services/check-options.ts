@@ -1,5 +1,8 @@
+import { Effect } from "effect"
+import { Refused } from "../definitions/error.ts"
 import type { ResourceInputs } from "../definitions/input/inputs.ts"
-import { type OptionKeys, type UnknownOption, unknownOptions } from "../plugin/config/unknown-options.ts"
+import { under } from "../model/problem.ts"
+import { type OptionKeys, unknownOptions } from "../plugin/config/unknown-options.ts"
 import type { EgressPolicy } from "../plugin/egress.ts"
 import type { ClusterOptions } from "../runtime/cluster/options.ts"
 import type { EngineSettings } from "../runtime/engine/settings.ts"
@@ -45,13 +48,16 @@ const RESOURCES: OptionKeys<ResourceInputs> = {
 const CLUSTER: OptionKeys<ClusterOptions> = { address: true, listen: true, secret: true }
 const EGRESS: OptionKeys<EgressPolicy> = { loopback: true, allow: true }
 
-/** The unknown keys of a runtime's options, and of the plain objects among them. */
-export const unknownRuntimeOptions = (
+/** Refuses the unknown keys of a runtime's options, and of the plain objects among them. */
+export const checkRuntimeOptions = (
   options: Partial<Record<keyof typeof RUNTIME, unknown>>,
-): ReadonlyArray<UnknownOption> => [
-  ...unknownOptions("the runtime", options, RUNTIME),
-  ...unknownOptions("the runtime's settings", options.settings, SETTINGS),
-  ...unknownOptions("the runtime's resources", options.resources, RESOURCES),
-  ...unknownOptions("the runtime's cluster", options.cluster, CLUSTER),
-  ...unknownOptions("the runtime's egress", options.egress, EGRESS),
-]
+): Effect.Effect<void, Refused> => {
+  const problems = [
+    ...unknownOptions(options, RUNTIME),
+    ...under("settings", unknownOptions(options.settings, SETTINGS)),
+    ...under("resources", unknownOptions(options.resources, RESOURCES)),
+    ...under("cluster", unknownOptions(options.cluster, CLUSTER)),
+    ...under("egress", unknownOptions(options.egress, EGRESS)),
+  ]
+  return problems.length === 0 ? Effect.void : Effect.fail(new Refused({ resource: "the runtime's options", problems }))
+}

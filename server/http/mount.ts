@@ -5,6 +5,7 @@ import type { Duplex } from "node:stream"
 import { Server as TlsServer } from "node:tls"
 import { Effect, Exit, Redacted, Scope } from "effect"
 import { PublicUrl } from "../../core/flow/message/console-links.ts"
+import { type OptionKeys, refuseUnknownOptions } from "../../core/plugin/config/unknown-options.ts"
 import type { AccessOptions } from "../access/access.ts"
 import type { Services } from "../graphql/services.ts"
 import { makeHandlers } from "./handlers.ts"
@@ -45,6 +46,14 @@ export interface GraphqlHandlers {
    * the server closes, which would wait for subscriptions forever. Stopping the runtime calls it too.
    */
   readonly close: () => Promise<void>
+}
+
+const KEYS: OptionKeys<MountOptions> = {
+  path: true,
+  token: true,
+  tokensFile: true,
+  authenticate: true,
+  allowedOrigins: true,
 }
 
 const CLOSE_TIMEOUT_MS = 3_000
@@ -95,6 +104,7 @@ const declineUpgrade = (server: Server, request: IncomingMessage, socket: Duplex
 export const mount = Effect.fnUntraced(function* (
   options: MountOptions,
 ): Effect.fn.Return<GraphqlHandlers, never, Services | Scope.Scope> {
+  refuseUnknownOptions("GraphqlServer", options, KEYS)
   const prefix = prefixOf(options.path)
   const token = tokenOf(options)
   yield* checkLinks(prefix)

@@ -113,6 +113,13 @@ describe("receive", () => {
     assert.isEmpty(store)
   })
 
+  it("rejects an unknown option", async () => {
+    const options = { secrets: SECRET, store: new Map(), hold: () => true }
+    const error = await receive(aRequest(), options).catch((refusal) => refusal)
+    assert.include(error, { code: "BAD_OPTION", status: 500 })
+    assert.include(error.message, 'hold: is not a known option; did you mean "holds"?')
+  })
+
   it("stops reading an endless body", async () => {
     const chunk = new Uint8Array(2 ** 20)
     const body = new ReadableStream({ pull: (controller) => controller.enqueue(chunk) })

@@ -1,4 +1,5 @@
 import type { Schema } from "effect"
+import { type OptionKeys, unknownOptions } from "../../plugin/config/unknown-options.ts"
 import { nameProblems, refuseInvalid } from "../error.ts"
 
 /** An event type: its name and payload schema. */
@@ -45,6 +46,8 @@ export interface EventKey {
   readonly samePayload?: boolean
 }
 
+const KEYS: OptionKeys<EventType> = { kind: false, name: true, version: true, schema: true }
+
 /** Names that are reserved for the events of monitors. */
 const OF_MATCHES = new Set(["match", "retracted"])
 
@@ -72,7 +75,7 @@ export const EventType = {
     readonly schema: Schema.Codec<A, I>
   }): EventType<Name, A> => {
     const { name, version } = definition
-    const problems = [...nameProblems(name)]
+    const problems = [...nameProblems(name), ...unknownOptions(definition, KEYS)]
     if (OF_MATCHES.has(name))
       problems.push({ path: "name", message: `"${name}" is reserved for the events of monitors` })
     if (!Number.isSafeInteger(version) || version < 1) {

@@ -6,7 +6,7 @@ import { hookSignal, outsideHooks, type Warning } from "../../plugin/guard/hook-
 import { isThenable } from "../../plugin/guard/shape.ts"
 import type { ActionContext, AsyncActionContext, AwaitableActionContext, StandingContext } from "./context.ts"
 
-/** The calls of a run. They take no options, but pass on any that they get, so that those are reported. */
+/** The calls of a run. They take no options, but pass on any that they get, so that those are refused. */
 export type UntypedCalls = Record<string, (input: unknown, options?: unknown) => Effect.Effect<unknown, unknown>>
 
 /**

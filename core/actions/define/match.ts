@@ -1,6 +1,6 @@
 import { Predicate, Result, type Schema } from "effect"
 import type { Match as MatchBody } from "../../model/sink-event.ts"
-import { noting, unknownOptions } from "../../plugin/config/unknown-options.ts"
+import { unknownOptions } from "../../plugin/config/unknown-options.ts"
 import { schemaOf, type TypedMonitor } from "../../plugin/typed-monitor.ts"
 import { DefinitionInvalid, refuseInvalid } from "../error.ts"
 
@@ -60,14 +60,13 @@ export const Match = {
    */
   of: <A, I>(monitor: string, schema: Schema.Codec<A, I>, options: { readonly version?: number } = {}): MatchOf<A> => {
     const { version = 1 } = options
-    const problems = []
+    const problems = [...unknownOptions<typeof options>(options, { version: true })]
     if (monitor === "") problems.push({ path: "monitor", message: "must be the id of a monitor, not empty" })
     if (!Number.isSafeInteger(version) || version < 1) {
       problems.push({ path: "version", message: `must be a positive integer, not ${version}` })
     }
     refuseInvalid(`the subscription to matches of "${monitor}"`, problems)
-    const unknown = unknownOptions<typeof options>(`the subscription to ${monitor}`, options, { version: true })
-    return { kind: "match", monitor, version, schema, ...noting(unknown) }
+    return { kind: "match", monitor, version, schema }
   },
 }
 

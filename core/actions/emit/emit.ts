@@ -1,5 +1,8 @@
 import type { EntityManager } from "@mikro-orm/core"
 import { Clock, Effect, Predicate, Schedule } from "effect"
+import { problemsText } from "../../model/problem.ts"
+import { type OptionKeys, unknownOptions } from "../../plugin/config/unknown-options.ts"
+import type { RunEmitOptions } from "../define/context.ts"
 import { backoffSchedule } from "../../base/backoff.ts"
 import { clientFailed } from "../client/failure.ts"
 import { type JoinedRun, joinedRun } from "../client/mikro-orm.ts"
@@ -44,6 +47,9 @@ export type Emit = <Name extends string, A>(
   payload: A,
   options?: EmitOptions,
 ) => Effect.Effect<string, InvalidPayload | EmitRefused | StoreFailed>
+
+export const RUN_EMIT_OPTIONS: OptionKeys<RunEmitOptions> = { key: true, samePayload: true, tenant: true }
+const OPTIONS: OptionKeys<EmitOptions> = { ...RUN_EMIT_OPTIONS, em: true, client: true, tx: true, traceparent: true }
 
 /** An event on its way into a store. */
 interface Emission {
@@ -161,6 +167,8 @@ export const makeEmit = (written: Store, write: EventWriter, runner: Runner, key
         MISPLACED_TRANSACTION_KEYS.some((name) => Predicate.hasProperty(options, name))
       )
         return yield* new EmitRefused({ type: type.name, reason: "pass its transaction as { client, tx } or { em }" })
+      const unknown = unknownOptions(options, OPTIONS)
+      if (unknown.length > 0) return yield* new EmitRefused({ type: type.name, reason: problemsText(unknown) })
       const run = joinedRun(tx ?? em)
       const tenantOfRun = run?.store === written ? run.cause.tenant : stagedRunOf(em)?.limit?.tenant
       const tenant = tenantOfRun ?? options.tenant ?? null

@@ -1,6 +1,6 @@
 import { type Effect, Schema } from "effect"
 import type { Problem } from "../../model/problem.ts"
-import type { OptionKeys } from "../../plugin/config/unknown-options.ts"
+import { type OptionKeys, unknownOptions } from "../../plugin/config/unknown-options.ts"
 import { effectOf } from "../../plugin/guard/call.ts"
 import { nameProblems, refuseInvalid } from "../error.ts"
 
@@ -77,6 +77,8 @@ export const SHARED_OPERATION_KEYS: OptionKeys<Omit<Operation, "call" | "refusal
   needsNewKey: true,
 }
 
+export const OPERATION_KEYS: OptionKeys<Operation> = { ...SHARED_OPERATION_KEYS, refusal: true, call: true }
+
 export const operationProblems = (definition: Omit<Operation, "call">): ReadonlyArray<Problem> => {
   const { name, repeat, refusal, keyLastsMs, keyFormat, rejectsRepeats } = definition
   const problems = [...nameProblems(name)]
@@ -111,7 +113,10 @@ export const operation = <In, InI, Out, OutI, E = unknown, R = never>(
     readonly output: Schema.Codec<Out, OutI>
   },
 ): Operation<In, Out, E, R> => {
-  refuseInvalid(`provider operation "${definition.name}"`, operationProblems(definition))
+  refuseInvalid(`provider operation "${definition.name}"`, [
+    ...operationProblems(definition),
+    ...unknownOptions(definition, OPERATION_KEYS),
+  ])
   const call: Operation["call"] = (input, options) =>
     effectOf(`the call of ${definition.name}`, () => definition.call(input, options))
   // A class instance has members that a spread leaves out.

@@ -1,6 +1,6 @@
 import { Effect, Predicate, Redacted, Result, Schema } from "effect"
 import { type Problem, problemsText, under } from "../../model/problem.ts"
-import { noting, type OptionKeys, unknownOptions } from "../../plugin/config/unknown-options.ts"
+import { type OptionKeys, unknownOptions } from "../../plugin/config/unknown-options.ts"
 import { effectOf } from "../../plugin/guard/call.ts"
 import { maskSecrets } from "../../plugin/secrets/excerpt.ts"
 import { secretsOf } from "../../plugin/secrets/sent.ts"
@@ -224,10 +224,10 @@ export const post = <In = Schema.Json, Out = Schema.Json>(
     keyLastsMs,
     call,
     ...(needsNewKey && { needsNewKey: (error) => spentKeys.has(error) }),
-    ...noting(unknownOptions(`operation ${name}`, definition, KEYS)),
   }
   refuseInvalid(`provider operation "${name}"`, [
     ...operationProblems(operation),
+    ...unknownOptions(definition, KEYS),
     ...urlProblems(URL.parse(url)),
     ...headerProblems("keyHeader", keyHeader, ""),
     ...ownHeaders.flatMap(([header, value]) => headerProblems(`headers.${header}`, header, value)),

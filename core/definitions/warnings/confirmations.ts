@@ -1,7 +1,7 @@
 /* The probable mistakes in the `confirmations` of a sink. */
+import { nearest } from "../../../client/spelling.ts"
 import type { Problem } from "../../model/problem.ts"
 import type { NetworkDefinition, SinkDefinition } from "../../model/resource.ts"
-import { nearest } from "../../plugin/config/decode-config.ts"
 import type { Stored } from "../../storage/stored.ts"
 import type { Catalog, MonitorEntry } from "../catalog/catalog.ts"
 

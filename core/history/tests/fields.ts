@@ -1,4 +1,5 @@
 import { Predicate, Result } from "effect"
+import { nearest } from "../../../client/spelling.ts"
 import { oneLine } from "../../base/defang.ts"
 import { firstFew } from "../../base/text.ts"
 import {
@@ -11,7 +12,6 @@ import {
 } from "../../model/fields.ts"
 import { EntryKeys } from "../../model/monitor-test.ts"
 import type { Problem } from "../../model/problem.ts"
-import { nearest } from "../../plugin/config/decode-config.ts"
 import { blankOf, readScalar } from "./values.ts"
 
 const SHOWN_FIELDS = 20

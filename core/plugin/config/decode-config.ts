@@ -10,13 +10,14 @@
  * at the path `timout`. A wrong string at a sensitive path is only called "this string (hidden)".
  */
 import { Cause, Predicate, Result, Schema, type SchemaAST, type SchemaIssue } from "effect"
+import { nearest } from "../../../client/spelling.ts"
 import { thrownText } from "../guard/place.ts"
 import { shortened } from "../../base/text.ts"
 import { firstProblems, MAX_PROBLEMS, moreProblems, type Problem } from "../../model/problem.ts"
 import { alternatives, discriminator, expected } from "./decode-expected.ts"
 import { isSensitive, maskKey, maskMisplaced, type Sensitive, sensitiveStrings } from "../secrets/mask.ts"
 import { maskSecrets } from "../secrets/excerpt.ts"
-import { isRedacted, lettersOf } from "../secrets/redacted.ts"
+import { isRedacted } from "../secrets/redacted.ts"
 import { isReferenceSchema } from "../secrets.ts"
 
 /**
@@ -91,27 +92,6 @@ const unknownKey = (key: string, ast: SchemaAST.AST): Pick<DecodingProblem, "mes
   return meant === undefined
     ? { message: `is not a known key; known are ${known.join(", ")}`, isForeignKey: true }
     : { message: `is not a known key; did you mean ${JSON.stringify(meant)}?` }
-}
-
-/** The known key that differs from `key` only in case, separators or up to two letters. */
-export const nearest = (key: string, known: ReadonlyArray<string>): string | undefined => {
-  const [best] = known
-    .map((name) => ({ name, distance: editDistance(lettersOf(key), lettersOf(name)) }))
-    .filter(({ name, distance }) => distance <= Math.min(2, Math.floor(name.length / 3)))
-    .toSorted((a, b) => a.distance - b.distance)
-  return best?.name
-}
-
-const editDistance = (a: string, b: string): number => {
-  if (Math.abs(a.length - b.length) > 2) return 3
-  let previous = Array.from({ length: b.length + 1 }, (_, i) => i)
-  for (let i = 1; i <= a.length; i++) {
-    const row = [i]
-    for (let j = 1; j <= b.length; j++)
-      row.push(Math.min(previous[j]! + 1, row[j - 1]! + 1, previous[j - 1]! + (a[i - 1] === b[j - 1] ? 0 : 1)))
-    previous = row
-  }
-  return previous[b.length]!
 }
 
 const explainEmpty = (place: Place): ReadonlyArray<DecodingProblem> => {

@@ -1,4 +1,5 @@
 import { Effect, Equal, Layer, Ref } from "effect"
+import { refuseUnknownOptions } from "../config/unknown-options.ts"
 import { counted } from "../../base/format.ts"
 import { makeGuarded } from "../build.ts"
 import { guardSink } from "../guard/sink.ts"
@@ -73,6 +74,15 @@ export interface SinkConformance<R = never, Given = Egress | Secrets> {
 export const sinkConformance = <R = never, Given = never>(
   options: SinkConformance<R, Given>,
 ): ReadonlyArray<ConformanceCheck<Exclude<PluginServices<SinkPlugin<any, R>>, Given>>> => {
+  refuseUnknownOptions("sinkConformance", options, {
+    plugin: true,
+    environment: true,
+    config: true,
+    refusedConfigs: true,
+    failures: true,
+    stalled: true,
+    secrets: true,
+  })
   const plugin = options.plugin as SinkPlugin
   const environment = environmentWith(options.environment)
   const { config, stalled } = options

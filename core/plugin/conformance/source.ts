@@ -1,4 +1,5 @@
 import { Effect, type Layer, Stream } from "effect"
+import { refuseUnknownOptions } from "../config/unknown-options.ts"
 import type { HookResult, HookValue, Written } from "../contract/hook.ts"
 import { effectOf, memberOf } from "../guard/call.ts"
 import { endOf, formatCursor, isAfter, startOf } from "../../model/cursor.ts"
@@ -100,6 +101,17 @@ export interface SourceConformance<R = never, Given = Egress | Secrets> {
 export const sourceConformance = <R = never, Given = never>(
   options: SourceConformance<R, Given>,
 ): ReadonlyArray<ConformanceCheck<Exclude<PluginServices<SourcePlugin<any, any, R>>, Given>>> => {
+  refuseUnknownOptions("sourceConformance", options, {
+    plugin: true,
+    environment: true,
+    config: true,
+    refusedConfigs: true,
+    selectors: true,
+    refusedSelectors: true,
+    range: true,
+    grow: true,
+    correct: true,
+  })
   const plugin = options.plugin as SourcePlugin
   const environment = environmentWith(options.environment)
   const { config, selectors, range, grow, correct } = options

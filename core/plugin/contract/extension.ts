@@ -1,5 +1,6 @@
 /* A plugin that extends a source. The runtime loads it and guards its calls, and only that source knows what it does. */
 import { Predicate, Schema } from "effect"
+import { type OptionKeys, refuseUnknownOptions } from "../config/unknown-options.ts"
 import { replaceMessage } from "../../base/replace-message.ts"
 
 /** An extension's secrets as `env:NAME` or `file:PATH`, by the name that its code uses. */
@@ -19,13 +20,25 @@ export interface ExtensionPlugin<Content = unknown, R = never> {
   readonly "~services"?: () => R
 }
 
+const KEYS: OptionKeys<Omit<ExtensionPlugin, "~services">> = {
+  name: true,
+  extends: true,
+  signature: true,
+  secrets: true,
+  content: true,
+  kind: false,
+}
+
 /** Makes an extension. A source calls it in the function with which its users define one. */
 export const ExtensionPlugin = {
   make: <Content>(
     definition: Omit<ExtensionPlugin<Content>, "kind" | "secrets"> & {
       readonly secrets?: SecretReferences | undefined
     },
-  ): ExtensionPlugin<Content> => ({ ...definition, kind: "extension", secrets: definition.secrets ?? {} }),
+  ): ExtensionPlugin<Content> => {
+    refuseUnknownOptions<object>("ExtensionPlugin.make", definition, KEYS)
+    return { ...definition, kind: "extension", secrets: definition.secrets ?? {} }
+  },
 }
 
 /** Finds an extension by its name. `reason` is the message for a problem of the selector. */

@@ -1,5 +1,5 @@
 import { Effect, Layer, type Redacted } from "effect"
-import { reportOptions, unknownOptions } from "../../plugin/config/unknown-options.ts"
+import { refuseUnknownOptions } from "../../plugin/config/unknown-options.ts"
 import type { OpenError } from "../open-error.ts"
 import type { Storage } from "../storage.ts"
 
@@ -21,10 +21,9 @@ import type { Storage } from "../storage.ts"
  * const runtime = Blockwatcher.layer({ storage })
  * ```
  */
-export const layerPostgres = (options: { readonly url: string | Redacted.Redacted }): Layer.Layer<Storage, OpenError> =>
-  Layer.unwrap(
-    Effect.map(
-      Effect.promise(() => import("./service.ts")),
-      ({ layer }) => layer(options.url),
-    ).pipe(Effect.tap(reportOptions(unknownOptions<typeof options>("layerPostgres", options, { url: true })))),
-  )
+export const layerPostgres = (options: {
+  readonly url: string | Redacted.Redacted
+}): Layer.Layer<Storage, OpenError> => {
+  refuseUnknownOptions("layerPostgres", options, { url: true })
+  return Layer.unwrap(Effect.promise(async () => (await import("./service.ts")).layer(options.url)))
+}

@@ -1,5 +1,5 @@
 import { Effect, Layer } from "effect"
-import { reportOptions, unknownOptions } from "../../plugin/config/unknown-options.ts"
+import { refuseUnknownOptions } from "../../plugin/config/unknown-options.ts"
 import type { OpenError } from "../open-error.ts"
 import type { Storage } from "../storage.ts"
 
@@ -17,9 +17,7 @@ import type { Storage } from "../storage.ts"
  * const runtime = Blockwatcher.layer({ storage: layerSqlite({ path: "data/watch.db" }) })
  * ```
  */
-export const layerSqlite = (options: { readonly path: string }): Layer.Layer<Storage, OpenError> =>
-  Layer.unwrap(
-    Effect.promise(async () => (await import("./service.ts")).layer(options.path)).pipe(
-      Effect.tap(reportOptions(unknownOptions<typeof options>("layerSqlite", options, { path: true }))),
-    ),
-  )
+export const layerSqlite = (options: { readonly path: string }): Layer.Layer<Storage, OpenError> => {
+  refuseUnknownOptions("layerSqlite", options, { path: true })
+  return Layer.unwrap(Effect.promise(async () => (await import("./service.ts")).layer(options.path)))
+}

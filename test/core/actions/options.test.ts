@@ -1,24 +1,35 @@
 import { assert, describe, it } from "@effect/vitest"
-import { Context, Effect, Layer, Logger, Metric, Schema } from "effect"
+import { Schema } from "effect"
+import { expect } from "vitest"
+import { follow } from "../../../client/index.ts"
 import {
   Action,
-  Actions,
   Blockwatcher,
   EventStore,
   EventType,
-  faults,
   fromKysely,
+  functionSink,
+  layerPostgres,
   layerSqlite,
   Match,
   Provider,
-  type RuntimeServices,
 } from "../../../core/index.ts"
-import { TestKit } from "../../../core/testing/index.ts"
-import { waitFor } from "../../support/wait.ts"
-import { entities, prepare } from "./program.ts"
+import {
+  ExtensionPlugin,
+  sinkConformance,
+  SinkPlugin,
+  sourceConformance,
+  SourcePlugin,
+} from "../../../core/plugin/index.ts"
+import { startTest } from "../../../core/testing/index.ts"
+import { BlocksPlugin } from "../../../plugins/shared/blocks/api.ts"
+import { DestinationPlugin } from "../../../plugins/shared/destination/api.ts"
+import { evmEvent, evmFunction } from "../../../plugins/sources/evm-rpc/index.ts"
+import { GraphqlServer } from "../../../server/index.ts"
+import { entities } from "./program.ts"
 
 /** Hides options from the compiler, as JavaScript or a spread does. */
-const unchecked = (options: object): {} => options
+const unchecked = (options: object): any => options
 
 const Asked = EventType.make({ name: "asked", version: 1, schema: Schema.Null })
 const Told = EventType.make({ ...Asked, name: "told" })
@@ -30,119 +41,100 @@ const lookup = {
   call: async () => null,
 } as const
 const idle = { name: "idle", on: Asked, run: async () => {} }
-const storage = layerSqlite({ path: ":memory:" })
+const credit = { on: Match.of("all", Schema.Any), apply: () => {}, revert: () => {} }
+const plugin = { name: "own", config: Schema.Struct({}), make: async () => ({}) }
+const transfers = evmEvent({ id: "transfers", network: "eth", event: "event Paid(uint256 value)", sinks: [] })
 
-const start = Effect.fnUntraced(function* (layer: Layer.Layer<RuntimeServices, unknown>) {
-  const logged: Array<string> = []
-  const logger = Logger.make(({ logLevel, message }) => void (logLevel === "Warn" && logged.push(String(message))))
-  const context = yield* Layer.build(layer).pipe(
-    Effect.provide(Logger.layer([logger])),
-    Effect.provideService(Metric.MetricRegistry, new Map()),
-  )
-  const shown = Effect.map(Effect.provide(faults, context), (all) =>
-    all.filter(({ cause }) => cause === "option_unknown").map(({ text }) => text),
-  )
-  /** Asserts that there are exactly these faults, and that each was logged once. */
-  const assertWarned = Effect.fnUntraced(function* (...expected: ReadonlyArray<string>) {
-    const texts = yield* shown
-    for (const lines of [texts, logged]) {
-      for (const part of expected)
-        assert.lengthOf(
-          lines.filter((line) => line.includes(part)),
-          1,
-          `${part} in ${lines.join("\n")}`,
-        )
-      assert.notInclude(lines.join(), "hunter2")
-    }
-    assert.lengthOf(texts, expected.length, texts.join("\n"))
-  })
-  return { actions: Context.get(context, Actions), shown, assertWarned }
-})
+const start = (options: object) => Blockwatcher.start({ storage: layerSqlite({ path: ":memory:" }), ...options })
+
+const suggesting = (key: string, meant: string) => `${key}: is not a known option; did you mean "${meant}"?`
 
 describe("an unknown option", () => {
-  it.live("is a warning with the nearest key at the start", () =>
-    Effect.gen(function* () {
-      const calls = {
-        post: Provider.post({ name: "post", url: "http://127.0.0.1", ...unchecked({ repeats: "never" }) }),
-        lookup: Provider.operation({ ...lookup, ...unchecked({ key_format: "uuid" }) }),
-      }
-      const on = EventType.make({ ...Asked, ...unchecked({ versions: 2 }) })
-      const credit = { on: Match.of("all", Schema.Any, unchecked({ verison: 2 })), apply: () => {}, revert: () => {} }
-      const { assertWarned } = yield* start(
-        Blockwatcher.layer({
-          storage: layerSqlite({ path: ":memory:", ...unchecked({ password: "hunter2" }) }),
-          eventStore: Layer.fresh(EventStore.layerRuntime({ entities, prepare, ...unchecked({ joinRun: false }) })),
-          actions: [
-            Action.whileStanding({ ...credit, ...unchecked({ confirmation: 12, run: idle.run }) }),
-            Action.async({ ...idle, on, calls, ...unchecked({ predicate: "true" }) }),
-            { ...Action.make({ ...idle, name: "copy", on, calls }), ...unchecked({ timeout: 5 }) },
-          ],
-          settings: unchecked({ actionConcurency: 1 }),
-          resources: unchecked({ monitor: [] }),
-          ...unchecked({ eventstore: null }),
-        }),
-      )
-      yield* assertWarned(
-        '"confirmation" of action all; did you mean "confirmations"?',
-        '"run" of action all',
-        '"predicate" of action idle; known are name, on,',
-        '"timeout" of action copy; did you mean "timeoutMs"?',
-        '"repeats" of operation post; did you mean "repeat"?',
-        '"key_format" of operation lookup; did you mean "keyFormat"?',
-        '"versions" of event type asked',
-        '"verison" of the subscription to all',
-        '"password" of layerSqlite',
-        '"joinRun" of the event store',
-        '"actionConcurency" of the runtime\'s settings',
-        '"monitor" of the runtime\'s resources',
-        '"eventstore" of the runtime;',
-      )
-    }),
-  )
+  it.for<[string, string, string, (extra: any) => unknown]>([
+    ["Action.whileStanding", "confirmation", "confirmations", (extra) => Action.whileStanding({ ...credit, ...extra })],
+    ["Action.make", "timeout", "timeoutMs", (extra) => Action.make({ ...idle, ...extra })],
+    ["Action.async", "call", "calls", (extra) => Action.async({ ...idle, ...extra })],
+    ["EventType.make", "versions", "version", (extra) => EventType.make({ ...Asked, ...extra })],
+    ["Match.of", "verison", "version", (extra) => Match.of("all", Schema.Any, extra)],
+    ["Provider.operation", "key_format", "keyFormat", (extra) => Provider.operation({ ...lookup, ...extra })],
+    ["Provider.post", "repeats", "repeat", (extra) => Provider.post({ name: "a", url: "http://127.0.0.1", ...extra })],
+    ["a client", "poolsize", "poolSize", (extra) => fromKysely(unchecked({ withoutPlugins: () => {} }), extra)],
+    ["EventStore.postgres", "joinRun", "joinRuns", (extra) => EventStore.postgres("postgres:///none", [], extra)],
+    ["EventStore.layerRuntime", "joinRun", "joinRuns", (extra) => EventStore.layerRuntime({ entities, ...extra })],
+    ["layerSqlite", "paths", "path", (extra) => layerSqlite({ path: ":memory:", ...extra })],
+    ["layerPostgres", "URL", "url", (extra) => layerPostgres({ url: "postgres:///none", ...extra })],
+    ["GraphqlServer.layer", "tokenFile", "tokensFile", (extra) => GraphqlServer.layer({ token: null, ...extra })],
+    ["SinkPlugin.make", "sensitiv", "sensitive", (extra) => SinkPlugin.make({ ...plugin, ...extra })],
+    ["DestinationPlugin.make", "rates", "rate", (extra) => DestinationPlugin.make({ ...plugin, ...extra })],
+    ["SourcePlugin.make", "resumeable", "resumable", (extra) => SourcePlugin.make({ ...plugin, ...extra })],
+    ["BlocksPlugin.make", "first_block", "firstBlock", (extra) => BlocksPlugin.make({ name: "own", ...extra })],
+    ["ExtensionPlugin.make", "secret", "secrets", (extra) => ExtensionPlugin.make({ name: "own", ...extra })],
+    ["evmFunction", "secret", "secrets", (extra) => evmFunction(extra)],
+    ["sinkConformance", "secret", "secrets", (extra) => sinkConformance(extra)],
+    ["sourceConformance", "grows", "grow", (extra) => sourceConformance(extra)],
+    ["follow", "After", "after", (extra) => follow({ url: "http://127.0.0.1", ...extra })],
+  ])("of %s is refused with the nearest name, and without its value", ([, key, meant, define]) => {
+    const defining = () => define({ [key]: "hunter2" })
+    expect(defining).toThrow(suggesting(key, meant))
+    expect(defining).not.toThrow("hunter2")
+  })
 
-  it.live("of an emit, a call or a command is reported once, and their number is bounded", () =>
-    Effect.gen(function* () {
-      const run = async ({ emit, calls }: any) => {
-        await calls.lookup(null, { key: "hunter2" })
-        await emit(Told, null, { keys: "a" })
-      }
-      const calls = { lookup: Provider.operation(lookup) }
-      const both = [Action.async({ ...idle, name: "a", calls, run }), Action.make({ ...idle, name: "b", calls, run })]
-      const { actions, shown, assertWarned } = yield* start(Blockwatcher.layer({ storage, actions: both }))
-      yield* Effect.replicateEffect(actions.emit(Asked, null, unchecked({ delayMs: 5 })), 3)
-      yield* waitFor("all have run", Effect.orDie(actions.count({ state: "succeeded" })), (count) => count === 6)
-      yield* actions.retryAll({ states: ["failed"], ...unchecked({ actions: ["a"] }) })
-      const client = fromKysely({ withoutPlugins: () => {} } as never, unchecked({ isolationLevel: "serializable" }))
-      yield* Effect.flip(actions.emit(Asked, null, { client }))
-      yield* assertWarned(
-        '"delayMs" of an emit of asked',
-        '"actions" of retryAll',
-        '"isolationLevel" of a client; known are isolation, poolSize',
-        ...["a", "b"].flatMap((name) => [
-          `"key" of call lookup in action ${name}`,
-          `"keys" of an emit of told in action ${name}; did you mean "key"?`,
-        ]),
-      )
-      yield* actions.emit(Told, null, Object.fromEntries(Array.from({ length: 500 }, (_, i) => [`option${i}`, i])))
-      assert.lengthOf(yield* shown, 50)
-    }),
-  )
-
-  it.live("is reported in a test too, but a class's own field is none", () =>
-    Effect.gen(function* () {
-      class Lookup {
-        readonly sdk = {}
-      }
-      const calls = { lookup: Provider.operation(Object.assign(new Lookup(), lookup)) }
-      const actions = [Action.async({ ...idle, calls, ...unchecked({ confirmation: 12 }) })]
-      const { assertWarned } = yield* start(
-        TestKit.layer({ actions, settings: unchecked({ depth: 1 }), ...unchecked({ plugin: [] }) }),
-      )
-      yield* assertWarned('"confirmation" of action idle', '"plugin" of the runtime', '"depth" of')
-    }),
-  )
+  it("that resembles none is refused with the known ones", () => {
+    const defining = () => Action.async({ ...idle, ...unchecked({ predicate: "true" }) })
+    expect(defining).toThrow(/action "idle".*predicate: is not a known option; known are name, on,/s)
+  })
 
   it("of a retry policy is refused", () => {
     assert.throws(() => Action.async({ ...idle, retry: unchecked({ maxAttempt: 1 }) }), 'did you mean "maxAttempts"?')
+  })
+
+  it.for([start, startTest])("of the runtime stops its start, and that of a test", async (starting) => {
+    const options = { settings: { actionConcurency: 1 }, resources: { monitor: [] }, eventstore: null }
+    const { message } = await starting(unchecked(options)).then(() => assert.fail("it has started"), unchecked)
+    assert.include(message, suggesting("eventstore", "eventStore"))
+    assert.include(message, suggesting("settings.actionConcurency", "actionConcurrency"))
+    assert.include(message, suggesting("resources.monitor", "monitors"))
+  })
+
+  it("of an action's copy, or of a function sink, stops the start", async () => {
+    const copy = { ...Action.make(idle), confirmation: 12 }
+    await expect(start({ actions: [copy] })).rejects.toThrow(suggesting("confirmation", "confirmations"))
+    const sink = functionSink({ id: "own", on: transfers, deliver: async () => {}, ...unchecked({ confirmation: 12 }) })
+    await expect(start({ resources: { sinks: [sink] } })).rejects.toThrow('did you mean "confirmations"?')
+  })
+
+  it("of a call to a running program fails that call, which changes nothing", async () => {
+    await using app = await start({ actions: [Action.async(idle)] })
+    await expect(app.emit(Asked, null, unchecked({ keys: "a" }))).rejects.toThrow(suggesting("keys", "key"))
+    assert.strictEqual(await app.actions.count(), 0)
+    const putting = app.resources.putList({ id: "own", values: [] }, unchecked({ ifRevison: "" }))
+    await expect(putting).rejects.toThrow(suggesting("ifRevison", "ifRevision"))
+    assert.isEmpty(await app.resources.lists())
+    const retrying = app.actions.retryAll(unchecked({ states: ["failed"], actions: ["a"] }))
+    await expect(retrying).rejects.toThrow(suggesting("actions", "action"))
+    const discarding = app.deadLetters.discardAll(unchecked({ network: "eth", sinks: ["a"] }))
+    await expect(discarding).rejects.toThrow(suggesting("sinks", "sink"))
+    await expect(app.feed.open(unchecked({ After: "0" }))).rejects.toThrow(suggesting("After", "after"))
+    const mounting = GraphqlServer.handlers(app, unchecked({ path: "/ops", token: "a", allowedOrigin: "*" }))
+    await expect(mounting).rejects.toThrow(suggesting("allowedOrigin", "allowedOrigins"))
+  })
+
+  it.for<[string, (context: any) => Promise<unknown>]>([
+    ["key: is not a known option; it takes no options", ({ calls }) => calls.lookup(null, { key: "a" })],
+    [suggesting("keys", "key"), ({ emit }) => emit(Told, null, { keys: "a" })],
+  ])("of a run's call or emit fails the run: %s", async ([problem, run]) => {
+    const actions = [Action.async({ ...idle, calls: { lookup: Provider.operation(lookup) }, run })]
+    await using app = await startTest({ actions }, { providers: { lookup: () => null } })
+    await app.emit(Asked, null)
+    await expect(app.settled()).rejects.toThrow(problem)
+  })
+
+  it("is not a field of a class's own, in a test either", async () => {
+    class Lookup {
+      readonly sdk = {}
+    }
+    const calls = { lookup: Provider.operation(Object.assign(new Lookup(), lookup)) }
+    await using app = await startTest({ actions: [Action.async({ ...idle, calls })] })
+    assert.isEmpty(await app.faults())
   })
 })

@@ -6,6 +6,7 @@ import {
   type FromProgram,
   PluginRefused,
   type Problem,
+  refuseUnknownOptions,
 } from "../../../../core/plugin/index.ts"
 import { parseFunction } from "../selectors/reads/signature.ts"
 import type { At, ItemOf, Returned } from "./abi.ts"
@@ -89,11 +90,11 @@ export const evmFunction = <
   // Without it, the compiler would widen a returned tuple before it knows the signature.
   const Result extends ResultOf<ItemOf<Signature>> = ResultOf<ItemOf<Signature>>,
   R = never,
->({
-  signature,
-  secrets,
-  run,
-}: EvmFunctionDefinition<Signature, SecretName, Result, R>): EvmFunction<Signature, FromProgram<R>> => {
+>(
+  definition: EvmFunctionDefinition<Signature, SecretName, Result, R>,
+): EvmFunction<Signature, FromProgram<R>> => {
+  refuseUnknownOptions("evmFunction", definition, { signature: true, secrets: true, run: true })
+  const { signature, secrets, run } = definition
   const problems: Array<Problem> = []
   const parsed = parseFunction("signature", typeof signature === "string" ? signature : "", problems)
   if (parsed === null) throw new PluginRefused({ reason: `evmFunction: signature: ${problems[0]!.message}` })
