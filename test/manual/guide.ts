@@ -131,8 +131,6 @@ const VARYING = [
 
 const ANY_VARYING = new RegExp(VARYING.map(({ source }) => source).join("|"))
 
-const escape = (text: string) => text.replaceAll(/[$()*+.?[\\\]^{|}]/g, "\\$&")
-
 const withSingleSpaces = (text: string) => text.trim().replaceAll(/\s+/g, " ")
 
 /** The pattern of a line that a page shows. In it, `…` stands for any text. */
@@ -140,7 +138,7 @@ const patternOf = (line: string): RegExp => {
   const fixedParts = withSingleSpaces(line)
     .split(ANY_VARYING)
     .flatMap((part) => part.split("…"))
-  return new RegExp(fixedParts.map(escape).join(".*?"))
+  return new RegExp(fixedParts.map((part) => RegExp.escape(part)).join(".*?"))
 }
 
 /** The first line of `shown` that is not in `output` after the lines before it. A page may leave out or rewrap lines. */

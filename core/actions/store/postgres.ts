@@ -6,7 +6,7 @@ import {
   type SqlSchemaGenerator,
   type TableDifference,
 } from "@mikro-orm/postgresql"
-import { Effect, Redacted } from "effect"
+import { Effect, Redacted, Struct } from "effect"
 import type { OrmOptions } from "../../storage/orm.ts"
 import { databaseName } from "../../storage/postgres/address.ts"
 import { closeOrm } from "../../storage/postgres/orm.ts"
@@ -49,7 +49,7 @@ const tableAdditions = (table: TableDifference): TableDifference => {
 }
 
 const without = <A>(added: Record<string, A>, removed: Record<string, A>): Record<string, A> =>
-  Object.fromEntries(Object.entries(added).filter(([name]) => !(name in removed)))
+  Struct.omit(added, Object.keys(removed))
 
 /**
  * Keeps only the additions of a schema difference. MikroORM's safe mode is not enough: it still renames columns,

@@ -1,5 +1,5 @@
 /* The JSON Schemas of seed files. They accept whatever the server does, so a rule that they cannot state is left out. */
-import { Array, Record, type Schema } from "effect"
+import { Array, Record, type Schema, Struct } from "effect"
 import { MonitorTest } from "../../model/monitor-test.ts"
 import type { ResourceKind } from "../../model/resource.ts"
 import { jsonSchemaOf, type Shape } from "../../plugin/config/json-schema.ts"
@@ -21,9 +21,6 @@ const when = (condition: Shape, shape: Shape): Shape => ({ if: condition, then: 
 const having = (key: string, value: Shape): Shape => ({ type: "object", properties: { [key]: value }, required: [key] })
 
 const either = (shapes: ReadonlyArray<Shape>): Shape => (shapes.length === 1 ? shapes[0]! : { anyOf: shapes })
-
-const without = (shape: Shape, keyword: string): Shape =>
-  Object.fromEntries(Object.entries(shape).filter(([key]) => key !== keyword))
 
 /** Adds keywords to some keys of an object. */
 const withKeys = (shape: Shape, keys: Readonly<Record<string, Shape>>): Shape => ({
@@ -58,7 +55,7 @@ const inAnyCase = ({ enum: values, ...part }: Shape): Shape => {
 
 /** A union of objects in which the value of `key` says which members apply. */
 const chosenBy = (key: string, members: ReadonlyArray<Shape>): Shape => {
-  const tagOf = ({ properties }: Shape): Shape => without(properties![key]!, "description")
+  const tagOf = ({ properties }: Shape): Shape => Struct.omit(properties![key]!, ["description"])
   const groups = [...Map.groupBy(members, (member) => JSON.stringify(tagOf(member))).values()]
   return {
     ...having(key, { anyOf: groups.map(([first]) => first!.properties![key]!) }),
@@ -81,7 +78,7 @@ const selectorOf = (plugins: ReadonlyArray<Plugin>): Shape => {
   const others = all.filter((one) => !hasKind(one))
   return {
     ...when(having("kind", {}), either([byKind, ...others.filter((one) => !refusesKind(one))])),
-    else: either([without(byKind, "allOf"), ...others]),
+    else: either([Struct.omit(byKind, ["allOf"]), ...others]),
   }
 }
 

@@ -12,7 +12,7 @@ const splitAt = (text: string, separator: string, limit = -1): ReadonlyArray<str
   return [...parts, text.slice(from)]
 }
 
-const literal = (text: unknown): string => restore(String(text)).replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")
+const literal = (text: unknown): string => RegExp.escape(restore(String(text)))
 
 const trim = (text: string, characters?: string): string => {
   const keeps = (char: string) =>

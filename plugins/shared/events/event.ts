@@ -1,5 +1,5 @@
 /* What the Schema of an event gives: its selector, and the events of a position that some interests select. */
-import { Predicate, Record, Result, Schema, SchemaAST, SchemaIssue } from "effect"
+import { Predicate, Record, Result, Schema, SchemaAST, SchemaIssue, Struct } from "effect"
 import type {
   AddressFormat,
   Fields,
@@ -69,9 +69,8 @@ export const eventOf = (
     }
   }
 
-  const keyDecoders = Record.map(
-    Record.filter(schema.fields ?? {}, (_, key) => Object.hasOwn(formats, key)),
-    (field) => Schema.decodeUnknownSync(field as Schema.Decoder<unknown>),
+  const keyDecoders = Record.map(Struct.pick(schema.fields ?? {}, Object.keys(formats)), (field) =>
+    Schema.decodeUnknownSync(field as Schema.Decoder<unknown>),
   )
   /** The keys of an unfit event that fit by themselves. They rule out the monitors that would not have selected it. */
   const knownKeysOf = (raw: unknown): KeyValues =>

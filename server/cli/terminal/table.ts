@@ -1,4 +1,5 @@
-import { widthOf, wrap } from "./width.ts"
+import stringWidth from "string-width"
+import { wrap } from "./width.ts"
 
 /** Replaces control characters with spaces. Reasons quote receivers, which must not control the terminal. */
 export const oneLine = (text: string): string => text.replace(/[\p{Cc}\p{Cf}\u2028\u2029]+/gu, " ")
@@ -30,11 +31,13 @@ export const table = (
   width = Infinity,
 ): string => {
   const cells = [heading, ...rows].map((row) => row.map(cleaned))
-  const widths = heading.map((_, column) => cells.reduce((most, row) => Math.max(most, widthOf(row[column]!.text)), 0))
+  const widths = heading.map((_, column) =>
+    cells.reduce((most, row) => Math.max(most, stringWidth(row[column]!.text)), 0),
+  )
   const start = widths.slice(0, -1).reduce((sum, own) => sum + own + 2, 0)
   const aligned = ({ text, style }: Styled, column: number) =>
     column < heading.length - 1
-      ? style(text) + " ".repeat(widths[column]! - widthOf(text))
+      ? style(text) + " ".repeat(widths[column]! - stringWidth(text))
       : wrap(style(text), width - start).replaceAll("\n", `\n${" ".repeat(start)}`)
   if (start + Math.min(widths.at(-1)!, MIN_LAST_WIDTH) <= width)
     return cells.map((row) => row.map(aligned).join("  ")).join("\n")

@@ -1,5 +1,5 @@
 /* Measures and wraps text by the columns that it takes in a terminal. */
-import { stripVTControlCharacters } from "node:util"
+import stringWidth from "string-width"
 
 /** The columns of the terminal, or those of COLUMNS. A pipe has no limit, so that `grep` finds whole lines. */
 export const outputWidth = (): number => {
@@ -7,19 +7,9 @@ export const outputWidth = (): number => {
   return chosen >= 1 ? chosen : process.stdout.columns || Infinity
 }
 
-/** Matches the characters that take two columns: emoji, and those of East Asian scripts. */
-const WIDE =
-  /\p{Emoji_Presentation}|\uFE0F|[\u1100-\u115F\u2E80-\uA4CF\uAC00-\uD7A3\uF900-\uFAFF\uFE30-\uFE6F\uFF00-\uFF60\uFFE0-\uFFE6\u{20000}-\u{3FFFD}]/u
-
 const segmenter = new Intl.Segmenter()
 
 const charactersOf = (text: string) => Array.from(segmenter.segment(text), ({ segment }) => segment)
-
-/** The columns that a line takes, without its colours. */
-export const widthOf = (line: string): number =>
-  /^[ -~]*$/.test(line)
-    ? line.length
-    : charactersOf(stripVTControlCharacters(line)).reduce((sum, character) => sum + (WIDE.test(character) ? 2 : 1), 0)
 
 /** Matches each word, after its spaces. A command in backticks is one word, and so is a number with its unit. */
 const WORDS = /( *)((?:`[^`]*`|[^ ]|(?<=\b\d+) (?=[\p{L}%]))+)/gu
@@ -39,13 +29,13 @@ export const wrap = (text: string, width: number, indent = 0): string => {
   const margin = " ".repeat(4 * indent > width ? 2 : indent)
   const lines = [""]
   for (const [, spaces, word] of text.matchAll(WORDS)) {
-    const isSplit = margin.length + widthOf(word!) > width && !/`.*`/.test(word!)
+    const isSplit = margin.length + stringWidth(word!) > width && !/`.*`/.test(word!)
     for (const [i, piece] of (isSplit ? piecesOf(word!) : [word!]).entries()) {
       const line = lines.pop()!
       const gap = i > 0 ? "" : spaces!
       const longer = line + (line === "" ? gap.slice(0, margin.length) : gap) + piece
-      if (line === "" || widthOf(longer) <= width) lines.push(longer)
-      else lines.push(line, margin.slice(0, Math.max(0, width - widthOf(piece))) + piece)
+      if (line === "" || stringWidth(longer) <= width) lines.push(longer)
+      else lines.push(line, margin.slice(0, Math.max(0, width - stringWidth(piece))) + piece)
     }
   }
   return lines.join("\n")

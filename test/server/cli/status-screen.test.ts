@@ -2,7 +2,7 @@ import { stripVTControlCharacters } from "node:util"
 import { assert, describe, it } from "@effect/vitest"
 import type { Alert, Status, Unseen } from "../../../server/cli/commands/status/read.ts"
 import { screenOf } from "../../../server/cli/commands/status/screen.ts"
-import { widthOf, wrap } from "../../../server/cli/terminal/width.ts"
+import { wrap } from "../../../server/cli/terminal/width.ts"
 
 const SINCE = "2030-01-01T00:00:00.000Z"
 const NOW = Date.parse(SINCE) + 60_000
@@ -136,8 +136,8 @@ describe("status in a terminal", () => {
 })
 
 describe("wrapping", () => {
-  it("counts neither colours nor combining marks, and an emoji of several parts once", () =>
-    assert.strictEqual(widthOf("\u001B[31me\u0301\u001B[39m👩‍💻"), 3))
+  it("counts neither colours nor combining marks, and an emoji of several parts as two columns", () =>
+    assert.strictEqual(wrap("\u001B[31me\u0301\u001B[39m👩‍💻x", 3), "\u001B[31me\u0301\u001B[39m👩‍💻\nx"))
 
   it("never splits the code of a colour", () =>
     assert.strictEqual(wrap("\u001B[31mabcdef\u001B[39m", 3), "\u001B[31mabc\ndef\u001B[39m"))

@@ -1,5 +1,5 @@
 /* Derives the selector from the fields of a user's events. */
-import { Record, Schema } from "effect"
+import { Record, Schema, Struct } from "effect"
 import type {
   AddressFormat,
   InterestSet,
@@ -49,7 +49,7 @@ export type KeyValues = { readonly [key: string]: string | null | undefined }
  * @param formats the fields that are keys of the selector, and how the values of each are written
  */
 export const selectionOf = (own: RecordType["fields"], formats: Readonly<Record<string, AddressFormat>>) => {
-  const keyed = Record.filter(own, (_, key) => Object.hasOwn(formats, key))
+  const keyed = Struct.pick(own, Object.keys(formats))
   const keys = Object.keys(keyed)
   const isAddress = (key: string) => own[key]!.kind === "address"
   const fields: RecordType = { kind: "record", fields: { ...own, block: BLOCK } }
