@@ -109,7 +109,7 @@ export const endedBy = async (records: Records, retraction: Retraction) => {
   const ownPlace = arrived.indexOf(matchId)
   for (const [place, id] of arrived.entries()) {
     const other = id === matchId ? null : await standingOf(records, id)
-    // Servers up to 0.9.0 deliver the payments that a newer one has stored, but do not name their database.
+    // A stored match may name no database, and nothing then proves that it was abandoned.
     if (other?.payment !== payment || !other.databases?.length) continue
     // If the retracted match never arrived, only the times of sending give an order.
     const isEarlier = ownPlace === -1 ? other.timestamp! <= timestamp : place < ownPlace

@@ -38,7 +38,7 @@ export const makeGuarded = Effect.fnUntraced(function* <Built>(
   const egress = yield* Egress
   const secrets = yield* Secrets
   const redacted = redactedTexts(plugin, written)
-  // A plugin for 0.7.0 may pass a `Redacted` value to `resolve`, although its reference is now resolved already.
+  // A key that is both `Redacted` and a `SecretReference` is resolved already, but the plugin may resolve it again.
   const resolve: typeof secrets.resolve = (name) =>
     redacted.includes(name) ? Effect.succeed(Redacted.make(name)) : secrets.resolve(name)
   const own = Context.make(Egress, egress).pipe(Context.add(Secrets, { resolve }))

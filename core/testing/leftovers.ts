@@ -75,7 +75,7 @@ const refuseIfInUse = Effect.fnUntraced(function* ({ read }: Transactions) {
   if (count > 0)
     reasons.push(
       `the test's database has ${counted(count, "unfinished delivery", "unfinished deliveries")} that a program may be waiting for; name a database that only tests use. ` +
-        `If these are leftovers of older tests, under blockwatcher 0.9.0, clear them once with:\n${FORGET_PROGRAMS};\n${CANCEL}`,
+        `If these are leftovers of tests, clear them once with:\n${FORGET_PROGRAMS};\n${CANCEL}`,
     )
   if (reasons.length > 0) return yield* testFailed(...reasons)
 })

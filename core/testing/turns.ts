@@ -22,7 +22,7 @@ const turns = new Map<
   { readonly tests: Set<Test>; readonly all: Set<Test>; readonly scope: Scope.Closeable }
 >()
 
-/** Whether an app seems to be left open. A test of 0.9.0 may never stop its app, or start two, and must not wait for ever. */
+/** Whether an app seems to be left open. A test may never stop its app, or start two, and must not wait for ever. */
 const isLeftOpen = ({ activity }: Test, patienceMs: number): boolean =>
   performance.now() - activity.idleSince >= patienceMs
 

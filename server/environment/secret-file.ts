@@ -21,7 +21,7 @@ export const readSecretFile = (path: string): Parsed<string> =>
  *
  * @param ignored gets a message if the two differ
  * @param variable `isShared` marks a secret that clients or other servers present. Its file is parsed as `file:PATH`, so
- * that it can be replaced without a restart. A different plain value wins, because 0.7.0 ignored the file.
+ * that it can be replaced without a restart. A different plain value wins, so that those who present it are not locked out.
  */
 export const readSecret = Effect.fnUntraced(function* <A>(
   problems: Array<string>,

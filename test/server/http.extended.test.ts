@@ -329,7 +329,7 @@ describe("errors", () => {
   it("tell a command of a later release why the server does not understand it", async () => {
     const request = operation("{ networks { laterField } }")
     const failure = await Effect.runPromise(Effect.flip(ask({ url: server.url, token: null }, request, {})))
-    assert.match(failure.reason, /earlier release.*laterField/)
+    assert.match(failure.reason, /another release.*laterField/)
     assert.strictEqual(failure.code, "GRAPHQL_VALIDATION_FAILED")
   })
 

@@ -93,7 +93,7 @@ export const refusal = (
   if (code === "GRAPHQL_VALIDATION_FAILED") {
     return new CommandFailed({
       code,
-      reason: `the server is probably of an earlier release; upgrade it, or run the command of that release: ${message} (${code})`,
+      reason: `the server is probably of another release; run the command of the same release: ${message} (${code})`,
     })
   }
   return new CommandFailed({ reason: code === undefined ? message : `${message} (${code})`, ...extensions })

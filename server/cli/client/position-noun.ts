@@ -8,8 +8,8 @@ const OF_NETWORK = operation(`query ($id: ID!) { network(id: $id) { isChain } }`
 const OF_MONITOR = operation(`query ($id: ID!) { monitor(id: $id) { network { isChain } } }`)
 
 /**
- * Asks what the positions of a network, or of a monitor's network, are called. If the server cannot tell, as release 0.10.0
- * cannot, they are blocks. The command's own request reports what is wrong.
+ * Asks what the positions of a network, or of a monitor's network, are called. If the request fails, they are blocks.
+ * The command's own request reports what is wrong.
  */
 export const askPositionNoun = Effect.fnUntraced(
   function* (url: Option.Option<string>, of: { readonly network: string } | { readonly monitor: string }) {

@@ -1,4 +1,4 @@
-import { Effect, Option } from "effect"
+import { Effect, Option, Struct } from "effect"
 import { Command, Flag } from "effect/cli"
 import { counted } from "../../../core/base/format.ts"
 import { CommandFailed } from "../client/command-failed.ts"
@@ -10,12 +10,11 @@ import { boundVariables, readRange } from "./backtest/bound.ts"
 import { makeProgressLine } from "./backtest/progress.ts"
 import type { PositionNoun } from "../../../core/model/position-noun.ts"
 import { askPositionNoun } from "../client/position-noun.ts"
-import { countChecked } from "../../../core/runtime/network/rereads/recheck/report.ts"
 
 const RECHECK =
   operation(`mutation ($id: ID!, $last: String, $from: BigInt, $to: BigInt, $since: DateTime, $until: DateTime) {
     recheckNetwork(id: $id, duration: $last, from: $from, to: $to, since: $since, until: $until) {
-      from to checked found unchecked { from to monitor reason } monitors { id: monitor checkedFrom }
+      from to checkedCount found unchecked { from to monitor reason } monitors { id: monitor checkedFrom }
     }
   }`)
 
@@ -42,11 +41,6 @@ const showProgress = Effect.fnUntraced(function* (
   })
   return yield* show.pipe(Effect.ignore, Effect.delay("500 millis"), Effect.forever)
 }, Effect.scoped)
-
-const inNumbers = ({ from, to }: { readonly from: string; readonly to: string }) => ({
-  from: Number(from),
-  to: Number(to),
-})
 
 const beforeEffect = (noun: PositionNoun): string =>
   `These monitors are not checked in ${noun}s from before they were created or last changed. To match those ${noun}s, backfill them.`
@@ -80,8 +74,7 @@ export const recheck = Command.make(
     }
     const recheckRange = send(url, RECHECK, { id, last: blocks.last, ...boundVariables(yield* readRange(blocks)) })
     const { recheckNetwork: report } = yield* Effect.raceFirst(recheckRange, showProgress(url, id, noun))
-    // The field `checked` ends at 2^31, and a server of release 0.10.0 has no `checkedCount`.
-    const checked = countChecked(inNumbers(report), report.unchecked.map(inNumbers))
+    const checked = Number(report.checkedCount)
     const summary = `${noun}s ${report.from} to ${report.to}: ${checked} checked, ${counted(report.found, "missed match", "missed matches")} found${report.found > 0 ? " and queued for delivery" : ""}`
     const later = report.monitors
       .filter(({ checkedFrom }) => checkedFrom !== report.from)
@@ -98,7 +91,7 @@ export const recheck = Command.make(
       ...(rows.length === 0 ? [] : [table(["UNCHECKED", "MONITOR", "REASON"], rows)]),
       ...(mayHaveLists ? [beforeJoining(noun)] : []),
     ]
-    yield* print(json, { ...report, checked }, parts.join("\n\n"))
+    yield* print(json, { ...Struct.omit(report, ["checkedCount"]), checked }, parts.join("\n\n"))
     if (rows.length > 0) return yield* new CommandFailed({ reason: `some ${noun}s could not be checked completely` })
   }),
 ).pipe(

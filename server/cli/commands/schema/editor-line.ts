@@ -3,7 +3,7 @@ import { schemaFileName } from "../../../seeds/schema-files.ts"
 
 /**
  * Where `init` and `add` keep the schemas in a seeds directory. They travel with the seeds, however blockwatcher is
- * installed. The folder is hidden, so that releases before 0.4.0 skip it.
+ * installed. The folder is hidden, so that its files are not read as seeds.
  */
 export const SCHEMAS_FOLDER = ".schemas"
 

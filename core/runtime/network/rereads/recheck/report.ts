@@ -44,7 +44,7 @@ const MAX_UNCHECKED = 100
 const withoutNumbers = (reason: string): string => reason.replaceAll(/0x[0-9a-f]+|\d+/gi, "")
 
 /** How many primaries of a range are in none of the unchecked ranges, which are ordered by their start. */
-export const countChecked = ({ from, to }: PrimaryRange, unchecked: ReadonlyArray<PrimaryRange>): number => {
+const countChecked = ({ from, to }: PrimaryRange, unchecked: ReadonlyArray<PrimaryRange>): number => {
   let checked = 0
   let at = from
   for (const range of [...unchecked, { from: to + 1, to }]) {
