@@ -24,8 +24,8 @@ export interface ListUse {
   /** Returns what was expected if a value cannot be used here, and otherwise null. Such values are refused. */
   readonly check?: (value: string) => string | null
   /**
-   * Returns what was expected if a value cannot be used here although earlier releases accepted it, and otherwise null.
-   * Only the API refuses such values; elsewhere they cause a warning.
+   * Returns what was expected if a value can never match here, and otherwise null. A new value is refused for that, while
+   * a stored one causes a warning.
    */
   readonly checkStrictly?: ((value: string) => string | null) | undefined
   /** Converts a value to the text of the field, if the two can differ. */

@@ -13,11 +13,6 @@ export const Problem = Schema.Struct({
   end: Schema.optionalKey(Schema.Int),
 })
 export type Problem = typeof Problem.Type & {
-  /**
-   * Marks what an earlier release accepted. The API refuses it in a new or changed definition. In seeds, embedded
-   * `resources` and stored definitions it is only a warning.
-   */
-  readonly tolerated?: true
   /** Set on a placeholder: the number of further problems that it stands for, which are not shown. */
   readonly omitted?: number
 }
@@ -30,10 +25,6 @@ export const problemsText = (problems: ReadonlyArray<Problem>): string => proble
 /** @internal Prefixes the path of each problem. */
 export const under = (prefix: string, problems: ReadonlyArray<Problem>): ReadonlyArray<Problem> =>
   problems.map((problem) => ({ ...problem, path: problem.path === "" ? prefix : `${prefix}.${problem.path}` }))
-
-/** The problems for which an input is refused. Only a strict check, which is that of the API, counts tolerated ones. */
-export const refusalsOf = (problems: ReadonlyArray<Problem>, isStrict: boolean): ReadonlyArray<Problem> =>
-  problems.flatMap(({ tolerated, ...problem }) => (isStrict || tolerated !== true ? [problem] : []))
 
 /** @internal How many problems of one input are shown. A wrong file can have a million. */
 export const MAX_PROBLEMS = 20

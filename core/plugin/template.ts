@@ -1,6 +1,6 @@
 import { Effect, Result, type Scope } from "effect"
 import type { Problem } from "../model/problem.ts"
-import { BASE_CPU_MS, type Failure, isCheap, MAX_SOURCE_BYTES, withAdvice } from "../rules/template/limits.ts"
+import { BASE_CPU_MS, type Failure, MAX_SOURCE_BYTES, withAdvice } from "../rules/template/limits.ts"
 import { Permanent, PluginRefused, Transient } from "./contract/error.ts"
 import { excerpt } from "./secrets/excerpt.ts"
 import type { Sink } from "./contract/sink.ts"
@@ -41,17 +41,14 @@ const withSecrets = (variables: string, secrets: TemplateSecrets["bodySecrets"])
 const sizeProblems = (source: string): ReadonlyArray<Problem> => {
   const bytes = Buffer.byteLength(source)
   const message = `it has ${bytes} bytes; at most ${MAX_SOURCE_BYTES} are accepted`
-  return bytes > MAX_SOURCE_BYTES ? [{ path: NAME, message, tolerated: true }] : []
+  return bytes > MAX_SOURCE_BYTES ? [{ path: NAME, message }] : []
 }
 
-/**
- * The problem of a template that exceeds a limit on an example. It is tolerated if the engine stops there at once,
- * because that did no harm in earlier releases.
- */
-const limitProblem = (failure: Failure): Problem => {
-  const problem = { path: NAME, message: `it cannot render an example event: ${withAdvice(failure)}` }
-  return isCheap(failure.limit) ? { ...problem, tolerated: true } : problem
-}
+/** The problem of a template that exceeds a limit on an example. */
+const limitProblem = (failure: Failure): Problem => ({
+  path: NAME,
+  message: `it cannot render an example event: ${withAdvice(failure)}`,
+})
 
 /** Compiles a template. Syntax errors and, later, rendering errors are reported with their line. */
 export const compileTemplate = Effect.fnUntraced(function* (

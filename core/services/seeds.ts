@@ -1,6 +1,5 @@
 import { Context, Effect, Layer } from "effect"
 import type { Conflict, Refused } from "../definitions/error.ts"
-import type { OmittedFile } from "../definitions/seeds/left-out.ts"
 import type { SeedFile } from "../definitions/seeds/read.ts"
 import type { Egress } from "../plugin/egress.ts"
 import type { Plugins } from "../plugin/registry.ts"
@@ -12,10 +11,6 @@ import type { Engine } from "../runtime/engine/engine.ts"
 export type { SeedFile } from "../definitions/seeds/read.ts"
 
 export interface SeedsOptions {
-  /** Set if some files are left out. A resource without a seed is then not reported as left over. */
-  readonly isPartial?: boolean
-  /** @internal The files that are left out. A change that may depend on one is refused. */
-  readonly omitted?: ReadonlyArray<OmittedFile>
   /**
    * @internal Set for a live folder: the resources whose waits may be shortened. If the files shorten another, only the new
    * values of lists are applied, and the cause of the `Conflict` is `WaitsShortened`.

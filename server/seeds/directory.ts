@@ -1,5 +1,5 @@
 import { Effect, FileSystem, Path } from "effect"
-import { isJsonSeed, isLaterKind, isLinesSeed, type SeedFile, sizeProblem } from "../../core/definitions/seeds/read.ts"
+import { isJsonSeed, isLinesSeed, type SeedFile, sizeProblem } from "../../core/definitions/seeds/read.ts"
 import { TESTS_FOLDER } from "../../core/model/monitor-test.ts"
 import type { Problem } from "../../core/model/problem.ts"
 import { pluralOf, RESOURCE_KINDS, type ResourceKind } from "../../core/model/resource.ts"
@@ -46,8 +46,8 @@ const list = Effect.fnUntraced(function* (directory: string, abiFiles: ReadonlyA
   for (const [folder, kind] of FOLDERS) {
     const names = yield* fileSystem.readDirectory(join(directory, folder)).pipe(
       Effect.catchTag("PlatformError", (error) => {
-        // Older releases did not read these names (0.4.0 not yet `watches`), so one may be any file.
-        if (isLaterKind(kind) && error.reason._tag === "BadResource") ignore(folder, "it is not a folder")
+        if (error.reason._tag === "BadResource")
+          problems.push({ path: folder, message: "is not a folder; move it out of the seeds directory" })
         else if (error.reason._tag !== "NotFound")
           problems.push({ path: folder, message: `cannot be read: ${error.message}` })
         else if (present.includes(folder)) ignore(folder, "it is a link to nothing")
@@ -116,13 +116,6 @@ export const readDirectory = Effect.fnUntraced(function* (
   )
   const paths = new Set(seeds.map(({ path }) => path))
   return { files: complete.filter(({ path }) => paths.has(path)), problems, ignored, abiFiles }
-})
-
-/** The part of a directory that consists of `.json` files. */
-export const jsonPart = ({ files, problems, ...rest }: SeedsDirectory): SeedsDirectory => ({
-  files: files.filter(isJsonSeed),
-  problems: problems.filter((problem) => isJsonSeed(problem) || FOLDERS.has(problem.path)),
-  ...rest,
 })
 
 /** Text that changes whenever the result of `readDirectory` may have. It reads no file. */

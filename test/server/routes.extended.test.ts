@@ -1,7 +1,7 @@
 import { assert, it } from "@effect/vitest"
 import { Effect } from "effect"
 import { graphql, graphqlData } from "../support/graphql.ts"
-import { launchServe, startServe, temporaryFolder, writeFiles } from "../support/process.ts"
+import { startServe, temporaryFolder, writeFiles } from "../support/process.ts"
 import { FAR_FUTURE } from "../support/routing.ts"
 import { waitFor } from "../support/wait.ts"
 
@@ -18,17 +18,11 @@ const variablesFor = Effect.fnUntraced(function* (files: Readonly<Record<string,
   return { SEEDS_DIR: folder, DATABASE_URL: `sqlite:${yield* temporaryFolder}/test.db` }
 })
 
-it.live("a server ignores other tools' files, follows routes/, and offers routes and silences through GraphQL", () =>
+it.live("a server follows routes/, and offers routes and silences through GraphQL", () =>
   Effect.gen(function* () {
-    const variables = yield* variablesFor({
-      "routes/caddy.json": { match: [{ host: ["example.com"] }], handle: [] },
-      "routes/broken.json": "{ nope",
-      "routes/ingress.yaml": "kind: Route\nspec: {{ .Values.spec }\n",
-      silences: "not a folder",
-    })
-    const { url, output } = yield* startServe(variables)
+    const variables = yield* variablesFor({})
+    const { url } = yield* startServe(variables)
     const ask = (query: string) => Effect.promise(() => graphqlData(url, query))
-    assert.include(output.stdout + output.stderr, "routes/caddy.json is ignored: it defines no route")
     const monitor = ask(`{ monitor(id: "blocks") { sinks { id } effectiveSinks { id } warning } }`)
     assert.include((yield* monitor).monitor.warning, "it reaches no sink")
 
@@ -73,13 +67,5 @@ it.live("a server ignores other tools' files, follows routes/, and offers routes
       const { errors } = yield* Effect.promise(() => graphql(url, `mutation { ${mutation} }`))
       assert.strictEqual(errors[0]?.extensions?.code, code, mutation)
     }
-  }),
-)
-
-it.live("a server does not start on its .json seeds alone if that would omit a route", () =>
-  Effect.gen(function* () {
-    const server = yield* launchServe(yield* variablesFor({ "routes/all.yaml": "id: all\nmatch: {\nsinks: [log]\n" }))
-    yield* waitFor("it exits", Effect.sync(server.hasEnded), Boolean)
-    assert.match(server.output.stdout + server.output.stderr, /seed files were refused.*routes\/all\.yaml/s)
   }),
 )

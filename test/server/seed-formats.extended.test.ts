@@ -42,18 +42,20 @@ const setUp = Effect.fnUntraced(function* (files: Readonly<Record<string, string
 })
 
 describe("seed files", () => {
-  it.live("may have comments, trailing commas, lists, YAML documents, UTF-16 and upper-case extensions", () =>
-    Effect.gen(function* () {
-      const { follow, configs, warnings, folder } = yield* setUp({
-        "a.json": `\uFEFF// note\n{ "id": "a", /* note */ "module": "any", "config": { "url": "a//b", }, }`,
-        "b.JSON": `[${json("b")}, ${json("c")},]`,
-        "d.yaml": `---\n${yaml("d")}---\n- &e ${json("e")}\n- <<: *e\n  id: f\n---\n`,
-      })
-      writeFileSync(join(folder, "g.YML"), `\uFEFF${yaml("g")}`, "utf16le")
-      yield* follow
-      assert.deepStrictEqual(yield* configs, { a: { url: "a//b" }, b: {}, c: {}, d: {}, e: {}, f: {}, g: {} })
-      assert.deepStrictEqual(warnings, [])
-    }),
+  it.live(
+    "may have comments, trailing commas, lists, YAML documents, a byte order mark and upper-case extensions",
+    () =>
+      Effect.gen(function* () {
+        const { follow, configs, warnings, folder } = yield* setUp({
+          "a.json": `\uFEFF// note\n{ "id": "a", /* note */ "module": "any", "config": { "url": "a//b", }, }`,
+          "b.JSON": `[${json("b")}, ${json("c")},]`,
+          "d.yaml": `---\n${yaml("d")}---\n- &e ${json("e")}\n- <<: *e\n  id: f\n---\n`,
+        })
+        writeFileSync(join(folder, "g.YML"), `\uFEFF${yaml("g")}`)
+        yield* follow
+        assert.deepStrictEqual(yield* configs, { a: { url: "a//b" }, b: {}, c: {}, d: {}, e: {}, f: {}, g: {} })
+        assert.deepStrictEqual(warnings, [])
+      }),
   )
 
   it.live("keep the exact text of unquoted addresses and huge integers in YAML", () =>
@@ -126,16 +128,11 @@ describe("seed files", () => {
     }),
   )
 
-  it.live("of type .json start with repeated keys, hidden names and invalid YAML next to them", () =>
+  it.live("of type .json may have a hidden name", () =>
     Effect.gen(function* () {
-      const { follow, configs, warnings, refusal } = yield* setUp({
-        ".a.json": `{ "id": "x", "id": "a", "module": "any", "config": {} }`,
-        "draft.yaml": "id: [",
-      })
+      const { follow, configs } = yield* setUp({ ".a.json": json("a") })
       yield* follow
       assert.hasAllKeys(yield* configs, ["a"])
-      assert.match(warnings.join("\n"), /"id" is repeated[^]*only the \.json[^]*draft\.yaml: invalid YAML/)
-      assert.include(yield* refusal, "draft.yaml")
     }),
   )
 
@@ -173,14 +170,21 @@ describe("seed files", () => {
 })
 
 describe("a // comment in a YAML expression", () => {
-  /** The warnings of `check`, and the monitors that it accepted. */
-  const check = Effect.fnUntraced(function* (fields: string) {
+  /** The warnings of a check. With `storedPredicate`, the monitor exists already. */
+  const check = Effect.fnUntraced(function* (fields: string, storedPredicate?: string) {
     const directory = yield* temporaryFolder
     yield* writeFiles(directory, {
       "networks/n.yaml": "id: n\nmodule: scripted\nconfig: {}\n",
       "monitors/m.yaml": `id: m\nnetwork: n\nselector: { name: Transfer }\nsinks: []\n${fields}\n`,
     })
-    const runtime = yield* startRuntime({ plugins: [scriptedSource(new ScriptedFeed())] })
+    const stored = { id: "m", network: "n", selector: { name: "Transfer" }, sinks: [] }
+    const runtime = yield* startRuntime({
+      plugins: [scriptedSource(new ScriptedFeed())],
+      resources: {
+        networks: [{ id: "n", module: "scripted", config: {} }],
+        monitors: storedPredicate === undefined ? [] : [{ ...stored, predicate: storedPredicate }],
+      },
+    })
     const warnings: Array<string> = []
     const logger = Logger.layer([Logger.make(({ message }) => void warnings.push(String(message)))])
     yield* Effect.provide(
@@ -201,9 +205,9 @@ describe("a // comment in a YAML expression", () => {
     ["of", `${sum}  of: >\n    args.value // in wei\n    / 1000`],
     ["by", `${sum}  of: args.value\n  by: args.value // sizes\n    / 1000`],
     ["resolves", "gate:\n  type: edge\n  resolves: &low args.value < 1 // low\n    || name == 'x'\npredicate: 'true'"],
-  ])("that hides the next line causes a warning: %s %j", ([key, fields]) =>
-    Effect.map(check(fields!), (warnings) =>
-      assert.match(warnings, new RegExp(`m\\.yaml: ${key}: the lines after a // comment are ignored.*\\(line \\d`)),
+  ])("that hides the next line is refused: %s %j", ([key, fields]) =>
+    Effect.map(Effect.flip(check(fields!)), ({ message }) =>
+      assert.match(message, new RegExp(`m\\.yaml: ${key}: the lines after a // comment .*"${key}: \\|".*\\(line \\d`)),
     ),
   )
 
@@ -215,12 +219,14 @@ describe("a // comment in a YAML expression", () => {
     `predicate: >\n  name != 'https://a' && name != "\\"//" && name != """a"//"""\n  && args.value < 9`,
     'predicate: "args.value > 1 // large\\n\n  && args.value < 9 // small\n  "',
     "predicate: args.value > 1 // && args.value < 9",
-  ])("that hides nothing causes none: %j", (fields) => Effect.map(check(fields), assert.isEmpty))
+  ])("that hides nothing causes no warning: %j", (fields) => Effect.map(check(fields), assert.isEmpty))
 
-  it.live("also marks the monitor, whose stored text no longer shows the line break", () =>
-    Effect.map(check("predicate: args.value > 1 // large && args.value < 9"), (warnings) =>
-      assert.include(warnings, "monitor m: predicate: line 1, column 16: this comment holds a condition"),
-    ),
+  it.live("is only a warning in a stored monitor, which can still be disabled", () =>
+    Effect.gen(function* () {
+      const hiding = "predicate: >-\n  args.value > 1 // large\n  * 1000\nenabled: false"
+      const warnings = yield* check(hiding, "args.value > 1 // large * 1000")
+      assert.include(warnings, "m.yaml: predicate: the lines after a // comment are ignored")
+    }),
   )
 
   it.live("is refused by the API, which gets the lines already joined", () =>

@@ -57,7 +57,7 @@ describe("the seeds directory", () => {
     ])
   })
 
-  it("fails the check if all its seeds are overlooked, while a server starts and reports it", async () => {
+  it("fails the check and the start if all its seeds are overlooked", async () => {
     const [wrong, layer] = [
       join(directory, "monitors"),
       Layer.mergeAll(NodeServices.layer, new FakeEngine().layer, seedStatusLayer),
@@ -65,12 +65,9 @@ describe("the seeds directory", () => {
     const [checked, opened, followed] = await Effect.all([
       Effect.flip(checkSeeds(wrong)),
       Effect.flip(openSeeds(wrong)),
-      Effect.andThen(
-        followSeeds(wrong),
-        SeedStatus.use(({ refused }) => refused),
-      ),
+      Effect.flip(followSeeds(wrong)),
     ]).pipe(Effect.scoped, Effect.provide(layer), Effect.runPromise)
-    for (const { message } of [checked, opened, followed!.problems[0]!]) assert.include(message, "m.json is not read")
+    for (const { message } of [checked, opened, followed]) assert.include(message, "m.json is not read")
   })
 
   it("tells what lies where no seeds are read", async () => {

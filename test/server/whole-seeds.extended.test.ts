@@ -179,24 +179,23 @@ describe("a restart", () => {
   )
   it.live("nor if that file is unreadable", () => move({}, (location) => symlinkSync("nothing", location)))
   it.live("nor if that file is renamed and broken", () => move({ "monitors/second.yml": "id: second\nsinks: [" }))
-  it.live("nor if that file is left out because of a draft", () =>
-    move({ "monitors/second.yaml": narrowed, "sinks/draft.yaml": "id: [" }),
+  it.live("nor if that file is ignored beside a new .json file of its name", () =>
+    move({ "monitors/second.yaml": narrowed, "monitors/second.json": [] }),
   )
 
-  it.live("without another change goes on, with a critical fault until the file is mended", () =>
+  it.live("without another change goes on, with a critical fault until an ignored file is read again", () =>
     Effect.gen(function* () {
-      const { write, restart, runtime } = yield* setUp()
+      const { directory, write, restart, runtime } = yield* setUp()
       const faultsAfter = Effect.fnUntraced(function* (folder: Folder) {
         assert.isNull(yield* Effect.andThen(write(folder), restart))
         return (yield* Effect.provideContext(faults, runtime)).filter(({ cause }) => cause === "seed_file_left_out")
       })
       assert.isEmpty(yield* faultsAfter({ ...BASE, ...BEFORE_MOVE }))
-      for (const text of ["id: [", ""]) {
-        const [fault] = yield* faultsAfter({ "monitors/second.yaml": text })
-        assert.strictEqual(fault?.severity, "critical")
-        assert.include(fault!.text, "monitors/second.yaml")
-      }
-      assert.isEmpty(yield* faultsAfter(BEFORE_MOVE))
+      const [fault] = yield* faultsAfter({ "monitors/second.json": [] })
+      assert.strictEqual(fault?.severity, "critical")
+      assert.include(fault!.text, "monitors/second.yaml")
+      rmSync(join(directory, "monitors/second.json"))
+      assert.isEmpty(yield* faultsAfter({}))
     }),
   )
 

@@ -10,8 +10,8 @@ export interface CheckContext {
   readonly catalog: Catalog
   readonly sinks: SinkRegistry
   readonly plugins: Plugins["Service"]
-  /** Whether to also refuse the mistakes that are tolerated in seeds and stored definitions. */
-  readonly isStrict: boolean
+  /** Whether the set comes from seed files or a program's `resources`, and not from a request or a watch. */
+  readonly isSeed: boolean
   /** Stored monitors that are deleted with the set, and so need not fit it. */
   readonly deletedMonitors: ReadonlySet<string>
 }

@@ -35,7 +35,7 @@ import { extensionsOfMonitor, missingSecrets } from "../compile/extensions.ts"
 import type { SinkRegistry } from "../sinks/sink-registry.ts"
 import { checkWatches } from "../watches/check.ts"
 import { type CheckContext, type Checked, fieldOf, type FutureNetworks } from "./context.ts"
-import { checkLists, type Locate } from "./lists.ts"
+import { checkLists } from "./lists.ts"
 import { checkMonitor, recompileMonitors } from "./monitors.ts"
 import { checkNetwork, checkSink } from "./networks-and-sinks.ts"
 import { checkRoute, checkSilence, type FutureSinks } from "./rules.ts"
@@ -43,8 +43,6 @@ import { checkMessages } from "./wording.ts"
 
 /** Definitions as they were written: JSON in camelCase. */
 export interface DefinitionSet extends Partial<Readonly<Record<Plural<ResourceKind>, ReadonlyArray<unknown>>>> {
-  /** For each of `lists`, the function that says where in its file a warning belongs. */
-  readonly listLocators?: ReadonlyArray<Locate>
   /** Stored monitors that are deleted with this set, and so need not fit it. */
   readonly deletedMonitors?: ReadonlySet<string>
   /** Stored watches that are deleted with this set, so that others may take their addresses. */
@@ -58,7 +56,7 @@ export interface CheckedSet {
   readonly sinks: ReadonlyArray<Stored<SinkDefinition>>
   readonly lists: ReadonlyArray<ListChange>
   readonly routes: ReadonlyArray<Stored<RouteDefinition>>
-  /** The silences. Unless the check was strict, some may have expired. */
+  /** The silences. Those of seeds may have expired. */
   readonly silences: ReadonlyArray<Stored<SilenceDefinition>>
   readonly watches: ReadonlyArray<StoredWatch>
   /**
@@ -131,23 +129,23 @@ class Refusals {
  * Validates a set of definitions against the stored ones and each other, so a monitor may use a network or sink of the
  * same set. Returns the first problems of each definition that is refused.
  *
- * Some mistakes are *tolerated*, so that seeds and stored definitions which have them still run. The API's check is strict:
- * it refuses those too, except in a sink's config, or a monitor's selector, predicate and gate, that have not changed.
+ * Some mistakes are *tolerated* in what is stored already: in a sink's config, in a monitor's network, selector, predicate
+ * and gate, and in a list's values. So such a definition can be disabled or get other sinks, until that part changes.
  */
 export const checkDefinitions = Effect.fnUntraced(function* (
   current: CurrentDefinitions,
   given: DefinitionSet,
-  { isStrict }: { readonly isStrict: boolean },
+  { isSeed }: Pick<CheckContext, "isSeed"> = { isSeed: false },
 ): Effect.fn.Return<
   Result.Result<CheckedSet, ReadonlyArray<DefinitionProblems>>,
   StorageError,
   Storage | Plugins | Egress | Secrets
 > {
   const { catalog, sinks: sinkRegistry } = current
-  const set = { networks: [], monitors: [], sinks: [], lists: [], listLocators: [], ...given }
+  const set = { networks: [], monitors: [], sinks: [], lists: [], ...given }
   const { deletedMonitors = new Set<string>(), deletedWatches = new Set<string>() } = given
   const plugins = yield* Plugins
-  const context: CheckContext = { catalog, sinks: sinkRegistry, plugins, isStrict, deletedMonitors }
+  const context: CheckContext = { catalog, sinks: sinkRegistry, plugins, isSeed, deletedMonitors }
   const refusals = new Refusals()
 
   // 1. Networks and sinks.
@@ -171,7 +169,7 @@ export const checkDefinitions = Effect.fnUntraced(function* (
   const routes = refusals.keepPassed("route", routeResults)
 
   const silenceResults = yield* checkEach(set.silences ?? [], (input) =>
-    checkSilence(input, futureSinks, { now, isStrict }),
+    checkSilence(input, futureSinks, { now, isSeed }),
   )
   const silences = refusals.keepPassed("silence", silenceResults)
 
@@ -187,7 +185,7 @@ export const checkDefinitions = Effect.fnUntraced(function* (
   }
 
   // 4. Lists.
-  const lists = yield* checkLists(context, set.lists, monitors, set.listLocators)
+  const lists = yield* checkLists(context, set.lists, monitors)
   for (const [index, problems] of lists.ofLists) refusals.add("list", index, problems)
   for (const [id, problems] of lists.ofMonitors) refusals.add("monitor", monitorIndexes.get(id)!, problems)
 

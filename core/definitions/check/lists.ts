@@ -5,7 +5,7 @@ import { List } from "../../flow/lists/list.ts"
 import { misfitProblem } from "../../flow/lists/monitor-lists.ts"
 import type { AddressFormat } from "../../model/fields.ts"
 import type { ListUse } from "../../model/lists.ts"
-import { type Problem, problemText, refusalsOf, under } from "../../model/problem.ts"
+import type { Problem } from "../../model/problem.ts"
 import { ListDefinition } from "../../model/resource.ts"
 import type { Plugins } from "../../plugin/registry.ts"
 import type { ListChange } from "../../storage/operations/lists.ts"
@@ -56,35 +56,25 @@ export const addressFormatsOf = (plugins: Plugins["Service"]): ReadonlyArray<Add
   ...new Set(plugins.reports.flatMap(({ name }) => plugins.source(name)?.address ?? [])),
 ]
 
-/** Says where in its seed or definition each problem of a list is. */
-export type Locate = (problems: ReadonlyArray<Problem>) => ReadonlyArray<Problem>
-
 export interface ListContext {
   readonly catalog: Catalog
   readonly plugins: Plugins["Service"]
-  readonly isStrict: boolean
+  readonly isSeed: boolean
 }
 
-/**
- * Checks a list against the monitors that use it, and returns the change to store. Unless the check is strict, the list
- * is a seed. Its tolerated problems are logged now, because a wrong checksum no longer shows in the stored value.
- */
+/** Checks a list against the monitors that use it, and returns the change to store. */
 export const checkList = Effect.fnUntraced(function* (
-  { catalog, plugins, isStrict }: ListContext,
+  { catalog, plugins, isSeed }: ListContext,
   usersOf: ReturnType<typeof usersAmong>,
   input: unknown,
-  locate?: Locate,
 ): Effect.fn.Return<Result.Result<ListChange, ReadonlyArray<Problem>>> {
   const { fields, problems: wrong } = decodeDefinition(ListDefinition, input)
   const { id = "", values = [] } = fields
   const { networks, uses } = usersOf(id)
   const list = catalog.lists.all.get(id)
-  const rules = { uses, addresses: addressFormatsOf(plugins), stored: isStrict ? list : undefined }
-  const found = [...wrong, ...(yield* checkValues("values", values, rules))]
-  const problems = refusalsOf(found, isStrict)
+  const rules = { uses, addresses: addressFormatsOf(plugins), stored: list, isSeed }
+  const problems = [...wrong, ...(yield* checkValues("values", values, rules))]
   if (problems.length > 0) return Result.fail(problems)
-  for (const problem of locate?.(found) ?? under(`list ${id}`, found)) yield* Effect.logWarning(problemText(problem))
-  const isSeed = !isStrict
   const changed = yield* difference(list ?? new List(), values, isSeed)
   return Result.succeed({ id, ...changed, networks: list === undefined ? [] : networks, isNew: !list, isSeed })
 })
@@ -109,10 +99,10 @@ const makeMemberCheck = (catalog: Catalog, changes: ReadonlyArray<ListChange>) =
   const removals = new Map(changes.map(({ id, remove }) => [id, remove]))
   /** The members that fail, by list and check. Monitors with the same check share the result. */
   const known = new Map<string, Map<ListUse["check"], ReadonlyArray<string>>>()
-  return Effect.fnUntraced(function* (monitor: MonitorEntry) {
+  return Effect.fnUntraced(function* (monitor: MonitorEntry, kind: "check" | "checkStrictly") {
     const problems: Array<Problem> = []
     for (const use of usesOf(monitor)) {
-      const { list: id, check } = use
+      const { list: id, [kind]: check } = use
       const list = catalog.lists.all.get(id)
       if (list === undefined || check === undefined || isStored(id, check)) continue
       const ofList = known.get(id) ?? new Map<ListUse["check"], ReadonlyArray<string>>()
@@ -129,9 +119,8 @@ export const checkLists = Effect.fnUntraced(function* (
   context: ListContext & { readonly deletedMonitors: ReadonlySet<string> },
   inputs: ReadonlyArray<unknown>,
   monitors: ReadonlyArray<MonitorEntry>,
-  locators: ReadonlyArray<Locate>,
 ) {
-  const { catalog, isStrict } = context
+  const { catalog } = context
   const users = monitors.filter((monitor) => usesOf(monitor).length > 0)
   const changes: Array<ListChange> = []
   const ofLists = new Map<number, ReadonlyArray<Problem>>()
@@ -144,7 +133,7 @@ export const checkLists = Effect.fnUntraced(function* (
   const usersOf = usersAmong(future.values())
   const ids = new Set(inputs.map((input) => (Predicate.hasProperty(input, "id") ? input.id : undefined)))
   for (const [index, input] of inputs.entries()) {
-    const checked = yield* checkList(context, usersOf, input, locators[index])
+    const checked = yield* checkList(context, usersOf, input)
     if (Result.isSuccess(checked)) changes.push(checked.success)
     else ofLists.set(index, checked.failure)
   }
@@ -157,11 +146,12 @@ export const checkLists = Effect.fnUntraced(function* (
         message: `there is no list "${list}"; create it with putList or in lists/`,
         ...span,
       }))
-    const problems = Array.dedupe([...missing, ...(yield* checkMembers(monitor))])
+    const problems = Array.dedupe([...missing, ...(yield* checkMembers(monitor, "check"))])
     const { definition, matchRevision } = monitor.stored
     const isChanged = catalog.monitors.get(definition.id)?.stored.matchRevision !== matchRevision
-    if (isStrict && isChanged && problems.length === 0)
-      problems.push(...Result.getOrThrow(monitor.active).compiled.lists!.misfits())
+    // `misfits` is cached, but does not know which members the set removes.
+    if (isChanged && problems.length === 0 && Result.getOrThrow(monitor.active).compiled.lists!.misfits().length > 0)
+      problems.push(...Array.dedupe(yield* checkMembers(monitor, "checkStrictly")))
     if (problems.length > 0) ofMonitors.set(definition.id, problems)
   }
   return { changes, ofLists, ofMonitors }

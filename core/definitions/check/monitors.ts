@@ -49,7 +49,7 @@ export const checkMonitor = (
   input: unknown,
   messageProblems: ReadonlyArray<Problem> = [],
 ): Checked<MonitorEntry> => {
-  const { catalog, isStrict } = context
+  const { catalog } = context
   const { definition, fields, problems: decodingProblems } = decodeDefinition(MonitorDefinition, input)
   const problems: Array<Problem> = [...decodingProblems, ...messageProblems, ...namedSinkProblems(input, sinks)]
 
@@ -63,7 +63,7 @@ export const checkMonitor = (
   const active = compileMonitor(plugin, definition, new MonitorLists(catalog.lists, definition.network))
   const matchRevision = Result.getOrUndefined(active)?.compiled.matchRevision ?? matchRevisionOf(definition)
   const edit: Edit = { definition, active, matchRevision, before: catalog.monitors.get(definition.id) }
-  problems.push(...compileProblems(edit, isStrict))
+  problems.push(...compileProblems(edit))
   problems.push(...peerProblems({ active }, definition.network, networks))
   return problems.length > 0 ? Result.fail(problems) : Result.succeed(entryAfter(edit))
 }
@@ -106,11 +106,11 @@ const keptSuspension = (edit: Edit): MonitorEntry["suspended"] => {
   return isBeingEnabled ? undefined : before.suspended
 }
 
-const compileProblems = (edit: Edit, isStrict: boolean): ReadonlyArray<Problem> => {
+const compileProblems = (edit: Edit): ReadonlyArray<Problem> => {
   const { active } = edit
   if (Result.isFailure(active)) return keptSuspension(edit) ? [] : active.failure
   // A stored monitor with a tolerated mistake can still get other sinks, or be disabled.
-  if (!isStrict || matchesAsBefore(edit)) return []
+  if (matchesAsBefore(edit)) return []
   return active.success.compiled.tolerated ?? []
 }
 

@@ -36,7 +36,7 @@ export const missingPlugin = (plugins: Plugins["Service"], kind: "source" | "sin
  * passes, because decoding has reported it.
  */
 const checkPlugin = Effect.fnUntraced(function* (
-  { plugins, isStrict }: CheckContext,
+  { plugins }: CheckContext,
   kind: "source" | "sink",
   { module, config, resets = false }: PluginParts,
   storedConfig: unknown,
@@ -45,7 +45,7 @@ const checkPlugin = Effect.fnUntraced(function* (
   const plugin = kind === "source" ? plugins.source(module) : plugins.sink(module)
   if (plugin === undefined) return Result.fail([missingPlugin(plugins, kind, module)])
   if (config === undefined) return Result.succeed({})
-  return yield* checkConfig(plugin, config, storedConfig, resets, isStrict)
+  return yield* checkConfig(plugin, config, storedConfig, resets)
 })
 
 export const checkNetwork = Effect.fnUntraced(function* (context: CheckContext, input: unknown) {
@@ -77,8 +77,8 @@ const withoutNullConfirmations = (input: unknown): unknown =>
   Predicate.isObject(input) && input["confirmations"] === null ? Struct.omit(input, ["confirmations"]) : input
 
 export const checkSink = Effect.fnUntraced(function* (context: CheckContext, input: unknown) {
-  const { sinks, plugins, isStrict } = context
-  const toDecode = isStrict ? withoutNullConfirmations(input) : input
+  const { sinks, plugins, isSeed } = context
+  const toDecode = isSeed ? input : withoutNullConfirmations(input)
   const { definition, fields, problems: decodingProblems } = decodeDefinition(SinkDefinition, toDecode)
   const problems: Array<Problem> = [...decodingProblems, ...actionsProblems(plugins, fields)]
 

@@ -47,16 +47,16 @@ export const checkRoute = (input: unknown, sinks: FutureSinks): Checked<RouteDef
 }
 
 /**
- * Checks a silence. Only a strict check refuses an expired one: in a file it is harmless, even if its sinks are gone.
+ * Checks a silence. An expired seed passes, even if its sinks are gone, so that time alone cannot stop a start.
  */
 export const checkSilence = (
   input: unknown,
   sinks: FutureSinks,
-  { now, isStrict }: { readonly now: number; readonly isStrict: boolean },
+  { now, isSeed }: { readonly now: number; readonly isSeed: boolean },
 ): Checked<SilenceDefinition> => {
   const { definition, problems } = decodeDefinition(SilenceDefinition, input)
   const isExpired = definition !== null && endOf(definition) <= now
-  if (isExpired && !isStrict) return checked(definition, [])
+  if (isExpired && isSeed) return checked(definition, [])
   const past = {
     path: "until",
     message: `is in the past: it is ${new Date(now).toISOString()} now; to end a silence, delete it`,

@@ -7,7 +7,7 @@ import { pluralOf, type ResourceKind } from "../../model/resource.ts"
  */
 
 /** A key that every definition of a kind has. */
-const REQUIRED_KEY: Readonly<Record<ResourceKind, string>> = {
+export const REQUIRED_KEY: Readonly<Record<ResourceKind, string>> = {
   network: "module",
   sink: "module",
   monitor: "selector",
@@ -39,3 +39,6 @@ export const hasDataEntries = (kind: ResourceKind, entries: ReadonlyArray<unknow
 
 export const dataMessage = (kind: ResourceKind): string =>
   `it holds data, not ${pluralOf(kind)}, each of which has the keys id and ${REQUIRED_KEY[kind]}; addresses belong in a .txt or .csv file in lists/`
+
+export const noResourceMessage = (kind: ResourceKind): string =>
+  `it defines no ${kind}, which has the keys id and ${REQUIRED_KEY[kind]}; correct it, move the file out of ${pluralOf(kind)}/, or write [] in it if it is empty on purpose`

@@ -17,6 +17,7 @@ export interface ParsedFile {
   /** The documents that were read. Some are missing if there are errors. */
   readonly documents: ReadonlyArray<SeedDocument>
   readonly errors: ReadonlyArray<Diagnostic>
+  /** What is read, but probably not as it was meant. */
   readonly warnings: ReadonlyArray<Diagnostic>
 }
 

@@ -37,7 +37,10 @@ export const parse = (text: string): ParsedFile => {
           const object = open.at(-1)!
           object.key = key
           if (object.members instanceof Map && object.members.has(key))
-            warnings.push({ offset, message: `the key "${maskKey(key)}" is repeated; the last value is used` })
+            warnings.push({
+              offset,
+              message: `the key "${maskKey(key)}" is repeated; remove one, because only the last value counts`,
+            })
         },
         onError: (code, offset) => {
           throw new Unreadable(offset, describe(code))

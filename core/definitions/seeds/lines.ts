@@ -27,10 +27,11 @@ export const parseLines = Effect.fnUntraced(function* (text: string): Effect.fn.
   const { steps, result } = readListText(text)
   yield* forEachYielding(steps, () => {})
   const { values, lines, warnings, comments, otherJson, ...found } = result()
-  // Releases before 0.5.0 took the lines of JSON for values, and such a file must not stop the start.
-  const json = otherJson === null ? null : [{ path: "", message: otherJson }]
-  const errors = found.errors.first.length === 0 ? [] : (json ?? problemsOf(found.errors))
-  const gaps = json ?? problemsOf(found.gaps)
+  if (otherJson !== null) {
+    return { values: [], lines: [], errors: [{ path: "", message: otherJson }], warnings: [], removalErrors: () => [] }
+  }
+  const errors = problemsOf(found.errors)
+  const gaps = problemsOf(found.gaps)
   const isWordsOnly = values.every(isHeading)
   const isColumnName = values.length === 1 && COLUMN_NAME.test(values[0]!)
   const isEmpty = values.length === 0

@@ -1,8 +1,9 @@
 import { Effect } from "effect"
 import type { Problem } from "../../model/problem.ts"
 import { Refused } from "../error.ts"
+import { noResourceMessage } from "./data-file.ts"
 import { seedProblem } from "./keys.ts"
-import { readSeedFiles, type Seed } from "./read.ts"
+import { mistakesOf, readSeedFiles, type Seed } from "./read.ts"
 
 const FILE = "monitor.yaml"
 
@@ -20,20 +21,17 @@ const refuse = (problems: ReadonlyArray<Problem>) => new Refused({ resource: "mo
 export const readMonitorYaml = Effect.fnUntraced(function* (
   text: string,
 ): Effect.fn.Return<Pick<Seed, "input" | "locate">, Refused> {
-  const { seeds, problems, warnings } = yield* readSeedFiles([{ kind: "monitor", path: FILE, text }], {
-    isStrict: true,
-  })
+  const { seeds, problems } = yield* readSeedFiles([{ kind: "monitor", path: FILE, text }])
   const [seed, second] = seeds
   if (second !== undefined) {
     const located = second.locate([{ path: "", message: "a second monitor begins here; keep only one" }])
     return yield* refuse(located.map(({ message }) => ({ path: "", message })))
   }
-  if (problems.length > 0) return yield* refuse(problems.map(withoutFile))
+  // The advice for a file without a monitor is about its folder.
+  const mistakes = [...problems, ...mistakesOf(seeds)].filter(({ message }) => message !== noResourceMessage("monitor"))
+  if (mistakes.length > 0) return yield* refuse(mistakes.map(withoutFile))
   if (seed === undefined)
     return yield* refuse([{ path: "", message: "expected a monitor with the keys id, network and selector" }])
-  // Such as a condition that is lost to a comment. A seed file is only warned, as releases before c8cbbf5 ran it.
-  if (warnings.length > 0)
-    return yield* refuse(warnings.map((warning) => ({ path: "", message: warning.replace(`${FILE}: `, "") })))
   return {
     input: seed.input,
     locate: (found) =>

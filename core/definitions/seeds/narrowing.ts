@@ -4,8 +4,6 @@ import { revisionOf } from "../../model/canonical.ts"
 import type { StoredMonitor } from "../../storage/stored.ts"
 import type { Catalog } from "../catalog/catalog.ts"
 import { changedKeys } from "../catalog/stored-definitions.ts"
-import type { CheckedSet } from "../check/definitions.ts"
-import { lostSinks } from "../consequences/lost-sinks.ts"
 
 /** The keys of selectors under which a further value selects more. Under any other key, it might be an exclusion. */
 const ALTERNATIVES = new Set(["address", "from", "to", "event", "function", "owner", "account", "mint"])
@@ -33,14 +31,3 @@ export const isNarrowed = (catalog: Catalog, edited: StoredMonitor): boolean => 
   const before = catalog.monitors.get(edited.definition.id)?.stored
   return before?.definition.enabled === true && !keepsMatches(before, edited)
 }
-
-/** Whether a set may take matches from a sink, by a change of a stored monitor, or of its watch, lists or routes. */
-export const mayNarrow = (catalog: Catalog, set: CheckedSet): boolean =>
-  set.monitors.some(({ stored }) => isNarrowed(catalog, stored)) ||
-  set.watches.some(({ definition }) => {
-    const before = catalog.watches.all.get(definition.id)?.definition ?? definition
-    const [was, is] = [before, definition].map(({ addresses }) => addresses.map((one) => ({ ...one, name: "" })))
-    return !keepsAll(was, is) || !isDeepStrictEqual(before.presets, definition.presets)
-  }) ||
-  set.lists.some(({ remove }) => remove.length > 0) ||
-  lostSinks(catalog, set, { route: new Set() }).length > 0

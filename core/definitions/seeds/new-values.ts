@@ -6,11 +6,13 @@ import type { Catalog, MonitorEntry } from "../catalog/catalog.ts"
 import type { CheckedSet, CurrentDefinitions } from "../check/definitions.ts"
 import { listsInUseBy } from "../check/lists.ts"
 import { checkSeeds } from "./check.ts"
-import { wordsOf } from "./left-out.ts"
 import type { Seed } from "./read.ts"
 
 /** The hash of a list that has only a part of its seed. It equals no seed's, so any version of its file is applied next. */
 const INCOMPLETE = "incomplete"
+
+/** The words of a text that may be values of a list. */
+const wordsOf = (text: string): ReadonlySet<string> => new Set(text.split(/[\s"'[\]{}(),:\\]+/))
 
 const valuesIn = ({ stored: { definition } }: MonitorEntry) =>
   wordsOf(definition.enabled ? JSON.stringify([definition.selector, definition.predicate]).toLowerCase() : "")

@@ -48,7 +48,7 @@ import { checkSeeds, idOf, refuseSeeds } from "./check.ts"
 import { changedValues, type Difference, differencesOf, itemsText } from "./differences.ts"
 import { fileOf, IN_PROGRAM, recordsOf, REPLACED } from "./origins.ts"
 import { type Deleted, ignoredWhilePruning, mayHoldSeeds, prunedBy, type PruneOptions, usesOfDeleted } from "./prune.ts"
-import type { ReadSeeds, Seed } from "./read.ts"
+import { mistakesOf, type ReadSeeds, type Seed } from "./read.ts"
 import { findRenames, type Rename } from "./renames.ts"
 
 /** How a list's members change. */
@@ -247,30 +247,17 @@ export const planSeeds = Effect.fnUntraced(function* (
   yield* catalog.lists.sync
   const now = yield* Clock.currentTimeMillis
   const { deleted, handedOver, warnings: kept } = prunedBy(current, read.seeds, options, now, mayBeDerived)
-  const warnings = [...read.warnings, ...kept]
+  const warnings = [...read.warnings, ...mistakesOf(read.seeds).map(problemText), ...kept]
   const deletes = Object.values(deleted).some(({ size }) => size > 0)
 
-  // A list that passes its check has only tolerated problems located.
-  const withWarnings = (seed: Seed): Seed => ({
-    ...seed,
-    locate: (problems) => {
-      const located = seed.locate(problems)
-      warnings.push(...located.map(problemText))
-      return located
-    },
-  })
   const unchecked: Array<Seed> = []
   yield* forEachYielding(read.seeds, (seed) => {
-    if (!isStored(current, seed)) unchecked.push(seed.kind === "list" ? withWarnings(seed) : seed)
+    if (!isStored(current, seed)) unchecked.push(seed)
   })
   const { set: checked, ofKind } = yield* checkSeeds(current, unchecked, read.problems, {
     deletedMonitors: deleted.monitor,
     deletedWatches: deleted.watch,
   })
-  for (const [i, { locate }] of ofKind("monitor").entries()) {
-    const tolerated = Result.getOrUndefined(checked.monitors[i]!.active)?.compiled.tolerated ?? []
-    warnings.push(...locate(tolerated).map(problemText))
-  }
 
   // An expired silence still ends a stored one.
   const expired = new Set<string>()

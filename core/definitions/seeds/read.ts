@@ -5,7 +5,7 @@ import { canonicalJson } from "../../model/canonical.ts"
 import { firstProblems, type Problem, under } from "../../model/problem.ts"
 import { MAX_DEFINITION_BYTES, MAX_LIST_BYTES, type ResourceKind, tooLarge } from "../../model/resource.ts"
 import { type AbiFile, withAbis } from "./abi-file.ts"
-import { dataMessage, hasDataEntries, isDataText } from "./data-file.ts"
+import { dataMessage, hasDataEntries, isDataText, noResourceMessage, REQUIRED_KEY } from "./data-file.ts"
 import { type Diagnostic, type SeedDocument, positionsIn } from "./document.ts"
 import { toDefinition } from "./keys.ts"
 import { parseLines } from "./lines.ts"
@@ -33,6 +33,11 @@ export interface Seed extends Pick<SeedFile, "isGenerated"> {
   readonly input: Readonly<Record<string, unknown>>
   /** Adds the file to the definition's problems, and the line and column unless the file is one JSON object. */
   readonly locate: (problems: ReadonlyArray<Problem>) => ReadonlyArray<Problem>
+  /**
+   * What its file probably does not mean, such as a repeated key. A changed seed is refused for it, except a monitor that
+   * matches what it did before.
+   */
+  readonly mistakes?: ReadonlyArray<Problem>
   /** For a list: why its file may not remove these values, as it looks like a failed export. */
   readonly checkRemoval?: (removed: ReadonlyArray<string>) => ReadonlyArray<Problem>
 }
@@ -45,24 +50,15 @@ export interface ReadSeeds {
   readonly ignored: ReadonlyArray<string>
 }
 
-/** Whether a file is JSON, and so must be a seed. Other types may belong to tools, like `kustomization.yaml`. */
 export const isJsonSeed = ({ path }: Pick<SeedFile, "path">): boolean => path.endsWith(".json")
 
 export const isLinesSeed = ({ kind, path }: Omit<SeedFile, "text">): boolean =>
   kind === "list" && /\.(txt|csv)$/i.test(path)
 
-/**
- * The keys by which a file is recognised as a seed in the folders that were added later: those of routes and silences
- * after b9a265bb, and that of watches after 0.4.0.
- */
-const RULE_KEYS = ["id", "match", "sinks", "until"]
-const OWN_KEYS: Readonly<Partial<Record<ResourceKind, ReadonlyArray<string>>>> = {
-  route: RULE_KEYS,
-  silence: RULE_KEYS,
-  watch: ["id", "addresses", "presets"],
-}
-
-export const isLaterKind = (kind: ResourceKind): boolean => kind in OWN_KEYS
+/** The mistakes of these seeds. Those that several seeds of a file share count once. */
+export const mistakesOf = (seeds: ReadonlyArray<Seed>): ReadonlyArray<Problem> => [
+  ...new Set(seeds.flatMap(({ mistakes = [] }) => mistakes)),
+]
 
 /** The problem of a file that is too large to be read; null if it is not. */
 export const sizeProblem = ({ kind, path }: Omit<SeedFile, "text">, bytes: number): Problem | null => {
@@ -71,15 +67,8 @@ export const sizeProblem = ({ kind, path }: Omit<SeedFile, "text">, bytes: numbe
   return bytes > limit ? { path, message: `${tooLarge(limit)}${advice}` } : null
 }
 
-/**
- * Parses seed files into definitions. The definitions of a file with problems are included where possible.
- *
- * @param isStrict also refuses a large file of data that may belong to another tool, as the API does
- */
-export const readSeedFiles = Effect.fnUntraced(function* (
-  files: ReadonlyArray<SeedFile>,
-  { isStrict } = { isStrict: false },
-): Effect.fn.Return<ReadSeeds> {
+/** Parses seed files into definitions. The definitions of a file with problems are included where possible. */
+export const readSeedFiles = Effect.fnUntraced(function* (files: ReadonlyArray<SeedFile>): Effect.fn.Return<ReadSeeds> {
   const jsonPaths = new Set(files.filter(isJsonSeed).map(({ path }) => path))
   const readOne = (file: SeedFile) => {
     const large = sizeProblem(file, file.text.length)
@@ -89,7 +78,7 @@ export const readSeedFiles = Effect.fnUntraced(function* (
     const generated = file.path.replace(/\.\w+$/, ".json")
     return !isJsonSeed(file) && jsonPaths.has(generated)
       ? Effect.succeed(ignored(file, `${generated} has the same name; rename or remove one of them`))
-      : readFile(file, isStrict)
+      : readFile(file)
   }
   // Thousands of files take seconds, in which deliveries and the renewal of leases must go on.
   const read = yield* Effect.forEach(files, (file) => Effect.tap(readOne(file), Effect.yieldNow))
@@ -138,12 +127,9 @@ const withListId = ({ kind, path }: SeedFile, document: SeedDocument): SeedDocum
     ? { value: { id: idOfFile(path), values: document.value }, offsetOf: (keys) => document.offsetOf(keys.slice(1)) }
     : document
 
-const readFile = Effect.fnUntraced(function* (file: SeedFile, isStrict: boolean): Effect.fn.Return<ReadSeeds> {
+const readFile = Effect.fnUntraced(function* (file: SeedFile): Effect.fn.Return<ReadSeeds> {
   const asData = { path: file.path, message: dataMessage(file.kind) }
-  if (isDataText(file.kind, file.text)) {
-    const mustBeSeed = isStrict || (isJsonSeed(file) && !isLaterKind(file.kind))
-    return mustBeSeed ? refused(asData) : ignored(file, asData.message)
-  }
+  if (isDataText(file.kind, file.text)) return refused(asData)
   const { parse } = yield* Effect.promise(() =>
     /\.ya?ml$/i.test(file.path) ? import("./yaml.ts") : import("./json.ts"),
   )
@@ -154,13 +140,12 @@ const readFile = Effect.fnUntraced(function* (file: SeedFile, isStrict: boolean)
   const problems = errors.map(inFile)
   const named = documents.map((document) => withListId(file, document))
   const entries = named.flatMap(({ value }) => value)
-  const hasResources = isJsonSeed(file) ? entries.length > 0 : entries.some(resemblesResource)
-  const isSeed = isLaterKind(file.kind)
-    ? hasOwnKeys(OWN_KEYS[file.kind]!, entries, errors.length > 0 ? text : "") ||
-      (file.kind === "watch" && listsAddresses(text))
-    : hasResources || errors.length > 0
-  if (!isSeed) return ignored(file, `it defines no ${file.kind}`)
   if (hasDataEntries(file.kind, entries)) return refused(asData)
+  // An empty array says on purpose that there is nothing, while an empty file may be a copy that has failed.
+  const isEmptyArray = documents.length > 0 && entries.length === 0
+  if (errors.length === 0 && !isEmptyArray && !entries.some((entry) => resemblesResource(file.kind, entry)))
+    return withoutResources(file)
+  const mistakes = firstProblems(warnings.map(inFile))
 
   const items = named.flatMap(itemsOf)
   const seeds: Array<Seed> = []
@@ -200,15 +185,11 @@ const readFile = Effect.fnUntraced(function* (file: SeedFile, isStrict: boolean)
       hash: hash("sha256", content, "hex"),
       input,
       locate,
+      mistakes,
       ...(file.isGenerated && { isGenerated: true }),
     })
   }
-  return {
-    seeds,
-    problems,
-    warnings: firstProblems(warnings.map(inFile)).map(({ message }) => `${file.path}: ${message}`),
-    ignored: [],
-  }
+  return { seeds, problems, warnings: [], ignored: [] }
 })
 
 export const itemsOf = (document: SeedDocument): ReadonlyArray<SeedDocument> =>
@@ -216,23 +197,15 @@ export const itemsOf = (document: SeedDocument): ReadonlyArray<SeedDocument> =>
     ? document.value.map((value, i) => ({ value, offsetOf: (path) => document.offsetOf([i, ...path]) }))
     : [document]
 
-const resemblesResource = (value: unknown): boolean =>
-  Predicate.isObject(value) && ["id", "module", "network", "monitors", "networks", "sinks"].some((key) => key in value)
+/** Whether a value is meant as a definition. Its check can then say more exactly what is wrong with it. */
+const resemblesResource = (kind: ResourceKind, value: unknown): boolean =>
+  Predicate.isObject(value) && ["id", "network", REQUIRED_KEY[kind]].some((key) => key in value)
 
-const mentions = (text: string, key: string): boolean => new RegExp(`\\b${key}["']?\\s*:`).test(text)
-
-/** Recognises a watch that lacks its id, or misspells a key. */
-const listsAddresses = (text: string): boolean =>
-  ["network", "address"].every((key) => mentions(text, key)) && ["id", "addresses"].some((key) => mentions(text, key))
-
-/**
- * Whether a file in `routes/`, `silences/` or `watches/` is a seed, which it is if it has two of our keys. Releases
- * before c8cbbf5 read none of these folders, and those before 0.5.0 not `watches/`. So any file there may belong to
- * another tool, even one that does not parse.
- */
-const hasOwnKeys = (keys: ReadonlyArray<string>, entries: ReadonlyArray<unknown>, unparsed: string): boolean =>
-  entries.some((value) => keys.filter((key) => Predicate.hasProperty(value, key)).length >= 2) ||
-  keys.filter((key) => mentions(unparsed, key)).length >= 2
+/** Refuses a file that defines nothing, because it may be a damaged seed. Only Kustomize's file belongs among seeds. */
+const withoutResources = (file: SeedFile): ReadSeeds =>
+  /(^|\/)kustomization\.ya?ml$/i.test(file.path)
+    ? ignored(file, `it defines no ${file.kind}`)
+    : refused({ path: file.path, message: noResourceMessage(file.kind) })
 
 /** The offset of a field, or of its closest parent if it is missing. */
 export const nearestOffset = ({ offsetOf }: SeedDocument, path: string): number => {

@@ -243,9 +243,7 @@ const hidesLine = (node: unknown): boolean => {
   return commentsOf(value).some(({ text }) => text.split(LINE_START).some((line) => !/^\s*(?:\/\/|$)/.test(line)))
 }
 
-/**
- * Finds the expressions that lose a line to a comment. Releases before c8cbbf5 ran them, so they only cause a warning.
- */
+/** Finds the expressions that lose a line to a comment. They are no errors, because a stored monitor still runs. */
 const hiddenLines = (document: Document): ReadonlyArray<Diagnostic> => {
   const anchors = new Map<string, unknown>()
   const expressions = new Map<unknown, string>()

@@ -51,36 +51,34 @@ export interface ValueRules {
   readonly uses: ReadonlyArray<MonitorUse>
   /** The address formats of all sources, because any of them may get a monitor that uses the list. */
   readonly addresses: ReadonlyArray<AddressFormat>
-  /** The list as it is stored. Its members are accepted even if they have a tolerated problem. */
+  /** The list as it is stored. Its members are accepted even with a wrong checksum, or if they can never match. */
   readonly stored?: List | undefined
+  /** Whether the values are a seed's. Those of its last version are then accepted like members. */
+  readonly isSeed?: boolean
 }
 
 /** Checks values in themselves, and against the rules of their list. */
 export const checkValues = Effect.fnUntraced(function* (
   path: string,
   values: ReadonlyArray<unknown>,
-  { uses, addresses, stored }: ValueRules = { uses: [], addresses: [] },
+  { uses, addresses, stored, isSeed = false }: ValueRules = { uses: [], addresses: [] },
 ) {
   const distinct = (check: "check" | "checkStrictly") => [...new Map(uses.map((use) => [use[check], use])).values()]
   const checks = distinct("check")
   const strictChecks = distinct("checkStrictly")
-  const toleratedOf = (value: string) => {
+  const isStored = (value: string) =>
+    stored !== undefined && (stored.has(value) || (isSeed && stored.isSeeded(stored.values.indexOf(value))))
+  const problemIfNew = (value: string) => {
     const message = checksumProblemOf(value, addresses) ?? misfitOf(value, strictChecks, "checkStrictly")
-    return message !== null && stored?.has(normalValue(value)) ? null : message
+    return message !== null && isStored(normalValue(value)) ? null : message
   }
-  // Counted apart, so that tolerated problems never crowd out one that refuses a seed.
-  const refused = { problems: [] as Array<Problem>, count: 0, mark: {} }
-  const tolerated = { problems: [] as Array<Problem>, count: 0, mark: { tolerated: true } as const }
+  const problems: Array<Problem> = []
+  let count = 0
   yield* forEachYielding(values, (value, i) => {
-    const refusal = problemOf(value, checks)
-    const message = refusal ?? toleratedOf((value as string).trim())
-    const found = refusal === null ? tolerated : refused
-    if (message !== null && ++found.count <= MAX_PROBLEMS) found.problems.push({ path: `${path}.${i}`, message })
+    const message = problemOf(value, checks) ?? problemIfNew((value as string).trim())
+    if (message !== null && ++count <= MAX_PROBLEMS) problems.push({ path: `${path}.${i}`, message })
   })
-  return [refused, tolerated].flatMap(({ problems, count, mark }): ReadonlyArray<Problem> => {
-    const more = count > MAX_PROBLEMS ? [{ ...moreProblems(count - MAX_PROBLEMS), path }] : []
-    return [...problems, ...more].map((problem) => ({ ...problem, ...mark }))
-  })
+  return count > MAX_PROBLEMS ? [...problems, { ...moreProblems(count - MAX_PROBLEMS), path }] : problems
 })
 
 /**

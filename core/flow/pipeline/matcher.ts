@@ -59,7 +59,7 @@ import type { Plotted } from "./values/plotted.ts"
 export interface CompiledMonitor extends MonitorExpressions {
   readonly id: string
   readonly matchRevision: string
-  /** The problems with which it runs. The API refuses them in a new or changed monitor. */
+  /** The problems with which it runs. A new or changed monitor is refused for them. */
   readonly tolerated?: ReadonlyArray<Problem>
   /** Whether its events are samples. */
   readonly samples?: boolean | undefined

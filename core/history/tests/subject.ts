@@ -7,7 +7,7 @@ import { MonitorLists } from "../../flow/lists/monitor-lists.ts"
 import { sentenceProblems } from "../../flow/message/sentence.ts"
 import type { EventShape } from "../../model/fields.ts"
 import type { MonitorTest } from "../../model/monitor-test.ts"
-import { type Problem, refusalsOf } from "../../model/problem.ts"
+import type { Problem } from "../../model/problem.ts"
 import type { MonitorDefinition, NetworkDefinition } from "../../model/resource.ts"
 import type { SourcePlugin } from "../../plugin/contract/source.ts"
 import type { TestedMonitor } from "../backtest/scratch.ts"
@@ -57,7 +57,7 @@ export const subjectOf = Effect.fnUntraced(function* (
     const uses = usesOf.get(id)
     const used = [...usesOf.keys()].join(", ") || "none"
     if (uses === undefined) problems.push({ path, message: `the monitor does not use this list; it uses ${used}` })
-    else problems.push(...refusalsOf(yield* checkValues(path, values, { uses, addresses: [plugin.address] }), true))
+    else problems.push(...(yield* checkValues(path, values, { uses, addresses: [plugin.address] })))
     all.all.set(id, listWith(id, values))
   }
   for (const id of usesOf.keys()) {

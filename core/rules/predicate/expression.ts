@@ -32,7 +32,7 @@ export interface Compiler {
   readonly compile: (node: Node, scope: Scope, expected?: CelType) => Expression
   /** Records a problem at a node and returns a placeholder expression. */
   readonly refuse: (at: Span, message: string) => Expression
-  /** Records a problem that earlier releases accepted, so that only the API refuses it. */
+  /** Records a mistake that refuses a new or changed monitor, but with which a stored one still runs. */
   readonly tolerate: (node: Node, message: string) => void
   /** Records that a node is valid but probably not what was meant. */
   readonly warn: (node: Node, message: string) => void

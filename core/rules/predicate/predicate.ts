@@ -14,7 +14,7 @@ export interface CompiledPredicate {
   readonly comparisons: ReturnType<typeof compileComparisons>
   /** What is valid but probably a mistake, with line and column. */
   readonly warnings?: ReadonlyArray<string>
-  /** The problems that only the API refuses. */
+  /** The mistakes that refuse a new or changed monitor, but with which a stored one still runs. */
   readonly tolerated?: ReadonlyArray<Problem>
 }
 

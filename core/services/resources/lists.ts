@@ -11,7 +11,7 @@ import type { NetworkView } from "../../definitions/views.ts"
 import type { PutInputs } from "../../definitions/input/put-inputs.ts"
 import { checkValues, readValue } from "../../flow/lists/changes.ts"
 import type { List } from "../../flow/lists/list.ts"
-import { firstProblems, MAX_PROBLEMS, type Problem, refusalsOf } from "../../model/problem.ts"
+import { firstProblems, MAX_PROBLEMS, type Problem } from "../../model/problem.ts"
 import { ListValues, ResourceId } from "../../model/resource.ts"
 import { decodeConfig } from "../../plugin/config/decode-config.ts"
 import { Plugins } from "../../plugin/registry.ts"
@@ -139,7 +139,7 @@ export const makeListCommands = Effect.fnUntraced(function* (
 
   const putList = Effect.fn("Resources.putList")(function* (input: unknown, ifRevision: string | undefined) {
     yield* sync
-    const checked = yield* checkList({ catalog, plugins, isStrict: true }, usersAmong(catalog.monitors.values()), input)
+    const checked = yield* checkList({ catalog, plugins, isSeed: false }, usersAmong(catalog.monitors.values()), input)
     if (Result.isFailure(checked)) {
       const resource = Predicate.hasProperty(input, "id") ? `list "${String(input.id)}"` : "the list"
       return yield* new Refused({ resource, problems: firstProblems(checked.failure) })
@@ -174,7 +174,7 @@ export const makeListCommands = Effect.fnUntraced(function* (
       ...(yield* checkValues("add", add, rulesOf(id))),
       ...(yield* checkValues("remove", remove, target && rulesOf(target.id))),
     ]
-    const problems = firstProblems(refusalsOf(found, true))
+    const problems = firstProblems(found)
     if (problems.length > 0) return yield* refuse(...problems)
     const added = new Set(add.map(readValue))
     const removed = [...new Set(remove.map(readValue))]

@@ -123,19 +123,19 @@ const withStoredLimit = ({ monitors }: Engine["Service"]["catalog"], input: unkn
   return isSame ? { ...input, gate: { ...input["gate"], above: stored.above } } : input
 }
 
-const checkStrictly = (engine: Engine["Service"], kind: ResourceKind, input: unknown) =>
-  checkDefinitions(engine, { [pluralOf(kind)]: [input] }, { isStrict: true }).pipe(
+const checkAlone = (engine: Engine["Service"], kind: ResourceKind, input: unknown) =>
+  checkDefinitions(engine, { [pluralOf(kind)]: [input] }).pipe(
     Effect.map(Result.mapError(([refused]) => refused!.problems)),
   )
 
 /** Validates one definition as a put does. */
 export const checkOne = Effect.fnUntraced(function* (engine: Engine["Service"], kind: ResourceKind, input: unknown) {
-  // The check of a config lets a `Redacted` pass where the plugin's Schema asks for one, as 0.11.0 did. In a typed
+  // The check of a config lets a `Redacted` pass where the plugin's Schema asks for one. In a typed
   // definition it stands for a secret that only this process holds, so the next start would not know it.
   const plugin = pluginOfDefinition(input)
   const unstorable = plugin === undefined ? [] : unstorableValues(plugin.kind, (input as NetworkDefinition).config)
   const checked =
-    unstorable.length > 0 ? Result.fail(under("config", unstorable)) : yield* checkStrictly(engine, kind, input)
+    unstorable.length > 0 ? Result.fail(under("config", unstorable)) : yield* checkAlone(engine, kind, input)
   if (Result.isSuccess(checked)) return checked.success
   return yield* new Refused({ resource: labelOf(kind, input), problems: checked.failure })
 })
@@ -204,7 +204,7 @@ export const makePutCommands = Effect.fnUntraced(function* (
     Effect.fn(`Resources.update${Strings.capitalize(kind)}`)(function* (input: unknown, options: PutOptions = {}) {
       // An update that seems to change nothing is never committed, and so would not be retried as stale.
       yield* engine.sync
-      const check = checkUpdate(engine, kind, input, (merged) => checkStrictly(engine, kind, completed(kind, merged)))
+      const check = checkUpdate(engine, kind, input, (merged) => checkAlone(engine, kind, completed(kind, merged)))
       return yield* viewOf(yield* save(kind, check, options))
     })
 
@@ -223,7 +223,7 @@ export const makePutCommands = Effect.fnUntraced(function* (
     yield* engine.sync
     const check = Effect.flatMap(editAddresses(engine, id, edit), ({ addresses, locate }) =>
       checkUpdate(engine, "watch", { id, addresses }, (merged) =>
-        checkStrictly(engine, "watch", merged).pipe(Effect.map(Result.mapError((problems) => problems.map(locate)))),
+        checkAlone(engine, "watch", merged).pipe(Effect.map(Result.mapError((problems) => problems.map(locate)))),
       ),
     )
     return yield* watch(yield* save("watch", check, {}))

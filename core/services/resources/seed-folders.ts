@@ -64,7 +64,7 @@ export const makeSeedFolderCommands = Effect.gen(function* () {
     files,
     options = {},
   ) {
-    const read = yield* readSeedFiles(files, { isStrict: true })
+    const read = yield* readSeedFiles(files)
     // A plan that stores nothing would never notice that it is stale.
     yield* engine.sync
     const applied = yield* engine.exclusively(

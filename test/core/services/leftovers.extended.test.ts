@@ -1,12 +1,9 @@
 import { DatabaseSync } from "node:sqlite"
-import { NodeServices } from "@effect/platform-node"
 import { assert, describe, it } from "@effect/vitest"
 import { Context, Effect, Logger, Schema } from "effect"
 import { Action, faults, Match, Seeds } from "../../../core/index.ts"
-import { followSeeds } from "../../../server/seeds.ts"
 import { listener, waitForWords } from "../../support/host-sinks.ts"
 import { waitForEnd } from "../../support/network.ts"
-import { temporaryFolder, writeFiles } from "../../support/process.ts"
 import { databaseFile, resourcesOf, type Runtime, startRuntime } from "../../support/runtime.ts"
 import { allTransfers, transfer } from "../../support/scripted-network.ts"
 import { ScriptedFeed, scriptedSource } from "../../support/scripted-source.ts"
@@ -230,20 +227,3 @@ describe("the retraction of a renamed monitor's match", () => {
     })
   }
 })
-
-it.live("a YAML seed with a mistake is not called gone when only the JSON seeds are applied", () =>
-  Effect.gen(function* () {
-    const [{ release }, folder] = [yield* makeProgram, yield* temporaryFolder]
-    for (const text of [seed("b").text, "id: [b"]) {
-      yield* writeFiles(folder, { "monitors/a.json": seed("a").text, "monitors/b.yaml": text })
-      yield* release({ resources: {} }, function* (runtime) {
-        yield* followSeeds(folder).pipe(
-          Effect.scoped,
-          Effect.provideContext(runtime),
-          Effect.provide(NodeServices.layer),
-        )
-        assert.deepStrictEqual([yield* idsOf(runtime, "monitors"), yield* leftIds(runtime)], [["a", "b"], []])
-      })
-    }
-  }),
-)

@@ -130,17 +130,6 @@ describe("a file of data in place of definitions", () => {
       assert.match(message, /refused: data\.\w+: it holds data, not \w+s.* in lists\/$/)
     }),
   )
-
-  it.live("is ignored among a server's own seeds, where it may belong to another tool", () =>
-    Effect.gen(function* () {
-      const [{ seeds }, text] = [yield* start(), JSON.stringify(addresses)]
-      const others = [
-        { kind: "monitor", path: "a.yaml", text },
-        { kind: "route", path: "b.json", text },
-      ] as const
-      assert.strictEqual(yield* seeds.apply([...others, { kind: "list", path: "c.json", text }]), 1)
-    }),
-  )
 })
 
 describe("pruning", () => {
@@ -248,9 +237,11 @@ describe("pruning", () => {
       const prune = { prune: true, pruneLists: true }
       const yaml = (path: string, text: string): SeedFile => ({ kind: "monitor", path: `monitors/${path}`, text })
       assert.include(yield* refusal([], prune), "there are no seeds")
-      assert.include(yield* refusal([yaml("a.yaml", "# nothing")], prune), "there are no seeds")
+      assert.include(yield* refusal([yaml("a.yaml", "[]")], prune), "there are no seeds")
       assert.include(yield* refusal([...base, yaml("user.yaml", "id: [")], prune), "monitors/user.yaml: invalid YAML")
-      assert.include(yield* refusal([...base, yaml("user.yaml", "")], prune), "monitors/user.yaml: is ignored")
+      assert.include(yield* refusal([...base, yaml("user.yaml", "")], prune), "monitors/user.yaml: it defines no")
+      const generated = yaml("user.json", "[]")
+      assert.include(yield* refusal([...base, generated, yaml("user.yaml", "")], prune), "user.yaml: is ignored")
       const message = yield* refusal([user], prune)
       for (const used of ['network "test"', 'sink "out"', 'list "names"'])
         assert.include(message, `${used} cannot be pruned: it is used by monitor user`)

@@ -1,7 +1,7 @@
 import { Effect } from "effect"
 import type { ExportedSeed } from "../../../../core/definitions/seeds/export.ts"
 import { toSeed } from "../../../../core/definitions/seeds/keys.ts"
-import { readSeedFiles } from "../../../../core/definitions/seeds/read.ts"
+import { mistakesOf, readSeedFiles } from "../../../../core/definitions/seeds/read.ts"
 import { canonicalJson, revisionOf } from "../../../../core/model/canonical.ts"
 import { pluralOf, type ResourceKind } from "../../../../core/model/resource.ts"
 import { type NewFile, seedFile } from "../../files/new-files.ts"
@@ -35,7 +35,7 @@ const preferredFile = (stem: string, { kind, definition, variables }: ExportedSe
 const readsBack = Effect.fnUntraced(function* (kind: ResourceKind, file: NewFile, definition: object) {
   const { seeds, problems, warnings } = yield* readSeedFiles([{ kind, ...file }])
   const read = canonicalJson(seeds.map(({ input }) => input))
-  return problems.length + warnings.length === 0 && read === canonicalJson([definition])
+  return problems.length + warnings.length + mistakesOf(seeds).length === 0 && read === canonicalJson([definition])
 })
 
 /** A file for each seed. It is JSON where YAML or lines would be read differently, as a value with a comma would. */

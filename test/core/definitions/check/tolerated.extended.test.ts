@@ -1,5 +1,7 @@
+import { DatabaseSync } from "node:sqlite"
 import { assert, describe, it } from "@effect/vitest"
 import { Effect, Logger, Schema } from "effect"
+import type { Problem } from "../../../../core/model/problem.ts"
 import { SinkPlugin } from "../../../../core/plugin/contract/sink.ts"
 import evmRpc from "../../../../plugins/sources/evm-rpc/index.ts"
 import { databaseFile, resourcesOf, startRuntime } from "../../../support/runtime.ts"
@@ -8,18 +10,13 @@ import { ScriptedFeed, scriptedSource } from "../../../support/scripted-source.t
 const scripted = scriptedSource(new ScriptedFeed())
 const tolerated = [{ path: "name", message: "is unusual" }]
 const picky = { ...scripted, describe: (selector: { name: string }) => ({ ...scripted.describe(selector), tolerated }) }
-const sink = SinkPlugin.make({
-  name: "picky",
-  config: Schema.Struct({ level: Schema.Int }),
-  make: ({ level }) =>
-    Effect.succeed({
-      timeoutMs: 1_000,
-      deliver: () => Effect.void,
-      problems: [
-        level < 0 ? { path: "level", message: "is negative" } : { path: "level", message: "is odd", tolerated: true },
-      ],
-    }),
-})
+const sinkWith = (problems: ReadonlyArray<Problem>) =>
+  SinkPlugin.make({
+    name: "picky",
+    config: Schema.Struct({ level: Schema.Int }),
+    make: () => Effect.succeed({ timeoutMs: 1_000, deliver: () => Effect.void, problems }),
+  })
+const sink = sinkWith([{ path: "level", message: "is odd" }])
 
 const networks = [
   { id: "evm", module: "evm-rpc", config: { url: "http://127.0.0.1:1", chain_id: 1 } },
@@ -35,10 +32,10 @@ const wallets = <Gate>(gate: Gate) => ({
   sinks: [],
 })
 
-const start = Effect.fnUntraced(function* (options: Parameters<typeof startRuntime>[0]) {
+const start = Effect.fnUntraced(function* (options: Partial<Parameters<typeof startRuntime>[0]>) {
   const lines: Array<string> = []
   const logger = Logger.make(({ message, logLevel }) => void (logLevel === "Warn" && lines.push(String(message))))
-  const runtime = yield* startRuntime({ ...options, plugins: [evmRpc, picky, sink], startAfter: Effect.never }).pipe(
+  const runtime = yield* startRuntime({ plugins: [evmRpc, picky, sink], ...options, startAfter: Effect.never }).pipe(
     Effect.provide(Logger.layer([logger])),
   )
   return { resources: resourcesOf(runtime), log: lines.join("\n") }
@@ -65,22 +62,50 @@ describe.each([
     }),
   )
 
-  it.live("only warns in a seed, in resources and once stored; it can be put again, but not changed", () =>
+  it.live("is refused in a seed, in resources and by apply", () =>
     Effect.gen(function* () {
-      const path = yield* databaseFile
       const seeds = [{ kind: "monitor" as const, path: "m.json", text: JSON.stringify(monitor) }]
-      const seeded = yield* start({ resources: { networks }, seeds })
-      const embedded = yield* Effect.scoped(start({ path, resources: { networks, monitors: [monitor] } }))
-      const { resources, log } = yield* start({ path })
-      for (const text of [seeded.log, embedded.log, log]) assert.include(text, `monitor m: ${says}`)
-
-      const [stored] = yield* resources.monitors
-      yield* resources.putMonitor({ ...monitor, enabled: false })
-      assert.strictEqual((yield* resources.putMonitor(monitor)).revision, stored?.revision)
-      assert.include((yield* Effect.flip(resources.putMonitor({ ...monitor, predicate: "true" }))).message, says)
+      const seeded = yield* Effect.flip(start({ resources: { networks }, seeds }))
+      assert.include(seeded.message, `m.json.${says}`)
+      const embedded = yield* Effect.flip(start({ resources: { networks, monitors: [monitor] } }))
+      assert.include(embedded.message, `monitors.0.${says}`)
+      const { resources } = yield* start({ resources: { networks } })
+      assert.include((yield* Effect.flip(resources.applySeeds(seeds))).message, `m.json.${says}`)
     }),
   )
 })
+
+it.live(
+  "a stored monitor with a mistake runs, and can be disabled or get other sinks, until what it matches changes",
+  () =>
+    Effect.gen(function* () {
+      const path = yield* databaseFile
+      const monitor = { id: "m", network: "test", selector: { name: "Transfer" }, sinks: [] as Array<string> }
+      const sinks = [{ id: "s", module: "picky", config: { level: 1 } }]
+      const lenient = [evmRpc, scripted, sinkWith([])]
+      yield* Effect.scoped(start({ path, plugins: lenient, resources: { networks, sinks, monitors: [monitor] } }))
+
+      const seedsOf = (one: object) => [{ kind: "monitor" as const, path: "m.json", text: JSON.stringify(one) }]
+      const withResources = (use: (resources: ReturnType<typeof resourcesOf>) => Effect.Effect<unknown, Error>) =>
+        Effect.tap(start({ path }), ({ resources }) => use(resources))
+      const ways: ReadonlyArray<(one: typeof monitor) => ReturnType<typeof withResources>> = [
+        (one) => start({ path, resources: { networks, sinks, monitors: [one] } }),
+        (one) => start({ path, seeds: seedsOf(one) }),
+        (one) => withResources((resources) => resources.applySeeds(seedsOf(one))),
+        (one) => withResources((resources) => resources.putMonitor(one)),
+      ]
+      for (const put of ways) {
+        const storedAfter = (edit: object) =>
+          Effect.scoped(Effect.flatMap(put({ ...monitor, ...edit }), ({ resources }) => resources.monitors))
+        assert.deepInclude((yield* storedAfter({ enabled: false }))[0], { enabled: false })
+        const [running] = yield* storedAfter({ sinks: ["s"] })
+        assert.deepInclude(running, { enabled: true, sinks: ["s"] })
+        assert.include(running!.warning, "selector.name: is unusual")
+        const changed = { ...monitor, predicate: "true" }
+        assert.include((yield* Effect.flip(Effect.scoped(put(changed)))).message, "selector.name: is unusual")
+      }
+    }),
+)
 
 it.live("each with a gate that has by, or that has no alerts, is accepted", () =>
   Effect.gen(function* () {
@@ -123,15 +148,73 @@ it.live("an edge gate that is keyed by a changing value is accepted with a warni
   }),
 )
 
-it.live("a sink's tolerated problem is refused only by the API, and its other problems everywhere", () =>
+it.live("a sink's problem is refused everywhere, unless its config is stored already", () =>
   Effect.gen(function* () {
+    const path = yield* databaseFile
     const at = (level: number) => ({ id: "s", module: "picky", config: { level } })
-    const { resources, log } = yield* start({ resources: { sinks: [at(1)] } })
+    yield* Effect.scoped(start({ path, plugins: [sinkWith([])], resources: { sinks: [at(1)] } }))
+    const changed = yield* Effect.flip(Effect.scoped(start({ path, resources: { sinks: [at(3)] } })))
+    assert.include(changed.message, "sinks.0.config.level: is odd")
+
+    const { resources, log } = yield* start({ path, resources: { sinks: [at(1)] } })
     assert.include(log, "sink s: level: is odd")
     yield* resources.putSink(at(1))
     assert.deepInclude(yield* Effect.flip(resources.putSink(at(3))), {
       problems: [{ path: "config.level", message: "is odd" }],
     })
-    assert.include((yield* Effect.flip(start({ resources: { sinks: [at(-1)] } }))).message, "is negative")
   }),
 )
+
+describe("a seed is refused as the API would refuse it", () => {
+  const MISTYPED = "0x5FbDB2315678afecb367f032d93F642f64180aA3"
+  const selector = { kind: "event", event: "event Set(uint8 level)" }
+  const monitorWith = (predicate: string) => JSON.stringify({ id: "m", network: "evm", selector, predicate, sinks: [] })
+  const urlOf = (url: string) => JSON.stringify({ id: "n", module: "evm-rpc", config: { chain_id: 2, url } })
+
+  it.live.each([
+    ["monitor", "m.json", monitorWith("args.level == 256"), /m\.json\.predicate: .*256 can never equal.*; expected/],
+    ["list", "l.txt", MISTYPED, /l\.txt: .*wrong checksum; look for a typing error.*\(line 1\)/],
+    ["network", "n.json", urlOf("http://127.0.0.1:1/***/v2"), /n\.json\.config\.url: .*write the whole URL/],
+    ["network", "n.json", urlOf("http://127.0.0.1:1#x@127.0.0.1:2"), /n\.json\.config\.url: .*percent-encode/],
+  ] as const)("%s %#", ([kind, path, text, message]) =>
+    Effect.gen(function* () {
+      const refused = yield* Effect.flip(start({ resources: { networks }, seeds: [{ kind, path, text }] }))
+      assert.match(refused.message, message)
+    }),
+  )
+
+  it.live("if its new monitor can never equal a member of a list, unless the same change removes that member", () =>
+    Effect.gen(function* () {
+      const { resources } = yield* start({ resources: { networks, lists: [{ id: "l", values: ["1", "256"] }] } })
+      const monitor = { kind: "monitor", path: "m.json", text: monitorWith("args.level in list('l')") } as const
+      assert.match((yield* Effect.flip(resources.applySeeds([monitor]))).message, /m\.json\.predicate: .*256/)
+      yield* resources.applySeeds([monitor, { kind: "list", path: "l.txt", text: "1" }])
+      assert.lengthOf(yield* resources.monitors, 1)
+    }),
+  )
+
+  it.live("but not for a stored member that its stored monitor can never equal, which is a warning at each start", () =>
+    Effect.gen(function* () {
+      const path = yield* databaseFile
+      const seedsWith = (text: string) => [
+        { kind: "monitor", path: "m.json", text: monitorWith("args.level in list('l')") } as const,
+        { kind: "list", path: "l.txt", text } as const,
+      ]
+      yield* Effect.scoped(start({ path, resources: { networks }, seeds: seedsWith("255") }))
+      const database = new DatabaseSync(path)
+      database.exec("update list_entries set lines = replace(lines, '255', '256')")
+      database.close()
+      const { log } = yield* start({ path, seeds: seedsWith("256\n1") })
+      assert.match(log, /monitor m: predicate: list "l" holds '256'/)
+    }),
+  )
+
+  it.live("but not for a value that its list has had before, even if the API has removed it", () =>
+    Effect.gen(function* () {
+      const { resources } = yield* start({ resources: { lists: [{ id: "l", values: [MISTYPED.toLowerCase()] }] } })
+      yield* resources.changeList("l", { remove: [MISTYPED.toLowerCase()] })
+      yield* resources.applySeeds([{ kind: "list", path: "l.txt", text: `${MISTYPED}\n${each[0]!.key}` }])
+      assert.deepStrictEqual((yield* resources.lists)[0]!.values(), [each[0]!.key])
+    }),
+  )
+})

@@ -20,11 +20,9 @@ const setUp = Effect.gen(function* () {
   const listNetwork = yield* makeListNetwork({ lists: {}, monitors: [] })
   const logged: Array<string> = []
   const logging = Effect.provide(Logger.layer([Logger.make(({ message }) => logged.push(String(message)))]))
-  const start = logging(listNetwork.start(Effect.never))
-  const started = yield* start
+  const started = yield* logging(listNetwork.start(Effect.never))
   return {
     ...started,
-    start,
     /** What was logged since the last call. */
     log: () => logged.splice(0).join("\n"),
     seedList: (text: string) => logging(started.seeds.apply([{ kind: "list", path: "lists/x.csv", text }])),
@@ -46,22 +44,17 @@ describe("an address with a wrong checksum", () => {
     }),
   )
 
-  it.live("is a warning in a seed, and then stays until it is removed", () =>
+  it.live("is refused in a seed too, but not once the list has it", () =>
     Effect.gen(function* () {
-      const { seedList, putList, changeList, members, log } = yield* setUp
+      const { seedList, putList, changeList, members } = yield* setUp
+      yield* refuses(seedList(`${A}\n${MISTYPED}`), /lists\/x\.csv: .*checksum.*\(line 2\)/)
+      yield* seedList(MISTYPED.toLowerCase())
       yield* seedList(`${A}\n${MISTYPED}`)
-      assert.match(log(), /lists\/x\.csv: .*checksum.*\(line 2\)/)
       yield* putList({ id: "x", values: [MISTYPED, B] })
       assert.deepStrictEqual(yield* members, [MISTYPED.toLowerCase(), B])
       yield* changeList("x", { remove: [MISTYPED] })
       assert.deepStrictEqual(yield* members, [B])
     }),
-  )
-
-  it.live("does not hide a refusal of the seed, however many there are", () =>
-    Effect.flatMap(setUp, ({ seedList }) =>
-      refuses(seedList(`${`${MISTYPED}\n`.repeat(30)}${"1".repeat(300)}`), /256 characters \(line 31\)/),
-    ),
   )
 
   it.live("is refused as the key of an absence, but the right one is not", () =>
@@ -114,26 +107,21 @@ describe("a value that can never equal what it is compared with", () => {
     }),
   )
 
-  it.live("is a warning in seeds and at each start, and refuses only new monitors", () =>
+  it.live("is refused in seeds, in either order", () =>
     Effect.gen(function* () {
-      const { seedList, seedMonitor, putMonitor, stop, start, log } = yield* setUp
+      const { seedList, seedMonitor } = yield* setUp
       const definition = { ...monitor("m", GRANTS), ...inList("args.role") }
       yield* seedList("0x10")
+      yield* refuses(seedMonitor(definition), /holds '0x10'/)
+      yield* seedList(ROLE)
       yield* seedMonitor(definition)
-      assert.match(log(), /monitor m: predicate: list "x" holds '0x10'/)
-      yield* seedList("0x10\n0x11")
-      assert.match(log(), /'0x11' does not fit predicate of monitor "m".*\(line 2\)/)
-      yield* putMonitor({ ...definition, sinks: [] })
-      yield* refuses(putMonitor({ ...definition, id: "other" }), /holds '0x10'/)
-      yield* stop
-      yield* start
-      assert.match(log(), /monitor m: predicate: list "x" holds '0x10'/)
+      yield* refuses(seedList(`${ROLE}\n0x11`), /'0x11' does not fit predicate of monitor "m".*\(line 2\)/)
     }),
   )
 
-  it.live("is refused as a literal too, and is a warning in a seed", () =>
+  it.live("is refused as a literal too, also in a seed", () =>
     Effect.gen(function* () {
-      const { putMonitor, seedMonitor, log } = yield* setUp
+      const { putMonitor, seedMonitor } = yield* setUp
       const wrong = [
         `args.role in ["${ROLE}", "0x10"]`,
         '"0x10" == args.role',
@@ -144,8 +132,7 @@ describe("a value that can never equal what it is compared with", () => {
       const gate = { type: "edge", resolves: wrong[0] }
       yield* refuses(putMonitor({ ...monitor("m", GRANTS), gate }), /gate\.resolves: .*can never equal/)
       yield* putMonitor(monitor("m", GRANTS, `args.role == "${ROLE}" && args.level < 300 && args.role != "0x"`))
-      yield* seedMonitor(monitor("m", GRANTS, wrong[0]))
-      assert.match(log(), /monitor m: predicate: .*0x10 can never equal args\.role/)
+      yield* refuses(seedMonitor(monitor("m", GRANTS, wrong[0])), /predicate: .*0x10 can never equal args\.role/)
     }),
   )
 })

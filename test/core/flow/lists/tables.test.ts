@@ -90,10 +90,7 @@ describe("a list's file with JSON", () => {
     [{ name: "Tokens", tokens: [{ chainId: 1, address: A }] }, /is a token list/],
     [[{ address: A }, { address: B }], /is JSON, but/],
     [[A, null, B], /is JSON, but/],
-  ])("is refused for %j, or, where earlier releases took its lines, warns and removes nothing", (json, message) => {
-    assert.match(problemsText(parse(JSON.stringify(json)).errors), message)
-    const { errors, warnings, removalErrors } = parse(JSON.stringify(json, null, 2))
-    assert.match(problemsText(errors) + warnings.join(), message)
-    assert.match(problemsText([...errors, ...removalErrors([C])]), message)
+  ])("is refused for %j", (json, message) => {
+    for (const indent of [0, 2]) assert.match(problemsText(parse(JSON.stringify(json, null, indent)).errors), message)
   })
 })

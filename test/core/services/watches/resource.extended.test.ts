@@ -229,10 +229,9 @@ describe("a watch's file", () => {
       const text = (content: string): SeedFile => ({ ...file("w"), text: content })
       yield* apply([network, fileOf("watch", watchOf("w", A), "moved")])
       yield* apply([])
-      yield* apply([network], { isPartial: true })
       for (const path of ["watches", "watches/old", "watches/w.yaml.bak", "Watches"])
         yield* apply([network], { ignored: [path] })
-      for (const content of ["", "id: w"]) yield* apply([network, text(content)])
+      for (const content of ["", "id: w"]) yield* refusal(apply([network, text(content)]))
       assert.include(yield* refusal(apply([network, text("id: w\naddresses: [")])), "watches/w.yaml")
       assert.include(
         yield* refusal(apply([network, text(`id: w\nadresses: [{ network: test, address: ${A} }]`)])),
