@@ -1,6 +1,19 @@
-/** Decodes a text file: UTF-8, or UTF-16 with a byte order mark, as Windows PowerShell writes it. */
-export const decodeText = (bytes: Uint8Array): string => {
-  if (bytes[0] === 0xff && bytes[1] === 0xfe) return new TextDecoder("utf-16le").decode(bytes)
-  if (bytes[0] === 0xfe && bytes[1] === 0xff) return new TextDecoder("utf-16be").decode(bytes)
-  return new TextDecoder().decode(bytes)
+/** Decodes a file in UTF-8, or returns null. A replaced character would silently change a password or a predicate. */
+export const decodeText = (bytes: Uint8Array): string | null => {
+  // Without a byte order mark, most UTF-16 is also valid UTF-8. But it is full of zero bytes, which no text file has.
+  if (bytes.includes(0)) return null
+  try {
+    return new TextDecoder("utf-8", { fatal: true }).decode(bytes)
+  } catch {
+    return null
+  }
 }
+
+/**
+ * Decodes a table in UTF-8. Spreadsheets often save in Windows-1252, and an accent in a column that is not read does no
+ * harm. So an invalid byte becomes U+FFFD, and the caller must refuse that and U+0000 in the cells that it uses.
+ */
+export const decodeTable = (bytes: Uint8Array): string => new TextDecoder().decode(bytes)
+
+/** What to say after the name of a file that could not be decoded. */
+export const notUtf8 = (file: string): string => `is not UTF-8; save ${file} as UTF-8`

@@ -4,7 +4,7 @@ import { Effect, Predicate, Result, Schema } from "effect"
 import { ACTORS } from "../../core/definitions/audit/request.ts"
 import { type Diagnostic, positionsIn, type SeedDocument } from "../../core/definitions/seeds/document.ts"
 import { MAX_PROBLEMS } from "../../core/model/problem.ts"
-import { decodeText } from "../../core/base/decode-text.ts"
+import { decodeText, notUtf8 } from "../../core/base/decode-text.ts"
 import { ANONYMOUS, API_TOKEN, type Caller, hasScope, type Scope, SCOPES } from "./caller.ts"
 
 /** The callers of a tokens file, by the SHA-256 of their tokens. */
@@ -22,7 +22,8 @@ export const readTokensText = (path: string): Result.Result<string | null, strin
     // The read of a pipe would block the process.
     if (!stats.isFile()) return Result.fail("it is not a regular file")
     if (stats.size > MAX_BYTES) return Result.fail(`it is larger than ${MAX_BYTES} bytes, which is the limit`)
-    return Result.succeed(decodeText(readFileSync(path)))
+    const text = decodeText(readFileSync(path))
+    return text === null ? Result.fail(`it ${notUtf8(path)}`) : Result.succeed(text)
   } catch (error) {
     return Result.fail(`it cannot be read (${(error as NodeJS.ErrnoException).code}); check its permissions`)
   }

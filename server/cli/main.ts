@@ -10,7 +10,12 @@ import { helpText } from "./terminal/help-text.ts"
 import { PROGRAM } from "./terminal/hints.ts"
 
 // Not through the log: the file can configure the log, and some commands print JSON.
-for (const warning of loadDotEnv()) console.error(`blockwatcher: ${warning}`)
+const dotEnv = loadDotEnv()
+for (const warning of dotEnv.warnings) console.error(`blockwatcher: ${warning}`)
+if (dotEnv.problem !== undefined) {
+  console.error(`blockwatcher: ${dotEnv.problem}`)
+  process.exit(1)
+}
 
 /**
  * Prints help, the version and usage errors. An error gets only a pointer to --help, whose text would scroll it out of

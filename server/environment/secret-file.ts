@@ -1,19 +1,20 @@
 import { readFileSync } from "node:fs"
 import { Config, Effect, Result } from "effect"
-import { decodeText } from "../../core/base/decode-text.ts"
+import { decodeText, notUtf8 } from "../../core/base/decode-text.ts"
 import { SkipsSecrets } from "../../core/plugin/secrets.ts"
 import { type Parsed, readVariable, type Variable } from "./reader.ts"
 
 /** The one line that a file holds. */
 export const readSecretFile = (path: string): Parsed<string> =>
   Result.try({
-    try: () => decodeText(readFileSync(path)).trim(),
+    try: () => decodeText(readFileSync(path))?.trim(),
     catch: (cause) =>
       `the file ${path} cannot be read (${(cause as NodeJS.ErrnoException).code}); check its path and permissions`,
   }).pipe(
-    Result.flatMap((text): Parsed<string> =>
-      /[\r\n]/.test(text) ? Result.fail(`the file ${path} must hold one line`) : Result.succeed(text),
-    ),
+    Result.flatMap((text): Parsed<string> => {
+      if (text === undefined) return Result.fail(`the file ${notUtf8(path)}`)
+      return /[\r\n]/.test(text) ? Result.fail(`the file ${path} must hold one line`) : Result.succeed(text)
+    }),
   )
 
 /**

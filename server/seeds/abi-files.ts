@@ -3,7 +3,7 @@ import { type AbiFile, abiPathsOf } from "../../core/definitions/seeds/abi-file.
 import { positionsIn } from "../../core/definitions/seeds/document.ts"
 import { readSeedFiles, type SeedFile } from "../../core/definitions/seeds/read.ts"
 import { tooLarge } from "../../core/model/resource.ts"
-import { decodeText } from "../../core/base/decode-text.ts"
+import { decodeText, notUtf8 } from "../../core/base/decode-text.ts"
 import { splitDeclarations } from "../../plugins/sources/evm-rpc/selectors/solidity.ts"
 
 const FORMS =
@@ -61,6 +61,7 @@ export const readAbiFile = Effect.fnUntraced(
     if (type !== "File") return { problem: `is not a file; ${FORMS}` }
     if (size > MAX_ABI_BYTES) return { problem: tooLarge(MAX_ABI_BYTES) }
     const text = decodeText(yield* fileSystem.readFile(location))
+    if (text === null) return { problem: notUtf8(location) }
     const { parse } = yield* Effect.promise(() => import("../../core/definitions/seeds/json.ts"))
     const { documents, errors } = parse(text)
     if (errors[0] !== undefined) return readOtherForm(text, positionsIn(text)(errors[0]))

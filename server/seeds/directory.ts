@@ -4,7 +4,7 @@ import { TESTS_FOLDER } from "../../core/model/monitor-test.ts"
 import type { Problem } from "../../core/model/problem.ts"
 import { pluralOf, RESOURCE_KINDS, type ResourceKind } from "../../core/model/resource.ts"
 import { stampOf } from "../../core/plugin/loader/stamp.ts"
-import { decodeText } from "../../core/base/decode-text.ts"
+import { decodeTable, decodeText, notUtf8 } from "../../core/base/decode-text.ts"
 import { withAbiFiles } from "./abi-files.ts"
 import { holdsOnlySchemas, isSchemaFile } from "./schema-files.ts"
 
@@ -100,8 +100,11 @@ export const readDirectory = Effect.fnUntraced(function* (
   for (const { kind, path, location } of found) {
     yield* Effect.gen(function* () {
       const large = sizeProblem({ kind, path }, Number((yield* fileSystem.stat(location)).size))
-      if (large !== null) problems.push(large)
-      else files.push({ kind, path, text: decodeText(yield* fileSystem.readFile(location)) })
+      if (large !== null) return void problems.push(large)
+      const decode = isLinesSeed({ kind, path }) ? decodeTable : decodeText
+      const text = decode(yield* fileSystem.readFile(location))
+      if (text === null) problems.push({ path, message: notUtf8(path) })
+      else files.push({ kind, path, text })
     }).pipe(
       Effect.catch((error) => Effect.sync(() => problems.push({ path, message: `cannot be read: ${error.message}` }))),
     )

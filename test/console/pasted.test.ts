@@ -33,13 +33,14 @@ it("reads a file as spreadsheets save it, and refuses what they have damaged", a
   const read = (text: string, encoding?: BufferEncoding) => readUploaded(new Blob([Buffer.from(text, encoding)]))
   for (const file of [
     read("\ufeffaddress\r\n0xa1\r\n0xb2\r\n"),
-    read("\ufeffname\taddress\r\nA\t0xa1\r\nB\t0xb2", "utf16le"),
+    read("\ufeffname\taddress\r\nA\t0xa1\r\nB\t0xb2"),
     read('sep=;\nname;address\nJürgen;="0xa1"\nB;0xb2', "latin1"),
   ])
     assert.deepEqual((await file).values, ["0xa1", "0xb2"])
   assert.deepEqual((await read("id\n1\n2")).values, ["1", "2"])
   assert.match((await read("1\n1.23E+21")).errors.join(), /rounded.*line 2/)
   assert.match((await read("PK\u0003\u0004")).errors.join(), /save it as CSV/)
+  assert.match((await read("\ufeff0xa1\r\n", "utf16le")).errors.join(), /save the file as UTF-8/)
   assert.match((await read("")).errors.join(), /no values/)
 })
 

@@ -144,7 +144,7 @@ describe("writing monitors and lists", () => {
     const upload = (text: string) =>
       page
         .locator("input[type=file]")
-        .setInputFiles({ name: "customers.csv", mimeType: "text/csv", buffer: Buffer.from(`\ufeff${text}`, "utf16le") })
+        .setInputFiles({ name: "customers.csv", mimeType: "text/csv", buffer: Buffer.from(`\ufeff${text}`) })
     await field(page, "Name").fill("customers")
     await upload(`name;address\r\nA;${ACCOUNT}\r\nB;1,2E+47`)
     await shows(page, /customers\.csv: .*line 3/)

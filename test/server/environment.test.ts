@@ -46,7 +46,7 @@ describe("a variable that ends in _FILE", () => {
       BLOCKWATCHER_CLUSTER_SECRET_FILE: secret,
       BLOCKWATCHER_DATABASE_URL: `sqlite:${fileWith("")}`,
       BLOCKWATCHER_DATABASE_URL_FILE: fileWith("\ufeffpostgres://db.test/db\r\n"),
-      BLOCKWATCHER_HEARTBEAT_URL_FILE: fileWith(Buffer.from("\ufeffhttps://ping.test/a\r\n", "utf16le")),
+      BLOCKWATCHER_HEARTBEAT_URL_FILE: fileWith("\ufeffhttps://ping.test/a\r\n"),
     })
     assert.isEmpty(warnings)
     assert.strictEqual(Redacted.value(environment!.apiToken!), `file:${secret}`)

@@ -86,6 +86,7 @@ describe.each(ENCODINGS)("a file in %s", (_, encode) => {
     ["monitors/m.json", JSON.stringify(MONITOR)],
     ["monitors/m.yaml", JSON.stringify(MONITOR)],
     ["lists/names.txt", "Müller\nSmith\n"],
+    ["lists/names.csv", '["Müller", "Smith"]'],
   ])("is refused as the seed %s", ([path, text]) => assertRefused(path!, encode(text!), "as UTF-8"))
 
   it.live("is refused as a secret and as a tokens file", () =>
@@ -102,9 +103,13 @@ describe.each(ENCODINGS)("a file in %s", (_, encode) => {
   )
 })
 
-it.live("a list's table may have accents in Windows-1252 in a column that is not read", () =>
+it.live("a list's table is refused in UTF-16", () =>
+  assertRefused("lists/customers.csv", Buffer.from(`\uFEFFname\taddress\r\nAl\t${ADDRESS}\r\n`, "utf16le"), "as UTF-8"),
+)
+
+it.live("a list's table may have accents in Windows-1252, and zero bytes, in a column that is not read", () =>
   Effect.gen(function* () {
-    const table = Buffer.from(`Empfänger;Adresse\r\nMüller;="${ADDRESS}"\r\n`, "latin1")
+    const table = Buffer.from(`Empfänger;Adresse\r\nMüller\0;="${ADDRESS}"\r\n`, "latin1")
     const { refusal, lists } = yield* startWith("lists/customers.csv", table)
     assert.isNull(refusal)
     assert.deepStrictEqual(lists[0]!.values(), [ADDRESS])

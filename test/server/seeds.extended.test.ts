@@ -8,7 +8,7 @@ import { Seeds } from "../../core/services/seeds.ts"
 import { StorageError } from "../../core/storage/error.ts"
 import { openSeeds } from "../../server/cli/runtime/offline.ts"
 import { checkSeeds, followSeeds, readSeeds, type SeedsRefused } from "../../server/seeds.ts"
-import { SeedStatus, seedStatusLayer } from "../../server/seeds/status.ts"
+import { seedStatusLayer } from "../../server/seeds/status.ts"
 import { FakeEngine } from "./fake-engine.ts"
 import { waitUntilAsync } from "../support/wait.ts"
 

@@ -1,5 +1,5 @@
 import { INVISIBLE } from "./cells.ts"
-import { Reading, type Steps } from "./reading.ts"
+import { NOT_UTF8, Reading, type Steps } from "./reading.ts"
 
 /** How a JSON text starts. A value such as `[draft]` or `{a}` does not match. */
 const START = /^\s*(?:\[\s*(?:["'[\]{\d\r\n-]|$)|\{\s*(?:["}\r\n]|$))/
@@ -34,6 +34,7 @@ export function* readJson(written: string): Steps<Reading | string> {
     const value: string = (quoted === undefined ? (plain ?? number) : JSON.parse(quoted)).trim()
     line += breaksIn(before)
     if (value === "") reading.addGap(line, "has an empty text")
+    else if (value.includes("\uFFFD")) reading.errors.add(line, NOT_UTF8)
     else reading.addValue(line, value)
     line += breaksIn(after)
     end += item.length

@@ -1,6 +1,6 @@
 import { ADDRESS, ERROR_CELL, INVISIBLE, isHeading, isNumberOrAddress, NUMBER } from "./cells.ts"
 import { isJson, readJson } from "./json.ts"
-import { Reading, type Steps } from "./reading.ts"
+import { NOT_UTF8, Reading, type Steps } from "./reading.ts"
 import { hasBarHeading, readTable, separatorOf } from "./table.ts"
 
 /* Seeds and the console share this reader, so its folder imports nothing else. */
@@ -21,7 +21,7 @@ const gapOf = (row: string, value: string): string | null => {
 }
 
 const readLine = (line: string): string | { readonly message: string } => {
-  if (line.includes("\uFFFD") || line.includes("\0")) return { message: "is not UTF-8; save the file as UTF-8" }
+  if (line.includes("\uFFFD") || line.includes("\0")) return { message: NOT_UTF8 }
   const quoted = QUOTED.exec(line)?.[1]
   if (quoted !== undefined && !/["”'’]\s*[,;\t]/.test(quoted)) return quoted.replaceAll('""', '"').trim()
   const value = line.replace(/(^|\s)(#|\/\/).*/, "").replaceAll(EMPTY_CELLS, "")

@@ -3,6 +3,8 @@ import { COMMENT } from "./cells.ts"
 /** How many messages are kept, which is as many as a refusal shows. */
 const MAX_KEPT = 20
 
+export const NOT_UTF8 = "is not UTF-8; save the file as UTF-8"
+
 /** Messages about lines. A wrong file can have a million, so all but the first are only counted. */
 export class Findings {
   readonly first: Array<string> = []

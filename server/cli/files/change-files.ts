@@ -4,13 +4,9 @@ import { decodeText } from "../../../core/base/decode-text.ts"
 import { failed } from "../client/command-failed.ts"
 import { type NewFile, writeNewFiles } from "./new-files.ts"
 
-/** Encodes the new text of a file as its old bytes were. */
-const encodeLike = (old: Uint8Array, text: string): Uint8Array => {
-  const marked = `\uFEFF${text}`
-  if (old[0] === 0xff && old[1] === 0xfe) return Buffer.from(marked, "utf16le")
-  if (old[0] === 0xfe && old[1] === 0xff) return Buffer.from(marked, "utf16le").swap16()
-  return Buffer.from(old[0] === 0xef && old[1] === 0xbb ? marked : text)
-}
+/** Encodes the new text of a file, with a byte order mark if its old bytes had one. */
+const encodeLike = (old: Uint8Array, text: string): Uint8Array =>
+  Buffer.from(old[0] === 0xef && old[1] === 0xbb ? `\uFEFF${text}` : text)
 
 export interface Replacement {
   readonly location: string

@@ -1,21 +1,25 @@
 import { open } from "node:fs/promises"
 import { Effect } from "effect"
-import { decodeText } from "../../../core/base/decode-text.ts"
+import { decodeText, notUtf8 } from "../../../core/base/decode-text.ts"
 import { MAX_DEFINITION_BYTES, tooLarge } from "../../../core/model/resource.ts"
 import { CommandFailed, failed } from "../client/command-failed.ts"
 
 const CHUNK_BYTES = 2 ** 16
 
+interface InputOptions {
+  /** Gets each chunk in turn, and returns why the file is refused, or null. */
+  readonly check?: (chunk: Buffer) => string | null
+  readonly maxBytes?: number
+  readonly decode?: typeof decodeText
+}
+
 /**
  * Reads the text of a file that a command was given. The file may be a pipe, whose size nobody knows and which may never
  * end, so the limits apply while it is read. It never reads ahead, because a read that waits would keep the process alive.
- *
- * @param check gets each chunk in turn, and returns why the file is refused, or null
  */
 export const readInput = Effect.fnUntraced(function* (
   path: string,
-  check?: (chunk: Buffer) => string | null,
-  maxBytes = MAX_DEFINITION_BYTES,
+  { check, maxBytes = MAX_DEFINITION_BYTES, decode = decodeText }: InputOptions = {},
 ) {
   const attempt = <A>(call: () => Promise<A>) =>
     Effect.tryPromise({
@@ -36,7 +40,7 @@ export const readInput = Effect.fnUntraced(function* (
   const chunks: Array<Buffer> = []
   for (let size = 0; ;) {
     const { bytesRead } = yield* attempt(() => file.read(buffer))
-    if (bytesRead === 0) return decodeText(Buffer.concat(chunks))
+    if (bytesRead === 0) return decode(Buffer.concat(chunks)) ?? (yield* failed(`${path} ${notUtf8(path)}`))
     const chunk = Buffer.from(buffer.subarray(0, bytesRead))
     size += bytesRead
     const refusal = size > maxBytes ? tooLarge(maxBytes) : (check?.(chunk) ?? null)

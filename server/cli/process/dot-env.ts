@@ -5,14 +5,14 @@ import { readDotEnvIn } from "./read-dot-env.ts"
 
 const loaded = new Set<string>()
 
-/** Adds the variables of `./.env` that are not set yet to the environment. Returns warnings. */
-export const loadDotEnv = (): ReadonlyArray<string> => {
-  const { variables, warnings } = readDotEnvIn(".")
+/** Adds the variables of `./.env` that are not set yet to the environment. Returns what is wrong with it. */
+export const loadDotEnv = () => {
+  const { variables, warnings, problem } = readDotEnvIn(".")
   for (const [name, value] of variables) {
     if (process.env[name] === undefined) loaded.add(name)
     process.env[name] ??= value
   }
-  return warnings
+  return { warnings, problem }
 }
 
 const isSetting = (name: string): boolean => /^(?:BLOCKWATCHER|OTEL)_/.test(name) || isProxySetting(name)
@@ -21,10 +21,13 @@ const isSetting = (name: string): boolean => /^(?:BLOCKWATCHER|OTEL)_/.test(name
 export const followingDotEnv = (): ConfigProvider.ConfigProvider => {
   const atStart = ConfigProvider.fromEnv({ preserveEmptyStrings: true })
   const gained = ConfigProvider.make((path) =>
-    Effect.sync(() => {
+    Effect.gen(function* () {
       const name = path.join("_")
       const isOpen = process.env[name] === undefined || (process.env[name] === "" && loaded.has(name))
-      const value = isOpen && !isSetting(name) ? readDotEnvIn(".").variables.get(name) : undefined
+      if (!isOpen || isSetting(name)) return undefined
+      const { variables, problem } = readDotEnvIn(".")
+      if (problem !== undefined) yield* Effect.logError(problem)
+      const value = variables.get(name)
       return value === undefined ? undefined : ConfigProvider.makeValue(value)
     }),
   )
@@ -76,6 +79,7 @@ export const secretsOfSeeds = (directory: string) => {
   const entries = files.flatMap(({ variables }) => [...variables])
   return {
     secrets: Object.fromEntries(entries.filter(([name]) => !isSetting(name))),
+    problem: files.find(({ problem }) => problem !== undefined)?.problem,
     warnings: files.flatMap(({ folder, warnings }) => warnings.map((warning) => `in ${folder}, ${warning}`)),
   }
 }

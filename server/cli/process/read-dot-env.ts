@@ -1,7 +1,7 @@
 /* Reads a `.env` file. It imports no package, because the demo's first line waits for it. */
 import { lstatSync, readFileSync } from "node:fs"
 import { join } from "node:path"
-import { decodeText } from "../../../core/base/decode-text.ts"
+import { decodeText, notUtf8 } from "../../../core/base/decode-text.ts"
 
 /** One assignment, which can span lines if it is quoted, or else any one line. */
 const ENTRY =
@@ -10,6 +10,8 @@ const ENTRY =
 interface DotEnv {
   readonly variables: Map<string, string>
   readonly warnings: ReadonlyArray<string>
+  /** Why the file must not be used at all. It then has no variables. */
+  readonly problem?: string
   /** Whether a part that was not read may set a token of the API. */
   readonly mayHideToken?: boolean
   /** Whether a line that was not read may name the database. */
@@ -32,9 +34,8 @@ export const parseDotEnv = (content: string): DotEnv => {
       warnings.push(`.env line ${text.slice(0, match.index).split("\n").length} ${message}`)
     if (name === undefined) {
       if (!/^\s*(#|$)/.test(match[0])) warn("is ignored: expected NAME=value, with matching quotes if any")
-      const line = match[0].replaceAll("\0", "")
-      mayHideToken ||= /^[^#]*BLOCKWATCHER_(API_TOKEN|TOKENS_FILE)/.test(line)
-      mayHideDatabase ||= /^[^#]*BLOCKWATCHER_DATABASE_URL/.test(line)
+      mayHideToken ||= /^[^#]*BLOCKWATCHER_(API_TOKEN|TOKENS_FILE)/.test(match[0])
+      mayHideDatabase ||= /^[^#]*BLOCKWATCHER_DATABASE_URL/.test(match[0])
       continue
     }
     const value =
@@ -60,11 +61,15 @@ const hasEntry = (path: string): boolean => {
 
 /** Reads the `.env` of a directory. A file that is absent or unreadable has no variables. */
 export const readDotEnvIn = (directory: string): DotEnv => {
+  const path = join(directory, ".env")
   try {
-    return parseDotEnv(decodeText(readFileSync(join(directory, ".env"))))
+    const text = decodeText(readFileSync(path))
+    return text === null
+      ? { variables: new Map(), warnings: [], problem: `${path} ${notUtf8(path)}` }
+      : parseDotEnv(text)
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException
-    const exists = hasEntry(join(directory, ".env"))
+    const exists = hasEntry(path)
     // A folder of this name is usually a Python environment.
     const isAbsent = (code === "ENOENT" && !exists) || code === "EISDIR"
     return {

@@ -109,7 +109,8 @@ export const resourcesWith = Effect.fnUntraced(function* (
   monitors: ReadonlyArray<Seed> = [],
 ) {
   if (seeds.unread("list").length > 0) return yield* refused(seeds.unread("list"))
-  const { secrets, warnings } = secretsOfSeeds(seeds.directory)
+  const { secrets, warnings, problem } = secretsOfSeeds(seeds.directory)
+  if (problem !== undefined) return yield* new CommandFailed({ reason: problem })
   for (const warning of warnings) yield* Console.error(`blockwatcher: ${warning}`)
   const engine = yield* Effect.provide(offlineEngine, ConfigProvider.layerAdd(ConfigProvider.fromEnvRecord(secrets)))
   const resources = Context.get(engine, Resources)

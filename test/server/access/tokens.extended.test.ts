@@ -287,7 +287,7 @@ describe("a tokens file", () => {
       const files = {
         "a.yaml": "\uFEFF# ours\r\n- name: Zoë\r\n  scope: READ\r\n  token: 0123 \r\n",
         "b.json": `[\n\t{ "name": "Zoë", "scope": "read", "sha256": "${digest.toUpperCase()}" }, // hers\n]`,
-        tokens: Buffer.from('\uFEFF[{ "name": "Zoë", "scope": "read", "token": "0123", "sha256": null }]', "utf16le"),
+        tokens: '\uFEFF[{ "name": "Zoë", "scope": "read", "token": "0123", "sha256": null }]',
       }
       for (const [name, contents] of Object.entries(files)) {
         writeFileSync(join(folder, name), contents)

@@ -19,7 +19,8 @@ const open = Effect.fnUntraced(function* (directory: string) {
   const { requireDirectory } = yield* Effect.promise(() => import("../../runtime/offline.ts"))
   yield* requireDirectory(directory, "DIR")
   if (yield* SkipsSecrets) return {}
-  const { secrets, warnings } = secretsOfSeeds(directory)
+  const { secrets, warnings, problem } = secretsOfSeeds(directory)
+  if (problem !== undefined) return yield* failed(problem)
   for (const warning of warnings) yield* Effect.logWarning(warning)
   return secrets
 })

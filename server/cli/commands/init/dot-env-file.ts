@@ -1,6 +1,5 @@
 import { spawnSync } from "node:child_process"
 import { Console, Effect, FileSystem } from "effect"
-import { decodeText } from "../../../../core/base/decode-text.ts"
 import { CommandFailed } from "../../client/command-failed.ts"
 import { parseDotEnv } from "../../process/read-dot-env.ts"
 import { dotEnvFile, type Variable } from "../../files/new-files.ts"
@@ -16,7 +15,8 @@ const contentOf = (path: string) =>
     Effect.mapError(failure(`read ${path}`)),
   )
 
-const variablesIn = (content: Uint8Array) => parseDotEnv(decodeText(content)).variables
+// No command starts with a `.env` that is not UTF-8.
+const variablesIn = (content: Uint8Array) => parseDotEnv(new TextDecoder().decode(content)).variables
 
 export const readDotEnv = Effect.map(contentOf(".env"), variablesIn)
 
@@ -26,7 +26,7 @@ const onNewLine = (content: Uint8Array, text: string): string =>
 
 const ignoreInGit = Effect.gen(function* () {
   const content = yield* contentOf(".gitignore")
-  if (/^(?:\/|\*|\*\*\/)?\.env\*?\s*$/m.test(decodeText(content))) return
+  if (/^(?:\/|\*|\*\*\/)?\.env\*?\s*$/m.test(new TextDecoder().decode(content))) return
   yield* (yield* FileSystem.FileSystem).writeFileString(".gitignore", onNewLine(content, ".env\n"), { flag: "a" })
 })
 
@@ -37,7 +37,7 @@ export const addToDotEnv = Effect.fnUntraced(function* (variables: ReadonlyArray
   const text = onNewLine(content, dotEnvFile(variables).text)
   const result = variablesIn(Buffer.concat([content, Buffer.from(text)]))
   if (variables.some(({ name, value }) => result.get(name) !== value))
-    return yield* new CommandFailed({ reason: "cannot add to .env: close its open quote, or save it as UTF-8" })
+    return yield* new CommandFailed({ reason: "cannot add to .env: close its open quote" })
   yield* Effect.gen(function* () {
     const file = yield* files.open(".env", { flag: "a", mode: 0o600 })
     yield* files.chmod(".env", 0o600)

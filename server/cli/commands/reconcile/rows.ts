@@ -1,5 +1,6 @@
 /* Reads the rows of a ledger, as databases and spreadsheets export them. */
 import { Effect, Result } from "effect"
+import { decodeTable } from "../../../../core/base/decode-text.ts"
 import { oneLine } from "../../../../core/base/defang.ts"
 import { formatCount } from "../../../../core/base/format.ts"
 import { failed } from "../../client/command-failed.ts"
@@ -106,7 +107,7 @@ const parseRows = (
   if (text.trim() === "")
     return Result.fail(["is empty, as after an export that failed; if the ledger has no rows, write [] into it"])
   if (text.slice(0, 20).includes("\0"))
-    return Result.fail(["is not text; export the rows of a workbook or database as CSV, in UTF-8"])
+    return Result.fail(["is not text in UTF-8; export the rows of a workbook or database as CSV, and save it as UTF-8"])
   const rows: Array<LedgerRow> = []
   const tokens: Array<string | undefined> = []
   const headings = new Set<Heading>()
@@ -141,6 +142,7 @@ export const refusalOf = (path: string, problems: ReadonlyArray<string>) =>
 
 /** Reads the rows in a file or pipe, or in standard input for `-`. Rows with the same id are all kept. */
 export const readLedgerRows = Effect.fnUntraced(function* (path: string, named: NamedColumns = {}) {
-  const rows = parseRows(yield* readInput(fileOf(path), undefined, MAX_MEBIBYTES * 2 ** 20), named)
+  const text = yield* readInput(fileOf(path), { maxBytes: MAX_MEBIBYTES * 2 ** 20, decode: decodeTable })
+  const rows = parseRows(text, named)
   return Result.isSuccess(rows) ? rows.success : yield* refusalOf(path, rows.failure)
 })

@@ -1,4 +1,5 @@
 import { Effect } from "effect"
+import { decodeTable } from "../../../../core/base/decode-text.ts"
 import { oneLine } from "../../../../core/base/defang.ts"
 import { readExplorerLink } from "../../../../core/base/explorer-link.ts"
 import { isJson } from "../../../../core/base/list-text/json.ts"
@@ -75,7 +76,8 @@ export const readRows = (
   Array.from(steps)
   const { values, lines, column, separator, errors, gaps, otherJson } = result()
   if (otherJson !== null) return refuse("is JSON; turn it into rows of address, name and chain, as with jq and @csv")
-  if (values.length === 0 && !/[\da-z]{25}/i.test(text)) return refuse("has no addresses")
+  // The errors say more about a mistyped address, and about a file in another encoding.
+  if (values.length === 0 && !/[\da-z]{25}/i.test(text) && !text.includes("\0")) return refuse("has no addresses")
   if (errors.first.length + gaps.first.length > 0) return refuse(...errors.first, ...gaps.first)
   const plain = values.map((value, i) => ({
     written: (!isJson(text) && written.get(lines[i]!)) || value,
@@ -107,7 +109,7 @@ export const readRows = (
 }
 
 export const readRowsFile = Effect.fnUntraced(function* (path: string, isChain: IsChain) {
-  const { rows, problems } = readRows(yield* readInput(path, makeSizeCheck()), isChain)
+  const { rows, problems } = readRows(yield* readInput(path, { check: makeSizeCheck(), decode: decodeTable }), isChain)
   if (problems.length === 0) return rows
   return yield* failed([`${path} was refused, and nothing was written:`, ...problems].join("\n  "))
 })

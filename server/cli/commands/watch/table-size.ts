@@ -26,9 +26,7 @@ export const makeSizeCheck = (): ((chunk: Buffer) => string | null) => {
     if (finished[0]!.length > MAX_LINE_BYTES)
       return `has a line that ${tooLarge(MAX_LINE_BYTES)}; write one address in each line`
     unfinished = finished.pop()!
-    for (const raw of finished) {
-      // Without its zero bytes, UTF-16 shows the same addresses and separators.
-      const line = raw.replaceAll("\0", "")
+    for (const line of finished) {
       if (/^[\s,;"]*(?:$|#|\/\/)/.test(line)) continue
       lines++
       if (/[\da-z]{25}/i.test(line)) addressLines++

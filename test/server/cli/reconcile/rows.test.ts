@@ -35,7 +35,7 @@ const EXPORTS = {
   "sqlite3 -box": `┌──┬──┐\n│ ${table(" │ ", " │\n│ ").slice(0, -2)}└──┴──┘\n`,
   "sqlite3 -quote": `'id','block','asset','amount'\nX'${A.toUpperCase()}',7,NULL,'${LARGE}'\n'${B.toUpperCase()}',21000000,X'${TOKEN}',2500000\n`,
   "a spreadsheet": `\uFEFFsep=;\r\nDeposits, May\r\n;;;;\r\nNote;Payment ID;Block number;Amount (wei);Asset\r\n"a;\nb";${A};7,00;="${LARGE}"\r\n;${B};21.000.000;2 500 000;0x${TOKEN}\r\n`,
-  PowerShell: Buffer.from(`\uFEFF${table(",", "\r\n")}`, "utf16le"),
+  "Windows-1252, with an accent in the title": Buffer.from(`Einzahlungen März\r\n${table(",", "\r\n")}`, "latin1"),
   "two joined exports": table(",").replace(B, `id,block,asset,amount\n${B}`),
   "a JSON array": `[${FIRST},\n${SECOND}]`,
   row_to_json: `${FIRST}\n${SECOND}\n`,
@@ -73,6 +73,7 @@ const REFUSALS: ReadonlyArray<readonly [string, string, RegExp]> = [
   ["psql's timing above JSON", `Timing is on.\n[${FIRST}]\n`, /"Timing is on.".*psql -X/],
   ["psql's timing below JSON", `[${FIRST}]\nTime: 0.412 ms\n`, /"Time: 0.412 ms".*psql -X.*\(line 2\)/],
   ["the output of a failed export", "\n", /is empty/],
+  ["UTF-16", table(",").replaceAll(/./gs, "$&\0"), /save it as UTF-8/],
   ["a workbook", "PK\u0003\u0004\u0014\0\0", /workbook or database as CSV/],
 ]
 

@@ -34,7 +34,6 @@ describe("input that is too large", () => {
 
   it.live.each([
     ["rows", rows(11_000), /more than 10,000 addresses/],
-    ["rows in UTF-16", rows(11_000).replaceAll(/./gs, "$&\0"), /more than 10,000 addresses/],
     ["rows without addresses", "a,b\r".repeat(110_000), /more than 100,000 rows/],
     ["one line", `${addressOf(1)},`.repeat(60_000), /line that is larger/],
   ] as const)("is refused while it is read: %s", ([, text, reason]) =>

@@ -41,6 +41,7 @@ describe("the rows of --from", () => {
     [`${A},my, comma,1\n${B},Two,1`, /in double quotes/],
     [`{ "Vault": "${A}" }`, /jq/],
     [`${A},Tr\uFFFDsor,1`, /UTF-8/],
+    [`${A},Vault,1`.replaceAll(/./g, "$&\0"), /save the file as UTF-8/],
     ["", /no addresses/],
   ])("are refused in %j", (text, problem) => assert.match(read(text).problems.join(), problem))
 })

@@ -5,7 +5,7 @@ import { parse } from "../../../../../core/definitions/seeds/json.ts"
 import { problemText } from "../../../../../core/model/problem.ts"
 import { MAX_DEFINITION_BYTES, tooLarge } from "../../../../../core/model/resource.ts"
 import { problemsOfForeign } from "../../../../../core/plugin/config/decode-config.ts"
-import { decodeText } from "../../../../../core/base/decode-text.ts"
+import { decodeText, notUtf8 } from "../../../../../core/base/decode-text.ts"
 import { CommandFailed } from "../../../client/command-failed.ts"
 
 const FOLDERS = ["networks", "triggers", "monitors"] as const
@@ -88,7 +88,11 @@ const readFolder = Effect.fnUntraced(function* (root: string, folder: string) {
       const info = /\.json$/i.test(name) ? yield* fileSystem.stat(path) : null
       if (info?.type !== "File") source.notes.add("Left out: it is not a .json file.")
       else if (info.size > MAX_DEFINITION_BYTES) source.problems.push(`it ${tooLarge(MAX_DEFINITION_BYTES)}`)
-      else parseInto(source, decodeText(yield* fileSystem.readFile(path)))
+      else {
+        const text = decodeText(yield* fileSystem.readFile(path))
+        if (text === null) source.problems.push(`it ${notUtf8(source.file)}`)
+        else parseInto(source, text)
+      }
       return source
     }),
   )

@@ -1,4 +1,4 @@
-import { decodeText } from "../../../../../core/base/decode-text.ts"
+import { decodeTable } from "../../../../../core/base/decode-text.ts"
 import { isHexOrAddress } from "../../../../../core/base/list-text/cells.ts"
 import { isJson } from "../../../../../core/base/list-text/json.ts"
 import { readListText } from "../../../../../core/base/list-text/read.ts"
@@ -79,7 +79,7 @@ export const readUploaded = async (file: Blob): Promise<Pasted> => {
   if (buffer === null) return refused("could not be read; choose it again")
   const bytes = new Uint8Array(buffer)
   if (WORKBOOKS.has(bytes.subarray(0, 4).join())) return refused("is a workbook or an archive; save it as CSV")
-  const read = readAsSeed(decodeText(bytes))
+  const read = readAsSeed(decodeTable(bytes))
   return read.values.length + read.errors.length === 0 ? refused("has no values", ...read.notes) : read
 }
 
