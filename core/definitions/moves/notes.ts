@@ -1,6 +1,6 @@
 /*
  * What is remembered about monitors that move between networks. A note is stored as a seed record, so that it commits with
- * its change and reaches every process. It has no path and an id that no resource can have, so 0.9.0 ignores it.
+ * its change and reaches every process. It has no path and an id that no resource can have.
  */
 import type { Cursor } from "../../model/cursor.ts"
 import type { SeedRecord } from "../../storage/stored.ts"

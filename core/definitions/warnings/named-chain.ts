@@ -30,5 +30,5 @@ export const chainDoubt = (plugins: Plugins["Service"], network: NamedNetwork, p
       ? `${what} is not known; leave it out if the network "${network.id}" reads that chain`
       : `${what} names another chain than the network "${network.id}" reads; if you mean that chain, choose its network`
   const canTell = plugins.source(network.module)?.readsChain !== undefined
-  return { text, isOther: canTell && verdict !== "maybe", isLink: prefix === undefined }
+  return { text, isOther: canTell && verdict !== "maybe" }
 }

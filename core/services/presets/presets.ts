@@ -169,8 +169,7 @@ export const inspect = Effect.fnUntraced(function* (
     return yield* refuse(`'${oneLine(written, 100)}' ${fault}`)
   }
   const doubt = chainDoubt(plugins, network, written)
-  // Releases before 0.5.0 took any explorer's link.
-  if (doubt?.isOther && !doubt.isLink) return yield* refuse(doubt.text)
+  if (doubt?.isOther) return yield* refuse(doubt.text)
   const inspection = yield* unlessStalled(source.inspect(address, { brief: false, ...options }))
   return doubt === null ? inspection : { ...inspection, notes: [doubt.text, ...inspection.notes] }
 }, Effect.scoped)

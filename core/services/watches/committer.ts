@@ -23,7 +23,7 @@ import type { makeMonitorGenerator, MonitorGenerator } from "./monitor-generator
 /** The most addresses in one commit. Other changes wait for it. */
 const BATCH = 50
 /** How long an address may wait for its first inspection before that is a fault. */
-export const OVERDUE_MS = 600_000
+const OVERDUE_MS = 600_000
 /** How many inspections of an address that has its monitors must fail in a row before that is a fault. */
 const OUTDATED_AFTER = 4
 /** How often refused choices are tried again. The cause may pass, such as a list that is missing. */

@@ -18,7 +18,6 @@ import { countPast, type Firing, isWhollyCounted, makeFiringFinder } from "./noi
 import { NetworkProgress, type AddressProgress } from "./progress.ts"
 import { type Due, makeRefresher } from "./refresh/refresher.ts"
 import type { WatchTarget } from "./targets.ts"
-import { makeUnattendedCheck } from "./unattended.ts"
 import { makeMonitorGenerator } from "./monitor-generator.ts"
 
 /** How many backtests in a row may miss blocks before their monitors stay as they are. */
@@ -58,7 +57,6 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
   const firingFinder = makeFiringFinder(catalog, network)
   const progress = new NetworkProgress()
   const { addresses, values } = progress
-  const reportUnattended = yield* makeUnattendedCheck(targets)
   const committer = yield* makeCommitter({
     network,
     targets,
@@ -160,7 +158,6 @@ export const makeNetworkDeriver = Effect.fnUntraced(function* (
       yield* attempts.advance<never>()
       addresses.clear()
       refresher.forget()
-      yield* reportUnattended
       return yield* committer.commitAdoptions()
     }
     const now = yield* Clock.currentTimeMillis

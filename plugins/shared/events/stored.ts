@@ -16,7 +16,7 @@ const LastPage = Schema.Struct({
 export type LastPage = typeof LastPage.Type
 
 export const RECORDS = {
-  /** The last page that was emitted, by which a recreated stream is recognised. Release 0.11.0 ignores it. */
+  /** The last page that was emitted, by which a recreated stream is recognised. */
   lastPage: jsonFormat("last-page", LastPage),
   /** The position of that page, if it had other events after a fall. The network is refused while this record exists. */
   recreated: format(RECREATED_KEY, BlockNumberText),

@@ -93,7 +93,7 @@ export const makeEventReader = ({ id: monitor, selector }: Interest<Selector>, m
   const element = ({ id, json, roundedId }: Element, cursor: Cursor): SourceEvent | null => {
     const key = keyOf(id)
     const values = read(json)
-    // A mark begins with the rounded one, which release b9a265bb looks for after a downgrade.
+    // Release b9a265bb stored only the rounded mark. Stored exact marks begin with it.
     const marks = values.map(({ tag, text, roundedText }) => {
       const mark = `${tag}:${digest(roundedText, 16)}`
       return { rounded: mark, exact: `${mark}${text === roundedText ? "" : digest(text, 16)},` }

@@ -64,7 +64,7 @@ const Memory = Schema.Struct({
    * What the contract's past has shown about its settings: see `SettingsPast`. Release 0.5.0 did not store it.
    */
   settings: Schema.optionalKey(RememberedSettings),
-  /** The same for its unfamiliar controllers, by address. Release 0.8.0 did not store it, and drops it. */
+  /** The same for its unfamiliar controllers, by address. Release 0.8.0 did not store it. */
   controllerSettings: Schema.optionalKey(Schema.Record(Schema.String, RememberedSettings)),
   /** The accounts that may become contracts. Release 0.6.0 did not store them. */
   undeployed: Schema.optionalKey(Addresses),
@@ -72,7 +72,7 @@ const Memory = Schema.Struct({
   access: Schema.optionalKey(Schema.Record(Schema.String, Access)),
   /** The controllers of the first inspection. */
   named: Addresses,
-  /** The grants of roles. Release 0.7.0 did not store them, and drops them. */
+  /** The grants of roles. Release 0.7.0 did not store them. */
   grants: Schema.optionalKey(KnownGrants),
   /** The address and its controllers, except those whose holders of roles were never listed. */
   withRoles: Addresses,

@@ -33,9 +33,10 @@ describe("add", () => {
       assert.include(yield* add(`https://app.safe.global/home?safe=gno:${token} --yes`, 1), "names another chain")
       assert.include(yield* add(`eth:${token} ${trusting}`, 1), "names another chain")
       assert.include(yield* add(`nosuch:${token} --yes`, 1), "leave it out")
-      assert.isEmpty(files("monitors"))
-      const text = yield* add(`https://basescan.org/address/${token} --preset owner-changed`)
+      const text = yield* add(`https://basescan.org/address/${token} --preset owner-changed`, 1)
       assert.include(text, 'basescan.org names another chain than the network "n" reads')
+      assert.isEmpty(files("monitors"))
+      yield* add(`https://etherscan.io/address/${token} --preset owner-changed`)
       assert.include(yield* add(`eth:${token} --preset owner-changed`), "already in")
     }),
   )
