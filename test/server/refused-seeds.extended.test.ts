@@ -57,6 +57,8 @@ describe("a server does not start", () => {
     ["monitors/off.jsonc", '// { "id": "m" }', "write [] in it"],
     ["routes/caddy.json", '{ "handle": [] }', "move the file out of routes/"],
     ["routes/broken.json", "{ nope", "invalid JSON"],
+    ["sinks/copied.json", '```json\n{ "id": "x" }\n```', "remove the lines of ```"],
+    ["sinks/nan.json", '{ "id": "x", "confirmations": NaN }', "JSON has no NaN or Infinity"],
     ["watches/w.yaml", "id: w", "addresses"],
     ["silences", "a file", "move it out of the seeds directory"],
     ["sinks/twice.json", '{ "id": "x", "id": "y", "module": "log", "config": {} }', "remove one"],

@@ -43,7 +43,7 @@ export const parse = (text: string): ParsedFile => {
             })
         },
         onError: (code, offset) => {
-          throw new Unreadable(offset, describe(code))
+          throw new Unreadable(offset, describe(code, text.slice(offset, offset + 9)))
         },
       },
       options,
@@ -60,10 +60,18 @@ export const parse = (text: string): ParsedFile => {
   return { documents: values.map((value) => ({ value: structuredClone(value), offsetOf })), errors: [], warnings }
 }
 
-const describe = (code: ParseErrorCode): string => {
+/** What to do about a word or sign that JSON does not have. */
+const adviceFor = (found: string): string => {
+  if (found.startsWith("```")) return "remove the lines of ``` that were copied with it"
+  if (/^(?:NaN|Infinity)\b/.test(found)) return "JSON has no NaN or Infinity, so write a number"
+  return 'put keys and text in straight double quotes (")'
+}
+
+/** @param found the text from the error on */
+const describe = (code: ParseErrorCode, found: string): string => {
   const words = printParseErrorCode(code)
     .replaceAll(/\B[A-Z]/g, " $&")
     .toLowerCase()
-  const hint = words === "invalid symbol" ? '; put keys and text in straight double quotes (")' : ""
+  const hint = words === "invalid symbol" ? `; ${adviceFor(found)}` : ""
   return `invalid JSON: ${words}${hint}`
 }
