@@ -6,8 +6,8 @@ import { isPlainObject, type PlainObject } from "../../core/model/input.ts"
 import { Resources } from "../../core/services/resources.ts"
 import type { GraphqlContext } from "./builder.ts"
 import { defined } from "./input.ts"
-import { missingKeysOf, withoutUnsetKeys } from "./missing-variables.ts"
-import type { Verb } from "./plugin-inputs/input-types.ts"
+import { missingKeysOf, unsetPathsOf, withoutUnsetKeys } from "./missing-variables.ts"
+import { fieldNameOf, type Verb } from "./plugin-inputs/input-types.ts"
 
 /** The input of a put or an update. */
 export interface ResourceInput extends PlainObject {
@@ -50,6 +50,29 @@ const respell = Effect.fnUntraced(function* (
   return { ...keys, selector: value }
 })
 
+const kindOfSelector = ({ selector }: PlainObject) => (isPlainObject(selector) ? selector["kind"] : undefined)
+
+/** Spells the paths of unset variables as `respell` spelled the `keys`: `select.evm_rpc.event.abi` is `selector.abi`. */
+const unsetPathsIn = (input: ResourceInput, keys: PlainObject): ReadonlyArray<string> => {
+  const kind = kindOfSelector(keys)
+  const underKind = typeof kind === "string" ? `${fieldNameOf(kind)}.` : ""
+  return unsetPathsOf(input).map((path) =>
+    path
+      .replace(/^plugin\.\w+\./, "config.")
+      .replace(
+        /^select\.\w+\.(.+)/,
+        (_, rest: string) => `selector.${rest.startsWith(underKind) ? rest.slice(underKind.length) : rest}`,
+      ),
+  )
+}
+
+/** Refuses the unset variables at these paths. GraphQL drops their keys, so a forgotten one would erase a stored value. */
+export const refuseUnset = (resource: string, paths: ReadonlyArray<string>): Effect.Effect<void, Refused> => {
+  const message = "has an unset variable; give it a value, or null for the default"
+  const problems = paths.map((path) => ({ path, message }))
+  return problems.length > 0 ? Effect.fail(new Refused({ resource, problems })) : Effect.void
+}
+
 /** Nested inputs in which null means absent. JSON values (`config`, `selector`) are passed on unchanged. */
 const NESTED = new Set(["gate", "retry", "throttle", "aggregate", "match"])
 
@@ -57,8 +80,8 @@ const NESTED = new Set(["gate", "retry", "throttle", "aggregate", "match"])
 const isNoCondition = (value: unknown) => value === null || (isPlainObject(value) && Object.keys(value).length === 0)
 
 /**
- * Converts the input of a put to a definition. A field that is null counts as omitted. A matcher that missing variables
- * leave empty is refused.
+ * Converts the input of a put to a definition. A field that is null counts as omitted. An unset variable is refused, and
+ * so is a matcher that null variables leave empty.
  */
 export const toDefinition = Effect.fnUntraced(function* (
   context: GraphqlContext,
@@ -66,15 +89,27 @@ export const toDefinition = Effect.fnUntraced(function* (
   input: ResourceInput,
 ) {
   const { id, match } = input
+  const keys: PlainObject = yield* respell(context, "put", kind, input)
+  yield* refuseUnset(`${kind} "${id}"`, unsetPathsIn(input, keys))
   if (isPlainObject(match) && Object.values(match).every(isNoCondition)) {
     const message = "has a variable without a value, so every monitor would be selected; set it, or write match: {}"
     const problems = missingKeysOf(match).map((key) => ({ path: `match.${key}`, message }))
     if (problems.length > 0) return yield* new Refused({ resource: `${kind} "${id}"`, problems })
   }
-  const keys: PlainObject = yield* respell(context, "put", kind, input)
   return Record.map(defined(keys), (value, key) => (NESTED.has(key) && isPlainObject(value) ? defined(value) : value))
 })
 
-/** Converts the input of an update, and keeps its nulls. */
-export const toUpdate = (context: GraphqlContext, kind: DefinedKind, input: ResourceInput) =>
-  respell(context, "update", kind, { ...input, ...withoutUnsetKeys(input) })
+/**
+ * Converts the input of an update, and keeps its nulls. A selector of another kind replaces the stored one, so it has no
+ * value to keep for an unset variable, and is refused as in a put.
+ */
+export const toUpdate = Effect.fnUntraced(function* (context: GraphqlContext, kind: DefinedKind, input: ResourceInput) {
+  const keys: PlainObject = yield* respell(context, "update", kind, { ...input, ...withoutUnsetKeys(input) })
+  const unset = unsetPathsIn(input, keys).filter((path) => path.startsWith("selector."))
+  if (unset.length > 0 && kindOfSelector(keys) !== undefined) {
+    const [stored] = yield* Resources.use((resources) => resources.monitorsById([input.id]))
+    if (stored !== undefined && stored.selector["kind"] !== kindOfSelector(keys))
+      yield* refuseUnset(`${kind} "${input.id}"`, unset)
+  }
+  return keys
+})

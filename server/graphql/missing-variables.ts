@@ -2,8 +2,8 @@
  * Finds the keys of an input whose variable is missing, which means unset or null. A resolver's arguments do not tell a
  * forgotten `address: $token` from an address that was left out to select every contract.
  *
- * A put refuses such a variable in a selector's filter, and one that leaves a `match` empty. An unset one still widens a
- * `match` that has another key, and an update that changes the selector's `kind`.
+ * A put refuses every unset variable. A null one means the default, unless it is in a selector's filter or leaves a `match`
+ * empty. An update keeps the key of an unset variable.
  */
 import { Record } from "effect"
 import { type GraphQLSchema, Kind, type ValueNode } from "graphql"
@@ -46,6 +46,14 @@ export const notingMissingVariables = (schema: GraphQLSchema): GraphQLSchema => 
 
 /** The keys of an input's object whose variable is missing. A copy of the object has none. */
 export const missingKeysOf = (input: PlainObject): ReadonlyArray<string> => [...(missing.get(input)?.keys() ?? [])]
+
+/** The paths of all keys in an input whose variable is unset, as the operation spells them. */
+export const unsetPathsOf = (input: unknown): ReadonlyArray<string> => {
+  if (!isPlainObject(input) && !Array.isArray(input)) return []
+  const own = [...(missing.get(input) ?? [])].flatMap(([key, how]) => (how === "unset" ? [key] : []))
+  const nested = Object.entries(input).flatMap(([key, value]) => unsetPathsOf(value).map((path) => `${key}.${path}`))
+  return [...own, ...nested]
+}
 
 /** Omits the keys whose variable is unset. A JSON literal has them as nulls, with which an update would reset them. */
 export const withoutUnsetKeys = (input: PlainObject): PlainObject =>

@@ -31,7 +31,7 @@ builder.scalarType("BigInt", {
   parseLiteral: (node) => toBigInt(node.kind === Kind.INT || node.kind === Kind.STRING ? node.value : null, node),
 })
 
-/** Reads a JSON literal. An unset variable is null, so that a put refuses a forgotten `address: $token`. */
+/** Reads a JSON literal. An unset variable is null, and missing-variables.ts tells the two apart. */
 const literal = (node: ValueNode, variables: Readonly<Record<string, unknown>> | null | undefined): Json => {
   switch (node.kind) {
     case Kind.NULL:

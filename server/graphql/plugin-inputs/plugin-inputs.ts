@@ -69,7 +69,7 @@ const NON_FILTERS = new Map([
   ["solana-rpc", ["include", "long_window", "trusted"]],
 ])
 
-/** Makes a put pass on a filter with a missing variable as null, so that it is refused as it is in `selector`. */
+/** Makes a put pass on a filter whose variable is null, so that it is refused as it is in `selector`. */
 const keepingFilters = (source: string, option: Option): Option => ({
   ...option,
   read: (input, verb) =>

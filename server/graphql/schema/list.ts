@@ -4,8 +4,10 @@ import type { ListDefinition } from "../../../core/model/resource.ts"
 import type { ListSummary } from "../../../core/services/resources/lists.ts"
 import { Resources } from "../../../core/services/resources.ts"
 import { builder } from "../builder.ts"
+import { refuseUnset } from "../definition.ts"
 import { toGraphQLError } from "../errors.ts"
 import { type InputFields, MAX_LIST_PAGE } from "../input.ts"
+import { unsetPathsOf } from "../missing-variables.ts"
 import { arg, mutation } from "../mutation.ts"
 
 const PAGE = 1000
@@ -81,8 +83,13 @@ mutation("putList", {
     "Creates a list, or replaces everything in it; `changeList` adds and removes single values. INVALID if a value does not fit a monitor that uses it.",
   args: { input: arg({ type: ListInput, description: "The list with all its members." }) },
   addsTo: ({ input }) => [input.id],
-  resolve: ({ input: { id, values, ifRevision } }) =>
-    Resources.use((resources) => resources.putList({ id, values }, ifRevision == null ? {} : { ifRevision })),
+  resolve: ({ input }) => {
+    const { id, values, ifRevision } = input
+    return Effect.andThen(
+      refuseUnset(`list "${id}"`, unsetPathsOf(input)),
+      Resources.use((resources) => resources.putList({ id, values }, ifRevision == null ? {} : { ifRevision })),
+    )
+  },
 })
 
 mutation("changeList", {

@@ -41,6 +41,46 @@ const put = (selection: Selection, spell = typed) =>
 const TOKEN: Selection = ["evm_rpc", "event", `address: $v, ${EVENT}`, "JSON"]
 
 describe("a variable without a value", () => {
+  it.live("is refused anywhere in a put if it is unset, and means the default if it is null", () =>
+    Effect.gen(function* () {
+      const api = yield* start
+      const monitor = `id: "x", network: "x", selector: { kind: "block" }`
+      const config = `chain_id: 1, url: "${NOWHERE}", confirmations: $v`
+      for (const [kind, name, keys, type, path] of [
+        ["monitor", "putMonitor", `${monitor}, predicate: $v`, "String", "predicate"],
+        ["monitor", "putMonitor", `${monitor}, gate: { type: MAX_ONCE, window: "1m", by: $v }`, "String", "gate.by"],
+        ["sink", "putSink", 'id: "x", plugin: { log: {} }, confirmations: $v', "JSON", "confirmations"],
+        ["network", "putNetwork", `id: "x", plugin: { evm_rpc: { ${config} } }`, "JSON", "config.confirmations"],
+        [
+          "route",
+          "putRoute",
+          'id: "x", match: { monitors: $v, networks: ["x"] }, sinks: ["x"]',
+          "[ID!]",
+          "match.monitors",
+        ],
+      ] as const) {
+        const mutation = `mutation ($v: ${type}) { ${name}(input: { ${keys} }) { id } }`
+        const before = yield* api.read(kind)
+        const [error] = (yield* api.send(mutation)).errors
+        assert.deepStrictEqual(yield* api.read(kind), before)
+        assert.strictEqual(error?.extensions?.code, "INVALID")
+        assert.include(error?.message, `${path}: has an unset variable`)
+        assert.deepStrictEqual((yield* api.send(mutation, { v: null })).errors, [])
+      }
+      const list = 'mutation ($v: String) { putList(input: { id: "x", values: [], ifRevision: $v }) { id } }'
+      assert.include((yield* api.send(list)).errors[0]?.message, "ifRevision: has an unset variable")
+    }),
+  )
+
+  it.live("is refused if it is unset in an update that replaces the selector", () =>
+    Effect.gen(function* () {
+      const api = yield* start
+      const select = '{ evm_rpc: { call: { address: $v, function: "function pause()" } } }'
+      const update = `mutation ($v: JSON) { updateMonitor(input: { id: "x", select: ${select} }) { id } }`
+      assert.include((yield* api.send(update)).errors[0]?.message, "selector.address: has an unset variable")
+    }),
+  )
+
   it.live("is refused in a filter of select as in selector, for every source", () =>
     Effect.gen(function* () {
       const api = yield* start
@@ -86,7 +126,7 @@ describe("a variable without a value", () => {
     }),
   )
 
-  it.live("omits a key that does not filter, and other nulls and updates keep their meaning", () =>
+  it.live("omits a key that does not filter if it is null, and other nulls and updates keep their meaning", () =>
     Effect.gen(function* () {
       const api = yield* start
       const accepted: ReadonlyArray<Selection> = [
@@ -96,14 +136,16 @@ describe("a variable without a value", () => {
         ["solana_rpc", "token_balance", `${OWNER}, include: $v`, "[SelectSolanaRpcTokenBalanceInclude!]"],
       ]
       for (const selection of accepted) {
-        for (const variables of UNSET_OR_NULL)
-          assert.deepStrictEqual((yield* api.send(put(selection), variables)).errors, [])
+        assert.deepStrictEqual((yield* api.send(put(selection), { v: null })).errors, [])
         yield* api.resources.deleteMonitor("m")
       }
       const kinds = `mutation ($event: SelectEvmRpcEventInput, $call: SelectEvmRpcCallInput) {
         putMonitor(input: { id: "any", network: "x", select: { evm_rpc: { event: $event, call: $call } } }) { id }
       }`
-      assert.deepStrictEqual((yield* api.send(kinds, { event: { event: PAUSED, address: null } })).errors, [])
+      assert.deepStrictEqual(
+        (yield* api.send(kinds, { event: { event: PAUSED, address: null }, call: null })).errors,
+        [],
+      )
 
       yield* api.send(put(TOKEN), { v: VAULT })
       const update = put(TOKEN).replace("putMonitor", "updateMonitor")
@@ -126,7 +168,6 @@ describe("a variable without a value", () => {
             const { errors } = yield* api.send(putWith(keys), variables)
             assert.include(errors[0]?.message ?? "accepted", `match.${keys.split(":")[0]}`)
           }
-          assert.deepStrictEqual((yield* api.send(putWith('monitors: $v, networks: ["x"]'), variables)).errors, [])
         }
       }
       for (const match of [{}, { monitors: null }]) yield* api.put("silence", { match, until: FAR_FUTURE })
