@@ -86,7 +86,7 @@ export class NotReplayable extends Schema.TaggedError<NotReplayable>()("NotRepla
 export class StalePosition extends Schema.TaggedError<StalePosition>()("StalePosition", {
   /** The position after the gap. Pass it as `after` to go on without the missing items. */
   oldest: Schema.String,
-  /** For a strict subscription: the networks that have a gap. */
+  /** The networks that have a gap. A subscription with `strict: false` is not told them. */
   networks: Schema.optionalKey(Schema.Array(Schema.String)),
   /** After a restore: forget each network's matches after the cursor. `position` is the one to store with that. */
   resets: Schema.optionalKey(

@@ -98,6 +98,7 @@ describe("a subscription over WebSocket", () => {
       monitor: "transfers",
       kinds: ["MatchEmitted", "MatchRetracted", "CheckpointAdvanced"],
       after: "0",
+      strict: true,
     })
     await feed.close()
   })
@@ -106,7 +107,11 @@ describe("a subscription over WebSocket", () => {
     server.engine.publish(emitted(1))
     const feed = subscribe(server.url, `subscription { feed(after: "0", checkpoints: false) { position } }`)
     assert.deepEqual(await feed.next(), { feed: { position: "p1" } })
-    assert.deepEqual(server.engine.calls[0]?.input, { kinds: ["MatchEmitted", "MatchRetracted"], after: "0" })
+    assert.deepEqual(server.engine.calls[0]?.input, {
+      kinds: ["MatchEmitted", "MatchRetracted"],
+      after: "0",
+      strict: true,
+    })
     await feed.close()
   })
 

@@ -51,7 +51,10 @@ export interface FeedRequest {
   readonly kinds?: ReadonlyArray<FeedItem["_tag"]> | undefined
   /** Where to start: `"0"` for the oldest retained item, or an item's `position`. The default, null, starts now. */
   readonly after?: string | null | undefined
-  /** Also fails if items were trimmed in a network that the position does not name, such as one created since. */
+  /**
+   * Whether it also fails if items were trimmed in a network that the position does not name, such as one created since.
+   * The default is true. With false, such a network is read from its oldest retained item.
+   */
   readonly strict?: boolean
   /** @internal Marks the positions as this monitor's, and refuses a position that is marked as another's. */
   readonly positionsOf?: string

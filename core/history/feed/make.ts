@@ -25,7 +25,7 @@ import { markedFor, ofAnotherMonitor } from "./monitor-mark.ts"
 import { alertsPage } from "./open-alerts.ts"
 import { type ItemFilter, itemFilter } from "./item-filter.ts"
 import { aheadOf, decodePosition, encodePosition, newestOf, OLDEST } from "./position.ts"
-import { oldestOf, stalenessWithResets, withNarrowWaivers } from "./staleness.ts"
+import { oldestOf, stalenessWithResets, withNarrowWaivers, withWaiversOfPaging } from "./staleness.ts"
 import { matchHistory } from "./match-history.ts"
 import { runPoller, runReader } from "./reader.ts"
 import { RecentPages } from "./recent-pages.ts"
@@ -103,7 +103,7 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, definit
     }
     const token = decodePosition(after, filter)
     if (token instanceof InvalidPosition) return yield* token
-    const positions = markedFor(positionsOf, withNarrowWaivers(token.positions, states))
+    const positions = markedFor(positionsOf, withNarrowWaivers(withWaiversOfPaging(token), states))
     const refusal =
       ofAnotherMonitor(positionsOf, token.positions) ??
       stalenessWithResets(positions, filter, states) ??
@@ -122,7 +122,7 @@ export const makeFeed = Effect.fnUntraced(function* (limits: FeedLimits, definit
     ]
     const filter = {
       ...itemFilter({ ...request, database: storage.databaseId }, kinds, catalog.monitors),
-      strict: request.strict === true,
+      strict: request.strict !== false,
     }
     const accepted: Acceptance = {
       checkpointsAfter: wanted.includes("CheckpointAdvanced") ? announcements.version : null,

@@ -28,7 +28,7 @@ import {
   type Positions,
   positionsBefore,
 } from "./position.ts"
-import { staleness } from "./staleness.ts"
+import { owedAfter, staleness, withWaiversOfPaging } from "./staleness.ts"
 import { awaitSlice } from "./time-slices.ts"
 import { matchView } from "./view.ts"
 
@@ -194,12 +194,11 @@ export const matchesPage = Effect.fn("Feed.matches")(function* (given: MatchesRe
   const page = yield* (isLast ? lastPage : firstPage)(request, monitors, { after: after.positions, upTo })
 
   if (after.positions.size > 0) {
-    const filter = itemFilter(
-      request,
-      after.bound !== null && !isLast && showsSpared(request) ? [] : ["match"],
-      monitors,
-    )
-    const stale = staleness(after.positions, filter, yield* storage.feedStates(network, after.positions))
+    const kinds = after.bound !== null && !isLast && showsSpared(request) ? [] : (["match"] as const)
+    const filter = { ...itemFilter(request, kinds, monitors), strict: true }
+    const positions = withWaiversOfPaging(after)
+    const owed = new Map(ends.map(({ network: id }) => [id, owedAfter(positions, filter, id)!]))
+    const stale = staleness(positions, filter, yield* storage.feedStates(network, owed))
     if (stale !== null) return yield* stale
   }
   return page

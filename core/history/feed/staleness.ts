@@ -11,14 +11,14 @@
  * oldest item. For example, a reader is at 120 in mainnet and at 45 in base, and mainnet's matches are trimmed up to 150.
  * `oldest` keeps 45 for base, and has no position for mainnet.
  *
- * A network in which a reader has no position is read from its oldest item, and its trims are no gap. A *strict* reader is
- * told of those too, unless its token has a *waiver*, which accepts the network's trims up to some position.
+ * A network in which a reader has no position is read from its oldest item. Its trims are a gap too, unless the token has a
+ * *waiver*, which accepts the network's trims up to some position. Only a reader that is not *strict* accepts them all.
  */
 import type { FeedState } from "../../storage/feed-item.ts"
 import { StalePosition } from "../../definitions/error.ts"
 import { crossed, crossingOf, mustCross, withoutNetwork } from "./across-restore.ts"
 import { type ItemFilter, wouldShow } from "./item-filter.ts"
-import { encodePosition, type Positions } from "./position.ts"
+import { encodePosition, type Positions, type Token } from "./position.ts"
 
 /**
  * The name under which a token keeps a network's waiver among its positions. No network can have this name.
@@ -40,6 +40,12 @@ export const owedAfter = (positions: Positions, { strict }: ItemFilter, network:
 }
 
 const lastTrimOf = ({ trims }: FeedState): number => trims.reduce((last, trim) => Math.max(last, trim.position), 0)
+
+/** The positions of a token. Paging reads each network that it has yet to reach from its oldest item, so it waives those. */
+export const withWaiversOfPaging = ({ positions, bound }: Token): Positions => {
+  const unreached = [...(bound ?? [])].filter(([network]) => !positions.has(network))
+  return new Map([...positions, ...unreached.map(([network, end]) => [waiverOf(network), end] as const)])
+}
 
 /** Lowers each waiver to the last trim so far, so that a subscriber which starts now is told of any later one. */
 export const withNarrowWaivers = (positions: Positions, states: ReadonlyArray<FeedState>): Positions => {

@@ -176,9 +176,10 @@ builder.subscriptionFields((t) => {
         }),
         strict: t.arg.boolean({
           required: false,
+          defaultValue: true,
           description:
-            "True also gives STALE_POSITION if items were pruned in a network that is newer than the position. " +
-            "Otherwise that network is read from its oldest retained item.",
+            "Gives STALE_POSITION also if items were pruned in a network that is newer than the position. " +
+            "With false, that network is read from its oldest retained item.",
         }),
       },
       subscribe: (_, args, context) => {

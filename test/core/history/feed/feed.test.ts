@@ -191,6 +191,36 @@ describe("a stale position", () => {
     ),
   )
 
+  it.effect("includes a position from before a network existed, for a subscription and for a page", () =>
+    run((table) =>
+      Effect.gen(function* () {
+        table.append("a", "match", "a1")
+        const pageAfter = (after: string | null) => Feed.use((feed) => feed.matches({ after }))
+        const after = (yield* pageAfter(null)).endCursor
+        for (const id of ["b1", "b2", "b3"]) table.append("b", "match", id)
+        table.trim("b", 2)
+        for (const stale of [yield* refused({ after }), yield* Effect.flip(pageAfter(after))]) {
+          if (stale._tag !== "StalePosition") return assert.fail(stale._tag)
+          assert.deepStrictEqual((yield* take({ kinds: items, after: stale.oldest }, 1)).map(short), ["+b3"])
+          assert.lengthOf((yield* pageAfter(stale.oldest)).items, 1)
+        }
+        assert.deepStrictEqual((yield* take({ kinds: items, after, strict: false }, 1)).map(short), ["+b3"])
+      }),
+    ),
+  )
+
+  it.effect("does not include the cursor of a page, for what was trimmed before paging reached a network", () =>
+    run((table) =>
+      Effect.gen(function* () {
+        for (const id of ["a1", "b1", "b2"]) table.append(id[0]!, "match", id)
+        table.trim("b", 1)
+        const after = (yield* Feed.use((feed) => feed.matches({ first: 1 }))).endCursor
+        assert.lengthOf((yield* Feed.use((feed) => feed.matches({ after }))).items, 1)
+        assert.deepStrictEqual((yield* take({ kinds: items, after }, 1)).map(short), ["+b2"])
+      }),
+    ),
+  )
+
   it.effect("ends a stream whose reader rested until trimming overtook it", () =>
     run(
       (table) =>
