@@ -85,6 +85,13 @@ export const SHOWN: unique symbol = Symbol.for("blockwatcher/shown")
 /** For fields that a selector lacks, by path: what to do to get them. Shown when an expression uses one. */
 export type FieldHints = { readonly [path: string]: string }
 
+/** The type of the field at a path such as `["args", "to"]`, or undefined if there is no such field. */
+export const fieldTypeAt = (fields: RecordType, path: ReadonlyArray<string>): FieldType | undefined =>
+  path.reduce<FieldType | undefined>(
+    (type, key) => (type?.kind === "record" && Object.hasOwn(type.fields, key) ? type.fields[key] : undefined),
+    fields,
+  )
+
 /** How a plugin parses and formats addresses. Events and match ids use the canonical form. */
 export interface AddressFormat {
   /**

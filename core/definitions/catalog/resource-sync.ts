@@ -42,7 +42,7 @@ export const monitorEntry = (
   const active =
     plugin === undefined
       ? Result.fail([{ path: "network", message: whyMissing(plugins, "source", network?.module ?? "") }])
-      : compileMonitor(plugin, definition, new MonitorLists(catalog.lists, definition.network))
+      : compileMonitor(plugin, definition, new MonitorLists(catalog.lists, definition.network), matchRevision)
   const extensions = plugin && active._tag === "Failure" ? extensionsAskedFor(plugin, definition.selector) : []
   const entry: MonitorEntry = {
     stored: { ...stored, definition: withSharedSelector(definition) },

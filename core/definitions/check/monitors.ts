@@ -1,14 +1,15 @@
 /*
  * Checks and compiles a monitor, and decides whether an edit lets it keep running.
  *
- * A monitor's *match revision* covers what it matches, such as its selector, predicate and gate, but not its sinks or its
- * wording. An enabled monitor whose match revision stays the same *continues*, and any other starts afresh. For example, a
+ * A monitor's *match revision* covers what it matches, such as its selector, predicate and gate, but not its sinks, wording
+ * or spelling. An enabled monitor whose match revision stays the same *continues*, and any other starts afresh. For example, a
  * monitor has run since block 100, and is edited at block 500. With another sink, its `effectiveFrom` stays at block 100.
  * With another predicate, that becomes null until its next batch.
  *
  * A stored monitor is *suspended* if it uses an extension of another plugin and does not compile, as when that plugin is lost.
  */
 import { Result } from "effect"
+import { oncePerObject } from "../../base/shared-values.ts"
 import { MonitorLists } from "../../flow/lists/monitor-lists.ts"
 import { loadSkipped, skippedOfMonitor } from "../../flow/pipeline/skipped.ts"
 import { revisionOf } from "../../model/canonical.ts"
@@ -24,6 +25,7 @@ import {
   monitorProblems,
   withSharedSelector,
 } from "../compile/monitor.ts"
+import { keptRevision } from "../compile/respelling.ts"
 import { keptUnread } from "../consequences/unread-blocks.ts"
 import { decodeDefinition } from "../input/decode-definition.ts"
 import { type CheckContext, type Checked, fieldOf, type FutureNetworks } from "./context.ts"
@@ -60,12 +62,33 @@ export const checkMonitor = (
     return Result.fail(problems)
   }
 
-  const active = compileMonitor(plugin, definition, new MonitorLists(catalog.lists, definition.network))
-  const matchRevision = Result.getOrUndefined(active)?.compiled.matchRevision ?? matchRevisionOf(definition)
-  const edit: Edit = { definition, active, matchRevision, before: catalog.monitors.get(definition.id) }
+  const before = catalog.monitors.get(definition.id)
+  const kept =
+    before === undefined ? revisionOfTwin(context, definition) : keptRevision(plugin, before.stored, definition)
+  const active = compileMonitor(plugin, definition, new MonitorLists(catalog.lists, definition.network), kept)
+  const matchRevision = kept ?? Result.getOrUndefined(active)?.compiled.matchRevision ?? matchRevisionOf(definition)
+  const edit: Edit = { definition, active, matchRevision, before }
   problems.push(...compileProblems(edit))
   problems.push(...peerProblems({ active }, definition.network, networks))
   return problems.length > 0 ? Result.fail(problems) : Result.succeed(entryAfter(edit))
+}
+
+const revisionOfSpelling = oncePerObject((definition: MonitorDefinition) => matchRevisionOf(definition))
+
+/** The match revisions that stored monitors have kept from an earlier spelling, by the revision of their present one. */
+const keptRevisionsIn = oncePerObject(({ catalog }: CheckContext) => {
+  const kept = new Map<string, string>()
+  for (const { stored } of catalog.monitors.values()) {
+    const spelled = revisionOfSpelling(stored.definition)
+    if (spelled !== stored.matchRevision) kept.set(spelled, stored.matchRevision)
+  }
+  return kept
+})
+
+/** A new monitor shares the revision of a respelled one that is written alike, since equal revisions show a rename. */
+const revisionOfTwin = (context: CheckContext, definition: MonitorDefinition): string | undefined => {
+  const kept = keptRevisionsIn(context)
+  return kept.size === 0 ? undefined : kept.get(matchRevisionOf(definition))
 }
 
 /**
@@ -177,7 +200,12 @@ export const recompileMonitors = (
       const isBroken = Result.isFailure(entry.active) && entry.suspended === undefined
       if (!mustAllFit && !isBroken) continue
 
-      const active = compileMonitor(plugin, definition, new MonitorLists(catalog.lists, networkId))
+      const active = compileMonitor(
+        plugin,
+        definition,
+        new MonitorLists(catalog.lists, networkId),
+        entry.stored.matchRevision,
+      )
       if (Result.isSuccess(active)) {
         recompiled.push({ ...entry, active })
       } else {

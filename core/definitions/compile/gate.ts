@@ -31,6 +31,9 @@ const SYNTAX = {
   of: summandSyntax,
 }
 
+/** Whether a key of a gate holds an expression about events. */
+export const isGateExpression = (key: string): boolean => Object.hasOwn(SYNTAX, key)
+
 const limitProblems = ({ above }: WrittenGate): ReadonlyArray<Problem> => {
   const limit = typeof above === "string" ? limitOf(above) : null
   return limit !== null && "problems" in limit ? under("gate.above", limit.problems) : []

@@ -37,7 +37,7 @@ const without = (json: unknown, [key, ...rest]: ReadonlyArray<string>): unknown 
   return rest.length === 0 ? others : { ...json, [key!]: without(part, rest) }
 }
 
-const withoutWording = (selector: unknown, wordingKeys: ReadonlyArray<string> = []): unknown =>
+export const withoutWording = (selector: unknown, wordingKeys: ReadonlyArray<string> = []): unknown =>
   wordingKeys.reduce((json, path) => without(json, path.split(".")), selector)
 
 /** The revision of the fields that decide what a monitor matches. Only a change to these resets `effectiveFrom`. */
@@ -119,11 +119,16 @@ export const monitorProblems = (plugin: SourcePlugin | null, parts: MonitorParts
 
 const rendererOf = oncePerObject(eventRenderer)
 
-/** Compiles a monitor against the plugin of its network, or returns all its problems. */
+/**
+ * Compiles a monitor against the plugin of its network, or returns all its problems.
+ *
+ * @param matchRevision that of the stored monitor, which may come from an earlier spelling (see respelling.ts)
+ */
 export const compileMonitor = (
   plugin: SourcePlugin,
   definition: MonitorDefinition,
   lists: MonitorLists,
+  matchRevision?: string,
 ): Compiled<ActiveMonitor> => {
   const { id, network, predicate } = definition
   const gate = definition.gate && resolveGate(definition.gate)
@@ -165,7 +170,7 @@ export const compileMonitor = (
     ...(described.extensions && { extensions: described.extensions }),
     compiled: {
       id,
-      matchRevision: matchRevisionOf(definition, described.wordingKeys),
+      matchRevision: matchRevision ?? matchRevisionOf(definition, described.wordingKeys),
       predicate: test,
       mayMatch: needsOnlyHits && usesLists ? compileMayMatch(predicate, { ...shape, listScope: lists }) : undefined,
       gate: gate === null ? null : { gate, windowMs: windowOf(gate), ...expressions },

@@ -19,7 +19,7 @@ export interface PredicateOutline {
 
 const COMPARISONS: ReadonlySet<string> = new Set(["==", "!=", "<", "<=", ">", ">=", "in"])
 
-const isNode = (value: unknown): value is Node => Predicate.hasProperty(value, "op")
+export const isNode = (value: unknown): value is Node => Predicate.hasProperty(value, "op")
 
 const operandsOf = (node: Node): ReadonlyArray<Node> => {
   const args: ReadonlyArray<unknown> = [node.args]
@@ -34,7 +34,7 @@ const nodesIn = (root: Node): ReadonlyArray<Node> => {
 }
 
 /** The path that a node reads, or null if it is no field. */
-const pathOf = (node: Node): string | null => {
+export const pathOf = (node: Node): string | null => {
   if (node.op === "id") return node.args
   const selected = selection(node)
   if (selected === null) return null

@@ -5,6 +5,7 @@ import { type BacktestError, runBacktest } from "../../history/backtest/run.ts"
 import { makeRecorder } from "../../history/tests/recording.ts"
 import { checkDefinitions } from "../../definitions/check/definitions.ts"
 import { compileMonitor } from "../../definitions/compile/monitor.ts"
+import { keptRevision } from "../../definitions/compile/respelling.ts"
 import { pluginOfNetwork } from "../../definitions/catalog/network-plugin.ts"
 import { Conflict, NotFound, Refused } from "../../definitions/error.ts"
 import { PRESENT, type Timeline } from "../../flow/lists/list.ts"
@@ -55,7 +56,12 @@ export const makeBacktests = Effect.fnUntraced(function* () {
     const monitors = yield* Effect.forEach(definitions, (definition) =>
       // By default, old blocks are tested with the members that lists have now. A gate always takes its keys from those.
       Effect.fromResult(
-        compileMonitor(plugin, definition, new MonitorLists(catalog.lists, null, definition.gate ? PRESENT : timeline)),
+        compileMonitor(
+          plugin,
+          definition,
+          new MonitorLists(catalog.lists, null, definition.gate ? PRESENT : timeline),
+          keptRevision(plugin, catalog.monitors.get(definition.id)?.stored, definition),
+        ),
       ).pipe(
         Effect.mapError((problems) => new Refused({ resource: `monitor "${definition.id}"`, problems })),
         Effect.map((active) => ({ definition, active })),
