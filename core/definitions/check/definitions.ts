@@ -38,6 +38,7 @@ import { type CheckContext, type Checked, fieldOf, type FutureNetworks } from ".
 import { checkLists } from "./lists.ts"
 import { checkMonitor, recompileMonitors } from "./monitors.ts"
 import { checkNetwork, checkSink } from "./networks-and-sinks.ts"
+import { paymentMonitorProblems, paymentNetworkProblems } from "./payment-networks.ts"
 import { checkRoute, checkSilence, type FutureSinks } from "./rules.ts"
 import { checkMessages } from "./wording.ts"
 
@@ -197,6 +198,21 @@ export const checkDefinitions = Effect.fnUntraced(function* (
     if (source === null || typeof id !== "string") continue
     const { recompiled, problems } = recompileMonitors(context, id, futureNetworks.get(id) ?? source, isInSet)
     monitors.push(...recompiled)
+    if (problems.length > 0) refusals.merge("network", index, problems)
+  }
+
+  // 6. Payment monitors and their networks.
+  const editedNetworks = new Map(networks.map(({ definition }) => [definition.id, definition]))
+  const editedMonitors = new Map(monitors.map((monitor) => [monitor.stored.definition.id, monitor]))
+  for (const [id, monitor] of editedMonitors) {
+    const { network } = monitor.stored.definition
+    const definition = editedNetworks.get(network) ?? catalog.networks.get(network)?.definition
+    const problems = paymentMonitorProblems(context, definition, monitor)
+    if (problems.length > 0) refusals.merge("monitor", monitorIndexes.get(id)!, problems)
+  }
+  for (const [index, checked] of networkResults.entries()) {
+    if (Result.isFailure(checked)) continue
+    const problems = paymentNetworkProblems(context, checked.success.definition, editedMonitors)
     if (problems.length > 0) refusals.merge("network", index, problems)
   }
 

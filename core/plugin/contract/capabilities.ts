@@ -314,6 +314,8 @@ export interface PaymentScope {
   readonly isPublicChain: boolean
   /** Set if the network always waits for finality, although its plugin has no `networkWait`. */
   readonly readsOnlyFinalized: boolean
+  /** The key of the network's config that lets it skip blocks, if one is set. A new payment monitor is then refused. */
+  readonly skippedBy?: string | undefined
 }
 
 /** Capability of a plugin: helping people to set up monitors and to read their matches. */

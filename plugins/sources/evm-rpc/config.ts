@@ -73,11 +73,11 @@ export const Config = Schema.Struct({
   }),
   trust_logs: Schema.optionalKey(Schema.Boolean).annotateKey({
     description:
-      "Reads new blocks in ranges, without each block's header. On a fast chain that costs far less, but a log that the node omits goes unnoticed.",
+      "Reads new blocks in ranges, without each block's header. On a fast chain that costs far less, but a log that the node omits goes unnoticed. It does not apply while a monitor includes payment.",
   }),
   head_first: Schema.optionalKey(Schema.Boolean).annotateKey({
     description:
-      "Jumps to the newest block if the network cannot catch up in half a minute, and reads the skipped blocks later if it can. Never use it for a ledger.",
+      "Jumps to the newest block if the network cannot catch up in half a minute, and reads the skipped blocks later if it can. It is refused on a network with a monitor that includes payment.",
   }),
   abi_services: Schema.optionalKey(AbiServices).annotateKey({
     description:

@@ -51,7 +51,7 @@ import { lacksTransaction, makeCheckPayment } from "./following/check-payment.ts
 import { runChain } from "./following/run.ts"
 import { scanChain } from "./following/scan.ts"
 import { paymentWarnings } from "./selectors/payment.ts"
-import { describeSelector, hashWarnings, readSelector, Selector } from "./selectors/selector.ts"
+import { describeSelector, hashWarnings, readSelector, reportsPayments, Selector } from "./selectors/selector.ts"
 import { paymentScopeOf } from "./selectors/payment-scope.ts"
 import { subjectsIn, watchedIn } from "./selectors/watched-in.ts"
 import { resolveStart } from "./following/start.ts"
@@ -126,7 +126,7 @@ export default SourcePlugin.make({
     ),
   warnings: (selector, config, monitor) => [
     ...missedPayments(selector, config.chain_id, monitor?.isDerived),
-    ...ledgerWarnings(config, monitor?.ledgerKeepers, monitor?.isDerived),
+    ...ledgerWarnings(config, reportsPayments(selector), monitor?.ledgerKeepers, monitor?.isDerived),
     ...coinAsTokenWarnings(selector, config.chain_id, monitor),
     ...oldListWarnings(selector, config),
     ...hashWarnings(selector),

@@ -136,8 +136,8 @@ export const makeReadingSteps = (parts: FollowerParts, emitter: Emitter, { prove
     yield* deferrals.awaitCatchUp
     factories.forgetAfter(cursor())
     const routing = yield* currentRouting
-    // A monitor that needs the blocks may have been added during the wait.
-    if (routing.need !== "nothing") return yield* emitChecked(poll, range)
+    // A monitor that needs the blocks, or reports payments, may have been added during the wait.
+    if (!isTrusted(config, routing, Infinity)) return yield* emitChecked(poll, range)
     const read = yield* readTrustedRange(chain, range, poll.latest, routing)
     if (read === null) return yield* emitChecked(poll, range)
     if (!continuesEmitted(read.contents.begin)) return false

@@ -2,7 +2,7 @@ import { type Deferred, Effect, Semaphore } from "effect"
 import { type Answers, noAnswers, type SourceRefused, type UsePeer } from "../../../../core/plugin/index.ts"
 import type { Config } from "../config.ts"
 import type { LogRouting, WantedLogs } from "../routing/log-routing.ts"
-import type { Routing } from "../routing/routing.ts"
+import { type Routing, trustsLogs } from "../routing/routing.ts"
 import type { RpcFailure } from "../rpc/errors.ts"
 import { type Nodes, noteHead, type RpcNode } from "../rpc/nodes.ts"
 import type { StateAnswers } from "../selectors/reads/request.ts"
@@ -130,7 +130,7 @@ export const makeChain = (
     headers: (from, to) => nodes.use((node) => headersInRange(node, from, to), { from }),
     logsOf: (headers, routing, known) =>
       headers.some(isBlock)
-        ? logsOfHeaders(nodes, headers.filter(isBlock), routing, known, trust_logs)
+        ? logsOfHeaders(nodes, headers.filter(isBlock), routing, known, trustsLogs({ trust_logs }, routing))
         : Effect.succeed({ logs: [], by: null }),
     range: ({ from, to }, routing, avoid) =>
       nodes.use((node) => readRange(node, { from, to }, routing), {

@@ -13,7 +13,7 @@ import { type Call, inReadSpan, unbounded } from "../../../shared/json-rpc/index
 import type { Config } from "../config.ts"
 import { passes } from "../routing/log-filter.ts"
 import type { LogRouting } from "../routing/log-routing.ts"
-import type { Routing } from "../routing/routing.ts"
+import { type Routing, trustsLogs } from "../routing/routing.ts"
 import type { RpcNode } from "../rpc/nodes.ts"
 import type { Header } from "../wire/header.ts"
 import { numberedByBlock } from "../wire/logs.ts"
@@ -34,8 +34,8 @@ import type { ReadRange } from "./ranges-ahead.ts"
 const TRUSTED_FROM = 3
 
 /** Whether so many blocks are read without the headers between their ends. */
-export const isTrusted = ({ trust_logs }: Config, { need }: Routing, blocks: number): boolean =>
-  trust_logs === true && need === "nothing" && blocks >= TRUSTED_FROM
+export const isTrusted = (config: Config, routing: Routing, blocks: number): boolean =>
+  trustsLogs(config, routing) && routing.need === "nothing" && blocks >= TRUSTED_FROM
 
 /** Reads the logs of all contracts in the blocks `from` to `to`. Returns null if the node insists on a filter. */
 const readUnfiltered = Effect.fnUntraced(function* (by: RpcNode, from: number, to: number, extra: ReadonlyArray<Call>) {

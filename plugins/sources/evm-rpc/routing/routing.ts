@@ -1,10 +1,11 @@
 import { Effect } from "effect"
 import { type Fields, type Interest, type InterestSet, oncePerObject } from "../../../../core/plugin/index.ts"
+import type { Config } from "../config.ts"
 import { type DetailedSelector, logsOf, readsOf, wantsDetails, wantsReads } from "../selectors/details.ts"
 import type { WatchedContracts, WatchedFactory } from "../selectors/factory.ts"
 import type { Read } from "../selectors/reads/read.ts"
 import { isOwn } from "../selectors/reads/request.ts"
-import { describeSelector, readSelector, type Selector, type Watched } from "../selectors/selector.ts"
+import { describeSelector, readSelector, reportsPayments, type Selector, type Watched } from "../selectors/selector.ts"
 import { allReadsOf } from "../selectors/state.ts"
 import type { Factories } from "./factories.ts"
 import { type ListedFactories, ListedFactory } from "./listed-factory.ts"
@@ -66,10 +67,18 @@ const NO_LOGS =
   "no node answers eth_getLogs for this monitor's events, or eth_getBlockReceipts; add one that does to urls"
 const NO_TRANSACTIONS = "no node serves blocks with their transactions, and receipts; add one that does to urls"
 
+/** Whether `trust_logs` applies. It does not while a monitor reports payments, because a missed log is then lost money. */
+export const trustsLogs = (
+  { trust_logs }: Pick<Config, "trust_logs">,
+  { hasPayments }: Pick<Routing, "hasPayments">,
+): boolean => trust_logs === true && !hasPayments
+
 /** The interests of one version, compiled. */
 export class Routing {
   readonly version: number
   readonly interests: ReadonlyMap<string, Interest<Selector>>
+  /** Whether an interest includes `payment`. */
+  readonly hasPayments: boolean
   readonly logs: LogRouting
   readonly signatures: SignatureCheck
   readonly transactions: TransactionRouting
@@ -108,6 +117,7 @@ export class Routing {
   ) {
     this.version = version
     this.interests = new Map(interests.map((interest) => [interest.id, interest]))
+    this.hasPayments = interests.some(({ selector }) => reportsPayments(selector))
     this.details = new Map(interests.flatMap((interest) => detailsOf(interest) ?? []).map((one) => [one.id, one]))
     const ofKind = <Kind extends Watched["kind"]>(kind: Kind) =>
       read.filter(

@@ -46,8 +46,9 @@ const acceptedBy = (selector: Selector): Accepted | undefined => {
   return acceptedByEvents(selector, parsed.events)
 }
 
-export const paymentScopeOf = (selector: Selector, { chain_id }: Config): PaymentScope | undefined => {
+export const paymentScopeOf = (selector: Selector, { chain_id, head_first }: Config): PaymentScope | undefined => {
   const accepted = acceptedBy(selector)
   const isPublicChain = knownChain(chain_id) !== undefined && !LOCAL_CHAINS.has(chain_id)
-  return accepted && { ...accepted, isPublicChain, readsOnlyFinalized: false }
+  const skippedBy = head_first === true ? "head_first" : undefined
+  return accepted && { ...accepted, isPublicChain, readsOnlyFinalized: false, skippedBy }
 }

@@ -7,7 +7,7 @@ import { describeEvents, EventSelector, readEvents, type WatchedEvents } from ".
 import { describeFactory } from "./factory.ts"
 import { describeLists } from "./addresses-and-lists.ts"
 import { NativeTransferSelector, readTransfers, transferDescription, type WatchedTransfers } from "./native-transfer.ts"
-import { describePayment } from "./payment.ts"
+import { describePayment, includesPayment } from "./payment.ts"
 import { peersOf, pluginsOf, wordingKeysOf } from "./reads/read.ts"
 import { describeState, readStateSelector, StateSelector, type WatchedState } from "./state.ts"
 import type { WatchedTransactions } from "./transaction.ts"
@@ -52,6 +52,9 @@ export const readSelector = oncePerObject(
     }
   },
 )
+
+export const reportsPayments = (selector: Selector): boolean =>
+  selector.kind !== "block" && selector.kind !== "state" && includesPayment(selector)
 
 /** Warns of each indexed string or bytes that a selector, or its factory, seems to give as its hash. */
 export const hashWarnings = (selector: Selector): ReadonlyArray<string> => {

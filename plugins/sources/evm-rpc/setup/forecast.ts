@@ -15,7 +15,7 @@ import { readOnNode } from "../reading/state/node-reader.ts"
 import { divide, isSlot } from "../reading/state/shared-call.ts"
 import { isTrusted } from "../reading/trusted-range.ts"
 import { Factories } from "../routing/factories.ts"
-import { Routing } from "../routing/routing.ts"
+import { Routing, trustsLogs } from "../routing/routing.ts"
 import type { StateRoute } from "../routing/state-route.ts"
 import { isDirect, type StateRequest } from "../selectors/reads/request.ts"
 import type { Selector } from "../selectors/selector.ts"
@@ -95,7 +95,7 @@ export const forecast = Effect.fnUntraced(function* (
 
   const trusts = isTrusted(config, routing, perRead)
   // Polls at the chain's own pace bring the logs too, and so prove them.
-  const proofs = !keepsInterval ? 0 : config.trust_logs === true ? Math.min(reads, blocks - reads) : reads
+  const proofs = !keepsInterval ? 0 : trustsLogs(config, routing) ? Math.min(reads, blocks - reads) : reads
   // A trusted read takes its newest blocks in one call without a filter, or else with their headers.
   const newest = trusts && filters.length > 0 ? Math.min(blocks, reads * NEWEST_BLOCKS) : 0
   const isFilterNeeded = node.logs.needsFilter(node.head + 1) || refusesAny(node, filters)

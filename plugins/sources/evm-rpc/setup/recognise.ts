@@ -103,7 +103,7 @@ const WAITS: Readonly<Record<NetworkPurpose | "local", Wait>> = {
     confirmations: 0,
     summary: "Blocks are read at once, and a reorganisation retracts their messages.",
     comment:
-      "Alarms come at once, and are retracted if their block is replaced. To credit deposits, give the sink that does so confirmations: finalized, and remove any head_first and trust_logs here.",
+      "Alarms come at once, and are retracted if their block is replaced. To credit deposits, give the sink that does so confirmations: finalized, and remove any head_first here.",
   },
   deposits: {
     confirmations: "finalized",

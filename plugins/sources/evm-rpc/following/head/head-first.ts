@@ -20,7 +20,7 @@ import type { ReadBatch } from "../../reading/batches.ts"
 import { blockTimeOf } from "../../reading/block-times.ts"
 import type { Reading } from "../../reading/chain.ts"
 import type { Range } from "../../reading/range-reads.ts"
-import type { Routing } from "../../routing/routing.ts"
+import { type Routing, trustsLogs } from "../../routing/routing.ts"
 import { RpcFailure } from "../../rpc/errors.ts"
 import type { Header } from "../../wire/header.ts"
 import type { DatabaseWaits } from "./database-waits.ts"
@@ -196,12 +196,13 @@ export const gapBatch = (routing: Routing, from: number, end: Header): ReadBatch
  */
 export const ledgerWarnings = (
   config: Config,
+  hasPayments: boolean,
   keepers: string | null = null,
   isDerived = false,
 ): ReadonlyArray<string> => {
   const skips = config.head_first === true
   // The audit finds the logs that a node omits.
-  const trusts = config.trust_logs === true && config.audit === undefined
+  const trusts = trustsLogs(config, { hasPayments }) && config.audit === undefined
   if (keepers === null || !(skips || trusts)) return []
   const keys = [...(skips ? ["head_first"] : []), ...(trusts ? ["trust_logs"] : [])].join(" and ")
   const otherwise = isDerived
