@@ -175,7 +175,9 @@ export const CHANGING: MonitorSetup = {
 export const transfersOf = (token: number) => ({ kind: "event", address: addressOf(token), event: TRANSFER })
 
 const addressesOf = ({ tokens }: Pick<MonitorSetup, "tokens">) =>
-  tokens === "children" ? { factory: { address: FACTORY, event: CREATED, param: "pool" } } : tokens.map(addressOf)
+  tokens === "children"
+    ? { factory: { address: FACTORY, event: CREATED, param: "pool", start: 1 } }
+    : tokens.map(addressOf)
 
 export const monitorDefinition = ({ id, tokens, above, gate, sinks }: MonitorSetup, enabled = true) => ({
   id,

@@ -4,7 +4,7 @@ import type { Conflict, Refused } from "../../definitions/error.ts"
 import type { MatchView } from "../../definitions/views.ts"
 import { awaitSlice } from "../feed/time-slices.ts"
 import type { Messages } from "../../flow/message/messages.ts"
-import { endOf, isAfter, minCursor, nextOf, startOf } from "../../model/cursor.ts"
+import { endOf, minCursor, nextOf, startOf } from "../../model/cursor.ts"
 import { isAlertGate } from "../../model/gate.ts"
 import { problemsText } from "../../model/problem.ts"
 import type { NetworkDefinition } from "../../model/resource.ts"
@@ -198,11 +198,10 @@ const run = Effect.fnUntraced(function* (
   const { interests } = scratch
   // A resumed scan must find the contracts that a factory made since the network's start, or else since `from`.
   const begun = minCursor(row?.start ?? source.configuredStart?.cursor ?? start, startOf(backtest.since ?? from))
-  const later = row?.start != null && isAfter(row.start, begun) && { networkStart: row.start }
   const answers = combine(stored, scratch.answers)
   yield* scanAll(
     source,
-    { from, to, interests, start: begun, ...later, ...(thorough && { thorough }), answers, waiting: report },
+    { from, to, interests, start: begun, ...(thorough && { thorough }), answers, waiting: report },
     {
       onBatch,
       onRetry: report,

@@ -91,7 +91,7 @@ describe.concurrent("a monitor whose function", () => {
 
   it.live.each([
     { of: "a contract", address: addressOf(1) },
-    { of: "a factory", address: { factory: { address: FACTORY, event: CREATED, param: "pool" } } },
+    { of: "a factory", address: { factory: { address: FACTORY, event: CREATED, param: "pool", start: 1 } } },
   ])("no longer fits stops alone, is a fault, and catches up with the events of $of", ({ address }) =>
     Effect.gen(function* () {
       const { start, write, passes, receives, network } = yield* setUp(worth("n"), address)

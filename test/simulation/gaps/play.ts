@@ -33,7 +33,9 @@ const valueAt = (block: number) => BigInt(Math.floor(block / 150))
 const MONITORS = [
   ...WATCHED.map(({ id, tokens }) => {
     const address =
-      tokens === "children" ? { factory: { address: FACTORY, event: CREATED, param: "pool" } } : tokens.map(addressOf)
+      tokens === "children"
+        ? { factory: { address: FACTORY, event: CREATED, param: "pool", start: 201 } }
+        : tokens.map(addressOf)
     return monitorOf(id, { kind: "event", address, event: TRANSFER })
   }),
   monitorOf(

@@ -56,7 +56,7 @@ describe("a monitor that cannot see", () => {
       yield* put("named", { kind: "event", address: child, event })
       yield* put("children", {
         kind: "event",
-        address: { factory: { address: factory, event: created, param: "child" } },
+        address: { factory: { address: factory, event: created, param: "child", start: 1 } },
         event,
       })
       yield* read(() => node.emit(factory!, [{ topics: [toEventSelector(created)], data: pad(child!) }]))
@@ -190,7 +190,10 @@ describe("a monitor that cannot see", () => {
         ["contracts", { address: { list: "contracts" } }, "address to, uint256 id"],
         [
           "factory",
-          { args: {}, address: { factory: { address: plain, event: written, param: "to", args: selector.args } } },
+          {
+            args: {},
+            address: { factory: { address: plain, event: written, param: "to", args: selector.args, start: 1 } },
+          },
           "address to, uint256 id",
         ],
         ["more", { address: more }, "address indexed to, uint256 indexed id"],

@@ -12,7 +12,6 @@ import { readStart, waitAfter } from "../../../shared/json-rpc/index.ts"
 import { type Config, NEAR_BATCH, NEAR_BLOCKS, nearBlocks } from "../config.ts"
 import { withAudit } from "./audit/recheck.ts"
 import { FactoryPast } from "./factory-history/factory-past.ts"
-import { unwatchedContracts } from "./factory-history/unwatched.ts"
 import { deepBatch, nearBatch, type ReadBatch } from "../reading/batches.ts"
 import type { Chain, Reading } from "../reading/chain.ts"
 import { webCaveats } from "../reading/functions/web-caveats.ts"
@@ -37,8 +36,6 @@ interface Range {
   readonly interests: InterestSet<Selector>
   /** Where the search for the contracts of factories begins. */
   readonly start?: Cursor
-  /** Where the network began, if that is later. */
-  readonly networkStart?: Cursor
   /** The records of the run, if the range was emitted before. Its late events then need the hashes of their blocks. */
   readonly records?: ReadonlyArray<SourceRecord>
   readonly sampleEnd?: boolean
@@ -82,8 +79,7 @@ const scanOnce = (
    */
   const withSamples = Effect.fnUntraced(function* (read: ReadBatch, after: Cursor, headers: ReadonlyArray<Header>) {
     const batch = yield* sampler.addTo(read, after, headers, undefined)
-    const unwatched = range.networkStart ? unwatchedContracts(read.routing, factories, range.networkStart) : []
-    const caveats = new Map([...(batch.caveats ?? []), ...unwatched])
+    const caveats = new Map(batch.caveats)
     for (const [id, text] of caveats) ofChain.set(id, text)
     const blocks = { from: nextOf(after), to: batch.upTo.primary }
     for (const [id, text] of yield* webCaveats(chain, read.routing, blocks)) ofWeb.set(id, text)

@@ -12,7 +12,7 @@ const expectedStart = { message: "expected the number of a block" }
 
 /**
  * A contract that creates others and announces their addresses in an event. `start` is the first block to scan for
- * them. It defaults to the network's first block.
+ * them. Only a stored monitor may lack it, and then scans from the network's first block.
  */
 export const Factory = Schema.Struct({
   address: Addresses.annotateKey({ description: "The factory's address, several or a list." }),
@@ -25,7 +25,10 @@ export const Factory = Schema.Struct({
   }),
   start: Schema.optionalKey(
     Schema.Int.check(Schema.isBetween({ minimum: 0, maximum: Number.MAX_SAFE_INTEGER }, expectedStart)),
-  ).annotateKey({ description: "The first block to search for announcements; the network's first by default." }),
+  ).annotateKey({
+    description:
+      "Required. The first block to search for announcements, usually the one in which the factory was deployed.",
+  }),
 })
 export type Factory = typeof Factory.Type
 
@@ -50,6 +53,8 @@ export interface WatchedFactory {
   readonly param: string
   readonly paramType: FieldType
   readonly start: number | null
+  /** Where the selector names it. */
+  readonly path: string
 }
 
 /** What a selector needs from a factory. */
@@ -112,7 +117,7 @@ export const readFactory = (
     field: ["factory", ...use.field!],
   }))
   const paramType = recordOf(event.parameters).fields[param]!
-  const read = { addresses, list: ofAddress[0]?.list ?? null, lists, event, param, paramType, start }
+  const read = { addresses, list: ofAddress[0]?.list ?? null, lists, event, param, paramType, start, path }
   return { key: keyOf(read), ...read }
 }
 
@@ -129,9 +134,18 @@ export const listedArguments = ({ event }: WatchedFactory) =>
     return { name, type: recordOf(event.parameters).fields[name]!, use }
   })
 
-/** Adds the lists of a factory to a description, and the field that they test. */
-export const describeFactory = (factory: WatchedFactory | null, rest: SelectorDescription): SelectorDescription => {
-  if (factory === null || factory.lists.length === 0) return rest
+const MISSING_START =
+  "is missing, so contracts from before the network's first block are not watched; give the block in which the factory was deployed, or a recent block to watch only new contracts"
+
+/** Adds the lists of a factory to a description, the field that they test, and the mistake of a missing `start`. */
+export const describeFactory = (
+  factory: WatchedFactory | null,
+  described: SelectorDescription,
+): SelectorDescription => {
+  if (factory === null) return described
+  const tolerated = [{ path: `${factory.path}.start`, message: MISSING_START }]
+  const rest = factory.start === null ? { ...described, tolerated } : described
+  if (factory.lists.length === 0) return rest
   const args = Object.fromEntries(listedArguments(factory).map(({ name, type }) => [name, type]))
   const fields = { address: { kind: "address" }, args: { kind: "record", fields: args } } as const
   return {

@@ -35,7 +35,7 @@ describe("lists", () => {
       yield* refuses(put({}, 'args.to in list("none")'), /predicate: there is no list "none"/)
       yield* refuses(put({}, 'size(list("names")) > 0'), /follows in/)
       yield* refuses(put({}, 'args in list("names")'), /args is a record/)
-      const factory = { address: { list: "names" }, event: CREATED, param: "pool" }
+      const factory = { address: { list: "names" }, event: CREATED, param: "pool", start: 1 }
       yield* refuses(put({ address: { factory } }), /selector\.address\.factory\.address: list "names" holds/)
     }),
   )

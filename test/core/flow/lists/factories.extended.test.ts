@@ -18,7 +18,7 @@ const moves =
   (block: number) =>
     children.map((child) => transfer(child, 800, 801, block * 1000 + child))
 
-const factory = { address: { list: "factories" }, event: CREATED, param: "pool" }
+const factory = { address: { list: "factories" }, event: CREATED, param: "pool", start: 1 }
 const pools = monitor("pool", { ...TRANSFERS, address: { factory } })
 
 describe("a list of factories", () => {

@@ -25,7 +25,7 @@ const send = (from: number, to: number, value: number) => ({
 describe("a list", () => {
   it.live.each([0, 2000])("selects by every kind of address, at once or late, next to %i other values", (others) =>
     Effect.gen(function* () {
-      const factory = { address: FACTORY, event: CREATED, param: "pool" }
+      const factory = { address: FACTORY, event: CREATED, param: "pool", start: 1 }
       const { chain, start, receives } = yield* makeListNetwork({
         lists: { deposits: addresses(1, ...Array.from({ length: others }, (_, i) => 10_000 + i)) },
         monitors: [

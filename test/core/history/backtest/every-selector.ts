@@ -46,7 +46,7 @@ export const SELECTORS: Readonly<Record<string, readonly [selector: object, amou
   listed: [{ ...event, args: { to: { list: "wallets" } } }, "args.value", "args.to"],
   reads: [{ ...event, reads: { x: balance } }, "reads.x", "args.from"],
   factory: [
-    { ...event, address: { factory: { address: addressOf(FACTORY), event: CREATED, param: "child" } } },
+    { ...event, address: { factory: { address: addressOf(FACTORY), event: CREATED, param: "child", start: 1 } } },
     "args.value",
     "address",
   ],

@@ -32,7 +32,7 @@ const SELECTORS: ReadonlyArray<readonly [module: string, selector: object, misse
     {
       kind: "event",
       event: TRANSFER,
-      address: { factory: { address: { list: "own" }, event: "event Made(address child)", param: "child" } },
+      address: { factory: { address: { list: "own" }, event: "event Made(address child)", param: "child", start: 1 } },
     },
     { 'list "own"': { factory: { address: B } } },
   ],

@@ -27,7 +27,7 @@ describe("a backfill that is interrupted", () => {
   const children = {
     kind: "event",
     event: TRANSFER,
-    address: { factory: { address: FACTORY, event: CREATED, param: "pool" } },
+    address: { factory: { address: FACTORY, event: CREATED, param: "pool", start: 1 } },
   }
 
   it.live.each([

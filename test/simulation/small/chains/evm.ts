@@ -30,7 +30,7 @@ const SELECTORS = {
   token: { kind: "event", address: addressOf(TOKEN), event: TRANSFER, args: { to: CUSTOMERS } },
   pool: {
     kind: "event",
-    address: { factory: { address: FACTORY, event: CREATED, param: "pool" } },
+    address: { factory: { address: FACTORY, event: CREATED, param: "pool", start: 1 } },
     event: TRANSFER,
     args: { to: CUSTOMERS },
   },

@@ -90,7 +90,7 @@ live(
   Effect.gen(function* () {
     const chain = new SimulatedChain()
     const watching = yield* watch({ url: (yield* simulatedNode(chain)).url }, [])
-    const factory = { address: { list: "factories" }, event: CREATED, param: "pool" }
+    const factory = { address: { list: "factories" }, event: CREATED, param: "pool", start: 1 }
     yield* watching.resources.putList({ id: "factories", values: [FACTORY] })
     yield* watching.resources.putMonitor(monitor("children", { ...PAYMENTS, address: { factory } }))
     chain.mine(1, [created(1), ...paying(7, 7)])

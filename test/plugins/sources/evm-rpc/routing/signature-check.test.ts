@@ -38,7 +38,7 @@ describe("the error of a monitor", () => {
         monitorOf("many", at(1, TRANSFER.replace("value", "indexed value"))),
         monitorOf("misplaced", at(1, "event Transfer(address from, address indexed to, uint256 indexed value)")),
         monitorOf("one-of-two", { kind: "event", event: [CREATED, UNINDEXED] }),
-        monitorOf("factory", ofChildren({ event: CREATED.replaceAll(" indexed", "") })),
+        monitorOf("factory", ofChildren({ event: CREATED.replaceAll(" indexed", ""), start: 1 })),
         monitorOf("elsewhere", at(2, UNINDEXED)),
         monitorOf("right", at(1, TRANSFER)),
       )
@@ -91,7 +91,7 @@ describe("the error of a monitor", () => {
 
   it.live("names the member of a list or the contract of a factory whose logs do not decode, although others do", () =>
     Effect.gen(function* () {
-      const { errorsAfter, resources } = yield* watch(monitorOf("children", ofChildren()))
+      const { errorsAfter, resources } = yield* watch(monitorOf("children", ofChildren({ start: 1 })))
       yield* errorsAfter(created(7), created(8))
       yield* resources.putList({ id: "tokens", values: [addressOf(7), addressOf(8)] })
       yield* resources.putMonitor(monitorOf("listed", { kind: "event", address: { list: "tokens" }, event: TRANSFER }))

@@ -266,7 +266,10 @@ describe("members from the chain", () => {
         const receiver = new Receiver()
         const monitors = [
           monitorOf("call", stateOf({ each: { address: REGISTRY, function: page, args: [10] }, reads })),
-          monitorOf("factory", stateOf({ each: { factory: { address: FACTORY, event, param: "id" } }, reads })),
+          monitorOf(
+            "factory",
+            stateOf({ each: { factory: { address: FACTORY, event, param: "id", start: 1 } }, reads }),
+          ),
         ]
         const start = watch(receiver, { url: node.url, start: 1 }, monitors, `${yield* temporaryFolder}/rows.db`)
         yield* Effect.scoped(Effect.flatMap(start, ({ reached }) => reached(1)))
@@ -320,7 +323,7 @@ describe("members from the chain", () => {
       }))
       const node = yield* simulatedNode(new SimulatedChain().mine(1, logs))
       const selector = stateOf({
-        each: { factory: { address: FACTORY, event, param: "name" } },
+        each: { factory: { address: FACTORY, event, param: "name", start: 1 } },
         reads: { x: { balance: A } },
       })
       const receiver = new Receiver()

@@ -111,7 +111,7 @@ it.effect("the recheck of a gap ends with its budget, also after a restart", () 
 
 it.effect("a contract that a factory created in the gap is watched from then on", () =>
   Effect.gen(function* () {
-    const factory = { address: FACTORY, event: CREATED, param: "pool" }
+    const factory = { address: FACTORY, event: CREATED, param: "pool", start: 201 }
     const follower = yield* startFollower({
       plan: "alchemy",
       monitors: [monitorOf("pools", { kind: "event", address: { factory }, event: TRANSFER })],

@@ -84,7 +84,7 @@ it.effect.each(["its own", "an operator's"])("%s recheck reads a gap for the mon
 
 it.effect("without head_first, the blocks after a child that was found late are no gap", () =>
   Effect.gen(function* () {
-    const factory = { address: FACTORY, event: CREATED, param: "pool" }
+    const factory = { address: FACTORY, event: CREATED, param: "pool", start: 201 }
     const pools = monitorOf("pools", { kind: "event", address: { factory }, event: TRANSFER })
     const blocks = monitorOf("blocks", { kind: "block" }, { sinks: [] })
     const { chain, node, ...follower } = yield* startFollower({

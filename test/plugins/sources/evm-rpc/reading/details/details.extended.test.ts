@@ -163,7 +163,7 @@ describe("reads and include", () => {
       chain.mine(2, (number) => (number === 1 ? [created(50)] : []))
       chain.finalized = chain.safe = 2
       node.misbehave(noArchive(4))
-      const address = { factory: { address: FACTORY, event: CREATED, param: "pool" } }
+      const address = { factory: { address: FACTORY, event: CREATED, param: "pool", start: 1 } }
       const children = monitor("children", { ...withRead, address })
       const { reach, events, resources } = yield* watch({ url: node.url, confirmations: "finalized" }, [children])
       yield* reach(2)

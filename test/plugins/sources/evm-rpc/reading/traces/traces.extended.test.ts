@@ -258,7 +258,7 @@ describe("inner calls", () => {
       const chain = payingChain(1)
         .mine(1, [created(Number(TOKEN))], payments)
         .mine(1, [], payments)
-      const address = { factory: { address: FACTORY, event: CREATED, param: "pool" } }
+      const address = { factory: { address: FACTORY, event: CREATED, param: "pool", start: 1 } }
       assert.deepStrictEqual(places(yield* scanned(yield* nodeWith(chain), { ...calls, address }, 1, 3)), [
         "2:3",
         "3:3",

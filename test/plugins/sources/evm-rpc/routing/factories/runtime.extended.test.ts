@@ -16,7 +16,7 @@ const OTHER_FACTORY = addressOf(0xfab)
 const selectorOf = (factory: string) => ({
   kind: "event",
   event: TRANSFER,
-  address: { factory: { address: factory, event: CREATED, param: "pool" } },
+  address: { factory: { address: factory, event: CREATED, param: "pool", start: 0 } },
 })
 
 const moved = (child: number) => transfer(child, 1, 2, child)
